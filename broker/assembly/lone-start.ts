@@ -1,16 +1,17 @@
 // The first nodes that start cannot tell whether the absent ones have seen newer metadata, such as a longer retention
-// or a revoked ACL. A node that has would refuse this metadata, so every other node that runs on it is a witness.
+// or a revoked ACL. A node that has would refuse this metadata. So each node that runs on it votes for it, provided
+// that the node has its own copy to compare it with. The brokers of one node share a vote.
 //
-//   alone ── one witness ──▶ incomplete ── all nodes are witnesses, or one has ended its own wait ──▶ confirmed
+//   alone ── two votes ──▶ incomplete ── a majority votes, no node is absent, or one has ended its wait ──▶ confirmed
 //
-// A node pauses retention and compaction until it is confirmed, and the operator can confirm it at any time. With
-// milena.lone.start.wait it admits only brokers and super users while it is alone, and with milena.lone.start.wait.all
-// until it is confirmed. Without either, one witness confirms.
+// A node deletes nothing until it is confirmed (config/confirmation.ts), and the operator can confirm it at any time.
+// With milena.lone.start.wait it admits only brokers and super users while it is alone. With milena.lone.start.wait.all
+// it does so until it is confirmed, and a majority is not enough.
 
 import { every } from '../../host/scheduling/every.ts'
 import { nodeOf } from '../../protocol/broker-ids.ts'
-import { bool, versions } from '../../protocol/schema.ts'
-import type { StartState } from '../config/broker-config.ts'
+import { bool, int8, versions } from '../../protocol/schema.ts'
+import type { StartState } from '../config/confirmation.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { isKafka } from '../metadata/features.ts'
 import { directCall, type PrivateCalls, UNKNOWN_CALL } from '../network/peers/private-calls.ts'
@@ -23,56 +24,90 @@ const CALL_TIMEOUT_MS = 2000
 /** By default, a node must not fill its disk if the others are gone for good. An objection lifts the limit. */
 const MAX_HOLD_MS = 3_600_000
 
-/** A broker responds only if its metadata has the caller's registration, so any response makes its node a witness. */
-const AwaitsNodes = directCall('AwaitsNodes', versions(0, 0, { flexible: 0 }), {}, { awaitsNodes: bool() })
+/**
+ * A node of 0.5, or a controller that is no broker, does not say whether it has a copy. It lets clients in as a second
+ * node, but is no part of a majority.
+ */
+const VOTE = { none: 0, unknown: 1, given: 2 } as const
+
+/** A broker responds only if its metadata has the caller's registration, so any response shows that it runs on it. */
+const AwaitsNodes = directCall(
+  'AwaitsNodes',
+  versions(0, 1, { flexible: 0 }),
+  {},
+  { awaitsNodes: bool(), vote: int8({ since: 1, default: VOTE.unknown }) },
+)
 
 /** To be called once the metadata is loaded, and before the broker registers. */
 export function holdWhileAlone(node: NodeSetup, control: ControlPlane, calls: PrivateCalls): void {
   const { host, config, nodeId, shutdownHooks } = node
-  const { metadata, channel } = control
-  const isStrict = config.get('milena.lone.start.wait') || config.get('milena.lone.start.wait.all')
+  const { metadata, channel, seen } = control
+  const { confirmation } = config
+  const waitsForAll = config.get('milena.lone.start.wait.all')
+  const hasTimeLimit = !waitsForAll && !config.get('milena.lone.start.wait')
   const startedMs = host.clock.monotonic()
-  const startOffset = metadata.image.offset
-  const witnesses = new Set<number>()
-  const respondedMs = new Map<number, number>()
-  const isOther = (brokerId: number) => brokerId >= 0 && nodeOf(brokerId) !== nodeOf(nodeId)
+  const { offset: startOffset, topics: startTopics } = metadata.image
+  /** By node id, for the nodes that are known to run on this metadata. */
+  const votes = new Map<number, number>()
+  /** By broker epoch, so that a broker that has restarted is asked at once. */
+  const nextCallMs = new Map<bigint, number>()
+  /** A node has refused this metadata, which outweighs this node's copy. */
+  let isRefused = false
+  const ownVote = () => (seen.hasOwnCopy && !isRefused ? VOTE.given : VOTE.none)
+  const note = (brokerId: number, vote: number) =>
+    votes.set(nodeOf(brokerId), Math.max(vote, votes.get(nodeOf(brokerId)) ?? vote))
   const hasRegisteredAnew = (brokerId: number) => (metadata.image.brokers.get(brokerId)?.epoch ?? -1) > startOffset
+
   const currentState = (): StartState => {
-    const others = [...metadata.image.brokers.values()].filter((one) => isOther(one.id) && !isKafka(one))
-    if (isOther(channel.controllerId)) witnesses.add(nodeOf(channel.controllerId))
-    for (const { id, fenced } of others) if (!fenced && hasRegisteredAnew(id)) witnesses.add(nodeOf(id))
-    if (others.every(({ id }) => witnesses.has(nodeOf(id)))) return 'confirmed'
-    if (witnesses.size === 0) return 'alone'
-    return isStrict && channel.isKafka !== true ? 'incomplete' : 'confirmed'
+    const { brokers } = metadata.image
+    const { controllerId } = channel
+    isRefused ||= control.doubt !== null
+    if (channel.isKafka === true) return 'confirmed'
+    if (hasTimeLimit && !isRefused && host.clock.monotonic() - startedMs >= MAX_HOLD_MS) return 'confirmed'
+    const members = [...brokers.values()].filter((one) => !isKafka(one))
+    const nodeIds = [...new Set([nodeId, ...members.map(({ id }) => id)].map(nodeOf))]
+    note(nodeId, ownVote())
+    if (isRefused) votes.set(nodeOf(nodeId), VOTE.none)
+    if (controllerId >= 0) note(controllerId, nodeIds.includes(nodeOf(controllerId)) ? VOTE.none : VOTE.unknown)
+    for (const { id, fenced } of members) if (!fenced && hasRegisteredAnew(id)) note(id, VOTE.none)
+    if (nodeIds.every((id) => votes.has(id))) return 'confirmed'
+    const voterCount = nodeIds.filter((id) => votes.get(id) === VOTE.given).length
+    if (!waitsForAll && 2 * voterCount > nodeIds.length) return 'confirmed'
+    return [...votes.values()].filter((vote) => vote !== VOTE.none).length < 2 ? 'alone' : 'incomplete'
   }
-  calls.serve(AwaitsNodes, () => ({ awaitsNodes: config.awaitsNodes }))
-  config.setStartState(currentState())
-  if (!config.awaitsNodes) return
-  const review = (): void => {
-    if (!config.awaitsNodes) return
-    const givesUp = !isStrict && control.doubt === null && host.clock.monotonic() - startedMs >= MAX_HOLD_MS
-    config.setStartState(givesUp ? 'confirmed' : currentState())
-  }
-  const ask = async (brokerId: number): Promise<void> => {
-    if (host.clock.monotonic() < (respondedMs.get(brokerId) ?? Number.NEGATIVE_INFINITY) + REPEAT_INTERVAL_MS) return
+
+  const ask = async (brokerId: number, epoch: bigint): Promise<void> => {
+    if (host.clock.monotonic() < (nextCallMs.get(epoch) ?? Number.NEGATIVE_INFINITY)) return
+    nextCallMs.set(epoch, Number.POSITIVE_INFINITY)
     const response = await calls.attempt(brokerId, AwaitsNodes, {}, CALL_TIMEOUT_MS)
+    nextCallMs.set(epoch, host.clock.monotonic() + (response === null ? 0 : REPEAT_INTERVAL_MS))
     if (response === null) return
-    if (isOther(brokerId)) {
-      witnesses.add(nodeOf(brokerId))
-      respondedMs.set(brokerId, host.clock.monotonic())
-    }
     // This is also how the operator's confirmation spreads from the one broker that it reaches. A node of 0.4 lacks the
     // call, and never waits.
-    if (response === UNKNOWN_CALL || !response.awaitsNodes) config.setStartState('confirmed')
-    else review()
-  }
-  metadata.subscribe(review)
-  const timer = every(host.timers, CHECK_INTERVAL_MS, () => {
+    if (response === UNKNOWN_CALL || !response.awaitsNodes) confirmation.setStartState('confirmed')
+    else note(brokerId, response.vote)
     review()
-    if (!config.awaitsNodes) timer.cancel()
-    else if (hasRegisteredAnew(nodeId)) {
-      for (const { id, fenced } of metadata.image.brokers.values()) if (id !== nodeId && !fenced) void ask(id)
+  }
+
+  const review = (): void => {
+    if (confirmation.awaitsNodes) confirmation.setStartState(currentState())
+    if (!confirmation.awaitsNodes) {
+      timer.cancel()
+      seen.confirm()
+    } else if (hasRegisteredAnew(nodeId)) {
+      for (const { id, epoch, fenced } of metadata.image.brokers.values()) {
+        if (id !== nodeId && !fenced) void ask(id, epoch)
+      }
     }
-  })
+  }
+
+  calls.serve(AwaitsNodes, () => ({ awaitsNodes: confirmation.awaitsNodes, vote: ownVote() }))
+  confirmation.setStartState(currentState(), (name) => startTopics.byName(name) !== undefined)
+  if (!confirmation.awaitsNodes) {
+    seen.confirm()
+    return
+  }
+  const timer = every(host.timers, CHECK_INTERVAL_MS, review)
+  metadata.subscribe(review)
   shutdownHooks.push(() => timer.cancel())
 }

@@ -9,7 +9,6 @@ import { cleanerSettings } from '../config/cleaner-settings.ts'
 import { scrubSettings } from '../config/scrub-settings.ts'
 import type { MetadataBackend, NodeStorage } from '../controller/backends/backend.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
-import { unconfirmedRestore } from '../metadata/restore-progress.ts'
 import { readSavedTime } from '../network/peers/clock/saved-time.ts'
 import { rememberDirs } from '../replication/log-dirs/known-dirs.ts'
 import { openLogDirs } from '../replication/log-dirs/open-log-dirs.ts'
@@ -88,23 +87,23 @@ export async function openAudit(
 export async function expireSetAside(
   { config }: NodeSetup,
   { environment, directories }: LogStorage,
-  { metadata, hasMetadataCopy }: ControlPlane,
+  { metadata, seen }: ControlPlane,
 ): Promise<void> {
-  const isHeld = (): boolean => unconfirmedRestore(metadata.image.configs) !== null
+  const { confirmation } = config
   const applyRetention = (): void => {
-    environment.options.setAsideRetentionMs =
-      isHeld() || config.awaitsNodes ? -1 : config.get('milena.set.aside.retention.ms')
+    const mayExpire = confirmation.mayDelete('set-aside records')
+    environment.options.setAsideRetentionMs = mayExpire ? config.get('milena.set.aside.retention.ms') : -1
   }
   applyRetention()
   config.onLogConfigChange(applyRetention)
   metadata.subscribe((_image, { deletedTopics }) => {
-    applyRetention()
-    if (deletedTopics.length === 0 || isHeld()) return
+    if (deletedTopics.length === 0 || !confirmation.mayDelete('stray logs')) return
     const deleted = new Set(deletedTopics.map(({ id }) => id))
     for (const { setAside } of directories) setAside.removeTopics((topicId) => deleted.has(topicId))
   })
   const hasTopic = (topicId: string): boolean => metadata.image.topics.byId(topicId) !== undefined
-  for (const { setAside } of directories) await setAside.reconcile(hasTopic, !isHeld() && hasMetadataCopy)
+  const areDeleted = seen.isContinuous && confirmation.mayDelete('stray logs')
+  for (const { setAside } of directories) await setAside.reconcile(hasTopic, areDeleted)
 }
 
 /** A segment swap that waits for disk space or file descriptors ends only when its log is closed. */

@@ -13,12 +13,11 @@ import { topicNotes } from '../metadata/controller-notes.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { DISTANT_PRODUCER_IDS } from '../metadata/mirrored-topics.ts'
 import {
+  isRehearsal,
   isUnconfirmed,
   PRODUCER_ID_GAP,
-  REHEARSAL,
   RestoreError,
   restoreProgress,
-  unconfirmedRestore,
 } from '../metadata/restore-progress.ts'
 import type { Restore, Restored } from '../tiering/restore/restore.ts'
 import type { Tiering } from '../tiering/tiering.ts'
@@ -93,13 +92,12 @@ function wasRestored({ topics, configs, nextProducerId }: MetadataImage): boolea
 /** Runs before the registration, because a restore cannot go on once a second node has registered. */
 export function refuseDuringRestore({ config, nodeId }: NodeSetup, { metadata, activeController }: ControlPlane): void {
   const { image } = metadata
-  const isRehearsal = unconfirmedRestore(image.configs) === REHEARSAL
-  if (isRehearsal && !config.get('milena.remote.read.only')) {
+  if (isRehearsal(image.configs) && !config.get('milena.remote.read.only')) {
     throw new RestoreError(
       'this data is that of a rehearsal: set milena.remote.read.only=true, or use empty directories',
     )
   }
-  if (!isRehearsal && config.get('milena.remote.read.only') && image.topics.size > 0) {
+  if (!isRehearsal(image.configs) && config.get('milena.remote.read.only') && image.topics.size > 0) {
     throw new RestoreError('milena.remote.read.only needs empty directories, and no cluster to join')
   }
   if (restoreProgress(image) === null && !(wantsRestore(config) && image.topics.size === 0)) return

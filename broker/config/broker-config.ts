@@ -8,13 +8,13 @@
 import { getOrCreate } from '../../host/memory/maps.ts'
 import { nodeOf } from '../../protocol/broker-ids.ts'
 import type { AutomaticMoves } from '../../protocol/controller-notes.ts'
-import { AUDIT_TOPIC, CATALOG_TOPIC, isInternalTopic, MOVES_TOPIC } from '../../protocol/internal-topics.ts'
-import { type LogConfig, withHold } from '../../storage/log/log-config.ts'
-import { automaticMoves, notesIn } from '../metadata/controller-notes.ts'
+import { AUDIT_TOPIC, CATALOG_TOPIC, MOVES_TOPIC } from '../../protocol/internal-topics.ts'
+import type { LogConfig } from '../../storage/log/log-config.ts'
+import { automaticMoves } from '../metadata/controller-notes.ts'
 import { delayTargetOf, hasInlet, inletName, isQueueTopic } from '../metadata/derived-topics.ts'
 import { isHistory } from '../metadata/history.ts'
 import { ConfigsImage, RESOURCE } from '../metadata/image.ts'
-import { isBeingRestored, isSetBack, unconfirmedRestore } from '../metadata/restore-progress.ts'
+import { isBeingRestored } from '../metadata/restore-progress.ts'
 import { auditLogConfig } from './audit-log-config.ts'
 import {
   type BrokerConfigName,
@@ -27,6 +27,7 @@ import {
 } from './broker-configs.ts'
 import { usesBucket } from './bucket.ts'
 import { type ConfigRow, configFault, parseConfig, splitList } from './config-row.ts'
+import { Confirmation, type Subject } from './confirmation.ts'
 import { isCordoned } from './cordoned-log-dirs.ts'
 import { derivedLogConfig } from './derived-log-config.ts'
 import { usesEtcd } from './etcd.ts'
@@ -43,14 +44,12 @@ export type LogConfigListener = (topics: readonly string[] | null) => void
 
 const SECURITY_KEY = /(^|\.)(ssl|sasl|reauth)\./
 
-/** assembly/lone-start.ts explains the states. */
-export type StartState = 'alone' | 'incomplete' | 'confirmed'
-
-/** Why a node admits no clients. */
-export const LONE_START = 'this node has started alone: start the others, or run milena metadata confirm'
-
 export class BrokerConfig {
   readonly nodeId: number
+  readonly confirmation = new Confirmation(
+    () => this.#configs,
+    () => this.#changeBroker(),
+  )
   readonly #staticValues: Map<string, string>
   readonly #givenNames: ReadonlySet<string>
   #configs = new ConfigsImage()
@@ -59,8 +58,6 @@ export class BrokerConfig {
   #defaultLogConfig: LogConfig | undefined
   #dynamicValues: ReadonlyMap<string, string> | undefined
   readonly #logConfigListeners: LogConfigListener[] = []
-  #isAdopting = false
-  #startState: StartState = 'confirmed'
 
   /** `properties` have passed checkProperties. */
   constructor(properties: Properties = {}) {
@@ -205,79 +202,36 @@ export class BrokerConfig {
   /** The settings of a topic's logs. The object stays the same until a change. */
   logConfigFor(topic: string): LogConfig {
     const own = this.topicConfigs(topic)
-    if (own.size === 0 && topic !== AUDIT_TOPIC && !this.#isAdopting && !this.awaitsNodes) {
+    if (own.size === 0 && topic !== AUDIT_TOPIC && this.confirmation.mayDelete('records', topic)) {
       this.#defaultLogConfig ??= this.#logConfigOf(own)
       return this.#defaultLogConfig
     }
     let config = this.#logConfigs.get(topic)
     if (config === undefined) {
-      config = this.confirmedLogConfigFor(topic)
-      // The internal topics have always had their cleanup policy. No ISR of old metadata can be trusted.
-      const isSetBack = this.#isTopicSetBack(topic)
-      const compaction = isSetBack && !isInternalTopic(topic) ? 0 : undefined
-      if (this.awaitsConfirmation(topic)) config = withHold(config, { reason: 'restore', compaction })
-      if (isSetBack) config = { ...config, uncleanLeaderElectionEnable: false }
-      if (this.awaitsNodes) {
-        config = { ...config, holds: [...config.holds, { reason: 'alone', retention: 0, compaction: 0 }] }
-      }
+      config = this.confirmation.restrict(this.confirmedLogConfigFor(topic), topic)
       this.#logConfigs.set(topic, config)
     }
     return config
   }
 
-  /** The topic comes from a restore that is not confirmed, so the broker deletes none of its records by itself. */
-  awaitsConfirmation(topic: string): boolean {
-    if (this.#isAdopting) return true
-    const { isRestored = false, isUnconfirmed = false } = notesIn(this.topicConfigs(topic))
-    return isUnconfirmed || (isRestored && unconfirmedRestore(this.#configs) !== null)
-  }
-
-  /** The metadata may be older than the data, so a topic that it lacks need not have been deleted. */
-  get isSetBack(): boolean {
-    return this.#isAdopting || isSetBack(this.#configs)
-  }
-
-  /** The topic's records may have been written under later settings than the metadata has. */
-  hasOldSettings(topic: string): boolean {
-    return this.awaitsNodes || this.#isTopicSetBack(topic)
-  }
-
-  #isTopicSetBack(topic: string): boolean {
-    return this.isSetBack && this.awaitsConfirmation(topic)
-  }
-
-  onSetBackConfirmed(listener: () => void): void {
-    let wasSetBack = this.isSetBack
+  /** Calls `listener` whenever a hold on the subject has ended. */
+  onDeletable(subject: Subject, listener: () => void): void {
+    let wasHeld = !this.confirmation.mayDelete(subject)
     this.onLogConfigChange(() => {
-      if (wasSetBack && !this.isSetBack) listener()
-      wasSetBack = this.isSetBack
+      const isHeld = !this.confirmation.mayDelete(subject)
+      if (wasHeld && !isHeld) listener()
+      wasHeld = isHeld
     })
   }
 
-  /** While this is on, the node acts as after a set-back, whatever the metadata says. */
-  setAdopting(isAdopting: boolean): void {
-    this.#isAdopting = isAdopting
-    this.#changeBroker()
-  }
-
-  /** Neither the other nodes nor the operator have confirmed the metadata since this start. */
-  get awaitsNodes(): boolean {
-    return this.#startState !== 'confirmed'
-  }
-
   get admitsClients(): boolean {
-    if (!this.awaitsNodes) return true
+    const { startState } = this.confirmation
+    if (startState === 'confirmed') return true
     if (this.get('milena.lone.start.wait.all')) return false
-    return this.#startState !== 'alone' || !this.get('milena.lone.start.wait')
+    return startState !== 'alone' || !this.get('milena.lone.start.wait')
   }
 
-  setStartState(state: StartState): void {
-    const { awaitsNodes } = this
-    this.#startState = state
-    if (this.awaitsNodes !== awaitsNodes) this.#changeBroker()
-  }
-
-  /** As `logConfigFor`, but with all that an unconfirmed restore turns off. */
+  /** As `logConfigFor`, but with all that unconfirmed metadata turns off. */
   confirmedLogConfigFor(topic: string): LogConfig {
     const own = this.topicConfigs(topic)
     const valuesOf = (name: string) => this.topicValues(this.topicConfigs(name))

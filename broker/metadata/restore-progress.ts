@@ -25,6 +25,8 @@ export const SET_BACK = 'set-back'
 export const unconfirmedRestore = (configs: ConfigsImage): string | null =>
   configs.of(RESOURCE.broker, '').get(UNCONFIRMED) ?? null
 
+export const isRehearsal = (configs: ConfigsImage): boolean => unconfirmedRestore(configs) === REHEARSAL
+
 /** A rehearsal cannot be confirmed, so it does not count. */
 export function isUnconfirmed(configs: ConfigsImage): boolean {
   const marker = unconfirmedRestore(configs)

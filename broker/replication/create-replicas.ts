@@ -5,7 +5,6 @@ import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataImage } from '../metadata/image.ts'
-import { unconfirmedRestore } from '../metadata/restore-progress.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
 import { connectEarlierProducers } from './earlier-producers.ts'
@@ -48,7 +47,7 @@ export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
     assignReplicas: (assigned) => channel.send('AssignReplicasToDirs', { ...sender(), directories: assigned }),
     isCordoned: (path) => config.isCordoned(path),
     moveBytesPerSecond: () => config.rate('replica.alter.log.dirs.io.max.bytes.per.second'),
-    isRestored: () => unconfirmedRestore(metadata.image.configs) !== null,
+    isRestored: () => !config.confirmation.mayDelete('stray logs'),
     metadataVersion: () => metadata.image.metadataVersion,
     isControllerKafka: () => channel.isKafka === true,
   })

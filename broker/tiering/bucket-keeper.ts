@@ -12,7 +12,7 @@ import { Task } from '../../host/scheduling/task.ts'
 import { BackupError } from '../../protocol/backups.ts'
 import { LeaderTask } from '../coordinator/catalog/leader-task.ts'
 import { awaitsUpgrade } from '../metadata/features.ts'
-import { keeperEpochOf, unconfirmedRestore } from '../metadata/restore-progress.ts'
+import { keeperEpochOf } from '../metadata/restore-progress.ts'
 import { Collector, censusOf } from './collector.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
 import { Deletions } from './deletions.ts'
@@ -233,7 +233,7 @@ export class BucketKeeper {
   }
 
   async #round(requests: PromiseWithResolvers<RestorePoint> | null, epoch: number | null): Promise<number> {
-    const { host, config, catalog, metadata } = this.#context
+    const { host, config, catalog } = this.#context
     await catalog.sync()
     if (!this.#task.isActive) throw deposed()
     const { isBackup } = scopeOf(this.#context)
@@ -257,8 +257,8 @@ export class BucketKeeper {
       await this.deletions.sweep(OWNER_PREFIX, (key) => isOutdatedMarker(key, this.#marker!))
       await this.deletions.sweep(keyOf(''), (key) => writer.isDropped(key))
     }
-    if (config.awaitsNodes || unconfirmedRestore(metadata.image.configs) !== null) this.#hasDeletionsLeft = false
-    else await this.#endedInstances.collect()
+    if (config.confirmation.mayDelete('bucket objects')) await this.#endedInstances.collect()
+    else this.#hasDeletionsLeft = false
     if (this.#hasDeletionsLeft) {
       const referred = await references.referred()
       await packs.collect(this.#marker!, referred.packs, this.deletions)

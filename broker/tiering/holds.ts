@@ -33,11 +33,11 @@ export async function limitInherited(context: TieringContext, client: KafkaClien
  */
 export function holdUntilAdopted(context: TieringContext): Task {
   const { host, config, ownership } = context
-  config.setAdopting(true)
+  config.confirmation.setAdopting(true)
   const step = async (): Promise<null> => {
     await ownership.verify()
     await catchUp(context)
-    if (!task.isStopped) config.setAdopting(false)
+    if (!task.isStopped) config.confirmation.setAdopting(false)
     return null
   }
   const log = (error: unknown): void => {

@@ -266,7 +266,7 @@ export class TieredLeader {
     if (this.#claimedEpoch !== partition.leaderEpoch || this.manifest === undefined) await this.#claim()
     const values = this.#values
     const isDisabled = !partition.log.config.isTiered && values['remote.log.delete.on.disable']
-    if (isDisabled && !config.hasOldSettings(partition.topic)) await this.#writer.disable()
+    if (isDisabled && config.confirmation.mayDelete('disowned records', partition.topic)) await this.#writer.disable()
     if (this.#task.isStopped) return null
     if (this.manifest === undefined) {
       if (partition.log.config.isTiered) return 0

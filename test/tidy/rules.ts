@@ -283,6 +283,34 @@ export const oldFormatsHidden: Rule = (file) =>
     ? []
     : linesWith(codeOf(file), magicByte).map((line) => `${file.path}:${line}: only batch readers test the magic byte`)
 
+/** None of these deletes anything. All others ask `mayDelete`. */
+const confirmationReaders: readonly string[] = [
+  // The state, and those who change it
+  'broker/config/confirmation.ts',
+  'broker/metadata/restore-progress.ts',
+  'broker/assembly/lone-start.ts',
+  'broker/api/handlers/operator/confirm-restore.ts',
+  'broker/tiering/holds.ts',
+  'service/instances/runtime/backup-watch.ts',
+  // Elections, placement and admission
+  'broker/controller',
+  'broker/config/broker-config.ts',
+  'broker/replication/replica-manager.ts',
+  'service/instances/runtime/restoration.ts',
+  // Reports
+  'broker/assembly/tiering.ts',
+  'broker/config/unusable-settings.ts',
+  'broker/metrics',
+  'broker/problems',
+  'broker/tiering/operations/backups.ts',
+]
+const confirmationFlag = /\b(awaitsNodes|startState|isSetBack|unconfirmedRestore)\b|\bisUnconfirmed\(/
+
+export const oneDeletionRule: Rule = (file) =>
+  !/^(storage|broker|service)\//.test(file.path) || confirmationReaders.some((area) => isWithin(file.path, area))
+    ? []
+    : linesWith(codeOf(file), confirmationFlag).map((line) => `${file.path}:${line}: ask mayDelete`)
+
 const maxLineLength = 120
 
 export const lineLengths: Rule = (file) =>

@@ -16,6 +16,7 @@ import {
   noRawMarkup,
   nothingUnfinished,
   oldFormatsHidden,
+  oneDeletionRule,
   oneScheduler,
   type Rule,
   releasesByNumber,
@@ -44,6 +45,7 @@ holds('only the host touches time, timers, randomness and the process', noMachin
 holds('only the batch readers and codecs know the old message formats', oldFormatsHidden)
 holds('jobs, retries and time limits use the shared mechanisms', sharedMechanisms)
 holds('only the scheduler divides the time of a turn', oneScheduler)
+holds('only mayDelete decides what unconfirmed metadata holds back', oneDeletionRule)
 holds('releases are named by their numbers', releasesByNumber)
 holds('lines are within 120 columns', lineLengths)
 holds('every file opens by saying what it is', headComment)
@@ -118,6 +120,9 @@ t.test('the rules see what they forbid', async (t) => {
   }
   for (const code of ['const SLICE_MS = 2', 'await sleep(host.timers, 0)', 'timers.endOfTurn(resolve)']) {
     for (const path of ['broker/a.ts', 'host/real/a.ts']) t.ok(complains(oneScheduler, path, code))
+  }
+  for (const code of ['confirmation.awaitsNodes', 'isSetBack(configs)', 'unconfirmedRestore(c)', 'isUnconfirmed(c)']) {
+    t.ok(complains(oneDeletionRule, 'broker/tiering/a.ts', code))
   }
   t.ok(complains(releasesByNumber, 'a.ts', `// Release ${'0123abcd'} lacks it.`))
   t.ok(complains(noRawMarkup, 'console/a.tsx', '<p dangerouslySetInnerHTML={html} />'))

@@ -35,10 +35,10 @@ export const milenaConfigs = {
     doc: 'File outside the data disks where the node lists its directories. A listed one that is empty stops a start.',
   }),
   'milena.lone.start.wait': boolean(false, {
-    doc: "Whether a cluster's first node admits only super users, and deletions wait until all nodes have started.",
+    doc: "Whether a cluster's first node admits only super users, and deletions wait for a majority without a limit.",
   }),
   'milena.lone.start.wait.all': boolean(false, {
-    doc: 'As milena.lone.start.wait, but the cluster admits only super users until all nodes have started.',
+    doc: 'As milena.lone.start.wait, but clients and deletions wait until all nodes have started.',
   }),
   'milena.node.certificate.host': string(null, {
     nonEmpty: true,

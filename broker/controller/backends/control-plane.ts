@@ -110,9 +110,8 @@ export class ControlPlane {
     return this.#hasOwnController && [...this.metadata.image.brokers.values()].every(({ id }) => id === nodeId)
   }
 
-  /** The node has its own copy of the metadata from before this start, and the metadata continues that copy. */
-  get hasMetadataCopy(): boolean {
-    return this.#backend.seen.isContinuous
+  get seen(): Pick<OpenBackend['seen'], 'isContinuous' | 'hasOwnCopy' | 'confirm'> {
+    return this.#backend.seen
   }
 
   get doubt(): string | null {

@@ -39,6 +39,8 @@ export interface CopyMark extends LogMark, HistoryPosition {
   readonly controllers?: string | undefined
   /** On etcd: the keys from which it came. */
   readonly etcdPrefix?: string | undefined
+  /** The broker had no copy of this metadata, and took this one before anybody had confirmed the metadata. */
+  readonly isBorrowed?: true | undefined
 }
 
 export interface StoredCopy {

@@ -58,6 +58,9 @@ export class SeenMetadata implements Seen {
   readonly #copy: DelayedFile
   readonly #positions: readonly DelayedFile[]
   #hasAdopted = false
+  /** Otherwise a restart would let an empty node vouch for whatever metadata it has found. */
+  #isBorrowed: boolean
+  #last: { readonly image: MetadataImage; readonly mark: CopyMark } | null = null
 
   /** `isController`: the metadata log is on this node. Such a node writes its position only with its copy. */
   constructor({ hostOf, nodeId, shutdownHooks }: Node, storage: Storage, isController = false) {
@@ -69,6 +72,7 @@ export class SeenMetadata implements Seen {
     const { copy, applied } = this.#readFiles()
     this.copied = copy?.mark ?? null
     this.applied = applied
+    this.#isBorrowed = copy === null || copy.mark.isBorrowed === true
     const positionDelayMs = isController ? MIN_DELAY_MS : POSITION_DELAY_MS
     this.#copy = new DelayedFile(host, storage.first, isController ? CONTROLLER_COPY : METADATA_COPY, MIN_DELAY_MS)
     this.#positions = storage.directories.map((one) => new DelayedFile(host, one, METADATA_POSITION, positionDelayMs))
@@ -84,6 +88,18 @@ export class SeenMetadata implements Seen {
     return `this node's copy of the metadata ends at offset ${this.copied.endOffset}`
   }
 
+  /** The metadata continues a copy that the broker had before its start, and that was once confirmed. */
+  get hasOwnCopy(): boolean {
+    return this.isContinuous && !this.#isBorrowed
+  }
+
+  /** The other nodes or the operator have confirmed the metadata, so the copy counts as this broker's own. */
+  confirm(): void {
+    if (!this.#isBorrowed) return
+    this.#isBorrowed = false
+    if (this.#last !== null) this.#writeCopy(this.#last.image, this.#last.mark)
+  }
+
   /** The first call must come before any log is opened, and may throw DiskError. */
   update(image: MetadataImage, mark: LogMark & Pick<CopyMark, 'controllers' | 'etcdPrefix'>): void {
     if (!this.#hasAdopted) this.#adopt(image)
@@ -91,13 +107,18 @@ export class SeenMetadata implements Seen {
     const seen = { ...mark, ...positionOf(image), clusterId: this.#storage.clusterId, brokerId: this.#brokerId }
     this.copied = seen
     this.applied = seen
-    this.#copy.update(() => copyOf(this.#host, image, seen))
+    this.#writeCopy(image, seen)
     for (const file of this.#positions) file.update(async () => ({ mark: seen, snapshot: new Uint8Array(0) }))
   }
 
   /** Resolves when the last update is on disk, or its failure is logged. */
   async flush(): Promise<void> {
     await Promise.all([this.#copy, ...this.#positions].map((file) => file.flush()))
+  }
+
+  #writeCopy(image: MetadataImage, mark: CopyMark): void {
+    this.#last = { image, mark }
+    this.#copy.update(() => copyOf(this.#host, image, { ...mark, isBorrowed: this.#isBorrowed || undefined }))
   }
 
   #readFiles() {

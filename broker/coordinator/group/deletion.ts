@@ -106,7 +106,7 @@ export function deleteOffsetsOfTopics(machine: GroupMachine, topics: readonly st
   return { records, inPieces: true, refused: () => {} }
 }
 
-/** For new topics. After the metadata was set back, an offset without a topic id may be that of an earlier topic. */
+/** For new topics. While the metadata is unconfirmed, an offset without a topic id may be that of an earlier topic. */
 export function deleteOffsetsWithoutId({ offsets }: GroupMachine, topics: readonly string[]): GroupOutcome {
   const names = new Set(topics)
   const records = [...offsets.groupsWith(names)].flatMap((groupId) =>
@@ -124,7 +124,7 @@ export function deleteOffsetsWithoutId({ offsets }: GroupMachine, topics: readon
  */
 export function deleteOffsetsOfLostTopics(machine: GroupMachine): GroupOutcome {
   const { offsets, topics, groups, host } = machine
-  if (machine.config.isSetBack) return NOTHING
+  if (!machine.config.mayDeleteUnknown) return NOTHING
   const records: GroupRecord[] = []
   const lost = new Set<string>()
   for (const groupId of groups.keys()) {

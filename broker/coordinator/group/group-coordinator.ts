@@ -95,10 +95,10 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
   }
 
   onTopicsCreated(names: readonly string[]): void {
-    if (this.config.isSetBack) this.runOnAllOnceLoaded((machine) => deleteOffsetsWithoutId(machine, names))
+    if (!this.config.mayDeleteUnknown) this.runOnAllOnceLoaded((machine) => deleteOffsetsWithoutId(machine, names))
   }
 
-  onSetBackConfirmed(): void {
+  onMetadataConfirmed(): void {
     this.runOnAllOnceLoaded(deleteOffsetsOfLostTopics)
   }
 

@@ -40,7 +40,7 @@ export function createGroupServices(dependencies: CoordinatorDependencies): Grou
     groups.onTopicsChanged([...changed, ...delta.deletedTopics.map(({ name }) => name)])
     if (delta.deletedTopics.length > 0) groups.onTopicsDeleted(delta.deletedTopics.map(({ name }) => name))
   })
-  config.onSetBackConfirmed(() => groups.onSetBackConfirmed())
+  config.onDeletable('state of unknown topics', () => groups.onMetadataConfirmed())
   const topic = new InternalTopic(
     GROUP_TOPIC,
     host.logger,

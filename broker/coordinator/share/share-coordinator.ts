@@ -48,8 +48,8 @@ export interface ShareCoordinatorOptions {
   readonly config: ShareStateConfig
   readonly partitionCount: () => number
   readonly hasPartition: PartitionCheck
-  /** The metadata may be older than the data, so a topic that it lacks need not have been deleted. */
-  readonly isSetBack: () => boolean
+  /** Whether a topic that the metadata lacks is known to be deleted. */
+  readonly mayDeleteUnknown: () => boolean
   readonly epochs: PartitionEpochs
   readonly writeTimeoutMs: () => number
   readonly compression: () => Codec
@@ -83,13 +83,13 @@ export class ShareCoordinator extends CoordinatorRuntime<ShareMachine, ShareReco
     this.shard(index)?.runOnceLoaded((machine) => this.#deleteUnknown(machine))
   }
 
-  onSetBackConfirmed(): void {
+  onMetadataConfirmed(): void {
     this.runOnAllOnceLoaded((machine) => this.#deleteUnknown(machine))
   }
 
   #deleteUnknown(machine: ShareMachine): ShareOutcome {
-    const { hasPartition, isSetBack } = this.#options
-    return deleteStates(machine, ({ topicId, partition }) => !hasPartition(topicId, partition) && !isSetBack())
+    const { hasPartition, mayDeleteUnknown } = this.#options
+    return deleteStates(machine, ({ topicId, partition }) => !hasPartition(topicId, partition) && mayDeleteUnknown())
   }
 
   /** Deletes the share state of deleted topics. */

@@ -50,7 +50,7 @@ export function createShareStateServices(dependencies: CoordinatorDependencies):
     },
     partitionCount: () => metadata.image.topics.byName(SHARE_TOPIC)?.partitions.length ?? 0,
     hasPartition: (topicId, partition) => metadata.image.topics.byId(topicId)?.partitions[partition] !== undefined,
-    isSetBack: () => config.isSetBack,
+    mayDeleteUnknown: () => config.confirmation.mayDelete('state of unknown topics'),
     epochs: new PartitionEpochs(dependencies),
     writeTimeoutMs: () => config.get('share.coordinator.write.timeout.ms'),
     compression: () => CODECS[config.get('share.coordinator.state.topic.compression.codec')] ?? 'none',
@@ -59,7 +59,7 @@ export function createShareStateServices(dependencies: CoordinatorDependencies):
   metadata.subscribe((_image, delta) => {
     if (delta.deletedTopics.length > 0) coordinator.onTopicsDeleted(new Set(delta.deletedTopics.map(({ id }) => id)))
   })
-  config.onSetBackConfirmed(() => coordinator.onSetBackConfirmed())
+  config.onDeletable('state of unknown topics', () => coordinator.onMetadataConfirmed())
   const pruning = new Task(host, () => {
     pruneStateLogs(dependencies, coordinator)
     return config.get('share.coordinator.state.topic.prune.interval.ms')

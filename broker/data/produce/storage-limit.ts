@@ -139,9 +139,9 @@ export class StorageLimit {
     const { configs } = this.#options.metadata.image
     const isDeletable = ({ topic, config }: Log) =>
       config.cleanupPolicy.includes('delete') && !isInternalTopic(topic) && delayTargetOf(configs, topic) === null
-    // Under these holds, the limit and its policy may come from old metadata.
-    const isHeld = ({ config }: Log) =>
-      !config.isTiered && config.holds.some(({ reason }) => reason === 'restore' || reason === 'alone')
+    // The limit and its policy may come from old metadata. A tiered log loses only what the bucket has.
+    const isHeld = ({ topic, config }: Log) =>
+      !config.isTiered && !this.#options.config.confirmation.mayDelete('records', topic)
     const pieces = logs.filter((log) => isDeletable(log) && !isHeld(log)).flatMap(piecesOf)
     const endOffsets = new Map<Log, number>()
     let size = 0

@@ -97,7 +97,7 @@ export class PartitionCopy {
 
   /** The topic may have been promoted after this metadata, and then has records that the source never had. */
   get #keepsRecords(): boolean {
-    return this.#context.config.hasOldSettings(this.partition.topic)
+    return !this.#context.config.confirmation.mayDelete('disowned records', this.partition.topic)
   }
 
   get #notes(): PartitionNotes {

@@ -1,6 +1,6 @@
 // Brokers that are down, cannot serve clients, or have no controller.
 
-import { LONE_START } from '../../config/broker-config.ts'
+import { LONE_START } from '../../config/confirmation.ts'
 import { FAULTS, faultTextsOf } from '../../metadata/broker-health.ts'
 import { CLUSTER, type Condition, check, type Finding, nodeSubject } from '../condition.ts'
 import type { ProblemSources } from '../sources.ts'

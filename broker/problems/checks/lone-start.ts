@@ -6,7 +6,7 @@ const WAIT = {
   remedy:
     'Start the other nodes. If they are gone for good, check the topics, users and ACLs, and run ' +
     '`milena metadata confirm` as a super user.',
-  manual: 'guides/recover-the-metadata.md#a-node-that-starts-alone',
+  manual: 'guides/cluster.md#a-node-that-starts-alone',
 }
 
 /** It fails /readyz, so brokers.ts finds it. */
@@ -30,7 +30,7 @@ export const loneStart = check({
   },
   start: ({ config, nodeId }) =>
     function* () {
-      if (!config.awaitsNodes || !config.admitsClients) return
+      if (!config.confirmation.awaitsNodes || !config.admitsClients) return
       yield { name: 'lone_node_holds_deletions', subject: nodeSubject(nodeId) }
     },
 })

@@ -128,7 +128,8 @@ export class KeyMaintenance {
     const { image } = metadata
     const topic = image.topics.byId(entry.key)
     if (topic === undefined) {
-      const isDeleted = image.offset > entry.value.metadataOffset && !config.isSetBack && !config.awaitsNodes
+      const isDeleted =
+        image.offset > entry.value.metadataOffset && config.confirmation.mayDelete('state of unknown topics')
       if (isDeleted) await catalog.write([remove(DATA_KEYS, entry.key, entry.revision)])
       return
     }

@@ -6,7 +6,7 @@ import { retry } from '../../../host/scheduling/retry.ts'
 import { BackupError, type BackupResults, type BackupStatus } from '../../../protocol/backups.ts'
 import { CATALOG_TOPIC, isInternalTopic } from '../../../protocol/internal-topics.ts'
 import { bool, bytes, string, versions } from '../../../protocol/schema.ts'
-import { isUnconfirmed, REHEARSAL, unconfirmedRestore } from '../../metadata/restore-progress.ts'
+import { isRehearsal, isUnconfirmed } from '../../metadata/restore-progress.ts'
 import { privateCall } from '../../network/peers/private-calls.ts'
 import { type BucketKeeper, intervalOf } from '../bucket-keeper.ts'
 import { type BackupCheck, checkStatus } from '../check/backup-check.ts'
@@ -93,7 +93,7 @@ export class Backups {
 
   get restore(): BackupStatus['restore'] {
     const { configs } = this.#context.metadata.image
-    return unconfirmedRestore(configs) === REHEARSAL ? 'rehearsal' : isUnconfirmed(configs) ? 'unconfirmed' : null
+    return isRehearsal(configs) ? 'rehearsal' : isUnconfirmed(configs) ? 'unconfirmed' : null
   }
 
   async status(): Promise<BackupStatus> {

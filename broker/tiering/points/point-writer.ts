@@ -150,7 +150,9 @@ export class PointWriter {
 }
 
 export function keepingOf({ host, config, metadata }: TieringContext): Keeping {
-  const marker = config.awaitsNodes ? SET_BACK : inheritedMarker(metadata.image.configs)
+  const marker = config.confirmation.mayDelete('new restore points')
+    ? inheritedMarker(metadata.image.configs)
+    : SET_BACK
   return {
     nowMs: earliestTime(host.clock),
     backupRetentionMs: config.get('milena.backup.retention.ms'),

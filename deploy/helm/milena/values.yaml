@@ -51,7 +51,7 @@ spread:
 stopWaitSeconds: 300
 
 # After all brokers were down, the first to start is not ready until a second has accepted its metadata, which could
-# have old ACLs, and retention waits for all brokers. This applies from three replicas on. With auto, a new release
+# have old ACLs, and retention waits for a majority. This applies from three replicas on. With auto, a new release
 # waits, and an upgrade changes nothing.
 loneStartWait: auto
 

@@ -44,9 +44,9 @@ export class BackupWatch {
       await catalog.write([check(INSTANCES, this.#id, entry.revision), write])
     }
     const { restore } = entry.value
-    if (restore !== undefined && !restore.isAlone && !isUnconfirmed(metadata.image.configs))
-      await this.#confirm(entry.value)
-    return isWanted ? config.get('remote.log.manager.task.interval.ms') : null
+    const isDue = restore !== undefined && !restore.isAlone && !isUnconfirmed(metadata.image.configs)
+    if (isDue && config.confirmation.mayDelete('safeguards of instances')) await this.#confirm(entry.value)
+    return isWanted || isDue ? config.get('remote.log.manager.task.interval.ms') : null
   }
 
   async #examine(instance: Instance): Promise<InstanceBackup> {

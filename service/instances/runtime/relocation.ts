@@ -66,8 +66,8 @@ export class Relocation {
     const sinceMs = this.#downSinceMs.get(nodeId)
     const canHandOver = state === 'running' && report?.servesWhileLeaving === true
     if (sinceMs === undefined) return canHandOver && isDrained(services, nodeId)
-    // A successor would end the instance's wait for a broker that may have newer metadata.
-    if (services.config.awaitsNodes) return false
+    // Without the absent broker, the instance would stop waiting for its metadata.
+    if (!services.config.confirmation.mayDelete('safeguards of instances')) return false
     const delayMs = services.config.get('milena.auto.balance.delay.ms')
     const isRemoved = !services.metadata.image.brokers.has(nodeId)
     return services.host.clock.monotonic() - sinceMs >= (isRemoved ? Math.min(delayMs, REMOVED_AFTER_MS) : delayMs)

@@ -57,7 +57,7 @@ t.test('on a node that has started alone, the confirmation of a topic shows what
   const cluster = await backedUp({}, 60_000)
   await beginRestore(cluster, 'copy')
   await untilServed(cluster)
-  cluster.nodes.services(1).config.setStartState('alone')
+  cluster.nodes.services(1).config.confirmation.setStartState('alone')
   await cluster.configure({ 'retention.ms': '1000' })
   t.has(await ask(cluster, 'pending'), { awaitsNodes: true, topics: [{ name: TOPIC, expiredCount: 3 }] })
 })

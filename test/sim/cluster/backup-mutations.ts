@@ -74,9 +74,9 @@ export const BACKUP_MUTATIONS = {
     ...backup(['atLeastOnce'], ['refusedTopics']),
   },
   'backup: retention waits for the confirmation': {
-    file: 'broker/config/broker-config.ts',
-    original: "config = withHold(config, { reason: 'restore', compaction })",
-    broken: 'void config',
+    file: 'broker/config/confirmation.ts',
+    original: 'withHold(config, { reason: doubt, compaction })',
+    broken: 'config',
     ...backup(['atLeastOnce'], ['preferredElection']),
   },
   'backup: inherited points stay until the confirmation': {

@@ -14,7 +14,7 @@ import type { TopicImage } from '../../../metadata/image.ts'
 import {
   CHANGE_FILL,
   type FillChange,
-  REHEARSAL,
+  isRehearsal,
   topicsToFill,
   UNCONFIRMED,
   unconfirmedRestore,
@@ -33,33 +33,34 @@ export async function confirmRestore(services: Services): Promise<null> {
     await alterConfigs(client, topicResource(name), { [CHANGE_FILL]: JSON.stringify(change) })
   }
   await alterConfigs(client, { type: 'broker', name: '' }, { [UNCONFIRMED]: null })
-  services.config.setStartState('confirmed')
+  services.config.confirmation.setStartState('confirmed')
   return null
 }
 
 /** null if nothing awaits a confirmation. Rejects as the methods of Backups. */
 export async function pendingDeletions(services: Services): Promise<PendingDeletions | null> {
-  const { config, metadata, catalog, tiering } = services
+  const { metadata, catalog, tiering } = services
+  const { confirmation } = services.config
   checkConfirmable(services)
   const held = heldTopics(services)
   const isOfTopics = unconfirmedRestore(metadata.image.configs) === null
   if (isOfTopics && !held.some(({ name }) => topicNotes(metadata.image.configs, name).isUnconfirmed)) {
-    if (!config.awaitsNodes) return null
+    if (!confirmation.awaitsNodes) return null
     const topics = await overLimits(services, [...metadata.image.topics.values()], undefined)
     return { topics, deletedTopics: [], points: [], awaitsNodes: true }
   }
-  if (config.isSetBack) await catalog.sync()
+  if (confirmation.isSetBack) await catalog.sync()
   if (tiering?.backups === null) throw new BackupError('the broker is still starting')
   const bucket = await tiering?.backups.inherited()
   const instances = heldInstances(services)
   return {
-    topics: await overLimits(services, config.awaitsNodes ? [...metadata.image.topics.values()] : held, bucket),
-    deletedTopics: config.isSetBack ? [] : [...(bucket?.absentTopics.values() ?? [])],
+    topics: await overLimits(services, confirmation.awaitsNodes ? [...metadata.image.topics.values()] : held, bucket),
+    deletedTopics: confirmation.isSetBack ? [] : [...(bucket?.absentTopics.values() ?? [])],
     points: bucket?.points ?? [],
     ...(instances.length > 0 && { instances }),
-    ...(isOfTopics && config.awaitsNodes && { awaitsNodes: true }),
+    ...(isOfTopics && confirmation.awaitsNodes && { awaitsNodes: true }),
     ...(isOfTopics && { restoredTopics: held.map(({ name }) => name) }),
-    ...(config.isSetBack && { setBack: setBackDeletions(services, held, bucket) }),
+    ...(confirmation.isSetBack && { setBack: setBackDeletions(services, held, bucket) }),
   }
 }
 
@@ -76,7 +77,7 @@ async function overLimits(services: Services, held: readonly TopicImage[], bucke
 /** Nobody can have checked a topic that is not served yet, so an unfinished one needs a later confirmation. */
 function heldTopics({ config, metadata: { image } }: Services): TopicImage[] {
   const isHeld = (topic: TopicImage) =>
-    config.awaitsConfirmation(topic.name) &&
+    config.confirmation.doubtAbout('records', topic.name) === 'restore' &&
     !topicNotes(image.configs, topic.name).fill &&
     partitionsAwaitingReplicas({ image, config }, topic).length === 0
   return [...image.topics.values()].filter(isHeld)
@@ -97,7 +98,7 @@ function checkConfirmable({ config, metadata }: Services): void {
   if (isDownloading || downloadedTopics(image).some(lacksReplicas)) {
     throw new BackupError('the restore has not ended; see milena backups progress')
   }
-  if (unconfirmedRestore(metadata.image.configs) !== REHEARSAL) return
+  if (!isRehearsal(metadata.image.configs)) return
   throw new BackupError('this node is a rehearsal, which never changes the bucket')
 }
 

@@ -8,8 +8,8 @@ export interface GroupConfig {
   ownValues(groupId: string): ReadonlyMap<string, string>
   /** A server property. */
   get<Name extends BrokerConfigName>(name: Name): BrokerConfigValue<Name>
-  /** The metadata may be older than the data, so a topic that it lacks need not have been deleted. */
-  readonly isSetBack: boolean
+  /** Whether a topic that the metadata lacks is known to be deleted. */
+  readonly mayDeleteUnknown: boolean
 }
 
 export function groupConfigOf(config: BrokerConfig, ownValues: GroupConfig['ownValues']): GroupConfig {
@@ -18,8 +18,8 @@ export function groupConfigOf(config: BrokerConfig, ownValues: GroupConfig['ownV
     get(name) {
       return config.get(name)
     },
-    get isSetBack() {
-      return config.isSetBack
+    get mayDeleteUnknown() {
+      return config.confirmation.mayDelete('state of unknown topics')
     },
   }
 }

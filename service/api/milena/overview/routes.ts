@@ -83,7 +83,8 @@ function clusterOverview(
   const groups = [...latest.groups.values()].filter(({ id }) => visibility.shows('group', id))
   const settings = [...latest.reports].flatMap(([id, report]) => (report ? { id, isOn: report.backsUp } : []))
   const risks = [...backupRisks(backup && redacted(backup, isVisible), settings)]
-  if (backup === null && services.config.isSetBack) risks.unshift(UNCONFIRMED_RESTORE)
+  if (backup === null && services.config.confirmation.doubtAbout('state of unknown topics') === 'restore')
+    risks.unshift(UNCONFIRMED_RESTORE)
   return {
     cluster_id: services.clusterId,
     bootstrap_servers: live.flatMap(({ endPoints }) => endPoints.slice(0, 1).map(formatAddress)),

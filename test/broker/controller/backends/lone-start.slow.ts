@@ -3,6 +3,7 @@
 import '../../../../service/api/registry/listeners.ts'
 import t from 'tap'
 import { assemble } from '../../../../broker/assembly/assembly.ts'
+import { ControlPlane } from '../../../../broker/controller/backends/control-plane.ts'
 import { createAcls, deleteAcls } from '../../../../client/admin/acls.ts'
 import { callBackups } from '../../../../client/admin/backups.ts'
 import { connectWith } from '../../../../client/connection/stored-login.ts'
@@ -17,11 +18,12 @@ import { EtcdCluster } from './etcd/etcd-cluster.ts'
 const WAITS = { 'milena.lone.start.wait': 'true' }
 const WAITS_FOR_ALL = { 'milena.lone.start.wait.all': 'true' }
 const EAGER = { 'log.retention.check.interval.ms': '1000' }
+const EMPTY = { 'log.dirs': '/empty' }
 const SECURED = { ...plainListener('admin', 'ida'), ...AUTHORIZER, 'super.users': 'User:admin' }
 const HTTP = { 'milena.http.listeners': 'http://0.0.0.0:9644', 'milena.registry.listeners': 'http://0.0.0.0:8081' }
 const IDAS = [aclOf('allow ida alter cluster kafka-cluster')]
 
-const awaitsNodes = (cluster) => cluster.brokers.get(1).services.config.awaitsNodes
+const awaitsNodes = (cluster) => cluster.brokers.get(1).services.config.confirmation.awaitsNodes
 const callAs = (cluster, user, kind) => runAs(cluster, user, callBackups, kind)
 
 async function runAs({ simulation }, user, operation, argument) {
@@ -81,7 +83,68 @@ t.test('a node admits clients once a second one has started', async (t) => {
   await restartFirst(cluster)
   await t.rejects(callAs(cluster, 'ida', 'pending'), { kind: 'closed' })
   await cluster.start(2)
-  t.has(await callAs(cluster, 'ida', 'pending'), { awaitsNodes: true })
+  await cluster.simulation.runUntil(() => !awaitsNodes(cluster))
+  t.equal(await callAs(cluster, 'ida', 'pending'), null)
+})
+
+t.test('two empty nodes apply no revoked ACL, also after they have copied the metadata and restarted', async (t) => {
+  const cluster = await secured()
+  const backup = cluster.etcd.store.backup()
+  await runAs(cluster, 'admin', deleteAcls, IDAS)
+  for (const isRestart of [false, true]) {
+    await killAll(cluster)
+    if (!isRestart) cluster.etcd.store.restore(backup)
+    await restartFirst(cluster, EMPTY)
+    await cluster.start(2, EMPTY)
+    await cluster.simulation.run(10_000)
+    await t.rejects(callAs(cluster, 'ida', 'pending'), { kind: 'closed' })
+  }
+})
+
+// A capital letter stands for a node with its disk, a small one for an empty disk, and a dash for a dead node.
+const COLD_STARTS = {
+  ...{ a: 'confirmed', 'A-': 'alone', Ab: 'confirmed' },
+  ...{ 'AB-': 'confirmed', aBC: 'confirmed', 'Ab-': 'alone', 'aB-': 'alone', abc: 'confirmed' },
+  ...{ 'AB--': 'incomplete', 'ABC--': 'confirmed', 'aBCD-': 'confirmed', 'ABcd-': 'incomplete' },
+}
+
+for (const [nodes, expected] of Object.entries(COLD_STARTS)) {
+  t.test(`after a cold start as ${nodes}, the first node is ${expected}`, async (t) => {
+    const cluster = new EtcdCluster(WAITS)
+    await cluster.startAll([...nodes].map((_, index) => index + 1))
+    await killAll(cluster)
+    for (const [index, node] of [...nodes].entries()) {
+      const properties = node === node.toUpperCase() ? {} : EMPTY
+      if (node !== '-') await (index === 0 ? restartFirst(cluster, properties) : cluster.start(index + 1, properties))
+    }
+    await cluster.simulation.run(1000)
+    t.equal(cluster.brokers.get(1).services.config.confirmation.startState, expected)
+  })
+}
+
+t.test('a node with a new disk votes once its metadata has been confirmed', async (t) => {
+  const cluster = await EtcdCluster.withTopic(WAITS)
+  await cluster.stop(2)
+  await cluster.start(2, EMPTY)
+  await killAll(cluster)
+  await restartFirst(cluster)
+  await cluster.start(2, EMPTY)
+  await cluster.simulation.run(1000)
+  t.equal(awaitsNodes(cluster), false)
+})
+
+t.test('a node that has heard another refuse the metadata does not vote for it', async (t) => {
+  const cluster = await SimulatedCluster.start(3, WAITS)
+  await killAll(cluster)
+  let doubt: string | null = 'refused'
+  const original = Object.getOwnPropertyDescriptor(ControlPlane.prototype, 'doubt')
+  Object.defineProperty(ControlPlane.prototype, 'doubt', { get: () => doubt })
+  t.teardown(() => Object.defineProperty(ControlPlane.prototype, 'doubt', original))
+  await restartFirst(cluster)
+  doubt = null
+  await cluster.start(2)
+  await cluster.simulation.run(10_000)
+  t.equal(awaitsNodes(cluster), true)
 })
 
 t.test('two empty nodes that wait for all apply no revoked ACL, and the third refuses their metadata', async (t) => {
@@ -90,8 +153,8 @@ t.test('two empty nodes that wait for all apply no revoked ACL, and the third re
   await runAs(cluster, 'admin', deleteAcls, IDAS)
   await killAll(cluster)
   cluster.etcd.store.restore(backup)
-  await restartFirst(cluster, { 'log.dirs': '/empty' })
-  await cluster.start(2, { 'log.dirs': '/empty' })
+  await restartFirst(cluster, EMPTY)
+  await cluster.start(2, EMPTY)
   await t.rejects(cluster.start(3), /milena metadata recover/)
   await cluster.simulation.run(20_000)
   await t.rejects(callAs(cluster, 'ida', 'pending'), { kind: 'closed' })
@@ -110,34 +173,37 @@ t.test('nodes that wait for all admit clients when the last has started, or a su
   }
 })
 
-t.test('two nodes apply their retention only when the third has started, or the operator confirms', async (t) => {
-  const endings = [
-    (cluster) => cluster.start(3),
-    async ({ simulation }) => {
-      const client = await connectWith(simulation.node('client').host, ['node1:9092'], {}, { timeoutMs: 1000 })
-      await simulation.complete(callBackups(client, 'confirm')).finally(() => client.close())
-    },
-  ]
-  for (const endWait of endings) {
-    const cluster = new EtcdCluster(WAITS)
-    await cluster.startAll()
-    for (const id of [1, 2]) {
-      await createReplicated(await cluster.connect(id), `t${id}`, [id], { 'retention.ms': '1000' })
-      await cluster.simulation.run(500)
-      await (await cluster.connect(id)).produce(`t${id}`, batchOf(['old']))
+t.test(
+  'two nodes that wait for all apply their retention when the third has started, or on confirmation',
+  async (t) => {
+    const endings = [
+      (cluster) => cluster.start(3),
+      async ({ simulation }) => {
+        const client = await connectWith(simulation.node('client').host, ['node1:9092'], {}, { timeoutMs: 1000 })
+        await simulation.complete(callBackups(client, 'confirm')).finally(() => client.close())
+      },
+    ]
+    for (const endWait of endings) {
+      const cluster = new EtcdCluster(WAITS_FOR_ALL)
+      await cluster.startAll()
+      for (const id of [1, 2]) {
+        await createReplicated(await cluster.connect(id), `t${id}`, [id], { 'retention.ms': '1000' })
+        await cluster.simulation.run(500)
+        await (await cluster.connect(id)).produce(`t${id}`, batchOf(['old']))
+      }
+      const startOffset = async (id) => (await (await cluster.connect(id)).fetch(`t${id}`, 1)).logStartOffset
+      await killAll(cluster)
+      await restartFirst(cluster, EAGER)
+      await cluster.start(2, EAGER)
+      await cluster.simulation.run(60_000)
+      t.strictSame([await startOffset(1), await startOffset(2)], [0n, 0n])
+      t.strictSame(await problemsOf(cluster), ['lone_node_refuses_clients'])
+      await endWait(cluster)
+      await cluster.simulation.run(10_000)
+      t.strictSame([await startOffset(1), await startOffset(2)], [1n, 1n])
     }
-    const startOffset = async (id) => (await (await cluster.connect(id)).fetch(`t${id}`, 1)).logStartOffset
-    await killAll(cluster)
-    await restartFirst(cluster, EAGER)
-    await cluster.start(2, EAGER)
-    await cluster.simulation.run(60_000)
-    t.strictSame([await startOffset(1), await startOffset(2)], [0n, 0n])
-    t.strictSame(await problemsOf(cluster), ['lone_node_holds_deletions'])
-    await endWait(cluster)
-    await cluster.simulation.run(10_000)
-    t.strictSame([await startOffset(1), await startOffset(2)], [1n, 1n])
-  }
-})
+  },
+)
 
 t.test('a node that restarts in a running cluster does not wait for one that is down', async (t) => {
   const cluster = await EtcdCluster.withTopic(WAITS)
@@ -159,7 +225,7 @@ t.test('running nodes confirm a controller that has restarted, unless they have 
   await cluster.simulation.run(1500)
   cluster.node(1).kill()
   cluster.etcd.store.restore(backup)
-  await restartFirst(cluster, { 'log.dirs': '/empty' })
+  await restartFirst(cluster, EMPTY)
   await cluster.simulation.run(20_000)
   t.equal(awaitsNodes(cluster), true)
 })
@@ -188,7 +254,7 @@ t.test("a mirror deletes nothing at its source's word while the node is alone", 
   const { config, replicas } = world.brokers.get(1).services
   log.startOffset = 1
   for (const isHeld of [true, false]) {
-    config.setStartState(isHeld ? 'alone' : 'confirmed')
+    config.confirmation.setStartState(isHeld ? 'alone' : 'confirmed')
     await world.simulation.run(5000)
     t.equal(replicas.partition('a', 0).log.earliestOffset, isHeld ? 0 : 1)
   }

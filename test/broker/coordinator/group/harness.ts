@@ -28,7 +28,7 @@ const TOPIC_PARTITIONS = 4
 const GROUP_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAADw'
 
 /** Kafka 4.4's defaults. */
-export const DEFAULT_GROUP_CONFIG: GroupConfig = { get, ownValues: () => new Map(), isSetBack: false }
+export const DEFAULT_GROUP_CONFIG: GroupConfig = { get, ownValues: () => new Map(), mayDeleteUnknown: true }
 
 export interface WorldOptions {
   readonly seed?: number
