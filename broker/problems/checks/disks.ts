@@ -1,6 +1,8 @@
 // Log directories that have failed, in whole or in part, are slow, or are filling up.
 
+import { HOLD_REASONS } from '../../../protocol/messages/cluster/describe-holds.ts'
 import { check, nodeSubject } from '../condition.ts'
+import { largeHolds } from '../large-holds.ts'
 import { trends } from '../trend.ts'
 
 const HOUR_MS = 3_600_000
@@ -8,6 +10,8 @@ const DAY_SECONDS = 86_400
 const FULL_PERCENT = 90
 /** Below this, retention usually ends the growth in time. */
 const FILLING_PERCENT = 60
+/** A hold on less of a disk than this is not what fills it. */
+const HELD_SHARE = 0.1
 
 const FILLING = { severity: 'warning', section: 'A disk fills up', hasPlainDetail: true } as const
 
@@ -58,6 +62,14 @@ export const disks = check({
       remedy: 'Enlarge the volume, add a node, or shorten retention.',
       afterMs: HOUR_MS,
     },
+    hold_fills_disk: {
+      ...FILLING,
+      severity: 'critical',
+      title: 'Records that may not be deleted yet are filling disks',
+      meaning: 'The disks are nearly full, or will be within a day, and a shorter retention may free nothing.',
+      remedy: 'End the hold, enlarge the volume, or delete records with `milena topics trim`.',
+      afterMs: 30_000,
+    },
     copies_without_space: {
       ...FILLING,
       severity: 'critical',
@@ -74,15 +86,19 @@ export const disks = check({
       for (const part of replicas.placement.offlinePaths) yield { name: 'log_dir_offline', subject, part }
       for (const [part, detail] of health.slowDirectories) yield { name: 'disk_slow', subject, part, detail }
       if (replicas.copies.waitingForSpaceCount > 0) yield { name: 'copies_without_space', subject }
-      for (const { path, isOffline, journal } of replicas.directories) {
+      for (const directory of replicas.directories) {
+        const { path, isOffline, journal } = directory
         if (isOffline) continue
         if (journal.problem !== null) yield { name: 'journal_off', subject, part: path, detail: journal.problem }
         const { totalSize, freeSize } = host.disk.space(path)
         const percent = Math.floor((100 * (totalSize - freeSize)) / totalSize)
         const lastsOneDay = growthOf(path, totalSize - freeSize) * DAY_SECONDS <= freeSize
         const found = { subject, part: path, count: percent, detail: `${percent} % used` }
-        if (percent >= FULL_PERCENT) yield { ...found, name: 'disk_full' }
-        else if (percent >= FILLING_PERCENT && !lastsOneDay) yield { ...found, name: 'disk_filling' }
+        if (percent < FULL_PERCENT && (percent < FILLING_PERCENT || lastsOneDay)) continue
+        yield { ...found, name: percent >= FULL_PERCENT ? 'disk_full' : 'disk_filling' }
+        const ends = largeHolds(directory.logs(), HELD_SHARE * totalSize).map((reason) => HOLD_REASONS[reason])
+        const detail = `${found.detail}; records are kept until ${ends.join(', and until ')}`
+        if (ends.length > 0) yield { ...found, name: 'hold_fills_disk', detail }
       }
     }
   },

@@ -133,7 +133,7 @@ t.test('lasting trends are problems until they end', async (t) => {
     return {
       host: { clock, disk, usage: () => ({ busySeconds: 0.9 * seconds() }) },
       replicas: {
-        directories: [{ path: '/data', journal: { problem: null } }],
+        directories: [{ path: '/data', journal: { problem: null }, logs: () => [] }],
         placement: { offlinePaths: [] },
         copies: {},
       },
