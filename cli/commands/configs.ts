@@ -11,6 +11,7 @@ import { examples, integer, keyValue, once, repeated } from '../options.ts'
 import { snakeCase } from '../output/json.ts'
 import { applyChanges, changesOf, previewChanges, printChanges, printConfigs } from './config-changes.ts'
 import { withDryRun } from './dry-run.ts'
+import { warnOfHeldLimits } from './held-effects.ts'
 
 interface ResourceOptions {
   readonly topic?: string
@@ -101,6 +102,7 @@ async function change(context: Context, options: ResourceOptions, wanted: Config
   if (mistake !== null) output.warn(`the group '${resource.name}' ${mistake}`)
   if (!isDryRun) await applyChanges(client, resource, wanted)
   if (!isDryRun && resource.type === 'broker') await warnOfUnknown(context, resource, wanted)
+  await warnOfHeldLimits(context, resource, wanted)
   output.result({ ...resource, changes, dry_run: isDryRun }, () => {
     printChanges(output, changes)
     output.note(isDryRun ? 'Dry run: nothing was changed.' : `Changed ${subjectOf(resource)}.`)

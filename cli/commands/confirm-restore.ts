@@ -36,7 +36,7 @@ async function confirm(context: Context): Promise<void> {
 
 function printPending(output: Output, pending: PendingDeletions): void {
   const { topics, deletedTopics, points, setBack, restoredTopics, instances, awaitsNodes } = pending
-  if (awaitsNodes) output.line('Some nodes have not started. They may have newer settings, users and ACLs.')
+  if (awaitsNodes) output.line('Too few nodes have started. They may have newer settings, users and ACLs.')
   if (restoredTopics) output.line(`These topics were restored: ${restoredTopics.join(', ')}.`)
   output.line(topics.length === 0 ? 'Retention would delete no record now.' : 'Retention would delete up to this much:')
   if (topics.length > 0) {

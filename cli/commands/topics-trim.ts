@@ -9,6 +9,7 @@ import type { Context } from '../context.ts'
 import { CommandFailure } from '../failure.ts'
 import { destructive, examples } from '../options.ts'
 import { countOf } from '../output/units.ts'
+import { warnOfKeptCopies } from './held-effects.ts'
 import { reportErrors } from './partial-failure.ts'
 import { numberList, type Position, position } from './position.ts'
 
@@ -44,6 +45,7 @@ async function trim(context: Context, name: string, options: TrimOptions): Promi
     .filter(({ partition }) => !failed.has(partition))
     .map(({ partition, start, offset }) => ({ partition, from: start, to: offset, records: offset - start }))
   const records = rows.reduce((sum, row) => sum + row.records, 0n)
+  if (records > 0n) await warnOfKeptCopies(context)
   output.result({ topic: name, partitions: rows, records, dry_run: isDryRun }, () => {
     if (rows.length === 0) return
     output.table(rows, [

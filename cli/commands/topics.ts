@@ -13,6 +13,7 @@ import { destructive, examples, integer, keyValue, repeated } from '../options.t
 import { countOf } from '../output/units.ts'
 import { applyChanges, changesOf, previewChanges, printChanges } from './config-changes.ts'
 import { withDryRun } from './dry-run.ts'
+import { warnOfHeldLimits, warnOfKeptCopies } from './held-effects.ts'
 import { forEachName } from './partial-failure.ts'
 import { registerAbortTransaction } from './topics-abort-transaction.ts'
 import { registerDropDamage } from './topics-drop-damage.ts'
@@ -134,6 +135,7 @@ async function alter(context: Context, name: string, options: AlterOptions): Pro
   }
   if (!isDryRun && changesConfigs) await applyChanges(client, topicResource(name), wanted)
   if (!isDryRun && to !== from) await addPartitions(client, name, to)
+  await warnOfHeldLimits(context, topicResource(name), wanted)
   output.result({ name, partitions: { from, to }, changes, dry_run: isDryRun }, () => {
     if (changesConfigs) printChanges(output, changes)
     if (options.partitions !== undefined) {
@@ -156,6 +158,7 @@ async function remove(context: Context, names: readonly string[], options: Delet
     if (!isDryRun) await deleteTopic(client, name)
     return byName.get(name)!
   })
+  if (deleted.length > 0) await warnOfKeptCopies(context)
   output.result({ topics: deleted, dry_run: isDryRun }, () => {
     for (const topic of deleted) output.line(`${isDryRun ? 'Would delete' : 'Deleted'} the topic ${contents(topic)}.`)
     if (found.length === 0) output.note('There is no such topic.')

@@ -6,7 +6,7 @@ import { call } from './operator-call.ts'
 /** For each reason, the event that ends the hold. The texts follow the word "until". */
 export const HOLD_REASONS = {
   restore: 'you run milena backups confirm',
-  alone: 'the other nodes have started, or you run milena metadata confirm',
+  alone: 'more nodes have started, or you run milena metadata confirm',
   mirror: "the mirror's source deletes the records",
   upload: 'the records are in the bucket and in a restore point',
   backup: 'a restore point is uploaded',
@@ -25,5 +25,9 @@ export type HoldReason = keyof typeof HOLD_REASONS
 export const DescribeHolds = call(
   'DescribeHolds',
   { topic: string() },
-  { holds: array({ partition: int32(), reason: string(), fromOffset: float64() }) },
+  {
+    holds: array({ partition: int32(), reason: string(), fromOffset: float64() }),
+    /** What suspends the topic's settings, or without a topic the cluster's deletions. Release 0.5 never says. */
+    suspendedBy: string({ tag: 0, default: '' }),
+  },
 )

@@ -3,16 +3,26 @@
 import { DescribeHolds } from '../../../../protocol/messages/cluster/describe-holds.ts'
 import { heldFrom, holdsOfCompacted, type Removal } from '../../../../storage/log/holds.ts'
 import type { Log } from '../../../../storage/log/log.ts'
+import type { LogConfig } from '../../../../storage/log/log-config.ts'
 import { served } from './call.ts'
 
 export const describeHolds = served(DescribeHolds, async ({ services, access }, { topic }) => {
-  const { metadata, replicas } = services
+  const { config, metadata, replicas } = services
   const known = access.allows('describe', 'topic', topic) ? metadata.image.topics.byName(topic) : undefined
   const logs = (known?.partitions ?? []).flatMap((_, index) =>
     replicas.directories.flatMap((one) => one.log(topic, index) ?? []),
   )
-  return { holds: logs.flatMap((log) => described(log, replicas.partition(topic, log.partition)?.isLeader ?? false)) }
+  return {
+    holds: logs.flatMap((log) => described(log, replicas.partition(topic, log.partition)?.isLeader ?? false)),
+    suspendedBy:
+      (known ? suspension(config.logConfigFor(topic)) : config.confirmation.doubtAbout('bucket objects')) ?? '',
+  }
 })
+
+function suspension({ holds, cleanupPolicy }: LogConfig) {
+  const isCompacted = cleanupPolicy.includes('compact')
+  return holds.find(({ retention, compaction }) => retention === 0 || (isCompacted && compaction === 0))?.reason
+}
 
 function described(log: Log, isLeader: boolean) {
   const removals: Removal[] = ['retention', 'files']
