@@ -6,7 +6,7 @@ import type { Host } from '../../host/host.ts'
 import type { Inspection } from '../../host/inspection.ts'
 import { countNodes } from '../../protocol/broker-ids.ts'
 import type { Assignment } from './isr.ts'
-import { nameOf, type Replica } from './role.ts'
+import { nameOf, type Replica, type ReplicaRules } from './role.ts'
 
 class Ledger {
   /** By `keyOf`: the highest offset up to which the follower has had the log when it fetched. */
@@ -17,7 +17,7 @@ class Ledger {
   readonly brokerIds = new Set<number>()
 }
 
-export class CommitRules {
+export class CommitRules implements ReplicaRules {
   readonly #verify: NonNullable<Host['verify']>
 
   constructor(verify: NonNullable<Host['verify']>, nodeId: number) {

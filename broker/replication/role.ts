@@ -3,10 +3,9 @@
 import type { Clock, Logger } from '../../host/host.ts'
 import type { EpochEntry } from '../../storage/log/leader-epoch-cache.ts'
 import type { Log } from '../../storage/log/log.ts'
-import type { CommitRules } from './commit-rules.ts'
 import type { EarlierProducersAt } from './earlier-producers.ts'
 import type { EpochEnd } from './epoch-history.ts'
-import type { IsrProposal } from './isr.ts'
+import type { Assignment, IsrProposal } from './isr.ts'
 import type { LogCopies } from './log-copy.ts'
 import type { AppendPause } from './log-dirs/replica-move.ts'
 import type { IsUploaded } from './uploaded-records.ts'
@@ -80,6 +79,14 @@ export interface SourceResponse {
 /** Resolves to null if the leader does not respond. `oldestEpoch` is as in fetchEpochHistory. */
 export type DescribeLeader = (leadership: Leadership, oldestEpoch?: number) => Promise<FollowedLog | null>
 
+/** The assertions of commit-rules.ts. */
+export interface ReplicaRules {
+  onFetch(replica: Replica, leaderEpoch: number, offset: number | null): void
+  onAcknowledged(replica: Replica, offset: number): void
+  onCommitted(replica: Replica, assignment: Assignment): void
+  onAssignment(replica: Replica, assignment: Assignment, former: Assignment, epochStartOffset: number): void
+}
+
 /** Shared by all partitions of a broker. */
 export interface ReplicaContext {
   readonly nodeId: number
@@ -87,7 +94,7 @@ export interface ReplicaContext {
   readonly logger: Logger
   readonly copies: LogCopies
   /** Only in the simulation. */
-  readonly rules: CommitRules | undefined
+  readonly rules: ReplicaRules | undefined
   /** The broker's current epoch, or null if it may not join this ISR. */
   eligibleEpoch(brokerId: number, isr: readonly number[], minInsyncReplicas: number): bigint | null
   /** Whether a topic that is being restored needs more in-sync replicas than these, however few it has so far. */

@@ -3,8 +3,15 @@
 
 import type { Inspection } from '../../host/inspection.ts'
 import { JOURNAL_MARKER, join, LOG_SUFFIX, PARTITION_METADATA, parentOf } from '../file-names.ts'
-import type { Segment } from '../segment/segment.ts'
-import { SECTOR_SIZE } from './journal/journal-layout.ts'
+
+const SECTOR_SIZE = 512
+
+interface Segment {
+  readonly baseOffset: number
+  readonly writtenSize: number
+  readonly isReleased: boolean
+  path(suffix: string): string
+}
 
 interface SegmentedLog {
   readonly directory: string

@@ -12,7 +12,8 @@ export type Rule = (file: SourceFile) => string[]
  * log uses its segments, its leader epochs and the journal. A log is made of all these.
  */
 const storageCommon = ['storage/limits', 'storage/read', 'storage/durability/commit']
-const storageBase = [...storageCommon, 'storage/durability/sync-files.ts', 'storage/environment.ts']
+const storageSyncs = ['storage/durability/sync-files.ts', 'storage/durability/sync-rules.ts']
+const storageBase = [...storageCommon, ...storageSyncs, 'storage/environment.ts']
 const logFiles = [...storageBase, 'storage/segment', 'storage/durability/journal', 'storage/log/leader-epoch-cache.ts']
 const storageParts = [...logFiles, 'storage/producers', 'storage/durability', 'storage/set-aside']
 const storageArrows: Readonly<Record<string, readonly string[]>> = {
@@ -20,6 +21,7 @@ const storageArrows: Readonly<Record<string, readonly string[]>> = {
   'storage/read': [],
   'storage/durability/commit': [],
   'storage/durability/sync-files.ts': [],
+  'storage/durability/sync-rules.ts': [],
   'storage/environment.ts': storageCommon,
   'storage/segment': storageBase,
   'storage/producers': [...storageBase, 'storage/segment'],
