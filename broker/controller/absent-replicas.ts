@@ -1,7 +1,6 @@
-// Ends the wait for replicas that do not return. After a power failure of all nodes, the replica that a partition waits
-// for may be on the one machine that does not start again. A replica that was eligible until it crashed has fsynced
-// every committed record, so it is elected once the partition has been without a leader for
-// milena.replica.recovery.wait.ms. Nothing shows whether its disk has lost any, so that election is unclean.
+// Ends the wait of a partition of which no majority of the replicas returns. A replica that was eligible until it
+// crashed has fsynced every committed record, so it is elected once the partition has been without a leader for
+// milena.replica.recovery.wait.ms. No other log shows whether its disk has lost any, so that election is unclean.
 
 import { isMilena } from '../metadata/features.ts'
 import { leaderlessPartitions } from '../metadata/partition-search.ts'

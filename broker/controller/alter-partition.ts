@@ -48,7 +48,7 @@ export function alterPartition(state: ClusterState, request: Request): Decision<
     const ref = { topic, index, partition }
     const isr = members.map((member) => member.brokerId)
     if (addsNeedlessUnhealthy(state, ref, isr)) return refusal(index, ErrorCode.INELIGIBLE_REPLICA)
-    const next = nextState(state, ref, { set: { isr, leaderRecoveryState } })
+    const next = nextState(state, ref, { set: { isr, leaderRecoveryState }, isProposed: true })
     if (losesRecords(state, ref, next.leader)) return refusal(index, ErrorCode.INELIGIBLE_REPLICA)
     changed.add(`${topicId}-${index}`)
     // An unchanged ISR raises the partition epoch too: the leader relies on that to fence an attempt still in flight.

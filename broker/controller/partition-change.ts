@@ -5,21 +5,29 @@
 //   1. the ISR
 //   2. the ELR, if the ISR is empty: replicas that left while the high watermark stood still below min ISR
 //   3. the last known leader, if both are empty: it has crashed, but had fsynced what it acknowledged
-//   4. after a wait, any replica that was eligible until it crashed (absent-replicas.ts)
-//   5. the replica with the latest log, once all have responded (survivor-elections.ts)
-//   6. any replica, if the topic allows that or an operator asks for it
+//   4. any replica that was eligible until it crashed, once a majority of the replicas runs
+//   5. such a replica without a majority, after a wait (absent-replicas.ts)
+//   6. the replica with the latest log, once all have responded (survivor-elections.ts)
+//   7. any replica, if the topic allows that or an operator asks for it
 //
 // The last three are unclean elections, which may lose committed records.
 //
 // `lastKnownElr` lists the last known leader first, if there is no leader, and then the replicas that would be in the
 // ELR but for a crash. If the last known leader returns without its disk, the next of them takes its place. A replica
 // that has crashed compares its log with the others before it leads (replication/leader-recovery.ts).
+//
+// With min.insync.replicas=1, the last member of the ISR could commit alone. But after a power failure that member may
+// be the node that stays dead. So the replicas that the controller has removed stay listed until the leader has
+// reported that it is alone, and the leader commits nothing before that (replication/isr.ts).
 
+import { isMajority } from '../../protocol/broker-ids.ts'
+import type { LogConfig } from '../../storage/log/log-config.ts'
 import { hasFault } from '../metadata/broker-health.ts'
-import { DIRECTORIES_METADATA_VERSION, isMilena } from '../metadata/features.ts'
+import { DIRECTORIES_METADATA_VERSION, isKafka, isMilena, supports } from '../metadata/features.ts'
 import type { BrokerImage, MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { PartitionRef } from '../metadata/partition-search.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
+import { isSetBack } from '../metadata/restore-progress.ts'
 import { ELR_VERSION } from './bootstrap.ts'
 import { type ControllerState, canLead, isInOnlineDirectory, recordMaker } from './decision.ts'
 
@@ -49,6 +57,8 @@ export interface Change {
   readonly standIns?: readonly number[]
   /** The live replica that an unclean election is to choose. */
   readonly survivor?: number
+  /** The leader has proposed the new ISR. */
+  readonly isProposed?: true
 }
 
 export type Loss = 'nothing' | 'unsynced' | 'everything'
@@ -64,6 +74,18 @@ export function isEligible({ isr, eligibleLeaderReplicas, lastKnownElr }: Partit
   return isr.includes(id) || eligibleLeaderReplicas.includes(id) || lastKnownElr.includes(id)
 }
 
+/**
+ * Whether an eligible replica has every acknowledged record on its disk, and so keeps them through a crash. Kafka's
+ * brokers do not fsync, and metadata that was set back may list a replica that has fallen behind since.
+ */
+export function isFsyncEvidence(
+  { brokers, configs }: MetadataImage,
+  { replicas }: PartitionImage,
+  { flushOnAcksAll }: Pick<LogConfig, 'flushOnAcksAll'>,
+): boolean {
+  return flushOnAcksAll && !replicas.some((id) => isKafka(brokers.get(id))) && !isSetBack(configs)
+}
+
 function isElrEnabled(image: MetadataImage): boolean {
   return image.features.get(ELR_VERSION) > 0
 }
@@ -75,15 +97,17 @@ export function changePartition(state: ClusterState, ref: PartitionRef, change: 
 
 /** The partition after the change. The partition epoch is left to the replay of the record. */
 export function nextState(state: ClusterState, { topic, partition: before }: PartitionRef, change: Change) {
-  const { minInsyncReplicas, uncleanLeaderElectionEnable } = state.config.logConfigFor(topic.name)
+  const config = state.config.logConfigFor(topic.name)
+  const { minInsyncReplicas } = config
   const hasElr = isElrEnabled(state.image)
   let next: PartitionImage = { ...before, ...change.set }
   next = withoutLeaving(next, change, hasElr)
   next = withCompletedReassignment(next, minInsyncReplicas)
-  next = withElr(before, next, change, hasElr ? minInsyncReplicas : 0)
-  next = withLeader(state.image, next, change, uncleanLeaderElectionEnable)
+  const minimum = minInsyncReplicas === 1 && awaitsReport(state.image, next, change) ? 2 : minInsyncReplicas
+  next = withElr(before, next, change, hasElr ? minimum : 0)
+  next = withLeader(state.image, next, change, config)
   const { isr, leader } = next
-  const isBelowMinimum = hasElr && isr.length < Math.min(minInsyncReplicas, next.replicas.length)
+  const isBelowMinimum = hasElr && isr.length < Math.min(minimum, next.replicas.length)
   // At min ISR the high watermark advances without the replicas outside the ISR.
   const eligibleLeaderReplicas = isBelowMinimum || isr.length === 0 ? next.eligibleLeaderReplicas : []
   const isCrashed = (id: number) => isBelowMinimum && !isr.includes(id) && !eligibleLeaderReplicas.includes(id)
@@ -91,6 +115,12 @@ export function nextState(state: ClusterState, { topic, partition: before }: Par
   // A removed replica may be added again with an empty log, and the leader must not remember its earlier progress.
   const isNewEpoch = next.leader !== before.leader || before.replicas.some((id) => !next.replicas.includes(id))
   return { ...next, eligibleLeaderReplicas, lastKnownElr, leaderEpoch: before.leaderEpoch + (isNewEpoch ? 1 : 0) }
+}
+
+/** Whether a leader that this change leaves alone has to report that. With two replicas, the other is no majority. */
+function awaitsReport({ brokers }: MetadataImage, { isr, replicas }: PartitionImage, change: Change): boolean {
+  if (change.isProposed || isr.length > 1 || replicas.length < 3) return false
+  return replicas.every((id) => supports(brokers.get(id) ?? { features: [] }, 'reportsBeingAlone'))
 }
 
 /** Whether the new leader lacks acknowledged records. A change that can be made later is then not made now. */
@@ -138,7 +168,7 @@ function withElr(before: PartitionImage, next: PartitionImage, { leaving }: Chan
   return { ...next, eligibleLeaderReplicas, lastKnownElr }
 }
 
-function withLeader(image: MetadataImage, partition: PartitionImage, change: Change, allowsUnclean: boolean) {
+function withLeader(image: MetadataImage, partition: PartitionImage, change: Change, config: LogConfig) {
   const { replicas, isr, leader: current, eligibleLeaderReplicas: elr, lastKnownElr } = partition
   const brokerOf = (id: number) => (id === change.broker?.id ? change.broker : image.brokers.get(id))
   const rank = (id: number) => Number(hasFault(brokerOf(id)))
@@ -160,7 +190,9 @@ function withLeader(image: MetadataImage, partition: PartitionImage, change: Cha
     const id = elr.some(hasDisk) ? undefined : firstLive(lastKnownElr.filter(hasDisk).slice(0, 1))
     return id !== undefined && isMilena(brokerOf(id)!) ? id : undefined
   }
-  const complete = firstLive(elr.length === 0 ? lastKnownElr.slice(0, 1) : elr) ?? successor()
+  const withMajority = () =>
+    isMajority(live, replicas) && isFsyncEvidence(image, partition, config) ? firstLive(lastKnownElr) : undefined
+  const complete = firstLive(elr.length === 0 ? lastKnownElr.slice(0, 1) : elr) ?? successor() ?? withMajority()
   const eligible = complete ?? firstLive(change.standIns)
   if (eligible !== undefined) {
     // The last leader stays unclean if it was, and any other complete replica is not.
@@ -169,7 +201,8 @@ function withLeader(image: MetadataImage, partition: PartitionImage, change: Cha
     const elected = { leader: eligible, isr: [eligible], leaderRecoveryState: isUnclean ? RECOVERING : RECOVERED }
     return { ...partition, ...elected, eligibleLeaderReplicas: elr.filter((id) => id !== eligible) }
   }
-  if (live.length === 0 || !(allowsUnclean || change.election === 'unclean')) return { ...partition, leader: NO_LEADER }
+  const allowsUnclean = config.uncleanLeaderElectionEnable || change.election === 'unclean'
+  if (live.length === 0 || !allowsUnclean) return { ...partition, leader: NO_LEADER }
   const leader = change.survivor ?? live.find((id) => lastKnownElr.includes(id)) ?? live[0]!
   const noneEligible = { eligibleLeaderReplicas: [], lastKnownElr: [] }
   return { ...partition, ...noneEligible, leader, isr: [leader], leaderRecoveryState: RECOVERING }

@@ -50,7 +50,7 @@ export const FEATURES: readonly Feature[] = [
 ]
 
 /** Listed in a broker's registration and never finalized: it tells Milena brokers from Kafka's in a mixed cluster. */
-export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 2 }
+export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 3 }
 
 /** Listed in the same way by a broker with remote.log.storage.system.enable. */
 export const TIERING_FEATURE: Feature = { name: 'milena.tiering', min: 0, max: 3 }
@@ -93,6 +93,7 @@ const CAPABILITIES = {
   fills: { release: '0.5', feature: TIERING_FEATURE, level: 3 },
   reportsMoves: { release: '0.5', feature: TIERING_FEATURE, level: 3 },
   holdsSetBack: { release: '0.5', feature: RESTORE_FEATURE, level: 1 },
+  reportsBeingAlone: { release: '0.6', feature: MILENA_FEATURE, level: 3 },
 } as const
 
 type Capability = keyof typeof CAPABILITIES

@@ -7,6 +7,7 @@ import type { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import type { Semaphore } from '../../host/scheduling/semaphore.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { recoveryWaitMs } from '../controller/absent-replicas.ts'
+import { isFsyncEvidence } from '../controller/partition-change.ts'
 import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
@@ -57,6 +58,8 @@ export interface Wait {
 export interface Outcome {
   readonly unclean: string | null
   readonly without: readonly number[]
+  /** No other eligible replica has responded. */
+  readonly isByMajority: boolean
 }
 
 export class Election {
@@ -131,7 +134,7 @@ export class Election {
     this.#limitMs = verdict.limitMs ?? this.#limitMs
     if (verdict.action === 'lead') {
       const unclean = this.#acceptedBy ?? (verdict.mayLose ? 'the other replicas are absent or cannot be read' : null)
-      return { unclean, without: inquiry.silent }
+      return { unclean, without: inquiry.silent, isByMajority: unclean === null && verdict.limitMs !== null }
     }
     if (verdict.action === 'copy') void this.#copy(verdict.source)
     else this.#keepWaiting(inquiry)
@@ -166,16 +169,20 @@ export class Election {
   }
 
   #inquiry(): Inquiry {
+    const { metadata, isControllerKafka } = this.#context
+    const { config } = this.partition.log
     return {
       ...this.#doubted,
+      // Kafka's controllers report the elections of eligible replicas and of others alike.
+      isFsyncEvidence: !isControllerKafka() && isFsyncEvidence(metadata.image, this.#doubted.state, config),
       own: { ...endOf(this.partition.log), highWatermark: this.partition.log.highWatermark },
       responses: this.#others.flatMap((id) => (this.#failures.has(id) ? [] : (this.#logOf(id) ?? []))),
       silent: this.#silent,
       sources: this.#sources,
       damaged: this.#others.filter((id) => this.#failures.get(id)?.cause === 'damage'),
       copied: this.#copied,
-      isControllerKafka: this.#context.isControllerKafka(),
-      isLossAccepted: this.#acceptedBy !== null || this.partition.log.config.uncleanLeaderElectionEnable,
+      isControllerKafka: isControllerKafka(),
+      isLossAccepted: this.#acceptedBy !== null || config.uncleanLeaderElectionEnable,
       waitedMs: this.#context.host.clock.monotonic() - this.#sinceMs,
       maxWaitMs: recoveryWaitMs(this.#context.config),
     }

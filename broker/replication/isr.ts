@@ -113,12 +113,15 @@ const NO_FOLLOWERS: readonly TrackedFollower[] = []
  * as while a replica moves between two cores.
  */
 export function isBelowMinimum(assignment: Assignment, minInsyncReplicas: number): boolean {
-  const { isr, replicas, addingReplicas, eligibleLeaderReplicas, lastKnownElr } = assignment
+  const { isr, replicas, addingReplicas } = assignment
   const copyCount = secondOnNode(isr) === undefined ? isr.length : countNodes(isr)
   if (copyCount >= minInsyncReplicas) return false
-  const isAnyListed = (eligibleLeaderReplicas?.length ?? 0) + (lastKnownElr?.length ?? 0) > 0
-  return copyCount < replicas.length - (isAnyListed ? 0 : (addingReplicas?.length ?? 0))
+  return copyCount < replicas.length - (isAnyListed(assignment) ? 0 : (addingReplicas?.length ?? 0))
 }
+
+/** Whether the controller counts a replica outside the ISR as complete. */
+const isAnyListed = ({ eligibleLeaderReplicas, lastKnownElr }: Assignment): boolean =>
+  (eligibleLeaderReplicas?.length ?? 0) + (lastKnownElr?.length ?? 0) > 0
 
 export class Isr {
   readonly #leaderId: number
@@ -162,8 +165,9 @@ export class Isr {
     return this.#follower(brokerId)
   }
 
-  /** Neither `checkLag` nor `reportRecovered` has anything to do. */
+  /** Neither `checkLag` nor a report has anything to do. */
   get isIdle(): boolean {
+    if (this.#isAloneUnreported) return false
     return this.#assignment.leaderRecoveryState !== RECOVERING && this.#followers.every(({ hasSession }) => hasSession)
   }
 
@@ -202,7 +206,7 @@ export class Isr {
   replicatedOffset(leaderOffset: number, minInsyncReplicas: number): number {
     const followers = this.#followers
     if (followers.length === 0) return leaderOffset
-    if (this.isBelowMinimum(minInsyncReplicas)) return UNKNOWN_OFFSET
+    if (this.isBelowMinimum(minInsyncReplicas) || this.#isAloneUnreported) return UNKNOWN_OFFSET
     const awaited = this.#pending?.maximal ?? this.members
     let offset = leaderOffset
     for (const { brokerId, endOffset, isJoining } of followers) {
@@ -273,6 +277,20 @@ export class Isr {
     return true
   }
 
+  /**
+   * Returns true if it proposes the unchanged ISR, so that the controller stops listing the other replicas as complete.
+   * Only then may the leader commit alone, as min.insync.replicas=1 allows.
+   */
+  reportAlone(minInsyncReplicas: number, nowMs: number): boolean {
+    if (!this.#isAloneUnreported || this.isBelowMinimum(minInsyncReplicas) || !this.#mayPropose(nowMs)) return false
+    this.#propose(this.members)
+    return true
+  }
+
+  get #isAloneUnreported(): boolean {
+    return this.members.length === 1 && isAnyListed(this.#assignment)
+  }
+
   /** Returns true if it proposes `members`, which are some of the current ones, as the new ISR. */
   shrink(members: readonly number[], nowMs: number): boolean {
     if (members.length === this.members.length || !this.#mayPropose(nowMs)) return false
@@ -283,10 +301,11 @@ export class Isr {
   /**
    * A smaller ISR takes effect only when it arrives as metadata. The controller may have decided with a higher
    * min.insync.replicas than this broker has seen, and count the removed replica as eligible; the metadata log brings
-   * that value first.
+   * that value first. The same holds for the report of a leader that is alone.
    */
   onAccepted(proposal: IsrProposal, isr: readonly number[], partitionEpoch: number): void {
     if (this.#pending?.proposal !== proposal || this.members.some((id) => !isr.includes(id))) return
+    if (isr.length === 1 && this.#isAloneUnreported) return
     this.#pending = null
     this.#assignment = { ...this.#assignment, isr, partitionEpoch, leaderRecoveryState: RECOVERED }
   }

@@ -78,7 +78,10 @@ export class LeaderRecovery {
   /** To be called for each replica that the broker had before this start. */
   onOpened(partition: Partition, state: PartitionImage): void {
     const doubt = state.replicas.length > 1 ? this.#doubtAbout(partition, state) : null
-    if (doubt !== null) this.#doubted.set(partition, { doubt, state, knownEndOffset: 0 })
+    if (doubt === null) return
+    this.#doubted.set(partition, { doubt, state, knownEndOffset: 0 })
+    const { topic, index, log } = partition
+    if (doubt === 'damaged') this.#context.placement.directoryHolding(log)?.setDamaged(topic, index, true)
   }
 
   #doubtAbout({ topic, index, log }: Partition, state: PartitionImage): Doubt | null {
@@ -88,9 +91,14 @@ export class LeaderRecovery {
     // The metadata vouches for the log on another disk, and not for this one.
     if (recorded !== null && placement.directories.every(({ directoryId }) => directoryId !== recorded)) return 'lost'
     if (directory?.hasLostRecords(topic, index)) return 'lost'
-    if ((log.recoveryReport?.reason ?? null) !== null) return 'damaged'
-    if (!this.wasCleanRestart) return log.logEndOffset === 0 ? 'damaged' : 'crashed'
-    return log.recoveryReport?.hasChangedSinceStop || directory?.isUnaccounted(topic, index) ? 'damaged' : null
+    const report = log.recoveryReport
+    if (report?.hasCutDamage || report?.hasChangedSinceStop || directory?.showsDamage(topic, index)) return 'damaged'
+    const isTruncated = (report?.reason ?? null) !== null
+    if (this.wasCleanRestart) return isTruncated || directory?.areEndsKnown === false ? 'damaged' : null
+    // The marker of a clean stop is removed before a broker registers, so this one is from an earlier process.
+    const stoppedEpoch = directory?.previousBrokerEpoch ?? -1
+    if (stoppedEpoch >= 0 && stoppedEpoch < Number(placement.missing.previous?.epoch)) return 'damaged'
+    return isTruncated || log.logEndOffset === 0 ? 'torn' : 'crashed'
   }
 
   /** Whether the replica may take its role in `state`. If not, it is the leader, and `onRecovered` will follow. */
@@ -134,7 +142,9 @@ export class LeaderRecovery {
 
   #trust(partition: Partition): void {
     this.forget(partition)
-    this.#context.placement.directoryHolding(partition.log)?.forgetLostRecords(partition.topic, partition.index)
+    const directory = this.#context.placement.directoryHolding(partition.log)
+    directory?.forgetLostRecords(partition.topic, partition.index)
+    directory?.setDamaged(partition.topic, partition.index, false)
   }
 
   #endElection(partition: Partition): void {
@@ -183,15 +193,16 @@ export class LeaderRecovery {
     if (this.#elections.get(partition) !== election) return
     const outcome = this.#guarded(election, () => election.advance())
     if (outcome === null) return
+    const { clock, logger } = this.#context.host
+    const fields = { partition: nameOf(partition), endOffset: partition.log.logEndOffset }
+    const without = outcome.without.join(',')
     if (outcome.unclean !== null) {
       this.uncleanElectionCount++
-      this.lastUncleanElectionMs = this.#context.host.clock.now()
-      const fields = { partition: nameOf(partition), endOffset: partition.log.logEndOffset }
-      const cause = { reason: outcome.unclean, without: outcome.without.join(',') }
-      this.#context.host.logger.warn('unclean leader election: committed records may be missing', {
-        ...fields,
-        ...cause,
-      })
+      this.lastUncleanElectionMs = clock.now()
+      const message = 'unclean leader election: committed records may be missing'
+      logger.warn(message, { ...fields, reason: outcome.unclean, without })
+    } else if (outcome.isByMajority) {
+      logger.info('a restarted replica leads, because a majority has compared logs', { ...fields, without })
     }
     const { state } = this.#doubted.get(partition)!
     this.#trust(partition)

@@ -150,6 +150,7 @@ export class Leader implements LogListener, IsrProposer {
       this.#epoch = assignment.leaderEpoch
       if (this.#isr.assignment === assignment) this.#verifyAssignment(former)
     }
+    this.#reportAlone(broker.clock.monotonic())
     // Nobody calls `checkLag` for a sole replica.
     if (this.#isr.followers.length === 0) this.#endHandOver()
     // Also an epoch without records needs its start, by which followers truncate (KAFKA-7415).
@@ -302,12 +303,18 @@ export class Leader implements LogListener, IsrProposer {
     const { log, broker } = this.#replica
     if (this.#isr.checkLag(log.writtenEndOffset, nowMs, maxLagMs) || this.#isr.reportRecovered(nowMs))
       broker.submit(this)
+    this.#reportAlone(nowMs)
     if (this.#handOver !== null) {
       if (!this.#handOver.tick(nowMs)) this.#endHandOver()
       this.onWritten()
     }
     // A follower that was about to join may no longer be waited for.
     if (log.highWatermark < log.writtenEndOffset) this.#advance()
+  }
+
+  #reportAlone(nowMs: number): void {
+    const { log, broker } = this.#replica
+    if (this.#isr.reportAlone(log.config.minInsyncReplicas, nowMs)) broker.submit(this)
   }
 
   /** Proposes to remove all other members, unless a proposal is pending. */

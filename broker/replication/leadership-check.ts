@@ -1,13 +1,14 @@
 // Lets a leader prove that it had no successor with committed records when the check began. A write proves that by
 // being committed. A read does not, so a leader that was frozen or cut off would respond from an outdated state.
 //
-// A successor comes from the ISR or the ELR. It commits on at least min.insync.replicas replicas, and each of those
-// knows its epoch. So the leader asks the other replicas for their epochs, until too few remain to have done that.
+// A successor is an eligible replica. It commits on at least min.insync.replicas replicas, and each of those knows its
+// epoch. So the leader asks the other replicas for their epochs, until too few remain to have done that.
 
 import type { Timers } from '../../host/host.ts'
 import { every } from '../../host/scheduling/every.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { int32, uuid, versions } from '../../protocol/schema.ts'
+import { isEligible } from '../controller/partition-change.ts'
 import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { type PrivateCalls, privateCall, UNKNOWN_CALL } from '../network/peers/private-calls.ts'
@@ -49,7 +50,7 @@ export class LeadershipCheck {
     const { replicas, followers } = isr
     const state = this.#metadata.image.topics.byId(partition.topicId)?.partitions[partition.index]
     const asked = followers.filter(
-      ({ brokerId: id }) => isr.isAwaited(id) || state?.eligibleLeaderReplicas.includes(id),
+      ({ brokerId: id }) => isr.isAwaited(id) || (state !== undefined && isEligible(state, id)),
     )
     if (asked.length === 0) return true
     const minimum = Math.min(partition.log.config.minInsyncReplicas, replicas.length)

@@ -8,7 +8,11 @@
 //   epoch 1   A appends a         A  [ … a ]       a is committed in epoch 3, and only B is not eligible
 //   epoch 2   B appends b         B  [ … b ]
 //   epoch 3   C copies a from A   C  [ … a ]
+//
+// An eligible replica has fsynced every acknowledged record, so its log is complete unless recovery has found a sign of
+// a loss. It then leads once a majority of the replicas has compared logs. Any other replica needs a witness.
 
+import { isMajority } from '../../protocol/broker-ids.ts'
 import { isEligible } from '../controller/partition-change.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import { compareEnds, endsBeforeEpochs, type LogEnd } from '../network/peers/log-ends.ts'
@@ -29,15 +33,18 @@ export interface OtherLog extends LogEnd {
 /**
  * Why a log may lack records:
  *
- *   crashed    the broker did not stop cleanly, or its directory is from an earlier time
- *   damaged    the log is empty after a crash, recovery has truncated it, or its files have changed since a clean stop
+ *   crashed    the broker did not stop cleanly
+ *   torn       it did not stop cleanly, and the log is empty or ends with what may be a torn write
+ *   damaged    recovery has found damage, or the log's files are not those that the broker has left
  *   lost       the checkpoints prove a loss, or the replica was not eligible when it was elected
  */
-export type Doubt = 'crashed' | 'damaged' | 'lost'
+export type Doubt = 'crashed' | 'torn' | 'damaged' | 'lost'
 
 export interface Inquiry {
   readonly state: PartitionImage
   readonly own: LogEnd & { readonly highWatermark: number }
+  /** Whether an eligible replica is known to have had every acknowledged record on its disk. */
+  readonly isFsyncEvidence: boolean
   readonly doubt: Doubt
   /** The logs that can be copied. */
   readonly responses: readonly OtherLog[]
@@ -75,17 +82,29 @@ export function decide(inquiry: Inquiry): Verdict {
   const ahead = logsAhead(inquiry)
   const [source] = ahead
   const risk = inquiry.silent.length === 0 ? null : riskOf(inquiry, ahead)
-  const limitMs = risk === null ? null : limitOf(inquiry, risk)
+  const isComplete = risk === null || (risk !== 'certain' && isVouchedFor(inquiry))
+  const limitMs = risk === null ? null : limitOf(inquiry, risk, isComplete)
   if (limitMs !== null && inquiry.waitedMs < limitMs) return { action: 'wait', limitMs }
   if (source !== undefined && !inquiry.copied.has(source.brokerId)) return { action: 'copy', source, limitMs }
-  return { action: 'lead', mayLose: risk !== null || inquiry.own.endOffset < inquiry.knownEndOffset, limitMs }
+  return { action: 'lead', mayLose: !isComplete || inquiry.own.endOffset < inquiry.knownEndOffset, limitMs }
 }
 
-function limitOf({ silent, sources, damaged, isLossAccepted, maxWaitMs }: Inquiry, risk: Risk): number {
+/** Whether the own log shows no sign of a loss, and has been compared with those of a majority. */
+function isVouchedFor({ state, doubt, responses, isFsyncEvidence }: Inquiry): boolean {
+  const compared = responses.filter(({ hasLoss }) => !hasLoss).map(({ brokerId }) => brokerId)
+  const isIntact = doubt === 'crashed' || doubt === 'torn'
+  return isFsyncEvidence && isIntact && isMajority([state.leader, ...compared], state.replicas)
+}
+
+function limitOf(inquiry: Inquiry, risk: Risk, isComplete: boolean): number {
+  const { silent, sources, damaged, isLossAccepted, maxWaitMs } = inquiry
   // Every replica has responded, and no wait repairs the damage.
   if (silent.every((id) => damaged.includes(id))) return 0
-  // One failed read must not cost the records of a replica that still runs.
-  if (isLossAccepted) return silent.some((id) => sources.has(id)) ? Math.min(WAITS_MS.possible, maxWaitMs) : 0
+  if (isLossAccepted || isComplete) {
+    // One failed read must not cost the records of a replica that still runs.
+    if (silent.some((id) => sources.has(id))) return Math.min(WAITS_MS.possible, maxWaitMs)
+    return isLossAccepted ? 0 : Math.min(WAITS_MS.unlikely, maxWaitMs)
+  }
   return risk === 'certain' || maxWaitMs === FOR_EVER ? FOR_EVER : Math.min(WAITS_MS[risk], maxWaitMs)
 }
 
@@ -96,7 +115,7 @@ function riskOf(inquiry: Inquiry, ahead: readonly OtherLog[]): Risk | null {
   if (responses.some((other) => isWitness(state, other))) return null
   if (doubt === 'lost') return 'certain'
   if (silent.some((id) => isEligible(state, id) || sources.has(id))) return 'likely'
-  return inquiry.isControllerKafka || doubt === 'damaged' ? 'possible' : 'unlikely'
+  return inquiry.isControllerKafka || doubt !== 'crashed' ? 'possible' : 'unlikely'
 }
 
 /** The best comes first. */

@@ -47,6 +47,8 @@ export class LogCheckpoints {
   readonly copiedGaps: LogList
   /** The logs that were written under metadata which a recovery has not taken. */
   readonly distrusted: LogList
+  /** The replicas in which a start has found damage, until they have been compared with others. */
+  readonly damaged: LogList
   readonly #lists: readonly LogList[]
   /** False if the recovery points were missing or damaged at startup: a log that has lost its end then passes. */
   readonly areEndsKnown: boolean
@@ -66,7 +68,8 @@ export class LogCheckpoints {
     this.lost = new LogList(host, directory, '.milena-lost-records')
     this.copiedGaps = new LogList(host, directory, '.milena-copied-gaps')
     this.distrusted = new LogList(host, directory, '.milena-distrusted-logs')
-    this.#lists = [this.lost, this.copiedGaps, this.distrusted]
+    this.damaged = new LogList(host, directory, '.milena-damaged-logs')
+    this.#lists = [this.lost, this.copiedGaps, this.distrusted, this.damaged]
     this.#adoptUnfinishedCopies(new LogList(host, directory, '.milena-unfinished-copies'))
     this.areEndsKnown = this.recoveryPoints.entries().next().done !== true
     if (wasCleanShutdown) this.#checkLogStartOffsets(host, directory)

@@ -212,12 +212,24 @@ export class LogDirectory {
     return this.#state.checkpoints.lost.get(partitionDirectoryName(topic, partition)) !== undefined
   }
 
-  /** Whether the log could have lost records without `hasLostRecords` showing it, even after a clean shutdown. */
-  isUnaccounted(topic: string, partition: number): boolean {
+  /** False if the recovery points were missing or damaged at the start, so that a lost end of a log does not show. */
+  get areEndsKnown(): boolean {
+    return this.#state.checkpoints.areEndsKnown
+  }
+
+  /** Whether the log's folder is not the one that it had, or `setDamaged` has been called, also before this start. */
+  showsDamage(topic: string, partition: number): boolean {
     const name = partitionDirectoryName(topic, partition)
-    return (
-      !this.#state.checkpoints.areEndsKnown || this.#opener.setAside.has(name) || this.#directories.returned.has(name)
-    )
+    const isListed = this.#state.checkpoints.damaged.get(name) !== undefined
+    return isListed || this.#opener.setAside.has(name) || this.#directories.returned.has(name)
+  }
+
+  /** Recovery removes the signs of damage, so without this note the next start would take the log for intact. */
+  setDamaged(topic: string, partition: number, isDamaged: boolean): void {
+    const { damaged } = this.#state.checkpoints
+    if (isDamaged) damaged.set(partitionDirectoryName(topic, partition), 0)
+    else damaged.delete(partitionDirectoryName(topic, partition))
+    this.#writeAfterTurn(damaged)
   }
 
   forgetLostRecords(topic: string, partition: number): void {

@@ -36,7 +36,7 @@ export class LogOpener {
   readonly #leftovers = new Map<string, string>()
   /** A log has lost its end: the next recovery must not assume that new appends there were fsynced. */
   #isRecoveryPointAhead = false
-  /** The names of logs whose directory was set aside when they were opened. */
+  /** The names of logs whose fsynced directory was set aside when they were opened. */
   readonly setAside = new Set<string>()
   /** The names of logs that were missing at the start. */
   readonly awaited = new Set<string>()
@@ -131,7 +131,8 @@ export class LogOpener {
     if (isForeign(disk, directory) || !isOfTopic(disk, directory, topicId, wasSynced)) {
       logger.warn('a partition that is not of this topic is set aside', { directory, topicId })
       this.#directories.markStray(topic, partition, true)
-      this.setAside.add(partitionDirectoryName(topic, partition))
+      // A power failure may keep a new log's first segment and lose its partition.metadata.
+      if (wasSynced) this.setAside.add(partitionDirectoryName(topic, partition))
     } else if (wasCleanShutdown) {
       logger.warn('partition.metadata is missing or damaged, and is rewritten', { directory, topicId })
     }

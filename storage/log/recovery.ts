@@ -51,6 +51,7 @@ import { keepMissingStart } from './missing-start.ts'
 import { readTopicId } from './partition-metadata.ts'
 import { keepEnd, keepUnreplayed, type RecoveredLog } from './recovery-set-aside.ts'
 import { completeSwaps } from './swap-files.ts'
+import { mayBeTorn } from './torn-write.ts'
 import { marked, syncIfMarked } from './truncation-mark.ts'
 
 const INTERNAL_PREFIX = '__'
@@ -68,6 +69,8 @@ export interface RecoveryReport {
   readonly replayed: number
   /** Why the log was truncated; null if it was not. */
   readonly reason: string | null
+  /** The log was truncated at a batch that no torn write explains. */
+  readonly hasCutDamage?: true
   /** The last segment was not as a clean stop had left it. */
   readonly hasChangedSinceStop?: true
 }
@@ -146,7 +149,7 @@ export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
   const reason = yield* settleEpochs(loaded, options, compactedEpochs)
   if (reason !== null) {
     const again = yield* loadLog(given)
-    return { ...again, report: again.report && { ...again.report, reason } }
+    return { ...again, report: again.report && { ...again.report, reason, hasCutDamage: true } }
   }
   const { logEndOffset } = loaded
   if (logEndOffset < knownEndOffset) {
@@ -433,6 +436,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
   const last = kept.at(-1)!
   const bytesCut = removed.reduce((sum, { size }) => sum + size, last.size - position)
   const epochOf = (offset: number): number => options.epochs.epochForOffset(offset)
+  const hasCutDamage = position < last.size && !(yield* mayBeTorn(last, position, environment.direct))
   const journaled = batchesBehind({ offset: next, lastCrc, epochOf }, options.journaled)
   yield* keepUnreplayed(options, journaled.left)
   if (reason !== null) {
@@ -455,6 +459,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
     segmentsRemoved: removed.length,
     replayed: replayed.count,
     reason,
+    ...(hasCutDamage && { hasCutDamage }),
   }
   const hasChanged = reason !== null || replayed.count > 0
   if (hasChanged) environment.host.logger.warn('log recovered', { log: directory, ...report })
@@ -467,10 +472,11 @@ function replay(
   options: LoadOptions,
   producers: ProducerState,
   endOffset: number,
-  { batches, reason, mayBeTorn }: Replay,
+  journaled: Replay,
 ): { nextOffset: number; count: number } {
   const { environment, directory, snapshots, config } = options
-  const level = mayBeTorn ? 'warn' : 'error'
+  const { batches, reason } = journaled
+  const level = journaled.mayBeTorn ? 'warn' : 'error'
   if (reason !== null) environment.host.logger[level]('not all of the journal fits the log', { log: directory, reason })
   let segment = segments[segments.length - 1]!
   let nextOffset = endOffset

@@ -171,7 +171,9 @@ await t.test('a resumed copy from a shorter log goes on with a longer log that c
 await t.test('a late answer about the former log does not undo a resumed copy', async (t) => {
   // Node 5 stays unfenced while it is frozen.
   const properties = { ...PROPERTIES, 'broker.session.timeout.ms': '60000' }
-  const cluster = await Replicated.with([2, 3], { 'min.insync.replicas': '2' }, properties)
+  // Without fsyncs, the majority of nodes 3 to 5 elects nobody before node 2 returns.
+  const configs = { 'min.insync.replicas': '2', 'milena.flush.on.acks.all': 'false' }
+  const cluster = await Replicated.with([2, 3], configs, properties)
   const { network } = cluster.simulation
   cluster.expectsErrors = true
   await cluster.startAll([4, 5])

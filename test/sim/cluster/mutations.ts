@@ -118,7 +118,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'the high watermark stands still below min.insync.replicas': {
     file: 'broker/replication/isr.ts',
-    original: 'if (this.isBelowMinimum(minInsyncReplicas)) return UNKNOWN_OFFSET',
+    original: 'if (this.isBelowMinimum(minInsyncReplicas) || this.#isAloneUnreported) return UNKNOWN_OFFSET',
     broken: '',
     workloads: ['records'],
     faults: ['outage', 'partition'],

@@ -1,0 +1,50 @@
+// Two of three replicas return after a power failure. majority.slow.ts tries every order.
+
+import t from 'tap'
+import { StoppedDisk } from '../../sim/stopped-disk.ts'
+import { countLines, put, read, setAsideKeys, stop, UNCLEAN } from './compacted.ts'
+import { KEYS, powerFailure, SEGMENT, servingAfterStart, threeReplicas } from './majority.ts'
+
+/** Only nodes 2 and 3 have the last record. Node 2 stays dead, so everything depends on node 3. */
+async function withOneWitness(configs = {}) {
+  const cluster = await threeReplicas(configs)
+  await stop(cluster, 4)
+  await put(cluster, 'late', 'value')
+  await powerFailure(cluster)
+  return { cluster, disk: new StoppedDisk(cluster.node(3)) }
+}
+
+for (const minimum of ['1', '2']) {
+  await t.test(`with min.insync.replicas=${minimum}, a torn write does not keep a replica from leading`, async (t) => {
+    const { cluster, disk } = await withOneWitness({ 'min.insync.replicas': minimum })
+    const bytes = disk.read(SEGMENT)
+    disk.write(SEGMENT, Buffer.concat([bytes, bytes.subarray(0, 40)]))
+    t.equal(await servingAfterStart(cluster, [3, 4]), 3)
+    await put(cluster, 'after', 'value')
+    t.strictSame((await read(cluster, 3)).live, [...KEYS, 'late', 'after'].sort())
+    t.equal(countLines(cluster, UNCLEAN), 0)
+  })
+}
+
+await t.test('a replica with a damaged batch waits for the absent one, also after another restart', async (t) => {
+  const { cluster, disk } = await withOneWitness()
+  cluster.node(3).disk.flipBit(SEGMENT, Buffer.from(disk.read(SEGMENT)).indexOf('late'), 0)
+  t.equal(await servingAfterStart(cluster, [3, 4]), null)
+  await stop(cluster, 3)
+  t.equal(await servingAfterStart(cluster, [3, 4]), null)
+  t.not(await servingAfterStart(cluster, [2, 3, 4]), null)
+  t.strictSame((await read(cluster, 3)).live, [...KEYS, 'late'].sort())
+  t.notOk(cluster.node(3).host.disk.exists('/data/.milena-damaged-logs'))
+})
+
+await t.test('what only the absent replica has is set aside when it returns', async (t) => {
+  const cluster = await threeReplicas()
+  await stop(cluster, 4)
+  const snapshot = StoppedDisk.copyOf(cluster, 3)
+  await put(cluster, 'late', 'value')
+  await powerFailure(cluster)
+  new StoppedDisk(cluster.node(3)).restore(snapshot)
+  t.equal(await servingAfterStart(cluster, [3, 4]), 3, 'nothing shows that its disk has gone back')
+  t.equal(await servingAfterStart(cluster, [2, 3, 4]), 3)
+  t.strictSame(setAsideKeys(cluster, 2), ['late'])
+})
