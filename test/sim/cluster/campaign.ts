@@ -6,6 +6,7 @@
 import { strict as assert } from 'node:assert'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { WORKLOAD_PROPERTIES } from '../../broker/delivery/share/share-workload.ts'
+import { unlessBeyondModel } from '../beyond-model.ts'
 import { directCounts, diskOfSeed } from '../direct-io.ts'
 import { type FaultyCluster, withCluster } from '../faulty-cluster.ts'
 import { CampaignCluster, SET_UPS, usesInit } from '../init/campaign-cluster.ts'
@@ -16,6 +17,7 @@ import { clockJump, EXPIRY_PROPERTIES } from './clock-faults.ts'
 import { startCompacted } from './compacted.ts'
 import { compactedOf } from './compacted-log.ts'
 import { damagedCheckpoints, damagedTail, deletedFolders, restoredBackup } from './damaged-files.ts'
+import { ENDINGS, surviveDeadNode } from './dead-node.ts'
 import { startDelay } from './delay.ts'
 import {
   ETCD_PROPERTIES,
@@ -111,6 +113,7 @@ export interface CampaignOptions {
   readonly acks?: Choices<boolean> | undefined
   /** May name one of SET_UPS. */
   readonly setUps?: readonly string[]
+  readonly endings?: Choices<boolean> | undefined
   readonly watches?: Choices<number> | undefined
   readonly workloads?: Choices<StartWorkload> | undefined
   readonly faults?: Choices<faults.Fault> | undefined
@@ -130,7 +133,9 @@ export function narrowed<T>(choices: Choices<T>, names: readonly string[]): Choi
 export function onlyRows(names: readonly string[]): CampaignOptions {
   const unknown = names.filter(
     (name) =>
-      ![BACKENDS, SET_UPS, BALANCING, ACKS, WATCHES, WORKLOADS, FAULTS_WITH_ETCD].some((table) => name in table),
+      ![BACKENDS, SET_UPS, BALANCING, ACKS, ENDINGS, WATCHES, WORKLOADS, FAULTS_WITH_ETCD].some(
+        (table) => name in table,
+      ),
   )
   if (unknown.length > 0) throw new Error(`the campaign has no backend, workload or fault named ${unknown}`)
   const needsEtcd = names.some((name) => name in FAULTS_WITH_ETCD && !(name in FAULTS))
@@ -140,6 +145,7 @@ export function onlyRows(names: readonly string[]): CampaignOptions {
     balancing: narrowed(BALANCING, names),
     acks: narrowed(ACKS, names),
     setUps: names,
+    endings: narrowed(ENDINGS, names),
     watches: narrowed(WATCHES, names),
     workloads: narrowed(WORKLOADS, names),
     faults: narrowed(FAULTS_WITH_ETCD, names),
@@ -192,6 +198,9 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
     try {
       const injected = await injectFaults(target, faultChoices, pace, { audit, workload, liveness, problems })
       await retry(cluster, async () => whyNotInSync(cluster))
+      const [, hasDeadNode] = draw(options.endings ?? ENDINGS, aside)
+      const deadNodes = Number(hasDeadNode && (await surviveDeadNode(target)))
+      if (deadNodes > 0) await retry(cluster, async () => whyNotInSync(cluster))
       if (isBalanced) await loseNode(target)
       await mixed?.drain()
       await workload.drain().catch((cause: Error) => {
@@ -207,6 +216,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
       const automaticMoves = cluster.countLogged('automatic move started')
       const counts = {
         automaticMoves,
+        deadNodes,
         liveWrites: liveness?.writeCount ?? 0,
         bitFlips,
         deletedSegments: cluster.countLogged(SEGMENT_DELETED),
@@ -225,7 +235,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
       workload.check()
       mixed?.check()
     }
-  })
+  }).catch((error) => unlessBeyondModel(cluster, error))
 }
 
 /** Short timeouts and intervals, so that faults meet them. */

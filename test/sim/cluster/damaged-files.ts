@@ -6,6 +6,7 @@ import { viewOf } from '../../../protocol/records/batch.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import { LEADER_EPOCH, MAGIC } from '../../../protocol/records/layout.ts'
 import { LOG_SUFFIX } from '../../../storage/file-names.ts'
+import { noteChangedFiles } from '../beyond-model.ts'
 import { StoppedDisk } from '../stopped-disk.ts'
 import { blackout, type Fault, outage, type Target } from './faults.ts'
 import { DAMAGE } from './rot.ts'
@@ -28,6 +29,7 @@ function whileDown(prepare: (target: Target, id: number) => Change): Fault {
       const restorePower = isBlackout ? blackout(target) : undefined
       if (!isBlackout && cluster.stateOf(id) !== 'down') cluster.takeDown(id, random.pick(['crash', 'kill']))
       cluster.expectErrors(id, DAMAGE)
+      noteChangedFiles(cluster, id)
       change(new StoppedDisk(cluster.node(id)), target, id)
       return restorePower
     }

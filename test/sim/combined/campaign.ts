@@ -9,8 +9,10 @@ import { awaitCompletePoint, type Run as BackupRun, loseAllNodes, restoreAndResu
 import { withFrequentMerges } from '../backup/merges.ts'
 import { Rehearsals } from '../backup/rehearsals.ts'
 import { slowCuts } from '../backup/slow-cuts.ts'
+import { isBeyondModel } from '../beyond-model.ts'
 import { loseNode } from '../cluster/balancing.ts'
 import { injectFaults, retry, whyNotInSync } from '../cluster/campaign.ts'
+import { ENDINGS, surviveDeadNode } from '../cluster/dead-node.ts'
 import { Liveness } from '../cluster/liveness.ts'
 import { ProblemAudit, WATCHES } from '../cluster/problem-audit.ts'
 import type { ReplicaAudit } from '../cluster/replica-audit.ts'
@@ -29,7 +31,15 @@ import { isInternal } from './topics.ts'
 import { deleteShareGroup, startFinishing, startLasting } from './workloads.ts'
 
 /** The names that `only` may have. */
-export const COMBINED_ROWS = { ...FEATURES, ...FAULT_ROWS, ...MOVE_ROWS, ...STAGE_ROWS, ...TIERING_ROWS, ...WATCHES }
+export const COMBINED_ROWS = {
+  ...FEATURES,
+  ...FAULT_ROWS,
+  ...MOVE_ROWS,
+  ...STAGE_ROWS,
+  ...TIERING_ROWS,
+  ...WATCHES,
+  ...ENDINGS,
+}
 
 const FULL_LOAD_MS = 20_000
 
@@ -72,7 +82,8 @@ export async function runCombined(seed: number, { only = [], onLog, meetings }: 
   const stage = createStage(seed, drawFeatures(random, only), random, only)
   const features = FEATURE_NAMES.filter((name) => stage.has[name])
   const run = () => withFrequentMerges(seed, () => play(stage, only))
-  const counts = await withCluster(stage.cluster, onLog, run).catch((cause: Error) => {
+  const counts = await withCluster(stage.cluster, onLog, run).catch((cause: Error): Counts => {
+    if (isBeyondModel(stage.cluster)) return { beyondModel: 1 }
     throw new Error(`with ${features}: ${cause.stack}`, { cause })
   })
   meetings?.add(features.filter((name) => !(name in EVIDENCE) || counts[EVIDENCE[name]!]! > 0))
@@ -148,7 +159,10 @@ async function survive(run: Run): Promise<Counts> {
   }
   // With one batch per fetch on a slow network, several workloads write as fast as a follower can copy.
   const fullLoadMs = run.properties['replica.fetch.max.bytes'] === '1' ? FULL_LOAD_MS : Infinity
-  await run.pace.easing(fullLoadMs, () => retry(cluster, () => whyNotInSync(cluster)))
+  const awaitInSync = () => run.pace.easing(fullLoadMs, () => retry(cluster, () => whyNotInSync(cluster)))
+  await awaitInSync()
+  const deadNodes = Number(run.choose<boolean>(ENDINGS) && (await surviveDeadNode(run)))
+  if (deadNodes > 0) await awaitInSync()
   if (has.balancing) await run.pace.easing(fullLoadMs, () => loseNode(run))
   await finishing.drain()
   const moved = mirror?.isStandby ? await mirror.awaitCopy() : await mirror?.finish()
@@ -162,7 +176,7 @@ async function survive(run: Run): Promise<Counts> {
   const verified = finishing.verify(await readLogs(cluster, replicas, resting))
   await checkHealed(run, has.restore ? [] : run.workloads)
   const faults = Object.values(injected).reduce((a, b) => a + b)
-  return { faults, liveWrites: liveness.writeCount, ...verified, ...moved, ...problems.counts }
+  return { faults, deadNodes, liveWrites: liveness.writeCount, ...verified, ...moved, ...problems.counts }
 }
 
 async function loseAndRestore(run: Run): Promise<Counts> {

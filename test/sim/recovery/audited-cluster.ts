@@ -4,6 +4,7 @@ import type { DiskErrorReason } from '../../../host/disk.ts'
 import type { DiskOperation } from '../../../host/simulated/disk-options.ts'
 import { JOURNAL_NAME } from '../../../storage/durability/journal/journal-layout.ts'
 import { LOG_SUFFIX, parentOf } from '../../../storage/file-names.ts'
+import { noteChangedFiles } from '../beyond-model.ts'
 import type { Outage } from '../faulty-cluster.ts'
 import { CampaignCluster } from '../init/campaign-cluster.ts'
 import { StoppedDisk } from '../stopped-disk.ts'
@@ -90,6 +91,7 @@ export class AuditedCluster extends CampaignCluster {
   destroy(id: number, audits: readonly RecordAudit[], change: (disk: StoppedDisk) => void): void {
     if (this.stateOf(id) !== 'down') this.takeDown(id, 'crash')
     this.checkDisks()
+    if (audits.length > 0) noteChangedFiles(this, id)
     change(new StoppedDisk(this.node(id)))
     for (const audit of audits) audit.afterDestruction(id)
     this.checkDisks()

@@ -6,6 +6,7 @@
 // The even seeds lose the metadata or start without a disk instead (metadata/campaign.ts).
 
 import { SeededRandom } from '../../../host/simulated/random.ts'
+import { isBeyondModel } from '../beyond-model.ts'
 import { brokerProperties, type Choices, draw, narrowed } from '../cluster/campaign.ts'
 import { ETCD_PROPERTIES } from '../cluster/etcd-faults.ts'
 import { shuffled } from '../cluster/faults.ts'
@@ -124,6 +125,7 @@ async function verify(run: Run, topics: readonly Topic[], writers: readonly Writ
   if (logs === null) return
   for (const audit of cluster.audits) {
     if (cluster.hasReportedUncleanElection(audit.topic)) run.count('uncleanPartitions')
+    else if (isBeyondModel(cluster, audit.topic.partition)) run.count('partitionsBeyondModel')
     else if (audit.destroyedCopyCount <= 1) {
       audit.checkServed(logs.get(audit.topic.partition)!)
       run.count('losslessPartitions')
