@@ -13,10 +13,8 @@
 // leader epoch, which no epoch check would detect.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { hasProducerId, viewOf } from '../../protocol/records/batch.ts'
-import { RECORDS } from '../../protocol/records/layout.ts'
 import { type AppendResult, appendError } from '../../storage/log/append-result.ts'
-import { type AppendOrigin, isClient } from '../../storage/log/append-validator.ts'
+import type { AppendOrigin } from '../../storage/log/append-validator.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
 import { HandOver, LIFETIME_MS } from './hand-over.ts'
 import {
@@ -166,13 +164,7 @@ export class Leader implements LogListener, IsrProposer {
       const needed = `min.insync.replicas is ${log.config.minInsyncReplicas}`
       return appendError(ErrorCode.NOT_ENOUGH_REPLICAS, `in-sync replicas: ${this.#isr.members.length}; ${needed}`)
     }
-    // Without another replica the damaged batches never return, so a retry of one is its only copy.
-    const awaitsRepair = log.lacksSequences && this.#isr.hasOtherReplicas && isClient(origin)
-    if (awaitsRepair && records.length >= RECORDS && hasProducerId(viewOf(records), 0)) {
-      log.producers.refused(records)
-      return appendError(ErrorCode.NOT_ENOUGH_REPLICAS, 'the leader waits for the repair of its log; see milena doctor')
-    }
-    const result = log.append(records, this.#epoch, origin)
+    const result = log.append(records, this.#epoch, origin, this.#isr.hasOtherReplicas)
     if (result.errorCode !== ErrorCode.NONE) return result
     if (!result.duplicate) this.#replica.onAppended(records.length)
     // A duplicate is fsynced too: its first copy may have been sent with acks=1.

@@ -1,6 +1,7 @@
 // Assertions for the simulation (Host.verify): what a log or the journal calls durable is on the medium, under a name
 // that is there too. docs/internals/safety-rules.md lists all such rules.
 
+import type { Disk } from '../../host/disk.ts'
 import type { Inspection } from '../../host/inspection.ts'
 import { JOURNAL_MARKER, join, LOG_SUFFIX, PARTITION_METADATA, parentOf } from '../file-names.ts'
 
@@ -42,6 +43,14 @@ export function expectJournaled(path: string, position: number, end: number): Sy
     requireDurable(inspection, path, position, end)
     requireDurable(inspection, path, 0, SECTOR_SIZE)
     requireDurable(inspection, join(parentOf(path), JOURNAL_MARKER))
+  }
+}
+
+/** Before a step of a swap: the new segment's bytes, and the names that the earlier steps have given. */
+export function expectSwapped(disk: Disk, replacement: Segment, discarded: readonly string[]): SyncCheck {
+  return (inspection) => {
+    requireDurable(inspection, replacement.path(LOG_SUFFIX), 0, replacement.size)
+    for (const path of discarded) if (disk.exists(path)) requireDurable(inspection, path)
   }
 }
 

@@ -16,12 +16,14 @@ import { type AppendOrigin, acceptProduced, isClient } from './append-validator.
 import { quotaError } from './log-quota.ts'
 import type { LogState } from './log-state.ts'
 import { mirrorError } from './mirrored-log.ts'
+import { findSkippedBatches } from './skipped-batches.ts'
 
 export function appendAsLeader(
   log: LogState,
   records: Uint8Array,
   leaderEpoch: number,
   origin: AppendOrigin,
+  hasOtherReplicas: boolean,
 ): AppendResult {
   const { config } = log
   const now = log.environment.host.clock.now()
@@ -41,9 +43,11 @@ export function appendAsLeader(
   if (!(bytes instanceof Uint8Array)) return bytes
   const view = bytes === records ? given : batch.viewOf(bytes)
   try {
-    const response =
-      batch.hasProducerId(view, 0) && origin !== 'mirror' ? log.producers.check(bytes, view, origin) : null
-    if (response !== null) return response
+    if (batch.hasProducerId(view, 0) && origin !== 'mirror') {
+      const wait = hasOtherReplicas && isClient(origin) ? repairError(log, bytes) : null
+      const response = wait ?? log.producers.check(bytes, view, origin)
+      if (response !== null) return response
+    }
     const overQuota = config.quota !== null && isClient(origin) ? quotaError(log, config.quota) : null
     if (overQuota !== null) return overQuota
     const keepsTime = origin === 'controller' || origin === 'mirror'
@@ -56,6 +60,14 @@ export function appendAsLeader(
   } catch (error) {
     return appendFailed(log, error)
   }
+}
+
+/** Loads the producer state, which may reveal the damage. Throws DiskError. */
+function repairError(log: LogState, bytes: Uint8Array): AppendResult | null {
+  if (!log.local.snapshots.isIncomplete(log.producers.state)) return null
+  findSkippedBatches(log)
+  log.producers.refused(bytes)
+  return appendError(ErrorCode.NOT_ENOUGH_REPLICAS, 'the leader waits for the repair of its log; see milena doctor')
 }
 
 /** Whether a client's batch, which need not be valid, is the retry of one that the log holds. */
@@ -159,6 +171,7 @@ function appendAssigned(
   local.logEndOffset = lastOffset + 1
   local.tail.append(bytes, baseOffset, lastOffset + 1)
   log.writes.schedule()
+  if (log.producers.lacksSequences) findSkippedBatches(log)
   if (local.logEndOffset - local.sync.durableEndOffset >= config.flushMessages) log.requestSync()
 }
 

@@ -21,7 +21,6 @@ import { IDLE_LISTENER, type LogListener, type LogOptions } from './log-options.
 import { LogWrites, type WrittenLog } from './log-writes.ts'
 import { PartitionProducers } from './partition-producers.ts'
 import type { LoadedLog, RecoveryReport } from './recovery.ts'
-import { hasRecoveredDamage } from './skipped-batches.ts'
 import { VisibleRange } from './visible-range.ts'
 
 /** A deferred write cannot be refused any more, so the disk must be far from full. */
@@ -45,8 +44,6 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   listener: LogListener = IDLE_LISTENER
   /** The files are released, so reads have ended as well as appends. */
   isClosed = false
-  /** Recovery has derived the producer state without some damaged batches, and no repair has completed it. */
-  hasSkippedBatches: boolean
   /** The truncation that is under way in the thread pool. */
   truncation: BackgroundRun | null = null
   /** Counts the truncations. The rollback of a failed write is none. */
@@ -71,11 +68,11 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
     this.epochs = loaded.epochs
     this.local = new LocalLog(options, loaded, this)
     this.range = new VisibleRange(this.local, loaded.epochs, loaded.logStartOffset, options.highWatermark ?? 0)
+    loaded.snapshots.range = this.range
     this.#reserve = options.spendsReserve ? null : environment.space.reserveOf(parentOf(directory))
     this.gate = new AppendGate(environment.host.clock, this, this.#reserve)
     this.writes = new LogWrites(environment.writer, this.local, this)
     this.producers = new PartitionProducers(environment, this.local, loaded, this.range.highWatermark)
-    this.hasSkippedBatches = hasRecoveredDamage(this)
   }
 
   get isOffline(): boolean {

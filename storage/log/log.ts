@@ -41,7 +41,6 @@ import { type LoadedLog, loadLog, type RecoveryReport } from './recovery.ts'
 import { type RemoteTier, searchBothTiers } from './remote-tier.ts'
 import type { RetentionLimit } from './retention.ts'
 import { knownDamage, type SegmentDamage } from './segment-patch.ts'
-import { lacksSequences } from './skipped-batches.ts'
 import { findByTimestamp, findMaxTimestamp, type OffsetAndTimestamp } from './time-search.ts'
 
 export class Log {
@@ -216,10 +215,13 @@ export class Log {
 
   // Appending
 
-  /** Takes ownership of `records`: offsets and the epoch are written into them, and they are retained. */
-  append(records: Uint8Array, leaderEpoch: number, origin: AppendOrigin): AppendResult {
+  /**
+   * Takes ownership of `records`: offsets and the epoch are written into them, and they are retained. If the log
+   * `hasOtherReplicas`, idempotent producers wait for the repair of batches whose retries it cannot recognise.
+   */
+  append(records: Uint8Array, leaderEpoch: number, origin: AppendOrigin, hasOtherReplicas = false): AppendResult {
     this.#changed()
-    return appendAsLeader(this.#state, records, leaderEpoch, origin)
+    return appendAsLeader(this.#state, records, leaderEpoch, origin, hasOtherReplicas)
   }
 
   isRetry(records: Uint8Array): boolean {
@@ -479,11 +481,6 @@ export class Log {
   /** What the scrub, reads and the recovery have found, in offset order. */
   get damage(): SegmentDamage[] {
     return knownDamage(this.#state)
-  }
-
-  /** The log cannot recognise the retries of some damaged batches. */
-  get lacksSequences(): boolean {
-    return lacksSequences(this.#state)
   }
 
   get integrity(): LogIntegrity {

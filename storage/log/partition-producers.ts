@@ -70,6 +70,11 @@ export class PartitionProducers {
     return this.#loaded(runBlocking(this.#snapshots.rebuild(this.#local.segments, this.#local.logEndOffset)))
   }
 
+  /** The state is loaded, and cannot recognise the retries of some damaged batches (skipped-batches.ts). */
+  get lacksSequences(): boolean {
+    return this.#state !== null && this.#snapshots.isIncomplete(this.#state)
+  }
+
   /** Loads the state ahead of its use, which may read a whole segment. Gives up if the log changes meanwhile. */
   *loading(): Coroutine {
     const local = this.#local
@@ -213,7 +218,7 @@ export class PartitionProducers {
     const bytes = encodeSnapshot(this.state.entries())
     const { logEndOffset } = this.#local
     this.#snapshotSize = bytes.length
-    return () => this.#snapshots.writeEncoded(bytes, logEndOffset)
+    return this.lacksSequences ? () => {} : () => this.#snapshots.writeEncoded(bytes, logEndOffset)
   }
 
   /** The size of the latest roll's snapshot, or that of the loaded state before the first roll. Throws DiskError. */

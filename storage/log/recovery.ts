@@ -127,8 +127,9 @@ type Loaded = Omit<LoadedSegments, 'hasDirectory' | 'hasTopicId'>
 export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
   const { environment, directory, replicatedEpoch } = given
   const epochs = new LeaderEpochCache(environment.host, directory, replicatedEpoch !== undefined)
-  const snapshots = new ProducerSnapshots(environment, directory)
+  const snapshots = new ProducerSnapshots(environment, directory, replicatedEpoch !== undefined)
   const { recoveryPoint = 0, logStartOffset = 0, cleanShutdown = false, journal, topicId, partition } = given
+  snapshots.range = { logStartOffset }
   const isInJournal = journal !== undefined && topicId !== undefined && !cleanShutdown
   const journaled = isInJournal ? journal.entriesOf(topicId, partition) : (given.journaled ?? [])
   const gapsAllowedBelow = cleanShutdown ? Number.POSITIVE_INFINITY : Math.max(recoveryPoint, given.cleanedOffset ?? 0)
@@ -562,6 +563,7 @@ function* recoverSegment(
     }
     const damage = { ...end, reason, endPosition: resume.position, nextOffset: resume.offset }
     segment.damage = [...segment.damage, damage]
+    producers.skipTo(resume.offset)
     reportDamage(environment.host.logger, segment.path(LOG_SUFFIX), damage)
     from = resume
     next = resume.offset

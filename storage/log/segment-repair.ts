@@ -161,6 +161,7 @@ function* scanSegment(
     scan.mayLackMarker ||= producers.openTransactions().length > 0
     scan.damage.push(hole(scan.end, segmentAfter(log.segments, segment)!.baseOffset))
   }
+  producers.skipTo(scan.damage.at(-1)?.nextOffset ?? 0)
   return scan
 }
 

@@ -1,8 +1,9 @@
 // After batches have been put back into a segment: derives again what may have been derived without them. A recovery
-// that passed over a damaged marker has left its transaction open, in the producer state and in every later snapshot.
+// that passed over a damaged marker has left its transaction open in the producer state. The later snapshots are then
+// missing, or wrong if the log had no other replica or a release up to 0.5 wrote them.
 //
 //   [ repaired ] snapshot [ next ] snapshot [ active ] producer state
-//   ── replay ──▶ differs: replaced ──▶ same open transactions: everything later is right
+//   ── replay ──▶ missing or wrong: written ──▶ same open transactions: everything later is right
 
 import { DiskError } from '../../host/disk.ts'
 import { CANCELLED, type Coroutine } from '../../host/scheduling/coroutines.ts'
@@ -11,7 +12,6 @@ import type { Segment } from '../segment/segment.ts'
 import { segmentAfter } from '../segment/segment-search.ts'
 import type { LogState } from './log-state.ts'
 import { rescan } from './segment-repair.ts'
-import { hasRecoveredDamage } from './skipped-batches.ts'
 
 /** Returns false if the segment has left the log. Throws DiskError. */
 export function* replayFrom(log: LogState, first: Segment): Coroutine<boolean> {
@@ -21,19 +21,18 @@ export function* replayFrom(log: LogState, first: Segment): Coroutine<boolean> {
     const last = segment
     const producers = yield* rescan(local, segment, null, () => writeAppends(log, last))
     if (producers === CANCELLED) return segment !== first
-    // The repair of the remaining damage goes on from here. Compaction has needed a sound state, and may have removed
-    // markers since.
-    if (segment.damage.length > 0 || segment.baseOffset < (log.cleanedOffset ?? 0)) return true
+    // The repair of the remaining damage goes on from here.
+    if (segment.damage.some(({ nextOffset }) => nextOffset > log.range.logStartOffset)) return true
+    // Damage or compaction may have taken markers. Such a replay replaces only a state that is incomplete itself.
+    const mayLackMarkers = producers.skippedEndOffset > 0 || segment.baseOffset < (log.cleanedOffset ?? 0)
+    if (mayLackMarkers && !log.producers.lacksSequences) return true
     const next = segmentAfter(local.segments, segment)
     if (next === undefined) {
       if (!log.isOffline) log.producers.replace(producers)
-      log.hasSkippedBatches &&= hasRecoveredDamage(log)
       return true
     }
-    // The snapshots since a recovery also lack the sequence numbers of the batches that it has skipped.
-    const isIncomplete = log.hasSkippedBatches && next.baseOffset > log.recoveryReport!.fromOffset
-    const stored = isIncomplete ? null : snapshots.at(next.baseOffset)
-    if (stored !== null && openTransactions(stored) === openTransactions(producers)) return true
+    const stored = snapshots.at(next.baseOffset)
+    if (stored !== null && (mayLackMarkers || openTransactions(stored) === openTransactions(producers))) return true
     snapshots.removeAt([next.baseOffset])
     snapshots.write(producers, next.baseOffset)
     yield* snapshots.sync(next.baseOffset)

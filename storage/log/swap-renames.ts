@@ -5,6 +5,7 @@
 
 import { awaitIo, DiskError, type DiskErrorReason } from '../../host/disk.ts'
 import { retry } from '../../host/scheduling/retry.ts'
+import { expectSwapped } from '../durability/sync-rules.ts'
 import { DELETED_SUFFIX, join, parentOf, SEGMENT_SUFFIXES, segmentFileName } from '../file-names.ts'
 import type { Segment } from '../segment/segment.ts'
 import { markDeleted } from '../segment/segment-files.ts'
@@ -19,6 +20,7 @@ const isEnding = ({ isOffline, gate }: LogState): boolean => isOffline || gate.i
 /** Resolves to false if the log has been closed or has gone offline meanwhile. */
 export async function completeSwap(log: LogState, replacement: Segment, old: readonly Segment[]): Promise<boolean> {
   const { local, producers } = log
+  const { host } = log.environment
   const released = Promise.all(old.map((segment) => new Promise<void>((resolve) => segment.release(resolve))))
   const files = new SwappedFiles(log, replacement, old)
   try {
@@ -27,6 +29,7 @@ export async function completeSwap(log: LogState, replacement: Segment, old: rea
       if (renames.length === 0) break
       const discardsOld = renames.some(([, to]) => to.endsWith(DELETED_SUFFIX))
       if (discardsOld) await released
+      if (!isEnding(log)) host.verify?.(expectSwapped(host.disk, replacement, files.discarded))
       await step(log, () => {
         if (discardsOld) producers.merged(old)
         for (const [from, to] of renames) files.rename(from, to)
@@ -44,6 +47,8 @@ export async function completeSwap(log: LogState, replacement: Segment, old: rea
 /** The names of the files that take part. A folder may have thousands of others, so it is not listed. */
 class SwappedFiles implements Swap {
   readonly isDecided = true
+  /** The paths that the old files have got. */
+  readonly discarded: string[] = []
   readonly #log: LogState
   readonly #replacement: Segment
   /** The old segments, by the names of their files that are left. A segment need not have all of its files. */
@@ -72,6 +77,7 @@ class SwappedFiles implements Swap {
       void segment.indexes.transactions.readableEntries
       markDeleted(environment, join(local.directory, from), config.fileDeleteDelayMs)
       this.#old.delete(from)
+      this.discarded.push(join(local.directory, to))
       return
     }
     const suffix = SEGMENT_SUFFIXES[namesOf(this.#replacement).indexOf(from)]

@@ -1,5 +1,5 @@
 // The snapshot files of one partition. The producer state is rebuilt from the latest valid snapshot and the batches
-// after it.
+// after it. No snapshot is written beyond a batch that was not replayed and may yet be repaired.
 
 import { withFile } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
@@ -23,14 +23,20 @@ const MAX_RECALLED_SIZE = 16 * 1024 * 1024
 
 /** Shared by the many logs without snapshots, and never modified. */
 const NO_OFFSETS: number[] = []
+const WHOLE_LOG = { logStartOffset: 0 }
 
 export class ProducerSnapshots {
+  /** Damage below the log's start is not repaired. */
+  range: { readonly logStartOffset: number } = WHOLE_LOG
+  /** Without another replica damaged batches never return, and a replay from them would grow with the log. */
+  readonly #isReplicated: boolean
   readonly #environment: StorageEnvironment
   #directory: string
   /** Offsets of the files, ascending. */
   #offsets: number[] = NO_OFFSETS
 
-  constructor(environment: StorageEnvironment, directory: string) {
+  constructor(environment: StorageEnvironment, directory: string, isReplicated = false) {
+    this.#isReplicated = isReplicated
     this.#environment = environment
     this.#directory = directory
   }
@@ -45,8 +51,14 @@ export class ProducerSnapshots {
     this.#offsets = offsets.length === 0 ? NO_OFFSETS : offsets.sort((a, b) => a - b)
   }
 
+  /** Whether the state was derived without batches that a repair may restore. */
+  isIncomplete({ skippedEndOffset }: ProducerState): boolean {
+    return this.#isReplicated && skippedEndOffset > this.range.logStartOffset
+  }
+
+  /** Does nothing if the state is incomplete. */
   write(producers: ProducerState, offset: number): void {
-    this.writeEncoded(encodeSnapshot(producers.entries()), offset)
+    if (!this.isIncomplete(producers)) this.writeEncoded(encodeSnapshot(producers.entries()), offset)
   }
 
   /** Does not fsync: the fsync of the segment that ends at `offset` covers the file. */
@@ -126,7 +138,7 @@ export class ProducerSnapshots {
     for (let index = segmentIndexFor(segments, offset); index < segments.length; index++) {
       const segment = segments[index]!
       if (Math.max(segment.baseOffset, offset) >= endOffset) break
-      yield* replay(segment, producers, offset, endOffset)
+      yield* replay(segment, producers, offset, Math.min(endOffset, segments[index + 1]?.baseOffset ?? endOffset))
     }
     return producers
   }
@@ -173,9 +185,10 @@ export class ProducerSnapshots {
   }
 }
 
-/** Damaged batches are passed over: the read that meets one reports it. */
+/** `to` is at most the segment's end. Damaged batches are passed over, which only `producers` notes. */
 function* replay(segment: Segment, producers: ProducerState, from: number, to: number): Coroutine {
   const { writtenSize, damage } = segment
+  for (const { offset, nextOffset } of damage) if (offset < to && nextOffset > from) producers.skipTo(nextOffset)
   if (writtenSize === 0) return
   // A scan reads ahead, and must not reach into an unreadable sector or past the end of a shortened file.
   const avoided = damage.filter((one) => one.isUnreadable || one.offset >= to || one.endPosition >= writtenSize)
@@ -194,6 +207,8 @@ function* replay(segment: Segment, producers: ProducerState, from: number, to: n
       return true
     })
     start = end.reason === null ? null : yield* findSound(segment, end, endPosition, to - 1)
+    const resumeOffset = start?.offset ?? Math.min(to, avoided[0]?.nextOffset ?? to)
+    if (end.reason !== null && end.offset < to && resumeOffset > from) producers.skipTo(resumeOffset)
     const next = start === null ? avoided.shift() : undefined
     if (next !== undefined && next.nextOffset < to) start = { position: next.endPosition, offset: next.nextOffset }
   }

@@ -104,6 +104,8 @@ const verdict: ProducerVerdict = {
 }
 
 export class ProducerState {
+  /** The end of the last damaged batches that the replay has passed over, or 0. Their sequences are unknown. */
+  skippedEndOffset = 0
   #entries: Map<ProducerKey, ProducerEntry> = NO_ENTRIES
   /** Ascending: transactions begin at rising offsets, and a Map iterates in the order of insertion. */
   #ongoing: Map<number, ProducerKey> = NO_TRANSACTIONS
@@ -142,6 +144,10 @@ export class ProducerState {
     for (const entry of open) this.#began(entry.currentTransactionFirstOffset, entry.key)
   }
 
+  skipTo(offset: number): void {
+    this.skippedEndOffset = Math.max(this.skippedEndOffset, offset)
+  }
+
   /** An independent copy, to restore after a failed write. */
   clone(): ProducerState {
     const copy = new ProducerState()
@@ -150,6 +156,7 @@ export class ProducerState {
     for (const [firstOffset, lastOffset] of this.#unreplicated) copy.#decided(firstOffset, lastOffset)
     copy.#undos = this.#undos.length === 0 ? NO_UNDOS : [...this.#undos]
     copy.#settledOffset = this.#settledOffset
+    copy.skippedEndOffset = this.skippedEndOffset
     return copy
   }
 

@@ -70,10 +70,14 @@ await t.test('damage that recovery finds is replaced without a read', async (t) 
   t.strictSame(cluster.node(3).disk.bytes(SEGMENT), cluster.node(2).disk.bytes(SEGMENT))
 })
 
-for (const end of ['patch', 'rewrite', 'drop', 'reassignment']) {
-  await t.test(`the retry of a batch that recovery has skipped waits for the ${end}`, async (t) => {
+const WAITS = [['patch'], ['rewrite'], ['drop'], ['reassignment'], ['patch', 'stop'], ['rewrite', 'crash']] as const
+
+for (const [end, outage] of WAITS) {
+  const through = outage === undefined ? '' : `, also through a second ${outage}`
+  await t.test(`the retry of a batch that recovery has skipped waits for the ${end}${through}`, async (t) => {
     const isRepaired = end === 'patch' || end === 'rewrite'
-    const cluster = await filled({}, { 'log.flush.offset.checkpoint.interval.ms': '500', 'milena.journal.size': '0' })
+    const properties = { 'log.flush.offset.checkpoint.interval.ms': '500', 'milena.journal.size': '0' }
+    const cluster = await filled({ 'segment.bytes': '1048576' }, properties)
     const timestamp = cluster.node(2).wallClockMs()
     const send = async (value: string, producer = {}) =>
       (await cluster.connect(2)).produce('t', batchOf([value], { timestamp, ...producer }))
@@ -85,15 +89,26 @@ for (const end of ['patch', 'rewrite', 'drop', 'reassignment']) {
     cluster.takeDown(2, 'kill')
     if (end === 'rewrite') shorten(cluster, 2, 'retried')
     else damage(cluster, 2, 'retried')
-    await cluster.startAll([2])
-    for (let count = 0; count < 400 && (await send('plain')).errorCode !== ErrorCode.NONE; count++) {
+    const lead = async () => {
+      await cluster.startAll([2])
+      for (let count = 0; count < 400 && (await send('plain')).errorCode !== ErrorCode.NONE; count++) {
+        await cluster.simulation.run(1000)
+      }
+    }
+    await lead()
+    if (outage !== undefined) {
+      // The log rolls, so that the next start has no reason to scan the damaged segment.
+      for (let count = 0; count < 3; count++) await send('x'.repeat(400_000))
       await cluster.simulation.run(1000)
+      cluster.takeDown(2, outage)
+      await cluster.runUntil(() => cluster.stateOf(2) === 'down')
+      await lead()
     }
     await cluster.simulation.run(60_000)
     t.equal((await retry()).errorCode, ErrorCode.NOT_ENOUGH_REPLICAS)
     if (isRepaired) await cluster.startAll([3])
     else await (end === 'drop' ? dropDamage(cluster) : cluster.reassign([2]))
-    await cluster.simulation.run(5000)
+    await cluster.simulation.run(20_000)
     t.has(await retry(), { errorCode: ErrorCode.NONE, ...(isRepaired && { baseOffset }) })
   })
 }

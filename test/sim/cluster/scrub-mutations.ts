@@ -51,8 +51,14 @@ export const SCRUB_MUTATIONS = {
   },
   'a repair corrects the producer state': {
     file: 'storage/log/segment-replay.ts',
-    original: 'if (segment.damage.length > 0 ||',
-    broken: 'if (true ||',
+    original: 'if (mayLackMarkers && !log.producers.lacksSequences)',
+    broken: 'if (true)',
     ...STORAGE_TEST,
+  },
+  'no producer snapshot is written beyond a batch that was not replayed': {
+    file: 'storage/log/partition-producers.ts',
+    original: 'return this.lacksSequences ? () => {}',
+    broken: 'return false ? () => {}',
+    ...inTest('test/storage/every-call/sample.test.ts'),
   },
 }

@@ -3,6 +3,7 @@
 import type { Scenario } from '../../sim/every-call.ts'
 import { journal, roll } from './appends.ts'
 import { patch, rewrite } from './repairs.ts'
+import { skippedBatch } from './skipped-batches.ts'
 import { compaction, trim } from './swaps.ts'
 import { restart, truncation } from './truncations.ts'
 
@@ -15,4 +16,5 @@ export const SCENARIOS: readonly (readonly [fact: string, Scenario])[] = [
   ['the journal keeps the acknowledged records of all its logs', journal],
   ['a repair in place can be finished', patch],
   ['a repair by a new segment can be finished', rewrite],
+  ['the retry of a batch that recovery has skipped is not stored again', skippedBatch],
 ]
