@@ -1,10 +1,12 @@
 // The one controller comes back with an empty directory or an old backup.
 
+import { basename, dirname } from 'node:path/posix'
 import t from 'tap'
 import { STANDARD_AUTHORIZER } from '../../../../broker/config/authorizer-settings.ts'
 import { fetchRequest, OBJECTION } from '../../../../broker/metadata/fetch-messages.ts'
 import type { Disk } from '../../../../host/disk.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import { replaceFile } from '../../../../storage/checkpoint.ts'
 import { batchOf } from '../../../harness/broker.ts'
 import { SimulatedCluster } from '../../../harness/cluster.ts'
 import { createReplicated } from '../../../harness/nodes.ts'
@@ -45,9 +47,12 @@ async function readyz(cluster: SimulatedCluster, id: number): Promise<string> {
 }
 
 function write(disk: Disk, path: string, bytes: Uint8Array): void {
-  const file = disk.open(path, 'write')
-  file.writeSync([bytes], 0)
-  file.close()
+  replaceFile(disk, dirname(path), basename(path), bytes)
+}
+
+function makeDirectory(disk: Disk, path: string): void {
+  disk.makeDirectory(path)
+  disk.syncDirectory(dirname(path))
 }
 
 /** Copies a directory of a node that is down. */
@@ -57,7 +62,7 @@ function backUp(
   to = '/backup',
   disk = cluster.node(1).restart().disk,
 ): void {
-  disk.makeDirectory(to)
+  makeDirectory(disk, to)
   for (const { name, isDirectory } of disk.list(from)) {
     if (isDirectory) backUp(cluster, `${from}/${name}`, `${to}/${name}`, disk)
     else write(disk, `${to}/${name}`, cluster.node(1).disk.bytes(`${from}/${name}`))
@@ -66,7 +71,7 @@ function backUp(
 
 function putCopy(cluster: SimulatedCluster, directory: string): void {
   const { disk } = cluster.node(1).restart()
-  disk.makeDirectory(directory)
+  makeDirectory(disk, directory)
   write(disk, `${directory}/${COPY}`, cluster.node(2).disk.bytes(`/data/${COPY}`))
 }
 
@@ -118,7 +123,7 @@ await t.test('a restored controller gives out no producer id that its copy has m
   const missedId = await newProducerId()
   for (const id of [2, 3]) cluster.node(id).kill()
   const { disk } = cluster.node(1).restart()
-  disk.makeDirectory('/restored')
+  makeDirectory(disk, '/restored')
   write(disk, `/restored/${COPY}`, copy)
   await cluster.start(1, { 'log.dirs': '/restored' })
   t.ok(missedId >= 0n)
