@@ -257,6 +257,14 @@ export class LogSync implements Syncable, JournaledLog {
     if (version === this.#entriesVersion) this.#unsynced.clearNames()
   }
 
+  /**
+   * To be called before the log gets its second segment. A power failure could otherwise keep that file's name and lose
+   * the first one's, and the log would go on without its first records. Throws DiskError.
+   */
+  syncFirstSegmentName(): void {
+    if (this.#hasNewEntries) this.#environment.host.disk.syncDirectory(this.#log.directory)
+  }
+
   // For the journal
 
   get #isJournaling(): boolean {

@@ -395,6 +395,7 @@ export class LocalLog implements SyncedLog {
       next.writeSnapshot()
       // This blocks only once, and only for a log that fills a segment within its first minute.
       runBlocking(this.sync.syncDirectoryEntries())
+      if (ended === this.segments[0]) this.sync.syncFirstSegmentName()
       next.segment.makeFile()
       if (ended === this.segments[0] && this.mayHaveGaps) this.segmentList.begin()
       this.sync.entriesAdded(false)

@@ -82,6 +82,7 @@ t.test('a roll waits for no sync: the epoch checkpoint is in place when the segm
   const checkpoint = '/data/topic-0/leader-epoch-checkpoint'
   const log = open(0)
   log.append(record(), 7, 'client')
+  log.requestSync()
   await simulation.run(100)
   const { syncDirectory } = disk
   disk.syncDirectory = () => t.fail('a sync in the loop')
@@ -119,4 +120,18 @@ t.test('a roll waits for no sync: the epoch checkpoint is in place when the segm
   const text = Buffer.alloc(30)
   const size = node.host.disk.open(checkpoint, 'read').readSync(text, 0)
   t.equal(text.toString('utf8', 0, size), '0\n2\n7 0\n8 1\n')
+})
+
+t.test('a power failure never leaves the second segment of a new log without the first', async (t) => {
+  const seen = new Set<string>()
+  for (let seed = 1; seed <= 60; seed++) {
+    const { node, open } = setUp(seed)
+    const log = open(0)
+    log.append(record(), 0, 'client')
+    log.roll()
+    node.crash()
+    const segments = node.disk.names('/data/topic-0').filter((name) => name.endsWith('.log'))
+    seen.add(segments.map((name) => Number.parseInt(name, 10)).join())
+  }
+  t.strictSame([...seen].sort(), ['', '0', '0,1'])
 })
