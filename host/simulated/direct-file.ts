@@ -1,8 +1,9 @@
 // A simulated handle for direct writes. It fails the run on a write that Linux would refuse as misaligned.
 
 import type { DirectFile, DirectIo, DirectMode, DiskCallback, DiskError } from '../disk.ts'
-import type { FileSession, PoolCall } from './disk-options.ts'
+import type { PoolCall } from './disk-options.ts'
 import type { FileContent } from './file.ts'
+import type { FileSession } from './file-session.ts'
 import type { Medium } from './medium.ts'
 
 const alignedMemory = new WeakSet<ArrayBufferLike>()

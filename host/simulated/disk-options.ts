@@ -1,8 +1,6 @@
 // The options of a simulated disk, and the errors that it returns.
 
-import { type DirectIo, type DirectMode, DiskError, type DiskErrorReason } from '../disk.ts'
-import type { FileContent } from './file.ts'
-import type { Medium } from './medium.ts'
+import { DiskError, type DiskErrorReason } from '../disk.ts'
 
 /** The bounds in milliseconds between which the duration of a call is drawn. */
 export type Latency = readonly [number, number]
@@ -45,24 +43,6 @@ export interface DiskOptions {
 }
 
 export type DiskOperation = 'open' | 'read' | 'write' | 'sync' | 'truncate' | 'rename' | 'remove' | 'makeDirectory'
-
-/** The process that has a file open, and its disk (disk-session.ts). */
-export interface FileSession {
-  readonly direct: DirectIo | undefined
-  readonly directWriteCounts: Record<DirectMode, number>
-  mediumOf(path: string): Medium
-  /** Throws the error that `fault` injects for this operation, or a plain Error if the process has ended. */
-  check(operation: DiskOperation | null, path: string): void
-  /** As check, for calls with a callback. */
-  attempt(operation: DiskOperation, path: string): DiskError | null
-  later(call: PoolCall, medium: Medium, run: () => void): void
-  /** Keeps the process busy for the time of a blocking call. */
-  block(call: DiskCall, medium: Medium): void
-  /** `interrupt` is called when the process ends before the write is done. */
-  track(interrupt: (hasLostPower: boolean) => void): () => void
-  /** Counts a handle of the file, until the result is called. */
-  opened(content: FileContent): () => void
-}
 
 /** Runs `run` after a delay, unless the process that asked has ended by then. */
 export type Schedule = (delayMs: number, run: () => void) => void

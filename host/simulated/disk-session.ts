@@ -20,12 +20,12 @@ import {
   type DiskOperation,
   type DiskOptions,
   diskError,
-  type FileSession,
   HUNG_RETRY_MS,
   type PoolCall,
   type Schedule,
 } from './disk-options.ts'
 import { FileContent } from './file.ts'
+import type { FileSession } from './file-session.ts'
 import type { Medium } from './medium.ts'
 import { OpenFile } from './open-file.ts'
 import { find, parts } from './paths.ts'

@@ -95,6 +95,15 @@ export class SimulatedDisk extends Medium {
     directory.sync()
   }
 
+  /** An operator moves a file or a folder, durably, also to another medium. No process may run. */
+  move(from: string, to: string): void {
+    const [source, target] = [from, to].map((path) => find(this.#root, `${path}/..`))
+    if (!(source instanceof Directory && target instanceof Directory)) throw diskError('missing', from)
+    source.move(parts(from).at(-1)!, target, parts(to).at(-1)!)
+    target.sync()
+    this.#recount()
+  }
+
   /** The entries of a directory as the running system sees them, for assertions; none if it does not exist. */
   names(path: string): string[] {
     const directory = find(this.#root, path)

@@ -2,8 +2,9 @@
 
 import type { DirectFile, DirectMode, DiskCallback, DiskError, DiskFile } from '../disk.ts'
 import { SimulatedDirectFile } from './direct-file.ts'
-import { attempted, diskError, type FileSession, type PoolCall } from './disk-options.ts'
+import { attempted, diskError, type PoolCall } from './disk-options.ts'
 import type { FileContent, SyncSnapshot, WriteRange } from './file.ts'
+import type { FileSession } from './file-session.ts'
 import type { Medium } from './medium.ts'
 
 export class OpenFile implements DiskFile {

@@ -11,7 +11,7 @@ import type { Address } from '../../host/network.ts'
 import type { LogEvent } from '../../host/simulated/logger.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { SimulatedCluster } from '../harness/cluster.ts'
-import { unhindered } from './stopped-disk.ts'
+import { unhindered } from './unhindered.ts'
 
 export type Outage = 'crash' | 'kill' | 'stop'
 
@@ -150,7 +150,6 @@ export class FaultyCluster extends SimulatedCluster {
     this.note(`wipe node ${id}`)
     const node = this.node(id)
     const { disk } = node.restart()
-    // An injected fault is meant for the broker alone.
     unhindered(node, () => {
       removeContents(disk, '/data')
       disk.syncDirectory('/data')

@@ -6,6 +6,7 @@ import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { writeFile } from '../../storage/checkpoint.ts'
 import { parentOf } from '../../storage/file-names.ts'
 import type { FaultyCluster } from './faulty-cluster.ts'
+import { unhindered } from './unhindered.ts'
 
 /** The contents of files, by path. */
 export type Backup = ReadonlyMap<string, Uint8Array>
@@ -68,24 +69,5 @@ export class StoppedDisk {
 
   #unhindered<Result>(run: (disk: Disk) => Result): Result {
     return unhindered(this.#node, () => run(this.#disk))
-  }
-}
-
-/** Lifts the injected errors and the limits of space of all media while `run` runs. */
-export function unhindered<Result>({ disk }: SimulatedNode, run: () => Result): Result {
-  const restores = disk.media.map((medium) => {
-    const { fault, options } = medium
-    const { capacity } = options
-    medium.fault = null
-    delete options.capacity
-    return () => {
-      medium.fault = fault
-      if (capacity !== undefined) options.capacity = capacity
-    }
-  })
-  try {
-    return run()
-  } finally {
-    for (const restore of restores) restore()
   }
 }

@@ -233,7 +233,7 @@ t.test('the metadata log', async (t) => {
       if (how === 'clean') await world.stop()
       else world.node.kill()
       let host = world.node.restart()
-      host.disk.rename(`/a/${METADATA}`, '/copy')
+      world.node.disk.move(`/a/${METADATA}`, '/copy')
       const names = () =>
         ['/a', '/b'].flatMap((path) =>
           host.disk
@@ -250,7 +250,7 @@ t.test('the metadata log', async (t) => {
       }
       t.same(names().toSorted(), [...before, `/a/${METADATA}`].toSorted())
       host.disk.removeDirectory(`/a/${METADATA}`)
-      host.disk.rename('/copy', `/a/${METADATA}`)
+      world.node.disk.move('/copy', `/a/${METADATA}`)
       await world.restart()
       const again = await world.connect()
       for (const index of [0, 1, 2, 3]) t.equal((await again.fetch('t', 0, { index })).read.length, 1)
@@ -323,7 +323,7 @@ t.test('the metadata log', async (t) => {
     const world = await SimulatedBroker.start(t, TWO)
     await world.stop()
     const host = world.node.restart()
-    host.disk.rename('/a', '/copy')
+    world.node.disk.move('/a', '/copy')
     host.disk.makeDirectory('/a')
     t.match(await refusal(world, host), /^StorageFault: \/a\/__cluster_metadata-0 is gone or empty.*mount its disk/)
     t.equal(readMetaProperties(world.node.restart().disk, '/a'), null)
@@ -335,12 +335,12 @@ t.test('the metadata log', async (t) => {
     const guarded = { ...world.properties, 'milena.auto.format.enable': 'false' }
     for (const path of ['/a', '/b']) {
       const host = world.node.restart()
-      host.disk.rename(path, '/unmounted')
+      world.node.disk.move(path, '/unmounted')
       host.disk.makeDirectory(path)
       t.match(await refusal(world, host, guarded), new RegExp(`^StorageFault: ${path} is not formatted: mount`))
       t.strictSame(host.disk.list(path), [])
       host.disk.removeDirectory(path)
-      host.disk.rename('/unmounted', path)
+      world.node.disk.move('/unmounted', path)
     }
     t.equal(await refusal(world, world.node.restart(), guarded), 'started')
   })
@@ -352,19 +352,19 @@ t.test('the metadata log', async (t) => {
     const start = (more = {}) => refusal(world, world.node.restart(), { ...world.properties, ...more })
     const disk = () => world.node.restart().disk
     for (const path of ['/a', '/b', '/m']) {
-      disk().rename(path, '/unmounted')
+      world.node.disk.move(path, '/unmounted')
       t.match(await start(), `${path} is not formatted, though this node has used it before: mount its disk`)
       disk().makeDirectory(path)
       t.match(await start(), 'delete its line in /state/known')
       t.strictSame(disk().list(path), [])
       disk().removeDirectory(path)
-      disk().rename('/unmounted', path)
+      world.node.disk.move('/unmounted', path)
     }
     t.equal(await start({ 'log.dirs': '/a,/b,/added' }), 'started')
-    disk().rename('/b', '/first')
+    world.node.disk.move('/b', '/first')
     t.equal(await start({ 'milena.auto.format.enable': 'true' }), 'started')
-    disk().rename('/b', '/second')
-    disk().rename('/first', '/b')
+    world.node.disk.move('/b', '/second')
+    world.node.disk.move('/first', '/b')
     t.match(await start(), '/b is not the directory that this node has used before')
     const known = readTextFile(disk(), '/state/known')!
     replaceFile(disk(), '/state', 'known', known.replace(/.* \/b\n/, ''))

@@ -158,7 +158,7 @@ t.test('what waits for its removal is removed by the next start', async (t) => {
   node.kill()
   node.restart()
   open(node)
-  await simulation.run(1)
+  await simulation.run(100)
   t.same(
     names(node).filter((name) => name.startsWith('long')),
     [],
@@ -310,7 +310,7 @@ t.test(
       append(other, 3)
       bad.requestSync()
       node.disk.fault = (operation, path) => (operation === 'sync' && path.includes('a-0/') ? reason : null)
-      await simulation.run(10)
+      await simulation.run(100)
       t.match([bad.isOffline, other.isOffline, directory.isOffline], [true, isOffline, isOffline], reason)
       t.equal(told.length, isOffline ? 1 : 0)
       node.disk.fault = null

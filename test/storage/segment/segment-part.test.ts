@@ -19,7 +19,7 @@ const SIZE = 2_500_000
 /** With batches of 10 KB, none of them in memory, of which the first has been read. */
 async function world(config: Partial<LogConfig> = {}) {
   const simulation = simulate(1)
-  const node = simulation.node('a')
+  const node = simulation.node('a', { disk: { readLatencyMs: [0.1, 0.1] } })
   const environment = createStorageEnvironment(node.host, { tailCacheSize: 0 })
   const log = openLog(node, config, { environment })
   for (let index = 0; index < COUNT; index++) {

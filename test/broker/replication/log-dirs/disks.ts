@@ -31,11 +31,11 @@ export class Disks extends Balanced {
 
   /** Exchanges a directory of a stopped node with the one that this call has last taken away, if there is one. */
   swap(id: number, path = '/data'): void {
-    const { disk } = this.node(id).restart()
-    if (disk.exists(path)) disk.rename(path, '/swapped')
-    if (disk.exists('/away')) disk.rename('/away', path)
-    if (disk.exists('/swapped')) disk.rename('/swapped', '/away')
-    disk.syncDirectory('/')
+    const node = this.node(id)
+    const { disk } = node.restart()
+    if (disk.exists(path)) node.disk.move(path, '/swapped')
+    if (disk.exists('/away')) node.disk.move('/away', path)
+    if (disk.exists('/swapped')) node.disk.move('/swapped', '/away')
   }
 
   async restartSwapped(id: number, path?: string): Promise<void> {

@@ -76,7 +76,7 @@ await t.test('a directory that returns to log.dirs after its loss was accepted h
 await t.test('a folder that was moved off a removed disk is served', async (t) => {
   const cluster = await start([[1], [1]], { properties: TWO })
   await cluster.down(1)
-  cluster.node(1).restart().disk.rename('/b/t-1', '/a/t-1')
+  cluster.node(1).disk.move('/b/t-1', '/a/t-1')
   cluster.overrides = { 'log.dirs': '/a' }
   await cluster.up(1)
   t.equal(await cluster.count(), 2 * RECORD_COUNT)

@@ -180,6 +180,7 @@ t.test('a move that a crash cuts off begins anew', async (t) => {
 
 t.test('a copy whose move was decided is the partition, when what was copied is gone (KAFKA-16082)', async (t) => {
   const { world, from } = await withPartition(t, 5, 1000)
+  await world.simulation.run(2000)
   await world.stop()
   // As Kafka leaves it, which tells the controller first and renames then.
   world.node.host.disk.rename(`${from}/t-0`, `${from}/t-0.${'0123456789abcdef'.repeat(2)}-future`)
@@ -245,8 +246,13 @@ t.test('moves, crashes and failing disks at any moment lose nothing that was ack
     await client.createTopic('t')
     const acknowledged = new Map<number, string>()
     for (let life = 0; life < 5; life++) {
+      let hasFailedSyncs = false
       for (let step = random.between(1, 30); step > 0; step--) {
-        if (random.chance(0.02)) failDirectory(node, random.pick(['write', 'sync']))
+        if (random.chance(0.02)) {
+          const failing = random.pick(['write', 'sync'])
+          failDirectory(node, failing)
+          hasFailedSyncs ||= failing === 'sync'
+        }
         if (random.chance(0.3)) await move(client, 't', 0, random.pick(['/a', '/b']))
         const value = `${seed}-${life}-${step}`.padEnd(random.pick([10, 10, 1000, 50_000]), '.')
         const { errorCode, baseOffset } = await client.produce('t', batch(value))
@@ -257,6 +263,8 @@ t.test('moves, crashes and failing disks at any moment lose nothing that was ack
       if (random.chance(0.2)) await simulation.complete(broker.stop())
       else if (random.chance(0.5)) node.kill()
       else node.crash()
+      // Until a reboot, the page cache hides what a failed fsync has lost.
+      if (hasFailedSyncs) node.crash()
       node.disk.fault = null
       broker = await simulation.complete(Broker.start({ host: node.restart(), properties }))
       client = await connect()
