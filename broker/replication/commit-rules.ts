@@ -5,6 +5,8 @@
 import type { Host } from '../../host/host.ts'
 import type { Inspection } from '../../host/inspection.ts'
 import { countNodes } from '../../protocol/broker-ids.ts'
+import { restoredMinimum } from '../controller/balance/restored-replicas.ts'
+import type { ClusterState } from '../controller/partition-change.ts'
 import type { Assignment } from './isr.ts'
 import { nameOf, type Replica, type ReplicaRules } from './role.ts'
 
@@ -19,9 +21,11 @@ class Ledger {
 
 export class CommitRules implements ReplicaRules {
   readonly #verify: NonNullable<Host['verify']>
+  readonly #state: () => ClusterState
 
-  constructor(verify: NonNullable<Host['verify']>, nodeId: number) {
+  constructor(verify: NonNullable<Host['verify']>, nodeId: number, state: () => ClusterState) {
     this.#verify = verify
+    this.#state = state
     verify((inspection) => void inspection.shared(Ledger).brokerIds.add(nodeId))
   }
 
@@ -54,7 +58,9 @@ export class CommitRules implements ReplicaRules {
       if (lacking.length > 0) fail(replica, `commits ${committedOffset} without its in-sync replicas ${lacking}`)
       const copyCount = countNodes(assignment.replicas.filter(holds))
       const settled = assignment.replicas.filter((id) => !assignment.addingReplicas?.includes(id))
-      const needed = Math.min(replica.log.config.minInsyncReplicas, countNodes(settled))
+      // A restored partition begins with one replica, and is meant to have more.
+      const factor = Math.max(countNodes(settled), restoredMinimum(this.#state(), replica.topic))
+      const needed = Math.min(replica.log.config.minInsyncReplicas, factor)
       if (copyCount < needed) fail(replica, `commits ${committedOffset} on ${copyCount} of ${needed} disks`)
     })
   }

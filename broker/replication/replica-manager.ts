@@ -102,20 +102,20 @@ export class ReplicaManager {
     this.leaderThrottle = new ReplicationThrottle('leader', host.clock, options.config)
     this.deadlines = new Deadlines(host)
     this.active = new ActivePartitions(host, () => this.partitions())
+    const state = () => ({ image: metadata.image, config: options.config })
     this.#context = {
       nodeId,
       clock: host.clock,
       logger: host.logger,
       copies: options.copies,
-      rules: host.verify && new CommitRules(host.verify, nodeId),
+      rules: host.verify && new CommitRules(host.verify, nodeId, state),
       eligibleEpoch: (brokerId, isr, minInsyncReplicas) => {
         const broker = metadata.image.brokers.get(brokerId)
         if (broker === undefined || broker.fenced || broker.inControlledShutdown) return null
         return hasFault(broker) && hasEnoughHealthy(metadata.image, isr, minInsyncReplicas) ? null : broker.epoch
       },
       awaitsRestoredReplicas: (topic, isr) =>
-        isBeingRestored(metadata.image.configs, topic) &&
-        countNodes(isr) < restoredMinimum({ image: metadata.image, config: options.config }, topic),
+        isBeingRestored(metadata.image.configs, topic) && countNodes(isr) < restoredMinimum(state(), topic),
       isUploaded: options.isUploaded,
       describeLeader: options.describeLeader,
       earlierProducersAt: options.earlierProducersAt,

@@ -7,6 +7,12 @@ const backup = (workloads: string[], faults: string[]) => ({
 })
 
 export const BACKUP_MUTATIONS = {
+  'backup: a restored partition commits only on enough disks': {
+    file: 'broker/replication/leader.ts',
+    original: 'return log.config.minInsyncReplicas > 1 && broker.awaitsRestoredReplicas(',
+    broken: 'return false && broker.awaitsRestoredReplicas(',
+    ...backup(['atLeastOnce'], ['preferredElection']),
+  },
   'backup: the coordinators commit nothing during a cut': {
     file: 'broker/tiering/points/broker-cut.ts',
     original: 'this.#releases.push(partition.leader.holdCommits())',
