@@ -134,11 +134,12 @@ milena.service.max.changes.per.hour=3600
 `
 
 const NO_RECOVERY_TIMER = `
-# No timer ends the wait for a replica that may have the latest records; milena cluster elect --unclean does.
+# Any two of three replicas serve by themselves. After a greater loss, no timer ends the wait for a replica that may
+# have the latest records; milena cluster elect --unclean does.
 milena.replica.recovery.wait.ms=-1
 
 # Nor does one end the wait for a node that may have newer ACLs: the first node of a cluster to start admits only super
-# users until a second one runs, and retention waits for all nodes. The command milena metadata confirm ends both.
+# users until a second one runs, and retention waits for a majority. The command milena metadata confirm ends both.
 milena.lone.start.wait=true
 `
 
