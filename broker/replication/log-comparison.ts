@@ -54,7 +54,7 @@ export interface Inquiry {
   readonly sources: ReadonlySet<number>
   /** The silent replicas from which a copy has failed at damage in their logs. */
   readonly damaged: readonly number[]
-  /** No log is copied twice, so that the election ends even if the logs have no order. */
+  /** The replicas from which a copy has ended. */
   readonly copied: ReadonlySet<number>
   /** The highest high watermark that a source has had. */
   readonly knownEndOffset: number
@@ -85,8 +85,17 @@ export function decide(inquiry: Inquiry): Verdict {
   const isComplete = risk === null || (risk !== 'certain' && isVouchedFor(inquiry))
   const limitMs = risk === null ? null : limitOf(inquiry, risk, isComplete)
   if (limitMs !== null && inquiry.waitedMs < limitMs) return { action: 'wait', limitMs }
-  if (source !== undefined && !inquiry.copied.has(source.brokerId)) return { action: 'copy', source, limitMs }
+  if (source !== undefined && mayCopy(inquiry, source)) return { action: 'copy', source, limitMs }
   return { action: 'lead', mayLose: !isComplete || inquiry.own.endOffset < inquiry.knownEndOffset, limitMs }
+}
+
+/**
+ * A log is copied again only for committed records that it has got since, so that the election ends even if the logs
+ * have no order. A copy of the old formats may end without taking any records (catch-up.ts).
+ */
+function mayCopy({ own, copied, knownEndOffset }: Inquiry, source: OtherLog): boolean {
+  if (!copied.has(source.brokerId)) return true
+  return !endsBeforeEpochs(source) && own.endOffset < knownEndOffset && source.endOffset >= knownEndOffset
 }
 
 /** Whether the own log shows no sign of a loss, and has been compared with those of a majority. */

@@ -92,6 +92,13 @@ await t.test('after a wait, the best log that has responded is copied once', asy
   t.strictSame(decideOn({ ...facts, copied: new Set([3]) }), { action: 'lead', mayLose: true, limitMs: 300_000 })
 })
 
+await t.test('a log is copied again if it has got committed records that the own one lacks', async (t) => {
+  const source = log(3, 1, 12, { isSuperset: true })
+  const facts = { responses: [source], copied: new Set([3]) }
+  t.strictSame(decideOn({ ...facts, knownEndOffset: 12 }), { action: 'copy', source, limitMs: null })
+  t.strictSame(decideOn({ ...facts, knownEndOffset: 10 }), { action: 'lead', mayLose: false, limitMs: null })
+})
+
 await t.test('without a wait, an election is unclean only if the log lacks committed records', async (t) => {
   t.strictSame(decideOn({ knownEndOffset: 10 }), { action: 'lead', mayLose: false, limitMs: null })
   t.strictSame(decideOn({ knownEndOffset: 11 }), { action: 'lead', mayLose: true, limitMs: null })
