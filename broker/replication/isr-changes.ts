@@ -27,7 +27,7 @@ const MAX_PER_REQUEST = 1000
 const RECOVERED = 0
 
 /** The controller did not apply the proposal, and the partition's state is what the leader knows. */
-const REFUSED: ReadonlySet<number> = new Set([
+export const REFUSED: ReadonlySet<number> = new Set([
   ErrorCode.INELIGIBLE_REPLICA,
   ErrorCode.OPERATION_NOT_ATTEMPTED,
   ErrorCode.INVALID_REQUEST,

@@ -224,7 +224,7 @@ export class LeaderRecovery {
 }
 
 /** Whether a leader has taken the replica into its ISR. One change of the metadata may also show its election. */
-function hasJoinedIsr(id: number, before: PartitionImage, state: PartitionImage): boolean {
+export function hasJoinedIsr(id: number, before: PartitionImage, state: PartitionImage): boolean {
   const { leader, isr, leaderRecoveryState } = state
   if (leader < 0 || !isr.includes(id)) return false
   return leader !== id || isr.length > 1 || (!isEligible(before, id) && leaderRecoveryState !== RECOVERING)

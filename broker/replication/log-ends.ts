@@ -84,7 +84,7 @@ function describe(partition: Partition | undefined, asked: Position, doubtsAbout
 }
 
 /** null if `log` holds the other log's last record. Throws DiskError. */
-function divergence(log: ReadableLog, other: LogEnd): { epoch: number; endOffset: number } | null {
+export function divergence(log: ReadableLog, other: LogEnd): { epoch: number; endOffset: number } | null {
   if (other.lastEpoch === NONE || other.endOffset <= log.logStartOffset) return null
   const shared = log.endOffsetForEpoch(other.lastEpoch)
   // If neither log has a leader epoch, no divergence can be detected.

@@ -12,7 +12,7 @@ import { alterReassignments } from '../../../broker/controller/reassignments.ts'
 import { Sessions } from '../../../broker/controller/sessions.ts'
 import { createTopics } from '../../../broker/controller/topics.ts'
 import { MetadataDelta } from '../../../broker/metadata/delta.ts'
-import { FEATURES } from '../../../broker/metadata/features.ts'
+import { FEATURES, MILENA_FEATURE } from '../../../broker/metadata/features.ts'
 import { MetadataImage, RESOURCE } from '../../../broker/metadata/image.ts'
 import { UNLIMITED } from '../../../broker/network/quotas/mutation-quota.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
@@ -28,10 +28,17 @@ export class ControllerModel {
   readonly simulation = simulate(1)
   readonly #config = new BrokerConfig()
   readonly #sessions = new Sessions(this.simulation.node('controller').host.clock, 2000, () => 9000)
+  readonly #features
   #uuidCount = 0
 
   /** Brokers 1 to 4 are unfenced; 1, 2 and 3 hold the partition, with min.insync.replicas=2. */
-  constructor({ hasElr = true } = {}) {
+  constructor({ hasElr = true, areBrokersMilena = false } = {}) {
+    const features = areBrokersMilena ? [...FEATURES, MILENA_FEATURE] : FEATURES
+    this.#features = features.map(({ name, min, max }) => ({
+      name,
+      minSupportedVersion: min,
+      maxSupportedVersion: max,
+    }))
     const records = featureRecords().filter(({ bytes }) => hasElr || !Buffer.from(bytes).includes('eligible'))
     this.run(() => ({ records, response: null }))
     for (const id of [1, 2, 3, 4]) this.restart(id)
@@ -80,7 +87,7 @@ export class ControllerModel {
     const logDirs = [...(kept ?? [this.#newUuid()])]
     const request = {
       ...{ brokerId, clusterId: 'cluster', incarnationId: this.#newUuid(), listeners: [], rack, logDirs },
-      features: FEATURES.map(({ name, min, max }) => ({ name, minSupportedVersion: min, maxSupportedVersion: max })),
+      features: this.#features,
       isMigratingZkBroker: false,
       previousBrokerEpoch: after === 'clean stop' ? this.epochOf(brokerId) : -1n,
     }

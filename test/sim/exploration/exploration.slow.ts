@@ -1,0 +1,36 @@
+// The product's rules hold within larger bounds, and none of them can be weakened.
+
+import t from 'tap'
+import { explore } from './search.ts'
+import { FAULTS } from './step.ts'
+import { exploreWeakened } from './weaken.ts'
+import { WEAKENED_RULES } from './weakened-rules.ts'
+
+t.setTimeout(600_000)
+
+t.test('two records and one fault lose nothing and need no operator', async (t) => {
+  t.equal(explore({ records: 2, faults: 1, kinds: FAULTS }).violation, null)
+})
+
+t.test('one record and two faults lose nothing and need no operator', async (t) => {
+  t.equal(explore({ records: 1, faults: 2, kinds: FAULTS }).violation, null)
+})
+
+t.test('a record that all replicas have fsynced survives a disk that loses it silently', async (t) => {
+  const kinds = ['power failure', 'silent loss of shared records'] as const
+  t.equal(explore({ records: 1, faults: 3, kinds }).violation, null)
+})
+
+t.test('a record that two replicas have is lost if one loses it silently, and the other starts late', async (t) => {
+  const kinds = ['power failure', 'silent loss of any records'] as const
+  const prelude = ['1 proposes to drop [3] from the ISR', 'the controller decides on the proposal of 1']
+  const { violation } = explore({ records: 1, faults: 2, kinds, prelude })
+  t.match(violation?.text, /leads without an acknowledged record/)
+})
+
+for (const [name, { patches, bounds, violation }] of Object.entries(WEAKENED_RULES)) {
+  t.test(`the exploration fails if ${name}`, async (t) => {
+    t.match((await exploreWeakened(patches, bounds)).violation?.text, violation)
+    t.equal(explore(bounds).violation, null, 'the intact rule passes within the same bounds')
+  })
+}
