@@ -14,7 +14,8 @@ import { asDiskError, DiskError } from '../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
 import { checkpointText, writeFile } from '../checkpoint.ts'
 import { syncOfDirectory } from '../durability/sync-files.ts'
-import { join, partitionDirectoryName } from '../file-names.ts'
+import { requireDurable } from '../durability/sync-rules.ts'
+import { join, LOG_SUFFIX, PARTITION_METADATA, partitionDirectoryName, segmentFileName } from '../file-names.ts'
 import type { Log } from '../log/log.ts'
 import type { DirectoryState } from './directory-state.ts'
 import type { KnownLog, LogOpener } from './log-opener.ts'
@@ -23,6 +24,7 @@ import { MARKER, type Replication, type StagedLogs } from './staged-logs.ts'
 
 /** The record in the source directory that decides a move. Both methods throw DiskError. */
 export interface MoveNote {
+  readonly path: string
   /** The note has its place afterwards, but its directory still needs an fsync. After an error there is no note. */
   writing(): Coroutine
   /** Durable on return. */
@@ -66,6 +68,7 @@ export class LogSwap {
     const future = copy.directory.replace(/delete$/, 'future')
     disk.rename(copy.directory, future)
     state.orGoOffline(() => disk.syncDirectory(state.path))
+    this.#verifyDecided(copy, future, join(future, MARKER))
     this.#rename(this, topic, partition, future)
     const log = this.#open(old, known)
     for (const checkpoint of state.checkpoints.all) state.attempt('checkpoint', () => checkpoint.write([log]))
@@ -93,6 +96,7 @@ export class LogSwap {
       // The next start may find the note, so the old log must take no further record.
       from.goOffline(asDiskError(error))
     }
+    if (from.fault === null) this.#verifyDecided(copy, copy.directory, note.path)
     try {
       this.finishMove(source, topic, partition, copy.directory)
     } catch (error) {
@@ -128,6 +132,16 @@ export class LogSwap {
     copy.abandon()
     const failed = [old, copy].find(({ isOffline }) => isOffline)
     if (failed !== undefined) throw new DiskError('failed', failed.directory, 'the log is offline')
+  }
+
+  /** The old log gives up its name only when a start would find the whole copy, and the record that declares it so. */
+  #verifyDecided({ segments }: Log, future: string, record: string): void {
+    this.#state.environment.host.verify?.((inspection) => {
+      for (const path of [record, join(future, PARTITION_METADATA)]) requireDurable(inspection, path)
+      for (const { baseOffset, size } of segments) {
+        if (size > 0) requireDurable(inspection, join(future, segmentFileName(baseOffset, LOG_SUFFIX)), 0, size)
+      }
+    })
   }
 
   #rename(source: LogSwap, topic: string, partition: number, future: string): void {

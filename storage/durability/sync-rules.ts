@@ -54,7 +54,7 @@ export function expectSwapped(disk: Disk, replacement: Segment, discarded: reado
   }
 }
 
-function requireDurable(inspection: Inspection, path: string, position = 0, end = 0): void {
+export function requireDurable(inspection: Inspection, path: string, position = 0, end = 0): void {
   if (inspection.isDurable(path, position, end)) return
   const what = end === 0 ? path : `${path} from ${position} to ${end}`
   throw new Error(`assertion: records count as durable, although a power failure could lose ${what}`)

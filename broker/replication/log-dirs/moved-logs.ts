@@ -15,13 +15,15 @@ import type { MoveNote } from '../../../storage/directory/log-swap.ts'
 import { join } from '../../../storage/file-names.ts'
 import type { Log } from '../../../storage/log/log.ts'
 
+const FILE = '.milena-moved-logs'
+
 export class MovedLogs {
   readonly #host: Host
   readonly #lists: ReadonlyMap<LogDirectory, LogList>
 
   constructor(host: Host, directories: readonly LogDirectory[]) {
     this.#host = host
-    this.#lists = new Map(directories.map((one) => [one, new LogList(host, one.path, '.milena-moved-logs')]))
+    this.#lists = new Map(directories.map((one) => [one, new LogList(host, one.path, FILE)]))
   }
 
   has(topicId: string, index: number): boolean {
@@ -47,6 +49,7 @@ export class MovedLogs {
     // A log that is empty now may have records by the next start.
     const endOffset = Math.max(1, logEndOffset)
     return {
+      path: join(source.path, FILE),
       writing: () => this.#lists.get(source)!.setting(`${topicId}/${partition}`, endOffset, target.directoryId, folder),
       withdraw: () => this.withdraw(topicId!, partition),
     }
