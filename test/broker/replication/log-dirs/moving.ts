@@ -5,7 +5,7 @@ import { rebuildLog } from '../../../../broker/replication/log-rebuild.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
 import { Pace } from '../../../../storage/cleaner/pace.ts'
-import { RECORDS_FOLDER } from '../../../../storage/file-names.ts'
+import { PARTITION_METADATA } from '../../../../storage/file-names.ts'
 import type { Log } from '../../../../storage/log/log.ts'
 import type { Client } from '../../../harness/broker.ts'
 import { move } from '../../../harness/log-dirs.ts'
@@ -91,12 +91,16 @@ export class Moving {
     return this.replicas.placement.moves.values().next().done !== true
   }
 
-  /** The folders of the partition on both disks, without their ids. The end of a torn write does not count. */
+  /**
+   * The folders of the partition on both disks, without their ids. What a power failure alone makes a start set aside
+   * has no topic id, and does not count: a torn write, or the folder of a log that the journal has.
+   */
   get folders(): string[] {
     const { disk } = this.node
     return [SOURCE, TARGET]
       .flatMap((path) => disk.names(path).map((name) => `${path}/${name}`))
-      .filter((path) => path.includes('/t-0') && !disk.names(path).includes(RECORDS_FOLDER))
+      .filter((path) => path.includes('/t-0'))
+      .filter((path) => !path.endsWith('-stray') || disk.names(path).includes(PARTITION_METADATA))
       .map((path) => path.replace(/\.\w{32}/, ''))
   }
 
