@@ -84,7 +84,7 @@ export class StoredLog {
     return this.append(buildEndTransactionBatch({ ...by(producerId), timestamp }, 'abort', 0))
   }
 
-  /** Appends each batch to a segment of its own. Recovery does not scan, and so does not mend, those before the last. */
+  /** Appends each batch to a segment of its own. Recovery rebuilds the indexes of the last segments alone. */
   async appendSegments(...batches: Uint8Array[]): Promise<void> {
     for (const bytes of batches) {
       this.log.roll()
