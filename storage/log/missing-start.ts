@@ -1,5 +1,6 @@
 // Notices that the first segments of a log are gone. If the log simply began at what is left, its followers would
-// delete their copies of the missing records, and consumers would be reset past them.
+// delete their copies of the missing records, and consumers would be reset past them. A log that has no copy anywhere
+// does begin there, as in Kafka, unless it holds the broker's own state.
 //
 // The log start offset checkpoint alone proves nothing, because Kafka omits most of its lines. So the leader epoch
 // checkpoint must also reach below the first segment. Messages of the old formats have no epoch, so for them a line
@@ -18,6 +19,7 @@ import type { LeaderEpochCache } from './leader-epoch-cache.ts'
 
 /** The controller keeps the start of its own log, in the names of its snapshots. */
 const METADATA_TOPIC = '__cluster_metadata'
+const INTERNAL_PREFIX = '__'
 const MARK_PREFIX = 'milena-start-'
 
 interface OpenedLog {
@@ -27,9 +29,11 @@ interface OpenedLog {
   readonly logStartOffset: number
   readonly isStartCheckpointed?: boolean
   readonly epochs: LeaderEpochCache
+  readonly replicatedEpoch?: number
+  readonly config: { readonly isTiered: boolean }
 }
 
-/** Puts an empty segment in the place of the missing ones. Throws DiskError. */
+/** Reports the missing segments, and puts an empty one in their place if they may return. Throws DiskError. */
 export function keepMissingStart(segments: Segment[], log: OpenedLog): void {
   const { baseOffset } = segments[0]!
   if (baseOffset <= log.logStartOffset || log.topic === METADATA_TOPIC) return
@@ -42,6 +46,14 @@ export function keepMissingStart(segments: Segment[], log: OpenedLog): void {
   if (startOffset >= baseOffset) return
   const mark = findMark(log.environment.host.disk, log.directory)
   if (mark !== undefined && Number(mark.slice(MARK_PREFIX.length)) >= baseOffset) return
+  if (log.replicatedEpoch === undefined && !log.config.isTiered && !log.topic.startsWith(INTERNAL_PREFIX)) {
+    const fields = { log: log.directory, firstOffset: startOffset, lastOffset: baseOffset - 1 }
+    log.environment.host.logger.error(
+      'records are missing from the start of a log, which now begins after them',
+      fields,
+    )
+    return
+  }
   const segment = placeholder(log.environment, log.directory, startOffset, baseOffset)
   segments.unshift(segment)
   reportDamage(log.environment.host.logger, segment.path(LOG_SUFFIX), segment.damage[0]!)

@@ -9,6 +9,7 @@ import { buildEndTransactionBatch } from '../../protocol/records/control.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { readBatch } from '../../protocol/records/record.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
+import type { KnownLog } from '../../storage/directory/log-opener.ts'
 import type { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig } from '../../storage/log/log-config.ts'
 import { openDirectory, TOPIC_ID } from './logs.ts'
@@ -63,10 +64,10 @@ export class DamagedLog {
     return world
   }
 
-  async start(): Promise<void> {
+  async start(known: KnownLog = {}): Promise<void> {
     this.node.restart()
     this.directory = openDirectory(this.node, { journalSize: 65_536, journalAfterSyncs: 0, tailCacheSize: 1 << 20 })
-    this.log = this.directory.openLog('topic', TOPIC_ID, 0, CONFIG)
+    this.log = this.directory.openLog('topic', TOPIC_ID, 0, CONFIG, known)
     await this.simulation.complete(this.directory.whenRecovered())
     this.log.updateHighWatermark(this.log.logEndOffset)
   }

@@ -92,7 +92,7 @@ await t.test('missing records are reported, fail their reads, and do not expire 
       const firstOffset = Math.max(bases[index]!, LOG_START_OFFSET)
       await world.stop(stop)
       world.node.disk.unlink(path)
-      await world.start()
+      await world.start(index === 0 ? { replicatedEpoch: 1 } : {})
       await scrub(world)
       t.strictSame([damageOf(world), world.log.logStartOffset], [[[firstOffset, bases[index + 1]]], LOG_START_OFFSET])
       t.match(world.alarms.at(-1), /ERROR.*a segment is damaged/)
@@ -106,6 +106,21 @@ await t.test('missing records are reported, fail their reads, and do not expire 
       world.log.deleteRecordsBefore(bases[index + 1]!)
       t.strictSame(damageOf(world), [], 'deleting the records ends the alarm')
     }
+  }
+})
+
+await t.test('a log without another replica starts at its first remaining segment, and reports the gap', async (t) => {
+  for (const stop of STOPS) {
+    const world = await DamagedLog.filled(SEED)
+    const [[, startOffset], path] = [basesOf(world), pathOf(world, 0)]
+    await world.stop(stop)
+    world.node.disk.unlink(path)
+    await world.start()
+    await scrub(world)
+    t.strictSame([damageOf(world), world.log.logStartOffset], [[], startOffset])
+    t.match(world.alarms.at(-1), new RegExp(`ERROR records are missing .*firstOffset=2 lastOffset=${startOffset! - 1}`))
+    const remaining = world.records.filter(({ offset }) => offset >= startOffset!)
+    t.strictSame(await world.read(), remaining)
   }
 })
 
