@@ -49,7 +49,7 @@ export function expectJournaled(path: string, position: number, end: number): Sy
 /** Before a step of a swap: the new segment's bytes, and the names that the earlier steps have given. */
 export function expectSwapped(disk: Disk, replacement: Segment, discarded: readonly string[]): SyncCheck {
   return (inspection) => {
-    requireDurable(inspection, replacement.path(LOG_SUFFIX), 0, replacement.size)
+    requireDurable(inspection, replacement.path(LOG_SUFFIX), 0, replacement.writtenSize)
     for (const path of discarded) if (disk.exists(path)) requireDurable(inspection, path)
   }
 }
