@@ -59,6 +59,6 @@ export const SCRUB_MUTATIONS = {
     file: 'storage/log/partition-producers.ts',
     original: 'return this.lacksSequences ? () => {}',
     broken: 'return false ? () => {}',
-    ...inTest('test/storage/every-call/sample.test.ts'),
+    ...inTest('test/storage/every-call.test.ts'),
   },
 }

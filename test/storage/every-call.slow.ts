@@ -2,8 +2,8 @@
 // recovery, of which the seed selects some. DOUBLE_CASES=Infinity runs them all.
 
 import t from 'tap'
-import { atEveryCall } from '../../sim/every-call.ts'
-import { SCENARIOS } from './scenarios.ts'
+import { atEveryCall } from '../sim/every-call.ts'
+import { SCENARIOS } from './every-call/scenarios.ts'
 
 const maxDoubleCases = Number(process.env['DOUBLE_CASES'] ?? 150)
 

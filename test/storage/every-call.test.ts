@@ -1,9 +1,9 @@
-// A sample of each scenario's cases. all.slow.ts has the rest.
+// A sample of each scenario's cases. every-call.slow.ts has the rest.
 
 import t from 'tap'
-import { atEveryCall } from '../../sim/every-call.ts'
-import { SCENARIOS } from './scenarios.ts'
-import { compaction } from './swaps.ts'
+import { atEveryCall } from '../sim/every-call.ts'
+import { SCENARIOS } from './every-call/scenarios.ts'
+import { compaction } from './every-call/swaps.ts'
 
 for (const [fact, scenario] of SCENARIOS) {
   t.test(fact, (t) => t.resolves(atEveryCall(scenario, { maxSingleCases: 8, maxDoubleCases: 4 })))
