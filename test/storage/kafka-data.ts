@@ -57,7 +57,9 @@ export function install(disk: Disk, root: string, files: ReadonlyMap<string, Uin
     else file.truncate(bytes.length)
     file.syncSync()
     file.close()
+    disk.syncDirectory(path.slice(0, path.lastIndexOf('/')))
   }
+  disk.syncDirectory(root)
 }
 
 /** As the expectation has them: long values by their hash. */

@@ -493,6 +493,8 @@ t.test('a topic that appears while the coordinator is asked takes no batch that 
     const { highWatermark, lastStableOffset } = await client.fetch(name, 0, { isolationLevel: 1 })
     t.same([lastStableOffset, highWatermark], errorCode === ErrorCode.NONE ? [2n, 2n] : [0n, 0n], name)
   }
+  // A request may also overtake the creation of its topic.
+  results.delete(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   t.same(results, new Set([ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NONE]), 'in between, and before')
 })
 
