@@ -6,7 +6,7 @@ import { sleep } from '../../host/scheduling/sleep.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { partitionDirectoryName } from '../file-names.ts'
 import { Log } from '../log/log.ts'
-import type { LogConfig } from '../log/log-config.ts'
+import { isHighWatermarkDurable, type LogConfig } from '../log/log-config.ts'
 import type { DirectoryListener, LogOptions } from '../log/log-options.ts'
 import { isOfTopic, readTopicId } from '../log/partition-metadata.ts'
 import type { CheckpointWriter } from './checkpoint-writer.ts'
@@ -95,8 +95,7 @@ export class LogOpener {
     partitions.set(name, log)
     state.visits.add(log)
     journal.opened(topicId, partition)
-    // Another replica has fsynced everything below such a high watermark, and can lead in place of this one.
-    const replicated = config.flushOnAcksAll && config.minInsyncReplicas > 1 ? (checkpointed.highWatermark ?? 0) : 0
+    const replicated = isHighWatermarkDurable(config) ? (checkpointed.highWatermark ?? 0) : 0
     this.#noteLoss(name, log, Math.max(checkpointed.recoveryPoint ?? 0, checkpointed.lostEndOffset ?? 0, replicated))
     this.#isRecoveryPointAhead ||= log.logEndOffset < (checkpointed.recoveryPoint ?? 0)
     if ((log.cleanedOffset ?? 0) > log.logEndOffset) {

@@ -139,3 +139,7 @@ export const defaultLogConfig: LogConfig = {
 export function withHold(config: LogConfig, hold: Pick<Hold, 'reason' | 'compaction'>): LogConfig {
   return { ...config, holds: [...config.holds, { ...hold, retention: 0 }], retentionMs: -1, retentionBytes: -1 }
 }
+
+/** Whether a log that ends below its checkpointed high watermark has lost records that another replica has fsynced. */
+export const isHighWatermarkDurable = ({ flushOnAcksAll, minInsyncReplicas }: LogConfig): boolean =>
+  flushOnAcksAll && minInsyncReplicas > 1

@@ -28,7 +28,7 @@ import { type Hold, heldFrom, holdsOf } from './holds.ts'
 import type { LocalLog } from './local-log.ts'
 import { appendAsFollower, appendAsLeader, isRetry, roll } from './log-append.ts'
 import { abandon, closing, finishClose, leavingJournal, type PreparedClose, prepareClose } from './log-close.ts'
-import type { LogConfig } from './log-config.ts'
+import { isHighWatermarkDurable, type LogConfig } from './log-config.ts'
 import { LogIntegrity } from './log-integrity.ts'
 import type { LogListener, LogOptions } from './log-options.ts'
 import { type ReadDone, readLog, readLogSync, type SendDone, sendPart } from './log-reader.ts'
@@ -273,9 +273,14 @@ export class Log {
     return this.#local.sync.recoveryPoint
   }
 
-  /** The offset for the high watermark checkpoint, which must not be above what a truncation in progress leaves. */
+  /**
+   * The offset for the high watermark checkpoint, which must not be above what a truncation in progress leaves. Where
+   * a shorter log counts as a loss, it is not above what a power failure leaves of records with acks=1 either.
+   */
   get highWatermarkToCheckpoint(): number {
-    return Math.min(this.highWatermark, this.#local.sync.truncatingFrom)
+    const { truncatingFrom, durableEndOffset } = this.#local.sync
+    const offset = Math.min(this.highWatermark, truncatingFrom)
+    return isHighWatermarkDurable(this.#state.config) ? Math.min(offset, durableEndOffset) : offset
   }
 
   /** The directory fsyncs of a new log, whose directory is durable only in the journal. */

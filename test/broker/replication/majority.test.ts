@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
-import { countLines, put, read, setAsideKeys, stop, UNCLEAN } from './compacted.ts'
+import { countLines, put, putUnsynced, read, setAsideKeys, stop, UNCLEAN } from './compacted.ts'
 import { KEYS, powerFailure, SEGMENT, servingAfterStart, threeReplicas } from './majority.ts'
 
 /** Only nodes 2 and 3 have the last record. Node 2 stays dead, so everything depends on node 3. */
@@ -25,6 +25,18 @@ for (const minimum of ['1', '2']) {
     t.equal(countLines(cluster, UNCLEAN), 0)
   })
 }
+
+await t.test('a leader that loses unsynced records with acks=1 has lost nothing that it has promised', async (t) => {
+  const cluster = await threeReplicas({}, { 'replica.high.watermark.checkpoint.interval.ms': '100' })
+  const synced = cluster.node(2).disk.bytes(SEGMENT)
+  await putUnsynced(cluster, 'unsynced', 'value')
+  await cluster.simulation.run(500)
+  await powerFailure(cluster)
+  new StoppedDisk(cluster.node(2)).write(SEGMENT, synced)
+  t.not(await servingAfterStart(cluster, [3, 2]), null)
+  await cluster.simulation.run(1000)
+  t.strictSame((await read(cluster, 2)).live, [...KEYS, 'unsynced'].sort())
+})
 
 await t.test('a replica with a damaged batch waits for the absent one, also after another restart', async (t) => {
   const { cluster, disk } = await withOneWitness()

@@ -14,8 +14,12 @@ const PROPERTIES = {
   'milena.replica.recovery.wait.ms': '-1',
 }
 
-export async function threeReplicas(configs = {}) {
-  const cluster = await Replicated.with([2, 3], { 'min.insync.replicas': '2', ...configs }, PROPERTIES)
+export async function threeReplicas(configs = {}, properties = {}) {
+  const cluster = await Replicated.with(
+    [2, 3],
+    { 'min.insync.replicas': '2', ...configs },
+    { ...PROPERTIES, ...properties },
+  )
   await cluster.startAll([4])
   await cluster.reassign(REPLICAS)
   await cluster.until(({ isr }) => isr.length === 3)
