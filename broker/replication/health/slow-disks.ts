@@ -144,8 +144,11 @@ export class SlowDisks implements SyncObserver {
     const { host, replicas } = this.#options
     const fsyncMs = new Map<string, number>()
     const online = this.#task.isStopped ? [] : replicas.directories.filter(({ isOffline }) => !isOffline)
-    const results = await Promise.all(online.map(({ path }) => probeFsync(host, path)))
-    for (const [index, ms] of results.entries()) if (ms !== null) fsyncMs.set(online[index]!.path, ms)
+    // A disk that has been drained delays no write.
+    const used = online.filter(({ logCount }) => logCount > 0)
+    const probed = used.length > 0 ? used : online
+    const results = await Promise.all(probed.map(({ path }) => probeFsync(host, path)))
+    for (const [index, ms] of results.entries()) if (ms !== null) fsyncMs.set(probed[index]!.path, ms)
     // A broker without a working disk must not count as a quick one.
     this.#lastProbe = { atMs: host.clock.monotonic(), fsyncMs: fsyncMs.size > 0 ? slowestOf(fsyncMs) : SILENT.fsyncMs }
     return fsyncMs

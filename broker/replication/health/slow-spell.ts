@@ -13,6 +13,8 @@ const SLOWER_FACTOR = 5
 /** A disk that is not slower than its peers' is listed as a problem from this latency on. */
 const LISTED_FSYNC_MS = 100
 const MIN_SPELL_MS = 10_000
+/** The half limits end, because a sound disk may always lie between them and the full ones. */
+const HALF_LIMITS_MS = 300_000
 const MIN_ROUNDS = 3
 const KEPT_ROUNDS = 8
 /** A node is busier than a peer if it does this many times the peer's work, and more than this rate besides. */
@@ -44,6 +46,8 @@ export class SlowSpell {
   readonly #rounds: Round[] = []
   readonly #startMs: number
   #laggedMs = 0
+  /** When most rounds last met the full limits. */
+  #fullySlowMs = 0
 
   constructor(startMs: number) {
     this.#startMs = startMs
@@ -69,8 +73,10 @@ export class SlowSpell {
   /** `holdMs` is how long the disk has to keep up before its lag ends. */
   add(round: Round, holdMs: number): void {
     if (this.#rounds.push(round) > KEPT_ROUNDS) this.#rounds.shift()
+    const isSlower = (scale: number) => this.#shareOf((one) => isFarSlower(one, [...one.peers.values()], scale)) >= 0.5
+    if (!this.isLagging || isSlower(1)) this.#fullySlowMs = round.atMs
     const lags = this.isLagging
-      ? this.#shareOf((one) => isFarSlower(one, [...one.peers.values()], 0.5)) >= 0.5
+      ? isSlower(round.atMs - this.#fullySlowMs < HALF_LIMITS_MS ? 0.5 : 1)
       : this.#hasLasted && this.#beginsLag(round) && this.#shareOf((one) => this.#beginsLag(one)) >= 0.75
     if (lags) this.#laggedMs = round.atMs
     this.isLagging = lags || (this.isLagging && round.atMs - this.#laggedMs < holdMs)

@@ -48,6 +48,27 @@ await t.test('a disk that is slow again and again stays out in between', async (
   t.strictSame(returns, [true, true, false, false, false])
 })
 
+await t.test('a disk that recovers to a latency just below the limit returns in the end', async (t) => {
+  const cluster = await start([1, 2, 3])
+  setLatency(cluster, [3], DEGRADED)
+  t.strictSame(await writeFor(cluster, 30_000), ['1:123', '1:12'])
+  setLatency(cluster, [3], [40, 40])
+  await cluster.simulation.run(330_000)
+  t.strictSame(await writeFor(cluster, 5000), ['1:123'])
+})
+
+await t.test('a slow directory without logs moves nothing', async (t) => {
+  const cluster = await start([1, 2, 3], { 'log.dirs': '/data/a,/data/b' })
+  await write(cluster)
+  const { disk } = cluster.node(3)
+  const [used, empty] = disk.names('/data/a').includes('t-0') ? ['/data/a', '/data/b'] : ['/data/b', '/data/a']
+  // One slow commit starts the probes.
+  for (const path of [used, empty]) disk.mount(path).options.syncLatencyMs = DEGRADED
+  await write(cluster)
+  disk.mount(used).options.syncLatencyMs = SOUND
+  t.strictSame(await writeFor(cluster, 30_000), ['1:123'])
+})
+
 await t.test('a slow broker hands over, but stays in an ISR that needs it', async (t) => {
   const cluster = await start([3, 2])
   setLatency(cluster, [3], DEGRADED)
