@@ -35,6 +35,10 @@ export const isNamedBy = (brokerId: number, id: number): boolean => brokerId ===
 
 export const countNodes = (brokerIds: Iterable<number>): number => new Set(Array.from(brokerIds, nodeOf)).size
 
+/** As `countNodes`, for a short list. Replicas on one node count as one copy. */
+export const countCopies = (brokerIds: readonly number[]): number =>
+  secondOnNode(brokerIds) === undefined ? brokerIds.length : countNodes(brokerIds)
+
 /** Whether the first brokers run on more than half of the nodes that all brokers use. */
 export const isMajority = (brokerIds: readonly number[], allIds: readonly number[]): boolean =>
   2 * countNodes(brokerIds) > countNodes(allIds)

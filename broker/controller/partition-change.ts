@@ -20,7 +20,7 @@
 // be the node that stays dead. So the replicas that the controller has removed stay listed until the leader has
 // reported that it is alone, and the leader commits nothing before that (replication/isr.ts).
 
-import { isMajority } from '../../protocol/broker-ids.ts'
+import { countCopies, isMajority } from '../../protocol/broker-ids.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import { hasFault } from '../metadata/broker-health.ts'
 import { DIRECTORIES_METADATA_VERSION, isKafka, isMilena, supports } from '../metadata/features.ts'
@@ -107,7 +107,7 @@ export function nextState(state: ClusterState, { topic, partition: before }: Par
   next = withElr(before, next, change, hasElr ? minimum : 0)
   next = withLeader(state.image, next, change, config)
   const { isr, leader } = next
-  const isBelowMinimum = hasElr && isr.length < Math.min(minimum, next.replicas.length)
+  const isBelowMinimum = hasElr && countCopies(isr) < Math.min(minimum, next.replicas.length)
   // At min ISR the high watermark advances without the replicas outside the ISR.
   const eligibleLeaderReplicas = isBelowMinimum || isr.length === 0 ? next.eligibleLeaderReplicas : []
   const isCrashed = (id: number) => isBelowMinimum && !isr.includes(id) && !eligibleLeaderReplicas.includes(id)
@@ -157,7 +157,7 @@ function withCompletedReassignment(partition: PartitionImage, minInsyncReplicas:
 function withElr(before: PartitionImage, next: PartitionImage, { leaving }: Change, minInsyncReplicas: number) {
   const { replicas, isr } = next
   const lostBy = (id: number): Loss => (id === leaving?.brokerId ? leaving.lost : 'nothing')
-  const isBelowMinimum = isr.length < Math.min(minInsyncReplicas, replicas.length)
+  const isBelowMinimum = countCopies(isr) < Math.min(minInsyncReplicas, replicas.length)
   const complete = [...before.eligibleLeaderReplicas, ...(isBelowMinimum ? before.isr : [])]
   const outside = replicas.filter((id) => complete.includes(id) && !isr.includes(id))
   const eligibleLeaderReplicas = outside.filter((id) => lostBy(id) === 'nothing')

@@ -8,7 +8,7 @@
 // While a proposal is pending, the high watermark waits for the members of both the committed and the proposed ISR
 // (KIP-497). Time only decides when to propose; no safety rule depends on it. Source: Partition, Replica.
 
-import { countNodes, secondOnNode } from '../../protocol/broker-ids.ts'
+import { countCopies } from '../../protocol/broker-ids.ts'
 import { RECOVERED, RECOVERING } from '../controller/partition-change.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 
@@ -114,7 +114,7 @@ const NO_FOLLOWERS: readonly TrackedFollower[] = []
  */
 export function isBelowMinimum(assignment: Assignment, minInsyncReplicas: number): boolean {
   const { isr, replicas, addingReplicas } = assignment
-  const copyCount = secondOnNode(isr) === undefined ? isr.length : countNodes(isr)
+  const copyCount = countCopies(isr)
   if (copyCount >= minInsyncReplicas) return false
   return copyCount < replicas.length - (isAnyListed(assignment) ? 0 : (addingReplicas?.length ?? 0))
 }
@@ -167,7 +167,7 @@ export class Isr {
 
   /** Neither `checkLag` nor a report has anything to do. */
   get isIdle(): boolean {
-    if (this.#isAloneUnreported) return false
+    if (this.isAloneUnreported) return false
     return this.#assignment.leaderRecoveryState !== RECOVERING && this.#followers.every(({ hasSession }) => hasSession)
   }
 
@@ -206,7 +206,7 @@ export class Isr {
   replicatedOffset(leaderOffset: number, minInsyncReplicas: number): number {
     const followers = this.#followers
     if (followers.length === 0) return leaderOffset
-    if (this.isBelowMinimum(minInsyncReplicas) || this.#isAloneUnreported) return UNKNOWN_OFFSET
+    if (this.isBelowMinimum(minInsyncReplicas) || this.isAloneUnreported) return UNKNOWN_OFFSET
     const awaited = this.#pending?.maximal ?? this.members
     let offset = leaderOffset
     for (const { brokerId, endOffset, isJoining } of followers) {
@@ -282,12 +282,12 @@ export class Isr {
    * Only then may the leader commit alone, as min.insync.replicas=1 allows.
    */
   reportAlone(minInsyncReplicas: number, nowMs: number): boolean {
-    if (!this.#isAloneUnreported || this.isBelowMinimum(minInsyncReplicas) || !this.#mayPropose(nowMs)) return false
+    if (!this.isAloneUnreported || this.isBelowMinimum(minInsyncReplicas) || !this.#mayPropose(nowMs)) return false
     this.#propose(this.members)
     return true
   }
 
-  get #isAloneUnreported(): boolean {
+  get isAloneUnreported(): boolean {
     return this.members.length === 1 && isAnyListed(this.#assignment)
   }
 
@@ -305,7 +305,7 @@ export class Isr {
    */
   onAccepted(proposal: IsrProposal, isr: readonly number[], partitionEpoch: number): void {
     if (this.#pending?.proposal !== proposal || this.members.some((id) => !isr.includes(id))) return
-    if (isr.length === 1 && this.#isAloneUnreported) return
+    if (isr.length === 1 && this.isAloneUnreported) return
     this.#pending = null
     this.#assignment = { ...this.#assignment, isr, partitionEpoch, leaderRecoveryState: RECOVERED }
   }

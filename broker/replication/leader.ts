@@ -148,7 +148,6 @@ export class Leader implements LogListener, IsrProposer {
       this.#epoch = assignment.leaderEpoch
       if (this.#isr.assignment === assignment) this.#verifyAssignment(former)
     }
-    this.#reportAlone(broker.clock.monotonic())
     // Nobody calls `checkLag` for a sole replica.
     if (this.#isr.followers.length === 0) this.#endHandOver()
     // Also an epoch without records needs its start, by which followers truncate (KAFKA-7415).
@@ -295,7 +294,6 @@ export class Leader implements LogListener, IsrProposer {
     const { log, broker } = this.#replica
     if (this.#isr.checkLag(log.writtenEndOffset, nowMs, maxLagMs) || this.#isr.reportRecovered(nowMs))
       broker.submit(this)
-    this.#reportAlone(nowMs)
     if (this.#handOver !== null) {
       if (!this.#handOver.tick(nowMs)) this.#endHandOver()
       this.onWritten()
@@ -304,9 +302,11 @@ export class Leader implements LogListener, IsrProposer {
     if (log.highWatermark < log.writtenEndOffset) this.#advance()
   }
 
-  #reportAlone(nowMs: number): void {
+  /** Gives up the replicas that are still listed as complete. They stay electable for as long as nobody needs this. */
+  reportAlone(): void {
     const { log, broker } = this.#replica
-    if (this.#isr.reportAlone(log.config.minInsyncReplicas, nowMs)) broker.submit(this)
+    if (!this.#isr.isAloneUnreported) return
+    if (this.#isr.reportAlone(log.config.minInsyncReplicas, broker.clock.monotonic())) broker.submit(this)
   }
 
   /** Proposes to remove all other members, unless a proposal is pending. */
@@ -377,6 +377,7 @@ export class Leader implements LogListener, IsrProposer {
     if (this.#hasResigned) return
     const { log, broker } = this.#replica
     const { highWatermark } = log
+    if (log.logEndOffset > highWatermark) this.reportAlone()
     const own = Math.max(log.durableEndOffset, Math.min(log.undeferredEndOffset, this.#visibleOnceWritten))
     const replicated = this.#isr.replicatedOffset(own, log.config.minInsyncReplicas)
     const heldOffset = this.#awaitsRestoredReplicas ? highWatermark : this.#heldOffset

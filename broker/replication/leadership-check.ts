@@ -46,6 +46,8 @@ export class LeadershipCheck {
   /** False if a replica knows a later epoch, or too few respond. It is no promise if nobody has to be asked. */
   confirm(partition: Partition): boolean | Promise<boolean> {
     if (partition.leader === null) return false
+    // A listed replica that is down would never respond.
+    partition.leader.reportAlone()
     const { isr } = partition.leader
     const { replicas, followers } = isr
     const state = this.#metadata.image.topics.byId(partition.topicId)?.partitions[partition.index]

@@ -51,9 +51,6 @@ export interface Extent {
   readonly maxDoubleCases?: number
 }
 
-/** An extent for *.test.ts. The default extent, which has no limits, is for *.slow.ts. */
-export const SAMPLE: Extent = { draws: 2, maxSingleCases: 40, maxDoubleCases: 20 }
-
 interface Call {
   readonly operation: DiskOperation
   readonly path: string

@@ -1,6 +1,8 @@
 // `roles` is [leader, ISR, ELR, last known ELR].
 
 import t from 'tap'
+import { nextState } from '../../../broker/controller/partition-change.ts'
+import { brokerIdOf } from '../../../protocol/broker-ids.ts'
 import { ControllerModel } from './model.ts'
 
 t.test('a replica that leaves the ISR below min.insync.replicas stays eligible (KIP-966)', async (t) => {
@@ -14,6 +16,18 @@ t.test('a replica that leaves the ISR below min.insync.replicas stays eligible (
   model.heartbeat(3)
   model.propose([2, 3])
   t.strictSame(model.roles, [2, [2, 3], [], []])
+})
+
+t.test('two cores of one node are below min.insync.replicas=2, so a replica that leaves stays eligible', async (t) => {
+  const model = new ControllerModel()
+  const replicas = [1, brokerIdOf(1, 1), 2]
+  const ref = {
+    topic: model.image.topics.byName('a'),
+    index: 0,
+    partition: { ...model.partition, replicas, isr: replicas },
+  }
+  const change = { leaving: { brokerId: 2, lost: 'unsynced' } }
+  t.strictSame(model.run((state) => ({ records: [], response: nextState(state, ref, change) })).lastKnownElr, [2])
 })
 
 t.test('min.insync.replicas counts only up to the number of replicas', async (t) => {

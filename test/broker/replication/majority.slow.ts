@@ -60,6 +60,14 @@ await t.test('with min.insync.replicas=1, a leader that has committed alone is a
   await checkServes(t, cluster, REPLICAS, [...KEYS, 'alone'])
 })
 
+await t.test('with min.insync.replicas=1, a leader that was alone and idle is not awaited', async (t) => {
+  const cluster = await threeReplicas({ 'min.insync.replicas': '1' })
+  for (const id of [3, 4]) await stop(cluster, id)
+  await cluster.simulation.run(2000)
+  await powerFailure(cluster)
+  await checkServes(t, cluster, [3, 4])
+})
+
 await t.test('one replica is no majority', async (t) => {
   const cluster = await threeReplicas()
   await powerFailure(cluster)
@@ -68,7 +76,10 @@ await t.test('one replica is no majority', async (t) => {
 
 await t.test('a topic without fsyncs waits for the absent replica', async (t) => {
   const cluster = await threeReplicas({ 'milena.flush.on.acks.all': 'false' })
-  await powerFailure(cluster)
+  for (const id of [4, 3, 2]) {
+    cluster.takeDown(id, 'crash')
+    await cluster.until(({ isr }) => !isr.includes(id))
+  }
   t.equal(await servingAfterStart(cluster, [3, 4]), null)
 })
 

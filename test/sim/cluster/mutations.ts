@@ -118,7 +118,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'the high watermark stands still below min.insync.replicas': {
     file: 'broker/replication/isr.ts',
-    original: 'if (this.isBelowMinimum(minInsyncReplicas) || this.#isAloneUnreported) return UNKNOWN_OFFSET',
+    original: 'if (this.isBelowMinimum(minInsyncReplicas) || this.isAloneUnreported) return UNKNOWN_OFFSET',
     broken: '',
     workloads: ['records'],
     faults: ['outage', 'partition'],
@@ -153,7 +153,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'only a replica with all committed records is elected': {
     file: 'broker/controller/partition-change.ts',
-    original: "!(allowsUnclean || change.election === 'unclean')",
+    original: '!allowsUnclean',
     broken: 'false',
     workloads: ['records'],
     faults: ['outage', 'partition'],

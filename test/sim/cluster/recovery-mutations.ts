@@ -83,7 +83,7 @@ export const RECOVERY_MUTATIONS = {
   },
   'the end of a wait is reported as an unclean election': {
     file: 'broker/replication/log-comparison.ts',
-    original: 'mayLose: risk !== null ||',
+    original: 'mayLose: !isComplete ||',
     broken: 'mayLose:',
     ...AFTER_ROLLBACK,
   },

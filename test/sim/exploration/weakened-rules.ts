@@ -38,7 +38,7 @@ export const WEAKENED_RULES: Readonly<Record<string, WeakenedRule>> = {
     violation: LOSS,
   },
   'the high watermark advances below min ISR': {
-    patches: patch(ISR, 'this.isBelowMinimum(minInsyncReplicas) || this.#isAloneUnreported)', 'false)'),
+    patches: patch(ISR, 'this.isBelowMinimum(minInsyncReplicas) || this.isAloneUnreported)', 'false)'),
     bounds: { records: 1, faults: 1, kinds: ['lag'] },
     violation: LOSS,
   },
