@@ -331,6 +331,7 @@ export class Partition implements LogListener {
   /** The log has moved to another directory, or a copy has replaced it. All records of the new log are durable. */
   replaceLog(log: Log): void {
     log.listener = this
+    log.producers.inheritAwaited(this.#replica.log.producers)
     this.#replica.log = log
     this.#replica.wake()
     const notify = (): void => {

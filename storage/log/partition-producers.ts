@@ -152,6 +152,11 @@ export class PartitionProducers {
     this.#awaited = null
   }
 
+  /** The log replaces another, so the batches that were refused there still have to come first. */
+  inheritAwaited(former: PartitionProducers): void {
+    this.#awaited = former.#awaited
+  }
+
   #await(key: ProducerKey, epoch: number, sequence: number, mode: AwaitedBatch['mode'] = null): void {
     if (sequence < 0) return
     this.#awaited ??= new Map()

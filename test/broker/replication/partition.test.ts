@@ -502,3 +502,20 @@ t.test('where the producers of a log cannot be read, a fetch is told so, and a l
   await simulation.run(1000)
   t.same(responses.slice(2), [[ErrorCode.NONE, 3, ErrorCode.NONE, 3]])
 })
+
+t.test("a new producer's refused batch still has to come first after its log has moved", async (t) => {
+  const { node, log, partition } = world(t)
+  const batchAt = (baseSequence: number) => {
+    const about = { timestamp: 1_767_225_600_000, producerId: 7n, producerEpoch: 0, baseSequence }
+    return buildBatch({ ...about, records: [{ key: null, value: Buffer.from('value') }] })
+  }
+  log.producers.refused(batchAt(0))
+  log.close()
+  const environment = createStorageEnvironment(node.host)
+  const options = { environment, directory: '/data/t-0', topic: 't', partition: 0, config: defaultLogConfig }
+  partition.replaceLog(Log.open({ ...options, cleanShutdown: true }))
+  t.strictSame(
+    [1, 0, 1].map((sequence) => partition.appendAsLeader(batchAt(sequence), 'client').errorCode),
+    [ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode.NONE, ErrorCode.NONE],
+  )
+})
