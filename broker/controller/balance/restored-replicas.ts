@@ -37,13 +37,15 @@ export function restoredMinimum(state: ClusterState, topic: string): number {
   return Math.min(factor, state.config.logConfigFor(topic).minInsyncReplicas, countUsableNodes(state.image))
 }
 
-/** The partitions that have yet to get enough replicas. One whose replicas have only fallen behind does not count. */
+/**
+ * The partitions that have yet to get enough replicas. One whose replicas have only fallen behind does not count. A
+ * replica that is being added is not enough, because its leader would commit without it after the confirmation.
+ */
 export function partitionsAwaitingReplicas(state: ClusterState, { name, partitions }: TopicImage): PartitionImage[] {
   const minimum = restoredMinimum(state, name)
   if (minimum <= 1) return []
   return partitions.filter(
-    ({ replicas, addingReplicas, isr }) =>
-      countNodes(replicas.filter((id) => isr.includes(id) || !addingReplicas.includes(id))) < minimum,
+    ({ replicas, addingReplicas }) => countNodes(replicas.filter((id) => !addingReplicas.includes(id))) < minimum,
   )
 }
 
