@@ -79,7 +79,7 @@ export function createServices(
   const storageLimit = new StorageLimit({ host: hostOf('storage'), config, metadata, replicas, calls })
   shutdownHooks.push(() => storageLimit.stop())
   const fetches = new FetchService({
-    clock: host.clock,
+    host,
     replicas,
     metadata,
     leadership,

@@ -39,6 +39,8 @@ export interface ShardTimers<R> {
   post(event: () => Outcome<R>, work?: Work): void
   /** The coordinator epoch, with which logs fence earlier coordinators. */
   readonly leaderEpoch: number
+  /** Only for assertions. */
+  isCommitted(recordOffset: number): boolean
 }
 
 export interface ShardOptions<M extends StateMachine<R>, R> {
@@ -290,6 +292,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
       cancel: (key) => this.#timers.cancel(key),
       post: (event, work) => this.#post(incarnation, event, work),
       leaderEpoch: this.leaderEpoch,
+      isCommitted: (recordOffset) => recordOffset < this.#committedOffset,
     })
   }
 

@@ -7,6 +7,7 @@ import { NO_PRODUCER_ID } from '../../../protocol/records/layout.ts'
 import { NOTHING } from '../runtime/state-machine.ts'
 import { isDeciding, NO_PARTITIONS, step, type TopicPartitions, type Transaction } from './transaction.ts'
 import type { Marker, TransactionMachine, TransactionOutcome } from './transaction-machine.ts'
+import { verifyDecided, verifyEnded } from './transaction-rules.ts'
 
 /** The backoff after a partition, or the coordinator's own log, has rejected a write. */
 const RETRY_MS = 100
@@ -25,6 +26,7 @@ export function writeMarkers(machine: TransactionMachine, decided: Transaction, 
     coordinatorEpoch: machine.timers.leaderEpoch,
     transactionVersion: decided.clientVersion,
   }
+  machine.host.verify?.((inspection) => verifyDecided(inspection, machine, decided, marker))
   machine.dependencies.writeMarker(marker, partitions).then(
     (left) => {
       machine.timers.post(() => {
@@ -56,6 +58,7 @@ function complete(machine: TransactionMachine, decided: Transaction): Transactio
   if (machine.transactions.get(transactionalId) !== decided || !isDeciding(decided)) {
     throw new Error(`assertion: the transaction of ${transactionalId} has changed while its markers were written`)
   }
+  machine.host.verify?.((inspection) => verifyEnded(inspection, decided))
   const turn =
     nextProducerId === NO_PRODUCER_ID
       ? {}

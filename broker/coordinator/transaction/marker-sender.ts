@@ -1,15 +1,16 @@
 // Takes a transaction's marker to the leaders of its partitions, with one WriteTxnMarkers request for each other
 // broker. Source: TransactionMarkerChannelManager.
 
-import type { Logger } from '../../../host/host.ts'
+import type { Host } from '../../../host/host.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import type { PeerRouter } from '../../network/peers/router.ts'
 import type { MarkerWriter } from './marker-writer.ts'
 import type { TopicPartitions } from './transaction.ts'
 import type { Marker } from './transaction-machine.ts'
+import { noteResponse } from './transaction-rules.ts'
 
 export interface MarkerSenderOptions {
-  readonly logger: Logger
+  readonly host: Pick<Host, 'logger' | 'verify'>
   readonly router: PeerRouter
   readonly writer: Pick<MarkerWriter, 'write'>
   /** Whether the cluster has the partition at all. */
@@ -33,15 +34,16 @@ export class MarkerSender {
 
   /** Local markers are appended before it returns. Resolves to the partitions that have to be tried again. */
   async writeAll(marker: Marker, partitions: TopicPartitions): Promise<TopicPartitions> {
-    const { router } = this.#options
+    const { host, router } = this.#options
     const targets = [...partitions].flatMap(([topic, indexes]) => Array.from(indexes, (index) => ({ topic, index })))
     const left = new Map<string, Set<number>>()
     const byLeader = Map.groupBy(targets, ({ topic, index }) => router.leaderOf(topic, index))
     const writes = Array.from(byLeader, async ([leaderId, ofLeader]) => {
       const codes = await this.#send(marker, leaderId, ofLeader)
       for (const [place, { topic, index }] of ofLeader.entries()) {
-        if (this.#isLeft(marker, topic, index, codes[place]!))
-          left.set(topic, (left.get(topic) ?? new Set()).add(index))
+        const isLeft = this.#isLeft(marker, topic, index, codes[place]!)
+        host.verify?.((inspection) => noteResponse(inspection, marker, `${topic}-${index}`, !isLeft))
+        if (isLeft) left.set(topic, (left.get(topic) ?? new Set()).add(index))
       }
     })
     await Promise.all(writes)
@@ -77,7 +79,7 @@ export class MarkerSender {
     // Its topic has been deleted, and the records with it.
     if (!this.#options.exists(topic, index)) return false
     if (!FINAL.has(errorCode)) return true
-    this.#options.logger.warn('transaction: a partition refuses a marker for good', {
+    this.#options.host.logger.warn('transaction: a partition refuses a marker for good', {
       partition: `${topic}-${index}`,
       producerId: String(marker.producerId),
       producerEpoch: marker.producerEpoch,

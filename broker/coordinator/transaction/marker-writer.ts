@@ -13,6 +13,7 @@ import { isMirrored } from '../../../storage/log/mirrored-log.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { EPOCH_BUMP_VERSION } from './transaction.ts'
 import type { Marker } from './transaction-machine.ts'
+import { verifyMarkerCommitted } from './transaction-rules.ts'
 
 export interface MarkerWriterOptions {
   readonly host: Host
@@ -52,12 +53,19 @@ export class MarkerWriter {
 
   #append(partition: Partition, marker: Marker): Promise<number> {
     const { producerId, producerEpoch, coordinatorEpoch, committed } = marker
-    const timestamp = this.#options.host.clock.now()
+    const { host } = this.#options
+    const timestamp = host.clock.now()
     const type = committed ? 'commit' : 'abort'
     const batch = buildEndTransactionBatch({ producerId, producerEpoch, timestamp }, type, coordinatorEpoch)
     const { errorCode, lastOffset } = partition.appendAsLeader(batch, 'coordinator')
     if (errorCode !== ErrorCode.NONE) return Promise.resolve(errorCode)
-    return new Promise((resolve) => partition.whenCommitted(lastOffset + 1, { onOffset: resolve }))
+    return new Promise((resolve) => {
+      const onOffset = (code: number): void => {
+        if (code === ErrorCode.NONE) host.verify?.(() => verifyMarkerCommitted(partition, lastOffset))
+        resolve(code)
+      }
+      partition.whenCommitted(lastOffset + 1, { onOffset })
+    })
   }
 }
 

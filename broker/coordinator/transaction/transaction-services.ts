@@ -51,7 +51,7 @@ export function createTransactionServices(
     config: transactionConfigOf(config, () => metadata.image),
     producerIds,
     markers: new MarkerSender({
-      logger: host.logger,
+      host,
       router,
       writer: markers,
       exists: (topic, index) => metadata.image.topics.partition(topic, index) !== undefined,

@@ -11,6 +11,7 @@ import { isDeciding, type Transaction } from './transaction.ts'
 import type { TransactionConfig } from './transaction-config.ts'
 import type { MachineDependencies, TransactionMachine, TransactionOutcome } from './transaction-machine.ts'
 import type { TransactionRecord } from './transaction-records.ts'
+import { noteReplayed } from './transaction-rules.ts'
 
 export class TransactionStateMachine implements TransactionMachine, StateMachine<TransactionRecord> {
   readonly dependencies: MachineDependencies
@@ -36,7 +37,8 @@ export class TransactionStateMachine implements TransactionMachine, StateMachine
     return this.host.clock.now()
   }
 
-  replay({ transactionalId, transaction }: TransactionRecord): void {
+  replay({ transactionalId, transaction }: TransactionRecord, offset: number): void {
+    this.host.verify?.((inspection) => noteReplayed(inspection, transaction, offset))
     if (transaction === null) this.transactions.delete(transactionalId)
     else this.transactions.set(transactionalId, transaction)
     if (transaction === null || !isDeciding(transaction)) this.#notifyIdle(transactionalId)

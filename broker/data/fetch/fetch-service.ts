@@ -4,7 +4,7 @@
 //   resolve each target ──▶ a follower's offsets count as its acknowledgements ──▶ DelayedFetch reads, and waits
 
 import { DiskError } from '../../../host/disk.ts'
-import type { Clock } from '../../../host/host.ts'
+import type { Host } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { Leader } from '../../replication/leader.ts'
@@ -13,10 +13,11 @@ import { NO_LEADER_EPOCH, type Partition } from '../../replication/partition.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
 import { DelayedFetch, type FetchLimits, type FetchMemory } from './delayed-fetch.ts'
 import type { FetchTarget } from './fetch-target.ts'
+import { verifyFetched } from './read-rules.ts'
 import type { FollowerIdentity } from './session-reader.ts'
 
 export interface FetchServiceOptions {
-  readonly clock: Clock
+  readonly host: Pick<Host, 'clock' | 'verify'>
   readonly replicas: ReplicaManager
   readonly metadata: { readonly image: MetadataImage }
   readonly leadership: LeadershipCheck
@@ -40,8 +41,8 @@ export class FetchService {
     done: () => void,
     mayRead: ((target: FetchTarget) => boolean) | null = null,
   ): DelayedFetch {
-    const { clock, replicas, consumerMemory, followerMemory } = this.#options
-    const nowMs = follower === null ? 0 : clock.monotonic()
+    const { host, replicas, consumerMemory, followerMemory } = this.#options
+    const nowMs = follower === null ? 0 : host.clock.monotonic()
     let beyondEnd: FetchTarget[] | null = null
     for (let index = 0; index < targets.length; index++) {
       const target = targets[index]!
@@ -58,7 +59,8 @@ export class FetchService {
       }
     }
     if (follower === null) {
-      const fetch = new DelayedFetch(targets, limits, replicas.deadlines, consumerMemory, done)
+      const onDone = host.verify ? this.#verifying(targets, limits, done) : done
+      const fetch = new DelayedFetch(targets, limits, replicas.deadlines, consumerMemory, onDone)
       if (beyondEnd !== null) this.#confirmEnds(fetch, beyondEnd)
       return fetch
     }
@@ -73,6 +75,13 @@ export class FetchService {
   #confirmEnds(fetch: DelayedFetch, targets: readonly FetchTarget[]): void {
     const confirming = this.#options.leadership.confirmEach(targets.map((target) => [target, target.partition]))
     if (confirming !== null) fetch.holdUntil(confirming)
+  }
+
+  #verifying(targets: readonly FetchTarget[], { readCommitted }: FetchLimits, done: () => void): () => void {
+    return () => {
+      this.#options.host.verify?.(() => verifyFetched(targets, readCommitted))
+      done()
+    }
   }
 
   /** Holds back records from a follower that is catching up. Returns `done`, extended to count what is sent. */

@@ -51,7 +51,7 @@ export interface FetchedShare
       SharePartition,
       'isReading' | 'recordSize' | 'requestFlush' | 'watchLocks' | 'wake' | 'addWaiter' | 'removeWaiter' | 'onSkipped'
     >,
-    Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership' | 'keyOrder' | 'endOverruns'> {
+    Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership' | 'keyOrder' | 'endOverruns' | 'rules'> {
   readonly settings: Pick<ShareGroupSettings, 'readCommitted' | 'isQueue' | 'filter'>
   readonly partition: Pick<Partition, 'index' | 'watch' | 'unwatch'> & {
     readonly log: Pick<Partition['log'], 'read' | 'isLoaded' | 'abortedTransactions' | 'segments' | 'config'>
@@ -345,6 +345,7 @@ export class ShareFetch extends Deadline {
       const hasMoved = (share.keyOrder ?? records).nextFetchOffset() !== fetchOffset
       return hasMoved && ++target.emptyReads < MAX_EMPTY_READS ? AGAIN : DONE
     }
+    share.rules?.onDelivered(acquired, share.settings.readCommitted)
     share.watchLocks()
     const kept = batches.keep(acquired[0]!.firstOffset, acquired[acquired.length - 1]!.lastOffset)
     target.records = batches.hasEmptyBatch ? withoutFillers(kept, share.partition, Number.POSITIVE_INFINITY) : kept

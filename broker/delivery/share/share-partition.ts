@@ -19,6 +19,7 @@ import type { Partition } from '../../replication/partition.ts'
 import type { CopySender } from '../copy/copy-sender.ts'
 import type { Acknowledgement } from './acknowledgement.ts'
 import type { DeadLetters } from './dead-letters.ts'
+import { DeliveryRules } from './delivery-rules.ts'
 import { DeliveryWrites } from './delivery-writes.ts'
 import { Expiry } from './expiry.ts'
 import { InFlightRecords } from './in-flight-records.ts'
@@ -84,6 +85,8 @@ export class SharePartition {
   readonly #options: SharePartitionOptions
   /** The leader epoch used to read and write the state. The partition's own epoch may move on. */
   readonly leaderEpoch: number
+  /** Only in the simulation. */
+  readonly rules: DeliveryRules | undefined
   readonly #lease: LeaderLease
   /** null unless the partition is a queue's. */
   #expiry: Expiry | null = null
@@ -125,6 +128,7 @@ export class SharePartition {
     this.key = options.key
     this.partition = options.partition
     this.leaderEpoch = options.partition.leaderEpoch
+    this.rules = options.host.verify && new DeliveryRules(options.host.verify, options.partition)
     this.#lease = new LeaderLease(options.host)
     this.#load().catch((error: unknown) => this.#onBug('cannot load the delivery state', error))
   }
@@ -225,6 +229,7 @@ export class SharePartition {
       return
     }
     this.#stateEpoch = stateEpoch
+    this.rules?.onLoaded(startOffset, batches)
     if (this.leaderEpoch > 0 && this.settings.isQueue) this.#lease.onTakeover()
     if (this.settings.isQueue && isQueueTopic(this.partition.topic)) await this.#followExpiry(startOffset, batches)
     const start = startOffset >= 0 ? startOffset : await this.#initialOffset()
@@ -352,6 +357,7 @@ export class SharePartition {
     this.followLogStart()
     const changed: InFlightRun[] = []
     const fault = records.acknowledge(memberId, acknowledgements, this.#now(), changed)
+    if (this.rules !== undefined) done = this.rules.confirming(changed, done)
     if (fault !== null) done(fault.errorCode, fault.errorMessage)
     else if (changed.length === 0) done(ErrorCode.NONE, null)
     else this.#keep(records, changed, done)
@@ -433,13 +439,17 @@ export class SharePartition {
 
   /** After an error some parts may be durable, as all of a write may be that has timed out. */
   #writeInParts(write: StateWrite): Promise<StateResponse> {
-    const { persister } = this.#options
     const { batches } = write
-    if (batches.length <= MAX_WRITE_BATCHES) return persister.write(this.key, write)
+    if (batches.length <= MAX_WRITE_BATCHES) return this.#persist(write)
     const rest = { ...write, batches: batches.slice(MAX_WRITE_BATCHES) }
-    return persister
-      .write(this.key, { ...write, batches: batches.slice(0, MAX_WRITE_BATCHES) })
-      .then((response) => (response.errorCode === ErrorCode.NONE ? this.#writeInParts(rest) : response))
+    const first = this.#persist({ ...write, batches: batches.slice(0, MAX_WRITE_BATCHES) })
+    return first.then((response) => (response.errorCode === ErrorCode.NONE ? this.#writeInParts(rest) : response))
+  }
+
+  #persist(write: StateWrite): Promise<StateResponse> {
+    const response = this.#options.persister.write(this.key, write)
+    this.rules?.onWrite(write, response)
+    return response
   }
 
   #onWriteFailed({ errorCode, errorMessage }: StateResponse): void {
