@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { fingerprintOf, sign } from '../../../broker/delivery/deduplication/stamp.ts'
+import { inletName } from '../../../broker/metadata/derived-topics.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { STAMP_HEADER } from '../../../protocol/records/queue-headers.ts'
 import { masterKey } from '../../harness/nodes.ts'
@@ -117,6 +118,17 @@ await t.test('one node', async (t) => {
     await cluster.startNode(1)
     t.equal((await repeat())[0].id, delayed.id)
     t.strictSame(await drain(group), ['late'])
+  })
+
+  await t.test('a delayed message whose commit has timed out is found by its retry', async (t) => {
+    const { queue, group, topic } = await cluster.createQueue(FIFO)
+    await send(queue, [message('first', 'first', 1)])
+    const inlet = nodes.services(1).replicas.partition(inletName(topic), 0)!
+    inlet.whenCommitted = () => delete inlet.whenCommitted
+    await cluster.complete(begin(queue, [message('second', 'second', 1)]))
+    t.notOk(Object.hasOwn(inlet, 'whenCommitted'), 'one commit was never reported')
+    t.ok(await isDuplicate(queue, message('second', 'again', 1)))
+    t.strictSame(await drain(group), ['first', 'second'])
   })
 
   await t.test('a resent dead letter is not a duplicate', async (t) => {

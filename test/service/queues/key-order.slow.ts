@@ -50,6 +50,14 @@ await t.test('a key has one response at a time, and the others go on', async (t)
   t.strictSame(bodies((await cluster.complete(waiting)).body), ['b2'], 'a waiting receive is woken')
 })
 
+await t.test('a message that returns takes none along from behind a locked one of its key', async (t) => {
+  const { queue, group } = await cluster.createQueue(FIFO)
+  await send(queue, 'a1 a2 a3')
+  const first = await receive(group, 2)
+  await cluster.ack(group, first.slice(0, 1), ['fail'])
+  t.strictSame(bodies(await receive(group)), ['a1'])
+})
+
 await t.test('the record keys of a Kafka producer order nothing without the header', async (t) => {
   const { group, topic } = await cluster.createQueue(FIFO)
   await produce(topic, ['a1', 'b1', 'a2'], false)

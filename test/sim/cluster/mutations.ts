@@ -11,6 +11,7 @@ import { QUEUE_MUTATIONS } from './queue-mutations.ts'
 import { RECOVERY_MUTATIONS } from './recovery-mutations.ts'
 import { SCRUB_MUTATIONS } from './scrub-mutations.ts'
 import { TIERING_MUTATIONS } from './tiering-mutations.ts'
+import { TRANSACTION_MUTATIONS } from './transaction-mutations.ts'
 import { WAKE_UP_MUTATIONS } from './wake-up-mutations.ts'
 
 export interface Mutation {
@@ -137,6 +138,30 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     workloads: ['records'],
     faults: ['outage'],
   },
+  'a proposal without a response stays in doubt': {
+    file: 'broker/replication/isr-changes.ts',
+    original: 'else proposer.onProposalNoResponse',
+    broken: 'else if (decision !== undefined) proposer.onProposalNoResponse',
+    workloads: [],
+    faults: [],
+    test: 'test/broker/replication/isr-changes.test.ts',
+  },
+  'a hold on tombstones that has ended is not granted again': {
+    file: 'broker/replication/purge-holds.ts',
+    original: 'if (isFirst && ',
+    broken: 'if (',
+    workloads: [],
+    faults: [],
+    test: 'test/broker/replication/purge-holds.test.ts',
+  },
+  'compaction removes nothing beyond its offset map': {
+    file: 'storage/cleaner/clean-log.ts',
+    original: ' || offset > this.#map.latestOffset',
+    broken: '',
+    workloads: [],
+    faults: [],
+    test: 'test/storage/cleaner/full-map.test.ts',
+  },
   'a follower truncates where its leader epochs diverge': {
     file: 'broker/data/fetch/fetch-service.ts',
     original: 'epoch < target.lastFetchedEpoch || endOffset < target.fetchOffset',
@@ -215,6 +240,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   ...RECOVERY_MUTATIONS,
   ...SCRUB_MUTATIONS,
   ...TIERING_MUTATIONS,
+  ...TRANSACTION_MUTATIONS,
   ...BACKUP_MUTATIONS,
   ...MIRROR_MUTATIONS,
   ...QUEUE_MUTATIONS,

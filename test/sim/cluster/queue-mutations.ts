@@ -3,6 +3,7 @@
 const FAILOVERS = ['outage', 'blackout', 'partition']
 const IN_FLIGHT = 'broker/delivery/share/in-flight-records.ts'
 const OUTBOX = 'broker/delivery/share/outbox.ts'
+const PARTITION = 'broker/delivery/share/share-partition.ts'
 const RESTORED = 'broker/delivery/share/restored-attempts.ts'
 
 function inQueue(file: string, original: string, broken: string) {
@@ -65,8 +66,28 @@ export const QUEUE_MUTATIONS = {
     ...inQueue('broker/delivery/sessionless/save-deliveries.ts', 'share.settings.isFifo || ', ''),
     test: 'test/service/queues/visibility.slow.ts',
   },
+  'queue: a record is delivered only once it is durable': {
+    ...inQueue(PARTITION, 'Math.min(log.lastStableOffset, committedOffset)', 'log.lastStableOffset'),
+    test: 'test/broker/delivery/share/share-partition.test.ts',
+  },
+  'queue: a write in parts fails if one part does': {
+    ...inQueue(PARTITION, 'response.errorCode === ErrorCode.NONE ? this.#writeInParts', 'true ? this.#writeInParts'),
+    test: 'test/broker/delivery/share/share-partition.test.ts',
+  },
+  'queue: no record overtakes a busy one of its key': {
+    ...inQueue('broker/delivery/share/key-order.ts', 'isSuspect(run)) return', 'isSuspect(run)) continue'),
+    test: 'test/service/queues/key-order.slow.ts',
+  },
+  'queue: the ids are read again after an append whose outcome is unknown': {
+    ...inQueue('broker/delivery/deduplication/partition-ids.ts', '!result.isRefused || ', ''),
+    test: 'test/service/queues/deduplication.slow.ts',
+  },
+  'letters: the producer id of a failed copy is not used again': {
+    ...inQueue('broker/delivery/copy/target.ts', 'errorCode === ErrorCode.NONE && sequence <', 'sequence <'),
+    test: 'test/broker/delivery/copy/target.test.ts',
+  },
   'queue: a hand-over waits until the locks are stored': {
-    ...inQueue('broker/delivery/share/share-partition.ts', '() => deliveries.flush()', '() => true'),
+    ...inQueue(PARTITION, '() => deliveries.flush()', '() => true'),
     test: 'test/service/queues/visibility.slow.ts',
   },
   'queue: the deletion of a dead letter is refused': inQueue('service/queues/delivery.ts', 'late.length > 0', 'false'),

@@ -2,6 +2,7 @@
 // leaves. What each request is answered in each state is compared with Apache Kafka in test/conformance.
 
 import t from 'tap'
+import { TransactionVerifier } from '../../../../broker/coordinator/transaction/verifier.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import { batchOf } from '../../../harness/broker.ts'
@@ -470,6 +471,33 @@ t.test('a topic that is named twice is added with all its partitions', async (t)
     v3AndBelowTopics: [0, 1].map((index) => ({ name: TOPIC, partitions: [index] })),
   })
   for (const index of [0, 1]) t.equal(await produce(client, 9, old, 0, 'a letter', index), ErrorCode.NONE)
+})
+
+t.test('a batch is refused if its transaction ends while another partition is verified', async (t) => {
+  const { world, client } = await ready(t)
+  const other = await world.connect()
+  const old = await init(world, client, 'old')
+  await add(client, 3, old, 0, 1)
+  await produce(client, 9, old, 0, 'aborted letter')
+  const { verify } = TransactionVerifier.prototype
+  const ended = Promise.withResolvers<void>()
+  TransactionVerifier.prototype.verify = function (...asked) {
+    TransactionVerifier.prototype.verify = verify
+    return verify.apply(this, asked).finally(() => ended.promise)
+  }
+  const body = produceBody(old, 1, 'late letter')
+  body.topicData[0]!.partitionData.push(...produceBody(old, 0, 'late letter', 1).topicData[0]!.partitionData)
+  const sending = client.send('Produce', 9, body)
+  await world.simulation.run(100)
+  await end(other, 3, old, false)
+  await complete(world, other, 'old')
+  ended.resolve()
+  const { responses } = await world.simulation.complete(sending)
+  t.same(
+    responses[0]!.partitionResponses.map(({ errorCode }) => errorCode),
+    [ErrorCode.INVALID_TXN_STATE, ErrorCode.INVALID_TXN_STATE],
+  )
+  t.match(await client.fetch(TOPIC, 0, { isolationLevel: 1 }), { lastStableOffset: 2n, highWatermark: 2n })
 })
 
 t.test('a topic that appears while the coordinator is asked takes no batch that the end would not reach', async (t) => {

@@ -7,7 +7,7 @@ import { SharePartition } from '../../../../broker/delivery/share/share-partitio
 import type { Partition } from '../../../../broker/replication/partition.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { ACCEPT } from '../../../../protocol/share-record-state.ts'
+import { ACCEPT, RELEASE } from '../../../../protocol/share-record-state.ts'
 
 const SETTINGS = {
   maxDeliveryCount: 5,
@@ -27,7 +27,7 @@ async function begin(settings: Partial<typeof SETTINGS> = {}) {
   const writes: ((response: StateResponse) => void)[] = []
   const buried: number[] = []
   const log = { earliestOffset: 0, highWatermark: 100, lastStableOffset: 100 }
-  const partition = { topic: 'topic', index: 0, leaderEpoch: 1, log } as unknown as Partition
+  const partition = { topic: 'topic', index: 0, leaderEpoch: 1, log, committedOffset: 90 } as unknown as Partition
   const deadLetters = {
     write: (letters: readonly DeadLetter[], source: LetterSource) => {
       buried.push(...letters.map((one) => one.firstOffset))
@@ -117,4 +117,33 @@ t.test('acknowledgements that start together share one write, and its outcome', 
   )
   t.equal(share.records!.startOffset, 10)
   share.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+})
+
+t.test('a write in several parts is confirmed only if each part is stored', async (t) => {
+  const count = 5002
+  for (const responses of [
+    [LOST, KEPT],
+    [KEPT, LOST],
+    [KEPT, KEPT],
+  ]) {
+    const { simulation, share, writes, told, acquire } = await begin({ maxRecordLocks: count })
+    acquire(0, count - 1)
+    const types = Array.from({ length: count }, (_, offset) => (offset % 2 === 0 ? RELEASE : ACCEPT))
+    share.acknowledge('a', [{ firstOffset: 0, lastOffset: count - 1, types }], (errorCode) => told.push(errorCode))
+    for (const [at, response] of responses.entries()) {
+      await simulation.run(1)
+      writes[at]?.(response)
+    }
+    await simulation.run(1)
+    t.strictSame(told, [responses.includes(LOST) ? ErrorCode.UNKNOWN_SERVER_ERROR : ErrorCode.NONE])
+    share.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  }
+})
+
+t.test('at no isolation level may members read records that a power failure could remove', async (t) => {
+  for (const readCommitted of [false, true]) {
+    const { share } = await begin({ readCommitted })
+    t.equal(share.readableEnd, share.partition.committedOffset)
+    share.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  }
 })

@@ -1,0 +1,38 @@
+// Closing a ticket tells whether its own batch is stored, whatever became of the tickets before and after it.
+
+import t from 'tap'
+import { CopyTarget } from '../../../../broker/delivery/copy/target.ts'
+import { simulate } from '../../../../host/simulated/simulation.ts'
+import { buildBatch } from '../../../../protocol/records/builder.ts'
+import { openLog } from '../../../storage/logs.ts'
+import { soleReplica } from '../../replication/sole-replica.ts'
+
+t.test('exactly the tickets whose writes have succeeded count as stored', async (t) => {
+  const simulation = simulate(1)
+  const node = simulation.node('a')
+  const partition = soleReplica(node.host.clock, openLog(node), 0)
+  const handlers = new Map()
+  let nextProducerId = 0n
+  new CopyTarget({
+    host: node.host,
+    calls: { serve: ({ name }, handle) => handlers.set(name, handle) },
+    replicas: { partitionById: () => partition },
+    producerIds: { next: async () => nextProducerId++ },
+    validations: { accept: (_partition, _rules, batch) => batch },
+  })
+  const call = (name: string, request: object) => simulation.complete(handlers.get(name)(request))
+  const succeeds = [true, false, true, true, false, false, true]
+  const tickets: string[] = []
+  for (const isWritten of succeeds) {
+    node.disk.fault = (operation) => (operation === 'write' && !isWritten ? 'full' : null)
+    const { ticket } = await call('IssueTicket', { topicId: 'id', index: 0 })
+    const batch = buildBatch({ timestamp: 1, records: [{ key: null, value: Uint8Array.of(1) }] })
+    await call('AppendCopy', { ticket, batch, isOversized: false })
+    tickets.push(ticket)
+    node.disk.fault = () => null
+    await simulation.run(30_000)
+  }
+  const stored: boolean[] = []
+  for (const ticket of tickets) stored.push((await call('CloseTicket', { ticket, from: 0 })).isStored)
+  t.strictSame(stored, succeeds)
+})
