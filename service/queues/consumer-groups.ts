@@ -1,11 +1,19 @@
 // In the Kafka modes a group may be an ordinary consumer group, which has committed offsets and no delivery state.
 
 import { BROKER, fetchEpochEnd } from '../../broker/api/service-port.ts'
+import { Backoff } from '../../host/scheduling/backoff.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { QueueGroup } from './access.ts'
 import { type QueueContext, topicImage } from './context.ts'
 import { isKafkaMode, topicOf } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
+
+/** A coordinator responds so for a moment after its election, and the first request of a cluster creates its topic. */
+const SETTLING: ReadonlySet<number> = new Set([ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS])
+/** The retries take about two seconds in all. */
+const RETRY = { firstMs: 10, maxMs: 500 }
+const MAX_RETRIES = 9
 
 /** By partition, -1 where none is committed. null unless the group is a consumer group. */
 export async function committedOffsets(context: QueueContext, { queue, group }: QueueGroup): Promise<number[] | null> {
@@ -16,7 +24,13 @@ export async function committedOffsets(context: QueueContext, { queue, group }: 
   const topic = topicImage(context, topicOf(queue))
   const topics = [{ name: topic.name, topicId: topic.id, partitionIndexes: [...topic.partitions.keys()] }]
   const request = { groups: [{ groupId, topics }] }
-  const fetched = (await localClient.toGroupCoordinator(BROKER, groupId, 'OffsetFetch', request))?.groups[0]
+  const fetch = async () => (await localClient.toGroupCoordinator(BROKER, groupId, 'OffsetFetch', request))?.groups[0]
+  let fetched = await fetch()
+  const backoff = new Backoff(RETRY)
+  while (fetched !== undefined && SETTLING.has(fetched.errorCode) && backoff.failureCount < MAX_RETRIES) {
+    await sleep(context.services.host.timers, backoff.next())
+    fetched = await fetch()
+  }
   const errorCode = fetched?.errorCode ?? ErrorCode.COORDINATOR_NOT_AVAILABLE
   if (errorCode === ErrorCode.GROUP_ID_NOT_FOUND) return null
   if (errorCode !== ErrorCode.NONE) throw kafkaFailure("The group's offsets cannot be read", errorCode)
