@@ -144,28 +144,6 @@ export async function cluster(report: Report): Promise<void> {
     assert.deepEqual(await consume(await kafka(), 'orders'), ['first'])
   })
 
-  await report.check('after a crash of all nodes, two serve a topic with three replicas', async () => {
-    const topics = [{ topic: 'three', numPartitions: 6, replicationFactor: 3 }]
-    const leaderless = async () => {
-      const { topics } = await connected((await kafka()).admin(), (one) =>
-        one.fetchTopicMetadata({ topics: ['three'] }),
-      )
-      return topics[0]!.partitions.filter(({ isr }) => isr.length < 2 || isr.includes(2)).length
-    }
-    await connected((await kafka()).admin(), (admin) => admin.createTopics({ topics, timeout: 60_000 }))
-    await produce(await kafka(), 'three', ['before'])
-    const pids = nodes.flatMap((node) => node.brokerPids(id))
-    for (const pid of pids) process.kill(pid, 'SIGKILL')
-    await Promise.all(nodes.map((node) => node.kill('SIGKILL')))
-    await Promise.all([nodes[0]!.start(), nodes[2]!.start()])
-    await eventually('two in-sync replicas', async () => (await leaderless()) === 0, OFTEN)
-    await produce(await kafka(), 'three', ['after'])
-    await nodes[1]!.start()
-    await api.status(id, 'RUNNING')
-    await eventually('replicas in sync', async () => (await replicaCounts())[0] === 2, OFTEN)
-    assert.deepEqual([...new Set(await consume(await kafka(), 'three'))], ['before', 'after'])
-  })
-
   await report.check('it serves without one node, and its status names that node', async () => {
     await nodes[1]!.kill('SIGKILL')
     assert.match((await api.status(id, 'ERROR')).status_reason, /node 2: the node is down/)

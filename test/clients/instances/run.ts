@@ -7,6 +7,7 @@ import { authority } from './authority.ts'
 import { backups, backupsOnEtcd } from './backups.ts'
 import { cluster } from './cluster.ts'
 import { crashes } from './crashes.ts'
+import { deadNode } from './dead-node.ts'
 import { replicas } from './inside/replicas.ts'
 import { inside } from './inside/suite.ts'
 import { isolation } from './isolation.ts'
@@ -23,6 +24,7 @@ const suites: Readonly<Record<string, (report: Report) => Promise<void>>> = {
   security,
   crashes,
   cluster,
+  'dead-node': deadNode,
   replicas,
   moves,
   authority,
