@@ -66,6 +66,21 @@ await t.test('no timer ends the wait for a source that is known to have committe
   for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, KEYS, `node ${id}`)
 })
 
+await t.test('nor does a failed copy from a source that goes on responding end that wait', async (t) => {
+  const cluster = await withOldLeader()
+  const { disk } = cluster.node(3)
+  disk.fault = (operation, path) => (operation === 'read' && path === SEGMENT ? 'exhausted' : null)
+  cluster.beginStart(2)
+  await cluster.simulation.run(3 * WAIT_MS)
+  t.ok(hasLogged(cluster, 2, 'cannot copy the records that it lacks'))
+  t.notOk(await isServed(cluster, 2))
+  disk.fault = null
+  await cluster.until(({ isr }) => isr.length === 2)
+  await cluster.simulation.run(1000)
+  for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, KEYS, `node ${id}`)
+  t.equal(countLines(cluster, UNCLEAN), 0)
+})
+
 for (const [action, act] of Object.entries(WAYS_OUT)) {
   await t.test(`that wait ends in an unclean election when an operator ${action}`, async (t) => {
     const cluster = await withOldLeader()

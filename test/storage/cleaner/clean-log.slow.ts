@@ -479,6 +479,20 @@ t.test('up to where a log is clean outlives a restart', async (t) => {
   t.equal(again.openLog('topic', TOPIC_ID, 0, world.log.config).cleanedOffset, 2)
 })
 
+t.test('the records that replace truncated ones are compacted, so none outlives its tombstone', async (t) => {
+  for (const truncate of ['truncateTo', 'truncateFullyAndStartAt']) {
+    const world = new CleanerFixture()
+    for (const text of ['a=1', 'b=1', 'c=1', 'd=1']) world.append(text)
+    await world.clean()
+    t.equal(world.log.cleanedOffset, 4)
+    world.log[truncate](1)
+    for (const text of ['e=1', 'e', 'f=1', 'g=1']) world.append(text)
+    await world.clean()
+    const ofKey = (await world.records()).filter((text) => text.includes(':e'))
+    t.strictSame(ofKey, ['2:e'], truncate)
+  }
+})
+
 const recordsOf = (view: DataView) => readRecords(new Uint8Array(view.buffer, view.byteOffset, batchSize(view, 0)))
 
 const firstSeed = Number(process.env['SEED'] ?? 1)

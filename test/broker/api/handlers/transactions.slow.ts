@@ -62,6 +62,31 @@ t.test('a zombie producer is fenced, whatever it asks for, by the rules of old c
   t.same(texts(await committed(client)), ['a letter'])
 })
 
+t.test("a zombie that recovers does not get its successor's epoch, whatever each of them has done", async (t) => {
+  const { world, client } = await ready(t)
+  const steps = {
+    async nothing() {},
+    async open(producer) {
+      t.equal(await produce(client, 12, producer, 0, 'a letter'), ErrorCode.NONE)
+    },
+    async commit(producer) {
+      await steps.open(producer)
+      t.equal((await end(client, 4, producer, true)).errorCode, ErrorCode.NONE)
+      await complete(world, client, producer.transactionalId)
+    },
+  }
+  for (const [before, stepOfZombie] of Object.entries(steps)) {
+    for (const [after, stepOfSuccessor] of Object.entries(steps)) {
+      const transactionalId = `${before}, then ${after}`
+      const zombie = await init(world, client, transactionalId)
+      await stepOfZombie(zombie)
+      await stepOfSuccessor(await init(world, client, transactionalId))
+      const { errorCode } = await client.request('InitProducerId', 4, { transactionTimeoutMs: 60_000, ...zombie })
+      t.equal(errorCode, ErrorCode.PRODUCER_FENCED, transactionalId)
+    }
+  }
+})
+
 // Known trap 25.
 t.test('an EndTxn again is answered like the first, another one is refused', async (t) => {
   const { world, client } = await ready(t)

@@ -132,6 +132,23 @@ t.test('a log that is cut off before the oldest snapshot that is needed gives th
   }
 })
 
+t.test('each confirmed write is in the log, whether it becomes an update or a snapshot', async (t) => {
+  for (const updatesPerSnapshot of [0, 1, 3, 500]) {
+    const { machine, run, reloaded } = machineOf(updatesPerSnapshot)
+    const key = { groupId: 'a', topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partition: 0 }
+    const there = () => true
+    run((reply) => initializeState(machine, key, { stateEpoch: 0, startOffset: 0 }, there, reply))
+    const written: ReturnType<typeof combine> = []
+    for (let startOffset = 1; startOffset <= 8; startOffset++) {
+      written.push(batch(startOffset * 10, startOffset * 10 + 3, 2, 1))
+      const asked = { stateEpoch: 0, leaderEpoch: 0, startOffset, deliveryCompleteCount: 0, batches: written.slice(-1) }
+      run((reply) => writeState(machine, key, asked, there, reply))
+      const state = reloaded(machine.firstNeededOffset()!).get(key)!
+      t.strictSame([state.startOffset, shown(state.batches)], [startOffset, shown(written)])
+    }
+  }
+})
+
 t.test('states that hardly ever change, or never, do not keep the log of the others', async (t) => {
   const { machine, run, log, wake } = machineOf(500)
   const [busy, slow, idle] = ['a', 'b', 'c'].map((groupId) => {

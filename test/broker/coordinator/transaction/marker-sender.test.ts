@@ -24,3 +24,20 @@ t.test('every partition is retried that exists and may still need the marker', a
   const names = [...left].flatMap(([topic, indexes]) => Array.from(indexes, (index) => `${topic}-${index}`))
   t.strictSame(names.sort(), ['a-1', 'a-2', 'a-5', 'b-1', 'b-2', 'b-5'])
 })
+
+t.test('a partition is retried unless its leader has confirmed the marker', async (t) => {
+  const outcomes = {
+    'is unreachable': ({ unavailable }) => unavailable(),
+    'leaves the partition out of its response': ({ result }) => result({ markers: [] }),
+  }
+  for (const [what, outcome] of Object.entries(outcomes)) {
+    const sender = new MarkerSender({
+      host: simulate(1).node('a').host,
+      router: { leaderOf: () => 2, toBroker: (_id, call) => outcome(call) },
+      exists: () => true,
+    })
+    const partitions = new Map([['a', new Set([0, 1])]])
+    const left = await sender.writeAll({ producerId: 1n, producerEpoch: 0, committed: true }, partitions)
+    t.strictSame([...(left.get('a') ?? [])], [0, 1], `the leader ${what}`)
+  }
+})
