@@ -97,6 +97,11 @@ export class ChainWorkload {
     for (const chain of this.#chains) chain.isHeld = false
   }
 
+  /** Chains call it, and wait for it, once they have written a whole transaction. */
+  set beforeEnd(wait: (() => Promise<void>) | null) {
+    for (const chain of this.#chains) chain.beforeEnd = wait
+  }
+
   /** Ends that were asked for are answered: the coordinator knows of them. */
   get isHeld(): boolean {
     return this.#chains.every(({ isHeld, isEnding }) => isHeld && !isEnding)

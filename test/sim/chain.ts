@@ -68,6 +68,8 @@ export class LastingChain extends LastingClient {
   setbacks = 0
   /** Ends no transaction from now on, neither its own nor that of the one before it. */
   isHeld = false
+  /** Awaited between a transaction's last write and its EndTxn. */
+  beforeEnd: (() => Promise<void>) | null = null
   #isEnding = false
 
   constructor(setting: ClientSetting & ChainSetting) {
@@ -124,6 +126,7 @@ export class LastingChain extends LastingClient {
     }
     await this.#commitOffset(client, offset + values.length)
     const isAborted = random.chance(0.1)
+    if (this.beforeEnd !== null) await this.beforeEnd()
     await this.#end(client, !isAborted)
     if (isAborted) throw new Setback('it has aborted')
     this.transactions++

@@ -303,8 +303,10 @@ export async function injectFaults(
   for (let left = random.between(3, 7); left > 0; left--) {
     const [name, inject] = random.pick(kinds)
     counts[name] = (counts[name] ?? 0) + 1
+    const goOn = workload.lineUp && (await workload.lineUp(() => pace.burst(BURST_EVENTS)))
     const end = await inject(target)
     cluster.onFault()
+    goOn?.()
     if (end !== undefined) active.add(end)
     await wait()
     if (random.chance(0.6)) await liveness?.check()

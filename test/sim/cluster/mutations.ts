@@ -154,6 +154,22 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     faults: [],
     test: 'test/broker/replication/purge-holds.test.ts',
   },
+  'an elected replica waits for a source whose copy has failed': {
+    file: 'broker/replication/election.ts',
+    original: 'this.#logOf(id) === null || this.#failures.has(id)',
+    broken: 'this.#logOf(id) === null',
+    workloads: [],
+    faults: [],
+    test: 'test/broker/replication/failing-source.slow.ts',
+  },
+  'the records that replace truncated ones count as dirty': {
+    file: 'storage/log/log-truncation.ts',
+    original: 'Math.min(log.cleanedOffset, log.local.logEndOffset)',
+    broken: 'log.cleanedOffset',
+    workloads: [],
+    faults: [],
+    test: 'test/storage/cleaner/clean-log.slow.ts',
+  },
   'compaction removes nothing beyond its offset map': {
     file: 'storage/cleaner/clean-log.ts',
     original: ' || offset > this.#map.latestOffset',

@@ -5,6 +5,7 @@ const IN_FLIGHT = 'broker/delivery/share/in-flight-records.ts'
 const OUTBOX = 'broker/delivery/share/outbox.ts'
 const PARTITION = 'broker/delivery/share/share-partition.ts'
 const RESTORED = 'broker/delivery/share/restored-attempts.ts'
+const STATE_EVENTS = 'broker/coordinator/share/share-state-events.ts'
 
 function inQueue(file: string, original: string, broken: string) {
   return { file, original, broken, workloads: ['queue'], faults: FAILOVERS }
@@ -106,6 +107,14 @@ export const QUEUE_MUTATIONS = {
     'if (state.isTerminal(run.state)) return plainBatch(run)',
     'if (state.isTerminal(run.state)) return { ...plainBatch(run), deliveryState: state.AVAILABLE }',
   ),
+  'queue: a snapshot has the write that causes it': {
+    ...inQueue(STATE_EVENTS, 'combine(state.batches, batches, next', 'combine(state.batches, [], next'),
+    workloads: ['share', 'queue'],
+  },
+  'queue: an abort hides no later transaction of its producer': {
+    ...inQueue('broker/delivery/share/read-batches.ts', "=== 'abort') open.delete", "=== 'commit') open.delete"),
+    test: 'test/broker/delivery/share/read-batches.test.ts',
+  },
   'queue: a new leader knows the de-duplication ids': inQueue(
     'broker/delivery/deduplication/partition-ids.ts',
     'if (stamp === null || stamp.sentAtMs <= expiredUntilMs) continue',

@@ -10,6 +10,7 @@ import { LOGIN, serviceProperties } from '../../clients/dms/session.ts'
 import { signedHeaders } from '../../service/api/sqs/sqs-client.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
 import { type QueueSetting, QueueWorkload } from '../queues/workload.ts'
+import { FREQUENT_SNAPSHOTS } from './share.ts'
 import type { Stage, StartWorkload, Workload } from './workload.ts'
 
 const PORT = 9292
@@ -20,6 +21,7 @@ const DRAIN_LIMIT_MS = 300_000
 export const startQueue: StartWorkload = Object.assign(start, {
   properties: {
     ...replicationDefaults(3),
+    ...FREQUENT_SNAPSHOTS,
     ...Object.fromEntries(serviceProperties(`0.0.0.0:${PORT}`).map((setting) => setting.split('='))),
     // At the default cost, the logins take more CPU time than the rest of a run.
     'milena.service.password.cost': '1',

@@ -4,12 +4,17 @@
 import { strict as assert } from 'node:assert'
 import { DEAD_LETTERS, ShareWorkload } from '../../broker/delivery/share/share-workload.ts'
 import { fetchedRecords } from '../fetched.ts'
-import { createTopics, type Stage, type Workload } from './workload.ts'
+import { createTopics, type Stage, type StartWorkload, type Workload } from './workload.ts'
 
 const RECORDS = 150
 const DRAIN_LIMIT_MS = 50_000
 
-export async function startShareGroup(stage: Stage): Promise<Workload> {
+/** A run has too few acknowledgements to reach a snapshot of the share state by default. */
+export const FREQUENT_SNAPSHOTS = { 'share.coordinator.snapshot.update.records.per.snapshot': '2' }
+
+export const startShareGroup: StartWorkload = Object.assign(start, { properties: FREQUENT_SNAPSHOTS })
+
+async function start(stage: Stage): Promise<Workload> {
   const { cluster, placement, pace } = stage
   await createTopics(stage, { __consumer_offsets: 1, __share_group_state: 1 })
   // One partition, because the routing client does not split a ShareFetch among leaders.

@@ -34,6 +34,18 @@ export const TRANSACTION_MUTATIONS = {
     broken: 'new Set([index])',
     ...inTest('test/broker/coordinator/transaction/marker-sender.test.ts'),
   },
+  'transactions: a marker is sent again if its leader is unreachable': {
+    file: 'broker/coordinator/transaction/marker-sender.ts',
+    original: 'targets.map(() => ErrorCode.NOT_LEADER_OR_FOLLOWER)',
+    broken: 'targets.map(() => ErrorCode.NONE)',
+    ...IN_CAMPAIGN,
+  },
+  "transactions: a fenced producer does not get its successor's epoch": {
+    file: 'broker/coordinator/transaction/init-producer-id.ts',
+    original: 'producerEpoch + 1, lastProducerEpoch: current === null ? NO_EPOCH : producerEpoch',
+    broken: 'producerEpoch + 1, lastProducerEpoch: producerEpoch',
+    ...inTest('test/broker/api/handlers/transactions.slow.ts'),
+  },
   'transactions: a batch that has waited for a verification is not appended behind its marker': {
     file: 'broker/data/produce/produce-in-transaction.ts',
     original: 'const isOver = wasOpen &&',

@@ -3,6 +3,9 @@
 import { ChainWorkload } from '../chain-workload.ts'
 import { createTopics, type Stage, type Workload } from './workload.ts'
 
+/** Enough for a transaction on a healthy cluster. */
+const MAX_LINE_UP_BURSTS = 15
+
 export async function startTransactions(stage: Stage): Promise<Workload> {
   const { cluster, placement, pace } = stage
   await createTopics(stage, { __consumer_offsets: 1, __transaction_state: 1 })
@@ -13,6 +16,21 @@ export async function startTransactions(stage: Stage): Promise<Workload> {
   await cluster.runUntil(() => chains.transactions > 0 || chains.isDone)
   return {
     eventsPerOperation: 500,
+    // Otherwise a fault stops the chain at a write, and hardly any marker finds its leader gone.
+    async lineUp(burst) {
+      if (random.chance(0.5)) return undefined
+      const { promise, resolve } = Promise.withResolvers<void>()
+      let isLinedUp = false
+      chains.beforeEnd = () => {
+        isLinedUp = true
+        return promise
+      }
+      for (let left = MAX_LINE_UP_BURSTS; left > 0 && !isLinedUp; left--) await burst()
+      return () => {
+        chains.beforeEnd = null
+        resolve()
+      }
+    },
     check: () => chains.check(),
     async drain() {
       chains.finish()

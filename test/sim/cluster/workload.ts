@@ -16,6 +16,8 @@ export interface Stage {
 export interface Workload {
   /** The events that an operation takes, if more than a produce does. Faults must be able to hit each step. */
   readonly eventsPerOperation?: number
+  /** May stop the clients at a step that faults rarely meet by chance. They go on once the next fault has begun. */
+  lineUp?(burst: () => Promise<void>): Promise<(() => void) | undefined>
   /** Throws what a client has found wrong so far. */
   check(): void
   /** The faults have ended. Runs the simulation until the clients have made progress and have nothing pending. */
