@@ -3,6 +3,7 @@
 import { snapshotBatches, snapshotFileName } from '../../broker/controller/snapshot-file.ts'
 import { newRecord } from '../../broker/metadata/records.ts'
 import type { Disk } from '../../host/disk.ts'
+import { parentOf } from '../../storage/file-names.ts'
 
 /** Formats the metadata directory of node 1 before its first start. */
 export function formatAtVersion(disk: Disk, path: string, featureLevel: number): void {
@@ -15,4 +16,5 @@ export function formatAtVersion(disk: Disk, path: string, featureLevel: number):
   const meta = disk.open(`${path}/meta.properties`, 'write')
   meta.writeSync([Buffer.from('version=1\nnode.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\n')], 0)
   meta.close()
+  disk.syncDirectory(parentOf(path))
 }
