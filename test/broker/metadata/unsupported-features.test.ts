@@ -21,6 +21,7 @@ async function refusal(records: readonly MetadataRecord[]): Promise<string> {
   const meta = host.disk.open('/a/meta.properties', 'write')
   meta.writeSync([Buffer.from('version=1\nnode.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\n')], 0)
   meta.close()
+  host.disk.syncDirectory('/')
   const properties = { listeners: 'PLAINTEXT://broker:9092', 'log.dirs': '/a' }
   return simulation.complete(
     Broker.start({ host, properties }).then(
