@@ -60,6 +60,8 @@ export class SeenMetadata implements Seen {
   #hasAdopted = false
   /** Otherwise a restart would let an empty node vouch for whatever metadata it has found. */
   #isBorrowed: boolean
+  /** The file does not give this node a vote yet (assembly/lone-start.ts). */
+  #lacksVote: boolean
   #last: { readonly image: MetadataImage; readonly mark: CopyMark } | null = null
 
   /** `isController`: the metadata log is on this node. Such a node writes its position only with its copy. */
@@ -73,6 +75,7 @@ export class SeenMetadata implements Seen {
     this.copied = copy?.mark ?? null
     this.applied = applied
     this.#isBorrowed = copy === null || copy.mark.isBorrowed === true
+    this.#lacksVote = this.#isBorrowed
     const positionDelayMs = isController ? MIN_DELAY_MS : POSITION_DELAY_MS
     this.#copy = new DelayedFile(host, storage.first, isController ? CONTROLLER_COPY : METADATA_COPY, MIN_DELAY_MS)
     this.#positions = storage.directories.map((one) => new DelayedFile(host, one, METADATA_POSITION, positionDelayMs))
@@ -119,6 +122,10 @@ export class SeenMetadata implements Seen {
   #writeCopy(image: MetadataImage, mark: CopyMark): void {
     this.#last = { image, mark }
     this.#copy.update(() => copyOf(this.#host, image, { ...mark, isBorrowed: this.#isBorrowed || undefined }))
+    if (!this.#lacksVote || this.#isBorrowed || image.brokers.size < 2) return
+    // After a power failure, a majority may need this node's vote.
+    this.#lacksVote = false
+    this.#copy.flushUntilWritten()
   }
 
   #readFiles() {
@@ -191,13 +198,13 @@ class DelayedFile {
   update(content: () => Promise<StoredCopy>): void {
     this.#unwritten = content
     const delayMs = Math.max(this.#minDelayMs, this.#size / BYTES_PER_MS)
-    this.#timer ??= this.#host.timers.after(delayMs, () => this.#flushUntilWritten())
+    this.#timer ??= this.#host.timers.after(delayMs, () => this.flushUntilWritten())
   }
 
-  #flushUntilWritten(): void {
+  flushUntilWritten(): void {
     void this.flush()
     this.#retry = this.#host.timers.after(RETRY_MS, () => {
-      if (this.#unwritten !== null && this.#timer === null) this.#flushUntilWritten()
+      if (this.#unwritten !== null && this.#timer === null) this.flushUntilWritten()
     })
   }
 

@@ -259,3 +259,14 @@ t.test("a mirror deletes nothing at its source's word while the node is alone", 
     t.equal(replicas.partition('a', 0).log.earliestOffset, isHeld ? 0 : 1)
   }
 })
+
+t.test('two nodes confirm the metadata although the power has failed just after their first start', async (t) => {
+  const cluster = new EtcdCluster(WAITS)
+  await cluster.startAll()
+  await cluster.simulation.run(200)
+  for (const id of [1, 2, 3]) cluster.node(id).crash()
+  await restartFirst(cluster)
+  await cluster.start(2)
+  await cluster.simulation.run(3000)
+  t.notOk(awaitsNodes(cluster))
+})
