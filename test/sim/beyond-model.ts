@@ -20,9 +20,3 @@ export function isBeyondModel(cluster: FaultyCluster, partition = ''): boolean {
   }
   return false
 }
-
-/** The failure of a run that has left the model of faults is counted, and not reported. */
-export function unlessBeyondModel(cluster: FaultyCluster, error: unknown): Record<string, number> {
-  if (isBeyondModel(cluster)) return { beyondModel: 1 }
-  throw error
-}

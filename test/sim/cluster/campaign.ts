@@ -6,7 +6,6 @@
 import { strict as assert } from 'node:assert'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { WORKLOAD_PROPERTIES } from '../../broker/delivery/share/share-workload.ts'
-import { unlessBeyondModel } from '../beyond-model.ts'
 import { directCounts, diskOfSeed } from '../direct-io.ts'
 import { type FaultyCluster, withCluster } from '../faulty-cluster.ts'
 import { CampaignCluster, SET_UPS, usesInit } from '../init/campaign-cluster.ts'
@@ -235,7 +234,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
       workload.check()
       mixed?.check()
     }
-  }).catch((error) => unlessBeyondModel(cluster, error))
+  })
 }
 
 /** Short timeouts and intervals, so that faults meet them. */

@@ -9,7 +9,6 @@ import { awaitCompletePoint, type Run as BackupRun, loseAllNodes, restoreAndResu
 import { withFrequentMerges } from '../backup/merges.ts'
 import { Rehearsals } from '../backup/rehearsals.ts'
 import { slowCuts } from '../backup/slow-cuts.ts'
-import { isBeyondModel } from '../beyond-model.ts'
 import { loseNode } from '../cluster/balancing.ts'
 import { injectFaults, retry, whyNotInSync } from '../cluster/campaign.ts'
 import { ENDINGS, surviveDeadNode } from '../cluster/dead-node.ts'
@@ -83,7 +82,6 @@ export async function runCombined(seed: number, { only = [], onLog, meetings }: 
   const features = FEATURE_NAMES.filter((name) => stage.has[name])
   const run = () => withFrequentMerges(seed, () => play(stage, only))
   const counts = await withCluster(stage.cluster, onLog, run).catch((cause: Error): Counts => {
-    if (isBeyondModel(stage.cluster)) return { beyondModel: 1 }
     throw new Error(`with ${features}: ${cause.stack}`, { cause })
   })
   meetings?.add(features.filter((name) => !(name in EVIDENCE) || counts[EVIDENCE[name]!]! > 0))
