@@ -1,5 +1,5 @@
 // Watches for disks whose fsyncs stay slow. While commits are quick it only times some of them. A slow one starts
-// rounds of probes, here and on the other nodes, which go on until the disk is quick again (slow-spell.ts).
+// rounds of probes, here and on the other nodes, which go on until the disk is quick again (slow-disk-detector.ts).
 
 import type { Host } from '../../../host/host.ts'
 import { Task } from '../../../host/scheduling/task.ts'
@@ -12,7 +12,7 @@ import { type PrivateCalls, privateCall, UNKNOWN_CALL } from '../../network/peer
 import type { PeerRouter } from '../../network/peers/router.ts'
 import type { ReplicaManager } from '../replica-manager.ts'
 import { probeFsync } from './fsync-probe.ts'
-import { type NodeSample, SLOW_FSYNC_MS, SlowSpell, slowestOf } from './slow-spell.ts'
+import { type NodeSample, SLOW_FSYNC_MS, SlowDiskDetector, slowestOf } from './slow-disk-detector.ts'
 
 const SampleDisks = privateCall(
   'SampleDisks',
@@ -48,7 +48,7 @@ export class SlowDisks implements SyncObserver {
   /** One commit at a time is timed. */
   #timed: Syncable | null = null
   #timedSinceMs = 0
-  #spell: SlowSpell | null = null
+  #detector: SlowDiskDetector | null = null
   #probing: Promise<Map<string, number>> | null = null
   #lastProbe = { atMs: Number.NEGATIVE_INFINITY, fsyncMs: 0 }
   #holdMs = FIRST_HOLD_MS
@@ -64,12 +64,12 @@ export class SlowDisks implements SyncObserver {
 
   /** Whether this broker's disk is far slower than those of the other nodes. */
   get isLagging(): boolean {
-    return this.#spell?.isLagging === true
+    return this.#detector?.isLagging === true
   }
 
   /** The milliseconds of an fsync in each directory that stays slow, whatever the other nodes take. */
   get directories(): ReadonlyMap<string, number> {
-    return this.#spell?.slowDirectories ?? new Map()
+    return this.#detector?.slowDirectories ?? new Map()
   }
 
   stop(): void {
@@ -86,13 +86,13 @@ export class SlowDisks implements SyncObserver {
     if (sync !== this.#timed) return
     this.#timed = null
     const nowMs = this.#options.host.clock.monotonic()
-    if (this.#spell !== null || nowMs - this.#timedSinceMs < SLOW_FSYNC_MS) return
-    this.#spell = new SlowSpell(nowMs)
+    if (this.#detector !== null || nowMs - this.#timedSinceMs < SLOW_FSYNC_MS) return
+    this.#detector = new SlowDiskDetector(nowMs)
     this.#task.schedule(PAUSE_MS)
   }
 
   async #runRound(): Promise<number | null> {
-    const spell = this.#spell!
+    const detector = this.#detector!
     const fsyncMs = await this.#probe()
     const isQuick = slowestOf(fsyncMs) < SLOW_FSYNC_MS / 2
     const nodes = isQuick || this.#task.isStopped ? new Map<number, NodeSample>() : await this.#sampleNodes()
@@ -100,15 +100,15 @@ export class SlowDisks implements SyncObserver {
     const workSize = nodes.get(ownId)?.workSize ?? 0
     nodes.delete(ownId)
     const atMs = this.#options.host.clock.monotonic()
-    const wasLagging = spell.isLagging
-    spell.add({ atMs, fsyncMs, workSize, peers: nodes }, this.#holdMs)
-    if (spell.isLagging && !wasLagging) {
+    const wasLagging = detector.isLagging
+    detector.add({ atMs, fsyncMs, workSize, peers: nodes }, this.#holdMs)
+    if (detector.isLagging && !wasLagging) {
       const isRelapse = atMs - this.#laggedMs < RELAPSE_WINDOW_MS
       this.#holdMs = isRelapse ? Math.min(MAX_HOLD_MS, 2 * this.#holdMs) : FIRST_HOLD_MS
     }
-    if (spell.isLagging) this.#laggedMs = atMs
-    if (!spell.isOver) return spell.isSteady ? STEADY_PAUSE_MS : PAUSE_MS
-    this.#spell = null
+    if (detector.isLagging) this.#laggedMs = atMs
+    if (!detector.isOver) return detector.isSteady ? STEADY_PAUSE_MS : PAUSE_MS
+    this.#detector = null
     return null
   }
 

@@ -1,7 +1,7 @@
 // A broker whose disk is far slower than its peers' gives way, and returns when the disk has recovered.
 
 import t from 'tap'
-import { SlowSpell } from '../../../../broker/replication/health/slow-spell.ts'
+import { SlowDiskDetector } from '../../../../broker/replication/health/slow-disk-detector.ts'
 import { DEGRADED, medianLatency, SOUND, slowDisksAt, start, writeFor } from './slow-disk-scene.ts'
 
 await t.test('a leader with a degraded disk gives way, and returns without any write', async (t) => {
@@ -23,12 +23,12 @@ await t.test('a leader with a degraded disk gives way, and returns without any w
 
 /** Each row has the latencies of this node and its peers, for one second. Returns 1 for each in which the disk lags. */
 function lagsOf(rows: number[][], bytesPerSecond = [0, 0, 0]): string {
-  const spell = new SlowSpell(0)
+  const detector = new SlowDiskDetector(0)
   const lags = rows.map(([ownMs, ...peersMs], index) => {
     const [workSize, ...peerSizes] = bytesPerSecond.map((rate) => rate * index)
     const peers = new Map(peersMs.map((fsyncMs, id) => [id, { fsyncMs, workSize: peerSizes[id] }]))
-    spell.add({ atMs: 1000 * (index + 1), fsyncMs: new Map([['/data', ownMs]]), workSize, peers }, 5000)
-    return Number(spell.isLagging)
+    detector.add({ atMs: 1000 * (index + 1), fsyncMs: new Map([['/data', ownMs]]), workSize, peers }, 5000)
+    return Number(detector.isLagging)
   })
   return lags.join('')
 }

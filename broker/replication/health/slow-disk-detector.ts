@@ -12,7 +12,7 @@ export const SLOW_FSYNC_MS = 50
 const SLOWER_FACTOR = 5
 /** A disk that is not slower than its peers' is listed as a problem from this latency on. */
 const LISTED_FSYNC_MS = 100
-const MIN_SPELL_MS = 10_000
+const MIN_OBSERVATION_MS = 10_000
 /** The half limits end, because a sound disk may always lie between them and the full ones. */
 const HALF_LIMITS_MS = 300_000
 const MIN_ROUNDS = 3
@@ -40,7 +40,7 @@ export interface Round {
 
 export const slowestOf = (fsyncMs: ReadonlyMap<string, number>): number => Math.max(0, ...fsyncMs.values())
 
-export class SlowSpell {
+export class SlowDiskDetector {
   isLagging = false
   /** The oldest comes first. */
   readonly #rounds: Round[] = []
@@ -83,7 +83,7 @@ export class SlowSpell {
   }
 
   get #hasLasted(): boolean {
-    return this.#rounds.length >= MIN_ROUNDS && this.#rounds.at(-1)!.atMs - this.#startMs >= MIN_SPELL_MS
+    return this.#rounds.length >= MIN_ROUNDS && this.#rounds.at(-1)!.atMs - this.#startMs >= MIN_OBSERVATION_MS
   }
 
   #beginsLag(round: Round): boolean {
