@@ -42,7 +42,7 @@ function anchorsOf(page: string): string[] {
 }
 
 t.test('every link leads to a file, and to a heading in it', async (t) => {
-  const documents = globSync(['*.md', 'docs/*/**/*.md', 'test/**/*.md', 'bench/**/*.md'], { cwd: repository })
+  const documents = globSync(['*.md', 'docs/README.md', 'docs/*/**/*.md', 'test/**/*.md', 'bench/**/*.md'], { cwd: repository })
   t.ok(documents.length > 10)
   const broken = documents.flatMap((page) =>
     [...read(page).matchAll(/\]\((?!https?:)([^)]+)\)/g)].flatMap(([, target = '']) => {
@@ -61,7 +61,7 @@ t.test('every page of the manual is linked from its index', async (t) => {
       (page) => page !== 'README.md' && !read(index).includes(`](${prefix}${page})`),
     )
   for (const part of ['start', 'guides', 'reference', 'internals']) {
-    t.strictSame(unlinked('README.md', `docs/${part}/`, `docs/${part}/`), [])
+    t.strictSame(unlinked('docs/README.md', `docs/${part}/`, `${part}/`), [])
   }
   t.strictSame(unlinked('docs/internals/decisions/README.md', 'docs/internals/decisions/', ''), [])
 })
