@@ -20,6 +20,7 @@ import { byteRate } from './byte-rate.ts'
 import { numberList } from './position.ts'
 
 interface Options {
+  readonly sshUser?: string
   readonly wait?: number
   readonly without?: number[]
   readonly newEtcd?: boolean
@@ -37,6 +38,7 @@ export function register(servers: Command, context: Context): void {
     examples(servers.command(name), ...uses.map((use) => `milena servers ${name} ${use}`))
       .description(description)
       .argument('<directory>', 'The directory of milena init')
+      .option('--ssh-user <name>', "Root, or a user with sudo (default: the User of SSH's configuration, or root)")
   const changing = (...words: Parameters<typeof verb>) =>
     verb(...words).option('--wait <duration>', 'How long to wait for each step (default: 30m)', duration)
 
@@ -140,13 +142,14 @@ function included({ absentIds }: Job, id: number): number {
 }
 
 async function withJob(context: Context, root: string, options: Options, act: (job: Job) => Promise<void>) {
-  const { wait = DEFAULT_WAIT_MS, without = [] } = options
+  const { wait: waitMs = DEFAULT_WAIT_MS, without = [], sshUser } = options
   const directory = InitDirectory.open(await context.host(), root)
   try {
     if (directory.plan.data === null) throw new UsageError(`${root} was written with --local, so it has no servers`)
     const absentIds = without.filter((id) => id !== directory.plan.leaving?.id)
     for (const id of absentIds) directory.warnings.add(`${nodeNamed(directory.plan, id).host} was left out`)
-    await act(new Job(context, directory, wait, absentIds))
+    const job = new Job(context, directory, { waitMs, absentIds, sshUser })
+    await act(job).finally(() => job.close())
   } finally {
     for (const warning of directory.warnings) context.output.warn(warning)
     directory.close()

@@ -68,11 +68,11 @@ export async function survey(job: Job): Promise<Service[]> {
   const { directory, absentIds } = job
   await directory.render()
   const folders = foldersOf(directory.plan).filter(({ node }) => !absentIds.includes(node.id))
-  const services = folders.map((folder) => new Service(directory, folder))
+  const services = folders.map((folder) => new Service(job, folder))
   // One at a time, because ssh may ask about a host's key.
   for (const service of services) {
     await service.inspect().catch((error: unknown) => {
-      if (!isUnreachable(error)) throw error
+      if (!isUnreachable(error) || error.hint !== undefined) throw error
       const hint = `If it is dead, replace or remove it. Most jobs can go on with --without ${service.node.id}.`
       throw new CommandFailure(error.message, ExitCode.UNREACHABLE, hint)
     })

@@ -12,23 +12,44 @@ import type { InitDirectory } from '../init/directory.ts'
 import { folderOf } from '../init/plan.ts'
 import { addressOf } from '../init/settings.ts'
 import type { Service } from './service.ts'
+import { SshConnection } from './ssh.ts'
 
 const POLL_MS = 500
 /** How often a wait for a program asks its server whether that has exited. */
 const WATCH_MS = 5000
 
+interface JobOptions {
+  readonly waitMs: number
+  readonly absentIds: readonly number[]
+  readonly sshUser: string | undefined
+}
+
+/** Holds its connections to the servers until `close`. */
 export class Job {
   readonly context: Context
   readonly directory: InitDirectory
   /** The ids of the nodes whose servers are left out. */
   readonly absentIds: readonly number[]
   readonly #waitMs: number
+  readonly #sshUser: string | undefined
+  readonly #connections = new Map<string, SshConnection>()
 
-  constructor(context: Context, directory: InitDirectory, waitMs: number, absentIds: readonly number[]) {
+  constructor(context: Context, directory: InitDirectory, { waitMs, absentIds, sshUser }: JobOptions) {
     this.context = context
     this.directory = directory
     this.#waitMs = waitMs
     this.absentIds = absentIds
+    this.#sshUser = sshUser
+  }
+
+  close(): void {
+    for (const connection of this.#connections.values()) connection.close()
+  }
+
+  connectionTo(host: string): SshConnection {
+    const connection = this.#connections.get(host) ?? new SshConnection(host, this.#sshUser, this.context.output)
+    this.#connections.set(host, connection)
+    return connection
   }
 
   note(text: string): void {

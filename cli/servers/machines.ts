@@ -38,7 +38,7 @@ export async function replaceMachine(job: Job, id: number, place?: Place): Promi
 export async function moveNode(job: Job, id: number, place: Place): Promise<void> {
   const { directory } = job
   directory.plan = withPlace(directory.plan, id, place)
-  const service = await new Service(directory, { program: 'node', node: nodeNamed(directory.plan, id) }).inspect()
+  const service = await new Service(job, { program: 'node', node: nodeNamed(directory.plan, id) }).inspect()
   if (!service.hasData) {
     const hint = 'Check the address and the disk. For a new machine, use milena servers replace.'
     throw new CommandFailure(`${place.host} does not have the data of node ${id}`, ExitCode.FAILED, hint)

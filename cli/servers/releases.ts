@@ -53,8 +53,9 @@ export async function stageReleases(job: Job, nodes: readonly Service[], chosen?
     await checkNoFilesInRelease(node)
     job.note(`Unpacking the release for ${node}.`)
     if (!found.includes(`staged ${digest}`)) {
+      await node.connection.upload(Buffer.from(archive, 'latin1'), '/opt/milena.upload', 'copying the release')
       await node.run(`umask 022; rm -rf /opt/milena.next; mkdir /opt/milena.next; cd /opt/milena.next
-        ${printing(archive)} | ${UNPACK}
+        (${UNPACK}) < /opt/milena.upload; rm /opt/milena.upload
         sync -f .; echo ${digest} > ${DIGEST}`)
     }
     const version = await checkSettings(node)

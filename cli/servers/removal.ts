@@ -30,7 +30,9 @@ async function brokersOf(job: Job, id: number) {
 export async function servicesOn(job: Job, node: PlannedNode): Promise<Service[]> {
   const programs = node.hasEtcd ? (['node', 'etcd'] as const) : (['node'] as const)
   try {
-    return await Promise.all(programs.map((program) => new Service(job.directory, { program, node }).inspect()))
+    const services = programs.map((program) => new Service(job, { program, node }))
+    for (const service of services) await service.inspect()
+    return services
   } catch (error) {
     if (!isUnreachable(error)) throw error
     // A machine that SSH does not reach is dead only if the node is silent too.

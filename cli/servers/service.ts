@@ -16,7 +16,8 @@ import { KEYS, keysIn, MASTER_KEY } from '../init/master-keys.ts'
 import { type Folder, nameOf, type PlannedNode, PROGRAMS, type Program } from '../init/plan.ts'
 import { addressOf, certificatesOf, STATE } from '../init/settings.ts'
 import { shellWord } from '../output/escape.ts'
-import { printing, ssh } from './ssh.ts'
+import type { Job } from './job.ts'
+import { asUser, printing, type SshConnection } from './ssh.ts'
 
 const APPLIED = '.applied'
 const RESTART_NEEDED = '.restart-needed'
@@ -43,6 +44,7 @@ interface Applied {
 export class Service implements Folder {
   readonly program: Program
   readonly node: PlannedNode
+  readonly connection: SshConnection
   /** The server's versions of the folder's files. */
   readonly held = new Map<string, string>()
   isRunning = false
@@ -56,8 +58,9 @@ export class Service implements Folder {
   #applied: Applied | null = null
   #isMarkedForRestart = false
 
-  constructor(directory: InitDirectory, { program, node }: Folder) {
-    this.#directory = directory
+  constructor(job: Job, { program, node }: Folder) {
+    this.#directory = job.directory
+    this.connection = job.connectionTo(node.host)
     this.program = program
     this.node = node
     this.#unit = PROGRAMS[program].service
@@ -220,13 +223,13 @@ export class Service implements Folder {
       sync "$file.new"; mv "$file.new" "$file"`)
   }
 
-  run(script: string): Promise<string> {
-    return ssh(this.node.host, script)
+  run(script: string, activity?: string): Promise<string> {
+    return this.connection.run(script, activity)
   }
 
   /** Not as root, because the program's user could have put links into its own folder. */
   #inFolder(script: string): Promise<string> {
-    return ssh(this.node.host, `umask 077; cd /etc/${this.#unit}\n${script}`, this.#unit)
+    return this.run(asUser(this.#unit, `umask 077; cd /etc/${this.#unit}\n${script}`))
   }
 
   async #readFiles(): Promise<void> {
