@@ -9,7 +9,7 @@
 //   dist/broker/index.js           the library
 //   dist/chunks/                   the code that both share, and the parts that are loaded on first use
 //   dist/chunks/schema-tasks.cjs   what runs in the thread for schemas
-//   dist/chunks/*.license          the licences of the two packages that are part of the bundle
+//   dist/chunks/*.license          the licences of the packages that are part of the bundle, the console's among them
 //
 // With --package, it also builds the library as CommonJS with matching types. Jest needs that, because by default it
 // cannot load ES modules.
@@ -19,6 +19,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { gunzipSync } from 'node:zlib'
 import { build } from 'esbuild'
 import { bundleConsole } from '../console/bundle.mjs'
 
@@ -135,6 +136,8 @@ const licenses = Object.entries({ typebox: '../license', commander: 'LICENSE' })
   path: join(chunks, `${name}.license`),
   text: readFileSync(new URL(file, import.meta.resolve(name)), 'utf8'),
 }))
+const { gzipBase64 } = (await consoleFiles).find(({ name }) => name === 'licenses.txt')
+licenses.push({ path: join(chunks, 'console.license'), text: String(gunzipSync(Buffer.from(gzipBase64, 'base64'))) })
 const outputFiles = [...results.flatMap((result) => result.outputFiles), ...licenses]
 
 for (const { path, text } of outputFiles) {

@@ -13,6 +13,7 @@ import { Kafka, logLevel } from 'kafkajs'
 import { UNPACK } from '../../../cli/servers/releases.ts'
 import { until } from '../../harness/until.ts'
 import { expect, type Report, run, type Target } from '../harness.ts'
+import { checkArchive, unpackArchive } from './archive.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
 const node = process.execPath
@@ -98,7 +99,11 @@ export async function suite(_target: Target, report: Report): Promise<void> {
   const cloned = join(folder, 'cloned')
   const tarball = join(folder, `milena-${version}.tgz`)
   try {
-    await report.check('the package and the chart are built, with their checksums', () => release(folder))
+    await report.check('the archives, the package and the chart are built, with checksums', () => release(folder))
+    await report.check('the archive for arm64 has the programs of that CPU', async () => {
+      await unpackArchive(folder, 'arm64')
+    })
+    await checkArchive(report, folder)
     await report.check('npm pack: is installed', () => install(packed, tarball))
     await checkUse(report, 'npm pack', packed)
     await report.check('a global installation has the tested dependencies', async () => {
@@ -126,7 +131,12 @@ async function release(folder: string): Promise<void> {
   rmSync(join(root, 'dist', 'broker'), { recursive: true, force: true })
   await run('npm', ['run', 'release', '--', folder], { cwd: root, timeoutMs: INSTALL_TIMEOUT_MS })
   const name = `milena-${version}.tgz`
-  assert.equal(await run('sha256sum', ['--check', 'SHA256SUMS'], { cwd: folder }), `${name}: OK\nhelm/${name}: OK`)
+  const files = [...['x64', 'arm64'].map((cpu) => `milena-${version}-linux-${cpu}.tar.gz`), name, `helm/${name}`]
+  const checked = await run('sha256sum', ['--check', 'SHA256SUMS'], { cwd: folder })
+  assert.deepEqual(
+    checked.split('\n'),
+    files.map((file) => `${file}: OK`),
+  )
   assert.doesNotMatch(await run('tar', ['-xzOf', join(folder, name), 'package/package.json']), /"prepare"/)
   expect(await run('tar', ['-tzf', join(folder, 'helm', name)]), /^milena\/Chart\.yaml$/m, /^milena\/templates\/./m)
 }
