@@ -35,7 +35,18 @@ export interface ClusterCommand {
   readonly serve: ServeCommand
 }
 
-export type Command = ServeCommand | ClusterCommand | { readonly name: 'help' } | { readonly name: 'version' }
+/** `milena serve --check`. */
+export interface CheckCommand {
+  readonly name: 'check'
+  readonly serve: ServeCommand
+}
+
+export type Command =
+  | ServeCommand
+  | CheckCommand
+  | ClusterCommand
+  | { readonly name: 'help' }
+  | { readonly name: 'version' }
 
 export function parseArguments(words: readonly string[]): Command {
   let parsed: ReturnType<typeof parseWords>
@@ -58,7 +69,8 @@ export function parseArguments(words: readonly string[]): Command {
   }
   const misplaced = (['nodes', 'metadata'] as const).find((name) => values[name] !== undefined)
   if (misplaced !== undefined) throw new UsageError(`--${misplaced} belongs to milena cluster; see milena --help`)
-  return parseServe(values, rest)
+  const serve = parseServe(values, rest)
+  return values.check === true ? { name: 'check', serve } : serve
 }
 
 type Values = ReturnType<typeof parseWords>['values']
@@ -69,6 +81,7 @@ function parseCluster({ nodes, metadata, data, ...values }: Values, rest: readon
   // Plain words are kept free for subcommands, so a file's name needs a dot or a slash here.
   const word = rest.find((one) => !isProperty(one) && !/[./\\]/.test(one))
   if (word !== undefined) throw new UsageError(`unknown command 'cluster ${word}'; see milena --help`)
+  if (values.check === true) throw new UsageError('--check belongs to milena serve; see milena --help')
   if (nodes !== undefined && !(/^\d+$/.test(nodes) && isNodeCount(Number(nodes)))) {
     throw new UsageError(`--nodes ${nodes}: write a number from 1 to ${MAX_NODE_COUNT}`)
   }

@@ -27,6 +27,7 @@ export async function run(words: readonly string[], { whenLoaded, whenUp, setV8F
     if (command.name === 'help') (await import('./program.ts')).printHelp()
     if (command.name === 'version') process.stdout.write(`${version()}\n`)
     if (command.name === 'cluster') return await (await import('./cluster.ts')).cluster(command)
+    if (command.name === 'check') return await (await import('./serve.ts')).check(command.serve)
     if (command.name !== 'serve') return 0
     const { serve } = await import('./serve.ts')
     whenLoaded()

@@ -34,6 +34,7 @@ milena serve runs a broker:
   --cores N              Runs one broker on each of N cores, or of all with auto. Default: 1
   --config FILE          A Kafka server.properties file. Same as FILE.
   --override key=value   Sets a Kafka broker property. Same as key=value.
+  --check                Checks the settings as a start would, and exits. Safe beside a running node.
 
 milena cluster runs several brokers on this machine, on consecutive ports from that of --listen:
   --nodes N              Number of brokers. Default: 3, or as many as the directory has

@@ -71,7 +71,8 @@ function optimise(isOn) {
 function begin() {
   optimise(false)
   for (const flag of setsFlags ? ONE_THREAD_COLLECTS : []) setFlagsFromString(flag)
-  module.enableCompileCache()
+  // `serve --check` promises to write nothing.
+  if (!process.argv.includes('--check')) module.enableCompileCache()
   if (!isBroker) return
   // Before the pool is first used. Threads that wait for the device cost little (0.4 MB), and the more logs are
   // synced at once, the less each sync costs: docs/internals/decisions/group-commit.md.

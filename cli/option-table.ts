@@ -12,6 +12,7 @@ export const BROKER_OPTIONS = {
   registry: { type: 'string' },
   data: { type: 'string' },
   cores: { type: 'string' },
+  check: { type: 'boolean' },
   nodes: { type: 'string' },
   metadata: { type: 'string' },
   config: { type: 'string', multiple: true },

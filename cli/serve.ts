@@ -1,11 +1,12 @@
-// `milena serve`: a broker from the command line until a signal.
+// `milena serve`: a broker from the command line until a signal, or only the check of its settings.
 
 import { relative } from 'node:path'
 import { Broker } from '../broker/assembly/broker.ts'
 import { ConfigError } from '../broker/assembly/options.ts'
-import { printable } from '../broker/config/properties.ts'
+import { type Properties, printable } from '../broker/config/properties.ts'
 import { SUPERVISED_VARIABLE } from '../host/broker-process.ts'
 import { DiskError, type DiskErrorReason } from '../host/disk.ts'
+import type { Host } from '../host/host.ts'
 import { formatAddress, NetworkError } from '../host/network.ts'
 import { readCpuInfo } from '../host/real/cpu-info.ts'
 import { realHost } from '../host/real/host.ts'
@@ -14,6 +15,7 @@ import { enableSse42Crc } from '../protocol/records/crc32c-package.ts'
 import { StorageFault } from '../storage/storage-fault.ts'
 import { type ServeCommand, UsageError } from './arguments.ts'
 import { loadConfiguration, withDefaultService } from './configuration.ts'
+import type { Parent } from './parent.ts'
 import { renewedValues } from './renewed-values.ts'
 import { hideSecretArguments, withSecrets } from './secret-arguments.ts'
 import { onStopSignals } from './signals.ts'
@@ -30,17 +32,7 @@ export async function serve(command: ServeCommand, whenUp: () => void, setV8Flag
   allowV8Flags(setV8Flag)
   const parent = process.env[SUPERVISED_VARIABLE] ? await (await import('./parent.ts')).connectParent() : undefined
   if (parent === null) return 0
-  const configuration = loadConfiguration(withSecrets(command), process.env)
-  const { warnings, variables } = configuration
-  const properties = { ...withDefaultService(command, configuration), ...parent?.properties }
-  const logFormat = properties['milena.log.format']?.trim() === 'json' ? 'json' : 'text'
-  const machine = { ...realHost({ logFormat }), ownsProcess: true }
-  const resolveAgain = parent?.resolveAgain ?? renewedValues(configuration, process.env, machine.logger)
-  const host = { ...machine, resolveAgain }
-  for (const { variable, property, isUsed } of variables) {
-    host.logger.info(`environment variable ${isUsed ? 'used' : 'overridden'}`, { variable, property })
-  }
-  for (const warning of warnings) host.logger.warn(warning)
+  const { host, properties } = configure(command, parent)
 
   let isUp = false
   const start = new AbortController()
@@ -68,6 +60,34 @@ export async function serve(command: ServeCommand, whenUp: () => void, setV8Flag
   }
   process.stdout.write('milena has stopped\n')
   return 0
+}
+
+/** `milena serve --check`. Throws what a start with these settings would throw. */
+export async function check(command: ServeCommand): Promise<number> {
+  hideSecretArguments()
+  const { host, properties } = configure(command)
+  const { checkSettings } = await import('../broker/assembly/check.ts')
+  await checkSettings(host, properties).catch((error: unknown) => {
+    throw operatorMistake(error) ?? error
+  })
+  process.stdout.write(`milena ${version()} accepts these settings\n`)
+  return 0
+}
+
+/** Reads the command line, the file and the environment, and logs their warnings. Throws UsageError. */
+function configure(command: ServeCommand, parent?: Parent): { host: Host; properties: Properties } {
+  const configuration = loadConfiguration(withSecrets(command), process.env)
+  const { warnings, variables } = configuration
+  const properties = { ...withDefaultService(command, configuration), ...parent?.properties }
+  const logFormat = properties['milena.log.format']?.trim() === 'json' ? 'json' : 'text'
+  const machine = { ...realHost({ logFormat }), ownsProcess: true }
+  const resolveAgain = parent?.resolveAgain ?? renewedValues(configuration, process.env, machine.logger)
+  const host = { ...machine, resolveAgain }
+  for (const { variable, property, isUsed } of variables) {
+    host.logger.info(`environment variable ${isUsed ? 'used' : 'overridden'}`, { variable, property })
+  }
+  for (const warning of warnings) host.logger.warn(warning)
+  return { host, properties }
 }
 
 /** The reader of the output, such as tee, may exit on the same Ctrl-C. The broker must still stop cleanly. */

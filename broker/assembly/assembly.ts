@@ -25,7 +25,7 @@ import type { Restored } from '../tiering/restore/restore.ts'
 import { type BoundPorts, createControlServices, takePorts } from './control.ts'
 import { planCores, prepareCores } from './cores/on-demand.ts'
 import { holdWhileAlone } from './lone-start.ts'
-import { createRegistry, openRegistry } from './registry.ts'
+import { checkRegistrySettings, createRegistry, openRegistry } from './registry.ts'
 import {
   createCatalog,
   createReplicas,
@@ -50,7 +50,7 @@ import {
   startReporting,
   watchHealth,
 } from './serving.ts'
-import { isControllerOnly, type NodeSetup, setUpNode } from './setup.ts'
+import { isControllerOnly, type NodeSetup, type SetupOptions, setUpNode } from './setup.ts'
 import {
   expireSetAside,
   type LogStorage,
@@ -98,9 +98,7 @@ export async function assemble(
   signal?: AbortSignal,
   restored: Restored | null = null,
 ): Promise<BrokerFacts> {
-  const layout = await planCores(machine, properties)
-  const node = await setUpNode(machine, layout?.first ?? properties, shutdownHooks, signal)
-  const applyResources = await readResources(node)
+  const { layout, node, applyResources } = await readSettings(machine, properties, shutdownHooks, { signal })
   const { http, httpListeners } = await openHttp(node)
   await checkHosts(machine.network, node.listeners)
   refuseUnmounted(machine.disk, node.config)
@@ -207,6 +205,19 @@ export async function assemble(
     localClient,
     failure: control.failure,
   }
+}
+
+/** The first steps of a start, which open no port and write nothing. check.ts runs them too. */
+export async function readSettings(
+  machine: Host,
+  properties: Properties,
+  shutdownHooks: ShutdownHook[],
+  options: SetupOptions,
+) {
+  const layout = await planCores(machine, properties)
+  const node = await setUpNode(machine, layout?.first ?? properties, shutdownHooks, options)
+  checkRegistrySettings(node)
+  return { layout, node, applyResources: await readResources(node) }
 }
 
 /** Runs every shutdown hook, even if one throws, and then throws the first error. */

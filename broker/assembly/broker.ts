@@ -6,15 +6,12 @@ import { type SqsEnvironment, sqsEnvironment } from '../../client/aws/sqs-enviro
 import type { Host } from '../../host/host.ts'
 import type { Address } from '../../host/network.ts'
 import { formatAddress } from '../../host/network.ts'
-import { KeyUnavailable } from '../../storage/log-cipher.ts'
-import { checkProperties } from '../config/properties.ts'
-import { RegistrationError } from '../metadata/broker-lifecycle.ts'
-import { RestoreError } from '../metadata/restore-progress.ts'
-import { ListenerError, type OpenListener } from '../network/listeners.ts'
+import type { OpenListener } from '../network/listeners.ts'
 import { assemble, type BrokerFacts, type ShutdownHook, shutDown } from './assembly.ts'
 import { embedded } from './embedded.ts'
 import { checkNodeVersion } from './node-version.ts'
 import { type BrokerOptions, ConfigError, readOptions } from './options.ts'
+import { acceptProperties, startError } from './refusals.ts'
 
 export class Broker implements AsyncDisposable {
   readonly clusterId: string
@@ -46,9 +43,7 @@ export class Broker implements AsyncDisposable {
     checkNodeVersion(process.versions.node)
     const given = readOptions(options)
     const { host, properties, isInMemory } = embedded(given)
-    const { errors, warnings } = checkProperties(given.properties, (path) => host.disk.exists(path))
-    if (errors.length > 0) throw new ConfigError(errors.join('; '))
-    for (const warning of warnings) host.logger.warn(warning)
+    acceptProperties(host, given.properties)
     const shutdownHooks: ShutdownHook[] = []
     try {
       const facts = await assemble(host, properties, shutdownHooks, options.signal)
@@ -56,10 +51,7 @@ export class Broker implements AsyncDisposable {
       return new Broker(isInMemory ? { ...facts, logDirs: [] } : facts, sqs, host, shutdownHooks)
     } catch (error) {
       await shutDown(host, shutdownHooks)
-      if (error instanceof RestoreError) throw new ConfigError(`the restore has failed: ${error.message}`)
-      throw error instanceof ListenerError || error instanceof RegistrationError || error instanceof KeyUnavailable
-        ? new ConfigError(error.message)
-        : error
+      throw startError(error)
     }
   }
 

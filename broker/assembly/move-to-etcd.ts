@@ -64,7 +64,7 @@ export async function moveToEtcd(
     const { nodeId, clusterId, isBroker } = node
     // Listeners, keys and logins that would stop the broker's start have to fail while there is a way back.
     if (isBroker && action !== 'undo') {
-      await checkHosts(host.network, (await setUpNode(host, properties, shutdownHooks, undefined)).listeners)
+      await checkHosts(host.network, (await setUpNode(host, properties, shutdownHooks)).listeners)
     }
     const { moves } = await connectEtcd({ ...context, openEtcdTls: () => openEtcdTls(context, new Map()) })
     const ending = isBroker || action === 'undo' ? [] : CONTROLLER_SETTINGS.filter((name) => properties[name])

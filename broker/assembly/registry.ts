@@ -8,6 +8,13 @@ import { ListenerError } from '../network/listeners.ts'
 import { SECURITY_PROTOCOLS } from '../network/security-protocol.ts'
 import type { NodeSetup } from './setup.ts'
 
+/** Throws ListenerError before the node has joined its cluster, though the registry opens much later. */
+export function checkRegistrySettings(node: NodeSetup): void {
+  if (servesRegistry(node)) saslListenerOf(node)
+}
+
+const servesRegistry = ({ config }: NodeSetup): boolean => (config.get('milena.registry.listeners') ?? []).length > 0
+
 /** On every node, because the console reads schemas also where the registry has no listener. */
 export function createRegistry({ hostOf, shutdownHooks }: NodeSetup, services: Services, localClient: LocalClient) {
   const registry = new RegistryOnDemand({ ...services, host: hostOf('service') }, localClient)
@@ -22,7 +29,7 @@ export async function openRegistry(
   registry: RegistryOnDemand,
   serviceLogins: ServiceLogins | null,
 ): Promise<readonly string[]> {
-  if ((node.config.get('milena.registry.listeners') ?? []).length === 0) return []
+  if (!servesRegistry(node)) return []
   const { RegistryListeners } = await import('../../service/api/registry/listeners.ts')
   const saslListener = saslListenerOf(node)
   const listeners = new RegistryListeners({

@@ -36,11 +36,17 @@ export interface NodeSetup extends NodeContext {
   readonly certificates: CertificateExpiries
 }
 
+export interface SetupOptions {
+  readonly signal?: AbortSignal | undefined
+  /** For a check of the settings, which must not contact an identity provider. */
+  readonly isOffline?: boolean
+}
+
 export async function setUpNode(
   machine: Host,
   properties: Properties,
   shutdownHooks: NodeContext['shutdownHooks'],
-  signal: AbortSignal | undefined,
+  { signal, isOffline = false }: SetupOptions = {},
 ): Promise<NodeSetup> {
   // No part reads the machine's clock directly.
   const clock = new ClusterClock(machine.clock)
@@ -70,7 +76,8 @@ export async function setUpNode(
   shutdownHooks.push(() => logins.close())
   const usesSasl = [...listeners.protocols.values()].some((protocol) => SECURITY_PROTOCOLS[protocol].usesSasl)
   const loaded = usesSasl ? await import('../security/sasl/sasl.ts') : null
-  const sasl = loaded && (await loaded.Sasl.open({ host: networkHost, config, listeners, logins, shutdownHooks }))
+  const saslOptions = { host: networkHost, config, listeners, logins, shutdownHooks, isOffline }
+  const sasl = loaded && (await loaded.Sasl.open(saslOptions))
   const peerSecurity = (name: string) => ({ tls: tls?.clientOptionsOf(name), sasl: sasl?.clientFor(name) })
   return {
     ...node,

@@ -71,11 +71,8 @@ export class BoundListeners {
   async #tlsOptions(): Promise<() => TlsServerOptions> {
     const { host, config, logins, certificates } = this.#services
     if (this.#tls === null) {
-      // As on a SASL_SSL listener, clients log in by other means, so the common ssl.client.auth does not apply.
-      const protocols = new Map([[this.#name, 'SASL_SSL' as const]])
       const { NodeTls } = await import('../../broker/security/tls/node-tls.ts')
-      this.#tls = new NodeTls(host, config, { protocols, interBroker: '', toControllers: null })
-      await this.#tls.load(this.#name)
+      this.#tls = await NodeTls.ofHttps(host, config, this.#name)
       await this.#tls.watch()
       for (const [name, expiry] of this.#tls.expiries()) certificates.set(name, expiry)
     }

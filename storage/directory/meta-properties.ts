@@ -84,14 +84,18 @@ export function readOrFormat(host: Host, directory: string, { clusterId, nodeId 
   if (clusterId !== null && found.clusterId !== clusterId) {
     throw new StorageFault(directory, `belongs to cluster ${found.clusterId}, not ${clusterId}`)
   }
-  if (found.nodeId !== nodeId) {
-    const reason = `belongs to node ${found.nodeId}, not ${nodeId}: serve it with node.id=${found.nodeId}`
-    throw new StorageFault(directory, reason)
-  }
+  refuseOtherNode(directory, found, nodeId)
   const complete = { ...found, directoryId: found.directoryId ?? randomUuid(random) }
   // Kafka, too, adds the id when it first opens a directory of an older version.
   if (found.directoryId === null) writeMetaProperties(disk, directory, complete, clock.now())
   return complete
+}
+
+/** Throws StorageFault. */
+export function refuseOtherNode(directory: string, found: StoredProperties, nodeId: number): void {
+  if (found.nodeId === nodeId) return
+  const reason = `belongs to node ${found.nodeId}, not ${nodeId}: serve it with node.id=${found.nodeId}`
+  throw new StorageFault(directory, reason)
 }
 
 function writeMetaProperties(disk: Disk, directory: string, properties: MetaProperties, now: number): void {

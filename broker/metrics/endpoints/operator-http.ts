@@ -86,12 +86,8 @@ export class OperatorHttp implements HttpService {
 
   /** Takes `milena.http.listeners`, and resolves to the bound addresses. Throws ListenerError, NetworkError. */
   async listen(listeners: readonly string[]): Promise<Address[]> {
-    for (const url of listeners) {
-      const [, host = '', port = ''] = LISTENER.exec(url) ?? []
-      if (port === '' || Number(port) > 65_535) {
-        throw new ListenerError(`milena.http.listeners: '${url}' is not http://HOST:PORT`)
-      }
-      const listener = await this.#host.http.listen({ host: host.replace(/^\[|\]$/g, ''), port: Number(port) }, this)
+    for (const { host, port } of listeners.map(parseHttpListener)) {
+      const listener = await this.#host.http.listen({ host: host.replace(/^\[|\]$/g, ''), port }, this)
       this.#listeners.push(listener)
       this.#host.logger.info('metrics and health are served', { at: `http://${host}:${listener.address.port}` })
     }
@@ -153,4 +149,13 @@ export class OperatorHttp implements HttpService {
     const state = this.#state
     return typeof state === 'string' ? textResponse(503, `${state}\n`) : state.scrapes.respond(request)
   }
+}
+
+/** Takes one URL of `milena.http.listeners`. An IPv6 host keeps its brackets. Throws ListenerError. */
+export function parseHttpListener(url: string): Address {
+  const [, host = '', port = ''] = LISTENER.exec(url) ?? []
+  if (port === '' || Number(port) > 65_535) {
+    throw new ListenerError(`milena.http.listeners: '${url}' is not http://HOST:PORT`)
+  }
+  return { host, port: Number(port) }
 }

@@ -9,7 +9,7 @@
 import { type Disk, DiskError } from '../../../host/disk.ts'
 import { claimDirectory } from '../../../storage/directory/claimed-directory.ts'
 import { LogDirectory } from '../../../storage/directory/log-directory.ts'
-import { readMetaProperties } from '../../../storage/directory/meta-properties.ts'
+import { readMetaProperties, type StoredProperties } from '../../../storage/directory/meta-properties.ts'
 import type { StorageEnvironment } from '../../../storage/environment.ts'
 import { META_PROPERTIES, METADATA_LOG } from '../../../storage/file-names.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
@@ -40,27 +40,12 @@ export function openLogDirs(
   const paths = logDirPaths(config.get('log.dirs'))
   const metadataPath = backend.isLocal ? config.metadataDirPath : null
   const { disk } = environment.host
-  if (!config.get('milena.auto.format.enable')) for (const path of paths) refuseUnformatted(disk, path)
+  const clusterId = checkLogDirs(disk, config, metadataPath)
   const online: LogDirectory[] = []
   const offlinePaths: string[] = []
-  const clusterId = (metadataPath === null ? paths : [...paths, metadataPath]).reduce(
-    (found: string | null, path) => found ?? clusterIdOf(disk, path),
-    null,
-  )
-  const wantedId = config.get('milena.cluster.id')
-  if (wantedId !== null && clusterId !== null && wantedId !== clusterId) {
-    const reason = `belongs to cluster ${clusterId}, but CLUSTER_ID or milena.cluster.id is ${wantedId}`
-    throw new StorageFault(paths.join(','), `${reason}: correct or unset it`)
-  }
-  if (clusterId !== null && metadataPath === paths[0]) refuseWithoutFirst(disk, paths)
   for (const path of paths) {
     try {
-      const directory = open(
-        environment,
-        path,
-        config,
-        online[0]?.clusterId ?? clusterId ?? wantedId ?? backend.newClusterId,
-      )
+      const directory = open(environment, path, config, online[0]?.clusterId ?? clusterId ?? backend.newClusterId)
       online.push(directory)
       onOpen(directory)
     } catch (error) {
@@ -77,6 +62,26 @@ export function openLogDirs(
   environment.space.hasCatalogPart = config.get('remote.log.storage.system.enable')
   for (const { path } of metadata === null ? online : [...online, metadata]) environment.space.protect(path)
   return { online, offlinePaths, first, metadata }
+}
+
+/**
+ * Refuses directories that do not fit the settings, and only reads. Returns the cluster id that the directories or the
+ * settings have, if any. Throws StorageFault.
+ */
+export function checkLogDirs(disk: Disk, config: BrokerConfig, metadataPath: string | null): string | null {
+  const paths = logDirPaths(config.get('log.dirs'))
+  if (!config.get('milena.auto.format.enable')) for (const path of paths) refuseUnformatted(disk, path)
+  const clusterId = (metadataPath === null ? paths : [...paths, metadataPath]).reduce(
+    (found: string | null, path) => found ?? clusterIdOf(disk, path),
+    null,
+  )
+  const wantedId = config.get('milena.cluster.id')
+  if (wantedId !== null && clusterId !== null && wantedId !== clusterId) {
+    const reason = `belongs to cluster ${clusterId}, but CLUSTER_ID or milena.cluster.id is ${wantedId}`
+    throw new StorageFault(paths.join(','), `${reason}: correct or unset it`)
+  }
+  if (clusterId !== null && metadataPath === paths[0]) refuseWithoutFirst(disk, paths)
+  return clusterId ?? wantedId
 }
 
 /** Kafka also requires a meta.properties in this directory, and that the id in it is among the voters. */
@@ -96,10 +101,13 @@ export function hasClusterId(disk: Disk, config: BrokerConfig): boolean {
   return logDirPaths(config.get('log.dirs')).some((path) => clusterIdOf(disk, path) !== null)
 }
 
-/** Lets an empty directory listed first adopt the cluster id of the others. Null also if the id cannot be read. */
-function clusterIdOf(disk: Disk, path: string): string | null {
+/** Lets an empty directory listed first adopt the cluster id of the others. */
+const clusterIdOf = (disk: Disk, path: string): string | null => identityOf(disk, path)?.clusterId ?? null
+
+/** Null if the directory is not formatted, or its meta.properties cannot be read. */
+export function identityOf(disk: Disk, path: string): StoredProperties | null {
   try {
-    return disk.exists(path) ? (readMetaProperties(disk, path)?.clusterId ?? null) : null
+    return disk.exists(path) ? readMetaProperties(disk, path) : null
   } catch (error) {
     if (error instanceof DiskError || error instanceof StorageFault) return null
     throw error

@@ -23,11 +23,16 @@ export class JwtValidator {
   readonly #subjectClaim: string
 
   /** A provider that is down does not stop the start, but a wrong file does. Rejects with ListenerError. */
-  static async open(host: Host, settings: SaslSettings, options?: ReadonlyMap<string, string>): Promise<JwtValidator> {
+  static async open(
+    host: Host,
+    settings: SaslSettings,
+    options?: ReadonlyMap<string, string>,
+    isOffline = false,
+  ): Promise<JwtValidator> {
     const endpoint = configuredEndpoint(host, settings, 'sasl.oauthbearer.jwks.endpoint.url', options)
     const keys = new KeySet(host, endpoint, settings.get('sasl.oauthbearer.jwks.endpoint.refresh.ms'))
     const validator = new JwtValidator(host, settings, endpoint, keys)
-    await keys.refresh()
+    if (endpoint.isFile || !isOffline) await keys.refresh()
     if (!endpoint.isFile || keys.problem === null) return validator
     keys.close()
     throw settings.error(`${settings.keyOf('sasl.oauthbearer.jwks.endpoint.url')}: ${keys.problem}`)

@@ -38,6 +38,8 @@ export interface SaslOptions {
   readonly listeners: ListenerSetup
   readonly logins: ListenerLogins
   readonly shutdownHooks: (() => void | Promise<void>)[]
+  /** The keys of an identity provider are then read at the start only if they are in a file. */
+  readonly isOffline?: boolean
 }
 
 type Values = ReadonlyMap<string, string>
@@ -196,7 +198,7 @@ export class Sasl {
   }
 
   async #serverOf(settings: SaslSettings): Promise<() => ServerExchange> {
-    const { host, shutdownHooks } = this.#options
+    const { host, shutdownHooks, isOffline } = this.#options
     const entries = serverEntries(host, settings)
     const findAccount = this.#accountsOf(settings.listener, entries)
     const hash = SCRAM_HASHES.find(({ name }) => name === settings.mechanism)
@@ -208,7 +210,7 @@ export class Sasl {
       return () => exchange
     }
     const { JwtValidator } = await import('./jwt-validator.ts')
-    const validator = await JwtValidator.open(host, settings, entries[0]?.options)
+    const validator = await JwtValidator.open(host, settings, entries[0]?.options, isOffline)
     shutdownHooks.push(() => validator.close())
     if (validator.provider !== null) this.#providers.set(settings.listener, validator.provider)
     const exchange = oauthBearerServer((token) => validator.validate(token))

@@ -48,6 +48,15 @@ export class NodeTls {
   #brokers: Brokers = { size: 0, endpoints: () => [] }
   #watch: Timer | null = null
 
+  /** Reads the stores of the REST API's or the schema registry's listeners. Rejects with TlsConfigError. */
+  static async ofHttps(host: Host, config: BrokerConfig, name: string): Promise<NodeTls> {
+    // As on a SASL_SSL listener, clients log in by other means, so the common ssl.client.auth does not apply.
+    const protocols = new Map([[name, 'SASL_SSL' as const]])
+    const tls = new NodeTls(host, config, { protocols, interBroker: '', toControllers: null })
+    await tls.load(name)
+    return tls
+  }
+
   constructor(host: Host, config: BrokerConfig, setup: TlsListeners) {
     this.#host = host
     this.#config = config

@@ -19,10 +19,7 @@ export async function openTls(host: Host, config: BrokerConfig, setup: ListenerS
   if (withoutTls !== undefined && config.get('milena.node.certificate.host') !== null) {
     throw new TlsConfigError(`milena.node.certificate.host needs TLS on the listener ${withoutTls}`)
   }
-  const https = (['service', 'registry'] as const).filter((name) =>
-    config.get(`milena.${name}.listeners`)?.some((url) => url.startsWith('https:')),
-  )
-  const prefixes = [...names, ...https].map(listenerPrefix)
+  const prefixes = [...names, ...httpsListeners(config)].map(listenerPrefix)
   const unused = [...config.staticValues.keys()].filter(
     (key) => SSL_OF_LISTENER.test(key) && !prefixes.some((prefix) => key.startsWith(prefix)),
   )
@@ -33,6 +30,13 @@ export async function openTls(host: Host, config: BrokerConfig, setup: ListenerS
   const tls = new (await import('./node-tls.ts')).NodeTls(host, config, setup)
   for (const name of names) await tls.load(name)
   return tls
+}
+
+/** Which of the REST API and the schema registry use TLS, by their listener names. */
+export function httpsListeners(config: BrokerConfig): string[] {
+  return (['service', 'registry'] as const)
+    .filter((name) => config.get(`milena.${name}.listeners`)?.some((url) => url.startsWith('https:')))
+    .map((name) => name.toUpperCase())
 }
 
 /** Without authentication and authorization no principal matters, and the property is ignored. */
