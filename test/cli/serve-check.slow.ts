@@ -28,7 +28,7 @@ const ENV_PROVIDER = [
   'config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider',
   'broker.rack=$' + '{env:TEST_RACK}',
 ]
-writeFileSync(join(cwd, 'resources.yaml'), 'version: 1\ntopics:\n  orders:\n    partitons: 3\n')
+writeFileSync(join(cwd, 'resources.yaml'), 'version: 1\ntopics:\n  - name: orders\n    partitons: 3\n')
 
 const MISTAKES = [
   [/log\.retention\.hours/, 'log.retention.hours=7d'],
