@@ -1,5 +1,5 @@
 // The latest release serves a node's data after this checkout has written it, and refuses what it would damage. This
-// is the rule of "Going back" in docs/guides/backup-and-upgrade.md. rolling.ts and bucket.ts go back with clusters.
+// is the rule of "Going back" in docs/guides/upgrade.md. rolling.ts and bucket.ts go back with clusters.
 // With --fourth, the release is 0.4, which lacks some properties, packs and the holds after a recovery.
 //
 //   node --conditions=milena-source test/release/downgrade.ts [--fourth] [WORDS OF A CHECK]
@@ -17,6 +17,7 @@ import { assertServed, type Served } from '../clients/served.ts'
 import { until } from '../harness/until.ts'
 import { build, buildRelease, CURRENT, commandOf, flaggedRelease } from './builds.ts'
 import type { Client } from './client.ts'
+import { goBackWithNewerData } from './newer-data.ts'
 import { ServiceData, serviceDataProperties } from './service-data.ts'
 import { ENDINGS, type Ending, withBroker } from './turns.ts'
 import { assertWritten, read, resume, type Sessions, write } from './workload.ts'
@@ -145,4 +146,5 @@ await runAndExit('downgrade', async ({ root, report }) => {
     await afterRecovery(data, settings).finally(() => etcd.stop())
   })
   await check("with the service's data and backups", (data) => withService(root, data))
+  if (!isFourth) await check('with what the release does not know', (folder) => goBackWithNewerData(released, folder))
 })
