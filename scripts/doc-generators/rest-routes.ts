@@ -37,15 +37,20 @@ interface Document {
   readonly paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>
 }
 
+/** Fewer fields are explained again, which spares the reader a look-up. */
+const MIN_REPEATED_FIELDS = 3
+const ALTERNATIVES = new Intl.ListFormat('en-GB', { type: 'disjunction' })
+
 export async function restRouteSections(): Promise<Sections> {
   const { tags, paths } = await openApiDocument()
   const routes = Object.entries(paths).flatMap(([path, methods]) =>
     Object.entries(methods).map(([method, operation]) => ({ line: `${method.toUpperCase()} ${path}`, operation })),
   )
   const contents = tags.map(({ name }) => `[${name}](#${name.toLowerCase().replaceAll(' ', '-')})`).join(' · ')
+  const explainedBy = new Map<string, string>()
   const sections = tags.map(({ name }) => {
     const tagged = routes.filter(({ operation }) => operation.tags.includes(name))
-    return `## ${name}\n\n${tagged.map(({ line, operation }) => routeText(line, operation)).join('\n\n')}`
+    return `## ${name}\n\n${tagged.map(({ line, operation }) => routeText(line, operation, explainedBy)).join('\n\n')}`
   })
   return { routes: [contents, ...sections].join('\n\n') }
 }
@@ -63,7 +68,7 @@ async function openApiDocument(): Promise<Document> {
   return resolved(body)
 }
 
-function routeText(line: string, operation: Operation): string {
+function routeText(line: string, operation: Operation, explainedBy: Map<string, string>): string {
   const { operationId, summary, security, parameters, requestBody } = operation
   const isSigned = operation['x-access'] === 'public' && security.length > 0
   const role = isSigned ? "an instance user's signature" : code(operation['x-access'])
@@ -74,8 +79,8 @@ function routeText(line: string, operation: Operation): string {
   )
   const details = {
     Headers: parametersIn('header'),
-    Query: parametersIn('query'),
-    Body: body,
+    Query: withoutRepeats(parametersIn('query'), operationId, explainedBy),
+    Body: withoutRepeats(body, operationId, explainedBy),
     'Also at': (operation['x-aliases'] ?? []).map(code),
   }
   const lines = Object.entries(details)
@@ -83,6 +88,18 @@ function routeText(line: string, operation: Operation): string {
     .map(([label, items]) => `- ${label}: ${items.join(', ')}`)
   const head = `**${code(line)}** (${operationId})<br>\n${plain(summary)}. Role: ${role}.`
   return lines.length === 0 ? head : `${head}\n\n${lines.join('\n')}`
+}
+
+/** Fields that an earlier route has explained are only named. `explainedBy` has that route's id for each field. */
+function withoutRepeats(fields: readonly string[], operationId: string, explainedBy: Map<string, string>): string[] {
+  const repeated = [...Map.groupBy(fields, (field) => explainedBy.get(field))].filter(
+    ([earlier, shared]) => earlier !== undefined && shared.length >= MIN_REPEATED_FIELDS,
+  )
+  const own = fields.filter((field) => !repeated.some(([, shared]) => shared.includes(field)))
+  for (const field of own) if (!explainedBy.has(field)) explainedBy.set(field, operationId)
+  const namesOf = (some: readonly string[]) => some.map((field) => field.split(' ', 1)[0]).join(', ')
+  const parts = [own.join(', '), ...repeated.map(([earlier, shared]) => `as in ${earlier}: ${namesOf(shared)}`)]
+  return fields.length === 0 ? [] : [parts.filter((part) => part !== '').join('; ')]
 }
 
 /** The fields of an object and of the objects within it, such as `messages[].body`. */
@@ -107,7 +124,7 @@ function fieldText(name: string, schema: Schema, isRequired: boolean): string {
 function typeText(schema: Schema): string {
   const { type = 'any JSON', anyOf, items, minimum, maximum, maxLength, maxItems } = schema
   const values = schema.const === undefined ? schema.enum : [schema.const]
-  if (values !== undefined) return values.map((value) => code(value === '' ? '""' : String(value))).join(' or ')
+  if (values !== undefined) return ALTERNATIVES.format(values.map((value) => code(value === '' ? '""' : String(value))))
   if (anyOf !== undefined) return [...new Set(anyOf.map(typeText))].join(' or ')
   if (items !== undefined)
     return `array of ${typeText(items)}${maxItems === undefined ? '' : `; up to ${maxItems} items`}`
