@@ -1,7 +1,7 @@
 // Runs the commands of docs/guides/deploy.md as they are printed, on three servers in a private network. Needs root,
 // iproute2, Debian's etcd, promtool, curl and kcat.
 // With --long, one of Kafka's own tools logs in too, and the certificates are renewed. With --upgrade, the cluster
-// starts from the files of release 0.3, which are then upgraded as docs/guides/backup-and-upgrade.md says.
+// starts from the files of release 0.3, which are then upgraded as docs/guides/upgrade.md says.
 // routine-jobs.ts runs the guide's other jobs.
 //
 //   node --conditions=milena-source test/clients/secured-cluster.ts [--long] [--upgrade]
@@ -102,7 +102,7 @@ async function checkRenewal(): Promise<void> {
 
 /** The upgrade keeps the cluster's timer for elections, so the operator follows the doctor's advice on it. */
 async function upgrade(): Promise<void> {
-  await site.follow('backup-and-upgrade.md', 'Upgrading the files of milena init')
+  await site.follow('upgrade.md', 'Upgrading the files of milena init')
   const withProfile = (script: string) => bash(`MILENA_PROFILES_FILE=$PWD/prod/admin/profiles.json ${script}`)
   await retried(async () => {
     const review = await withProfile('milena doctor --production || true')
