@@ -42,7 +42,7 @@ function anchorsOf(page: string): string[] {
 }
 
 t.test('every link leads to a file, and to a heading in it', async (t) => {
-  const documents = globSync(['*.md', 'docs/README.md', 'docs/*/**/*.md', 'test/**/*.md', 'bench/**/*.md'], { cwd: repository })
+  const documents = globSync(['*.md', 'docs/README.md', '{docs/*,test,bench}/**/*.md'], { cwd: repository })
   t.ok(documents.length > 10)
   const broken = documents.flatMap((page) =>
     [...read(page).matchAll(/\]\((?!https?:)([^)]+)\)/g)].flatMap(([, target = '']) => {
