@@ -1,20 +1,23 @@
 // What `milena --help` prints. Commander prints the help of each client command.
 
-import { commands } from './commands/table.ts'
+import { commandGroups } from './commands/table.ts'
+
+const groupTexts = Object.entries(commandGroups).map(([heading, rows]) =>
+  [`${heading}:`, ...rows.map(({ name, summary }) => `  ${name.padEnd(23)}${summary}`)].join('\n'),
+)
 
 export const helpText = `Milena is a message broker compatible with Apache Kafka's protocol and data format.
 
 Usage:
-  milena COMMAND [VERB] [options]
-  milena serve [options] [FILE] [key=value ...]
-  milena cluster [options] [FILE] [key=value ...]
+  milena serve [options] [FILE] [key=value ...]      Run a broker
+  milena cluster [options] [FILE] [key=value ...]    Run several brokers on this machine
+  milena COMMAND [VERB] [options]                    Do one of the tasks below
   milena [COMMAND] --help
   milena --version
 
-Commands that set up a cluster and work with it:
-${commands.map(({ name, summary }) => `  ${name.padEnd(23)}${summary}`).join('\n')}
+${groupTexts.join('\n\n')}
 
-Their options, before or after the verb:
+Options of these commands, before or after the verb:
   --bootstrap HOST:PORT  Kafka address of the cluster. Default: 127.0.0.1:9092
   --profile NAME         Takes addresses and credentials from a profile.
   --json                 Prints JSON instead of tables.
@@ -36,7 +39,7 @@ milena serve runs a broker:
   --override key=value   Sets a Kafka broker property. Same as key=value.
   --check                Checks the settings as a start would, and exits. Safe beside a running node.
 
-milena cluster runs several brokers on this machine, on consecutive ports from that of --listen:
+milena cluster without a verb starts brokers on this machine, on consecutive ports from that of --listen:
   --nodes N              Number of brokers. Default: 3, or as many as the directory has
   --data DIR             Holds a directory for each broker. Default: ./cluster-data
   --metadata KIND        etcd, or controller (one, in node 1). Default: etcd if it is installed

@@ -25,7 +25,7 @@ import { registerReassignments } from './cluster-reassignments.ts'
 import { reportErrors } from './partial-failure.ts'
 
 const LOCAL_CLUSTER_HELP = `
-Without a command, milena cluster runs several brokers on this machine:
+Without a verb, milena cluster runs several brokers on this machine:
   milena cluster [--nodes N] [--listen HOST:PORT] [--data DIR] [--metadata etcd|controller] [FILE] [key=value ...]
 milena --help describes these options.`
 
