@@ -15,6 +15,7 @@ import { checkSetting, isLocalBootstrap, type Settings } from './settings.ts'
 
 /** The names in the files of Confluent's clients. */
 const [URL_PROPERTY, USER_INFO, BEARER_TOKEN] = ['schema.registry.url', 'basic.auth.user.info', 'bearer.auth.token']
+const [LOGICAL_CLUSTER, IDENTITY_POOL] = ['bearer.auth.logical.cluster', 'bearer.auth.identity.pool.id']
 
 /** Rejects with UsageError, also if the settings name another cluster but not its registry. */
 export async function registryClient(context: Context): Promise<RegistryClient> {
@@ -84,7 +85,7 @@ function loginOf(settings: Settings): RegistryTarget['login'] {
 function loginInFile(file: ClientFile): RegistryTarget['login'] {
   const property = (name: string) => file.get(`schema.registry.${name}`) || file.get(name)
   const [token, userInfo] = [property(BEARER_TOKEN), property(USER_INFO)]
-  if (token) return { token }
+  if (token) return { token, logicalCluster: property(LOGICAL_CLUSTER), identityPool: property(IDENTITY_POOL) }
   if (!userInfo) return undefined
   const [, user, password] = /^([^:]*):(.*)$/s.exec(userInfo) ?? []
   if (user !== undefined && password !== undefined) return { user, password }

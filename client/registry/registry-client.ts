@@ -14,10 +14,17 @@ const DEFAULT_MAX_SIZE = 64 * 1024 * 1024
 /** A registry's message is shown to users, and may quote a whole schema. */
 const MAX_MESSAGE_LENGTH = 4000
 
+/** Confluent Cloud needs to be told for which registry and identity pool a token is meant. */
+interface TokenLogin {
+  readonly token: string
+  readonly logicalCluster?: string | undefined
+  readonly identityPool?: string | undefined
+}
+
 export interface RegistryTarget {
   /** Without a final slash; may have a path prefix. */
   readonly url: string
-  readonly login?: { readonly user: string; readonly password: string } | { readonly token: string } | undefined
+  readonly login?: { readonly user: string; readonly password: string } | TokenLogin | undefined
   readonly tls?: TlsClientOptions | undefined
   /** For one call. */
   readonly timeoutMs?: number
@@ -100,7 +107,7 @@ export class RegistryClient {
       // Without this, a registry leaves out GUIDs.
       'Confluent-Accept-Unknown-Properties': 'true',
       ...(body !== undefined && { 'Content-Type': MEDIA_TYPE, 'Content-Length': String(Buffer.byteLength(body)) }),
-      ...(login && { Authorization: authorizationOf(login) }),
+      ...(login && loginHeaders(login)),
     }
     const url = this.url + path + (pairs.size === 0 ? '' : `?${pairs}`)
     try {
@@ -114,9 +121,15 @@ export class RegistryClient {
   }
 }
 
-function authorizationOf(login: NonNullable<RegistryTarget['login']>): string {
-  if ('token' in login) return `Bearer ${login.token}`
-  return `Basic ${Buffer.from(`${login.user}:${login.password}`).toString('base64')}`
+function loginHeaders(login: NonNullable<RegistryTarget['login']>): Record<string, string> {
+  if ('user' in login) {
+    return { Authorization: `Basic ${Buffer.from(`${login.user}:${login.password}`).toString('base64')}` }
+  }
+  return {
+    Authorization: `Bearer ${login.token}`,
+    ...(login.logicalCluster && { 'target-sr-cluster': login.logicalCluster }),
+    ...(login.identityPool && { 'Confluent-Identity-Pool-Id': login.identityPool }),
+  }
 }
 
 /** null without content, and undefined if the bytes are not JSON. */

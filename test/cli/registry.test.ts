@@ -6,7 +6,12 @@ import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
-import { optionalRegistryClient, registryClient, registryFailure } from '../../cli/connection/registry.ts'
+import {
+  optionalRegistryClient,
+  registryClient,
+  registryFailure,
+  sourceRegistryClient,
+} from '../../cli/connection/registry.ts'
 import { Context } from '../../cli/context.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'milena-registry-'))
@@ -16,7 +21,7 @@ const REPLIES = {
   '/moved': [302, '<html>'],
 }
 const server = createServer(({ url, headers }, response) => {
-  const [status, text] = REPLIES[url] ?? [200, JSON.stringify({ url, login: headers.authorization ?? null })]
+  const [status, text] = REPLIES[url] ?? [200, JSON.stringify({ url, login: headers.authorization ?? null, headers })]
   response.writeHead(status, { connection: 'close', location: '/' }).end(text)
 })
 await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -56,6 +61,18 @@ await t.test('a login goes only to the registry that it was saved for', async (t
   const commandConfig = write('client.properties', `schema.registry.url=${url}\nbasic.auth.user.info=ada:a:b`)
   t.equal(await loginSent({ commandConfig }, {}), basic)
   t.equal(await loginSent({ commandConfig, registry: `${url}/other` }, {}), null)
+})
+
+await t.test("an import's token goes with its logical cluster and identity pool, if the file has them", async (t) => {
+  const sent = async (...lines: string[]) => {
+    const source = await sourceRegistryClient(contextWith({}), url, write('source.properties', lines.join('\n')))
+    const { headers } = await source.call('GET', '/')
+    return [headers.authorization, headers['target-sr-cluster'], headers['confluent-identity-pool-id']]
+  }
+  const token = 'bearer.auth.token=abc'
+  const more = ['bearer.auth.logical.cluster=lsrc-1', 'schema.registry.bearer.auth.identity.pool.id=pool-2']
+  t.strictSame(await sent(token, ...more), ['Bearer abc', 'lsrc-1', 'pool-2'])
+  t.strictSame(await sent(token), ['Bearer abc', undefined, undefined])
 })
 
 await t.test('each kind of failure has its exit code, and a redirect is not followed', async (t) => {
