@@ -268,7 +268,10 @@ export class BrokerLifecycle {
     const { nodeId, metadata } = this.#options
     const endPoint = metadata.image.brokers.get(nodeId)?.endPoints[0]
     const successor = endPoint === undefined ? 'another machine' : `the one at ${endPoint.host}:${endPoint.port}`
-    const advice = 'to use this machine again, start it with empty directories and a node.id that is not in use'
+    const advice =
+      'to use this machine again, move its directories aside and give it a node.id that is not in use. If the other ' +
+      `machine took id ${nodeId} by mistake, stop that one for good, move this one's directories aside and keep the ` +
+      'id; this node then copies its partitions from their leaders'
     const found = `this machine was replaced as node ${nodeId} by ${successor}`
     return `${found}, so its logs are outdated, and stay as they are: ${advice}`
   }

@@ -26,7 +26,7 @@ export function planDrain({ brokers, partitions }: Layout, brokerId: number): Mo
       const target = draft.bestTarget(slot, leaving)
       if (target === undefined) {
         const problem = `topic ${slot.topic} has ${slot.to.length} replicas, so no broker can replace ${brokerId}`
-        throw invalidArgument(`${problem}: add a broker, or lower the replication factor`)
+        throw invalidArgument(`${problem}: add or replace a broker, or lower the replication factor`)
       }
       draft.replace(slot, leaving, target)
     }

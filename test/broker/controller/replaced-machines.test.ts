@@ -32,6 +32,16 @@ t.test('the old machine is refused while its successor restarts, and keeps its l
   await start()
 })
 
+t.test('a machine whose id was taken by mistake gets it back by following the advice', async (t) => {
+  const { nodes } = await replaced([1, 2], NEW_MACHINE, {})
+  await nodes.stop(NEW_MACHINE)
+  await t.rejects(nodes.start(2, {}), /by mistake, stop that one for good, move this one's directories aside/)
+  await nodes.start(2, { 'log.dirs': '/empty' })
+  const isrOf = () => nodes.services(1).metadata.image.topics.partition('events', 0)!.isr
+  await nodes.simulation.runUntil(() => isrOf().length === 2, 10_000)
+  t.equal(nodes.services(2).replicas.partition('events', 0)!.log.logEndOffset, 1)
+})
+
 t.test("at its successor's address, the old machine is refused once both have run at the same time", async (t) => {
   const { nodes, start } = await replaced([1, 2], NEW_MACHINE, { 'advertised.listeners': 'PLAINTEXT://node2:9092' })
   await t.rejects(nodes.start(2, {}), REPLACED)
