@@ -5,7 +5,6 @@
 
 import type { Host } from '../../../host/host.ts'
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../host/scheduling/in-windows.ts'
-import { Task } from '../../../host/scheduling/task.ts'
 import { array, bool, float64, int32, string, uuid, versions } from '../../../protocol/schema.ts'
 import { UNDECIDED } from '../../../protocol/share-removals.ts'
 import { isSubscriber } from '../../../protocol/subscribers.ts'
@@ -13,21 +12,16 @@ import type { LogPlace } from '../../../storage/environment.ts'
 import { lastTime } from '../../../storage/log/retention.ts'
 import { firstOpenOffset } from '../../coordinator/share/share-state.ts'
 import { hasExpiringRecords, isQueueGroup, isQueueTopic } from '../../metadata/derived-topics.ts'
-import { RESOURCE } from '../../metadata/image.ts'
 import { type Body, privateCall } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { AgeLimit } from './age-limit.ts'
-import { askCoordinators } from './ask-coordinators.ts'
 import { EXPIRY_JOB, isReadFailure } from './expiry.ts'
 import { findSkipped } from './find-skipped.ts'
-import type { RetentionHoldsParts } from './retention-holds.ts'
+import { CALL_TIMEOUT_MS, GroupWatch, INTERVAL_MS, NO_HOLD, type WatchParts } from './group-watch.ts'
 import type { SharePartitions } from './share-partitions.ts'
 
-const INTERVAL_MS = 10_000
 /** While a coordinator is being elected or loaded. */
 const RETRY_MS = 2000
-const CALL_TIMEOUT_MS = 2000
-const NO_HOLD = Number.POSITIVE_INFINITY
 /** A group is warned of once a message has waited for this share of the retention. */
 const WARNING_AGE = 0.5
 /** In each round, for a group that skips most records. */
@@ -75,36 +69,29 @@ export class ExpiryWatch {
   shares: SharePartitions | null = null
   /** Once for each partition that is led here. */
   atRisk: readonly GroupAtRisk[] = []
-  readonly #parts: RetentionHoldsParts
-  /** Without any, nothing is asked or held. */
-  readonly #groupIds = new Set<string>()
+  readonly #parts: WatchParts
   /** The lowest open offset of each replica. One without an entry deletes nothing. */
   readonly #openOffsets = new WeakMap<Partition, number>()
   readonly #watched = new WeakMap<Partition, Watched>()
-  readonly #task: Task
+  readonly #watch: GroupWatch
 
-  constructor(parts: RetentionHoldsParts) {
-    const { host, metadata, calls } = parts
+  constructor(parts: WatchParts) {
     this.#parts = parts
-    this.#task = new Task(host, () => this.#round(), {
+    this.#watch = new GroupWatch(parts, {
       job: 'looking for expired messages',
-      retry: { firstMs: INTERVAL_MS, maxMs: INTERVAL_MS },
-      log: (error) => host.logger.warn('share: the search for expired messages has failed', { error: String(error) }),
+      isWatched: (groupId, configs) => isQueueGroup(groupId) && configs.size > 0,
+      round: () => this.#round(),
     })
-    calls.serve(ListOpenOffsets, ({ topicIds, indexes }) => this.#list(new Set(topicIds), indexes))
-    for (const [resource] of metadata.image.configs) this.#notice(resource)
-    metadata.subscribe((_image, { changedConfigs }) => {
-      for (const resource of changedConfigs) this.#notice(resource)
-    })
+    parts.calls.serve(ListOpenOffsets, ({ topicIds, indexes }) => this.#list(new Set(topicIds), indexes))
   }
 
   stop(): void {
-    this.#task.stop()
+    this.#watch.task.stop()
   }
 
   /** The records of the log from this offset on have to stay, although retention may want to delete them. */
   heldOffset({ topic, partition: index }: LogPlace): number {
-    if (this.#groupIds.size === 0 || !hasExpiringRecords(topic)) return NO_HOLD
+    if (this.#watch.groupIds.size === 0 || !hasExpiringRecords(topic)) return NO_HOLD
     const partition = this.#parts.replicas.partition(topic, index)
     if (partition === undefined) return 0
     const offset = this.#openOffsets.get(partition) ?? 0
@@ -118,17 +105,10 @@ export class ExpiryWatch {
     return isOld || config.isTiered ? offset : NO_HOLD
   }
 
-  #notice({ type, name }: { readonly type: number; readonly name: string }): void {
-    if (type !== RESOURCE.group || !isQueueGroup(name)) return
-    if (this.#parts.metadata.image.configs.of(type, name).size === 0) this.#groupIds.delete(name)
-    else if (this.#groupIds.add(name).size === 1) this.#task.wake()
-  }
-
   #list(topicIds: ReadonlySet<string>, indexes: readonly number[]) {
-    const { host, shareCoordinator } = this.#parts
-    const nowMs = host.clock.now()
-    const positions = indexes
-      .flatMap((index) => [...(shareCoordinator.machineOf(index)?.states.values() ?? [])])
+    const { states, unknown } = this.#watch.localStates(indexes)
+    const nowMs = this.#parts.host.clock.now()
+    const positions = states
       .filter(({ key }) => topicIds.has(key.topicId))
       .map(({ key, state }) => ({
         ...key,
@@ -136,22 +116,22 @@ export class ExpiryWatch {
         freeOffset: firstOpenOffset(state, ({ attempt }) => !!attempt?.holderId && attempt.untilMs > nowMs),
         isUndecided: state.removals?.exemptOffset === UNDECIDED,
       }))
-    return { unknown: indexes.filter((index) => shareCoordinator.machineOf(index) === undefined), positions }
+    return { unknown, positions }
   }
 
   async #round(): Promise<number | null> {
-    const { metadata, replicas, calls } = this.#parts
-    if (this.#groupIds.size === 0) {
+    const { replicas, calls } = this.#parts
+    if (this.#watch.groupIds.size === 0) {
       this.atRisk = []
       return null
     }
     const partitions = [...replicas.partitions()].filter(({ topic }) => hasExpiringRecords(topic))
     const topicIds = [...new Set(partitions.map(({ topicId }) => topicId))]
-    const { responses, unknown } = await askCoordinators(metadata.image, (leaderId, indexes) =>
+    const { responses, unknown } = await this.#watch.askCoordinators((leaderId, indexes) =>
       calls.attempt(leaderId, ListOpenOffsets, { topicIds, indexes }, CALL_TIMEOUT_MS),
     )
     const { shares } = this
-    if (this.#task.isStopped || shares === null) return RETRY_MS
+    if (this.#watch.task.isStopped || shares === null) return RETRY_MS
     const positions = responses
       .flatMap((response) => response.positions)
       .filter(({ groupId }) => {
@@ -177,11 +157,11 @@ export class ExpiryWatch {
     this.#watched.set(partition, watched)
     const { retentionMs } = partition.log.config
     const neededOffset = lowest(positions)
-    this.#task.advance()
+    this.#watch.task.advance()
     try {
       const warningEnd = retentionMs < 0 ? 0 : await watched.warning.endOffset(retentionMs * WARNING_AGE, neededOffset)
       const expiredEnd = warningEnd > neededOffset ? await watched.expiry.endOffset(retentionMs, neededOffset) : 0
-      if (!partition.isLeader || this.#task.isStopped) return []
+      if (!partition.isLeader || this.#watch.task.isStopped) return []
       const endOffset = Math.max(expiredEnd, partition.log.earliestOffset)
       for (const { groupId, openOffset, isUndecided } of positions) {
         if (openOffset < endOffset || isUndecided) shares.resume(groupId, partition)

@@ -4,8 +4,6 @@
 // asks them regularly, and removes nothing in a leader epoch before they have responded. The leader also loads the
 // groups that they name, so that their letters are written although nobody consumes.
 
-import type { Host } from '../../../host/host.ts'
-import { Task } from '../../../host/scheduling/task.ts'
 import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import type { OffsetRange } from '../../../protocol/offset-ranges.ts'
 import { array, float64, int32, string, uuid, versions } from '../../../protocol/schema.ts'
@@ -13,19 +11,13 @@ import { ARCHIVING } from '../../../protocol/share-record-state.ts'
 import { owningGroup } from '../../../protocol/subscribers.ts'
 import type { LogPlace } from '../../../storage/environment.ts'
 import { copiesDeadLetters } from '../../config/group-configs.ts'
-import { coordinatorKey, type ShareCoordinator } from '../../coordinator/share/share-coordinator.ts'
+import { coordinatorKey } from '../../coordinator/share/share-coordinator.ts'
 import { isQueueGroup, isQueueTopic } from '../../metadata/derived-topics.ts'
 import { RESOURCE, type TopicsImage } from '../../metadata/image.ts'
-import type { MetadataLoader } from '../../metadata/loader.ts'
-import { type Body, type PrivateCalls, privateCall } from '../../network/peers/private-calls.ts'
+import { type Body, privateCall } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
-import type { ReplicaManager } from '../../replication/replica-manager.ts'
-import { askCoordinators } from './ask-coordinators.ts'
+import { CALL_TIMEOUT_MS, GroupWatch, INTERVAL_MS, NO_HOLD, type WatchParts } from './group-watch.ts'
 import type { SharePartitions } from './share-partitions.ts'
-
-const INTERVAL_MS = 10_000
-const CALL_TIMEOUT_MS = 2000
-const NO_HOLD = Number.POSITIVE_INFINITY
 
 const WAITING = {
   /** The asked partitions of `__share_group_state` that are not loaded at this broker. */
@@ -46,15 +38,6 @@ const ListWaitingLetters = privateCall(
   WAITING,
 )
 
-export interface RetentionHoldsParts {
-  readonly host: Host
-  readonly nodeId: number
-  readonly metadata: Pick<MetadataLoader, 'image' | 'subscribe'>
-  readonly replicas: ReplicaManager
-  readonly calls: PrivateCalls
-  readonly shareCoordinator: ShareCoordinator
-}
-
 interface Hold {
   readonly leaderEpoch: number
   readonly spans: OffsetRange[]
@@ -63,38 +46,31 @@ interface Hold {
 export class RetentionHolds {
   /** Set once they exist. Retention begins before that. */
   shares: SharePartitions | null = null
-  readonly #parts: RetentionHoldsParts
-  /** The groups that have a dead letter topic. Without any, nothing is asked or held. */
-  readonly #groupIds = new Set<string>()
+  readonly #parts: WatchParts
   readonly #stored = new WeakMap<Partition, Hold>()
   /** The replicas whose holds have spans, or that lack a hold of their leader epoch. */
   readonly #watched = new Set<Partition>()
   /** The topics when all replicas were last visited. While they stay the same, no leader epoch begins. */
   #topics: TopicsImage | null = null
-  readonly #task: Task
+  readonly #watch: GroupWatch
 
-  constructor(parts: RetentionHoldsParts) {
-    const { host, metadata, calls } = parts
+  constructor(parts: WatchParts) {
     this.#parts = parts
-    this.#task = new Task(host, () => this.#refresh(), {
+    this.#watch = new GroupWatch(parts, {
       job: 'listing the dead letters that wait',
-      retry: { firstMs: INTERVAL_MS, maxMs: INTERVAL_MS },
-      log: (error) => host.logger.warn('share: waiting dead letters cannot be listed', { error: String(error) }),
+      isWatched: (_groupId, configs) => !!configs.get('errors.deadletterqueue.topic.name'),
+      round: () => this.#refresh(),
     })
-    calls.serve(ListWaitingLetters, ({ brokerId, indexes }) => this.#list(brokerId, indexes))
-    for (const [resource] of metadata.image.configs) this.#notice(resource)
-    metadata.subscribe((_image, { changedConfigs }) => {
-      for (const resource of changedConfigs) this.#notice(resource)
-    })
+    parts.calls.serve(ListWaitingLetters, ({ brokerId, indexes }) => this.#list(brokerId, indexes))
   }
 
   stop(): void {
-    this.#task.stop()
+    this.#watch.task.stop()
   }
 
   /** The records of the log from this offset on have to stay. */
   heldOffset({ topic, partition: index }: LogPlace): number {
-    if (this.#groupIds.size === 0 || isInternalTopic(topic)) return NO_HOLD
+    if (this.#watch.groupIds.size === 0 || isInternalTopic(topic)) return NO_HOLD
     const partition = this.#parts.replicas.partition(topic, index)
     if (partition === undefined) return 0
     const stored = this.#stored.get(partition)
@@ -114,26 +90,19 @@ export class RetentionHolds {
     return copiesDeadLetters(this.#parts.metadata.image.configs.of(RESOURCE.group, owningGroup(groupId)))
   }
 
-  #notice({ type, name }: { readonly type: number; readonly name: string }): void {
-    if (type !== RESOURCE.group) return
-    const hasTopic = this.#parts.metadata.image.configs.of(type, name).get('errors.deadletterqueue.topic.name')
-    if (!hasTopic) this.#groupIds.delete(name)
-    else if (this.#groupIds.add(name).size === 1) this.#task.wake()
-  }
-
   async #refresh(): Promise<number | null> {
     const { metadata, replicas, shareCoordinator, calls, nodeId: brokerId } = this.#parts
-    if (this.#groupIds.size === 0) return null
+    if (this.#watch.groupIds.size === 0) return null
     if (this.#topics !== metadata.image.topics) for (const one of replicas.partitions()) this.#watched.add(one)
     this.#topics = metadata.image.topics
     const holds = new Map<Partition, Hold>(
       [...this.#watched].map((one) => [one, { leaderEpoch: one.leaderEpoch, spans: [] }]),
     )
     // Kafka and release 0.3 cannot be asked. Of their groups, only the loaded ones hold records.
-    const { responses, unknown } = await askCoordinators(metadata.image, (leaderId, indexes) =>
+    const { responses, unknown } = await this.#watch.askCoordinators((leaderId, indexes) =>
       calls.attempt(leaderId, ListWaitingLetters, { brokerId, indexes }, CALL_TIMEOUT_MS),
     )
-    if (this.#task.isStopped) return null
+    if (this.#watch.task.isStopped) return null
     for (const { groupId, topicId, partition: index, ...span } of responses.flatMap(({ letters }) => letters)) {
       const partition = replicas.partitionById(topicId, index)
       if (partition !== undefined && this.#copiesRecords(groupId)) {
@@ -143,7 +112,7 @@ export class RetentionHolds {
       }
       if (partition?.isLeader) this.shares?.resume(groupId, partition)
     }
-    const copying = unknown.size === 0 ? [] : [...this.#groupIds].filter((id) => this.#copiesRecords(id))
+    const copying = unknown.size === 0 ? [] : [...this.#watch.groupIds].filter((id) => this.#copiesRecords(id))
     const ofAnyTopic = copying.filter((id) => !isQueueGroup(id))
     for (const [partition, hold] of holds) {
       const groupIds = isQueueTopic(partition.topic) ? copying : ofAnyTopic
@@ -157,15 +126,14 @@ export class RetentionHolds {
   }
 
   #list(brokerId: number, indexes: readonly number[]): Body<typeof WAITING> {
-    const { metadata, shareCoordinator } = this.#parts
-    const letters = indexes
-      .flatMap((index) => [...(shareCoordinator.machineOf(index)?.states.values() ?? [])])
-      .flatMap(({ key, state }) => {
-        const replicas = metadata.image.topics.byId(key.topicId)?.partitions[key.partition]?.replicas
-        if (!replicas?.includes(brokerId)) return []
-        const waiting = state.batches.filter((one) => one.deliveryState === ARCHIVING)
-        return waiting[0] ? { ...key, firstOffset: waiting[0].firstOffset, lastOffset: waiting.at(-1)!.lastOffset } : []
-      })
-    return { unknown: indexes.filter((index) => shareCoordinator.machineOf(index) === undefined), letters }
+    const { metadata } = this.#parts
+    const { states, unknown } = this.#watch.localStates(indexes)
+    const letters = states.flatMap(({ key, state }) => {
+      const replicas = metadata.image.topics.byId(key.topicId)?.partitions[key.partition]?.replicas
+      if (!replicas?.includes(brokerId)) return []
+      const waiting = state.batches.filter((one) => one.deliveryState === ARCHIVING)
+      return waiting[0] ? { ...key, firstOffset: waiting[0].firstOffset, lastOffset: waiting.at(-1)!.lastOffset } : []
+    })
+    return { unknown, letters }
   }
 }
