@@ -14,6 +14,7 @@ import { Stat, Stats } from '../../ui/display.tsx'
 import { Page, Tabs } from '../../ui/layout.tsx'
 import { Loaded, Notice } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
+import { TopicBackup } from '../backups/topic-backup.tsx'
 import { GroupTable } from '../groups/list.tsx'
 import { mirrorHref } from '../mirrors/mirror.tsx'
 import { QueueLink, TopicBadges } from './badges.tsx'
@@ -144,6 +145,7 @@ function DeleteDialog({ topic, onClose }: { topic: TopicDetails; onClose(): void
         {hasDelay && ', the delayed ones that still wait,'} and the offsets that groups have in the topic. It cannot be
         undone.
       </p>
+      {canInCluster('admin') && <TopicBackup name={name} />}
     </ConfirmByName>
   )
 }

@@ -74,6 +74,18 @@ export const flow: Flow = async ({ visit, step }) => {
       await admin.inspect('point')
     })
 
+    await step('the dialog that deletes a topic says whether the newest backup has it', async () => {
+      for (const [topic, text] of [
+        ['events', /^Restore point \d+ has the messages up to/],
+        ['plain', /has none of these messages/],
+      ] as const) {
+        await admin.open(`/topics/${topic}`)
+        await page.getByRole('button', { name: 'Delete', exact: true }).click()
+        await page.getByRole('dialog').getByText(text).waitFor()
+        await page.keyboard.press('Escape')
+      }
+    })
+
     await step('the overview and the topic name the cause of failing uploads', async () => {
       renameSync(volume, `${volume}-away`)
       await produce()

@@ -101,6 +101,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
 
   await step('deleting needs the name', async () => {
     await click('Delete')
+    await dialog.getByText('No backup has these messages').waitFor()
     await dialog.getByRole('textbox').fill('topics-order')
     assert.ok(await dialog.getByRole('button', { name: 'Delete topic' }).isDisabled())
     await dialog.getByRole('textbox').fill(TOPIC)
