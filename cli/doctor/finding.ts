@@ -51,6 +51,7 @@ export const CAUSES = {
   'min-isr': ExitCode.FAILED,
   'unclean-election': ExitCode.FAILED,
   'recovery-wait': ExitCode.FAILED,
+  'safeguard-off': ExitCode.FAILED,
   'no-fsync': ExitCode.FAILED,
   'under-replicated': ExitCode.FAILED,
   'no-rebuilding': ExitCode.FAILED,

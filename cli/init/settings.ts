@@ -5,6 +5,7 @@ import { formatAddress } from '../../host/network.ts'
 import { escapeValue } from '../../storage/java-properties.ts'
 import { profilesText } from '../connection/profile-file.ts'
 import { shellWord } from '../output/escape.ts'
+import { SAFEGUARDS, type Safeguard } from '../safeguards.ts'
 import {
   boundHost,
   etcdMembers,
@@ -85,10 +86,11 @@ export function settingsFiles(root: string, plan: Plan, trusted: Record<'cluster
 export function serverProperties(root: string, plan: Plan, node: PlannedNode, password: string): string {
   const { file, data } = pathsOf(root, plan, 'node', node)
   const bound = (port: Port) => addressOf(plan, node, port, boundHost(node))
+  const waits = plan.waitsForReplicas ? safeguardsOf('cluster') : ''
   return `# Node ${node.id}, on ${node.host}. Written by milena init; it may be edited.
 node.id=${node.id}
 ${node.zone === null ? '' : `broker.rack=${node.zone}\n`}log.dirs=${escapeValue(data)}
-${safeguardProperties(root, plan, node)}${plan.restrictsProjects ? PROJECT_LIMITS : ''}
+${safeguardProperties(root, plan, node)}${plan.restrictsProjects ? safeguardsOf('service') : ''}
 # Clients log in with a password, and nodes with their certificates.
 listeners=CLIENTS://${bound('clients')},NODES://${bound('nodes')}
 advertised.listeners=CLIENTS://${addressOf(plan, node, 'clients')},NODES://${addressOf(plan, node, 'nodes')}
@@ -122,33 +124,18 @@ milena.http.listeners=http://${bound('metrics')}
 # The administrator. These two lines may be deleted once the console has accepted a login.
 milena.scram.bootstrap.users=${MECHANISM}=[name=${ADMIN},password=${password}]
 milena.service.admin.password=${password}
-${plan.waitsForReplicas ? NO_RECOVERY_TIMER : ''}${plan.nodes.length === 1 ? '' : clusterProperties(root, plan, node)}`
+${waits}${plan.nodes.length === 1 ? '' : clusterProperties(root, plan, node)}`
 }
 
-const PROJECT_LIMITS = `
-# A new instance must have a user, so that it is not open to whoever reaches its port.
-milena.instances.login.required=true
-
-# No project can fill etcd or the audit log with its changes.
-milena.service.max.changes.per.hour=3600
-`
-
-const NO_RECOVERY_TIMER = `
-# Any two of three replicas serve by themselves. After a greater loss, no timer ends the wait for a replica that may
-# have the latest records; milena cluster elect --unclean does.
-milena.replica.recovery.wait.ms=-1
-
-# Nor does one end the wait for a node that may have newer ACLs: the first node of a cluster to start admits only super
-# users until a second one runs, and retention waits for a majority. The command milena metadata confirm ends both.
-milena.lone.start.wait=true
-`
+/** `path` is the value of a safeguard that names a file. */
+const safeguardsOf = (scope: Safeguard['scope'], path = ''): string =>
+  SAFEGUARDS.filter((one) => one.scope === scope)
+    .map(({ name, value, comment }) => `\n# ${comment.join('\n# ')}\n${name}=${value ?? escapeValue(path)}\n`)
+    .join('')
 
 export function safeguardProperties(root: string, plan: Plan, node: PlannedNode): string {
   const { file } = pathsOf(root, plan, 'node', node)
-  return `
-# The node lists its log directories here, and does not start if the disk of one is not mounted.
-milena.known.dirs.file=${escapeValue(file(`${STATE}/known-dirs`))}
-
+  return `${safeguardsOf('node', file(`${STATE}/known-dirs`))}
 # The ports of dedicated instances. The port of the metrics is not among them.
 milena.instances.ports=${INSTANCE_PORTS}
 `

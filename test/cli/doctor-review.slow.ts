@@ -56,6 +56,7 @@ t.test('finds open listeners, missing ACLs and keys, and certificates that expir
     'problem no-master-key: master key',
     'warning no-audit: audit log',
     'warning no-metrics: metrics',
+    'note safeguard-off: safeguards',
     'warning open-listener: listener PLAIN',
     'warning open-listener: listener ANYBODY',
     'warning certificate-expiring: certificate of listener ANYBODY',

@@ -5,6 +5,7 @@ import type { BrokerDescription } from '../../../client/admin/cluster.ts'
 import type { ConfigEntry } from '../../../client/admin/configs.ts'
 import { isLoopback } from '../../../host/ip-address.ts'
 import { isFurtherCore } from '../../../protocol/broker-ids.ts'
+import { RECOVERY_WAIT, SAFEGUARDS } from '../../safeguards.ts'
 import type { Finding } from '../finding.ts'
 import { ok, problem, unknown, warning } from './verdicts.ts'
 
@@ -18,7 +19,6 @@ const FACTORS = [
   'transaction.state.log.replication.factor',
   'share.coordinator.state.topic.replication.factor',
 ]
-const RECOVERY_WAIT = 'milena.replica.recovery.wait.ms'
 const MASTER_KEYS = ['milena.encryption.key.file', 'milena.encryption.transit.url']
 
 export interface ConfiguredBroker extends BrokerDescription {
@@ -37,6 +37,23 @@ function hasMetricsAmongInstances(broker: ConfiguredBroker): boolean {
   return listOf(broker, 'milena.http.listeners').some((url) => {
     const [, host = '', port] = /\/\/\[?(.*?)\]?:(\d+)\/?$/.exec(url) ?? []
     return !isLoopback(host) && Number(port) >= range.first && Number(port) <= range.last
+  })
+}
+
+/** Apache Kafka lacks these properties, and a further core follows its node. */
+function reviewSafeguards(broker: ConfiguredBroker, nodeCount: number): Finding[] {
+  if (isFurtherCore(broker.id)) return []
+  const text = (name: string) => textOf(broker, name)
+  const matters = { node: true, service: text('milena.service.listeners') !== '', cluster: nodeCount > 1 }
+  const off = SAFEGUARDS.filter(({ name, scope, isOff }) => broker.configs.has(name) && matters[scope] && isOff(text))
+  return off.map(({ name, value, risk }) => {
+    // Only this safeguard prevents a loss of acknowledged records, and it needs no restart.
+    if (name === RECOVERY_WAIT) {
+      const cure = `To wait for an operator instead, run: milena configs set --cluster ${name}=${value}`
+      return warning('elections', 'recovery-wait', risk, cure)
+    }
+    const cure = `Set ${name}=${value ?? 'FILE, with a file outside the data disks'}, and restart the nodes one by one.`
+    return { subject: 'safeguards', status: 'note', cause: 'safeguard-off', message: risk, cure }
   })
 }
 
@@ -112,13 +129,8 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
       const cure = 'Set milena.http.listeners=http://HOST:9644, on a private network.'
       return warning(subject, 'no-metrics', 'neither metrics nor health checks are served', cure)
     }),
+    ...reviewSafeguards(broker, brokerCount),
   ]
-  // Apache Kafka has no such timer, and a single node has no replica to wait for.
-  if (brokerCount > 1 && !['', '-1'].includes(text(RECOVERY_WAIT))) {
-    const message = `after a crash, a replica that may lack records leads once it has waited ${text(RECOVERY_WAIT)} ms`
-    const cure = `To wait for an operator instead, run: milena configs set --cluster ${RECOVERY_WAIT}=-1`
-    findings.push(warning('elections', 'recovery-wait', message, cure))
-  }
   // Replicas can be rebuilt only on a broker that does not have them yet.
   if (brokerCount <= SAFE_REPLICAS) return findings
   const rebuilding = given('rebuilding', ['milena.auto.balance.enable'], (subject) => {

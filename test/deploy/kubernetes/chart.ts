@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { checkProperties } from '../../../broker/config/properties.ts'
 import { fillPlaceholders } from '../../../cli/providers.ts'
+import { SAFEGUARDS } from '../../../cli/safeguards.ts'
 import { readResourceFile } from '../../../service/api/declared/file.ts'
 import { parseEntries } from '../../../storage/java-properties.ts'
 import { expect, Report, refuse, run } from '../../clients/harness.ts'
@@ -101,13 +102,24 @@ await report.check('helm lint has no complaint', async () => {
   expect(await plane.helm('default', ['lint', '--strict', CHART]), /0 chart\(s\) failed/)
 })
 
-await variant('a new release has no recovery timer, and an upgrade adds or removes none', {}, async (namespace) => {
-  const name = 'milena.replica.recovery.wait.ms'
+await variant('a new release has every safeguard, and an upgrade adds or removes none', {}, async (namespace) => {
+  // A pod does not start without its volume, so it needs no file that lists its directories.
+  const wanted = SAFEGUARDS.filter(({ value }) => value !== null)
+  const setOnes = async () => {
+    const properties = await checkedProperties(namespace)
+    const [{ args }] = (await brokerSet(namespace)).spec.template.spec.containers
+    return wanted.filter(({ name, value }) => properties[name] === value || args.includes(`${name}=${value}`))
+  }
   await apply(namespace)
-  assert.equal((await checkedProperties(namespace))[name], '-1')
-  await apply(namespace, { config: { [name]: 300_000 } })
+  assert.deepEqual(await setOnes(), wanted)
+  const config = {
+    'milena.replica.recovery.wait.ms': 300_000,
+    'milena.instances.login.required': false,
+    'milena.service.max.changes.per.hour': 36_000,
+  }
+  await apply(namespace, { config, loneStartWait: false })
   await apply(namespace)
-  assert.equal((await checkedProperties(namespace))[name], undefined)
+  assert.deepEqual(await setOnes(), [])
 })
 
 const DECLARED = { version: 1, topics: [{ name: 'orders', configs: { 'retention.ms': 604_800_000 } }] }
