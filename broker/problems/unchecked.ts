@@ -56,7 +56,7 @@ export const UNASKED = {
   broker_not_checked: {
     ...COMMON,
     title: 'Brokers cannot report their problems',
-    meaning: 'They run Apache Kafka or a release before 0.5, so their disks and groups are not checked.',
+    meaning: 'They run Apache Kafka or an old Milena, so their disks and groups are not checked.',
     remedy: 'Finish the upgrade or the migration, and watch their metrics until then.',
   },
 } satisfies Record<string, Condition>
