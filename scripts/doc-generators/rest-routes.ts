@@ -126,9 +126,8 @@ function typeText(schema: Schema): string {
   const values = schema.const === undefined ? schema.enum : [schema.const]
   if (values !== undefined) return ALTERNATIVES.format(values.map((value) => code(value === '' ? '""' : String(value))))
   if (anyOf !== undefined) return [...new Set(anyOf.map(typeText))].join(' or ')
-  if (items !== undefined)
-    return `array of ${typeText(items)}${maxItems === undefined ? '' : `; up to ${maxItems} items`}`
-  if (maxLength !== undefined) return `${type} of up to ${maxLength} characters`
-  if (minimum !== undefined) return `${type} from ${minimum}${maximum === undefined ? '' : ` to ${maximum}`}`
-  return maximum === undefined ? type : `${type} up to ${maximum}`
+  if (items !== undefined) return `array${maxItems === undefined ? '' : ` ≤ ${maxItems}`} of ${typeText(items)}`
+  if (maxLength !== undefined) return `${type} ≤ ${maxLength}`
+  if (minimum === undefined) return maximum === undefined ? type : `${type} ≤ ${maximum}`
+  return maximum === undefined ? `${type} ≥ ${minimum}` : `${type}, ${minimum} to ${maximum}`
 }
