@@ -1,6 +1,5 @@
 // milena servers VERB: the routine jobs on the servers of a directory of `milena init`, over SSH.
 
-import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { type Command, Option } from 'commander'
 import { UsageError } from '../arguments.ts'
@@ -8,12 +7,12 @@ import type { Context } from '../context.ts'
 import { ExitCode } from '../failure.ts'
 import { InitDirectory } from '../init/directory.ts'
 import { RETIRED_KEYS } from '../init/master-keys.ts'
-import { nameOf, nodeNamed, parsePlace } from '../init/plan.ts'
-import { accessing } from '../init/private-files.ts'
+import { etcdMembers, nameOf, nodeNamed, parsePlace } from '../init/plan.ts'
 import { duration, examples, integer } from '../options.ts'
 import { apply, foundNewEtcd, survey } from '../servers/apply.ts'
 import { Job } from '../servers/job.ts'
 import { moveNode, removeNode, replaceMachine } from '../servers/machines.ts'
+import { readRelease } from '../servers/release-file.ts'
 import { areReleasesMixed } from '../servers/releases.ts'
 import { retireMasterKeys, rotateMasterKey, switchAuthorities, trustNewAuthorities } from '../servers/rotations.ts'
 import { byteRate } from './byte-rate.ts'
@@ -24,6 +23,7 @@ interface Options {
   readonly wait?: number
   readonly without?: number[]
   readonly newEtcd?: boolean
+  readonly etcd?: boolean
   readonly finish?: boolean
   readonly throttle?: number
 }
@@ -66,13 +66,25 @@ export function register(servers: Command, context: Context): void {
       }),
     )
 
-  changing('install', 'Install a release, one node at a time: the first, a later or an earlier one', 'prod milena.tgz')
-    .argument('<package>', "The release's npm package")
+  changing('restart', 'Restart the nodes, one at a time, with the files of their folders', 'prod', 'prod --etcd')
+    .option('--etcd', 'Restart the members of etcd instead')
     .option(...WITHOUT)
-    .action((root: string, path: string, options: Options) =>
+    .action((root: string, options: Options) =>
       change(root, options, async (job) => {
-        await apply(job, { release: accessing(path, () => readFileSync(path, 'latin1')) })
-        return `Installed ${path}.`
+        if (options.etcd && etcdMembers(job.directory.plan).length === 0) throw new UsageError(`${root} has no etcd`)
+        await apply(job, { restarted: [options.etcd ? 'etcd' : 'node'] })
+        return `Restarted the ${options.etcd ? 'members of etcd' : 'nodes'}.`
+      }),
+    )
+
+  const installs = ['prod milena-*-linux-*.tar.gz', 'prod milena.tgz']
+  changing('install', 'Install a release, one node at a time: the first, a later or an earlier one', ...installs)
+    .argument('<archive...>', "The release's archive for each of the servers' CPUs, or its npm package")
+    .option(...WITHOUT)
+    .action((root: string, paths: string[], options: Options) =>
+      change(root, options, async (job) => {
+        await apply(job, { release: await readRelease(paths) })
+        return `Installed ${paths.join(', ')}.`
       }),
     )
 
@@ -168,7 +180,7 @@ async function status(job: Job): Promise<void> {
   }))
   const { root, plan, authority, masterKeys, files } = directory
   const unfinished = [
-    ...(isMixed ? [`milena servers install ${root} PACKAGE`] : []),
+    ...(isMixed ? [`milena servers install ${root} ARCHIVE`] : []),
     ...(plan.leaving ? [`milena servers remove ${root} ${plan.leaving.id}`] : []),
     ...(authority.isChanging ? [`milena servers rotate-ca ${root} --finish`] : []),
     ...(masterKeys.current.length > 1 ? [`milena servers rotate-key ${root} --finish`] : []),

@@ -35,7 +35,7 @@ export function afterCreating(root: string, outcome: Outcome): Step[] {
     `Open only the ports ${clients} and ${service} to clients, and ${INSTANCE_PORTS} for dedicated instances. ` +
     'The port of the metrics has no login.'
   return [
-    plan.data === null ? starting(root, outcome) : copying(root, outcome, `install ${shellWord(root)} PACKAGE`),
+    plan.data === null ? starting(root, outcome) : copying(root, outcome, `install ${shellWord(root)} ARCHIVE`),
     ...(plan.data === null ? [] : [[firewall]]),
     [
       'Review the result:',

@@ -76,7 +76,7 @@ export class PrivateFiles {
   }
 
   /** At once, and without keeping the old file. It is atomic, because a running node may read the file. */
-  replace(name: string, text: string): void {
+  replace(name: string, text: string | Uint8Array): void {
     const path = join(this.root, name)
     const temporary = `${path}~new`
     accessing(path, () => {

@@ -5,32 +5,44 @@ import { CommandFailure, ExitCode } from '../failure.ts'
 import { certificateOf, isIssuedBy } from '../init/authority.ts'
 import { keysIn, keysText, MASTER_KEY } from '../init/master-keys.ts'
 import { UPGRADE_GUIDE } from '../init/next-steps.ts'
-import { etcdMembers, foldersOf } from '../init/plan.ts'
+import { etcdMembers, foldersOf, type Program } from '../init/plan.ts'
 import { ETCD_AUTHORITY, ETCD_CLIENT } from '../init/settings.ts'
 import { Etcd } from './etcd.ts'
 import type { Job } from './job.ts'
 import { restartNodes, startNodes, usesEtcd } from './nodes.ts'
-import { PACKAGE, stageReleases } from './releases.ts'
+import type { ReleaseFile } from './release-file.ts'
+import { chooseReleases, keepRelease, keptPaths, stageReleases } from './releases.ts'
 import { finishRemoval } from './removal.ts'
+import { checkRestart } from './restarts.ts'
 import { Service } from './service.ts'
 import { isUnreachable } from './ssh.ts'
 
 export interface ApplyOptions {
-  /** The bytes of a package that every node is to run. */
-  readonly release?: string
+  /** The files of the release that every node is to run. */
+  readonly release?: readonly ReleaseFile[]
+  /** These programs restart even if nothing has changed. */
+  readonly restarted?: readonly Program[]
   /** The node of which the operator has said that its missing data is gone. */
   readonly lostId?: number
 }
 
-export async function apply(job: Job, { release, lostId }: ApplyOptions = {}): Promise<void> {
+export async function apply(job: Job, { release, restarted = [], lostId }: ApplyOptions = {}): Promise<void> {
   const services = await survey(job)
   const nodes = services.filter(({ program }) => program === 'node')
   const members = services.filter(({ program }) => program === 'etcd')
+  for (const service of services) service.mustRestart = restarted.includes(service.program)
+  const choices = await chooseReleases(job, nodes, release)
   await job.directory.save()
   await copyMasterKeys(job, nodes)
   // This comes before all that needs the cluster, whose certificates may have expired.
   await copyLiveFiles(services)
-  await stageReleases(job, nodes, release)
+  await stageReleases(job, choices)
+  // A mistake in any folder ends the job before the first stop. The check would refuse an empty disk that is lost.
+  for (const service of services.filter(({ node }) => node.id !== lostId)) {
+    if (service.isRunning ? service.needsRestart : service.hasStagedRelease) await checkRestart(job, service)
+  }
+  // Another release replaces the one for new servers only when the nodes have run it.
+  if (release !== undefined && keptPaths(job).length === 0) keepRelease(job, release)
 
   const holdsMetadata = job.absentIds.length > 0 || nodes.some((node) => node.wasUsed && usesEtcd(node))
   const etcd = new Etcd(job)
@@ -43,7 +55,7 @@ export async function apply(job: Job, { release, lostId }: ApplyOptions = {}): P
   const { leaving } = job.directory.plan
   if (leaving !== undefined) await finishRemoval(job, leaving)
   await restartNodes(job, nodes)
-  if (release !== undefined) job.directory.files.replace(PACKAGE, release)
+  if (release !== undefined) keepRelease(job, release)
   // Changes of etcd's members have changed the directory again.
   await copyLiveFiles(services)
 }

@@ -9,6 +9,7 @@ import { addressOf, etcdStores } from '../init/settings.ts'
 import type { EtcdMember } from '../kubernetes/etcd-membership.ts'
 import { jsonOf, send } from '../kubernetes/https.ts'
 import { type Job, reasonOf } from './job.ts'
+import { awaitStart, restart } from './restarts.ts'
 import type { Service } from './service.ts'
 
 interface Member extends EtcdMember {
@@ -39,8 +40,7 @@ export class Etcd {
   /** Only for an etcd that holds no metadata. */
   async found(services: readonly Service[]): Promise<void> {
     for (const service of services.filter((one) => !one.isRunning || !one.hasData || one.needsRestart)) {
-      this.#job.note(`Starting ${service}.`)
-      await service.restart()
+      await restart(this.#job, service)
     }
     for (const service of services) await this.#awaitHealth(service)
   }
@@ -49,8 +49,7 @@ export class Etcd {
   async update(services: readonly Service[], lostId?: number): Promise<void> {
     // The quorum may need those that are stopped.
     for (const service of services.filter(({ hasData, isRunning }) => hasData && !isRunning)) {
-      this.#job.note(`Starting ${service}.`)
-      await service.restart()
+      await restart(this.#job, service)
     }
     const { members } = await this.#awaitView()
     for (const service of services.filter(({ hasData }) => hasData)) {
@@ -112,7 +111,7 @@ export class Etcd {
       await this.#call(url, 'cluster/member/add', { peerURLs: [peerUrl], isLearner: true })
     })
     await this.notePeers()
-    await service.restart()
+    await restart(this.#job, service)
     await this.#promote(service)
   }
 
@@ -145,8 +144,7 @@ export class Etcd {
 
   async #restart(service: Service): Promise<void> {
     await this.#change(`${service} can stop`, service.node, (view, member) => this.#checkSpare(view, member))
-    this.#job.note(`Restarting ${service}.`)
-    await service.restart()
+    await restart(this.#job, service)
   }
 
   /** Every attempt looks at the members again, because one that has failed may still have taken effect. */
@@ -169,7 +167,8 @@ export class Etcd {
   }
 
   #awaitHealth(service: Service): Promise<void> {
-    return this.#job.until(`${service} serves`, () => this.#faultOf(this.#url(service.node, 'etcdClients')), service)
+    const url = this.#url(service.node, 'etcdClients')
+    return awaitStart(this.#job, service, `${service} serves`, () => this.#faultOf(url))
   }
 
   async #awaitView(): Promise<View> {

@@ -16,7 +16,7 @@ import { SshConnection } from './ssh.ts'
 
 const POLL_MS = 500
 /** How often a wait for a program asks its server whether that has exited. */
-const WATCH_MS = 5000
+const WATCH_MS = 2000
 
 interface JobOptions {
   readonly waitMs: number

@@ -5,6 +5,7 @@ import { formatAddress } from '../../host/network.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { countOf } from '../output/units.ts'
 import { type Job, reasonOf } from './job.ts'
+import { awaitStart, restart } from './restarts.ts'
 import type { Service } from './service.ts'
 
 const PROBE_TIMEOUT_MS = 5000
@@ -19,10 +20,7 @@ export async function startNodes(job: Job, nodes: readonly Service[]): Promise<v
   // A single node that grows has to put its metadata into etcd before an empty node creates a cluster there.
   for (const group of used.length === 1 ? [used, nodes] : [nodes]) {
     const isGrowing = (node: Service) => nodes.length > 1 && !usesEtcd(node) && node.needsRestart
-    for (const node of group.filter((one) => !one.isRunning || isGrowing(one))) {
-      job.note(`Starting ${node}.`)
-      await node.restart()
-    }
+    for (const node of group.filter((one) => !one.isRunning || isGrowing(one))) await restart(job, node)
     if (group === used && !used[0]!.needsRestart) await awaitSync(job, used[0]!)
   }
 }
@@ -40,14 +38,13 @@ export async function restartNodes(job: Job, nodes: readonly Service[]): Promise
   for (const node of new Set([...doubtful.filter(({ needsRestart }) => needsRestart), ...behind, ...nodes])) {
     if (node.needsRestart) {
       if (job.directory.plan.nodes.length > 1) await job.until(`${node} can stop`, () => whyNeeded(job, node))
-      job.note(`Restarting ${node}.`)
-      await node.restart()
+      await restart(job, node)
     }
     await awaitSync(job, node)
   }
 }
 
-const awaitSync = (job: Job, node: Service) => job.until(`${node} is in sync`, () => whyNotInSync(node), node)
+const awaitSync = (job: Job, node: Service) => awaitStart(job, node, `${node} is in sync`, () => whyNotInSync(node))
 
 async function whyNeeded(job: Job, { node: { id } }: Service): Promise<string | null> {
   const needing = await job.withKafka((client) => partitionsNeeding(client, id), id).catch(reasonOf)

@@ -1,8 +1,6 @@
-// Puts a release on a node's server. It is unpacked beside the running one, because a node loads some code on first
-// use, and takes its place while the node is stopped.
+// Chooses a file of the release for each node's server, and unpacks it there. The node's next restart switches to it.
 
-import { createHash } from 'node:crypto'
-import { readFileSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { callBackups } from '../../client/admin/backups.ts'
 import { describeConfigs } from '../../client/admin/configs.ts'
@@ -12,64 +10,141 @@ import { UNCONFIRMED_CONFIG } from '../../protocol/backups.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { accessing } from '../init/private-files.ts'
 import { shellWord } from '../output/escape.ts'
-import { packageRoot } from '../version.ts'
 import type { Job } from './job.ts'
+import { CURRENT, DIGEST, digestIn, isBefore05, NEXT, versionIn } from './release-directories.ts'
+import { CPU_NAMES, CPUS, type Cpu, type ReleaseFile, readReleaseFile } from './release-file.ts'
 import type { Service } from './service.ts'
-import { printing } from './ssh.ts'
+import { installUnit, preferOwnNode } from './unit.ts'
 
-/** The package for new servers. Another replaces it only when the nodes have run that one. */
-export const PACKAGE = 'milena.tgz'
 const IN_RELEASE = /^\/opt\/milena(\.next|\.previous)?(\/|$)/
-const UNIT = '/etc/systemd/system/milena.service'
-/** In a release's directory, once that is complete. */
-const DIGEST = '.package-sha256'
-/** No release has this property, so each one lists what it refuses and exits before it opens anything. */
-const PROBE = 'milena.only.a.check.of.the.settings'
+const UPLOAD = '/opt/milena.upload'
+const UNPACK_ARCHIVE = 'tar -xzo --strip-components 1'
 
-/** Installs the package on the standard input in the working directory. */
-export const UNPACK = `tar -xzo --strip-components 1
+/** Installs the npm package on the standard input in the working directory. */
+export const UNPACK = `${UNPACK_ARCHIVE}
   npm pkg delete devDependencies
   npm install --no-package-lock --ignore-scripts --loglevel=error`
 
-const SWAP = `[ -e /opt/milena.next/${DIGEST} ]
-  if [ -e /opt/milena ]; then rm -rf --one-file-system /opt/milena.previous; mv /opt/milena /opt/milena.previous; fi
-  mv /opt/milena.next /opt/milena`
-
-/** Prepares `chosen` on all nodes, or else the last package on those that have no release. It stops no node. */
-export async function stageReleases(job: Job, nodes: readonly Service[], chosen?: string): Promise<void> {
-  const { files, root } = job.directory
-  const archive = chosen ?? files.read(PACKAGE)
-  const digest = archive === null ? '' : createHash('sha256').update(archive, 'latin1').digest('hex')
-  for (const node of nodes) {
-    const found = await node.run(`[ ! -e /opt/milena/dist ] || echo "installed $(cat /opt/milena/${DIGEST} 2>/dev/null)"
-      [ ! -e /opt/milena.next/${DIGEST} ] || echo "staged $(cat /opt/milena.next/${DIGEST})"
-      systemctl cat milena >/dev/null 2>&1 || echo 'no unit'`)
-    if (found.includes('no unit')) await installUnit(node)
-    if (found.includes(chosen === undefined ? 'installed' : `installed ${digest}`)) continue
-    if (archive === null) {
-      const hint = `Run milena servers install ${root} PACKAGE with the cluster's release, and then this command again.`
-      throw new CommandFailure(`${node.node.host} has no /opt/milena`, ExitCode.FAILED, hint)
-    }
-    await checkNoFilesInRelease(node)
-    job.note(`Unpacking the release for ${node}.`)
-    if (!found.includes(`staged ${digest}`)) {
-      await node.connection.upload(Buffer.from(archive, 'latin1'), '/opt/milena.upload', 'copying the release')
-      await node.run(`umask 022; rm -rf /opt/milena.next; mkdir /opt/milena.next; cd /opt/milena.next
-        (${UNPACK}) < /opt/milena.upload; rm /opt/milena.upload
-        sync -f .; echo ${digest} > ${DIGEST}`)
-    }
-    const version = await checkSettings(node)
-    if (/^0\.[1-4]\./.test(version) && node.isRunning) await checkNoRestore(job, node)
-    node.whileStopped = SWAP
-  }
-  if (chosen !== undefined && files.read(PACKAGE) === null) files.replace(PACKAGE, chosen)
+/** What a node's server has. */
+interface Installation {
+  readonly node: Service
+  /** As `uname -m` prints it. */
+  readonly machine: string
+  readonly hasNpm: boolean
+  readonly hasUnit: boolean
+  /** Empty without a release. */
+  readonly version: string
+  /** Also empty for a release that was installed by hand. */
+  readonly digest: string
+  readonly stagedDigest: string
 }
 
-/** Whether the nodes have different packages, as after an installation that was interrupted or left a server out. */
+/** `file` is null if the server keeps its release. */
+export type Choice = Installation & { readonly file: ReleaseFile | null }
+
+/** Gives `chosen` to all nodes, or else the cluster's release to those that have none. It changes nothing. */
+export async function chooseReleases(job: Job, nodes: readonly Service[], chosen?: readonly ReleaseFile[]) {
+  const servers = await Promise.all(nodes.map(installationOf))
+  const files = chosen ?? (servers.every(({ version }) => version !== '') ? [] : await keptRelease(job, servers))
+  return servers.map((server): Choice => {
+    if (chosen === undefined && server.version !== '') return { ...server, file: null }
+    const file = fileFor(job, server, files)
+    return { ...server, file: file.digest === server.digest ? null : file }
+  })
+}
+
+/** It stops no node. */
+export async function stageReleases(job: Job, choices: readonly Choice[]): Promise<void> {
+  for (const { node, file, hasUnit, stagedDigest } of choices) {
+    if (!hasUnit) await installUnit(node.connection)
+    if (file === null) continue
+    await checkNoFilesInRelease(node)
+    if (isBefore05(file.version) && node.isRunning) await checkNoRestore(job, node)
+    job.note(`Unpacking release ${file.version} for ${node}.`)
+    if (stagedDigest !== file.digest) await unpack(node, file)
+    node.hasStagedRelease = true
+    const otherNode = file.cpu === null ? undefined : await preferOwnNode(node.connection)
+    if (otherNode === undefined) continue
+    job.directory.warnings.add(
+      `the unit of ${node} runs ${otherNode}; to use the archive's Node, write only node there`,
+    )
+  }
+}
+
+/** Keeps the files in the directory for new servers, in the place of those of the last release. */
+export function keepRelease(job: Job, files: readonly ReleaseFile[]): void {
+  const { directory } = job
+  for (const { cpu, bytes } of files) directory.files.replace(keptName(cpu), bytes)
+  const outdated = keptPaths(job).filter((path) => !files.some(({ cpu }) => path.endsWith(keptName(cpu))))
+  for (const path of outdated) accessing(path, () => rmSync(path))
+}
+
+export const keptPaths = ({ directory }: Job): string[] =>
+  [...CPU_NAMES, null].map((cpu) => join(directory.root, keptName(cpu))).filter((path) => existsSync(path))
+
+/** Whether the nodes have different releases, as after an installation that was interrupted or left a server out. */
 export async function areReleasesMixed(nodes: readonly Service[]): Promise<boolean> {
-  const script = `[ ! -e /opt/milena/dist ] || echo "installed $(cat /opt/milena/${DIGEST} 2>/dev/null)"`
-  const printed = await Promise.all(nodes.map((node) => node.run(script)))
-  return new Set(printed.flatMap((text) => /^installed .*/m.exec(text) ?? [])).size > 1
+  const servers = (await Promise.all(nodes.map(installationOf))).filter(({ version }) => version !== '')
+  return servers.some((a) =>
+    servers.some((b) => a.version !== b.version || (a.machine === b.machine && a.digest !== b.digest)),
+  )
+}
+
+const keptName = (cpu: Cpu | null): string => (cpu === null ? 'milena.tgz' : `milena-linux-${cpu}.tar.gz`)
+
+/** The cluster may have changed its release by other means, and a new node must not bring another one. */
+async function keptRelease(job: Job, servers: readonly Installation[]): Promise<ReleaseFile[]> {
+  const files = await Promise.all(keptPaths(job).map(readReleaseFile))
+  const versions = servers.flatMap(({ version }) => version || [])
+  return files.filter(({ version }) => versions.length === 0 || versions.includes(version))
+}
+
+function fileFor({ directory }: Job, server: Installation, files: readonly ReleaseFile[]): ReleaseFile {
+  const { host } = server.node.node
+  const cpu = CPU_NAMES.find((name) => CPUS[name].machine === server.machine)
+  const npmPackage = files.find((one) => one.cpu === null)
+  const file = files.find((one) => one.cpu === cpu) ?? (server.hasNpm ? npmPackage : undefined)
+  if (file !== undefined) return file
+  const refusal = (problem: string, hint: string) => new CommandFailure(`${host} ${problem}`, ExitCode.FAILED, hint)
+  const install = `milena servers install ${directory.root} ARCHIVE...`
+  if (files.length === 0) {
+    throw refusal(`has no ${CURRENT}`, `Run ${install} with the cluster's release, and then this command again.`)
+  }
+  if (npmPackage !== undefined) {
+    throw refusal('lacks Node or npm, which the npm package needs', `Install them, or run ${install}`)
+  }
+  const needed = cpu === undefined ? 'the npm package' : `milena-${files[0]!.version}-linux-${cpu}.tar.gz`
+  const problem = `has the CPU ${cpu ?? server.machine}, but the archive is for ${files.map((one) => one.cpu).join(' and ')}`
+  throw refusal(problem, `Run ${install} with the files for all servers, including ${needed}.`)
+}
+
+async function installationOf(node: Service): Promise<Installation> {
+  const printed = await node.run(`echo "machine=$(uname -m)"
+    echo "npm=$(command -v node >/dev/null && command -v npm)"
+    echo "unit=$(systemctl cat milena >/dev/null 2>&1 && echo found)"
+    [ ! -e ${CURRENT}/dist ] || printf 'version=%s\\ndigest=%s\\n' "${versionIn(CURRENT)}" "${digestIn(CURRENT)}"
+    echo "staged=${digestIn(NEXT)}"`)
+  const fact = (name: string) => new RegExp(`^${name}=(.*)`, 'm').exec(printed)?.[1] ?? ''
+  return {
+    node,
+    machine: fact('machine'),
+    hasNpm: fact('npm') !== '',
+    hasUnit: fact('unit') !== '',
+    version: fact('version'),
+    digest: fact('digest'),
+    stagedDigest: fact('staged'),
+  }
+}
+
+async function unpack(node: Service, { bytes, digest, cpu }: ReleaseFile): Promise<void> {
+  await node.connection.upload(bytes, UPLOAD, 'copying the release')
+  const script = `trap 'rm -f ${UPLOAD}' EXIT
+    echo '${digest}  ${UPLOAD}' | sha256sum --check --quiet
+    umask 022; rm -f ${NEXT}/${DIGEST}; rm -rf ${NEXT}; mkdir ${NEXT}; cd ${NEXT}
+    (${cpu === null ? UNPACK : UNPACK_ARCHIVE}) < ${UPLOAD}
+    PATH=${NEXT}/node/bin:$PATH node dist/cli/milena.js --version
+    sync -f .; echo ${digest} > ${DIGEST}; sync ${DIGEST} .`
+  await node.run(script, cpu === null ? "installing the native packages from npm's registry" : 'unpacking the release')
 }
 
 /** The directory of a release is moved away by the next installation, and deleted by the one after it. */
@@ -83,29 +158,6 @@ async function checkNoFilesInRelease(node: Service): Promise<void> {
   if (inside === undefined) return
   const hint = 'Stop the node, move those files out of /opt/milena, and change its server.properties on the server.'
   throw new CommandFailure(`${node} uses ${inside}, which an installation would replace`, ExitCode.FAILED, hint)
-}
-
-async function installUnit(node: Service): Promise<void> {
-  const path = join(packageRoot() ?? '.', 'deploy/systemd/milena.service')
-  const unit = accessing(path, () => readFileSync(path, 'latin1'))
-  await node.run(`umask 022; ${printing(unit)} > ${UNIT}.new; mv ${UNIT}.new ${UNIT}; systemctl daemon-reload`)
-}
-
-/** Fails if the staged release cannot run, or lacks one of the node's properties. Resolves to its version. */
-async function checkSettings(node: Service): Promise<string> {
-  const printed = await node.run(`cd /opt/milena.next
-    version=$(node dist/cli/milena.js --version)
-    echo "version $version"
-    ${printing(node.wanted.get('server.properties') ?? '')} |
-      node dist/cli/milena.js serve --config /dev/stdin ${PROBE}=true 2>&1 || true`)
-  const unknown = Array.from(printed.matchAll(/Unknown configuration (\S+):/g), ([, name]) => name)
-  if (!unknown.includes(PROBE)) {
-    throw new CommandFailure(`this release cannot check the properties of ${node}`, ExitCode.FAILED, printed.trim())
-  }
-  const lacking = unknown.filter((name) => name !== PROBE)
-  if (lacking.length === 0) return /^version (.*)/m.exec(printed)?.[1] ?? ''
-  const hint = "No node has changed its release. To do without them, delete them from each folder's server.properties."
-  throw new CommandFailure(`this release lacks properties of ${node}: ${lacking.join(', ')}`, ExitCode.FAILED, hint)
 }
 
 /** Release 0.4 does not start while a topic is being restored, and compacts before a recovery is confirmed. */

@@ -1,9 +1,7 @@
 // A node or a member of etcd on its server: its files in /etc, its data, and its unit of systemd.
 //
-// Beside the folder's files a server has two more, from which an interrupted command can go on:
-//
-//   .applied          the directory's revision, and the entries of each file as it was left here
-//   .restart-needed   the running program may not have read the files
+// Beside the folder's files a server has `.applied`, from which an interrupted command can go on. It holds the
+// directory's revision, the entries of each file as it was left here, and the fallback of an unfinished restart.
 
 import { tryJson } from '../../protocol/json.ts'
 import { parseProperties } from '../../storage/java-properties.ts'
@@ -17,12 +15,16 @@ import { type Folder, nameOf, type PlannedNode, PROGRAMS, type Program } from '.
 import { addressOf, certificatesOf, STATE } from '../init/settings.ts'
 import { shellWord } from '../output/escape.ts'
 import type { Job } from './job.ts'
+import type { Swap } from './release-directories.ts'
 import { asUser, printing, type SshConnection } from './ssh.ts'
 
 const APPLIED = '.applied'
+/** An interrupted command of 0.5 leaves this file if the running program may not have read the others. */
 const RESTART_NEEDED = '.restart-needed'
 /** A member reads these only when it has no data. */
 const FIRST_START_KEYS = ['initial-cluster', 'initial-cluster-state']
+
+const LOG_LINES = 20
 
 const SET_UP = {
   node: `id milena >/dev/null 2>&1 || useradd --system --home-dir /var/lib/milena --shell /usr/sbin/nologin milena
@@ -38,7 +40,21 @@ interface Applied {
   readonly format: 1
   readonly revision: string
   readonly files: Record<string, Entries>
+  readonly fallback?: Fallback | undefined
 }
+
+/** What a program ran with before a restart, until that restart is known to have succeeded. */
+export interface Fallback {
+  /** The time of the restart, by the server's clock. */
+  readonly sinceS: number
+  /** The content of the files that were replaced. */
+  readonly files: Record<string, string>
+  /** Of the release, if that was replaced. */
+  readonly digest?: string
+}
+
+/** Its hint is the end of the program's log. */
+export class ProgramExit extends CommandFailure {}
 
 /** Methods reject with CommandFailure. */
 export class Service implements Folder {
@@ -51,8 +67,10 @@ export class Service implements Folder {
   hasData = false
   /** It has data, or has noted a disk that is now missing. */
   wasUsed = false
-  /** Commands that have to run while the program is stopped. */
-  whileStopped = ''
+  /** The next start switches to the release that is unpacked beside the node's own. */
+  hasStagedRelease = false
+  /** The operator has asked for a restart. */
+  mustRestart = false
   readonly #directory: InitDirectory
   readonly #unit: string
   #applied: Applied | null = null
@@ -83,7 +101,12 @@ export class Service implements Folder {
   }
 
   get needsRestart(): boolean {
-    return this.#isMarkedForRestart || this.whileStopped !== '' || !this.staleNames.every((one) => this.isLive(one))
+    if (this.mustRestart || this.#isMarkedForRestart || this.hasStagedRelease) return true
+    return !this.staleNames.every((name) => this.isLive(name))
+  }
+
+  get fallback(): Fallback | undefined {
+    return this.#applied?.fallback
   }
 
   /** For a node. After an interrupted restart, the server's files no longer show what it runs with. */
@@ -125,9 +148,8 @@ export class Service implements Folder {
 
   /** Reads the server, and fails if it belongs to another node or cluster. */
   async inspect(): Promise<this> {
-    const installed = this.program === 'etcd' ? 'command -v etcd' : 'command -v node'
-    const found = await this.run(`${installed} >/dev/null || { echo '${this.program} is not installed' >&2; exit 1; }
-      if [ -d /etc/${this.#unit} ] && id ${this.#unit} >/dev/null 2>&1; then echo found; fi`)
+    if (this.program === 'etcd') await this.run("command -v etcd || { echo 'etcd is not installed' >&2; exit 1; }")
+    const found = await this.run(`if [ -d /etc/${this.#unit} ] && id ${this.#unit}; then echo found; fi`)
     if (found.includes('found')) await this.#readFiles()
     const paths = this.dataPaths.map(shellWord).join(' ')
     const facts = await this.run(`for path in ${paths}; do
@@ -166,37 +188,37 @@ export class Service implements Folder {
     })
   }
 
-  /** Each file is replaced atomically, and the one before it stays as `.NAME.old`, unless it holds master keys. */
-  async write(files: ReadonlyMap<string, string>, first = ''): Promise<void> {
-    const changed = [...files].filter(([name, text]) => this.held.get(name) !== text)
-    for (const [name, text] of changed) this.held.set(name, text)
-    const noted = [...this.held].filter(([name]) => name !== MASTER_KEY)
-    const applied: Applied = {
-      format: 1,
-      revision: this.#directory.revisions.at(-1)!,
-      files: Object.fromEntries(noted.map(([name, text]) => [name, entriesOf(name, text)]).sort()),
-    }
-    if (changed.length === 0 && first === '' && JSON.stringify(applied) === JSON.stringify(this.#applied)) return
-    if (this.#applied === null) await this.run(SET_UP[this.program])
-    const put = (name: string, text: string) => `${printing(text)} > .new; sync .new; mv -f .new ${name}`
-    const keep = (name: string) => (name === MASTER_KEY ? '' : `[ ! -e ${name} ] || cp ${name} .${name}.old`)
-    const puts = changed.flatMap(([name, text]) => [keep(name), put(name, text)])
-    await this.#inFolder([first, ...puts, put(APPLIED, JSON.stringify(applied)), 'sync .'].join('\n'))
-    this.#applied = applied
+  /** For files that take effect without a restart. */
+  write(files: ReadonlyMap<string, string>): Promise<void> {
+    return this.#write(files, this.fallback)
   }
 
-  /** Starts the program with the folder's files. The master keys have an order of their own, and stay as they are. */
-  async restart(): Promise<void> {
-    const files = new Map([...this.wanted].filter(([name]) => name !== MASTER_KEY))
-    await this.write(files, `touch ${RESTART_NEEDED}; ${this.program === 'node' ? `mkdir -p ${STATE}` : ''}`)
+  dropFallback(): Promise<void> {
+    return this.#write(new Map(), undefined)
+  }
+
+  /**
+   * Only restarts.ts calls this. The files and the release change together while the program is stopped, in one script
+   * that outlives an interrupted command and always ends with a start. A start that fails shows in `checkRunning`.
+   */
+  async stopAndStart(files: ReadonlyMap<string, string>, swap: Swap | null, fallback?: Fallback): Promise<void> {
+    const unit = this.#unit
+    const { prepare, commit, note } = await this.#replacement(files, fallback)
     // A start of etcd would wait for a quorum.
-    await this.run(`systemctl stop ${this.#unit}
-      ${this.whileStopped}
-      rm -f /etc/${this.#unit}/${RESTART_NEEDED}
-      systemctl enable --quiet ${this.#unit}
-      systemctl start ${this.program === 'etcd' ? '--no-block ' : ''}${this.#unit}`)
+    const start = `systemctl reset-failed ${unit} || true
+      systemctl start ${this.program === 'etcd' ? '--no-block ' : ''}${unit} || true`
+    const script = `${this.#inFolder(`${prepare}\n${this.program === 'node' ? `mkdir -p ${STATE}` : ''}`)}
+      ${swap?.beforeStop ?? ''}
+      systemctl enable --quiet ${unit}
+      trap '${start}' EXIT
+      systemctl stop ${unit}
+      ${this.#inFolder(`${commit}\nrm -f ${RESTART_NEEDED}`)}
+      ${swap?.whileStopped ?? ''}`
+    await this.run(script, `restarting ${unit}`)
+    note()
     this.isRunning = true
-    this.whileStopped = ''
+    this.hasStagedRelease = false
+    this.mustRestart = false
     this.#isMarkedForRestart = false
   }
 
@@ -208,14 +230,18 @@ export class Service implements Folder {
 
   async checkRunning(): Promise<void> {
     if (this.#isActive(await this.run(`systemctl is-active ${this.#unit} || true`))) return
-    const log = await this.run(`journalctl --no-pager -o cat -n 10 -u ${this.#unit}`)
-    throw new CommandFailure(`${this} has exited; correct that, and run the command again`, ExitCode.FAILED, log.trim())
+    const problem = `${this} has exited; correct that, and run the command again`
+    throw new ProgramExit(problem, ExitCode.FAILED, await this.log())
+  }
+
+  async log(): Promise<string> {
+    return (await this.run(`journalctl --no-pager -o cat -n ${LOG_LINES} -u ${this.#unit}`)).trim()
   }
 
   /** Lets a node format those of its log directories that are empty. */
   async acceptEmptyDisks(): Promise<void> {
     if (!this.wasUsed || this.held.size === 0) return
-    await this.#inFolder(`file=${this.#knownDirs}
+    await this.#runInFolder(`file=${this.#knownDirs}
       [ -e "$file" ] || exit 0
       while read -r id path; do
         if [ "$id" = version ] || [ -e "$path/meta.properties" ]; then printf '%s %s\\n' "$id" "$path"; fi
@@ -227,14 +253,54 @@ export class Service implements Folder {
     return this.connection.run(script, activity)
   }
 
-  /** Not as root, because the program's user could have put links into its own folder. */
-  #inFolder(script: string): Promise<string> {
-    return this.run(asUser(this.#unit, `umask 077; cd /etc/${this.#unit}\n${script}`))
+  /** A command that runs `script`, but not as root, because the program's user could have put links into its folder. */
+  #inFolder(script: string): string {
+    return asUser(this.#unit, `umask 077; cd /etc/${this.#unit}\n${script}`)
+  }
+
+  #runInFolder(script: string): Promise<string> {
+    return this.run(this.#inFolder(script))
+  }
+
+  async #write(files: ReadonlyMap<string, string>, fallback: Fallback | undefined): Promise<void> {
+    const { isNeeded, prepare, commit, note } = await this.#replacement(files, fallback)
+    if (isNeeded) await this.#runInFolder(`${prepare}\n${commit}`)
+    note()
+  }
+
+  /**
+   * `prepare` writes the files under other names, so a full disk changes nothing. `commit` replaces each atomically.
+   * The one before it stays as `.NAME.old`, unless it holds master keys. `note` is called after both scripts have run.
+   */
+  async #replacement(files: ReadonlyMap<string, string>, fallback: Fallback | undefined) {
+    if (this.#applied === null) await this.run(SET_UP[this.program])
+    const changed = [...files].filter(([name, text]) => this.held.get(name) !== text)
+    const noted = [...new Map([...this.held, ...changed])].filter(([name]) => name !== MASTER_KEY)
+    const applied: Applied = {
+      format: 1,
+      revision: this.#directory.revisions.at(-1)!,
+      files: Object.fromEntries(noted.map(([name, text]) => [name, entriesOf(name, text)]).sort()),
+      fallback,
+    }
+    const written = [...changed, [APPLIED, JSON.stringify(applied)] as const]
+    const kept = changed.map(([name]) => name).filter((name) => name !== MASTER_KEY && this.held.has(name))
+    return {
+      isNeeded: changed.length > 0 || JSON.stringify(applied) !== JSON.stringify(this.#applied),
+      prepare: [
+        ...kept.map((name) => `cp ${name} .${name}.old`),
+        ...written.map(([name, text]) => `${printing(text)} > .${name}.new; sync .${name}.new`),
+      ].join('\n'),
+      commit: [...written.map(([name]) => `mv -f .${name}.new ${name}`), 'sync .'].join('\n'),
+      note: () => {
+        for (const [name, text] of changed) this.held.set(name, text)
+        this.#applied = applied
+      },
+    }
   }
 
   async #readFiles(): Promise<void> {
     const names = new Set([...this.wanted.keys(), PROGRAMS[this.program].settings, 'ca.pem', APPLIED, RESTART_NEEDED])
-    const printed = await this.#inFolder(`for name in ${[...names].join(' ')}; do
+    const printed = await this.#runInFolder(`for name in ${[...names].join(' ')}; do
         if [ -e $name ]; then printf 'file %s ' $name; base64 -w0 $name; echo; fi
       done`)
     for (const [, name = '', content = ''] of printed.matchAll(/^file (\S+) (\S*)$/gm)) {

@@ -1,0 +1,40 @@
+// The directories of releases on a server, and the scripts that exchange them while the node is stopped.
+//
+// A release is unpacked beside the running one, because a node loads some code on first use.
+
+import { DROP_INS, replacing } from './unit.ts'
+
+export const CURRENT = '/opt/milena'
+export const NEXT = '/opt/milena.next'
+export const PREVIOUS = '/opt/milena.previous'
+/** In a release's directory, once that is complete. */
+export const DIGEST = '.package-sha256'
+
+/** Shell words that expand to nothing if the directory lacks the fact. */
+export const digestIn = (directory: string): string => `$(cat ${directory}/${DIGEST} 2>/dev/null || true)`
+export const versionIn = (directory: string): string =>
+  `$(grep -so '"version": *"[^"]*' ${directory}/package.json | head -n 1 | cut -d'"' -f4)`
+
+/** These releases replace a missing log with an empty one, and cannot take over a restore. */
+export const isBefore05 = (version: string): boolean => /^0\.[1-4]\./.test(version)
+
+/** The slow part comes before the node's stop. */
+export interface Swap {
+  readonly beforeStop: string
+  readonly whileStopped: string
+}
+
+/** A power failure between the two renames would leave no release, so a drop-in lets the next start make the second. */
+function swap(from: string, to: string): Swap {
+  const dropIn = `${DROP_INS}/finish-installation.conf`
+  return {
+    beforeStop: `[ -e ${from}/dist ]; [ ! -e ${CURRENT} ] || rm -rf --one-file-system ${to}`,
+    whileStopped: `${replacing(dropIn, `[Service]\nExecStartPre=-+/bin/mv -nT ${from} ${CURRENT}\n`)}
+      [ ! -e ${CURRENT} ] || mv -T ${CURRENT} ${to}
+      mv -T ${from} ${CURRENT}
+      sync /opt; rm ${dropIn}`,
+  }
+}
+
+export const TO_NEXT = swap(NEXT, PREVIOUS)
+export const TO_PREVIOUS = swap(PREVIOUS, NEXT)

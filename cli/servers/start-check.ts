@@ -1,0 +1,123 @@
+// Finds out whether a program would start with its new files and release, while the running one goes on.
+//
+// The check runs as a temporary copy of the program's unit, so systemd gives it the same user, variables, credentials,
+// working directory and sandbox. It sees a copy of the program's folder in /etc that has the new files.
+
+import { CommandFailure, ExitCode } from '../failure.ts'
+import { entriesOf, merge } from '../init/entries.ts'
+import { PROGRAMS } from '../init/plan.ts'
+import { utf8Bytes } from '../init/private-files.ts'
+import { CURRENT, NEXT } from './release-directories.ts'
+import type { Service } from './service.ts'
+import { printing } from './ssh.ts'
+
+const CHECK = 'milena-check'
+const UNITS = '/run/systemd/system'
+/** In memory, and open only to root. */
+const SCRATCH = `/run/${CHECK}`
+const TIMEOUT_S = 120
+const MAX_SHOWN_LINES = 10
+/** No release has this property, so each one lists what it refuses and exits before it opens anything. */
+const PROBE = 'milena.only.a.check.of.the.settings'
+const SERVE = /(?<=\bmilena(?:\.m?js)?\s+)serve\b/
+/** The settings that run commands, or say what a start, an exit and the output mean. */
+const OF_A_DAEMON =
+  /^(Exec(?!SearchPath|Paths)|Type|Re(start|mainAfter)|PIDFile|Watchdog|Standard|\w+(Action|ExitStatus)\b)/
+/** etcd has read its settings and certificates when it gets as far as its addresses or its data directory. */
+const ETCD_PASSED = /cannot access data directory|bind: (cannot assign requested address|address already in use)/
+
+/**
+ * `files` are the new ones. Resolves to null, or to the reason why nothing could be checked. Rejects with
+ * CommandFailure if the program would not start.
+ */
+export async function checkStart(service: Service, files: ReadonlyMap<string, string>): Promise<string | null> {
+  const unit = PROGRAMS[service.program].service
+  const printed = await service.run(`[ -d ${UNITS} ] || exit 0; systemctl daemon-reload; systemctl cat ${unit}`)
+  if (printed === '') return 'systemd does not run there'
+  const settings = serviceSettings(printed, unit)
+  const command = settings.findLast((line) => /^ExecStart\s*=/.test(line)) ?? ''
+  if (service.program === 'etcd') await checkMember(service, settings, command, files)
+  // A script of the operator's might ignore the flag, and start a second node.
+  else if (!SERVE.test(command)) return 'the ExecStart of its unit does not contain milena serve'
+  else await checkNode(service, settings, command, files)
+  return null
+}
+
+async function checkNode(node: Service, settings: string[], command: string, files: ReadonlyMap<string, string>) {
+  const serveWith = (word: string) => runCheck(node, settings, [command.replace(SERVE, `serve ${word}`)], files)
+  let { hasSucceeded, output } = await serveWith('--check')
+  if (/^milena: Unknown option '--check'/m.test(output)) {
+    const probed = (await serveWith(`${PROBE}=true`)).output
+    output = probed.replace(new RegExp(`(; )?Unknown configuration ${PROBE}[^;\n]*`), '').replace(/^milena: $/m, '')
+    hasSucceeded = output !== probed && !/^milena: /m.test(output)
+  }
+  if (hasSucceeded) return
+  const lacking = Array.from(output.matchAll(/Unknown configuration (\S+):/g), ([, name]) => name)
+  if (!node.hasStagedRelease || lacking.length === 0) throw refusal(node, output)
+  const hint = "To do without them, delete them from each folder's server.properties."
+  throw new CommandFailure(`this release lacks properties of ${node}: ${lacking.join(', ')}`, ExitCode.FAILED, hint)
+}
+
+/** etcd has no check of its own, so it starts without a network and with a data directory that cannot be created. */
+async function checkMember(member: Service, settings: string[], command: string, files: ReadonlyMap<string, string>) {
+  const name = PROGRAMS.etcd.settings
+  const text = files.get(name) ?? ''
+  const entries = entriesOf(name, text)
+  const harmless = { ...entries, 'data-dir': `/proc/${CHECK}`, 'wal-dir': undefined, 'log-outputs': undefined }
+  const checked = new Map([...files, [name, merge(name, text, entries, harmless).text]])
+  const { output } = await runCheck(member, settings, [command, 'PrivateNetwork=yes'], checked)
+  if (!ETCD_PASSED.test(output)) throw refusal(member, output)
+}
+
+function refusal(service: Service, output: string): CommandFailure {
+  const shown = output.trim().split('\n').slice(-MAX_SHOWN_LINES).join('\n')
+  const problem = `${service} would not start${service.isRunning ? ', so it was not stopped' : ''}`
+  return new CommandFailure(problem, ExitCode.FAILED, shown)
+}
+
+/** The lines of all [Service] sections in the output of `systemctl cat`, with the unit's name in place of specifiers. */
+export function serviceSettings(printed: string, unit: string): string[] {
+  const names: Record<string, string> = { '%n': `${unit}.service`, '%N': unit, '%p': unit }
+  const lines = printed
+    .replaceAll('\r', '')
+    .replace(/^[ \t]*[#;].*\n?/gm, '')
+    .replaceAll('\\\n', ' ')
+    .replace(/%./g, (specifier) => names[specifier] ?? specifier)
+  const sections = lines.split(/^[ \t]*(?=\[)/m).filter((section) => section.startsWith('[Service]'))
+  return sections.flatMap((section) => section.split('\n').slice(1)).flatMap((line) => line.trim() || [])
+}
+
+/** The text of the temporary unit. `own` has its command. */
+export function checkUnit(unit: string, settings: string[], own: string[], hasStagedRelease: boolean): string {
+  const copied = [...settings.filter((line) => !OF_A_DAEMON.test(line)), ...own].map((line) => {
+    // systemd reads these files itself, outside the unit's mounts.
+    if (/^(EnvironmentFile|LoadCredential)/.test(line)) return line.replace(`/etc/${unit}/`, `${SCRATCH}/etc/`)
+    return hasStagedRelease ? line.replaceAll(`${CURRENT}/`, `${NEXT}/`) : line
+  })
+  return `[Service]
+${copied.join('\n')}
+Type=oneshot
+TimeoutStartSec=${TIMEOUT_S}
+RuntimeDirectoryPreserve=yes
+StandardOutput=file:${SCRATCH}/output
+StandardError=inherit
+BindPaths=${SCRATCH}/etc:/etc/${unit}
+BindReadOnlyPaths=-/run/credentials/${CHECK}.service:/run/credentials/${unit}.service
+`
+}
+
+async function runCheck(service: Service, settings: string[], own: string[], files: ReadonlyMap<string, string>) {
+  const unit = PROGRAMS[service.program].service
+  const text = utf8Bytes(checkUnit(unit, settings, own, service.hasStagedRelease))
+  const puts = [...files].map(([name, bytes]) => `rm -f ${name}; ${printing(bytes)} > ${name}; chown ${unit}: ${name}`)
+  // If systemd cannot even run the command, the reason is only in the journal.
+  const script = `trap 'rm -rf ${SCRATCH} ${UNITS}/${CHECK}.service; systemctl reset-failed ${CHECK} || true' EXIT
+    umask 077; rm -rf ${SCRATCH}; mkdir ${SCRATCH}; cp -a /etc/${unit}/. ${SCRATCH}/etc; cd ${SCRATCH}/etc
+    ${puts.join('\n')}
+    ${printing(text)} > ${UNITS}/${CHECK}.service
+    since=$(date +%s); systemctl daemon-reload
+    if systemctl start ${CHECK}; then echo succeeded; else echo failed; fi
+    grep -as . ${SCRATCH}/output || journalctl --no-pager -q -o cat --since @$since -u ${CHECK}`
+  const [verdict, ...lines] = (await service.run(script, `checking the settings of ${unit}`)).split('\n')
+  return { hasSucceeded: verdict === 'succeeded', output: lines.join('\n') }
+}

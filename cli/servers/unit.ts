@@ -1,0 +1,47 @@
+// A node's unit of systemd. The unit that a server has is kept, because the operator may have edited it.
+//
+// The unit runs `node` from a search path that begins inside the release. It therefore suits an archive and the npm
+// package alike, and need not change at the same moment as the release.
+
+import { readFileSync } from 'node:fs'
+import { join, posix } from 'node:path'
+import { accessing } from '../init/private-files.ts'
+import { packageRoot } from '../version.ts'
+import { printing, type SshConnection } from './ssh.ts'
+
+const UNIT = '/etc/systemd/system/milena.service'
+export const DROP_INS = `${UNIT}.d`
+const OWN_NODE = '/opt/milena/node/bin'
+const SEARCH_PATH = `${OWN_NODE}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin`
+
+/** A script that replaces a public file atomically and durably. */
+export function replacing(path: string, text: string): string {
+  const folder = posix.dirname(path)
+  return `umask 022; mkdir -p ${folder}; ${printing(text)} > ${path}.new
+    sync ${path}.new; mv ${path}.new ${path}; sync ${folder} ${folder}/..`
+}
+
+export async function installUnit(server: SshConnection): Promise<void> {
+  const path = join(packageRoot() ?? '.', 'deploy/systemd/milena.service')
+  const unit = accessing(path, () => readFileSync(path, 'latin1'))
+  await server.run(`${replacing(UNIT, unit)}; systemctl daemon-reload`)
+}
+
+/**
+ * Gives the search path to a unit that lacks it, as those of 0.5 and earlier do. systemd ignores ExecSearchPath before
+ * version 250, so there the command gets it. Resolves to the path of another Node, if the operator's command names one.
+ */
+export async function preferOwnNode(server: SshConnection): Promise<string | undefined> {
+  const command = await server.run(`if ! systemctl cat milena | grep -q '^ExecSearchPath=.*${OWN_NODE}'; then
+      ${replacing(`${DROP_INS}/00-node.conf`, `[Service]\nExecSearchPath=${SEARCH_PATH}\n`)}
+    fi
+    systemctl daemon-reload
+    if ! systemctl show -p ExecSearchPath milena | grep -q ${OWN_NODE} && grep -qs '^ExecStart=node ' ${UNIT}; then
+      cp -p ${UNIT} ${UNIT}.new
+      sed -i 's|^ExecStart=node |ExecStart=/usr/bin/env PATH=${SEARCH_PATH} node |' ${UNIT}.new
+      sync ${UNIT}.new; mv ${UNIT}.new ${UNIT}; sync ${posix.dirname(UNIT)}; systemctl daemon-reload
+    fi
+    systemctl show -p ExecStart milena`)
+  const path = /path=(\/\S*\/node) /.exec(command)?.[1]
+  return path?.startsWith(OWN_NODE) ? undefined : path
+}
