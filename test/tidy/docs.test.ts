@@ -1,6 +1,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import t from 'tap'
 import { LOGGERS } from '../../broker/config/loggers.ts'
+import { SAFEGUARDS } from '../../cli/safeguards.ts'
 import { generatedPages } from '../../scripts/generate-docs.ts'
 import { files } from './source-files.ts'
 
@@ -72,6 +73,13 @@ t.test('docs/reference/logging.md names every logger', async (t) => {
     Object.values(LOGGERS).filter((name) => !page.includes(`\`${name}\``)),
     [],
   )
+})
+
+t.test('docs/reference/guarantees.md lists every safeguard with its value', async (t) => {
+  const listed = [...read('docs/reference/guarantees.md').matchAll(/^\| `(milena\.\S+=\S+)` \|/gm)].map(
+    ([, row]) => row,
+  )
+  t.strictSame(listed.sort(), SAFEGUARDS.map(({ name, value }) => `${name}=${value ?? 'PATH'}`).sort())
 })
 
 t.test('every log message in docs/guides/troubleshoot.md is in the source', async (t) => {
