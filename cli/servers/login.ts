@@ -2,6 +2,7 @@
 
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
+import { devNull } from 'node:os'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import type { Output } from '../output/output.ts'
 import { RemoteShell, type Reply } from './remote-shell.ts'
@@ -42,7 +43,7 @@ function usersFor(host: string): (string | undefined)[] {
   const paths = Array.from(log.matchAll(/Reading configuration data ([^\r\n]+)/g), ([, path]) => path!)
   const texts = paths.filter(existsSync).map((path) => readFileSync(path, 'utf8'))
   const named = texts.flatMap((text) => Array.from(text.matchAll(/^\s*user[\s=]+"?([^\s"]+)/gim), ([, name]) => name))
-  const isConfigured = named.includes(user) || user !== settingsOf(host, '-Fnone').user
+  const isConfigured = named.includes(user) || user !== settingsOf(host, `-F${devNull}`).user
   return isConfigured ? [user, 'root'] : ['root', user]
 }
 

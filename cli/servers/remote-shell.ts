@@ -14,6 +14,8 @@ const ROOT_SHELL = `sh -c 'echo ${LOGGED_IN}; [ $(id -u) = 0 ] || exec sudo -nH 
 /** The PATH of sudo lacks /usr/local on some systems. */
 const SET_UP = 'cd /; PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin'
 const CHUNK_SIZE = 256 * 1024
+/** The slowest command installs the dependencies of the npm package. */
+const TIMEOUT_MINUTES = 15
 
 export interface Reply {
   /** Of the command, or else of ssh. null if ssh could not start, or was ended by a signal. */
@@ -90,16 +92,19 @@ export class RemoteShell {
     this.#child.stdin.end()
   }
 
-  kill(): void {
-    this.#child.stdin.destroy()
-    this.#child.kill()
-  }
-
   get #ending(): string {
     return `echo ${this.#marker} $?; echo ${this.#marker} >&2`
   }
 
   async #reply(): Promise<Reply> {
+    const timer = setTimeout(() => {
+      this.#printed.stderr += `\nno response within ${TIMEOUT_MINUTES} minutes\n`
+      this.#child.kill()
+    }, TIMEOUT_MINUTES * 60_000)
+    return await this.#awaitMarkers().finally(() => clearTimeout(timer))
+  }
+
+  async #awaitMarkers(): Promise<Reply> {
     const printed = this.#printed
     for (;;) {
       const output = new RegExp(`${this.#marker} (\\d+)\n`).exec(printed.stdout)

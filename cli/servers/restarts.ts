@@ -74,7 +74,7 @@ async function goBack(job: Job, service: Service, hasExited: boolean): Promise<{
   const { fallback } = service
   if (fallback === undefined) return null
   const printed = await service.run(`echo "${versionIn(PREVIOUS)}"; echo "${digestIn(PREVIOUS)}"
-    journalctl -o cat --since @${fallback.sinceS} -u milena | grep -m 1 '^milena [^ ]* serves ' || true`)
+    ${service.journal} | grep -m 1 '^milena [^ ]* serves ' || true`)
   const [version = '', digest, readyLine] = printed.split('\n')
   const hasServed = service.program === 'node' && readyLine !== ''
   // Such a node has started, and is only slow to catch up.

@@ -24,7 +24,7 @@ const RESTART_NEEDED = '.restart-needed'
 /** A member reads these only when it has no data. */
 const FIRST_START_KEYS = ['initial-cluster', 'initial-cluster-state']
 
-const LOG_LINES = 20
+const LOG_LINES = 12
 
 const SET_UP = {
   node: `id milena >/dev/null 2>&1 || useradd --system --home-dir /var/lib/milena --shell /usr/sbin/nologin milena
@@ -107,6 +107,13 @@ export class Service implements Folder {
 
   get fallback(): Fallback | undefined {
     return this.#applied?.fallback
+  }
+
+  /** A command that prints the program's log, from the unfinished restart on if there is one. */
+  get journal(): string {
+    // The program's user can write the fallback, so none of its text may reach root's shell.
+    const since = this.fallback === undefined ? '' : ` --since @${Number(this.fallback.sinceS)}`
+    return `journalctl --no-pager -o cat -u ${this.#unit}${since}`
   }
 
   /** For a node. After an interrupted restart, the server's files no longer show what it runs with. */
@@ -235,7 +242,7 @@ export class Service implements Folder {
   }
 
   async log(): Promise<string> {
-    return (await this.run(`journalctl --no-pager -o cat -n ${LOG_LINES} -u ${this.#unit}`)).trim()
+    return (await this.run(`${this.journal} -n ${LOG_LINES}`)).trim()
   }
 
   /** Lets a node format those of its log directories that are empty. */

@@ -7,8 +7,6 @@ import type { Output } from '../output/output.ts'
 import { lastLines, logIn, SSH_FAILED } from './login.ts'
 import type { RemoteShell, Reply } from './remote-shell.ts'
 
-/** The slowest script installs a package's dependencies. */
-const TIMEOUT_MS = 900_000
 const PROGRESS_MS = 1000
 
 /** Methods reject with CommandFailure, whose code is UNREACHABLE or DENIED if there is no connection. */
@@ -31,9 +29,7 @@ export class SshConnection {
     return this.#use(async (shell) => {
       const startMs = performance.now()
       const timer = setInterval(() => {
-        const elapsedMs = performance.now() - startMs
-        this.#output.progress(`${this.#host}: ${activity} (${Math.round(elapsedMs / 1000)} s)`)
-        if (elapsedMs > TIMEOUT_MS) shell.kill()
+        this.#output.progress(`${this.#host}: ${activity} (${Math.round((performance.now() - startMs) / 1000)} s)`)
       }, PROGRESS_MS)
       // A script outlives an interrupted command, so the lock makes the next command wait for it.
       return await shell.run(piped(script, 'flock -o /opt')).finally(() => clearInterval(timer))
