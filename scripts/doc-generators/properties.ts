@@ -35,7 +35,9 @@ function validValues({ type, values, min, max, also }: ConfigRow): string {
 function brokerTable(entries: readonly Entry[]): string {
   const rows = entries.flatMap(([name, row]) => {
     if (row.doc === undefined) return []
-    return [[code(name), validValues(row), shownValue(shipped[name] ?? row.default), row.dynamic ?? 'no', row.doc]]
+    const heir = publicEntries(topicConfigs).find(([, { server, doc }]) => server === name && doc === row.doc)
+    const effect = heir === undefined ? row.doc : `Default of the topic's ${code(heir[0])}.`
+    return [[code(name), validValues(row), shownValue(shipped[name] ?? row.default), row.dynamic ?? 'no', effect]]
   })
   return table(['Property', 'Values', 'Default', 'Dynamic', 'Effect'], rows)
 }

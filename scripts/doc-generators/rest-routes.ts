@@ -39,6 +39,8 @@ interface Document {
 
 /** Fewer fields are explained again, which spares the reader a look-up. */
 const MIN_REPEATED_FIELDS = 3
+/** Nearly every route of instances has these two aliases, so the page names them once. */
+const KAFKA_ALIAS = /^\/v2\/(kafka\/\{project_id\}|\{project_id\}\/kafka)\/instances/
 const ALTERNATIVES = new Intl.ListFormat('en-GB', { type: 'disjunction' })
 
 export async function restRouteSections(): Promise<Sections> {
@@ -81,7 +83,7 @@ function routeText(line: string, operation: Operation, explainedBy: Map<string, 
     Headers: parametersIn('header'),
     Query: withoutRepeats(parametersIn('query'), operationId, explainedBy),
     Body: withoutRepeats(body, operationId, explainedBy),
-    'Also at': (operation['x-aliases'] ?? []).map(code),
+    'Also at': (operation['x-aliases'] ?? []).filter((path) => !KAFKA_ALIAS.test(path)).map(code),
   }
   const lines = Object.entries(details)
     .filter(([, items]) => items.length > 0)
