@@ -3,7 +3,6 @@
 import type { LogTrimmer } from '../../storage/cleaner/log-trimmer.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
-import type { Catalog } from '../coordinator/catalog/catalog.ts'
 import type { ExpiryWatch } from '../delivery/share/expiry-watch.ts'
 import type { MetricSources } from '../metrics/sources.ts'
 import type { ClusterClock } from '../network/peers/clock/cluster-clock.ts'
@@ -24,6 +23,5 @@ export interface ProblemSources extends MetricSources {
   readonly trimmer: Pick<LogTrimmer, 'blocked'>
   readonly expiryWatch: Pick<ExpiryWatch, 'atRisk'>
   readonly events: Events
-  readonly catalog: Catalog
   readonly privateCalls: PrivateCalls
 }

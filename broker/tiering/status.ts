@@ -9,7 +9,6 @@ export type WorkKind = (typeof WORK_KINDS)[number]
 export interface PartitionStatus {
   readonly topic: string
   readonly index: number
-  readonly localSize: number
   /** Without its manifest the leader does not know what the bucket has, and takes it for empty. */
   readonly hasManifest: boolean
   readonly remoteSize: number

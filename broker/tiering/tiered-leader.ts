@@ -111,7 +111,7 @@ export class TieredLeader {
     const lag = { pendingCount: pending.length, pendingSize, waitedMs: this.#waitedMs }
     const hasManifest = this.manifest !== undefined
     const problems = { problem: this.#problem, unerasedEndOffset: this.#unerasedEndOffset }
-    return { topic, index, localSize: log.size, hasManifest, remoteSize, ...lag, ...problems }
+    return { topic, index, hasManifest, remoteSize, ...lag, ...problems }
   }
 
   get #unerasedEndOffset(): number | null {

@@ -16,6 +16,7 @@ import {
   SHARE_TOPIC,
   TRANSACTION_TOPIC,
 } from '../../protocol/internal-topics.ts'
+import { brokersText } from '../../protocol/problem-entries.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { destructive, duration, examples, integer, repeated } from '../options.ts'
@@ -145,8 +146,6 @@ function explain(wait: Wait): string[] {
   ]
   return [`${partitionKey(wait)}: ${waitText(wait)}`, ...details.map((line) => `  ${line}`), '']
 }
-
-const brokersText = (ids: readonly number[]) => `${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')}`
 
 function waitText({ leader, reason, awaited, leftMs }: Wait): string {
   if (leader === null)

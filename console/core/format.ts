@@ -19,8 +19,8 @@ export const formatCompact = (value: Numeric): string =>
   value === null || value === undefined ? NONE : compact.format(Number(value))
 
 /** 1 topic, 2 topics */
-export const formatCount = (count: number | bigint | string, noun: string, plural = `${noun}s`): string =>
-  `${formatNumber(count)} ${Number(count) === 1 ? noun : plural}`
+export const formatCount = (count: number | bigint | string, noun: string): string =>
+  `${formatNumber(count)} ${Number(count) === 1 ? noun : `${noun}s`}`
 
 /** A sum that may leave something out: 1,234 if it is complete, otherwise ≥ 1,234, or a dash in place of 0. */
 export function formatSum(value: Numeric, isComplete: boolean, format = formatNumber): string {

@@ -99,13 +99,13 @@ export function Progress(props: { label: string; value?: number; tone?: Tone; ch
   )
 }
 
-/** The current time, renewed every `intervalMs`. */
-export function useNow(intervalMs = 1000): number {
+/** The current time, renewed every second. */
+export function useNow(): number {
   const [, setTick] = useState(0)
   useEffect(() => {
-    const timer = setInterval(() => document.hidden || setTick((tick) => tick + 1), intervalMs)
+    const timer = setInterval(() => document.hidden || setTick((tick) => tick + 1), 1000)
     return () => clearInterval(timer)
-  }, [intervalMs])
+  }, [])
   return Date.now()
 }
 

@@ -42,7 +42,6 @@ export interface FilterOptions {
   readonly wantsHorizon: boolean
   /** If no record is left, an empty batch is kept. */
   readonly keepsEmpty: boolean
-  readonly maxSize?: number
 }
 
 /** `same`: the batch is unchanged. `nothing`: it is removed. Otherwise the new batch. */
@@ -89,9 +88,8 @@ export function filterBatch(
   keeps: RecordVisitor,
   options: FilterOptions,
 ): Filtered {
-  const maxSize = options.maxSize ?? MAX_DECOMPRESSED_SIZE
-  if (batch.batchMagic(view, position) < 2) return filterLegacy(bytes, view, position, keeps, options, maxSize)
-  const reader = plainRecords(bytes, view, position, maxSize)
+  if (batch.batchMagic(view, position) < 2) return filterLegacy(bytes, view, position, keeps, options)
+  const reader = plainRecords(bytes, view, position, MAX_DECOMPRESSED_SIZE)
   const baseOffset = batch.batchBaseOffset(view, position)
   const count = countOf(view, position, reader)
   let hasTombstone = false
@@ -272,9 +270,8 @@ function filterLegacy(
   position: number,
   keeps: RecordVisitor,
   options: FilterOptions,
-  maxSize: number,
 ): Filtered {
-  const records = readLegacyRecords(bytes, view, position, maxSize).filter((record) => {
+  const records = readLegacyRecords(bytes, view, position, MAX_DECOMPRESSED_SIZE).filter((record) => {
     walked.bytes = record.key ?? NO_BYTES
     walked.offset = record.offset
     walked.keyStart = record.key === null ? -1 : 0

@@ -1,7 +1,7 @@
 // The contents of a restore point: topics, configs, ACLs, users, the catalog with its keys, the groups' positions, and
 // where the bucket has each partition's records.
 
-import { type Coroutine, runBlocking } from '../../../host/scheduling/coroutines.ts'
+import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { NOTES } from '../../../protocol/controller-notes.ts'
 import { type BackupCopy, copyPrefixOf } from '../../../storage/remote/backup-copy.ts'
 import { type Manifest, prefixOf } from '../../../storage/remote/manifest.ts'
@@ -121,8 +121,6 @@ export function* gatherPacks({ partitions }: Pick<Snapshot, 'partitions'>): Coro
   }
   return new Map(Array.from(sizes, ([pack, size]) => [packKey(pack), size]))
 }
-
-export const packsOf = (snapshot: Pick<Snapshot, 'partitions'>) => runBlocking(gatherPacks(snapshot))
 
 export const downloadSizeOf = ({ copy, tail }: SavedPartition): number => (copy?.size ?? 0) + tailSize(tail)
 

@@ -8,6 +8,7 @@ import { UsageError } from '../../arguments.ts'
 import { registryClient, registryFailure, sourceRegistryClient } from '../../connection/registry.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure, ExitCode } from '../../failure.ts'
+import { countOf } from '../../output/units.ts'
 
 export interface ImportOptions {
   readonly sourceConfig?: string
@@ -54,10 +55,8 @@ export async function importRegistry(context: Context, url: string, options: Imp
   if (plan.conflicts.length > 0) throw new CommandFailure('nothing was imported', ExitCode.FAILED, CONFLICT_HINT)
 }
 
-const counted = (count: number, noun: string) => `${count} ${noun}${count === 1 ? '' : 's'}`
-
 const extentOf = ({ versions, settings }: ImportPlan) =>
-  `${counted(versions.length, 'version')} and ${counted(settings.length, 'setting')}`
+  `${countOf(versions.length, 'version')} and ${countOf(settings.length, 'setting')}`
 
 async function write(context: Context, plan: ImportPlan, target: Callable, url: string): Promise<void> {
   const { output } = context
@@ -85,6 +84,6 @@ function report({ output, isDryRun }: Context, plan: ImportPlan, sourceCount: nu
     if (conflicts.length > 0) return
     for (const { subject, values } of settings) output.line(`For ${scopeName(subject ?? '')}: ${values.join(', ')}`)
     const done = isDryRun ? `Would import ${extentOf(plan)}` : `Imported ${extentOf(plan)}`
-    output.line(`${done}. The source shows ${counted(sourceCount, 'version')}.`)
+    output.line(`${done}. The source shows ${countOf(sourceCount, 'version')}.`)
   })
 }

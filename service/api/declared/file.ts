@@ -5,6 +5,7 @@ import { dirname, isAbsolute, join } from 'node:path'
 import type { TSchema } from 'typebox'
 import { Compile } from 'typebox/schema'
 import { decodeBytes } from '../../../host/config-file.ts'
+import { isObject } from '../../../protocol/json.ts'
 import { Mistakes, type Path } from './mistakes.ts'
 import { type DeclaredUser, FORMAT_VERSION, IS_SECRET, Resources, RestUser } from './schema.ts'
 import { parseYaml } from './yaml.ts'
@@ -45,7 +46,7 @@ export function readResourceFile(name: string, surroundings: Surroundings): Reso
   const { value, lineOf } = parseYaml(name, surroundings.readFile(name))
   const mistakes = new Mistakes(name, lineOf)
   // The fields of another version would only give misleading mistakes.
-  if (!isMapping(value) || Number(value['version']) !== FORMAT_VERSION) {
+  if (!isObject(value) || Number(value['version']) !== FORMAT_VERSION) {
     mistakes.add(['version'], `the file needs "version: ${FORMAT_VERSION}", the only format that this release reads`)
   }
   mistakes.throwIfAny()
@@ -61,9 +62,6 @@ export function readResourceFile(name: string, surroundings: Surroundings): Reso
   return { name, resources, lineOf }
 }
 
-const isMapping = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value)
-
 const fieldName = (path: Path): string =>
   typeof path.at(-1) === 'number' ? `an entry of ${path.at(-2)}` : String(path.at(-1))
 
@@ -74,7 +72,7 @@ function read(reading: Reading, field: Field, value: unknown, path: Path): unkno
   if (items !== undefined && Array.isArray(value)) {
     return value.map((item, index) => read(reading, items, item, [...path, index]))
   }
-  if (field.type !== 'object' || !isMapping(value)) return typeof value === 'string' ? fromText(field, value) : value
+  if (field.type !== 'object' || !isObject(value)) return typeof value === 'string' ? fromText(field, value) : value
   const members = Object.entries(value).flatMap(([key, member]) => {
     const inner = Object.hasOwn(properties, key) ? properties[key] : additionalProperties
     if (inner === undefined) {
@@ -101,7 +99,7 @@ function readSecret({ environment, readFile, directory, mistakes }: Reading, val
     mistakes.add(path, `${fieldName(path)}: ${text}`)
     return ''
   }
-  const [[source, name] = [], ...others] = isMapping(value) ? Object.entries(value) : []
+  const [[source, name] = [], ...others] = isObject(value) ? Object.entries(value) : []
   if (others.length > 0 || typeof name !== 'string' || (source !== 'env' && source !== 'file')) {
     return refuse('give a secret as { env: VARIABLE } or { file: PATH }')
   }

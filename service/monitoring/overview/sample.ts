@@ -15,7 +15,6 @@ export interface Rates {
 
 export interface GroupSample {
   readonly id: string
-  memberCount: number
   lag: number
   /** Partitions that `lag` leaves out. */
   uncountedCount: number
@@ -99,10 +98,9 @@ function ratesSince(previous: Sample, reports: Sample['reports'], monotonicMs: n
 function groupsOf(reports: Sample['reports']): Map<string, GroupSample> {
   const groups = new Map<string, GroupSample>()
   const reported = [...reports.values()].flatMap((report) => report?.groups ?? [])
-  for (const { id, memberCount, lag, unreadableCount, uncommittedCount } of reported) {
-    const group = groups.get(id) ?? { id, memberCount: 0, lag: 0, uncountedCount: 0 }
+  for (const { id, lag, unreadableCount, uncommittedCount } of reported) {
+    const group = groups.get(id) ?? { id, lag: 0, uncountedCount: 0 }
     groups.set(id, group)
-    group.memberCount += memberCount
     group.lag += lag
     group.uncountedCount += unreadableCount + uncommittedCount
   }

@@ -7,8 +7,9 @@ import type { Entry } from '../../../broker/coordinator/catalog/entries.ts'
 import { MasterKey } from '../../../broker/security/encryption/master-key.ts'
 import { COPIES, MANIFESTS } from '../../../broker/tiering/context.ts'
 import { OWNER_PREFIX } from '../../../broker/tiering/ownership.ts'
-import { packsOf, type Snapshot, treesOf } from '../../../broker/tiering/points/snapshot.ts'
+import { gatherPacks, type Snapshot, treesOf } from '../../../broker/tiering/points/snapshot.ts'
 import { type OpenedPoint, type RestorePoint, SnapshotStore } from '../../../broker/tiering/points/snapshot-store.ts'
+import { runBlocking } from '../../../host/scheduling/coroutines.ts'
 import { type BackupCopy, COPIES_PREFIX, copyPrefixOf } from '../../../storage/remote/backup-copy.ts'
 import {
   decodeHead,
@@ -161,7 +162,7 @@ export class BucketAudit {
     for (const { key: kept } of points.filter((point) => !checked.has(point.key))) {
       assert.ok(this.#objects.has(kept), `${key} keeps ${kept}, which is deleted`)
       const known = this.#snapshots.get(kept)!
-      const packs = new Map([...known.layers, ...packsOf(known.snapshot)])
+      const packs = new Map([...known.layers, ...runBlocking(gatherPacks(known.snapshot))])
       for (const [pack, size] of packs) assert.ok(this.#bytesOf(kept, pack).length >= size, `${pack} is too short`)
       const ofTrees = [...treesOf(known.snapshot)].flatMap((tree) => this.#keysOf(kept, ...tree))
       known.keys = new Set([kept, ...packs.keys(), ...ofTrees])
