@@ -102,22 +102,18 @@ await report.check('helm lint has no complaint', async () => {
   expect(await plane.helm('default', ['lint', '--strict', CHART]), /0 chart\(s\) failed/)
 })
 
-await variant('a new release has every safeguard, and an upgrade adds or removes none', {}, async (namespace) => {
-  // A pod does not start without its volume, so it needs no file that lists its directories.
-  const wanted = SAFEGUARDS.filter(({ value }) => value !== null)
+await variant('a new release has the safeguards of a cluster, and an upgrade adds or removes none', {}, async (namespace) => {
+  // A pod does not start without its volume, so it needs no file that lists its directories. The safeguards of the
+  // REST API refuse requests, and under `helm template` they would reach existing installations too.
+  const wanted = SAFEGUARDS.filter(({ scope }) => scope === 'cluster')
   const setOnes = async () => {
     const properties = await checkedProperties(namespace)
     const [{ args }] = (await brokerSet(namespace)).spec.template.spec.containers
-    return wanted.filter(({ name, value }) => properties[name] === value || args.includes(`${name}=${value}`))
+    return SAFEGUARDS.filter(({ name, value }) => properties[name] === value || args.includes(`${name}=${value}`))
   }
   await apply(namespace)
   assert.deepEqual(await setOnes(), wanted)
-  const config = {
-    'milena.replica.recovery.wait.ms': 300_000,
-    'milena.instances.login.required': false,
-    'milena.service.max.changes.per.hour': 36_000,
-  }
-  await apply(namespace, { config, loneStartWait: false })
+  await apply(namespace, { config: { 'milena.replica.recovery.wait.ms': 300_000 }, loneStartWait: false })
   await apply(namespace)
   assert.deepEqual(await setOnes(), [])
 })

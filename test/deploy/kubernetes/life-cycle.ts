@@ -147,13 +147,13 @@ if (isSecure) {
   await step('a dedicated instance runs', async () => {
     const { 'admin-password': password } = await release.secret('credentials')
     const login = [`MILENA_SERVICE=https://milena.${DOMAIN}:9292`, 'MILENA_CA=/etc/milena/tls/ca.crt']
-    const create = ['milena', 'instances', 'create', 'orders', '--user', 'root']
+    const create = ['milena', 'instances', 'create', 'orders']
     const words = ['env', '-u', 'MILENA_CERT', '-u', 'MILENA_KEY', ...login, 'MILENA_USER=admin']
-    const { code, stdout, stderr } = await release.exec(
-      'milena-0',
-      [...words, `MILENA_PASSWORD=${password}`, ...create],
-      'Orders-secret-1',
-    )
+    const { code, stdout, stderr } = await release.exec('milena-0', [
+      ...words,
+      `MILENA_PASSWORD=${password}`,
+      ...create,
+    ])
     assert.equal(code, 0, stdout + stderr)
   })
 }

@@ -124,16 +124,10 @@ transaction.state.log.replication.factor: {{ $factor }}
 share.coordinator.state.topic.replication.factor: {{ $factor }}
 {{- end }}
 milena.auto.balance.enable: true
-{{- /* The safeguards of cli/safeguards.ts. A release that was installed without one stays without it. */}}
+{{- /* A release that was installed with the timer keeps it. */}}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "milena.name" .) | dig "data" "server.properties" "" }}
 {{- if or (not $installed) (contains "milena.replica.recovery.wait.ms=-1" $installed) }}
 milena.replica.recovery.wait.ms: -1
-{{- end }}
-{{- if or (not $installed) (contains "milena.instances.login.required=true" $installed) }}
-milena.instances.login.required: true
-{{- end }}
-{{- if or (not $installed) (contains "milena.service.max.changes.per.hour=3600\n" $installed) }}
-milena.service.max.changes.per.hour: 3600
 {{- end }}
 milena.instances.ports: 9400-9639
 {{- if not (hasKey .Values.config "milena.encryption.transit.url") }}
