@@ -109,11 +109,11 @@ export class Service implements Folder {
     return this.#applied?.fallback
   }
 
-  /** A command that prints the program's log, from the unfinished restart on if there is one. */
+  /** A command that prints the program's log since the unfinished restart, or else its end. */
   get journal(): string {
     // The program's user can write the fallback, so none of its text may reach root's shell.
-    const since = this.fallback === undefined ? '' : ` --since @${Number(this.fallback.sinceS)}`
-    return `journalctl --no-pager -o cat -u ${this.#unit}${since}`
+    const range = this.fallback === undefined ? `-n ${LOG_LINES}` : `--since @${Number(this.fallback.sinceS)}`
+    return `journalctl --no-pager -o cat -u ${this.#unit} ${range}`
   }
 
   /** For a node. After an interrupted restart, the server's files no longer show what it runs with. */
@@ -242,7 +242,7 @@ export class Service implements Folder {
   }
 
   async log(): Promise<string> {
-    return (await this.run(`${this.journal} -n ${LOG_LINES}`)).trim()
+    return (await this.run(`${this.journal} | tail -n ${LOG_LINES}`)).trim()
   }
 
   /** Lets a node format those of its log directories that are empty. */

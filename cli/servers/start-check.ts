@@ -16,13 +16,20 @@ const UNITS = '/run/systemd/system'
 /** In memory, and open only to root. */
 const SCRATCH = `/run/${CHECK}`
 const TIMEOUT_S = 120
-const MAX_SHOWN_LINES = 10
+const MAX_SHOWN_LINES = 6
 /** No release has this property, so each one lists what it refuses and exits before it opens anything. */
 const PROBE = 'milena.only.a.check.of.the.settings'
 const SERVE = /(?<=\bmilena(?:\.m?js)?\s+)serve\b/
 /** The settings that run commands, or say what a start, an exit and the output mean. */
 const OF_A_DAEMON =
   /^(Exec(?!SearchPath|Paths)|Type|Re(start|mainAfter)|PIDFile|Watchdog|Standard|\w+(Action|ExitStatus)\b)/
+/** Under systemd, etcd 3.4 would log to the journal by default. */
+const ETCD_OVERRIDES = {
+  'data-dir': `/proc/${CHECK}`,
+  'wal-dir': undefined,
+  'log-outputs': '[stderr]',
+  'enable-log-rotation': undefined,
+}
 /** etcd has read its settings and certificates when it gets as far as its addresses or its data directory. */
 const ETCD_PASSED = /cannot access data directory|bind: (cannot assign requested address|address already in use)/
 
@@ -63,8 +70,7 @@ async function checkMember(member: Service, settings: string[], command: string,
   const name = PROGRAMS.etcd.settings
   const text = files.get(name) ?? ''
   const entries = entriesOf(name, text)
-  const harmless = { ...entries, 'data-dir': `/proc/${CHECK}`, 'wal-dir': undefined, 'log-outputs': undefined }
-  const checked = new Map([...files, [name, merge(name, text, entries, harmless).text]])
+  const checked = new Map([...files, [name, merge(name, text, entries, { ...entries, ...ETCD_OVERRIDES }).text]])
   const { output } = await runCheck(member, settings, [command, 'PrivateNetwork=yes'], checked)
   if (!ETCD_PASSED.test(output)) throw refusal(member, output)
 }
