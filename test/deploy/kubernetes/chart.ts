@@ -102,7 +102,7 @@ await report.check('helm lint has no complaint', async () => {
   expect(await plane.helm('default', ['lint', '--strict', CHART]), /0 chart\(s\) failed/)
 })
 
-await variant('a new release has the safeguards of a cluster, and an upgrade adds or removes none', {}, async (namespace) => {
+await variant('a new release has the cluster safeguards, and an upgrade changes none', {}, async (namespace) => {
   // A pod does not start without its volume, so it needs no file that lists its directories. The safeguards of the
   // REST API refuse requests, and under `helm template` they would reach existing installations too.
   const wanted = SAFEGUARDS.filter(({ scope }) => scope === 'cluster')
