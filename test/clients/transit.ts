@@ -1,11 +1,11 @@
 // A real broker under kafkajs, whose master key is in the transit engine of a real Vault or OpenBao in dev mode.
 //
-//   node --conditions=milena-source test/clients/transit.ts [--server vault] [--port 0]
+//   node --conditions=milena-source test/clients/transit.ts [--server PROGRAM]
 //
-// --server names the program, `vault` or `bao`. With --port, that port and the next two are used instead of free ones.
+// It installs conda-forge's Vault, unless --server names another program, such as `bao`.
 
 import assert from 'node:assert/strict'
-import { globSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -13,8 +13,12 @@ import { CompressionTypes, Kafka, logLevel, Partitioners } from 'kafkajs'
 import { Child } from '../harness/child.ts'
 import { until } from '../harness/until.ts'
 import { BrokerProcess } from './broker-process.ts'
-import { freePorts } from './brokers.ts'
+import { reservePorts } from './brokers.ts'
+import { cacheDir } from './cache.ts'
+import { run } from './harness.ts'
 
+const VAULT_VERSION = '2.0.1'
+const INSTALL_LIMIT_MS = 600_000
 const WAIT = { limitMs: 150_000, pollMs: 100 }
 const TOPIC = 'secret'
 const ROOT_TOKEN = 'root-of-a-test'
@@ -23,21 +27,28 @@ const POLICY = `
 path "transit/encrypt/milena" { capabilities = ["update"] }
 path "transit/decrypt/milena" { capabilities = ["update"] }`
 
-const { values } = parseArgs({
-  options: { server: { type: 'string', default: 'vault' }, port: { type: 'string', default: '0' } },
-})
-const first = Number(values.port)
-const [brokerPort, serverPort] = first === 0 ? await freePorts(2) : [first, first + 1]
+async function installVault(): Promise<string> {
+  const prefix = join(cacheDir(), `vault-${VAULT_VERSION}`)
+  const program = join(prefix, 'bin', 'vault')
+  const install = ['create', '-y', '-q', '-p', prefix, '-c', 'conda-forge', `vault=${VAULT_VERSION}`]
+  if (!existsSync(program)) await run('micromamba', install, { timeoutMs: INSTALL_LIMIT_MS })
+  return program
+}
+
+const program = parseArgs({ options: { server: { type: 'string' } } }).values.server ?? (await installVault())
+// The server also listens on the port after its own.
+const brokerPort = await reservePorts(3)
+const serverPort = brokerPort + 1
 const root = mkdtempSync(join(tmpdir(), 'milena-transit-'))
 const [data, tokenFile, url] = [join(root, 'data'), join(root, 'token'), `http://127.0.0.1:${serverPort}`]
 const dev = ['-dev', '-dev-no-store-token', `-dev-root-token-id=${ROOT_TOKEN}`]
-const server = new Child(values.server, ['server', ...dev, `-dev-listen-address=127.0.0.1:${serverPort}`])
+const server = new Child(program, ['server', ...dev, `-dev-listen-address=127.0.0.1:${serverPort}`])
 const broker = new BrokerProcess(data, [
   'milena.encryption.enable=true',
   `milena.encryption.transit.url=${url}`,
   `milena.encryption.transit.token.file=${tokenFile}`,
 ])
-broker.port = brokerPort!
+broker.port = brokerPort
 const kafka = new Kafka({ brokers: [`127.0.0.1:${brokerPort}`], logLevel: logLevel.NOTHING })
 let passed = 0
 
@@ -89,8 +100,8 @@ async function step(name: string, work: () => Promise<void>): Promise<void> {
 }
 
 try {
-  const isUp = async () => (await fetch(`${url}/v1/sys/health`).catch(() => null))?.ok === true
-  await until(`${values.server} to serve`, isUp, WAIT)
+  // The server prints this once it is unsealed and accepts the root token.
+  await server.printed(/^Root Token: /)
   await post('sys/mounts/transit', { type: 'transit' })
   await post('transit/keys/milena')
   await post('sys/policies/acl/milena', { policy: POLICY })
@@ -118,6 +129,12 @@ try {
     await post('transit/keys/milena/config', { min_decryption_version: 2 })
     await restart()
     assert.deepEqual(await consume(2), ['CONFIDENTIAL-1', 'CONFIDENTIAL-2'])
+  })
+  await step('serves a topic that is in use while the server is down', async () => {
+    await server.stop('SIGKILL')
+    await produce('CONFIDENTIAL-3')
+    assert.deepEqual(await consume(3), ['CONFIDENTIAL-1', 'CONFIDENTIAL-2', 'CONFIDENTIAL-3'])
+    assert.deepEqual(filesWith('CONFIDENTIAL'), [])
   })
   process.stdout.write(`transit: ${passed} passed, 0 failed\n`)
 } finally {
