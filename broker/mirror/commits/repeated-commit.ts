@@ -7,6 +7,9 @@
 //
 // A source that cannot be asked may be gone for good, so that error is final too. The job fails visibly, and its next
 // start asks again.
+//
+// Each source numbers its own producers. If the records under a producer id come from several sources, each is asked,
+// and only the records of the source that has given the id to this transactional id count.
 
 import { ClientError, checked, hasCode } from '../../../client/errors.ts'
 import type { RateLimitedLog } from '../../../host/logging/rate-limited-log.ts'
@@ -22,7 +25,7 @@ import { MIRRORS } from '../entries.ts'
 import { isLinkOf } from '../links.ts'
 import { problemOf } from '../problems.ts'
 import { Source } from '../source.ts'
-import { FindCopiedMarkers } from './calls.ts'
+import { type Answer, FindCopiedMarkers } from './calls.ts'
 
 /** Together they stay below the 30 s for which a client waits. */
 const LEADER_TIMEOUT_MS = 15_000
@@ -37,6 +40,16 @@ interface Refusal {
   readonly errorCode: number
   readonly reason: string
   readonly remedy: string
+}
+
+/** How a transaction with the producer's id has ended in a partition. */
+type Ending = Answer['endings'][number] & { readonly link: MirrorLink }
+
+interface SourceResponse {
+  /** The source has given the producer id to the transactional id. */
+  readonly hasProducer: boolean
+  /** Null if the source confirms the commit. */
+  readonly refusal: Refusal | null
 }
 
 type MayWrite = (topic: string) => boolean
@@ -56,6 +69,8 @@ const FENCED: Refusal = {
   reason: "the source has raised the producer's epoch",
   remedy: "Flink logs this and continues; check that all output of the job's savepoint is here",
 }
+
+const isPlanned = ({ state, isForced }: MirrorLink): boolean => state === 'promoted' && !isForced
 
 /** Only the topics that the caller may write to are looked at. */
 export async function repeatCommit(
@@ -77,22 +92,36 @@ export async function repeatCommit(
 async function prove(context: MirrorContext, request: EndRequest, mayWrite: MayWrite): Promise<number | Refusal> {
   const { configs, topics } = context.metadata.image
   const links = mirrorLinks(configs)
-  const isPlanned = ({ state, isForced }: MirrorLink) => state === 'promoted' && !isForced
   const writable = [...links.keys()].filter(mayWrite).flatMap((name) => topics.byName(name) ?? [])
   if (!writable.some(({ name }) => isPlanned(links.get(name)!))) {
     return unproven('no topic that the producer may write to has had a planned promotion')
   }
-  const endings = await readEndings(context, request, writable)
-  if (endings === null) return UNREADABLE
-  const written = endings.map(({ topicId }) => links.get(topics.byId(topicId)!.name)!)
-  const [link] = written
-  if (link === undefined) return unproven('no records of it were copied, or producer.id.expiration.ms has passed')
-  if (!written.every(isPlanned)) return unproven('one of its topics has not had a planned promotion')
+  const found = await readEndings(context, request, writable)
+  if (found === null) return UNREADABLE
+  if (found.length === 0) return unproven('no records of it were copied, or producer.id.expiration.ms has passed')
+  const endings = found.map((ending) => ({ ...ending, link: links.get(topics.byId(ending.topicId)!.name)! }))
+  const bySource = [...Map.groupBy(endings, ({ link }) => link.sourceClusterId).values()]
+  if (bySource.length === 1) return await judge(request, endings, () => askSource(context, endings[0]!.link, request))
+  const sources = await Promise.all(
+    bySource.map(async (own) => ({ own, response: await askSource(context, own[0]!.link, request) })),
+  )
+  const owners = sources.filter(({ response }) => response.hasProducer)
+  // Without a single owner, any of the records may be the producer's.
+  const { own, response } = owners.length === 1 ? owners[0]! : { ...sources[0]!, own: endings }
+  return await judge(request, own, async () => response)
+}
+
+/** `ask` is called only if the markers alone prove nothing. */
+async function judge(
+  request: EndRequest,
+  endings: readonly Ending[],
+  ask: () => Promise<SourceResponse>,
+): Promise<number | Refusal> {
+  if (!endings.every(({ link }) => isPlanned(link)))
+    return unproven('one of its topics has not had a planned promotion')
   if (!endings.every(({ isCommitted }) => isCommitted)) return unproven('its last marker here is not its commit')
   const { producerEpoch, clientVersion } = request
-  if (endings.every(({ markerEpoch }) => markerEpoch === producerEpoch)) {
-    return (await askSource(context, link, request)) ?? producerEpoch
-  }
+  if (endings.every(({ markerEpoch }) => markerEpoch === producerEpoch)) return (await ask()).refusal ?? producerEpoch
   // As at the source: to an older request, a raised epoch is that of another producer.
   const isOwn = clientVersion >= EPOCH_BUMP_VERSION && endings.some(({ endsEpoch }) => endsEpoch)
   return isOwn ? producerEpoch + 1 : FENCED
@@ -116,24 +145,28 @@ async function readEndings(
   return answers.every((answer) => answer?.isComplete) ? answers.flatMap((answer) => answer!.endings) : null
 }
 
-/** Null if the source confirms the commit. */
-async function askSource(context: MirrorContext, link: MirrorLink, request: EndRequest): Promise<Refusal | null> {
+function withoutProducer(reason: string, remedy?: string): SourceResponse {
+  return { hasProducer: false, refusal: unproven(reason, remedy) }
+}
+
+async function askSource(context: MirrorContext, link: MirrorLink, request: EndRequest): Promise<SourceResponse> {
   const { host, catalog } = context
   const definition = catalog.get(MIRRORS, link.mirror)?.value
-  if (definition === undefined || !isLinkOf(link, definition)) return unproven('its mirror is deleted')
+  if (definition === undefined || !isLinkOf(link, definition)) return withoutProducer('its mirror is deleted')
   const unasked = (problem: string) =>
-    unproven(`the source cannot be asked: ${problem}`, `start the job again when the source responds; or, ${NEW_UID}`)
+    withoutProducer(
+      `the source cannot be asked: ${problem}`,
+      `start the job again when the source responds; or, ${NEW_UID}`,
+    )
   const source = new Source(context, definition)
   try {
     const options = { ...BACKOFF, deadlineMs: host.clock.monotonic() + SOURCE_TIMEOUT_MS, isRetried: mayPass }
-    const asking = retry(host, options, () => isLastCommit(source, request))
-    const isConfirmed = await within(host.timers, SOURCE_TIMEOUT_MS, asking, null)
-    if (isConfirmed === null) return unasked('it does not respond')
-    return isConfirmed ? null : unproven('the source does not have it as the last commit of its transactional id')
+    const asking = retry(host, options, () => askCoordinator(source, request))
+    return (await within(host.timers, SOURCE_TIMEOUT_MS, asking, null)) ?? unasked('it does not respond')
   } catch (error) {
     const isOld = error instanceof ClientError && error.kind === 'unsupported'
     return isOld
-      ? unproven('the source lacks DescribeTransactions (Kafka 3.0)')
+      ? withoutProducer('the source lacks DescribeTransactions (Kafka 3.0)')
       : unasked(problemOf(host.logger, error))
   } finally {
     source.close()
@@ -144,7 +177,8 @@ const mayPass = (error: unknown): boolean =>
   (error instanceof ClientError && error.isConnectionLoss) ||
   hasCode(error, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR)
 
-async function isLastCommit(source: Source, { transactionalId, producerId, producerEpoch }: EndRequest) {
+async function askCoordinator(source: Source, request: EndRequest): Promise<SourceResponse> {
+  const { transactionalId, producerId, producerEpoch } = request
   // This rejects if the source's address has been switched to another cluster.
   await source.topics([])
   const client = await source.client()
@@ -152,7 +186,11 @@ async function isLastCommit(source: Source, { transactionalId, producerId, produ
   const { nodeId } = checked(await client.send('FindCoordinator', key, { maxVersion: 3 }), transactionalId)
   const described = await client.toBroker(nodeId, 'DescribeTransactions', { transactionalIds: [transactionalId] })
   const [last] = described.transactionStates
-  if (last === undefined || last.errorCode === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND) return false
-  const { transactionState } = checked(last, transactionalId)
-  return transactionState === 'CompleteCommit' && last.producerId === producerId && last.producerEpoch === producerEpoch
+  const isKnown = last !== undefined && last.errorCode !== ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
+  const hasProducer = isKnown && checked(last, transactionalId).producerId === producerId
+  const isLastCommit = hasProducer && last.transactionState === 'CompleteCommit' && last.producerEpoch === producerEpoch
+  const refusal = isLastCommit
+    ? null
+    : unproven('the source does not have it as the last commit of its transactional id')
+  return { hasProducer, refusal }
 }

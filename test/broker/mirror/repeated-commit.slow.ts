@@ -1,6 +1,7 @@
 // The commit that Flink repeats when it starts from a savepoint of the source.
 
 import t from 'tap'
+import { Broker } from '../../../broker/assembly/broker.ts'
 import { errorName } from '../../../protocol/error-codes.ts'
 import { AUTHORIZER, add, revoke } from './acl-lines.ts'
 import { messagesOf } from './consumers.ts'
@@ -141,6 +142,45 @@ t.test('no transaction that was aborted can be committed, with or without the so
       for (const maxVersion of [3, 5]) t.equal(await end(target, producer, { maxVersion }), UNPROVEN, name)
     }
   }
+})
+
+t.test('a commit is judged by its own source, although another source has the same producer ids', async (t) => {
+  const { world, target, transact } = await mirrored()
+  const properties = {
+    listeners: 'PLAINTEXT://other:9092',
+    'log.dirs': '/data',
+    'transaction.state.log.num.partitions': '1',
+  }
+  await world.runUntilSettled(Broker.start({ host: world.simulation.node('other').host, properties }))
+  const other = new Side(world, [{ host: 'other', port: 9092 }])
+  await other.create('c')
+  await world.operate('create', { name: 'second', settings: { source: ['other:9092'] }, login: {} })
+  const [abort, raise] = [{ committed: false }, { maxVersion: 5 }]
+  const producers = []
+  for (const [index, ending] of [{}, raise, abort].entries()) {
+    const own = await transact(`sink-0-${index}`, ['a'], ending)
+    const foreign = await producerAt(other, `other-${index}`)
+    t.equal(foreign.producerId, own.producerId)
+    await write(other, foreign, ['c'])
+    await end(other, foreign, ending === abort ? raise : abort)
+    producers.push({ own, foreign })
+  }
+  const [classic, raised, aborted] = producers
+  await world.promote()
+  const repeatOwn = async () => [
+    await end(target, classic.own),
+    await end(target, raised.own, raise),
+    await end(target, aborted.own, raise),
+  ]
+  t.strictSame(await target.range('c'), await other.range('c'))
+  t.strictSame(await repeatOwn(), ['NONE', 'NONE', UNPROVEN], 'while the other source is still mirrored')
+  await world.operate('promote', { name: 'second', topics: null, force: false })
+  await world.simulation.run(10_000)
+  t.strictSame([await end(target, classic.foreign), await end(target, aborted.foreign, raise)], [UNPROVEN, 'NONE'])
+  world.simulation.node('other').kill()
+  t.strictSame(await repeatOwn(), ['NONE', 'NONE', UNPROVEN], 'without the other source')
+  world.sourceNode.kill()
+  t.equal(await end(target, aborted.own, raise), UNPROVEN, 'without any source')
 })
 
 t.test('a forced promotion proves no commit, because it can split a transaction', async (t) => {
