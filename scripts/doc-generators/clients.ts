@@ -1,4 +1,4 @@
-// The table of the clients that .ci/run tests. Their versions come from the files that pin them for the tests.
+// The table of the clients that CI tests. Their versions come from the files that pin them for the tests.
 
 import { readFileSync } from 'node:fs'
 import { type Sections, table } from './markdown.ts'
@@ -24,6 +24,7 @@ export function clientSections(): Sections {
       "Kafka's Java client": `${maven('old', 'kafka-clients')}, ${maven('tools', 'kafka-tools')}`,
       "Kafka's tools": maven('tools', 'kafka-tools'),
       'Kafka Streams': maven('streams', 'kafka-streams'),
+      Flink: `${maven('flink', 'flink-clients')} with the connector ${maven('flink', 'flink-connector-kafka')}`,
       'confluent-kafka for Python (librdkafka)': pip('python', 'confluent-kafka'),
       'kcat (librdkafka)': DEBIAN,
       'franz-go': go('go/go.mod', 'franz-go'),
@@ -58,6 +59,7 @@ export function clientSections(): Sections {
       openstack4j: maven('openstack4j', 'openstack4j'),
       'openapi-python-client': pinned('dms/openapi-requirements.txt', '^openapi-python-client=='),
     },
+    'Transit secrets engine': { 'Vault, as the server': pinned('transit.ts', "VAULT_VERSION = '") },
   }
   const rows = Object.entries(byProtocol).flatMap(([protocol, clients]) =>
     Object.entries(clients).map(([client, versions]) => [protocol, client, versions]),

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import { backToKafka } from './back-to-kafka.ts'
 import { type Run, runAndExit } from './case.ts'
 import { startSource, Target } from './clusters.ts'
+import { flink } from './flink.ts'
 import { kafkaGo } from './kafka-go.ts'
 import { move } from './move.ts'
 import { readWithOthers } from './readers.ts'
@@ -30,6 +31,7 @@ const CASES: Readonly<Record<string, (run: Run) => Promise<void>>> = {
     await move(run, { version: '4.4.0', source, target })
     await target.stop()
   },
+  flink,
   'kafka-go': kafkaGo,
   streams,
   'switch-2.3': (run) => switchAddress(run, '2.3.1'),
