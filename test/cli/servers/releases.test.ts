@@ -1,0 +1,87 @@
+// Which file of a release each server gets.
+
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import t from 'tap'
+import { readRelease } from '../../../cli/servers/release-file.ts'
+import { areReleasesMixed, chooseReleases, keepRelease } from '../../../cli/servers/releases.ts'
+import { writeTar } from '../../../scripts/tar.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'milena-releases-'))
+t.teardown(() => rmSync(folder, { recursive: true }))
+
+const elf = (machine: number) => Buffer.alloc(600_000).fill(machine, 18, 19)
+
+async function pack(name: string, version: string, node?: Buffer): Promise<string> {
+  const files = {
+    ...(node && { 'node/bin/node': node }),
+    'package.json': JSON.stringify({ version }),
+    'dist/cli/milena.js': '',
+    // The header splits this path, and its name field alone looks like the release's own package.json.
+    [`node_modules/${'a'.repeat(90)}/b/package.json`]: '{"version":"9.9.9"}',
+  }
+  const entries = Object.entries(files).map(([path, content], at) => {
+    writeFileSync(join(folder, String(at)), content)
+    return { name: `top/${path}`, source: join(folder, String(at)), isProgram: false }
+  })
+  await writeTar(join(folder, name), entries, 1)
+  return join(folder, name)
+}
+
+const x64 = await pack('x64', '0.6.0', elf(62))
+const arm64 = await pack('arm64', '0.6.0', elf(183))
+const npm = await pack('npm', '0.5.0')
+
+const server = (facts: string) => ({ node: { host: 'mq' }, run: async () => facts.replaceAll(' ', '\n') })
+const jobIn = (root: string) => ({
+  directory: { root, files: { replace: (name, bytes) => writeFileSync(join(root, name), bytes) } },
+})
+
+/** Resolves to the CPU of each server's file, 'npm' for the package, or null. */
+async function choose(job, servers: string[], paths?: string[]) {
+  const choices = await chooseReleases(job, servers.map(server), paths && (await readRelease(paths)))
+  return choices.map(({ file }) => file && (file.cpu ?? 'npm'))
+}
+
+t.test('what is not one whole release is refused', async (t) => {
+  writeFileSync(join(folder, 'short'), readFileSync(x64).subarray(0, -20))
+  await writeTar(join(folder, 'empty'), [], 1)
+  await t.rejects(readRelease([join(folder, 'short')]), /not a complete gzip file/)
+  await t.rejects(readRelease([join(folder, 'empty')]), /not a release of Milena/)
+  await t.rejects(readRelease([x64, x64]), /cannot be installed together/)
+  await t.rejects(readRelease([x64, npm]), /cannot be installed together/)
+})
+
+t.test('each server gets the archive for its CPU, unless it has that already', async (t) => {
+  const [{ digest }] = await readRelease([x64])
+  const servers = ['machine=aarch64', 'machine=x86_64 version=0.5.0', `machine=x86_64 version=0.6.0 digest=${digest}`]
+  t.strictSame(await choose(jobIn(folder), servers, [x64, arm64]), ['arm64', 'x64', null])
+  await t.rejects(choose(jobIn(folder), servers, [x64]), /mq has the CPU arm64, but the archive is for x64/)
+})
+
+t.test('the npm package needs Node and npm', async (t) => {
+  t.strictSame(await choose(jobIn(folder), ['machine=ppc64le npm=/bin/npm'], [npm]), ['npm'])
+  await t.rejects(choose(jobIn(folder), ['machine=x86_64'], [npm]), /lacks Node or npm/)
+})
+
+t.test('a new server gets the release that was installed last', async (t) => {
+  const job = jobIn(mkdtempSync(join(folder, 'kept-')))
+  keepRelease(job, await readRelease([x64, arm64]))
+  t.strictSame(await choose(job, ['machine=x86_64 version=0.6.0', 'machine=aarch64']), [null, 'arm64'])
+  keepRelease(job, await readRelease([npm]))
+  t.strictSame(await choose(job, ['machine=x86_64 npm=/bin/npm']), ['npm'])
+})
+
+t.test('a new server gets no release that the others do not run', async (t) => {
+  const job = jobIn(mkdtempSync(join(folder, 'kept-')))
+  keepRelease(job, await readRelease([x64]))
+  await t.rejects(choose(job, ['machine=x86_64 version=0.5.0', 'machine=x86_64']), /has no \/opt\/milena/)
+})
+
+t.test('archives of one version for different CPUs are one release', async (t) => {
+  const isMixedWith = (facts: string) => areReleasesMixed(['machine=x86_64 version=1 digest=a', facts].map(server))
+  t.equal(await isMixedWith('machine=aarch64 version=1 digest=b'), false)
+  t.equal(await isMixedWith('machine=aarch64 version=2 digest=b'), true)
+  t.equal(await isMixedWith('machine=x86_64 version=1 digest=b'), true)
+})
