@@ -58,7 +58,7 @@ for (const path of ['package.json', 'LICENSE', 'dist/cli', 'dist/chunks']) copy(
 copyPackages()
 copyPrograms()
 await build({
-  entryPoints: [join(here, 'start.ts'), join(here, 'health.ts')],
+  entryPoints: ['start.ts', 'health.ts', 'kafka-topics.ts'].map((name) => join(here, name)),
   outdir: join(milena, 'dist/image'),
   bundle: true,
   packages: 'external',

@@ -54,8 +54,8 @@ export async function alone({ report, image, createProject }: Context): Promise<
     await inside(`/opt/bitnami/kafka/bin/kafka-cluster.sh cluster-id -b ${HOST}`)
     await inside('nc -zv -w 2 localhost 9092')
     assert.equal((await exec('nc -z localhost 9091')).code, 1)
-    expect((await exec('kafka-topics.sh --list --bootstrap-server localhost:9091')).stderr, /localhost:9091/)
-    for (const command of [`kafka-topics.sh --bootstrap-server ${HOST} --delete --topic a`, 'nc localhost 9092']) {
+    expect((await exec('kafka-broker-api-versions.sh --bootstrap-server localhost:9091')).stderr, /localhost:9091/)
+    for (const command of [`kafka-cluster.sh unregister --bootstrap-server ${HOST} --id 1`, 'nc localhost 9092']) {
       const { code, stderr } = await exec(command)
       expect(stderr, /Use milena-health/)
       assert.equal(code, 2)

@@ -1,6 +1,6 @@
 // Builds the image with buildah, and runs it: alone, from the Compose files, with the settings of Kafka's images, and
 // as Testcontainers does. Also checks the systemd unit. Linux only, as root, with buildah, iproute2, kcat, etcd,
-// systemd and micromamba.
+// systemd, Java, Maven and micromamba.
 //
 //   node --conditions=milena-source test/deploy/image/run.ts [--assemble] [SUITE…]
 //
@@ -13,11 +13,13 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { isInsidePrivateNetwork, PrivateNetwork, rerunInPrivateNetwork } from '../../clients/cluster/network.ts'
 import { Report } from '../../clients/harness.ts'
+import { jars } from '../../clients/java/kafka.ts'
 import { installCompose, Project } from '../compose.ts'
 import { assembleImage, buildImage, programImage } from '../image.ts'
 import { alone } from './alone.ts'
 import { cluster, single } from './compose-files.ts'
 import { kafkaImages } from './kafka-images.ts'
+import { kafkaTopics } from './kafka-topics.ts'
 import { launchers } from './launchers.ts'
 import type { Context } from './suite.ts'
 import { systemd } from './systemd.ts'
@@ -26,6 +28,7 @@ const SUITES: Record<string, (context: Context) => Promise<void>> = {
   alone,
   single,
   kafkaImages,
+  kafkaTopics,
   launchers,
   systemd,
   cluster,
@@ -44,6 +47,7 @@ const [image, etcd] = await Promise.all([
   (values.assemble ? assembleImage : buildImage)(join(directory, 'milena')),
   programImage(join(directory, 'etcd'), ['etcd', 'etcdctl']),
   installCompose(),
+  names.includes('kafkaTopics') && jars('tools'),
 ])
 if (!isInside) {
   process.env[DIRECTORY] = directory

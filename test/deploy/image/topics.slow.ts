@@ -1,17 +1,18 @@
 // KAFKA_CREATE_TOPICS and the stand-in for kafka-topics, against a real broker and without the image.
 
-import { execFile } from 'node:child_process'
-import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
-import { promisify } from 'node:util'
+import { join } from 'node:path'
 import t from 'tap'
-import { Broker } from '../../../broker/index.ts'
+import { Broker, Cluster } from '../../../broker/index.ts'
 import { ContainerFiles } from '../../../deploy/image/container-files.ts'
 import { planStart } from '../../../deploy/image/plan.ts'
-import { sourceCommand } from '../../clients/built.ts'
+import { freePorts } from '../../clients/brokers.ts'
+import { Child } from '../../harness/child.ts'
+import { retried } from '../../harness/until.ts'
 
-const root = join(import.meta.dirname, '../../..')
+const TOOL = ['--conditions=milena-source', join(import.meta.dirname, '../../../deploy/image/kafka-topics.ts')]
 const directory = mkdtempSync(join(tmpdir(), 'milena-image-topics-'))
 t.teardown(() => rmSync(directory, { recursive: true, force: true }))
 
@@ -50,29 +51,50 @@ t.test('KAFKA_CREATE_TOPICS is read as Compose files write it', async (t) => {
   t.equal(settingsOf(both).get('milena.resources.file'), '/mine.yaml')
 })
 
-t.test('the topics are created once, and kafka-topics creates and lists as in Kafka', async (t) => {
+const kafkaTopics = (bootstrap: string, line: string) =>
+  new Child(process.execPath, [...TOOL, '--bootstrap-server', bootstrap, ...line.split(' ')], {
+    env: { XDG_CONFIG_HOME: directory },
+  })
+
+async function outputOf(bootstrap: string, line: string): Promise<string> {
+  const child = kafkaTopics(bootstrap, line)
+  assert.equal(await child.exited(), 0, child.output)
+  return child.output
+}
+
+t.test('the topics are created once', async (t) => {
   const path = join(directory, 'topics.yaml')
   const properties = { 'milena.resources.file': path, 'log.dirs': join(directory, 'data') }
   writeFileSync(path, topicsFile('wide:1:3,..:1:1,__consumer_offsets:1:1,odd:1:1:never,prices:2:1:compact'))
   await (await Broker.start({ properties })).stop()
   writeFileSync(path, topicsFile('prices:5:1'))
   await using broker = await Broker.start({ properties })
-  const words = sourceCommand(root).map((word) => `'${word}'`)
-  writeFileSync(join(directory, 'milena'), `#!/bin/sh\nexec node ${words.join(' ')} "$@"\n`, { mode: 0o755 })
-  const tool = join(directory, 'kafka-topics.sh')
-  copyFileSync(join(root, 'deploy/image/bin/milena-stand-in'), tool)
-  const env = { PATH: `${directory}:${dirname(process.execPath)}`, XDG_CONFIG_HOME: directory }
-  const run = async (line: string) => {
-    const all = [tool, '--bootstrap-server', broker.bootstrap, ...line.split(' ')]
-    return (await promisify(execFile)('/bin/sh', all, { env })).stdout
-  }
-  const create = '--create --topic orders --partitions 3 --replication-factor=1 --config retention.ms=1000'
-  t.equal(await run(`${create} --if-not-exists`), 'Created topic orders.\n')
-  t.equal(await run(`--if-not-exists ${create}`), '')
-  await t.rejects(run(create), { code: 1 })
-  t.equal(await run('--list'), 'orders\nprices\n')
-  const described = await run('--describe --topic=prices')
-  t.match(described, /Partitions:? +2\b/)
-  t.match(described, /cleanup.policy +compact/)
-  await t.rejects(run('--delete --topic orders'), { code: 2 })
+  t.equal(await outputOf(broker.bootstrap, '--list'), 'prices\n')
+  t.match(await outputOf(broker.bootstrap, '--describe'), /\tPartitionCount: 2\t.*cleanup.policy=compact/)
+})
+
+t.test('kafka-topics waits for a broker that starts later, and describes a topic of several pages', async (t) => {
+  const bootstrap = `127.0.0.1:${(await freePorts(1))[0]}`
+  const early = kafkaTopics(bootstrap, '--create --topic orders --partitions 3')
+  await early.printed(/cannot connect/)
+  const properties = { listeners: `PLAINTEXT://${bootstrap}`, 'max.request.partition.size.limit': 2 }
+  await using broker = await Broker.start({ properties })
+  t.equal(await early.exited(), 0)
+  t.match(early.output, /^Created topic orders\.$/m)
+  const described = await outputOf(broker.bootstrap, '--describe')
+  t.strictSame(described.match(/Partition(Count)?: \d/g), [
+    'PartitionCount: 3',
+    ...[0, 1, 2].map((i) => `Partition: ${i}`),
+  ])
+})
+
+t.test('kafka-topics reports the partitions that lack a replica', async (t) => {
+  await using cluster = await Cluster.start({ nodes: 2 })
+  await outputOf(cluster.bootstrap, '--create --topic both --replication-factor 2 --config min.insync.replicas=2')
+  await outputOf(cluster.bootstrap, '--create --topic each --replication-factor 1 --partitions 2')
+  await cluster.stopNode(2)
+  const filtered = (filter: string) => outputOf(cluster.bootstrap, `--describe --${filter}-partitions`)
+  await retried(async () => assert.match(await filtered('unavailable'), /^\tTopic: each\t.*\tLeader: none\t.*\n$/))
+  t.match(await filtered('under-replicated'), /^\tTopic: both\t.*\tIsr: 1\t/)
+  t.strictSame((await filtered('under-min-isr')).match(/Topic: \w+/g), ['Topic: both', 'Topic: each'])
 })
