@@ -50,7 +50,11 @@ export function changesOf(set: readonly (readonly [string, string])[] = [], unse
 /** Has the broker validate the changes, and makes none. */
 export async function previewChanges(client: KafkaClient, resource: ConfigResource, changes: ConfigChanges) {
   await alterConfigs(client, resource, changes, { validateOnly: true })
-  const before = await entriesByName(client, resource, changes)
+  return describeChanges(changes, await entriesByName(client, resource, changes))
+}
+
+/** `before` has the entries that are known. Secrets are hidden. */
+export function describeChanges(changes: ConfigChanges, before: ReadonlyMap<string, ConfigEntry>): ConfigChange[] {
   return Object.entries(changes).map(([name, value]): ConfigChange => {
     const entry = before.get(name)
     // The defaults of all brokers are described only where they are set, so the name has to tell what is secret.

@@ -3,6 +3,7 @@
 import type { Command } from 'commander'
 import { nameMistake } from '../../client/admin/acl-mistakes.ts'
 import {
+  alterConfigs,
   type ConfigChanges,
   type ConfigResource,
   deletesSooner,
@@ -16,7 +17,14 @@ import { CommandFailure, ExitCode } from '../failure.ts'
 import { examples, integer, keyValue, once, repeated } from '../options.ts'
 import { snakeCase } from '../output/json.ts'
 import { noteBackupOfAll, noteBackups } from './backups/saved-records.ts'
-import { applyChanges, changesOf, previewChanges, printChanges, printConfigs } from './config-changes.ts'
+import {
+  applyChanges,
+  changesOf,
+  describeChanges,
+  previewChanges,
+  printChanges,
+  printConfigs,
+} from './config-changes.ts'
 import { withDryRun } from './dry-run.ts'
 import { warnOfHeldLimits } from './held-effects.ts'
 
@@ -27,6 +35,10 @@ interface ResourceOptions {
   readonly group?: string
   readonly clientMetrics?: string
   readonly logger?: number
+}
+
+interface ChangeOptions extends ResourceOptions {
+  readonly bootstrapController?: string
 }
 
 export function register(configs: Command, context: Context): void {
@@ -42,22 +54,22 @@ export function register(configs: Command, context: Context): void {
     .action((names: string[], options: ResourceOptions & { changed?: boolean }) => describe(context, names, options))
 
   examples(
-    withDryRun(withResource(configs.command('set').alias('alter'))),
+    withChangeOptions(configs.command('set').alias('alter')),
     'milena configs set --topic orders retention.ms=86400000 cleanup.policy=compact,delete',
     'milena configs set --cluster min.insync.replicas=2 --dry-run',
     'milena configs set --group workers share.auto.offset.reset=earliest',
   )
     .description('Change configs, and leave the others as they are')
     .argument('<name=value...>', 'The new values', repeated(keyValue))
-    .action((pairs: [string, string][], options: ResourceOptions) => change(context, options, changesOf(pairs)))
+    .action((pairs: [string, string][], options: ChangeOptions) => change(context, options, changesOf(pairs)))
 
   examples(
-    withDryRun(withResource(configs.command('unset').alias('delete'))),
+    withChangeOptions(configs.command('unset').alias('delete')),
     'milena configs unset --topic orders retention.ms',
   )
     .description('Return configs to their defaults')
     .argument('<names...>')
-    .action((names: string[], options: ResourceOptions) => change(context, options, changesOf([], names)))
+    .action((names: string[], options: ChangeOptions) => change(context, options, changesOf([], names)))
 }
 
 function withResource(command: Command): Command {
@@ -68,6 +80,11 @@ function withResource(command: Command): Command {
     .option('--group <group>', 'Of a group', once(String))
     .option('--client-metrics <name>', 'Of a client metrics subscription', once(String))
     .option('--logger <id>', "The levels of one broker's loggers", once(integer(0)))
+}
+
+function withChangeOptions(command: Command): Command {
+  const summary = "With --broker: change it at the controller's listener, even if it is stopped"
+  return withDryRun(withResource(command).option('--bootstrap-controller <host:port>', summary))
 }
 
 function resourceOf(options: ResourceOptions): ConfigResource {
@@ -99,9 +116,20 @@ async function describe(context: Context, names: string[], options: ResourceOpti
   output.result(snakeCase(entries), () => printConfigs(output, entries, `No config is set on ${subjectOf(resource)}.`))
 }
 
-async function change(context: Context, options: ResourceOptions, wanted: ConfigChanges): Promise<void> {
+async function change(context: Context, options: ChangeOptions, wanted: ConfigChanges): Promise<void> {
   const { output, isDryRun } = context
   const resource = resourceOf(options)
+  const changes = await (options.bootstrapController === undefined
+    ? changeAtBroker(context, resource, wanted)
+    : changeAtController(context, options.bootstrapController, resource, wanted))
+  output.result({ ...resource, changes, dry_run: isDryRun }, () => {
+    printChanges(output, changes)
+    output.note(isDryRun ? 'Dry run: nothing was changed.' : `Changed ${subjectOf(resource)}.`)
+  })
+}
+
+async function changeAtBroker(context: Context, resource: ConfigResource, wanted: ConfigChanges) {
+  const { output, isDryRun } = context
   const client = await context.kafka()
   const changes = await previewChanges(client, resource, wanted)
   // A group need not exist yet, so the broker accepts any name.
@@ -113,10 +141,21 @@ async function change(context: Context, options: ResourceOptions, wanted: Config
   if (!isDryRun) await applyChanges(client, resource, wanted)
   if (!isDryRun && resource.type === 'broker') await warnOfUnknown(context, resource, wanted)
   await warnOfHeldLimits(context, resource, wanted)
-  output.result({ ...resource, changes, dry_run: isDryRun }, () => {
-    printChanges(output, changes)
-    output.note(isDryRun ? 'Dry run: nothing was changed.' : `Changed ${subjectOf(resource)}.`)
-  })
+  return changes
+}
+
+/** Only a broker describes its own configs, so the old values stay unknown. */
+async function changeAtController(
+  context: Context,
+  bootstrap: string,
+  resource: ConfigResource,
+  wanted: ConfigChanges,
+) {
+  if (resource.type !== 'broker' || resource.name === '') throw new UsageError('--bootstrap-controller needs --broker')
+  if (context.options.bootstrap !== undefined) throw new UsageError('give --bootstrap or --bootstrap-controller')
+  context.options = { ...context.options, bootstrap }
+  await alterConfigs(await context.kafka(), resource, wanted, { validateOnly: context.isDryRun, isAtController: true })
+  return describeChanges(wanted, new Map())
 }
 
 /** A broker stores any name, because a plug-in might read it, so a typing error would otherwise pass unnoticed. */

@@ -73,6 +73,11 @@ export interface ChangeOptions {
   readonly validateOnly?: boolean | undefined
 }
 
+export interface AlterConfigsOptions extends ChangeOptions {
+  /** The client's bootstrap address is a controller's listener, which also changes a broker that is stopped. */
+  readonly isAtController?: boolean
+}
+
 /** New values by name. null deletes an override. */
 export type ConfigChanges = Readonly<Record<string, string | null>>
 
@@ -137,10 +142,10 @@ export async function alterConfigs(
   client: KafkaClient,
   resource: ConfigResource,
   changes: ConfigChanges,
-  { validateOnly = false }: ChangeOptions = {},
+  { validateOnly = false, isAtController = false }: AlterConfigsOptions = {},
 ): Promise<void> {
   const request = { resources: [alteration(resource, changes)], validateOnly }
-  const brokerId = brokerOf(resource)
+  const brokerId = isAtController ? null : brokerOf(resource)
   const response = await (brokerId === null
     ? client.send('IncrementalAlterConfigs', request)
     : client.toBroker(brokerId, 'IncrementalAlterConfigs', request))
