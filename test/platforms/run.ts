@@ -15,6 +15,7 @@ import { CODECS } from '../../protocol/records/layout.ts'
 import { freePorts } from '../clients/brokers.ts'
 import { milenaCommand } from '../clients/built.ts'
 import { expect, Report, refuse, run, sleep } from '../clients/harness.ts'
+import { unpackArchive } from '../clients/package/archive.ts'
 import { until } from '../harness/until.ts'
 import { Client } from '../release/client.ts'
 import { Workload } from '../sim/workload.ts'
@@ -115,6 +116,19 @@ async function checkWindowsLaunchers(): Promise<void> {
   expect(await start([...emulator.node, emulator.path(npm), 'start', ...flags]).ended(), /--override key=value/)
 }
 
+/** The kernel does not know QEMU, so the archive's Node is started without the launcher. */
+async function checkArchive(): Promise<void> {
+  const folder = join(directory, 'release')
+  await run(process.execPath, [join(checkout, 'scripts/release.ts'), '--only', 'arm64', folder], { timeoutMs: 900_000 })
+  const installed = await unpackArchive(folder, 'arm64')
+  const node = [...emulator.node.slice(0, -1), join(installed, 'node/bin/node')]
+  await broker.kill()
+  broker = start([...node, join(installed, 'dist/cli/milena.js'), 'serve', '--data=of-archive', ...LISTEN])
+  await broker.printed(READY)
+  const client = await Client.connect(port)
+  await storage.checkCodecs(client, CODECS).finally(() => client.close())
+}
+
 async function checkAll(): Promise<void> {
   await installMilena(checkout, clone, emulator)
   writeFileSync(join(clone, 'rack'), 'r1')
@@ -172,6 +186,7 @@ async function checkAll(): Promise<void> {
       const output = await milena('consume', 'Orders', '--until=end', `--bootstrap=127.0.0.1:${port}`).ended()
       expect(output, /^Orders$/m)
     })
+    await report.check('the archive stores and returns batches of every codec', checkArchive)
   }
 }
 
