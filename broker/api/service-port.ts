@@ -78,7 +78,8 @@ export { hasMasterKey, isSealed, readSecret, storeSecret } from '../security/enc
 export type { IdentityProvider, TokenClaims } from '../security/identity-provider.ts'
 export type { HttpLogins } from '../security/sasl/http-logins.ts'
 export type { Identity as SaslIdentity } from '../security/sasl/mechanism.ts'
-export { BROKER, type LocalClient } from './local-client/local-client.ts'
+export { BROKER } from './local-client/broker-requester.ts'
+export type { LocalClient } from './local-client/local-client.ts'
 export type { BrokerConfig, Catalog, PrivateCalls, ReplicaManager }
 
 export interface ServicePort {

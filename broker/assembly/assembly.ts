@@ -51,6 +51,7 @@ import {
   watchHealth,
 } from './serving.ts'
 import { isControllerOnly, type NodeSetup, type SetupOptions, setUpNode } from './setup.ts'
+import { type ShutdownHook, shutDown } from './shutdown.ts'
 import {
   expireSetAside,
   type LogStorage,
@@ -69,9 +70,6 @@ import {
   restoresState,
   startTiering,
 } from './tiering.ts'
-
-/** Stops one part of the broker. */
-export type ShutdownHook = () => void | Promise<void>
 
 /** What `Broker` exposes about a started broker. */
 export interface BrokerFacts {
@@ -218,22 +216,6 @@ export async function readSettings(
   const node = await setUpNode(machine, layout?.first ?? properties, shutdownHooks, options)
   checkRegistrySettings(node)
   return { layout, node, applyResources: await readResources(node) }
-}
-
-/** Runs every shutdown hook, even if one throws, and then throws the first error. */
-export async function shutDown(host: Host, shutdownHooks: ShutdownHook[]): Promise<void> {
-  const faults: unknown[] = []
-  // The listeners close first, and timers alone do not keep the process alive.
-  const held = host.hold?.()
-  for (const hook of shutdownHooks.splice(0).reverse()) {
-    try {
-      await hook()
-    } catch (error) {
-      faults.push(error)
-    }
-  }
-  held?.cancel()
-  if (faults.length > 0) throw faults[0]
 }
 
 /** The node never registers, so it is no broker to anybody. Its only listener is the controller's. */

@@ -7,11 +7,12 @@ import type { Host } from '../../host/host.ts'
 import type { Address } from '../../host/network.ts'
 import { formatAddress } from '../../host/network.ts'
 import type { OpenListener } from '../network/listeners.ts'
-import { assemble, type BrokerFacts, type ShutdownHook, shutDown } from './assembly.ts'
+import { assemble, type BrokerFacts } from './assembly.ts'
 import { embedded } from './embedded.ts'
 import { checkNodeVersion } from './node-version.ts'
 import { type BrokerOptions, ConfigError, readOptions } from './options.ts'
 import { acceptProperties, startError } from './refusals.ts'
+import { type ShutdownHook, shutDown } from './shutdown.ts'
 
 export class Broker implements AsyncDisposable {
   readonly clusterId: string

@@ -14,11 +14,12 @@ import { checkLogDirs, identityOf } from '../replication/log-dirs/open-log-dirs.
 import { NodeTls } from '../security/tls/node-tls.ts'
 import { httpsListeners } from '../security/tls/open-tls.ts'
 import { openStore } from '../tiering/open-store.ts'
-import { readSettings, type ShutdownHook, shutDown } from './assembly.ts'
+import { readSettings } from './assembly.ts'
 import type { CoreLayout } from './cores/layout.ts'
 import { ConfigError } from './options.ts'
 import { acceptProperties, startError } from './refusals.ts'
 import { type NodeSetup, setUpNode } from './setup.ts'
+import { type ShutdownHook, shutDown } from './shutdown.ts'
 
 /** A further core learns this address when core 0 has bound its ports. The check never connects to it. */
 const ANY_CONTROLLER = { host: '127.0.0.1', port: 9093 }

@@ -20,11 +20,12 @@ import {
 } from '../config/local-cluster.ts'
 import { checkProperties, type Properties } from '../config/properties.ts'
 import { ListenerError } from '../network/listeners.ts'
-import { assemble, type ShutdownHook, shutDown } from './assembly.ts'
+import { assemble } from './assembly.ts'
 import { Broker } from './broker.ts'
 import { IN_MEMORY_PROPERTIES } from './embedded.ts'
 import { checkNodeVersion } from './node-version.ts'
 import { type BrokerOptions, ConfigError, readOptions } from './options.ts'
+import { type ShutdownHook, shutDown } from './shutdown.ts'
 
 const CONTROLLER_ID = 0
 /** A test should not wait for the 50 partitions of each internal topic to be replicated. */

@@ -16,9 +16,9 @@ import { refuseUnmigrated } from '../controller/backends/zookeeper.ts'
 import { KAFKA_4_METADATA_VERSION, METADATA_VERSION } from '../metadata/features.ts'
 import { checkHosts, ListenerError } from '../network/listeners.ts'
 import { openEtcdTls } from '../security/tls/etcd-tls.ts'
-import { type ShutdownHook, shutDown } from './assembly.ts'
 import { ConfigError } from './options.ts'
 import { setUpNode } from './setup.ts'
+import { type ShutdownHook, shutDown } from './shutdown.ts'
 
 /** A controller applies these to the whole cluster, from its own file. */
 const CONTROLLER_SETTINGS = [

@@ -33,8 +33,8 @@ import {
 } from '../controller/backends/recovery/sources.ts'
 import { ListenerError } from '../network/listeners.ts'
 import { openEtcdTls } from '../security/tls/etcd-tls.ts'
-import { type ShutdownHook, shutDown } from './assembly.ts'
 import { ConfigError } from './options.ts'
+import { type ShutdownHook, shutDown } from './shutdown.ts'
 
 export interface RecoveryOptions extends Wishes {
   /** Files with copies, or other nodes' log directories. */

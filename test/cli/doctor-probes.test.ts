@@ -2,9 +2,10 @@
 
 import { connect } from 'node:net'
 import t from 'tap'
-import { assemble, shutDown } from '../../broker/assembly/assembly.ts'
+import { assemble } from '../../broker/assembly/assembly.ts'
 import { embedded } from '../../broker/assembly/embedded.ts'
 import { readOptions } from '../../broker/assembly/options.ts'
+import { shutDown } from '../../broker/assembly/shutdown.ts'
 import { probe } from '../../cli/doctor/probe.ts'
 import { isMarkedReason } from '../../host/probe-mark.ts'
 import { Authority, clientOptions, EXPIRED, pemProperties } from '../harness/certificates.ts'
