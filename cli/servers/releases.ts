@@ -31,7 +31,6 @@ interface Installation {
   /** As `uname -m` prints it. */
   readonly machine: string
   readonly hasNpm: boolean
-  readonly hasUnit: boolean
   /** Empty without a release. */
   readonly version: string
   /** Also empty for a release that was installed by hand. */
@@ -55,8 +54,8 @@ export async function chooseReleases(job: Job, nodes: readonly Service[], chosen
 
 /** It stops no node. */
 export async function stageReleases(job: Job, choices: readonly Choice[]): Promise<void> {
-  for (const { node, file, hasUnit, stagedDigest } of choices) {
-    if (!hasUnit) await installUnit(node.connection)
+  for (const { node, file, stagedDigest } of choices) {
+    await installUnit(node.connection, 'milena')
     if (file === null) continue
     await checkNoFilesInRelease(node)
     if (isBefore05(file.version) && node.isRunning) await checkNoRestore(job, node)
@@ -121,7 +120,6 @@ function fileFor({ directory }: Job, server: Installation, files: readonly Relea
 async function installationOf(node: Service): Promise<Installation> {
   const printed = await node.run(`echo "machine=$(uname -m)"
     echo "npm=$(command -v node >/dev/null && command -v npm)"
-    echo "unit=$(systemctl cat milena >/dev/null 2>&1 && echo found)"
     [ ! -e ${CURRENT}/dist ] || printf 'version=%s\\ndigest=%s\\n' "${versionIn(CURRENT)}" "${digestIn(CURRENT)}"
     echo "staged=${digestIn(NEXT)}"`)
   const fact = (name: string) => new RegExp(`^${name}=(.*)`, 'm').exec(printed)?.[1] ?? ''
@@ -129,7 +127,6 @@ async function installationOf(node: Service): Promise<Installation> {
     node,
     machine: fact('machine'),
     hasNpm: fact('npm') !== '',
-    hasUnit: fact('unit') !== '',
     version: fact('version'),
     digest: fact('digest'),
     stagedDigest: fact('staged'),

@@ -17,6 +17,7 @@ import { shellWord } from '../output/escape.ts'
 import type { Job } from './job.ts'
 import type { Swap } from './release-directories.ts'
 import { asUser, printing, type SshConnection } from './ssh.ts'
+import { installUnit } from './unit.ts'
 
 const APPLIED = '.applied'
 /** An interrupted command of 0.5 leaves this file if the running program may not have read the others. */
@@ -26,12 +27,15 @@ const FIRST_START_KEYS = ['initial-cluster', 'initial-cluster-state']
 
 const LOG_LINES = 12
 
+const setUp = (name: string) => `id ${name} >/dev/null 2>&1 ||
+    useradd --system --home-dir /var/lib/${name} --shell /usr/sbin/nologin ${name}
+  [ -d /etc/${name} ] || mkdir -m 700 /etc/${name}
+  chown ${name}: /etc/${name}`
+
 const SET_UP = {
-  node: `id milena >/dev/null 2>&1 || useradd --system --home-dir /var/lib/milena --shell /usr/sbin/nologin milena
-    [ -d /etc/milena ] || mkdir -m 700 /etc/milena
-    chown milena: /etc/milena`,
-  etcd: `[ -d /etc/etcd ] || mkdir -m 700 /etc/etcd
-    chown etcd: /etc/etcd
+  node: setUp('milena'),
+  // The unit of Debian's package learns of the settings from this variable.
+  etcd: `${setUp('etcd')}
     grep -qs ^ETCD_CONFIG_FILE= /etc/default/etcd ||
       echo '\nETCD_CONFIG_FILE=/etc/etcd/etcd.yaml' >> /etc/default/etcd`,
 }
@@ -210,6 +214,7 @@ export class Service implements Folder {
    */
   async stopAndStart(files: ReadonlyMap<string, string>, swap: Swap | null, fallback?: Fallback): Promise<void> {
     const unit = this.#unit
+    await installUnit(this.connection, unit)
     const { prepare, commit, note } = await this.#replacement(files, fallback)
     // A start of etcd would wait for a quorum.
     const start = `systemctl reset-failed ${unit} || true

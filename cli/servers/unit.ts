@@ -1,7 +1,7 @@
-// A node's unit of systemd. The unit that a server has is kept, because the operator may have edited it.
+// The units of systemd. A unit that a server has is kept, because the operator may have edited it.
 //
-// The unit runs `node` from a search path that begins inside the release. It therefore suits an archive and the npm
-// package alike, and need not change at the same moment as the release.
+// A node's unit runs `node` from a search path that begins inside the release. It therefore suits an archive and the
+// npm package alike, and need not change at the same moment as the release.
 
 import { readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
@@ -9,7 +9,8 @@ import { accessing } from '../init/private-files.ts'
 import { packageRoot } from '../version.ts'
 import { printing, type SshConnection } from './ssh.ts'
 
-const UNIT = '/etc/systemd/system/milena.service'
+const UNITS = '/etc/systemd/system'
+const UNIT = `${UNITS}/milena.service`
 export const DROP_INS = `${UNIT}.d`
 const OWN_NODE = '/opt/milena/node/bin'
 const SEARCH_PATH = `${OWN_NODE}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin`
@@ -21,10 +22,12 @@ export function replacing(path: string, text: string): string {
     sync ${path}.new; mv ${path}.new ${path}; sync ${folder} ${folder}/..`
 }
 
-export async function installUnit(server: SshConnection): Promise<void> {
-  const path = join(packageRoot() ?? '.', 'deploy/systemd/milena.service')
+/** Does nothing if the server has a unit of that name. */
+export async function installUnit(server: SshConnection, name: string): Promise<void> {
+  const path = join(packageRoot() ?? '.', `deploy/systemd/${name}.service`)
   const unit = accessing(path, () => readFileSync(path, 'latin1'))
-  await server.run(`${replacing(UNIT, unit)}; systemctl daemon-reload`)
+  await server.run(`if systemctl cat ${name} >/dev/null 2>&1; then exit; fi
+    ${replacing(`${UNITS}/${name}.service`, unit)}; systemctl daemon-reload`)
 }
 
 /**
