@@ -43,10 +43,11 @@ export class Fleet {
   readonly scratch: string
   /** The operator's home directory, as ssh sees it. */
   readonly home: string
+  /** The control group that has those of the servers. */
+  readonly group: string
   readonly servers = new Map<string, Server>()
   readonly #image: string
   readonly #network: PrivateNetwork
-  readonly #group: string
   readonly #cleaner: ChildProcess
   #createdCount = 0
 
@@ -56,10 +57,10 @@ export class Fleet {
     this.scratch = mkdtempSync(join(tmpdir(), 'milena-servers-'))
     this.home = join(this.scratch, 'home')
     const ownGroup = /^0::(.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))![1]!
-    this.#group = join('/sys/fs/cgroup', ownGroup, basename(this.scratch))
-    mkdirSync(this.#group)
+    this.group = join('/sys/fs/cgroup', ownGroup, basename(this.scratch))
+    mkdirSync(this.group)
     // In a session of its own, the cleaner outlives a signal to the test's process group.
-    const words = ['-c', CLEAN_UP, 'clean-up', this.#group, this.scratch]
+    const words = ['-c', CLEAN_UP, 'clean-up', this.group, this.scratch]
     this.#cleaner = spawn('sh', words, { detached: true, stdio: ['pipe', 'ignore', 'inherit'] })
   }
 
@@ -80,7 +81,7 @@ export class Fleet {
     if (this.servers.get(name)?.isOn) throw new Error(`${name} is running`)
     const id = `server-${++this.#createdCount}`
     const machine = await this.#network.addMachine()
-    const server = await Server.create(name, this.#image, join(this.scratch, id), join(this.#group, id), machine)
+    const server = await Server.create(name, this.#image, join(this.scratch, id), join(this.group, id), machine)
     this.servers.set(name, server)
     this.#publishNames()
     this.#authorize(server, `home/${USER}`)

@@ -46,11 +46,6 @@ export class Server {
     return this.#nspawn?.running === true
   }
 
-  /** The path at which this machine sees a file of the running server, also in its /run. */
-  pathOf(file: string): string {
-    return `/proc/${this.#initPid()}/root${file}`
-  }
-
   /** Runs a script as root, as if at the console: sshd sees nothing of it. Resolves to what it has printed. */
   run(script: string, exitCode = 0): Promise<string> {
     const shell = ['env', '-i', `PATH=${PATH}`, 'HOME=/root', 'sh', '-ec', script]

@@ -1,100 +1,85 @@
 // Does the routine jobs of docs/guides/deploy.md and etcd.md in a row, as they are printed, on a cluster that release
 // 0.4 has set up by its own guide. A client writes and reads an encrypted topic all the time, and must lose nothing.
 // Each command of `milena servers` is killed after its first change to a program or a key, and is then run again.
-// Needs what secured-cluster.ts needs, and etcdctl.
-//
-//   node --conditions=milena-source test/clients/routine-jobs.ts
+// With --debian-etcd, the servers have Debian's etcd instead of the one that the guide names.
 
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { copyFileSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Child } from '../harness/child.ts'
-import { retried, until } from '../harness/until.ts'
-import { buildRelease, CURRENT } from '../release/builds.ts'
-import { sectionsOf, startGuideSite } from './cluster/guide-site.ts'
-import { checkRecords, emptyContent, History, PARTITIONS } from './cluster/history.ts'
-import { isInsidePrivateNetwork, rerunInPrivateNetwork } from './cluster/network.ts'
-import { expect, refuse } from './harness.ts'
+import { HOSTS, mq, sectionsOf } from '../../clients/cluster/operator.ts'
+import { expect, refuse } from '../../clients/harness.ts'
+import { retried } from '../../harness/until.ts'
+import { CURRENT } from '../../release/builds.ts'
+import { installDebianEtcd, installNode } from './downloads.ts'
+import { ALLOW_LOAD, type Load, startLoad } from './load.ts'
+import { startSite } from './site.ts'
 
-const mq = (number: number) => `mq${number}.example.com`
-const HOSTS = [1, 2, 3, 4, 5].map(mq)
+const ALL_HOSTS = [...HOSTS, mq(4), mq(5)]
 const MOVED = 'mq3.example.net'
 const LAST_HOSTS = [mq(5), MOVED, mq(4)]
 
-const earlier = await buildRelease('fourth')
-if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
-
-const { cwd, servers, bash, follow, step, end } = await startGuideSite('routine-jobs', HOSTS, earlier)
-const on = (host: string, script: string) => bash(`ssh root@${host} '${script}'`)
+const site = await startSite('routine-jobs', ALL_HOSTS, { earlier: 'fourth' })
+const { cwd, earlier, fleet, bash, asAdmin, follow, on, refused, step } = site
 const read = (path: string) => readFileSync(join(cwd, 'prod', path), 'utf8').trim()
-const asAdmin = (script: string) => bash(`export MILENA_PROFILES_FILE=$PWD/prod/admin/profiles.json\n${script}`)
-const refused = async (words: string, reason: RegExp, exitCode = 1) =>
-  expect(await bash(`milena servers ${words}`, exitCode), reason)
-const history = new History()
+let load: Load
 
-const interrupted = (script: string) =>
-  script.replace(/^milena servers .*/gm, `INTERRUPT_AT='systemctl start|new master.key' $& || { [ $? = 137 ] && $&; }`)
+const edited = (script: string) =>
+  script.replace(/^milena servers /gm, 'interrupted $&').replace('earlier/milena-0.5.0', 'earlier/milena-0.4.0')
 
 /** Afterwards all files are current, etcd has three healthy voters, and the client gets on. */
 async function job(title: string, page = 'deploy.md'): Promise<void> {
-  await follow(page, title, interrupted)
+  await follow(page, title, edited)
   refuse(await bash('milena servers status prod'), /Still to do|warning/)
   const members = await retried(() => bash('. prod/admin/etcdctl.env; etcdctl endpoint health; etcdctl member list'))
   assert.deepEqual(members.match(/(?<=, )(true|false)$/gm), ['false', 'false', 'false'], members)
-  const ends = history.acknowledged.map((values) => Math.max(0, ...values.keys()))
-  await until('the client commits new records', () =>
-    ends.every((last, at) => history.committedOffsets[at]! > last + 1),
-  )
+  await load.progress()
 }
 
-async function checkRelease(hosts: readonly string[], checkout: string): Promise<void> {
-  for (const host of hosts) {
-    assert.equal(await on(host, 'readlink /opt/milena/node_modules'), `/opt/checkouts${checkout}/node_modules`)
+/** The guide of 0.4 expects the user and the unit that Debian's package would have created. */
+async function installEtcd(): Promise<void> {
+  await site.prepare(...ALL_HOSTS)
+  for (const host of HOSTS) {
+    const unit = 'systemd/system/etcd.service'
+    copyFileSync(join(CURRENT, 'deploy/systemd/etcd.service'), join(fleet.get(host).root, 'etc', unit))
+    await on(host, 'useradd --system etcd; systemctl enable etcd')
   }
 }
 
 await step('release 0.4 sets the cluster up, and the operator edits a server and a folder', async () => {
-  const guide = sectionsOf('deploy.md', earlier)
-  for (const host of HOSTS.slice(0, 3)) {
+  if (process.argv.includes('--debian-etcd')) for (const host of ALL_HOSTS) await installDebianEtcd(fleet.get(host))
+  else await installEtcd()
+  for (const host of ALL_HOSTS) await installNode(fleet.get(host))
+  for (const host of HOSTS) {
+    await fleet.allowRootLogin(fleet.get(host))
     await bash(`ssh root@${host} 'cd /opt && tar -xzo && mv package milena' < earlier/milena-0.4.0.tgz`)
   }
+  const guide = sectionsOf('deploy.md', earlier)
   await bash(`earlier-${guide.get("2. Write the cluster's files")![0]!.script}`)
-  // The client knows only this mechanism.
-  await bash("sed -i 's/^sasl.enabled.mechanisms=.*/&,SCRAM-SHA-256/' prod/node-*/server.properties")
-  await bash(guide.get('3. Start the servers')![0]!.script)
-  for (const host of HOSTS.slice(0, 3)) await retried(() => bash(`curl -fs http://${host}:9644/readyz`))
-  await retried(() =>
-    asAdmin(`milena topics create load --partitions ${PARTITIONS} --config milena.encryption.enable=true`),
-  )
-  await asAdmin('echo load-secret | milena users create load --mechanism SCRAM-SHA-256')
-  await asAdmin('milena acls create --principal load --producer --consumer --topic load --group load')
+  await bash(ALLOW_LOAD)
+  await bash(guide.get('3. Start the servers')![0]!.script.replace('deploy/', `${earlier}/deploy/`))
+  for (const host of HOSTS) await retried(() => bash(`curl -fs http://${host}:9644/readyz`))
+  load = await startLoad(site, [mq(1), mq(4), mq(5)])
   await on(mq(2), 'echo num.partitions=7 >> /etc/milena/server.properties')
   await bash('echo log.retention.hours=999 >> prod/node-2/server.properties')
 })
 
-const load = new Child(process.execPath, [
-  ...process.execArgv,
-  join(import.meta.dirname, 'cluster/kafkajs-load.ts'),
-  ...[[mq(1), mq(4), mq(5)].map((host) => `${host}:9092`).join(), 'load', String(PARTITIONS)],
-  ...[join(cwd, 'prod/admin/ca.pem'), 'load', 'load-secret'],
-])
-load.onLine = (line) => history.record(line)
-
 await step('the cluster is upgraded', async () => {
-  await load.printed(/^commit /, 120_000)
   await refused('install prod prod/cluster.json', /gzip/)
-  await bash('milena servers install prod release/milena-current.tgz --without 2,3')
+  await bash('milena servers install prod release/milena-*.tar.gz --without 2,3')
   expect(await bash('milena servers status prod || true'), /Still to do: milena servers install/)
   await job('Upgrading')
-  await checkRelease(HOSTS.slice(0, 3), CURRENT)
+  await site.checkRelease(HOSTS, 'archive')
 })
 
-await step('properties are changed, and a mistake in them stops only one node', async () => {
+await step('properties are changed, a mistake in them stops nothing, and no second node is stopped', async () => {
+  const before = await site.invocations('milena')
   await bash('echo milena.mistake=1 | tee -a prod/node-*/server.properties')
   await refused('install prod earlier/milena-0.4.0.tgz', /lacks properties of node-1 .*: milena.mistake/)
-  for (const _ of [1, 2]) await refused('apply prod', /node-1 on \S+ has exited.*milena.mistake/s)
-  await refused('apply prod --without 1 --wait 1s', /until node-2 on \S+ can stop: .* would refuse acks=all/)
+  for (const _ of [1, 2]) await refused('apply prod', /node-1 on \S+ would not start.*milena.mistake/s)
   await bash('sed -i /milena.mistake/d prod/node-*/server.properties')
+  assert.deepEqual(await site.invocations('milena'), before)
+  await on(mq(1), 'systemctl stop milena')
+  await refused('restart prod --without 1 --wait 5s', /until node-2 on \S+ can stop: .* would refuse acks=all/)
   await job('Changing properties')
 })
 
@@ -122,9 +107,9 @@ await step('the master key is rotated', async () => {
 
 await step("no job takes a running node's place, or etcd's quorum while a machine is dead", async () => {
   await refused(`replace prod 2 ${mq(5)}`, /is running/)
-  await servers.destroy(mq(2))
+  await fleet.get(mq(2)).powerOff()
   await refused(`move prod 2 ${mq(5)}`, /does not have the data of node 2/)
-  await refused('rotate-key prod', /no route/, 3)
+  await refused('rotate-key prod', /Connection refused/, 3)
   await bash('echo "quota-backend-bytes: 3000000000" >> prod/etcd-1/etcd.yaml')
   await refused('apply prod --without 2 --wait 10s', /etcd would have no quorum without it/)
 })
@@ -143,7 +128,7 @@ await step('an empty disk is used only after the operator has said that it is ne
 })
 
 await step('a node gets another name and address', async () => {
-  await servers.rename(mq(3), MOVED)
+  await fleet.rename(mq(3), MOVED)
   await refused(`replace prod 3 ${MOVED}`, /has data of node 3/)
   await job('Changing an address')
 })
@@ -151,7 +136,7 @@ await step('a node gets another name and address', async () => {
 await step("the first node is removed, and the administrator's profile still works", async () => {
   await job('Removing a node')
   assert.equal(await on(mq(1), 'systemctl is-active milena; systemctl is-active etcd; true'), 'inactive\ninactive')
-  await servers.destroy(mq(1))
+  await fleet.get(mq(1)).powerOff()
   const { brokers } = JSON.parse(await asAdmin('milena cluster describe --json'))
   assert.deepEqual(
     brokers.map(({ host }) => host),
@@ -181,17 +166,8 @@ await step('etcd is checked, saved and compacted', async () => {
 
 await step('the cluster goes back to 0.4', async () => {
   await job('Going back')
-  await checkRelease(LAST_HOSTS, earlier)
+  await site.checkRelease(LAST_HOSTS, 'earlier')
 })
 
-await step('every acknowledged record is there, and the group never went back', async () => {
-  await load.stop('SIGKILL')
-  const log = emptyContent()
-  for (const line of (await asAdmin('milena consume load --until end --json 2>/dev/null')).split('\n')) {
-    const { partition, offset, value } = JSON.parse(line)
-    log[partition]!.set(Number(offset), String(value))
-  }
-  checkRecords(history, log, false)
-  process.stdout.write(`    ${history.acknowledged.reduce((sum, { size }) => sum + size, 0)} acknowledged records\n`)
-})
-await end()
+await step('every acknowledged record is there, and the group never went back', () => load.verify())
+await site.end()

@@ -1,26 +1,23 @@
 // The jobs of `milena servers` that routine-jobs.ts cannot do under load: a single node grows into a cluster, which
-// loses a machine for good, and then its etcd. Needs what secured-cluster.ts needs.
-//
-//   node --conditions=milena-source test/clients/growing-server.ts
+// loses a machine for good, and then its etcd.
 
 import assert from 'node:assert/strict'
-import { retried } from '../harness/until.ts'
-import { buildRelease } from '../release/builds.ts'
-import { startGuideSite } from './cluster/guide-site.ts'
-import { isInsidePrivateNetwork, rerunInPrivateNetwork } from './cluster/network.ts'
-import { expect } from './harness.ts'
+import { expect } from '../../clients/harness.ts'
+import { retried } from '../../harness/until.ts'
+import { installNode } from './downloads.ts'
+import { startSite } from './site.ts'
 
-const earlier = await buildRelease('fourth')
-if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
+const HOSTS = ['a.test', 'b.test', 'c.test', 'd.test']
 
-const site = await startGuideSite('growing-server', ['a.test', 'b.test', 'c.test', 'd.test'], earlier)
-const bash = (script: string, exitCode = 0) =>
-  site.bash(`export MILENA_PROFILES_FILE=$PWD/prod/admin/profiles.json\n${script}`, exitCode)
+const site = await startSite('growing-server', HOSTS, { earlier: 'fourth' })
+const { fleet, on, asAdmin: bash } = site
 const checkRecord = () => retried(async () => expect(await bash('milena consume orders --until end'), /^hello$/m))
 const GO_BACK = 'milena servers install prod earlier/milena-0.4.0.tgz'
 
 await site.step('a single node is installed, and 0.4 is refused for its properties', async () => {
-  await bash('milena init prod a.test; milena servers install prod release/milena-*.tgz')
+  await site.prepare(...HOSTS)
+  for (const host of HOSTS) await installNode(fleet.get(host))
+  await bash('milena init prod a.test; milena servers install prod release/milena-*.tar.gz')
   await retried(() => bash('milena topics create orders --config milena.encryption.enable=true'))
   await bash('echo hello | milena produce orders')
   expect(await bash(GO_BACK, 1), /lacks properties .*milena.instances.login.required/)
@@ -28,42 +25,44 @@ await site.step('a single node is installed, and 0.4 is refused for its properti
 })
 
 await site.step("no release is installed while the node's data is inside the present one", async () => {
-  await bash("ssh root@a.test 'mkdir /opt/milena/data; ln -s /opt/milena/data /var/lib/linked'")
-  await bash("ssh root@a.test 'echo milena.instances.dir=/var/lib/linked >> /etc/milena/server.properties'")
+  await on('a.test', 'mkdir /opt/milena/data; ln -s /opt/milena/data /var/lib/linked')
+  await on('a.test', 'echo milena.instances.dir=/var/lib/linked >> /etc/milena/server.properties')
   expect(await bash(GO_BACK, 1), /uses \/opt\/milena\/data, which an installation would replace/)
   const undo = 'sed -i /var.lib.linked/d'
-  await bash(`ssh root@a.test ${undo} /etc/milena/server.properties; ${undo} prod/node-1/server.properties`)
+  await on('a.test', `${undo} /etc/milena/server.properties`)
+  await bash(`${undo} prod/node-1/server.properties`)
 })
 
 await site.step('a master key that was rotated on the server comes into the directory', async () => {
   const key = Buffer.alloc(32, 1).toString('base64')
-  await bash(`ssh root@a.test 'sed -i 1i${key} /etc/milena/master.key'; milena servers rotate-key prod --finish`)
+  await on('a.test', `sed -i 1i${key} /etc/milena/master.key`)
+  await bash('milena servers rotate-key prod --finish')
   assert.equal(await bash('cat prod/node-1/master.key'), key)
 })
 
 await site.step('it grows to three nodes, but the new ones do not start while its disk is missing', async () => {
-  await bash("ssh root@a.test 'systemctl stop milena; mv /var/lib/milena /var/lib/unmounted'")
+  await on('a.test', 'systemctl stop milena; mv /var/lib/milena /var/lib/unmounted')
   expect(await bash('milena init prod --add b.test c.test; milena servers apply prod', 1), /node-1 on \S+ has exited/)
   expect(await bash('milena servers apply prod --without 1', 1), /could create a second cluster/)
-  await bash("ssh root@a.test 'rm -r /var/lib/milena; mv /var/lib/unmounted /var/lib/milena'")
+  await on('a.test', 'rm -r /var/lib/milena; mv /var/lib/unmounted /var/lib/milena')
   await bash('milena servers apply prod')
   await retried(() => bash('milena cluster replicate --factor 3'))
   await checkRecord()
 })
 
 await site.step('a dead machine is removed', async () => {
-  await site.servers.destroy('a.test')
+  await fleet.get('a.test').powerOff()
   await bash('milena init prod --add d.test; milena servers apply prod --without 1; milena servers remove prod 1')
   await checkRecord()
 })
 
 await site.step('a new etcd is founded, and 0.4 is refused until the recovery is confirmed', async () => {
-  const onAll = (script: string) => bash(`for name in b c d; do ssh root@$name.test '${script}'; done`)
+  const onAll = (script: string) => Promise.all(HOSTS.slice(1).map((host) => on(host, script)))
   await onAll('systemctl stop etcd; mv /var/lib/etcd/milena /var/lib/etcd/lost')
   expect(await bash('milena servers apply prod --wait 1s', 1), /until etcd has a quorum/)
   await bash('milena servers apply prod --new-etcd')
-  const asNode = 'setpriv --reuid milena --regid milena --clear-groups node /opt/milena/dist/cli/milena.js'
-  await retried(() => bash(`ssh root@b.test ${asNode} metadata recover /etc/milena/server.properties`))
+  const asNode = 'sudo -u milena /opt/milena/bin/milena'
+  await retried(() => on('b.test', `${asNode} metadata recover /etc/milena/server.properties`))
   await onAll('systemctl stop milena')
   await bash('milena servers apply prod')
   await checkRecord()

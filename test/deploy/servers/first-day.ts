@@ -1,0 +1,154 @@
+// A first installation by docs/guides/deploy.md, as a user with sudo on servers that have no Node, and then the
+// mistakes and faults of a first day. A client writes and reads all the time, and must lose nothing.
+
+import assert from 'node:assert/strict'
+import { HOSTS, mq, stepTitle } from '../../clients/cluster/operator.ts'
+import { expect, refuse } from '../../clients/harness.ts'
+import { retried } from '../../harness/until.ts'
+import { USER } from './debian.ts'
+import { ALLOW_LOAD, type Load, startLoad } from './load.ts'
+import { startSite } from './site.ts'
+
+const DENIED = 4
+
+const site = await startSite('first-day', HOSTS)
+const { fleet, bash, follow, on, refused, invocations, step } = site
+let load: Load
+
+const onAll = (script: string) => Promise.all(HOSTS.map((host) => on(host, script)))
+const addProperties = (...lines: string[]) =>
+  bash(`cp -a prod before; printf '%s\\n' '${lines.join("' '")}' | tee -a prod/node-*/server.properties`)
+const undoProperties = () =>
+  bash('for n in 1 2 3; do cp before/node-$n/server.properties prod/node-$n; done; rm -r before')
+
+async function checkServing(): Promise<void> {
+  for (const host of HOSTS) await retried(() => bash(`curl -fsS http://${host}:9644/in-sync`))
+  await load.progress()
+}
+
+/** Runs `act`, and checks that sshd on each server has seen one connection meanwhile, the ordinary user's login. */
+async function withOneLogin(act: () => Promise<unknown>): Promise<void> {
+  const logs = () => onAll('journalctl --sync; journalctl -o cat -u ssh')
+  const before = await logs()
+  await act()
+  for (const [at, log] of (await logs()).entries()) {
+    const added = log.slice(before[at]!.length)
+    assert.deepEqual(added.match(/^Accepted publickey for \w+/gm), [`Accepted publickey for ${USER}`], added)
+    assert.equal(new Set(added.match(/ port \d+/g)).size, 1, added)
+  }
+}
+
+/** Runs `act`, and checks that it has restarted the unit on every server. */
+async function withRestarts(act: () => Promise<unknown>, unit = 'milena'): Promise<void> {
+  const before = await invocations(unit)
+  await act()
+  for (const invocation of await invocations(unit)) assert.ok(!before.includes(invocation), invocation)
+}
+
+await step('the guide installs three servers, with one login for each', async () => {
+  await follow('deploy.md', stepTitle(1))
+  await follow('deploy.md', stepTitle(2))
+  await bash(ALLOW_LOAD)
+  await withOneLogin(() => follow('deploy.md', stepTitle(3)))
+  for (const number of [4, 5]) await follow('deploy.md', stepTitle(number))
+  await site.checkRelease(HOSTS, 'archive')
+  assert.deepEqual(await onAll('for name in node npm xz; do command -v $name || true; done'), ['', '', ''])
+  load = await startLoad(site, HOSTS)
+})
+
+await step("a refused login, a refusal of sudo and an unknown host key are reported in SSH's words", async () => {
+  await refused('status prod --ssh-user root', /root@mq1.example.com: Permission denied \(publickey\)/, DENIED)
+  await on(mq(2), `mv /etc/sudoers.d/${USER} /srv`)
+  await refused('status prod', /sudo: a password is required/, DENIED)
+  await on(mq(2), `mv /srv/${USER} /etc/sudoers.d`)
+  await bash(`ssh-keygen -R ${mq(3)}`)
+  await refused('status prod', /Host key verification failed/, 3)
+  await bash(`mv '${fleet.home}'/.ssh/known_hosts{.old,}`)
+})
+
+await step('writes go on through rolling restarts of the nodes and of etcd', async () => {
+  const countBefore = load.acknowledgedCount()
+  await withRestarts(() => withOneLogin(() => follow('deploy.md', 'Restarting')))
+  assert.ok(load.acknowledgedCount() > countBefore)
+  // The servers share a clock, so their logs show that each node served again before the next one was stopped.
+  const lines = (await onAll('journalctl --sync; journalctl -o short-unix -u milena')).flatMap((log) => log.split('\n'))
+  const events = lines.sort().flatMap((line) => /Stopping(?= milena)|serves(?= 0.0.0.0:9092)/.exec(line)?.[0] ?? [])
+  assert.equal(events.join(' '), `serves serves serves${' Stopping serves'.repeat(3)}`)
+  await withRestarts(() => bash('milena servers restart prod --etcd'), 'etcd')
+  await checkServing()
+})
+
+await step('a value that a node or etcd would refuse stops nothing', async () => {
+  const before = await invocations('milena', 'etcd')
+  await addProperties('log.retention.hours=7d')
+  await refused('apply prod', /log.retention.hours/)
+  await refused('restart prod', /log.retention.hours/)
+  await undoProperties()
+  await bash('echo "snapshot-count: many" >> prod/etcd-3/etcd.yaml')
+  await refused('apply prod', /etcd-3 on \S+ would not start/)
+  await bash('sed -i /snapshot-count/d prod/etcd-3/etcd.yaml')
+  assert.deepEqual(await invocations('milena', 'etcd'), before)
+  for (const held of await onAll('cat /etc/milena/server.properties')) refuse(held, /=7d/)
+})
+
+await step('a port that is in use fails the start, and the node serves with its old properties', async () => {
+  const [, ...others] = await invocations('milena')
+  // No check can find this one, because the port is taken only when the node has stopped.
+  await on(
+    mq(1),
+    `mkdir /run/systemd/system/milena.service.d; cd /run/systemd/system
+    printf '[Socket]\\nListenStream=8081\\n' > taken.socket
+    printf '[Service]\\nExecStopPost=+systemctl start taken.socket\\n' > milena.service.d/taken.conf
+    printf '[Service]\\nExecStart=sleep infinity\\n' > taken.service
+    systemctl daemon-reload`,
+  )
+  await addProperties('milena.registry.listeners=https://:8081')
+  await refused('apply prod', /8081/)
+  await checkServing()
+  refuse(await on(mq(1), 'cat /etc/milena/server.properties'), /8081/)
+  assert.deepEqual((await invocations('milena')).slice(1), others)
+  expect(await bash('cat prod/node-1/server.properties'), /:8081$/m)
+  await on(mq(1), 'rm -r /run/systemd/system/milena.service.d; systemctl daemon-reload; systemctl stop taken.socket')
+  await undoProperties()
+  await bash('milena servers apply prod; milena servers status prod')
+})
+
+await step("a secret in the unit's environment blocks neither a change nor an upgrade", async () => {
+  await onAll(`mkdir -p /etc/systemd/system/milena.service.d; umask 077; echo BUCKET_SECRET=dummy > /etc/bucket.env
+    printf '[Service]\\nEnvironmentFile=/etc/bucket.env\\n' > /etc/systemd/system/milena.service.d/secret.conf
+    systemctl daemon-reload`)
+  await addProperties(
+    'config.providers=env',
+    'config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider',
+    'milena.remote.access.key=dummy',
+    `milena.remote.secret.key=\${env:BUCKET_SECRET}`,
+  )
+  await withRestarts(() => bash('milena servers apply prod'))
+  // An empty gzip member at its end makes the archive another one with the same files.
+  await bash('gzip < /dev/null | tee -a release/milena-*.tar.gz > /dev/null')
+  await withRestarts(() => follow('deploy.md', 'Upgrading'))
+  await undoProperties()
+  await bash('milena servers apply prod')
+  await checkServing()
+})
+
+await step('a server reboots, and all of them lose power', async () => {
+  await fleet.get(mq(1)).reboot()
+  await checkServing()
+  await Promise.all(HOSTS.map((host) => fleet.get(host).powerOff()))
+  await Promise.all(HOSTS.map((host) => fleet.get(host).powerOn()))
+  await checkServing()
+  await bash('milena servers status prod')
+})
+
+await step('a lost machine is replaced by one of the same name', async () => {
+  await fleet.get(mq(2)).powerOff()
+  await fleet.add(mq(2))
+  await site.prepare(mq(2))
+  await bash('milena servers replace prod 2; milena servers status prod')
+  await site.checkRelease(HOSTS, 'archive')
+  await checkServing()
+})
+
+await step('every acknowledged record is there, and the group never went back', () => load.verify())
+await site.end()

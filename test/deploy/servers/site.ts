@@ -1,0 +1,97 @@
+// The setting of a scenario: an operator who has the guide's downloads, and servers. README.md lists the scenarios.
+
+import assert from 'node:assert/strict'
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { isInsidePrivateNetwork, rerunInPrivateNetwork } from '../../clients/cluster/network.ts'
+import { createOperator, stepTitle } from '../../clients/cluster/operator.ts'
+import { expect, Report } from '../../clients/harness.ts'
+import { buildRelease, CURRENT, commandOf } from '../../release/builds.ts'
+import { debianRoot } from './debian.ts'
+import { download } from './downloads.ts'
+import { Fleet } from './fleet.ts'
+
+/** This variable tells the run in the private network where the downloads are. */
+const DOWNLOADS = 'MILENA_TEST_DOWNLOADS'
+const JOURNAL = 'journalctl --no-pager -o short-precise -n 15 -u milena; journalctl --no-pager -n 3 -u etcd'
+
+const versionIn = (manifest: string): string => JSON.parse(manifest).version
+
+export interface SiteOptions {
+  /** This release's command becomes `earlier-milena`, and its npm package is in earlier/. */
+  readonly earlier?: Parameters<typeof buildRelease>[0]
+  readonly tools?: Record<string, readonly string[]>
+}
+
+export type Site = Awaited<ReturnType<typeof startSite>>
+
+/** Runs the calling script again in a private network, and resolves only there. */
+export async function startSite(scenario: string, hosts: readonly string[], options: SiteOptions = {}) {
+  const image = await debianRoot()
+  const earlier = options.earlier === undefined ? null : await buildRelease(options.earlier)
+  if (!isInsidePrivateNetwork()) {
+    const folder = mkdtempSync(join(tmpdir(), 'milena-downloads-'))
+    process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
+    await download(folder, earlier)
+    process.env[DOWNLOADS] = folder
+    process.exit(await rerunInPrivateNetwork())
+  }
+
+  const fleet = await Fleet.create(image)
+  const operator = createOperator(fleet.scratch, {
+    interrupted: [process.execPath, join(import.meta.dirname, 'interrupted.ts'), fleet.scratch, fleet.group],
+    ...(earlier && { 'earlier-milena': [process.execPath, commandOf(earlier)] }),
+    ...options.tools,
+  })
+  cpSync(process.env[DOWNLOADS]!, operator.cwd, { recursive: true })
+  for (const host of hosts) await fleet.add(host)
+  const report = new Report(scenario)
+
+  const on = (host: string, script: string) => fleet.get(host).run(script)
+
+  /** Follows the guide's first step for these servers instead of its three. */
+  async function prepare(...names: string[]): Promise<void> {
+    const edit = (script: string) =>
+      script.replace('for n in 1 2 3', `for host in ${names.join(' ')}`).replace('mq$n.example.com', '$host')
+    await operator.follow('deploy.md', stepTitle(1), edit)
+  }
+
+  async function refused(words: string, reason: RegExp, exitCode = 1): Promise<void> {
+    expect(await operator.bash(`milena servers ${words}`, exitCode), reason)
+  }
+
+  /** The result changes whenever one of these units starts or stops on one of the servers. */
+  async function invocations(...units: string[]): Promise<string[]> {
+    const script = `systemctl show --value -p InvocationID -p ActiveState ${units.join(' ')}`
+    const running = [...fleet.servers.values()].filter(({ isOn }) => isOn)
+    return await Promise.all(running.map((server) => server.run(script)))
+  }
+
+  /** Asks the running nodes, because the files in /opt/milena could be others than they were started with. */
+  async function checkRelease(names: readonly string[], release: 'archive' | 'earlier'): Promise<void> {
+    const [node, checkout] = release === 'archive' ? ['/opt/milena/node', CURRENT] : ['/usr/local', earlier!]
+    const running = 'readlink /proc/$(systemctl show --value -p MainPID milena)/exe'
+    for (const name of names) {
+      assert.equal(await on(name, running), `${node}/bin/node`)
+      const installed = readFileSync(join(fleet.get(name).root, 'opt/milena/package.json'), 'utf8')
+      assert.equal(versionIn(installed), versionIn(readFileSync(join(checkout, 'package.json'), 'utf8')))
+    }
+  }
+
+  async function end(): Promise<never> {
+    for (const [host, server] of fleet.servers) {
+      if (report.failed > 0 && server.isOn) process.stdout.write(`${host}\n${await server.run(JOURNAL)}\n`)
+    }
+    await fleet.end()
+    process.stdout.write(`${scenario}: ${report.passed} passed, ${report.failed} failed\n`)
+    process.exit(report.failed === 0 ? 0 : 1)
+  }
+
+  /** A check on which the later ones build. */
+  async function step(name: string, body: () => Promise<unknown>): Promise<void> {
+    if (!(await report.check(name, async () => void (await body())))) await end()
+  }
+
+  return { ...operator, earlier, fleet, report, on, prepare, refused, invocations, checkRelease, step, end }
+}
