@@ -93,7 +93,7 @@ final class Relay {
             .build();
     }
 
-    private static final class Control implements MapFunction<String, String>, CheckpointedFunction, CheckpointListener {
+    private static class Control implements MapFunction<String, String>, CheckpointedFunction, CheckpointListener {
         private boolean isHaltRequested;
         private long haltingCheckpoint = Long.MAX_VALUE;
 
