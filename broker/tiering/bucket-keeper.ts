@@ -53,7 +53,7 @@ interface Term {
 export class BucketKeeper {
   /** Why the last round has failed or left partitions out; null if it has not, or if another node is the keeper. */
   problem: string | null = null
-  /** As `problem`, but null if the round has only left out partitions that are not served. */
+  /** As `problem`, but null if the round has only left out partitions that are not served, or was cut short. */
   failure: string | null = null
   /** The partitions that the last cut has missed, each with the reason. `problem` names none. */
   lacking: readonly string[] = []
@@ -224,7 +224,7 @@ export class BucketKeeper {
     } catch (error) {
       requests?.reject(error)
       this.problem = messageOf(error)
-      this.failure = this.problem
+      this.failure = error instanceof Deposed ? null : this.problem
       this.isMarkerLost ||= error instanceof MarkerLost
       throw error
     }
@@ -380,4 +380,7 @@ export class BucketKeeper {
   }
 }
 
-const deposed = () => new NotOwner('another node of the cluster keeps the bucket now')
+/** The bucket is not at fault, and this node may be the keeper again before its next round. */
+class Deposed extends NotOwner {}
+
+const deposed = () => new Deposed('another node of the cluster keeps the bucket now')
