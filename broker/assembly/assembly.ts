@@ -15,13 +15,11 @@ import { usesEtcd } from '../config/etcd.ts'
 import type { Properties } from '../config/properties.ts'
 import { unusableSettings } from '../config/unusable-settings.ts'
 import { ControlPlane, chooseBackend } from '../controller/backends/control-plane.ts'
-import { restoreProgress } from '../metadata/restore-progress.ts'
 import { serveNodeReports } from '../metrics/node-report.ts'
 import { checkHosts, type OpenListener } from '../network/listeners.ts'
 import { refuseUnmounted } from '../replication/log-dirs/known-dirs.ts'
 import { hasClusterId } from '../replication/log-dirs/open-log-dirs.ts'
 import { NO_AUDIT } from '../security/audit/audit.ts'
-import type { Restored } from '../tiering/restore/restore.ts'
 import { type BoundPorts, createControlServices, takePorts } from './control.ts'
 import { planCores, prepareCores } from './cores/on-demand.ts'
 import { holdWhileAlone } from './lone-start.ts'
@@ -36,6 +34,7 @@ import {
   watchClock,
 } from './replication.ts'
 import { readResources } from './resources.ts'
+import { pauseForRestorer, RestoreTurns } from './restore-turns.ts'
 import { createServices } from './services.ts'
 import {
   authorizeClosedQueues,
@@ -69,6 +68,7 @@ import {
   restoreState,
   restoresState,
   startTiering,
+  writesRestore,
 } from './tiering.ts'
 
 /** What `Broker` exposes about a started broker. */
@@ -94,8 +94,27 @@ export async function assemble(
   properties: Properties,
   shutdownHooks: ShutdownHook[],
   signal?: AbortSignal,
-  restored: Restored | null = null,
 ): Promise<BrokerFacts> {
+  const turns = new RestoreTurns()
+  for (;;) {
+    turns.isDisplaced = false
+    const facts = await startParts(machine, properties, shutdownHooks, signal, turns).catch((error: unknown) => {
+      if (!turns.isDisplaced || signal?.aborted) throw error
+      return null
+    })
+    if (facts !== null) return facts
+    await shutDown(machine, shutdownHooks)
+  }
+}
+
+/** Resolves to null if a restore needs the parts to be stopped and started again. */
+async function startParts(
+  machine: Host,
+  properties: Properties,
+  shutdownHooks: ShutdownHook[],
+  signal: AbortSignal | undefined,
+  turns: RestoreTurns,
+): Promise<BrokerFacts | null> {
   const { layout, node, applyResources } = await readSettings(machine, properties, shutdownHooks, { signal })
   const { http, httpListeners } = await openHttp(node)
   await checkHosts(machine.network, node.listeners)
@@ -112,6 +131,7 @@ export async function assemble(
   const controlServices = createControlServices(node, storage, ports, control, audit ?? NO_AUDIT)
   const replication = createReplicas(node, storage, control, events)
   await control.loadMetadata()
+  const failure = Promise.race([control.failure, turns.watch(node, storage, control)])
   await node.tls?.watch()
   await node.sasl?.applyDynamicSettings()
   ports.controller?.serve(new Dispatch(controlServices, controllerHandlers))
@@ -121,12 +141,19 @@ export async function assemble(
     return asController(node, storage, ports, control)
   }
   refuseDuringRestore(node, control)
+  const isRestoring = writesRestore(node, control)
+  const controller = isRestoring ? await turns.ownTurn(node, control) : null
+  if (isRestoring && controller === null) {
+    await shutDown(machine, shutdownHooks)
+    await pauseForRestorer(node)
+    return null
+  }
   holdWhileAlone(node, control, replication.calls)
   await register(storage, control, replication)
+  if (controller !== null && !(await turns.standAlone(node, control, controller))) return null
   if (restoresState(node, control)) {
-    const state = await restoreState(node, storage, control, replication)
-    await shutDown(machine, shutdownHooks)
-    return await assemble(machine, properties, shutdownHooks, signal, state)
+    turns.restored = await restoreState(node, storage, control, replication)
+    return null
   }
   const catalogAndKeys = createCatalog(node, storage, control, replication)
   const tiering = await startTiering(node, storage, control, replication, catalogAndKeys)
@@ -141,16 +168,16 @@ export async function assemble(
   if (audit !== null) node.shutdownHooks.push(audit.ship({ ...services, createTopics: replication.createTopics }))
   serveNodeReports(services)
   authorizeClosedQueues(node, services)
-  const isRestoring = restoreProgress(control.metadata.image) !== null
   if (!isRestoring) serve(node, ports, control, services)
   await clockWatch.check()
   const health = watchHealth(node, storage, control, services)
   await control.unfence()
   handOverAtStop(node, control, replication, health)
   if (isRestoring) {
-    await restoreGroups(node, storage, control, { services, localClient }, restored)
+    await restoreGroups(node, storage, control, { services, localClient }, turns.restored)
     serve(node, ports, control, services)
   }
+  if (!(await turns.awaitCopies(node, control))) return null
   tiering?.keepBucket(services, localClient.as(BROKER), node.masterKey)
   // A rehearsal must not reach the sources of the live cluster's mirrors.
   if (!node.config.get('milena.remote.read.only')) startMirrors(node, services, localClient)
@@ -201,7 +228,7 @@ export async function assemble(
     logDirs,
     services,
     localClient,
-    failure: control.failure,
+    failure,
   }
 }
 

@@ -89,9 +89,9 @@ function wasRestored({ topics, configs, nextProducerId }: MetadataImage): boolea
   return [...topics.values()].some(({ name }) => topicNotes(configs, name).isRestored)
 }
 
-/** Runs before the registration, because a restore cannot go on once a second node has registered. */
-export function refuseDuringRestore({ config, nodeId }: NodeSetup, { metadata, activeController }: ControlPlane): void {
-  const { image } = metadata
+/** Runs before the registration, because a restore cannot begin once a second node has registered. */
+export function refuseDuringRestore({ config, nodeId }: NodeSetup, control: ControlPlane): void {
+  const { image } = control.metadata
   if (isRehearsal(image.configs) && !config.get('milena.remote.read.only')) {
     throw new RestoreError(
       'this data is that of a rehearsal: set milena.remote.read.only=true, or use empty directories',
@@ -100,11 +100,16 @@ export function refuseDuringRestore({ config, nodeId }: NodeSetup, { metadata, a
   if (!isRehearsal(image.configs) && config.get('milena.remote.read.only') && image.topics.size > 0) {
     throw new RestoreError('milena.remote.read.only needs empty directories, and no cluster to join')
   }
-  if (restoreProgress(image) === null && !(wantsRestore(config) && image.topics.size === 0)) return
-  const isAlone = [...image.brokers.values()].every(({ id }) => id === nodeId)
-  if (isAlone && (image.brokers.size > 0 || activeController() !== null)) return
+  if (restoreProgress(image) !== null || !wantsRestore(config) || image.topics.size > 0) return
+  // On etcd, a registered node that was running would be the controller.
+  const isAlone = control.etcd !== undefined || [...image.brokers.values()].every(({ id }) => id === nodeId)
+  if (isAlone && control.activeController() !== null) return
   throw new RestoreError('another node has started first; if it restores the cluster, start this one when it is ready')
 }
+
+/** Whether a restore is to begin, or has yet to write a part of the state. */
+export const writesRestore = ({ config }: NodeSetup, { metadata: { image } }: ControlPlane): boolean =>
+  restoreProgress(image) !== null || (wantsRestore(config) && image.topics.size === 0)
 
 /** Whether this start is to restore the metadata and the catalog. A cluster that has topics is never overwritten. */
 export function restoresState({ host, config }: NodeSetup, { metadata: { image } }: ControlPlane): boolean {
@@ -122,6 +127,8 @@ export async function restoreState(node: NodeSetup, storage: LogStorage, control
   shutdownHooks.push(() => catalog.close())
   parts.replicas.tiers = { admits: ({ topic }) => topic === CATALOG_TOPIC, onReconfigured() {}, forget() {} }
   await startReplicas(storage, control, parts)
+  // The bucket has all that a missing log has held.
+  parts.replicas.acceptLosses(parts.replicas.placement.missing.all)
   await control.unfence()
   return await restoring(node, storage, control, catalog, (restore) => restore.writeState(parts.replicas))
 }
@@ -148,8 +155,8 @@ async function restoring<Result>(
   step: (restore: Restore) => Promise<Result>,
 ): Promise<Result> {
   const controller = activeController()
-  if (controller === null || metadata.image.brokers.size > 1 || !config.get('remote.log.storage.system.enable')) {
-    throw new RestoreError('a restore needs one node alone, which is the controller and has tiered storage')
+  if (controller === null || !config.get('remote.log.storage.system.enable')) {
+    throw new RestoreError('a restore needs a node that is the controller and has tiered storage')
   }
   const { Restore } = await loadTiering()
   const host = hostOf('tiering')

@@ -47,7 +47,7 @@ import { assignReplicasToDirs } from './directories.ts'
 import { Draft, Interrupted } from './draft.ts'
 import { electLeaders, electMissingLeaders, electPreferredLeaders } from './elections.ts'
 import { updateFeatures } from './features.ts'
-import { changeFill, createFilledTopic, endingRestores } from './filled-topics.ts'
+import { changeFill, createFilledTopic, endingRestores, takeOverRestore } from './filled-topics.ts'
 import { HandOverWait } from './hand-overs.ts'
 import { type AppliedMetadata, loadLog } from './log-load.ts'
 import { changeLinks } from './mirrored-topics.ts'
@@ -237,6 +237,11 @@ export class Controller {
   /** For a restore from the bucket, whose records a controller has validated before. @throws {NotCommitted} */
   appendRestored(records: readonly MetadataRecord[]): Promise<void> {
     return this.#run(() => ({ records: [...records], response: undefined, divisible: true }))
+  }
+
+  /** @throws {NotCommitted} */
+  takeOverRestore(brokerId: number): Promise<boolean> {
+    return this.#run((state) => takeOverRestore(state, brokerId))
   }
 
   /** A broker fetches the metadata log from `offset`, and so has all records below it. */

@@ -6,6 +6,7 @@ import { apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { type Fill, NOTES, parseNotes } from '../../protocol/controller-notes.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { topicNotes } from '../metadata/controller-notes.ts'
 import { RESTORE_FEATURE, supports } from '../metadata/features.ts'
 import { type MetadataImage, RESOURCE, type TopicImage } from '../metadata/image.ts'
@@ -19,13 +20,23 @@ import {
   isUnfinished,
   keeperEpochOf,
   type NewFill,
+  RESTORING,
+  restoreProgress,
+  stateOnOneNode,
   UNCONFIRMED,
   unfinishedTopics,
 } from '../metadata/restore-progress.ts'
 import { NotesEdit } from './balance/notes-edit.ts'
 import { countUsableNodes, hasLostOnlyCopy, isRefillable } from './balance/restored-replicas.ts'
-import { type ControllerState, type Decision, isActive, NO_ERROR, recordMaker } from './decision.ts'
-import { RECOVERED, recordsFor } from './partition-change.ts'
+import {
+  type ControllerState,
+  type Decision,
+  isActive,
+  isInOnlineDirectory,
+  NO_ERROR,
+  recordMaker,
+} from './decision.ts'
+import { type PartitionRef, partitionsOf, RECOVERED, recordsFor } from './partition-change.ts'
 import { directoryFor, newPartition } from './placement.ts'
 import { createTopics, refusal } from './topics.ts'
 
@@ -111,7 +122,35 @@ function recordsOf(state: ControllerState, change: FillChange): MetadataRecord[]
   if (fill === undefined || !holders.every(([, id]) => isActive(image.brokers.get(id)))) return notes.records()
   if (isPlaced) notes.set(RESOURCE.topic, topic.name, { fill: { ...fill, isPlaced } })
   if (filledAt === epochSumOf(topic)) notes.set(RESOURCE.topic, topic.name, { fill: undefined })
-  return [...holders.flatMap(([index, brokerId]) => handOver(image, topic, index, brokerId)), ...notes.records()]
+  const moves = holders
+    .filter(([index, id]) => topic.partitions[index]!.leader !== id && fillOf(image.configs, topic.name, index))
+    .flatMap(([index, id]) => handOver(image, notes, { topic, index, partition: topic.partitions[index]! }, id))
+  return [...moves, ...notes.records()]
+}
+
+/**
+ * Gives the broker all partitions of a restore that is on one node, and sets the restore back to its first step. The
+ * response is false if the broker has them already, or if the state has got its second copy.
+ */
+export function takeOverRestore({ image }: ControllerState, brokerId: number): Decision<boolean> {
+  const point = restoreProgress(image)?.key ?? stateOnOneNode(image)?.point
+  const broker = image.brokers.get(brokerId)
+  if (point === undefined || broker === undefined) return { records: [], response: false }
+  const due = [...partitionsOf(image)].filter(({ topic, partition }) => {
+    if (partition.replicas.length > 1) return topicNotes(image.configs, topic.name).isRestored
+    return partition.replicas[0] !== brokerId || !isInOnlineDirectory(broker, partition)
+  })
+  if (due.length === 0) return { records: [], response: false }
+  const notes = new NotesEdit(image)
+  const step = { resourceType: RESOURCE.broker, resourceName: '', name: RESTORING, value: `state:${point}` }
+  // A controller that has served ends at the new step, so it writes one batch. The catalog says who moves the rest.
+  const now = restoreProgress(image) === null ? due.filter(({ topic }) => topic.name === CATALOG_TOPIC) : due
+  const moves = now.flatMap((ref) => handOver(image, notes, ref, brokerId))
+  return {
+    records: [recordMaker(image)('ConfigRecord', step), ...moves, ...notes.records()],
+    response: true,
+    divisible: true,
+  }
 }
 
 function fillWithLost(state: ControllerState, topic: TopicImage, lost: readonly number[]): Fill | undefined {
@@ -123,9 +162,14 @@ function fillWithLost(state: ControllerState, topic: TopicImage, lost: readonly 
 }
 
 /** Nothing has to be copied, because the partition has committed nothing that the restore point lacks. */
-function handOver(image: MetadataImage, topic: TopicImage, index: number, brokerId: number): MetadataRecord[] {
-  const partition = topic.partitions[index]!
-  if (partition.leader === brokerId || !fillOf(image.configs, topic.name, index)) return []
+function handOver(image: MetadataImage, notes: NotesEdit, ref: PartitionRef, brokerId: number): MetadataRecord[] {
+  const { topic, index, partition } = ref
+  const broker = image.brokers.get(brokerId)!
+  const kept = isInOnlineDirectory(broker, partition)
+    ? partition.directories[partition.replicas.indexOf(brokerId)]
+    : undefined
+  // The balancer would take the end of its move for a user's cancellation, and pause.
+  notes.setMove(topic.name, index, null)
   const next = {
     ...partition,
     replicas: [brokerId],
@@ -134,12 +178,10 @@ function handOver(image: MetadataImage, topic: TopicImage, index: number, broker
     removingReplicas: [],
     eligibleLeaderReplicas: [],
     lastKnownElr: [],
-    directories: [
-      partition.directories[partition.replicas.indexOf(brokerId)] ?? directoryFor(image.brokers.get(brokerId)),
-    ],
+    directories: [kept ?? directoryFor(broker)],
     leader: brokerId,
     leaderEpoch: partition.leaderEpoch + 1,
     leaderRecoveryState: RECOVERED,
   }
-  return recordsFor(image, { topic, index, partition }, next)
+  return recordsFor(image, ref, next)
 }

@@ -7,7 +7,7 @@ import type { Fill, Notes } from '../../protocol/controller-notes.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { notesIn, topicNotes } from './controller-notes.ts'
 import { delayTargetOf } from './derived-topics.ts'
-import { type ConfigsImage, type MetadataImage, RESOURCE, type TopicImage } from './image.ts'
+import { type ConfigsImage, type MetadataImage, type PartitionImage, RESOURCE, type TopicImage } from './image.ts'
 
 export const RESTORING = 'milena.remote.restoring'
 /**
@@ -63,7 +63,10 @@ export class RestoreError extends Error {
   override readonly name = 'RestoreError'
 }
 
-/** null unless a restore is under way. `key` names its snapshot. */
+/**
+ * null unless a restore is writing the state. `key` is that of its snapshot. If the restore begins again after the
+ * cluster has served, the point's id stands in its place.
+ */
 export function restoreProgress({ configs }: MetadataImage): { step: RestoreStep; key: string } | null {
   const [, step, key] = /^(state|groups):(.+)$/.exec(configs.of(RESOURCE.broker, '').get(RESTORING) ?? '') ?? []
   return key === undefined ? null : { step: step === 'state' ? 'state' : 'groups', key }
@@ -123,6 +126,32 @@ export function topicsToSave({ configs, topics }: MetadataImage): TopicImage[] {
   const isComingBack = ({ fill }: Notes) => fill?.sourceId !== undefined && fill.indexes === undefined
   return [...topics.values()].filter(({ name }) => !isComingBack(topicNotes(configs, name)))
 }
+
+const stateTopics = new WeakMap<ConfigsImage, readonly [topic: string, notes: Notes][]>()
+
+/**
+ * A restore that expects further nodes has written the state, which is its internal topics and the schemas, and some of
+ * that is still on one broker alone. Until this is null, no partition commits a client's write, and only the state is
+ * copied. So the restore can begin again on any node (assembly/restore-turns.ts).
+ */
+export function stateOnOneNode(image: MetadataImage): { brokerId: number; point: string } | null {
+  const { configs, topics } = image
+  if (!stateTopics.has(configs)) {
+    const applies = unconfirmedRestore(configs) !== null && restoreProgress(image) === null
+    stateTopics.set(configs, applies ? unfinishedTopics(configs).filter(([, { refill }]) => refill?.isState) : [])
+  }
+  for (const [name, { refill }] of stateTopics.get(configs)!) {
+    for (const partition of topics.byName(name)?.partitions ?? []) {
+      const [brokerId, second] = settledReplicas(partition)
+      if (brokerId !== undefined && second === undefined) return { brokerId, point: refill!.point }
+    }
+  }
+  return null
+}
+
+/** The replicas that are not being added. */
+export const settledReplicas = ({ replicas, addingReplicas }: PartitionImage): number[] =>
+  replicas.filter((id) => !addingReplicas.includes(id))
 
 export const isUnfinished = ({ fill, refill, isUnconfirmed }: Notes): boolean =>
   fill !== undefined || refill !== undefined || isUnconfirmed === true

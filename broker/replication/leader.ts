@@ -101,8 +101,8 @@ export class Leader implements LogListener, IsrProposer {
   }
 
   get #awaitsRestoredReplicas(): boolean {
-    const { log, broker, topic } = this.#replica
-    return log.config.minInsyncReplicas > 1 && broker.awaitsRestoredReplicas(topic, this.#isr.members)
+    const { broker, topic } = this.#replica
+    return broker.awaitsRestoredReplicas(topic, this.#isr.members)
   }
 
   /**

@@ -4,16 +4,15 @@
 import type { Host, Timer } from '../../host/host.ts'
 import { type Coroutine, cancellable, runBlocking, TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { every } from '../../host/scheduling/every.ts'
-import { countNodes } from '../../protocol/broker-ids.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import { restoredMinimum } from '../controller/balance/restored-replicas.ts'
+import { awaitsReplicas } from '../controller/balance/restored-replicas.ts'
 import { hasEnoughHealthy, hasFault } from '../metadata/broker-health.ts'
 import type { MetadataDelta } from '../metadata/delta.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/image.ts'
-import { isBeingRestored, isUnconfirmed } from '../metadata/restore-progress.ts'
+import { isUnconfirmed, stateOnOneNode } from '../metadata/restore-progress.ts'
 import { ReplicationThrottle } from '../network/quotas/replication-throttle.ts'
 import { ActivePartitions } from './active-partitions.ts'
 import { CommitRules } from './commit-rules.ts'
@@ -115,7 +114,7 @@ export class ReplicaManager {
         return hasFault(broker) && hasEnoughHealthy(metadata.image, isr, minInsyncReplicas) ? null : broker.epoch
       },
       awaitsRestoredReplicas: (topic, isr) =>
-        isBeingRestored(metadata.image.configs, topic) && countNodes(isr) < restoredMinimum(state(), topic),
+        isUnconfirmed(metadata.image.configs) && awaitsReplicas(state(), topic, isr),
       isUploaded: options.isUploaded,
       describeLeader: options.describeLeader,
       earlierProducersAt: options.earlierProducersAt,
@@ -233,8 +232,9 @@ export class ReplicaManager {
     }
     this.#image = image
     this.fetchers.onBrokersChanged(delta.changedBrokers)
-    // With fewer nodes, a restored partition may have enough replicas, and its high watermark goes on.
-    if (delta.changedBrokers.size > 0 && isUnconfirmed(image.configs)) this.refreshConfigs(null)
+    // A high watermark that a restore has held may go on with fewer nodes, or once the state has a second copy.
+    const isReleased = stateOnOneNode(delta.from) !== null && stateOnOneNode(image) === null
+    if (isReleased || (delta.changedBrokers.size > 0 && isUnconfirmed(image.configs))) this.refreshConfigs(null)
     const isCreating = this.#toCreate.size > 0
     let createdCount = 0
     for (const [topicId, indexes] of delta.changedPartitions) {

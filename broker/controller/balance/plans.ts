@@ -8,7 +8,13 @@ import type { MoveReason } from '../../../protocol/controller-notes.ts'
 import { automaticMoves, topicNotes } from '../../metadata/controller-notes.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/image.ts'
-import { fillOf, isBeingRestored, isUnconfirmed } from '../../metadata/restore-progress.ts'
+import {
+  fillOf,
+  isBeingRestored,
+  isUnconfirmed,
+  restoreProgress,
+  stateOnOneNode,
+} from '../../metadata/restore-progress.ts'
 import { type ClusterState, NO_LEADER, partitionsOf } from '../partition-change.ts'
 import { failedDirectoryOf, finalReplicas, isReassigning, sameMembers } from './assignments.ts'
 import { shortTopics } from './growth.ts'
@@ -51,6 +57,9 @@ export function isMovable(
   const partition = image.topics.partition(topic, index)
   if (partition === undefined || partition.leader === NO_LEADER) return false
   if (fillOf(image.configs, topic, index) !== undefined) return false
+  if (restoreProgress(image) !== null) return false
+  const isStateCopy = reason === 'growth' && topicNotes(image.configs, topic).refill?.isState
+  if (!isStateCopy && stateOnOneNode(image) !== null) return false
   const isAutomatic = topicNotes(image.configs, topic).moves?.[index] !== undefined
   if (isReassigning(partition) || isAutomatic) return reason === 'rebuild' && (isAutomatic || isStuck(image, partition))
   return reason !== 'balance' || partition.isr.length === partition.replicas.length

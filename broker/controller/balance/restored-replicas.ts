@@ -5,15 +5,23 @@
 // The rule reads only the metadata, and therefore holds from the moment at which another node registers. It ends with
 // the confirmation, so that a node which is added much later stops no writes.
 //
-// While a topic has the note `refill`, the rule holds even without another node, and its partitions get their second
-// replica in a move of its own. So a partition with one replica has committed nothing since the restore point, and can
-// be downloaded again if that replica is lost.
+// While a topic has the note `refill`, the minimum is at least two, even without another node, and its partitions get
+// their second replica in a move of its own. So a partition with one replica has committed nothing since the restore
+// point, and can be restored again if that replica is lost. The internal topics cannot be restored one by one, so no
+// partition commits until all of them have a second replica (`stateOnOneNode`).
 
 import { countNodes } from '../../../protocol/broker-ids.ts'
+import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { brokerNotes, topicNotes } from '../../metadata/controller-notes.ts'
 import { isMilena, supports } from '../../metadata/features.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts'
-import { isBeingRestored, isUnconfirmed } from '../../metadata/restore-progress.ts'
+import {
+  isBeingRestored,
+  isUnconfirmed,
+  restoreProgress,
+  settledReplicas,
+  stateOnOneNode,
+} from '../../metadata/restore-progress.ts'
 import { type ClusterState, NO_LEADER } from '../partition-change.ts'
 import { takesReplicas } from '../placement.ts'
 import { wantedReplication } from './growth.ts'
@@ -34,22 +42,32 @@ export function restoredFactor(state: ClusterState, topic: string): number {
   return hasChosenReplicas ? 0 : Math.min(restoredReplicas, wantedReplication(state, topic)?.replicas ?? 0)
 }
 
-/** On how many nodes a write with acks=all must be; 0 unless the topic is being restored. */
-export function restoredMinimum(state: ClusterState, topic: string): number {
+/** For how many replicas of each partition the restore waits; 0 unless the topic is being restored. */
+export function awaitedCount(state: ClusterState, topic: string): number {
   const factor = restoredFactor(state, topic)
-  if (factor === 0) return 0
-  const nodeCount = Math.max(countUsableNodes(state.image), topicNotes(state.image.configs, topic).refill ? 2 : 0)
-  return Math.min(factor, state.config.logConfigFor(topic).minInsyncReplicas, nodeCount)
+  if (factor === 0 || restoreProgress(state.image) !== null) return 0
+  const minimum = Math.min(state.config.logConfigFor(topic).minInsyncReplicas, countUsableNodes(state.image))
+  return Math.min(factor, Math.max(minimum, topicNotes(state.image.configs, topic).refill ? 2 : 0))
 }
 
-/** The replicas that are not being added. */
-export const settledReplicas = ({ replicas, addingReplicas }: PartitionImage): number[] =>
-  replicas.filter((id) => !addingReplicas.includes(id))
+/**
+ * On how many nodes a write with acks=all must be. The first node needs the catalog to keep the bucket and to lead
+ * tiered partitions, so the catalog commits on one node, and itself refuses all other entries meanwhile.
+ */
+export const restoredMinimum = (state: ClusterState, topic: string): number =>
+  topic === CATALOG_TOPIC && stateOnOneNode(state.image) !== null ? 0 : awaitedCount(state, topic)
+
+/** Whether a restore keeps a partition with these replicas from committing. */
+export function awaitsReplicas(state: ClusterState, topic: string, replicas: readonly number[]): boolean {
+  if (topic !== CATALOG_TOPIC && stateOnOneNode(state.image) !== null) return true
+  const minimum = restoredMinimum(state, topic)
+  return minimum > 1 && countNodes(replicas) < minimum
+}
 
 /** Whether the note `refill` keeps the topic from committing on one disk. */
 export function isRefillable(state: ClusterState, topic: string): boolean {
   const { brokers, configs } = state.image
-  if (topicNotes(configs, topic).refill === undefined || restoredMinimum(state, topic) < 2) return false
+  if (topicNotes(configs, topic).refill === undefined || restoredFactor(state, topic) < 2) return false
   return [...brokers.values()].every((broker) => supports(broker, 'refills'))
 }
 
@@ -64,13 +82,10 @@ export function hasLostOnlyCopy(partition: PartitionImage): boolean {
  * replica that is being added is not enough, because its leader would commit without it after the confirmation.
  */
 export function partitionsAwaitingReplicas(state: ClusterState, { name, partitions }: TopicImage): PartitionImage[] {
-  const minimum = restoredMinimum(state, name)
+  const minimum = awaitedCount(state, name)
   if (minimum <= 1) return []
   return partitions.filter((partition) => countNodes(settledReplicas(partition)) < minimum)
 }
-
-export const awaitsReplicas = (state: ClusterState, topic: string, partition: PartitionImage): boolean =>
-  countNodes(settledReplicas(partition)) < restoredMinimum(state, topic)
 
 /** The topics being restored whose records are downloaded. */
 export function downloadedTopics({ configs, topics }: MetadataImage): TopicImage[] {

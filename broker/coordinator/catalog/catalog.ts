@@ -20,11 +20,12 @@ import { isMilena } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import { catalogConfigs } from '../../metadata/reserved-topic-configs.ts'
+import { stateOnOneNode } from '../../metadata/restore-progress.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
 import { type CreateTopics, InternalTopic, type InternalTopicConfig } from '../runtime/internal-topic.ts'
 import { ReadCatalog, WriteCatalog } from './calls.ts'
-import { ANY_REVISION, CatalogUnavailable, type Change, type Entry, type Kind } from './entries.ts'
+import { ANY_REVISION, CatalogUnavailable, type Change, type Entry, isOfBucket, type Kind } from './entries.ts'
 import { CatalogFollower } from './follower.ts'
 import { encodeWrite, MAX_WRITE_SIZE } from './format.ts'
 import { CatalogLeader } from './leader.ts'
@@ -182,6 +183,10 @@ export class Catalog {
     const deadline = host.clock.monotonic() + timeoutMs
     const retry = this.#retries(timeoutMs)
     for (;;) {
+      if (stateOnOneNode(this.#options.metadata.image) !== null && !changes.every(({ kind }) => isOfBucket(kind))) {
+        await retry('the restore waits for a second node')
+        continue
+      }
       if (!this.exists) void this.#topic.create()
       const leftMs = Math.max(1, Math.ceil(deadline - host.clock.monotonic()))
       const request = { writeId, timeoutMs: leftMs, conditions, batch }

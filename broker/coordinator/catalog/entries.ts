@@ -12,6 +12,18 @@ export function catalogKind<Value>(name: string): Kind<Value> {
   return { name }
 }
 
+const BUCKET_KINDS = [
+  'tiered-bucket',
+  'tiered-partition',
+  'backup-copy',
+  'backup-check',
+  'instance-backup',
+  'restore-gaps',
+]
+
+/** Such entries only describe the bucket, so a restore that begins again can do without their latest changes. */
+export const isOfBucket = (kind: string): boolean => BUCKET_KINDS.includes(kind)
+
 export interface Entry<Value> {
   readonly key: string
   /** Shared by all readers, who must not modify it. */

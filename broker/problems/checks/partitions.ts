@@ -4,7 +4,7 @@
 import { brokersText } from '../../../protocol/problem-entries.ts'
 import { awaitsReplicas } from '../../controller/balance/restored-replicas.ts'
 import type { TopicImage } from '../../metadata/image.ts'
-import { fillOf, isUnconfirmed } from '../../metadata/restore-progress.ts'
+import { fillOf, isUnconfirmed, settledReplicas } from '../../metadata/restore-progress.ts'
 import type { Wait } from '../../replication/election.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { withBackupAdvice } from '../backup-advice.ts'
@@ -175,7 +175,7 @@ function* faultsOf(
   const partition = local.partitionById(topic.id, index)
   if (partition?.leader) {
     // A restore has conditions of its own for its download and its copying.
-    const isRestoring = () => awaitsReplicas({ image, config }, topic.name, topic.partitions[index]!)
+    const isRestoring = () => awaitsReplicas({ image, config }, topic.name, settledReplicas(topic.partitions[index]!))
     if (partition.leader.isBelowMinIsr && !isRestoring()) yield { name: 'below_min_isr' }
     return
   }

@@ -9,7 +9,7 @@
 // when the partitions also have enough replicas (replica-progress.ts). One that loses its only copy before that gets
 // the note `fill` again (refills.ts).
 
-import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
+import { alterConfigs } from '../../../client/admin/configs.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../host/scheduling/in-windows.ts'
@@ -149,8 +149,10 @@ export class FillCoordinator {
     }
   }
 
-  #send({ id: topicId, name }: TopicImage, change: Omit<FillChange, 'topicId'>): Promise<void> {
-    return alterConfigs(this.#client, topicResource(name), { [CHANGE_FILL]: JSON.stringify({ topicId, ...change }) })
+  /** The request names the cluster, because not even a broker may alter the configs of a reserved topic. */
+  #send({ id: topicId }: TopicImage, change: Omit<FillChange, 'topicId'>): Promise<void> {
+    const value = JSON.stringify({ topicId, ...change })
+    return alterConfigs(this.#client, { type: 'broker', name: '' }, { [CHANGE_FILL]: value })
   }
 
   async #catchUp(): Promise<void> {

@@ -1,15 +1,16 @@
 // Decides which restored partitions are downloaded again, and when a topic no longer needs its note `refill`. The rule
 // that makes a second download safe is in controller/balance/restored-replicas.ts.
 
-import {
-  countUsableNodes,
-  hasLostOnlyCopy,
-  isRefillable,
-  settledReplicas,
-} from '../../controller/balance/restored-replicas.ts'
+import { countUsableNodes, hasLostOnlyCopy, isRefillable } from '../../controller/balance/restored-replicas.ts'
 import type { ClusterState } from '../../controller/partition-change.ts'
 import type { MetadataImage, TopicImage } from '../../metadata/image.ts'
-import { type FillChange, fillOf, unfinishedTopics } from '../../metadata/restore-progress.ts'
+import {
+  type FillChange,
+  fillOf,
+  settledReplicas,
+  stateOnOneNode,
+  unfinishedTopics,
+} from '../../metadata/restore-progress.ts'
 
 type Change = Pick<FillChange, 'lost' | 'endsRefills'>
 
@@ -33,6 +34,8 @@ function changeOf(state: ClusterState, { name, partitions }: TopicImage, staysAl
   const { configs } = state.image
   if (!isRefillable(state, name)) return { endsRefills: true }
   const lost = [...partitions.keys()].filter((index) => hasLostOnlyCopy(partitions[index]!))
+  // A node that starts takes the whole restore over (assembly/restore-turns.ts).
+  if (lost.length > 0 && stateOnOneNode(state.image) !== null) return null
   const unnoted = lost.filter((index) => fillOf(configs, name, index) === undefined)
   if (unnoted.length > 0) return { lost: unnoted }
   const hasSingleCopies = partitions.some((partition) => settledReplicas(partition).length === 1)

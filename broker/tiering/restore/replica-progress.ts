@@ -5,11 +5,11 @@ import type { RestoreProgress } from '../../../protocol/backups.ts'
 import { countNodes } from '../../../protocol/broker-ids.ts'
 import { eligibleBrokers, isReassigning } from '../../controller/balance/assignments.ts'
 import {
+  awaitedCount,
   countUsableNodes,
   downloadedTopics,
   partitionsAwaitingReplicas,
   restoredFactor,
-  restoredMinimum,
 } from '../../controller/balance/restored-replicas.ts'
 import { type ClusterState, NO_LEADER } from '../../controller/partition-change.ts'
 import { holderOf } from './fill-survey.ts'
@@ -26,7 +26,7 @@ export function topicsAwaitingReplicas(state: ClusterState, only: string | null 
     const offline = partitions.find(({ leader }) => leader === NO_LEADER)
     if (offline !== undefined)
       return `${name}-${all.indexOf(offline)} waits for broker ${offline.isr[0] ?? holderOf(offline)}`
-    const minimum = restoredMinimum(state, name)
+    const minimum = awaitedCount(state, name)
     if (fitCount < minimum) return `${name} needs replicas on ${minimum} nodes, but only ${fitCount} can take them`
     return isCopying
       ? null

@@ -4,9 +4,10 @@
 //   (nothing that reads the catalog)    ─▶ take the bucket over ─▶ write the catalog ─▶ download the other records
 //   second start                        write the groups' positions ─▶ open the listeners
 //
-// The cluster config RESTORING says how far it has come. Each step can be repeated, so a restart resumes it. A
-// rehearsal neither waits for silence nor takes the bucket over. With milena.remote.restore.nodes, the users' topics
-// are only marked here, and fill-coordinator.ts has all nodes download them.
+// The cluster config RESTORING says how far it has come. Each step can be repeated, so a restart or another node
+// resumes it (assembly/restore-turns.ts). A rehearsal neither waits for silence nor takes the bucket over. With
+// milena.remote.restore.nodes, the users' topics are only marked here, and fill-coordinator.ts has all nodes download
+// them.
 
 import { ClientError } from '../../../client/errors.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -22,7 +23,8 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Controller } from '../../controller/controller.ts'
 import { recordMaker } from '../../controller/decision.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
-import { RESOURCE } from '../../metadata/image.ts'
+import { topicNotes } from '../../metadata/controller-notes.ts'
+import { RESOURCE, type TopicImage } from '../../metadata/image.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
 import {
@@ -89,7 +91,7 @@ export class Restore {
 
   /** The first start. Nothing is written until the point has been read and the old cluster is silent. */
   async writeState(replicas: DownloadOptions['replicas']): Promise<Restored> {
-    const { host, config, metadata, catalog, controller } = this.#options
+    const { config, metadata, catalog } = this.#options
     const isRehearsal = config.get('milena.remote.read.only')
     if (metadata.image.topics.byName(CATALOG_TOPIC)?.partitions.length === 1) await catalog.sync()
     const claim = catalog.get(CLAIMS, CLAIM_KEY)?.value
@@ -103,24 +105,17 @@ export class Restore {
     }
     const { point } = restored
     const snapshot = selected(restored.snapshot, config)
-    if (metadata.image.brokers.size > 1) throw new RestoreError('another node has joined; begin anew with one node')
-    const fills = fillNotes(point, snapshot, config)
-    const sources = Object.entries(snapshot.partitions)
-      .filter(([key]) => fills.get(key.split('/')[0]!)?.fill === undefined)
-      .map(([key, saved]) => ({ key, saved, hasNewId: false }))
-    if (restoreProgress(metadata.image) === null) checkSpace(freeSizeOf({ host, replicas }), sources)
-    if (isRehearsal) await this.#note(UNCONFIRMED, REHEARSAL)
-    await this.#note(RESTORING, `state:${point.key}`)
-    await this.#append([...restoredRecords(snapshot, controller.image, config.nodeId, fills)])
-    await this.#append([
-      ...inheritedSettings(snapshot, controller.image, config),
-      ...keptTiers(snapshot, controller.image, config),
-    ])
+    // Clients' changes of the metadata are not lost with a node, and must not be undone.
+    const hasServed = restoreProgress(metadata.image)?.key === point.id
+    if (!hasServed) await this.#writeMetadata({ point, snapshot }, replicas)
     const markerCount = isRehearsal ? 0 : await this.#takeOver(last?.name ?? null, restored)
     const asOf = chosenTime(point, config)
     await writeCatalog(catalog, snapshot, { metadataOffset: metadata.image.offset, markerCount, asOf })
+    const { topics, configs } = metadata.image
+    const isDue = (topic?: TopicImage) => topic !== undefined && topicNotes(configs, topic.name).fill === undefined
+    const sources = sourcesOf(snapshot, (id) => isDue(topics.byId(id)))
     await this.#download(replicas, sources)
-    await this.#note(RESTORING, `groups:${point.key}`)
+    await this.#note(RESTORING, `groups:${hasServed ? point.id : point.key}`)
     return restored
   }
 
@@ -139,6 +134,23 @@ export class Restore {
     })
     await this.#note(RESTORING, null)
     this.#report(point, snapshot)
+  }
+
+  async #writeMetadata({ point, snapshot }: Restored, replicas: DownloadOptions['replicas']): Promise<void> {
+    const { host, config, metadata, controller } = this.#options
+    const fills = fillNotes(point, snapshot, config)
+    if (restoreProgress(metadata.image) === null) {
+      if (metadata.image.brokers.size > 1) throw new RestoreError('another node has joined; begin anew with one node')
+      const sources = sourcesOf(snapshot, (id) => fills.get(id)?.fill === undefined)
+      checkSpace(freeSizeOf({ host, replicas }), sources)
+    }
+    if (config.get('milena.remote.read.only')) await this.#note(UNCONFIRMED, REHEARSAL)
+    await this.#note(RESTORING, `state:${point.key}`)
+    await this.#append([...restoredRecords(snapshot, controller.image, config.nodeId, fills)])
+    await this.#append([
+      ...inheritedSettings(snapshot, controller.image, config),
+      ...keptTiers(snapshot, controller.image, config),
+    ])
   }
 
   async #download(replicas: DownloadOptions['replicas'], sources: readonly Source[]): Promise<void> {
@@ -173,7 +185,8 @@ export class Restore {
     const { host, config, metadata } = this.#options
     const points = await this.#snapshots.points()
     const begun = restoreProgress(metadata.image)
-    const point = begun === null ? chosenPoint(points, config) : points.find(({ key }) => key === begun.key)
+    const point =
+      begun === null ? chosenPoint(points, config) : points.find(({ id, key }) => [id, key].includes(begun.key))
     if (point === undefined)
       throw new RestoreError(`${begun?.key} is gone; keep these directories, and begin anew with others`)
     const mayGoBack = begun === null && config.get('milena.remote.restore.accept.gaps')
@@ -273,6 +286,11 @@ export class Restore {
     if (Object.keys(omitted).length > 0) logger.warn('restore: the snapshot has left these out', omitted)
   }
 }
+
+const sourcesOf = ({ partitions }: Snapshot, isChosen: (topicId: string) => boolean): Source[] =>
+  Object.entries(partitions)
+    .filter(([key]) => isChosen(key.split('/')[0]!))
+    .map(([key, saved]) => ({ key, saved, hasNewId: false }))
 
 function checkSpace(freeSize: number, sources: readonly Source[]): void {
   const size = sum(sources.map(sizeToRead))

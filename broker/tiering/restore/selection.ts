@@ -4,7 +4,7 @@ import type { Notes } from '../../../protocol/controller-notes.ts'
 import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { RestoreError } from '../../metadata/restore-progress.ts'
-import { type Snapshot, tierAlone } from '../points/snapshot.ts'
+import { type SavedTopic, type Snapshot, tierAlone } from '../points/snapshot.ts'
 import type { RestorePoint } from '../points/snapshot-store.ts'
 
 /** `name` is an id, or a time for the last point that is not later. null means the newest. */
@@ -50,8 +50,8 @@ export function selected(snapshot: Snapshot, config: BrokerConfig): Snapshot {
 export type FillNotes = Pick<Notes, 'fill' | 'refill'>
 
 /**
- * By topic id. A topic with `fill` is downloaded once the other nodes have joined. The first node needs the topics that
- * are not listed itself. With etcd, it expects a second node even if it downloads everything.
+ * By topic id. A topic with `fill` is downloaded once the other nodes have joined. The first node needs the state
+ * itself. With etcd, it expects a second node even if it downloads everything.
  */
 export function fillNotes(point: RestorePoint, snapshot: Snapshot, config: BrokerConfig): Map<string, FillNotes> {
   if (config.get('milena.remote.read.only')) return new Map()
@@ -61,9 +61,11 @@ export function fillNotes(point: RestorePoint, snapshot: Snapshot, config: Broke
   const source = { point: point.id, ...(acceptsGaps && { acceptsGaps }) }
   const fill = nodeCount > 1 ? { ...source, nodeCount } : undefined
   const refill = expectsNodes ? { ...source, nodeCount: Math.max(2, nodeCount) } : undefined
-  const first = [snapshot.schemaTopic, snapshot.schemas?.topic, ...config.get('milena.remote.restore.skip')]
-  const later = snapshot.topics.filter(({ name }) => !isInternalTopic(name) && !first.includes(name))
-  return new Map(
-    later.map(({ id, replicationFactor }) => [id, { fill, refill: replicationFactor > 1 ? refill : undefined }]),
-  )
+  const notesOf = ({ name, replicationFactor }: SavedTopic): FillNotes => {
+    const again = replicationFactor > 1 ? refill : undefined
+    const isState = isInternalTopic(name) || name === snapshot.schemaTopic || name === snapshot.schemas?.topic
+    if (isState) return { refill: again && { ...again, isState } }
+    return config.get('milena.remote.restore.skip').includes(name) ? {} : { fill, refill: again }
+  }
+  return new Map(snapshot.topics.map((topic) => [topic.id, notesOf(topic)]))
 }

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { ANY_REVISION, put } from '../../../broker/coordinator/catalog/entries.ts'
 import { CHANGE_FILL, epochSumOf } from '../../../broker/metadata/restore-progress.ts'
 import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
 import { startReassignments } from '../../../client/admin/reassignments.ts'
@@ -56,6 +57,17 @@ t.test('a restore that waits for nodes is listed with that reason', async (t) =>
   await cluster.run(35_000)
   const problems = await cluster.nodes.simulation.complete(cluster.nodes.services(1).problems.ofNode())
   t.equal(problems.find(({ name }) => name === 'restore_waiting')?.detail, 'only 1 of 3 nodes have joined')
+})
+
+t.test("the catalog takes only the bucket's own entries until a second node has it", async (t) => {
+  const cluster = lost.afterDisaster()
+  await cluster.restart(1, SPREAD)
+  const { catalog } = cluster.nodes.services(1)
+  const write = () => cluster.nodes.simulation.complete(catalog.write([put({ name: 'note' }, 'a', 1, ANY_REVISION)]))
+  await t.rejects(write(), /the restore waits for a second node/)
+  t.ok(await ask(cluster, 'take'))
+  await cluster.restart(2, BACKUP)
+  t.ok(await write())
 })
 
 t.test('each node downloads its share, through a crash of each, and nothing is served before', async (t) => {

@@ -63,7 +63,9 @@ for (const nodeCount of ['1', '3']) {
     async (t) => {
       const cluster = await restoredOn([1, 2, 3], { 'milena.remote.restore.nodes': nodeCount })
       t.equal(await write(cluster), ErrorCode.NOT_ENOUGH_REPLICAS)
-      t.equal(cluster.nodes.services(1).replicas.partition(CATALOG_TOPIC, 0)!.leader!.isBelowMinIsr, true)
+      // If the restore expects further nodes, they have copied the catalog when their start ends.
+      if (nodeCount === '3') t.ok(partitionsOf(cluster, CATALOG_TOPIC)[0]!.isr.length >= 2)
+      else t.equal(cluster.nodes.services(1).replicas.partition(CATALOG_TOPIC, 0)!.leader!.isBelowMinIsr, true)
       t.strictSame(await recordsOf(cluster, SAFE), ['0=old'])
       t.equal(await awaitingOf(cluster), INDEXES.length)
       await t.rejects(ask(cluster, 'confirm'), /the restore has not ended/)

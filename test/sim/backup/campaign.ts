@@ -214,7 +214,8 @@ export async function restoreAndResume(run: Run, waitMs: number): Promise<Record
   await cluster.simulation.run(1500)
   if (waitMs > EXPIRY_MS) await retry(cluster, async () => (await hasExpired(cluster)) || 'retention has not resumed')
   assert.equal(await checkArchive(cluster), count)
-  return { namedPoints: Number(named !== null), records: count }
+  const takeOvers = cluster.countLogged('restore: this node takes over the partitions of a lost node or disk')
+  return { namedPoints: Number(named !== null), takeOvers, records: count }
 }
 
 /** A search for orphans spares the kept points. Once those have expired, the bucket holds only what is in use. */

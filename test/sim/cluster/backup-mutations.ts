@@ -9,7 +9,7 @@ const backup = (workloads: string[], faults: string[]) => ({
 export const BACKUP_MUTATIONS = {
   'backup: a restored partition commits only on enough disks': {
     file: 'broker/replication/leader.ts',
-    original: 'return log.config.minInsyncReplicas > 1 && broker.awaitsRestoredReplicas(',
+    original: 'return broker.awaitsRestoredReplicas(',
     broken: 'return false && broker.awaitsRestoredReplicas(',
     ...backup(['atLeastOnce'], ['preferredElection']),
   },

@@ -111,8 +111,13 @@ export class BucketAudit {
 
   /** The catalog is gone, and no object but a marker may be deleted until `onConfirmed`. */
   onDisaster(): void {
-    this.#trees.clear()
+    this.onCatalogLost()
     this.#inherited = new Set([...this.#objects.keys()].filter((key) => !key.startsWith(OWNER_PREFIX)))
+  }
+
+  /** The revisions of the next catalog begin anew. */
+  onCatalogLost(): void {
+    this.#trees.clear()
   }
 
   onConfirmed(): void {

@@ -1,6 +1,6 @@
 // All nodes and etcd are lost while a producer writes and the bucket misbehaves. One node restores the cluster, with
-// crashes and with the old cluster's late requests still arriving. The others join for the download or after it. The
-// audit sees to it that nothing is deleted until the restore is confirmed.
+// crashes and with the old cluster's late requests still arriving. On etcd it may then lose its disk. The others join
+// for the download or after it. The audit sees to it that nothing is deleted until the restore is confirmed.
 
 import { strict as assert } from 'node:assert'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
@@ -11,11 +11,14 @@ import { drainProducer } from '../cluster/records.ts'
 import { clientSetting } from '../cluster/workload.ts'
 import { LastingProducer } from '../producer.ts'
 import { flakyBucket } from './bucket-faults.ts'
+import { EXPLAINED, NO_KEYS } from './setting.ts'
 import { startStream } from './stream.ts'
 import { configure, type Reading, readWhole, type TieredPartition, type TieredStage } from './topics.ts'
 
 const TOPIC = 'last'
 const MAX_STARTS = 30
+/** In one of this many seeds, the first node loses its disk before the others have copied the internal topics. */
+const DISK_LOSS_PERIOD = 2
 /** A restore retries for minutes, so its progress is demanded only once the bucket is healthy. */
 const MAX_FLAKY_MS = 30_000
 /** A restore stops at a request that fails, and at a marker that arrives late. The operator starts it again. */
@@ -80,7 +83,8 @@ export async function confirm({ cluster, audit }: TieredStage): Promise<void> {
   await configure(cluster, RESOURCE.broker, '', { [UNCONFIRMED]: null })
 }
 
-export async function restore({ cluster }: TieredStage, healBucket: () => void, properties = {}): Promise<void> {
+export async function restore(stage: TieredStage, healBucket: () => void, properties = {}): Promise<void> {
+  const { cluster } = stage
   cluster.etcd?.start()
   const { simulation } = cluster
   const { random } = simulation
@@ -104,12 +108,28 @@ export async function restore({ cluster }: TieredStage, healBucket: () => void, 
     if (outcome === 'restored') {
       healing.cancel()
       cluster.onStarted(1, await starting)
+      if (cluster.etcd !== null && simulation.seed % DISK_LOSS_PERIOD === 0) await loseFirstDisk(stage, healBucket)
       return isSpread ? await crashDuringDownload(cluster, healBucket) : healBucket()
     }
     if (outcome instanceof Error && !REFUSALS.test(outcome.message)) throw outcome
     cluster.takeDown(1, 'crash')
   }
   assert.fail(`${MAX_STARTS} starts do not restore the cluster`)
+}
+
+async function loseFirstDisk({ cluster, audit }: TieredStage, healBucket: () => void): Promise<void> {
+  const { simulation } = cluster
+  healBucket()
+  for (const id of cluster.nodeIds) {
+    cluster.expectErrors(id, new RegExp(`${EXPLAINED.source}|${NO_KEYS.source}|the restore begins again`))
+    if (simulation.random.chance(0.7)) cluster.beginStart(id)
+  }
+  // A node gets no replica in its first five seconds.
+  await simulation.run(4500 * simulation.random.fraction())
+  cluster.wipe(1)
+  await simulation.run(simulation.bucket.maxLatenessMs)
+  audit.onCatalogLost()
+  await cluster.startAll()
 }
 
 /** The other nodes join, and any node crashes. The checks that follow meet the downloads that are still running. */
