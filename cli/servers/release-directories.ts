@@ -27,9 +27,10 @@ export interface Swap {
 /** A power failure between the two renames would leave no release, so a drop-in lets the next start make the second. */
 function swap(from: string, to: string): Swap {
   const dropIn = `${DROP_INS}/finish-installation.conf`
+  const finish = `[Service]\nExecStartPre=+/bin/sh -c '[ -e ${CURRENT} ] || mv -T ${from} ${CURRENT}'\n`
   return {
     beforeStop: `[ -e ${from}/dist ]; [ ! -e ${CURRENT} ] || rm -rf --one-file-system ${to}`,
-    whileStopped: `${replacing(dropIn, `[Service]\nExecStartPre=-+/bin/mv -nT ${from} ${CURRENT}\n`)}
+    whileStopped: `${replacing(dropIn, finish)}
       [ ! -e ${CURRENT} ] || mv -T ${CURRENT} ${to}
       mv -T ${from} ${CURRENT}
       sync /opt; rm ${dropIn}`,

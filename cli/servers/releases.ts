@@ -113,7 +113,8 @@ function fileFor({ directory }: Job, server: Installation, files: readonly Relea
     throw refusal('lacks Node or npm, which the npm package needs', `Install them, or run ${install}`)
   }
   const needed = cpu === undefined ? 'the npm package' : `milena-${files[0]!.version}-linux-${cpu}.tar.gz`
-  const problem = `has the CPU ${cpu ?? server.machine}, but the archive is for ${files.map((one) => one.cpu).join(' and ')}`
+  const offered = files.map((one) => one.cpu).join(' and ')
+  const problem = `has the CPU ${cpu ?? server.machine}, but the archive is for ${offered}`
   throw refusal(problem, `Run ${install} with the files for all servers, including ${needed}.`)
 }
 

@@ -21,7 +21,7 @@ const MAX_SHOWN_LINES = 6
 const PROBE = 'milena.only.a.check.of.the.settings'
 const SERVE = /(?<=\bmilena(?:\.m?js)?\s+)serve\b/
 /** The settings that run commands, or say what a start, an exit and the output mean. */
-const OF_A_DAEMON =
+const NOT_COPIED =
   /^(Exec(?!SearchPath|Paths)|Type|Re(start|mainAfter)|PIDFile|Watchdog|Standard|\w+(Action|ExitStatus)\b)/
 /** Under systemd, etcd 3.4 would log to the journal by default. */
 const ETCD_OVERRIDES = {
@@ -81,7 +81,7 @@ function refusal(service: Service, output: string): CommandFailure {
   return new CommandFailure(problem, ExitCode.FAILED, shown)
 }
 
-/** The lines of all [Service] sections in the output of `systemctl cat`, with the unit's name in place of specifiers. */
+/** The lines of the [Service] sections that `systemctl cat` has printed. Specifiers of the name are resolved. */
 export function serviceSettings(printed: string, unit: string): string[] {
   const names: Record<string, string> = { '%n': `${unit}.service`, '%N': unit, '%p': unit }
   const lines = printed
@@ -95,7 +95,7 @@ export function serviceSettings(printed: string, unit: string): string[] {
 
 /** The text of the temporary unit. `own` has its command. */
 export function checkUnit(unit: string, settings: string[], own: string[], hasStagedRelease: boolean): string {
-  const copied = [...settings.filter((line) => !OF_A_DAEMON.test(line)), ...own].map((line) => {
+  const copied = [...settings.filter((line) => !NOT_COPIED.test(line)), ...own].map((line) => {
     // systemd reads these files itself, outside the unit's mounts.
     if (/^(EnvironmentFile|LoadCredential)/.test(line)) return line.replace(`/etc/${unit}/`, `${SCRATCH}/etc/`)
     return hasStagedRelease ? line.replaceAll(`${CURRENT}/`, `${NEXT}/`) : line
