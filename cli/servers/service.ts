@@ -14,7 +14,6 @@ import { KEYS, keysIn, MASTER_KEY } from '../init/master-keys.ts'
 import { type Folder, nameOf, type PlannedNode, PROGRAMS, type Program } from '../init/plan.ts'
 import { addressOf, certificatesOf, STATE } from '../init/settings.ts'
 import { shellWord } from '../output/escape.ts'
-import type { Job } from './job.ts'
 import type { Swap } from './release-directories.ts'
 import { asUser, printing, type SshConnection } from './ssh.ts'
 import { installUnit } from './unit.ts'
@@ -57,6 +56,12 @@ export interface Fallback {
   readonly digest?: string
 }
 
+/** What a service needs of its job. */
+interface JobPort {
+  readonly directory: InitDirectory
+  connectionTo(host: string): SshConnection
+}
+
 /** Its hint is the end of the program's log. */
 export class ProgramExit extends CommandFailure {}
 
@@ -80,7 +85,7 @@ export class Service implements Folder {
   #applied: Applied | null = null
   #isMarkedForRestart = false
 
-  constructor(job: Job, { program, node }: Folder) {
+  constructor(job: JobPort, { program, node }: Folder) {
     this.#directory = job.directory
     this.connection = job.connectionTo(node.host)
     this.program = program

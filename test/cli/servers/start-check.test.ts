@@ -22,7 +22,7 @@ Environment=A=100%%p \\
 # A comment does not end the line.
   B=%N
 EnvironmentFile=-/etc/%p/secrets
-LoadCredential=key:/root/key
+LoadCredential=key:/etc/key
 ExecStartPre=/bin/rm /var/lib/milena/x
 ExecStopPost=/bin/page
 FailureAction=reboot
@@ -39,7 +39,7 @@ t.test("the check's unit takes the staged release and files, and the service's u
     'RestrictRealtime=yes',
     'Environment=A=100%%p    B=milena',
     'EnvironmentFile=-/run/milena-check/etc/secrets',
-    'LoadCredential=key:/root/key',
+    'LoadCredential=key:/etc/key',
     'ExecStart=node /opt/milena.next/dist/cli/milena.js serve --check',
   ])
 })

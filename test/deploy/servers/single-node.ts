@@ -30,8 +30,8 @@ await step("release 0.5 installs the node, whose unit gets a credential and the 
   await fleet.allowRootLogin(server)
   await installNode(server)
   await bash(`earlier-milena init prod ${HOST}; earlier-milena servers install prod earlier/milena-0.5.0.tgz`)
-  await server.run(`umask 077; echo key=dummy > /root/bucket; mkdir /etc/systemd/system/milena.service.d
-    printf '%s\\n' '[Service]' LoadCredential=bucket:/root/bucket ExecStart= \\
+  await server.run(`umask 077; echo key=dummy > /srv/bucket; mkdir /etc/systemd/system/milena.service.d
+    printf '%s\\n' '[Service]' LoadCredential=bucket:/srv/bucket ExecStart= \\
       'ExecStart=node --no-warnings /opt/milena/dist/cli/milena.js serve /etc/milena/server.properties' \\
       > /etc/systemd/system/milena.service.d/override.conf`)
   const properties = [
@@ -44,7 +44,7 @@ await step("release 0.5 installs the node, whose unit gets a credential and the 
 })
 
 await step('a refusal on the standard output is shown, and a jump host and a port are honoured', async () => {
-  await server.run(`sed -i 's/^/command="echo Log in as ${USER}.; exit 142" /' /root/.ssh/authorized_keys`)
+  await server.run(`sed -i 's/^/command="echo Log in as ${USER}.; exit 142" /' ~root/.ssh/authorized_keys`)
   await refused('status prod', new RegExp(`was refused: Log in as ${USER}`), DENIED)
   await server.run(`echo 'Port 2222' >> /etc/ssh/sshd_config.d/logins.conf
     systemctl disable --now ssh.socket; systemctl restart ssh`)
@@ -54,9 +54,9 @@ await step('a refusal on the standard output is shown, and a jump host and a por
 
 await step('a missing credential stops nothing', async () => {
   const before = await invocations('milena')
-  await server.run('mv /root/bucket /root/moved')
+  await server.run('mv /srv/bucket /srv/moved')
   await refused('restart prod', /would not start, so it was not stopped/)
-  await server.run('mv /root/moved /root/bucket')
+  await server.run('mv /srv/moved /srv/bucket')
   assert.deepEqual(await invocations('milena'), before)
 })
 
@@ -78,10 +78,10 @@ await step('a node that never starts to serve gets its earlier properties back',
 })
 
 await step('the power fails between the two renames of an upgrade', async () => {
-  const stall = '[ "$*" != "-T /opt/milena.next /opt/milena" ] || { touch /root/stalled; exec sleep infinity; }'
+  const stall = '[ "$*" != "-T /opt/milena.next /opt/milena" ] || { touch /srv/stalled; exec sleep infinity; }'
   writeFileSync(join(server.root, 'usr/local/bin/mv'), `#!/bin/sh\n${stall}\nexec /bin/mv "$@"\n`, { mode: 0o755 })
   const upgrade = bash('! milena servers install prod release/milena-*.tar.gz')
-  await retried(() => server.run('[ -e /root/stalled ] && [ ! -e /opt/milena ] && rm /usr/local/bin/mv'))
+  await retried(() => server.run('[ -e /srv/stalled ] && [ ! -e /opt/milena ] && rm /usr/local/bin/mv'))
   await server.powerOff()
   await upgrade
   await server.powerOn()
@@ -98,7 +98,7 @@ await step('no secret is left in the journal, or in a file that others can read'
 
 await step("release 0.5's own command goes back", async () => {
   configureSsh(THROUGH_JUMP)
-  await server.run(`cp /home/${USER}/.ssh/authorized_keys /root/.ssh/authorized_keys`)
+  await server.run(`cp ~${USER}/.ssh/authorized_keys ~root/.ssh/authorized_keys`)
   await bash('earlier-milena servers install prod earlier/milena-0.5.0.tgz')
   await checkServing('earlier')
 })
