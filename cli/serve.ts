@@ -48,14 +48,14 @@ export async function serve(command: ServeCommand, whenUp: () => void, setV8Flag
   })
   const broker = await Broker.start({ host, properties, signal: start.signal }).catch((error: unknown) => {
     if (start.signal.aborted && error === start.signal.reason) return null
-    throw operatorMistake(error) ?? error
+    throw operatorMistake(error, properties) ?? error
   })
   if (broker !== null) {
     isUp = true
     process.stdout.write(`${readyLine(broker, performance.now())}\n`)
     whenUp()
     const failure = await Promise.race([stopAsked, broker.failure])
-    if (failure !== undefined) throw operatorMistake(failure) ?? failure
+    if (failure !== undefined) throw operatorMistake(failure, properties) ?? failure
     await broker.stop()
   }
   process.stdout.write('milena has stopped\n')
@@ -68,7 +68,7 @@ export async function check(command: ServeCommand): Promise<number> {
   const { host, properties } = configure(command)
   const { checkSettings } = await import('../broker/assembly/check.ts')
   await checkSettings(host, properties).catch((error: unknown) => {
-    throw operatorMistake(error) ?? error
+    throw operatorMistake(error, properties) ?? error
   })
   process.stdout.write(`milena ${version()} accepts these settings\n`)
   return 0
@@ -112,6 +112,7 @@ function nearPath(path: string): string {
   return near.startsWith('..') || near === '' ? path : `./${near}`
 }
 
+const CA_FILE = 'milena.remote.ca.file'
 const OTHER_DATA = 'choose another directory with --data DIR'
 /** Advice for each kind of disk error. The message of a lock error has its own. */
 const diskAdvice: Readonly<Record<DiskErrorReason, string>> = {
@@ -125,8 +126,13 @@ const diskAdvice: Readonly<Record<DiskErrorReason, string>> = {
 }
 
 /** An error that the operator can correct, as one line with advice; null for any other error, which is a bug. */
-function operatorMistake(error: unknown): UsageError | null {
-  if (error instanceof DiskError) return new UsageError(error.message + diskAdvice[error.reason])
+function operatorMistake(error: unknown, properties: Properties): UsageError | null {
+  if (error instanceof DiskError) {
+    const isCaFile = error.path === properties[CA_FILE]?.trim()
+    return new UsageError(
+      isCaFile ? `${CA_FILE} cannot be read: ${error.message}` : error.message + diskAdvice[error.reason],
+    )
+  }
   if (error instanceof NetworkError) {
     const places = 'listeners, milena.http.listeners, --service, --registry or --listen HOST:PORT'
     if (error.code === 'EADDRINUSE') {

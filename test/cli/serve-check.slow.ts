@@ -36,7 +36,7 @@ const MISTAKES = [
   [/TEST_RACK/, ...ENV_PROVIDER],
   [/needs milena\.remote\.url/, 'milena.backup.enable=true'],
   [
-    /absent\.pem/,
+    /milena\.remote\.ca\.file cannot be read: [^;]*absent\.pem[^;]*$/,
     'milena.backup.enable=true',
     `milena.remote.url=https://127.0.0.1:${unusedPort}/b`,
     'milena.remote.ca.file=absent.pem',
