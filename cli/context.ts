@@ -42,8 +42,19 @@ export class Context {
 
   /** The client connects at its first request, and its connections end with the process. */
   kafka(): Promise<KafkaClient> {
-    this.#kafka ??= this.#openKafka()
+    this.#kafka ??= this.openKafka()
     return this.#kafka
+  }
+
+  /** A client of its own. It keeps the profile's TLS and login even if `overrides` names another address. */
+  async openKafka(overrides: Settings = {}): Promise<KafkaClient> {
+    const [host, settings, { kafkaTarget }, { WireClient }] = await Promise.all([
+      this.host(),
+      this.settings(),
+      import('./connection/kafka-target.ts'),
+      import('../client/connection/wire-client.ts'),
+    ])
+    return new WireClient(host, await kafkaTarget(host, { ...settings, ...overrides }, this.surroundings))
   }
 
   /** For a command that is one step of this one. It uses `client`, asks nothing, and prints no result. */
@@ -76,15 +87,5 @@ export class Context {
     if (!this.#handlesSignals) onStopSignals(process, () => performance.now(), abort, process.exit)
     this.#handlesSignals = true
     return this.#interruption.signal
-  }
-
-  async #openKafka(): Promise<KafkaClient> {
-    const [host, settings, { kafkaTarget }, { WireClient }] = await Promise.all([
-      this.host(),
-      this.settings(),
-      import('./connection/kafka-target.ts'),
-      import('../client/connection/wire-client.ts'),
-    ])
-    return new WireClient(host, await kafkaTarget(host, settings, this.surroundings))
   }
 }

@@ -12,6 +12,7 @@ import {
 } from '../../client/admin/configs.ts'
 import { nullIfUnsupported } from '../../client/errors.ts'
 import { UsageError } from '../arguments.ts'
+import { checkSetting } from '../connection/settings.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { examples, integer, keyValue, once, repeated } from '../options.ts'
@@ -153,8 +154,8 @@ async function changeAtController(
 ) {
   if (resource.type !== 'broker' || resource.name === '') throw new UsageError('--bootstrap-controller needs --broker')
   if (context.options.bootstrap !== undefined) throw new UsageError('give --bootstrap or --bootstrap-controller')
-  context.options = { ...context.options, bootstrap }
-  await alterConfigs(await context.kafka(), resource, wanted, { validateOnly: context.isDryRun, isAtController: true })
+  const client = await context.openKafka({ bootstrap: checkSetting('bootstrap', bootstrap, '--bootstrap-controller') })
+  await alterConfigs(client, resource, wanted, { validateOnly: context.isDryRun, isAtController: true })
   return describeChanges(wanted, new Map())
 }
 

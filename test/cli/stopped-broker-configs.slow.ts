@@ -1,6 +1,8 @@
 // `milena configs --bootstrap-controller` changes a broker that is stopped.
 
-import { mkdtempSync, rmSync } from 'node:fs'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
@@ -35,4 +37,22 @@ t.test('a stopped broker comes back with what was set and unset at the controlle
   const { output } = await milena(`configs describe --broker 2 --changed -b ${restarted.bootstrap}`)
   t.match(output, /^message\.max\.bytes +2000 /m)
   t.notMatch(output, /^max\.connections /m)
+})
+
+t.test("the controller is contacted with the current profile's TLS", async (t) => {
+  const TLS_HANDSHAKE = 22
+  const directory = mkdtempSync(join(tmpdir(), 'milena-profile-'))
+  t.teardown(() => rmSync(directory, { recursive: true }))
+  const env = { MILENA_PROFILES_FILE: join(directory, 'profiles.json') }
+  const profiles = { prod: { bootstrap: '127.0.0.1:1', tls: 'true' } }
+  writeFileSync(env.MILENA_PROFILES_FILE, JSON.stringify({ current: 'prod', profiles }), { mode: 0o600 })
+  await using server = createServer().listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const line = `configs set --broker 2 max.connections=5 --bootstrap-controller 127.0.0.1:${server.address().port}`
+  const child = new MilenaProcess(line.split(' '), { env })
+  const [socket] = await once(server, 'connection')
+  const [bytes] = await once(socket, 'data')
+  await child.stop('SIGKILL')
+  socket.destroy()
+  t.equal(bytes[0], TLS_HANDSHAKE)
 })
