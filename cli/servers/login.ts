@@ -16,7 +16,7 @@ const MAX_REASON_LINES = 5
 /** Rejects with CommandFailure, whose code is DENIED after a refusal. */
 export async function logIn(host: string, chosenUser: string | undefined, output: Output): Promise<RemoteShell> {
   const refusals: CommandFailure[] = []
-  for (const user of chosenUser === undefined ? usersFor(host) : [chosenUser]) {
+  for (const user of chosenUser ? [chosenUser] : usersFor(host)) {
     const login = user === undefined ? host : `${user}@${host}`
     output.note(`Connecting to ${login}.`)
     const shell = new RemoteShell(host, user)

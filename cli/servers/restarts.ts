@@ -39,7 +39,7 @@ export async function awaitStart(job: Job, service: Service, goal: string, attem
     await job.until(goal, attempt, service)
   } catch (error) {
     if (!(error instanceof CommandFailure) || error.exitCode !== ExitCode.FAILED) throw error
-    const restored = await goBack(job, service, error instanceof ProgramExit)
+    const restored = await goBack(job, service)
     if (restored === null) throw error
     const log = error instanceof ProgramExit ? error.hint : restored.log
     const outcome = await job.until(goal, attempt, service).then(
@@ -70,17 +70,13 @@ async function fallbackOf(service: Service, files: ReadonlyMap<string, string>):
 }
 
 /** Resolves to what was put back and to the log of the failed start, or to null if the program was left as it is. */
-async function goBack(job: Job, service: Service, hasExited: boolean): Promise<{ what: string; log: string } | null> {
+async function goBack(job: Job, service: Service): Promise<{ what: string; log: string } | null> {
   const { fallback } = service
-  if (fallback === undefined) return null
-  const printed = await service.run(`echo "${versionIn(PREVIOUS)}"; echo "${digestIn(PREVIOUS)}"
-    ${service.journal} | grep -m 1 '^milena [^ ]* serves ' || true`)
-  const [version = '', digest, readyLine] = printed.split('\n')
-  const hasServed = service.program === 'node' && readyLine !== ''
-  // Such a node has started, and is only slow to catch up.
-  if (hasServed && !hasExited) return null
-  // A release that has served may have stored what the earlier one cannot read.
-  const takesRelease = digest === fallback.digest && version !== '' && !isBefore05(version) && !hasServed
+  // A node that has served may have stored records that need its new settings or release, such as in a new directory.
+  if (fallback === undefined || (await service.hasServed())) return null
+  const printed = await service.run(`echo "${versionIn(PREVIOUS)}"; echo "${digestIn(PREVIOUS)}"`)
+  const [version = '', digest] = printed.split('\n')
+  const takesRelease = digest === fallback.digest && version !== '' && !isBefore05(version)
   const files = new Map(Object.entries(fallback.files))
   if (fallback.digest !== undefined && !takesRelease) {
     job.directory.warnings.add(`${service} keeps the new release, because the earlier one might not suit its data`)

@@ -25,6 +25,7 @@ const RESTART_NEEDED = '.restart-needed'
 const FIRST_START_KEYS = ['initial-cluster', 'initial-cluster-state']
 
 const LOG_LINES = 12
+const MAX_FALLBACK_AGE_S = 3600
 
 const setUp = (name: string) => `id ${name} >/dev/null 2>&1 ||
     useradd --system --home-dir /var/lib/${name} --shell /usr/sbin/nologin ${name}
@@ -83,6 +84,7 @@ export class Service implements Folder {
   readonly #directory: InitDirectory
   readonly #unit: string
   #applied: Applied | null = null
+  #fallback: Fallback | undefined
   #isMarkedForRestart = false
 
   constructor(job: JobPort, { program, node }: Folder) {
@@ -115,14 +117,7 @@ export class Service implements Folder {
   }
 
   get fallback(): Fallback | undefined {
-    return this.#applied?.fallback
-  }
-
-  /** A command that prints the program's log since the unfinished restart, or else its end. */
-  get journal(): string {
-    // The program's user can write the fallback, so none of its text may reach root's shell.
-    const range = this.fallback === undefined ? `-n ${LOG_LINES}` : `--since @${Number(this.fallback.sinceS)}`
-    return `journalctl --no-pager -o cat -u ${this.#unit} ${range}`
+    return this.#fallback
   }
 
   /** For a node. After an interrupted restart, the server's files no longer show what it runs with. */
@@ -178,6 +173,7 @@ export class Service implements Folder {
     this.wasUsed = this.hasData || /^used$/m.test(facts)
     this.isRunning = this.#isActive(facts)
     this.#checkOwner(storedId)
+    await this.#resumeFallback()
     return this
   }
 
@@ -252,7 +248,13 @@ export class Service implements Folder {
   }
 
   async log(): Promise<string> {
-    return (await this.run(`${this.journal} | tail -n ${LOG_LINES}`)).trim()
+    return (await this.run(`${this.#journal} | tail -n ${LOG_LINES}`)).trim()
+  }
+
+  /** Whether a node has reported that it is ready since the unfinished restart. */
+  async hasServed(): Promise<boolean> {
+    if (this.program !== 'node') return false
+    return (await this.run(`${this.#journal} | grep -a -m 1 '^milena [^ ]* serves ' || true`)) !== ''
   }
 
   /** Lets a node format those of its log directories that are empty. */
@@ -311,6 +313,7 @@ export class Service implements Folder {
       note: () => {
         for (const [name, text] of changed) this.held.set(name, text)
         this.#applied = applied
+        this.#fallback = fallback
       },
     }
   }
@@ -326,6 +329,25 @@ export class Service implements Folder {
       else if (name === RESTART_NEEDED) this.#isMarkedForRestart = true
       else this.held.set(name, text)
     }
+  }
+
+  /**
+   * Takes over the fallback of an interrupted command, unless that restart may have succeeded. The journal can prove
+   * the opposite only if it is complete, which it may not be after a boot or a long time.
+   */
+  async #resumeFallback(): Promise<void> {
+    this.#fallback = undefined
+    const stored = this.#applied?.fallback
+    if (!stored) return
+    const [nowS = 0, uptimeS = 0] = (await this.run('date +%s; cat /proc/uptime')).split(/\s/).map(Number)
+    // The program's user can write `.applied`, so only a number and the folder's own names may reach a shell.
+    const sinceS = Number(stored.sinceS)
+    const isRecent = sinceS <= nowS && nowS - sinceS < Math.min(uptimeS, MAX_FALLBACK_AGE_S)
+    if (!isRecent) return
+    const { wanted } = this
+    const files = Object.entries(stored.files ?? {}).filter(([name]) => wanted.has(name) && name !== MASTER_KEY)
+    this.#fallback = { ...stored, sinceS, files: Object.fromEntries(files) }
+    if (await this.hasServed()) this.#fallback = undefined
   }
 
   #checkOwner(storedId: string | undefined): void {
@@ -359,6 +381,12 @@ export class Service implements Folder {
   /** etcd is activating until it has a quorum, but a node only between a failure and the next attempt. */
   #isActive(printed: string): boolean {
     return (this.program === 'etcd' ? /^activ(e|ating)$/m : /^active$/m).test(printed)
+  }
+
+  /** A command that prints the program's log since the unfinished restart, or else its end. */
+  get #journal(): string {
+    const range = this.#fallback === undefined ? `-n ${LOG_LINES}` : `--since @${this.#fallback.sinceS}`
+    return `journalctl --no-pager -o cat -u ${this.#unit} ${range}`
   }
 
   get #knownDirs(): string {

@@ -19,7 +19,8 @@ const TIMEOUT_S = 120
 const MAX_SHOWN_LINES = 6
 /** No release has this property, so each one lists what it refuses and exits before it opens anything. */
 const PROBE = 'milena.only.a.check.of.the.settings'
-const SERVE = /(?<=\bmilena(?:\.m?js)?\s+)serve\b/
+const SERVE = /(?<=[\s/=]milena(?:\.m?js)?\s+)serve\b/
+const ETCD = /^ExecStart\s*=\s*(\S*\/)?etcd(\s|$)/
 /** The settings that run commands, or say what a start, an exit and the output mean. */
 const NOT_COPIED =
   /^(Exec(?!SearchPath|Paths)|Type|Re(start|mainAfter)|PIDFile|Watchdog|Standard|\w+(Action|ExitStatus)\b)/
@@ -43,10 +44,12 @@ export async function checkStart(service: Service, files: ReadonlyMap<string, st
   if (printed === '') return 'systemd does not run there'
   const settings = serviceSettings(printed, unit)
   const command = settings.findLast((line) => /^ExecStart\s*=/.test(line)) ?? ''
-  if (service.program === 'etcd') await checkMember(service, settings, command, files)
-  // A script of the operator's might ignore the flag, and start a second node.
-  else if (!SERVE.test(command)) return 'the ExecStart of its unit does not contain milena serve'
-  else await checkNode(service, settings, command, files)
+  const isMember = service.program === 'etcd'
+  // A script of the operator's might ignore the flag or the file, and start a second program on the same data.
+  if (!(isMember ? ETCD : SERVE).test(command)) {
+    return `the ExecStart of its unit does not run ${isMember ? 'etcd' : 'milena serve'} itself`
+  }
+  await (isMember ? checkMember : checkNode)(service, settings, command, files)
   return null
 }
 
@@ -116,9 +119,12 @@ async function runCheck(service: Service, settings: string[], own: string[], fil
   const unit = PROGRAMS[service.program].service
   const text = utf8Bytes(checkUnit(unit, settings, own, service.hasStagedRelease))
   const puts = [...files].map(([name, bytes]) => `rm -f ${name}; ${printing(bytes)} > ${name}; chown ${unit}: ${name}`)
+  // Unlike cp, tar does not follow a link that the program's user puts in the place of a folder during the copy.
+  // It exits with 1 if a file has changed meanwhile, as the node's state may.
   // If systemd cannot even run the command, the reason is only in the journal.
   const script = `trap 'rm -rf ${SCRATCH} ${UNITS}/${CHECK}.service; systemctl reset-failed ${CHECK} || true' EXIT
-    umask 077; rm -rf ${SCRATCH}; mkdir ${SCRATCH}; cp -a /etc/${unit}/. ${SCRATCH}/etc; cd ${SCRATCH}/etc
+    umask 077; rm -rf ${SCRATCH}; mkdir -p ${SCRATCH}/etc; cd ${SCRATCH}/etc
+    tar -cf ../etc.tar -C /etc/${unit} . || [ $? = 1 ]; tar -xpf ../etc.tar
     ${puts.join('\n')}
     ${printing(text)} > ${UNITS}/${CHECK}.service
     since=$(date +%s); systemctl daemon-reload

@@ -49,6 +49,7 @@ for (const [fact, files, expected, user] of [
   ["so does one that has the local user's name", { config: 'User alice\n', root: '', alice: '' }, ['alice']],
   ['root follows if the configured User is refused', { config: 'User admin\n', root: '' }, ['admin', 'root']],
   ['--ssh-user overrides the configuration', { config: 'User admin\n', admin: '', ops: '' }, ['ops'], 'ops'],
+  ['an empty --ssh-user, as from an unset variable, counts as none', { root: '' }, ['root'], ''],
 ]) {
   t.test(fact, async (t) => {
     const { connection, logins } = connect(t, files, user)
