@@ -106,9 +106,11 @@ async function prove(context: MirrorContext, request: EndRequest, mayWrite: MayW
     bySource.map(async (own) => ({ own, response: await askSource(context, own[0]!.link, request) })),
   )
   const owners = sources.filter(({ response }) => response.hasProducer)
-  // Without a single owner, any of the records may be the producer's.
-  const { own, response } = owners.length === 1 ? owners[0]! : { ...sources[0]!, own: endings }
-  return await judge(request, own, async () => response)
+  // Without a single owner, any of the sources may be the producer's, so all of them have to prove the commit.
+  const candidates = owners.length === 1 ? owners : sources
+  const { response } = candidates.find((one) => one.response.refusal !== null) ?? candidates[0]!
+  const ownEndings = candidates.flatMap(({ own }) => own)
+  return await judge(request, ownEndings, async () => response)
 }
 
 /** `ask` is called only if the markers alone prove nothing. */

@@ -166,6 +166,12 @@ t.test('a commit is judged by its own source, although another source has the sa
     producers.push({ own, foreign })
   }
   const [classic, raised, aborted] = producers
+  // Both sources have given one id to this transactional id, and the second has a later transaction without a trace.
+  const [ownTwin, twin] = [await transact('twin', ['a']), await producerAt(other, 'twin')]
+  t.strictSame(twin, ownTwin)
+  await write(other, twin, ['c'])
+  await end(other, twin)
+  await begin(other, twin, ['c'])
   await world.promote()
   const repeatOwn = async () => [
     await end(target, classic.own),
@@ -177,6 +183,7 @@ t.test('a commit is judged by its own source, although another source has the sa
   await world.operate('promote', { name: 'second', topics: null, force: false })
   await world.simulation.run(10_000)
   t.strictSame([await end(target, classic.foreign), await end(target, aborted.foreign, raise)], [UNPROVEN, 'NONE'])
+  t.equal(await end(target, twin), UNPROVEN, 'one of two sources that have the producer does not confirm it')
   world.simulation.node('other').kill()
   t.strictSame(await repeatOwn(), ['NONE', 'NONE', UNPROVEN], 'without the other source')
   world.sourceNode.kill()
