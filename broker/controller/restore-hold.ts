@@ -16,9 +16,10 @@ import { restoreLevel } from './filled-topics.ts'
  */
 export function holdDeletions(image: MetadataImage, value = SET_BACK): MetadataRecord[] {
   const notes = new NotesEdit(image)
-  // A topic may have got its data key after this metadata, so the lack of a note proves nothing.
+  // A topic may have got its data key after this metadata, so the lack of a note proves nothing. It may also have
+  // committed records since, which a second download would replace.
   for (const { name } of image.topics.values())
-    notes.set(RESOURCE.topic, name, { isRestored: true, areKeysNoted: undefined })
+    notes.set(RESOURCE.topic, name, { isRestored: true, areKeysNoted: undefined, refill: undefined })
   return [...notes.records(), ...stateRecords(image, value)]
 }
 

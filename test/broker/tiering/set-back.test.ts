@@ -3,9 +3,11 @@
 import t from 'tap'
 import { confirmRestore, pendingDeletions } from '../../../broker/api/handlers/operator/confirm-restore.ts'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { NotesEdit } from '../../../broker/controller/balance/notes-edit.ts'
 import { holdDeletions } from '../../../broker/controller/restore-hold.ts'
 import { MILENA_FEATURE, RESTORE_FEATURE } from '../../../broker/metadata/features.ts'
-import { SET_BACK, UNCONFIRMED, unconfirmedRestore } from '../../../broker/metadata/restore-progress.ts'
+import { RESOURCE } from '../../../broker/metadata/image.ts'
+import { SET_BACK, stateOnOneNode, UNCONFIRMED, unconfirmedRestore } from '../../../broker/metadata/restore-progress.ts'
 import { recoveryFamilies } from '../../../broker/metrics/recovery-families.ts'
 import { DATA_KEYS } from '../../../broker/security/encryption/key-store.ts'
 import { holdForAdoption } from '../../../broker/tiering/holds.ts'
@@ -229,6 +231,17 @@ t.test('an adoption holds from the start, outlasts its property, and is confirme
   await cluster.produce(1)
   await cluster.run(5000)
   t.strictSame([stateOf(cluster), cluster.partition?.log.logStartOffset], [null, 4])
+})
+
+t.test('metadata that goes back to the time of a restore lets no node begin that restore again', async (t) => {
+  const cluster = await withoutBucket()
+  const controller = cluster.nodes.services(1).activeController()!
+  const notes = new NotesEdit(controller.image)
+  notes.set(RESOURCE.topic, TOPIC, { refill: { point: '1', isState: true } })
+  await cluster.nodes.simulation.complete(controller.appendRestored(notes.records()))
+  await hold(cluster)
+  t.equal(stateOf(cluster), SET_BACK)
+  t.equal(stateOnOneNode(controller.image), null)
 })
 
 t.test('earlier releases are kept out until the confirmation, unless the cluster still has one', async (t) => {
