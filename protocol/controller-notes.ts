@@ -41,6 +41,8 @@ export interface Fill {
   readonly isPlaced?: true
   /** Only these partitions are downloaded, because they have lost their only copy. */
   readonly indexes?: readonly number[]
+  /** The operator has left the topic's records out, so its logs only get their offsets. */
+  readonly isSkipped?: true
   /** In `refill`: the topic holds the cluster's own state, which only the first steps of a restore can write again. */
   readonly isState?: true
 }

@@ -8,13 +8,15 @@ import type { TieringContext } from '../context.ts'
 import type { Snapshot } from '../points/snapshot.ts'
 import type { SnapshotStore } from '../points/snapshot-store.ts'
 import type { Source } from './saved-records.ts'
-import { findPoint } from './selection.ts'
+import { findPoint, withoutDownload } from './selection.ts'
 
 const EMPTY = { startOffset: 0, endOffset: 0 }
 
-export function sourceOf({ partitions }: Snapshot, { sourceId }: Fill, topicId: string, index: number): Source {
+export function sourceOf({ partitions }: Snapshot, fill: Fill, topicId: string, index: number): Source {
+  const { sourceId, isSkipped } = fill
   const key = partitionKey(sourceId ?? topicId, index)
-  return { key, saved: partitions[key] ?? EMPTY, hasNewId: sourceId !== undefined }
+  const saved = partitions[key] ?? EMPTY
+  return { key, saved: isSkipped ? withoutDownload(saved) : saved, hasNewId: sourceId !== undefined }
 }
 
 export class FillSources {

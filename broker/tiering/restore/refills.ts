@@ -1,7 +1,9 @@
 // Decides which restored partitions are downloaded again, and when a topic no longer needs its note `refill`. The rule
 // that makes a second download safe is in controller/balance/restored-replicas.ts.
 
-import { countUsableNodes, hasLostOnlyCopy, isRefillable } from '../../controller/balance/restored-replicas.ts'
+import { countNodes } from '../../../protocol/broker-ids.ts'
+import { eligibleBrokers } from '../../controller/balance/assignments.ts'
+import { hasLostOnlyCopy, isRefillable } from '../../controller/balance/restored-replicas.ts'
 import type { ClusterState } from '../../controller/partition-change.ts'
 import type { MetadataImage, TopicImage } from '../../metadata/image.ts'
 import {
@@ -17,13 +19,13 @@ type Change = Pick<FillChange, 'lost' | 'endsRefills'>
 export const topicsWithRefill = ({ configs, topics }: MetadataImage): TopicImage[] =>
   unfinishedTopics(configs).flatMap(([name, { refill }]) => (refill && topics.byName(name)) ?? [])
 
-/** The first node of a restore is still alone, and expects others. */
+/** A restore needs a second node for its copies, and the others have yet to join or are down. */
 export const awaitsSecondNode = (image: MetadataImage): boolean =>
-  countUsableNodes(image) < 2 && unfinishedTopics(image.configs).some(([, { refill }]) => refill?.nodeCount)
+  topicsWithRefill(image).length > 0 && countNodes(eligibleBrokers(image)) < 2
 
 /** `isOverdue`: the expected nodes are not waited for any longer. */
 export function refillChanges(state: ClusterState, isOverdue: boolean): { topic: TopicImage; change: Change }[] {
-  const staysAlone = countUsableNodes(state.image) < 2 && (isOverdue || !awaitsSecondNode(state.image))
+  const staysAlone = isOverdue && awaitsSecondNode(state.image)
   return topicsWithRefill(state.image).flatMap((topic) => {
     const change = changeOf(state, topic, staysAlone)
     return change === null ? [] : { topic, change }

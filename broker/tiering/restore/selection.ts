@@ -4,7 +4,7 @@ import type { Notes } from '../../../protocol/controller-notes.ts'
 import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { RestoreError } from '../../metadata/restore-progress.ts'
-import { type SavedTopic, type Snapshot, tierAlone } from '../points/snapshot.ts'
+import { type SavedPartition, type SavedTopic, type Snapshot, tierAlone } from '../points/snapshot.ts'
 import type { RestorePoint } from '../points/snapshot-store.ts'
 
 /** `name` is an id, or a time for the last point that is not later. null means the newest. */
@@ -31,7 +31,12 @@ export function chosenTime({ id, timeMs }: RestorePoint, config: BrokerConfig): 
   return name === id ? new Date(timeMs).toISOString() : name
 }
 
-/** The snapshot without the downloads that the operator has left out. Those logs go on at their old end. */
+/** Nothing of it is downloaded, and its log goes on at its old end. */
+export function withoutDownload({ tier, endOffset, moves }: SavedPartition): SavedPartition {
+  return { ...(tier === undefined ? { startOffset: endOffset, endOffset } : tierAlone(tier)), moves }
+}
+
+/** The snapshot without the downloads that the operator has left out. */
 export function selected(snapshot: Snapshot, config: BrokerConfig): Snapshot {
   const [only, skipped] = [config.get('milena.remote.restore.topics'), config.get('milena.remote.restore.skip')]
   const unknown = [...only, ...skipped].find((name) => !snapshot.topics.some((topic) => topic.name === name))
@@ -39,11 +44,10 @@ export function selected(snapshot: Snapshot, config: BrokerConfig): Snapshot {
   const isLeftOut = ({ name }: { name: string }) =>
     skipped.includes(name) || (only.length > 0 && !only.includes(name) && name !== snapshot.schemaTopic)
   const ids = new Set(snapshot.topics.filter(isLeftOut).map(({ id }) => id))
-  const partitions = Object.entries(snapshot.partitions).map(([key, saved]) => {
-    const { tier, endOffset, moves } = saved
-    if (!ids.has(key.split('/')[0]!)) return [key, saved]
-    return [key, { ...(tier === undefined ? { startOffset: endOffset, endOffset } : tierAlone(tier)), moves }]
-  })
+  const partitions = Object.entries(snapshot.partitions).map(([key, saved]) => [
+    key,
+    ids.has(key.split('/')[0]!) ? withoutDownload(saved) : saved,
+  ])
   return { ...snapshot, partitions: Object.fromEntries(partitions) }
 }
 
@@ -65,7 +69,8 @@ export function fillNotes(point: RestorePoint, snapshot: Snapshot, config: Broke
     const again = replicationFactor > 1 ? refill : undefined
     const isState = isInternalTopic(name) || name === snapshot.schemaTopic || name === snapshot.schemas?.topic
     if (isState) return { refill: again && { ...again, isState } }
-    return config.get('milena.remote.restore.skip').includes(name) ? {} : { fill, refill: again }
+    const isSkipped = config.get('milena.remote.restore.skip').includes(name)
+    return isSkipped ? { refill: again && { ...again, isSkipped } } : { fill, refill: again }
   }
   return new Map(snapshot.topics.map((topic) => [topic.id, notesOf(topic)]))
 }

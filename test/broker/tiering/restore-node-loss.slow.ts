@@ -1,8 +1,9 @@
 // A restore on etcd loses a node or its disk. It ends without an operator, and with all that it has acknowledged.
 
 import t from 'tap'
-import { callBackups } from '../../../client/admin/backups.ts'
+import { callBackups, restoreTopic } from '../../../client/admin/backups.ts'
 import { groupOffsets, setGroupOffsets } from '../../../client/admin/group-offsets.ts'
+import { offsetRanges } from '../../../client/admin/offsets.ts'
 import { listProblems } from '../../../client/admin/problems.ts'
 import { createTopic, deleteTopic } from '../../../client/admin/topics.ts'
 import { WireClient } from '../../../client/connection/wire-client.ts'
@@ -273,5 +274,49 @@ t.test('the confirmation ends the wait for a second node', async (t) => {
   const cluster = await restoreOnFirstNode(1)
   await ask(cluster, 'confirm')
   await cluster.simulation.run(1000)
+  t.equal(await write(cluster), ErrorCode.NONE)
+})
+
+t.test('a restore goes on with the third node if the second dies for good as it begins to copy', async (t) => {
+  const cluster = beginRestore(1)
+  await MOMENTS['as the others begin to copy']!(cluster, 1)
+  cluster.takeDown(2, 'crash')
+  await untilRestored(cluster)
+  t.strictSame(await valuesOf(cluster, 0), VALUES)
+  t.ok(await tryCommit(cluster, 8n))
+})
+
+t.test('the wait for a second node also ends if that node has joined, and has died before it had a copy', async (t) => {
+  const cluster = await restoreOnFirstNode(1)
+  cluster.beginStart(2)
+  await untilLogged(cluster, 'automatic move started')
+  cluster.takeDown(2, 'crash')
+  await cluster.simulation.run(2 * DELAY_MS)
+  t.equal((await (await cluster.connect(1)).produce(SINGLE, batchOf(['new']))).errorCode, ErrorCode.NONE)
+})
+
+t.test('a skipped topic whose only copy is lost is empty again, and goes on at its old end', async (t) => {
+  const cluster = beginRestore(1, 1, { 'milena.remote.restore.skip': TOPIC })
+  await cluster.startAll([1])
+  await cluster.startAll([2, 3])
+  cluster.takeDown(1, 'crash')
+  await untilRestored(cluster)
+  const partitions = INDEXES.map((partition) => ({ topic: TOPIC, partition }))
+  const ranges = await withClient(cluster, (client) => offsetRanges(client, partitions))
+  const end = BigInt(VALUES.length)
+  for (const range of ranges) t.match(range, { start: end, end })
+  await ask(cluster, 'confirm')
+})
+
+t.test('a topic that is restored alone takes writes after a while if the only other node has died', async (t) => {
+  const cluster = new FaultyCluster({ ...PROPERTIES, 'min.insync.replicas': '1' }, seed)
+  await cluster.startAll([1, 2])
+  await withClient(cluster, (client) => createTopic(client, { name: SINGLE, partitions: 1, replicationFactor: 2 }))
+  await ask(cluster, 'take')
+  cluster.takeDown(2, 'crash')
+  await cluster.simulation.run(DELAY_MS)
+  const request = { topic: SINGLE, name: TOPIC, point: null, acceptsGaps: false, validateOnly: false }
+  await withClient(cluster, (client) => restoreTopic(client, request))
+  await cluster.simulation.run(2 * DELAY_MS)
   t.equal(await write(cluster), ErrorCode.NONE)
 })
