@@ -28,7 +28,8 @@ const edited = (script: string) =>
 
 /** Afterwards all files are current, etcd has three healthy voters, and the client gets on. */
 async function job(title: string, page = 'deploy.md'): Promise<void> {
-  await follow(page, title, edited)
+  const printed = await follow(page, title, edited)
+  if (page === 'deploy.md' && title !== 'Renewing certificates') expect(printed, /^The command was interrupted/m)
   refuse(await bash('milena servers status prod'), /Still to do|warning/)
   const members = await retried(() => bash('. prod/admin/etcdctl.env; etcdctl endpoint health; etcdctl member list'))
   assert.deepEqual(members.match(/(?<=, )(true|false)$/gm), ['false', 'false', 'false'], members)
@@ -135,7 +136,8 @@ await step('a node gets another name and address', async () => {
 
 await step("the first node is removed, and the administrator's profile still works", async () => {
   await job('Removing a node')
-  assert.equal(await on(mq(1), 'systemctl is-active milena; systemctl is-active etcd; true'), 'inactive\ninactive')
+  assert.equal(await on(mq(1), 'systemctl is-active milena etcd || true'), 'inactive\ninactive')
+  assert.equal(await on(mq(1), 'systemctl is-enabled milena etcd || true'), 'disabled\ndisabled')
   await fleet.get(mq(1)).powerOff()
   const { brokers } = JSON.parse(await asAdmin('milena cluster describe --json'))
   assert.deepEqual(
