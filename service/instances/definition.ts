@@ -79,7 +79,7 @@ export interface InstanceRestore {
   readonly point: string | null
   /** The brokers that the instance had before the restore. */
   readonly brokers: readonly InstanceBroker[]
-  /** When it got its new brokers, which also tells one restore from the next. */
+  /** When it got its new brokers, or another first one. This also tells one restore from the next. */
   readonly placedAtMs?: number
   /** The instance is restored without its cluster, so it needs a confirmation of its own. */
   readonly isAlone?: true

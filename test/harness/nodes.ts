@@ -1,4 +1,5 @@
-// Brokers on simulated machines, with their parts exposed and their disks open to inspection. Node 1 is the controller.
+// Brokers on simulated machines, with their parts exposed and their disks open to inspection. Without etcd, node 1 is
+// the controller.
 
 import { filesWith } from '../storage/logs.ts'
 import '../exact-arrays.ts'
@@ -77,7 +78,8 @@ export class Nodes {
       'milena.journal.size': '4194304',
     }
     const hooks: ShutdownHook[] = []
-    const { services, localClient } = await assemble(host, { ...defaults, ...role, ...properties }, hooks)
+    const all = { ...defaults, ...('milena.etcd.endpoints' in properties ? { listeners } : role), ...properties }
+    const { services, localClient } = await assemble(host, all, hooks)
     this.#running.set(id, { host, hooks, services: services!, client: localClient! })
   }
 

@@ -12,8 +12,10 @@ import { readConfigFile } from '../../../host/config-file.ts'
 import { type Disk, DiskError, type DiskFile } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import { readMetaProperties } from '../../../storage/directory/meta-properties.ts'
 import { makePrivate } from '../../../storage/directory/private-directory.ts'
 import { parseProperties } from '../../../storage/java-properties.ts'
+import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { InstanceNode } from './node.ts'
 
 const MAX_LOG_SIZE = 4 * 1024 * 1024
@@ -62,13 +64,36 @@ export class InstanceDirectory {
 
   /** Once for each restore, runs `before` and then puts the data aside. Rejects with DiskError. */
   async clearFor(placedAtMs: number, before: () => Promise<void>): Promise<void> {
-    const { disk } = this.#host
-    const aside = join(this.path, `before-restore-${Math.floor(placedAtMs)}`)
-    if (disk.exists(aside)) return
+    if (this.#host.disk.exists(this.#asidePath(placedAtMs))) return
     await before()
     this.create()
-    disk.rename(this.dataPath, aside)
+    this.setAside(placedAtMs)
+  }
+
+  /** Throws DiskError. */
+  setAside(timeMs: number): void {
+    const { disk } = this.#host
+    disk.rename(this.dataPath, this.#asidePath(timeMs))
     disk.syncDirectory(this.path)
+  }
+
+  #asidePath(timeMs: number): string {
+    return join(this.path, `before-restore-${Math.floor(timeMs)}`)
+  }
+
+  /** Throws DiskError. */
+  get isEmpty(): boolean {
+    return !this.exists || this.#host.disk.list(this.dataPath).every(({ name }) => name === '.lock')
+  }
+
+  /** null if the data does not say, which may be the damage that has led to a restore. Throws DiskError. */
+  get clusterId(): string | null {
+    try {
+      return readMetaProperties(this.#host.disk, this.dataPath)?.clusterId ?? null
+    } catch (error) {
+      if (error instanceof StorageFault) return null
+      throw error
+    }
   }
 
   get hasData(): boolean {

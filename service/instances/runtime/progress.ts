@@ -14,7 +14,7 @@ import type { BrokerView, InstanceStore } from '../store.ts'
 import { withTaskEnded } from '../tasks.ts'
 import type { InstanceNode } from './node.ts'
 import { MAX_CATCH_UP_MS } from './restart-turn.ts'
-import { placeRestored } from './restoration.ts'
+import { beginOnOtherBroker, placeRestored } from './restoration.ts'
 import { instanceWorker } from './worker.ts'
 
 /** For a creation, and for each broker of a restart or an extension. */
@@ -82,7 +82,13 @@ export class Progress {
       await placeRestored(services, this.#store, entry, mayWait)
       return PLACEMENT_RETRY_MS
     }
-    if (this.#store.brokersOf(instance).some(({ state }) => state !== 'running')) return null
+    const brokers = this.#store.brokersOf(instance)
+    if (!brokers.some(({ state }) => state === 'running')) {
+      await beginOnOtherBroker(services, entry, brokers)
+      return null
+    }
+    // The brokers that run take over the work of one that is down, so the restore does not wait for it.
+    if (brokers.some(({ state }) => state === 'starting')) return null
     if (instance.brokers.length > 1 && (await this.#isUnfinished(entry))) return DOWNLOAD_POLL_MS
     // The restored limits may be those of another number of brokers, which an update corrects.
     const restored: Instance = { ...instance, format: INSTANCE_FORMAT, state: 'updating', failure: null }

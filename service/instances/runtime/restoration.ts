@@ -1,7 +1,7 @@
 // Gives an instance that is to be restored its new brokers, which then restore themselves as any cluster does.
 
 import { isUnconfirmed, type ServicePort } from '../../../broker/api/service-port.ts'
-import { ANY_REVISION, check, type Entry, remove } from '../../../broker/coordinator/catalog/entries.ts'
+import { ABSENT, ANY_REVISION, check, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
 import {
   allBrokersOf,
   BROKER_REPORTS,
@@ -9,6 +9,7 @@ import {
   type Instance,
   type InstanceBroker,
   RESTORING_FORMAT,
+  reportKey,
 } from '../definition.ts'
 import { InstanceError } from '../errors.ts'
 import {
@@ -19,7 +20,7 @@ import {
   usesEtcd,
   withoutSilentNodes,
 } from '../placement.ts'
-import type { InstanceStore } from '../store.ts'
+import type { BrokerView, InstanceStore } from '../store.ts'
 
 /**
  * Places the brokers, or notes in the definition why not. `mayWait`: for more nodes of a cluster that is being
@@ -52,6 +53,28 @@ export async function placeRestored(
     if (!(error instanceof InstanceError)) throw error
     if (instance.failure !== error.message) await update(() => ({ ...instance, failure: error.message }))
   }
+}
+
+/**
+ * The other brokers start only when the first has reported that it serves. If its node is lost before that, the restore
+ * begins again with another broker in the first place. Does nothing otherwise.
+ */
+export async function beginOnOtherBroker(
+  { catalog, host }: ServicePort,
+  { value: instance, revision }: Entry<Instance>,
+  brokers: readonly BrokerView[],
+): Promise<void> {
+  const first = brokers[0]!
+  const next = brokers.findIndex(({ state }) => state !== 'unreachable')
+  if (next <= 0 || first.report?.hasServed) return
+  const key = reportKey(instance.id, first.id)
+  const rotated = [...instance.brokers.slice(next), ...instance.brokers.slice(0, next)]
+  const restore = { ...instance.restore!, placedAtMs: host.clock.now() }
+  await catalog.write([
+    // The write fails if the first broker has reported meanwhile, because the others may then have started.
+    remove(BROKER_REPORTS, key, catalog.get(BROKER_REPORTS, key)?.revision ?? ABSENT),
+    put(INSTANCES, instance.id, { ...instance, brokers: rotated, restore }, revision),
+  ])
 }
 
 /** An instance never starts empty in place of its records. Rejects with InstanceError or StoreError. */

@@ -3,6 +3,7 @@
 
 import { isEnding } from '../../../broker/api/service-port.ts'
 import { ANY_REVISION, CatalogUnavailable, check, put } from '../../../broker/coordinator/catalog/entries.ts'
+import { describeCluster } from '../../../client/admin/cluster.ts'
 import { type BrokerProcess, heapFullReason, PULSE_INTERVAL_MS } from '../../../host/broker-process.ts'
 import { NetworkError } from '../../../host/network.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
@@ -59,6 +60,7 @@ export class Supervisor {
   readonly #node: InstanceNode
   readonly #store: InstanceStore
   readonly #authority: Authority
+  readonly #clients: InstanceClients
   readonly #id: string
   readonly #directory: InstanceDirectory
   readonly #turn: RestartTurn
@@ -84,6 +86,7 @@ export class Supervisor {
     this.#node = node
     this.#store = store
     this.#authority = authority
+    this.#clients = clients
     this.#id = id
     this.#directory = new InstanceDirectory(node, id)
     this.#turn = new RestartTurn(node.services.host, clients)
@@ -110,7 +113,7 @@ export class Supervisor {
     this.#hasCaughtUp = true
     const current = this.#current()
     if (current === null || isEnding(current.instance) || current.broker.phase === 'released') {
-      return await this.#remove(current?.broker)
+      return await this.#remove(current?.instance, current?.broker)
     }
     const { instance, broker } = current
     const { clock } = this.#node.services.host
@@ -118,7 +121,7 @@ export class Supervisor {
       await this.#end('stop')
       return null
     }
-    if (this.#isReplacedBy(instance)) {
+    if (this.#isReplacedBy(instance, broker)) {
       await this.#end('kill')
       this.#placedAtMs = instance.restore?.placedAtMs
       this.#hasServed = false
@@ -146,8 +149,9 @@ export class Supervisor {
     return instance.generation > this.#generation && this.#turn.needsPolling ? CATCH_UP_POLL_MS : rotationMs
   }
 
-  #isReplacedBy({ state, restore }: Instance): boolean {
-    return state === 'restoring' && restore?.placedAtMs !== this.#placedAtMs
+  /** A restore removes the reports, by which a node that was cut off until its end still learns of it. */
+  #isReplacedBy({ state, restore }: Instance, { report }: BrokerView): boolean {
+    return state === 'restoring' ? restore?.placedAtMs !== this.#placedAtMs : this.#hasServed && report === undefined
   }
 
   /** Hands the running broker the certificates of a rotation. Resolves to the time until the rotation's next step. */
@@ -203,7 +207,11 @@ export class Supervisor {
     if (restoreOffset !== null && instance.state !== 'restoring')
       properties['milena.etcd.restore.offset'] = restoreOffset
     if ('milena.remote.url' in properties) Object.assign(properties, directory.bucketProperties)
-    if (instance.state === 'restoring' && !this.#hasServed) await this.#clearForRestore(instance, broker)
+    if (!this.#hasServed) {
+      await (instance.state === 'restoring'
+        ? this.#clearForRestore(instance, broker)
+        : this.#clearAfterRestore(instance))
+    }
     if (this.#isStopped) return
     directory.create()
     let readyAtMs = Number.POSITIVE_INFINITY
@@ -249,6 +257,17 @@ export class Supervisor {
         throw new Error('its restore has ended')
       if (etcdName !== null && id === brokers[0]!.id) await removeEtcdCluster?.(etcdName)
     })
+  }
+
+  /**
+   * A node that has missed a restore still has the data from before it, which has another cluster id. While no broker
+   * runs that could tell the present id, the broker itself refuses such data, and is started again.
+   */
+  async #clearAfterRestore(instance: Instance): Promise<void> {
+    const isServed = this.#store.brokersOf(instance).some(({ state }) => state === 'running')
+    if (instance.state === 'creating' || !isServed || this.#directory.isEmpty) return
+    const { clusterId } = await describeCluster(await this.#clients.service(instance))
+    if (clusterId !== this.#directory.clusterId) this.#directory.setAside(this.#node.services.host.clock.now())
   }
 
   #onFinding(child: Child, finding: Finding | null): void {
@@ -315,11 +334,13 @@ export class Supervisor {
     await child.handle.ended
   }
 
-  async #remove(broker: BrokerView | undefined): Promise<number | null> {
+  async #remove(instance: Instance | undefined, broker: BrokerView | undefined): Promise<number | null> {
     await this.#end('kill')
-    if (broker === undefined || broker.state === 'removed') return null
+    if (instance === undefined || broker === undefined || broker.state === 'removed') return null
     if (this.#directory.isLocked) return LOCK_POLL_MS
-    await this.#directory.remove()
+    // A broker that has never served may have missed a restore, and only the operator deletes the data from before it.
+    if (isEnding(instance) || broker.report?.hasServed) await this.#directory.remove()
+    else if (this.#directory.exists) this.#directory.setAside(this.#node.services.host.clock.now())
     // The node may later get a new broker of this instance.
     this.#hasServed = false
     await this.#report('removed')
@@ -332,7 +353,7 @@ export class Supervisor {
     const incarnationId = metadata.image.brokers.get(nodeId)?.incarnationId
     if (current === null || incarnationId === undefined || this.#isStopped) return
     const { instance, revision, broker } = current
-    if (this.#isReplacedBy(instance)) return
+    if (this.#isReplacedBy(instance, broker)) return
     // The project sees the report, and the store's messages can name the operator's bucket and keys.
     const problem = instance.state === 'restoring' ? "its restore fails; the node's log says why" : this.#currentProblem
     const { client, internal, isInternalTls } = this.#child?.hosts ?? brokerHosts(this.#node, instance)
