@@ -14,7 +14,7 @@ import { markdown, type Table } from './table.ts'
 
 const usage = `npm run bench                        codec, records, append, and some cases on a fresh broker
 npm run bench -- codec records       some of them; \`broker\` are the cases
-npm run bench -- headline [CASE …]   the README's chart, in five rounds of 30 s: --rounds N --scale X
+npm run bench -- headline [GLOB …]   the README's table, in five rounds of 10 s: --rounds N --scale X
 npm run bench -- day [CASE …]        a bystander's latency beside everyday loads: --parts A,B --rounds N --scale X
                                      --against DIR: beside another checkout instead of Kafka
 npm run bench -- compare …           one table beside Kafka: --cases GLOB,GLOB --rounds N --quick --continue --scale X

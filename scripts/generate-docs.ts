@@ -8,6 +8,7 @@ import { commandSections } from './doc-generators/commands.ts'
 import { comparisonSections } from './doc-generators/comparison.ts'
 import { daySections } from './doc-generators/day.ts'
 import { figureSections } from './doc-generators/figures.ts'
+import { headlineSections } from './doc-generators/headline.ts'
 import { type Sections, withSections } from './doc-generators/markdown.ts'
 import { metricSections } from './doc-generators/metrics.ts'
 import { propertySections } from './doc-generators/properties.ts'
@@ -17,15 +18,14 @@ import { runbookSections } from './doc-generators/runbook.ts'
 
 const fileOf = (page: string): URL => new URL(`../${page}`, import.meta.url)
 
-/** The up-to-date text of the chart and of every page that has generated sections, by its path in the repository. */
+/** The up-to-date text of every page that has generated sections, by its path in the repository. */
 export async function generatedPages(): Promise<Map<string, string>> {
-  const { chart, summary, headline, comparison } = comparisonSections()
-  const day = daySections()
+  const { summary, headline } = headlineSections()
   const pages: Readonly<Record<string, Sections>> = {
-    'README.md': { summary, day: day.short },
+    'README.md': { summary },
     'docs/guides/alerts.md': runbookSections(),
     'docs/reference/metrics.md': await metricSections(),
-    'docs/reference/performance.md': { ...figureSections(), headline, comparison, day: day.full },
+    'docs/reference/performance.md': { headline, ...comparisonSections(), ...daySections(), ...figureSections() },
     'docs/reference/properties.md': propertySections(),
     'docs/reference/kafka-apis.md': protocolSections(),
     'docs/reference/clients.md': clientSections(),
@@ -34,7 +34,7 @@ export async function generatedPages(): Promise<Map<string, string>> {
   }
   return new Map(
     Object.entries(pages).map(([page, sections]) => [page, withSections(readFileSync(fileOf(page), 'utf8'), sections)]),
-  ).set('docs/performance.svg', chart)
+  )
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

@@ -1,6 +1,7 @@
 // The cases of the cluster benchmark, in the order in which they run on one cluster. The processes of the first case
 // are fresh; the last one leaves the cluster with a node down.
 
+import { randomUUID } from 'node:crypto'
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -66,7 +67,7 @@ function throughput(isSynced: boolean): Case {
 /** The longest gap between two acknowledgements of one partition. Each node leads one, and follows the other two. */
 function gap(signal: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP', victim: 'broker' | 'controller'): Case {
   return async (cluster) => {
-    const topic = `${signal}-${victim}`
+    const topic = `${signal}-${victim}-${randomUUID()}`
     await cluster.createTopic(topic, 3)
     const counts = [0, 0, 0]
     let longestMs = 0

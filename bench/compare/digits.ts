@@ -29,10 +29,17 @@ export function stableDigits(rounds: readonly number[], value = median(rounds)):
   return rounded.toLocaleString('en-US', { minimumFractionDigits: Math.max(0, -place) })
 }
 
-/** Milena's median ÷ Kafka's, with the range of that ratio over the rounds. */
+/** Whether the rounds disagree about which side is ahead. */
+export function isTie({ kafka, milena }: Rounds): boolean {
+  const signs = new Set(milena.map((value, index) => Math.sign(value - kafka[index]!)))
+  return signs.size > 1 || signs.has(0)
+}
+
+/** Milena's median ÷ Kafka's, or `tie`, with the range of that ratio over the rounds. */
 export function stableRatio({ kafka, milena }: Rounds): string {
   const ratios = milena.map((value, index) => value / kafka[index]!)
   const ratio = stableDigits(ratios, median(milena) / median(kafka))
   const [least, most] = [Math.min(...ratios), Math.max(...ratios)].map((value) => stableDigits(ratios, value))
-  return least === most ? ratio : `${ratio} (${least} to ${most})`
+  const verdict = isTie({ kafka, milena }) ? 'tie' : ratio
+  return least === most ? verdict : `${verdict} (${least} to ${most})`
 }

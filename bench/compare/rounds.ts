@@ -3,7 +3,7 @@
 import { rmSync } from 'node:fs'
 import { inShort } from '../detail.ts'
 import { type Kind, kinds } from '../load/broker.ts'
-import { type Case, type Client, cases } from './cases.ts'
+import type { Case, Client } from './cases.ts'
 import { buildClient, type Command } from './clients.ts'
 import { deploy } from './deployment.ts'
 import { Session, type Sizes } from './session.ts'
@@ -19,9 +19,9 @@ export async function buildClients(chosen: readonly Case[]): Promise<Map<Client,
 }
 
 /** The first broker alternates between rounds and between cases, because the second inherits the disk's state. */
-export function schedule(each: Case, rounds: number): { kind: Kind; round: number }[] {
+export function schedule(caseIndex: number, rounds: number): { kind: Kind; round: number }[] {
   return Array.from({ length: rounds }, (_, index) => {
-    const order = (index + cases.indexOf(each)) % 2 === 0 ? kinds : kinds.toReversed()
+    const order = (index + caseIndex) % 2 === 0 ? kinds : kinds.toReversed()
     return order.map((kind) => ({ kind, round: index + 1 }))
   }).flat()
 }

@@ -37,7 +37,7 @@ export async function compare(args: readonly string[]): Promise<void> {
   const runs = isContinued && existsSync(file) ? successfulRuns(file, sizes) : []
   const results: Results = { machine: { ...machine(), kafka: kafkaVersion }, ...sizes, runs }
   const missing = (each: Case) =>
-    schedule(each, rounds).filter(
+    schedule(cases.indexOf(each), rounds).filter(
       ({ kind, round }) => !runs.some((run) => run.name === each.name && run.kind === kind && run.round === round),
     )
   const pending = chosen.filter((each) => missing(each).length > 0)

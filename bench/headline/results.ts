@@ -4,17 +4,22 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import type { Results } from '../compare/table.ts'
 
-/** By the name on the command line. `name` is that of ../compare/cases.ts. */
-export const HEADLINE_CASES = {
-  // Latency comes before the producers, whose gigabytes slow the disk's fsyncs for a while.
-  latency: { name: 'one/latency', label: '5,000 records/s' },
-  java: { name: 'one/produce/java/defaults', label: 'Java' },
-  librdkafka: { name: 'one/produce/librdkafka/defaults', label: 'librdkafka' },
-  'franz-go-16k': { name: 'one/produce/franz-go-16k/defaults', label: 'franz-go, 16 KiB batches' },
-  'franz-go-128k': { name: 'one/produce/franz-go-128k/defaults', label: 'franz-go, 128 KiB batches' },
-} as const
+/** Names of ../compare/cases.ts. Only these are also measured on a slow disk. */
+export const PRODUCER_CASES = [
+  'one/produce/java/fsync',
+  'one/produce/java/no-fsync',
+  'one/produce/java/defaults',
+] as const
 
-/** By the case's `name`. */
+/** Names of ../compare/cases.ts. The consumer comes first, because the producers evict its records from the cache. */
+export const ONE_NODE_CASES = ['one/start', 'one/consume/java', ...PRODUCER_CASES] as const
+
+/** Names of ../cluster/cases.ts. */
+export const FAILOVER_CASES = ['kill9/broker', 'sigstop/broker'] as const
+
+export type HeadlineCase = (typeof ONE_NODE_CASES | typeof FAILOVER_CASES)[number]
+
+/** By the case's name. */
 export type Headline = Readonly<Record<string, Results>>
 
 export function readHeadline(file: string): Headline {

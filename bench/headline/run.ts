@@ -1,6 +1,6 @@
-// The figures of the README's chart, in long rounds: npm run bench -- headline [CASE …] [options]
+// The figures of the README's table: npm run bench -- headline [GLOB …] [options]
 //
-//   CASE         of results.ts; all by default
+//   GLOB         of the cases in results.ts; all by default, and the producers with --fsync-ms
 //   --rounds N   5 by default; the brokers take turns at being first
 //   --scale X    multiplies every time and size; below 1 it only tests the benchmark
 //
@@ -8,63 +8,94 @@
 // rounds it goes to bench/results/partial-headline.json, which git ignores.
 
 import { parseArgs } from 'node:util'
-import { type Case, cases } from '../compare/cases.ts'
+import { cases as clusterCases } from '../cluster/cases.ts'
+import { ThreeNodes } from '../cluster/three-nodes.ts'
+import { cases } from '../compare/cases.ts'
 import { buildClients, log, misuse, readRoundsAndScale, schedule, withSessions } from '../compare/rounds.ts'
-import type { Session } from '../compare/session.ts'
-import { comparisonTable } from '../compare/table.ts'
-import { inShort } from '../detail.ts'
-import type { Run } from '../goals.ts'
-import { type Kind, kafkaVersion } from '../load/broker.ts'
+import { inShort, type Outcome } from '../detail.ts'
+import { matches, type Run } from '../goals.ts'
+import { type Kind, kafkaVersion, kinds } from '../load/broker.ts'
 import { machine } from '../machine.ts'
 import { resultFile } from '../result-file.ts'
-import { markdown } from '../table.ts'
-import { HEADLINE_CASES, storeCase } from './results.ts'
+import { addedFsyncMs } from '../slow-disk.ts'
+import { FAILOVER_CASES, ONE_NODE_CASES, PRODUCER_CASES, storeCase } from './results.ts'
 
 const ROUNDS = 5
-const SECONDS = 30
+const SECONDS = 10
 const WARM_UP_SECONDS = 8
 
+interface Options {
+  readonly names: readonly string[]
+  readonly rounds: number
+  readonly scale: number
+}
+
 export async function headline(args: readonly string[]): Promise<void> {
-  const { chosen, rounds, scale } = readOptions(args)
-  const file = resultFile('headline.json', { isPartial: rounds < ROUNDS || scale < 1 })
-  const sizes = { seconds: SECONDS, scale }
-  await withSessions(1, await buildClients(chosen), { ...sizes, hasRetention: true }, async (sessions) => {
+  const options = readOptions(args)
+  await measureOneNode(options)
+  await measureFailover(options)
+}
+
+async function measureOneNode(options: Options): Promise<void> {
+  const chosen = options.names.flatMap((name) => cases.filter((each) => each.name === name))
+  if (chosen.length === 0) return
+  const sizes = { seconds: SECONDS, scale: options.scale, hasRetention: true }
+  await withSessions(1, await buildClients(chosen), sizes, async (sessions) => {
     for (const each of chosen) {
-      const runs = await measureRounds(each, rounds, sessions)
-      if (runs === null) {
-        log(`${each.name} has failed, so its stored results are unchanged`)
-        process.exitCode = 1
-        continue
+      for (const [kind, session] of each.action === 'start' ? [] : sessions) {
+        log(`${each.name}, ${kind}, warm-up: ${inShort(await session.measure(each, WARM_UP_SECONDS))}`)
       }
-      const results = { machine: { ...machine(), kafka: kafkaVersion }, ...sizes, runs }
-      storeCase(file, each.name, results)
-      log(`saved in ${file}\n\n${markdown(comparisonTable(results))}`)
+      await measureAndStore(each.name, options, (kind) => sessions.get(kind)!.measure(each))
     }
   })
 }
 
-/** Returns null at the first round that fails. */
-async function measureRounds(each: Case, rounds: number, sessions: ReadonlyMap<Kind, Session>): Promise<Run[] | null> {
-  for (const [kind, session] of sessions) {
-    log(`${each.name}, ${kind}, warm-up: ${inShort(await session.measure(each, WARM_UP_SECONDS))}`)
+async function measureFailover(options: Options): Promise<void> {
+  const names = options.names.filter((name) => Object.hasOwn(clusterCases, name))
+  if (names.length === 0) return
+  const clusters = new Map<Kind, ThreeNodes>()
+  try {
+    for (const kind of kinds) clusters.set(kind, await ThreeNodes.create(kind))
+    for (const name of names) {
+      await measureAndStore(name, options, async (kind) => {
+        // A node that is still starting would take CPU time from the other cluster's round.
+        for (const cluster of clusters.values()) await cluster.start()
+        return { figures: await clusterCases[name]!(clusters.get(kind)!, { seconds: SECONDS, partitions: 0 }) }
+      })
+    }
+  } finally {
+    for (const cluster of clusters.values()) await cluster.dispose()
   }
-  const runs: Run[] = []
-  for (const { kind, round } of schedule(each, rounds)) {
-    const outcome = await sessions.get(kind)!.measure(each)
-    log(`${each.name}, ${kind}, round ${round}: ${inShort(outcome)}`)
-    if ('error' in outcome) return null
-    runs.push({ name: each.name, kind, round, ...outcome })
-  }
-  return runs
 }
 
-function readOptions(args: readonly string[]) {
+/** Stores nothing if a round fails. */
+async function measureAndStore(
+  name: string,
+  { names, rounds, scale }: Options,
+  measure: (kind: Kind) => Promise<Outcome>,
+): Promise<void> {
+  const runs: Run[] = []
+  for (const { kind, round } of schedule(names.indexOf(name), rounds)) {
+    const outcome = await measure(kind)
+    log(`${name}, ${kind}, round ${round}: ${inShort(outcome)}`)
+    if ('error' in outcome) {
+      log(`${name} has failed, so its stored results are unchanged`)
+      process.exitCode = 1
+      return
+    }
+    runs.push({ name, kind, round, ...outcome })
+  }
+  const file = resultFile('headline.json', { isPartial: rounds < ROUNDS || scale < 1 })
+  storeCase(file, name, { machine: { ...machine(), kafka: kafkaVersion }, seconds: SECONDS, scale, runs })
+  log(`${name} is saved in ${file}`)
+}
+
+function readOptions(args: readonly string[]): Options {
   const options = { rounds: { type: 'string' }, scale: { type: 'string' } } as const
   const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true })
-  const unknown = positionals.find((key) => !Object.hasOwn(HEADLINE_CASES, key))
-  if (unknown !== undefined) throw misuse(`${unknown} is not one of ${Object.keys(HEADLINE_CASES).join(', ')}`)
-  const chosen = Object.entries(HEADLINE_CASES)
-    .filter(([key]) => positionals.length === 0 || positionals.includes(key))
-    .map(([, { name }]) => cases.find((each) => each.name === name)!)
-  return { chosen, ...readRoundsAndScale(values, ROUNDS) }
+  const all = addedFsyncMs > 0 ? PRODUCER_CASES : [...ONE_NODE_CASES, ...FAILOVER_CASES]
+  const unknown = positionals.find((glob) => !all.some((name) => matches(name, glob)))
+  if (unknown !== undefined) throw misuse(`no case matches ${unknown}; there are ${all.join(', ')}`)
+  const names = all.filter((name) => positionals.length === 0 || positionals.some((glob) => matches(name, glob)))
+  return { names, ...readRoundsAndScale(values, ROUNDS) }
 }

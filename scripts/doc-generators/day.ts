@@ -1,13 +1,12 @@
-// The results of `npm run bench -- day` for README.md and docs/reference/performance.md.
+// The results of `npm run bench -- day` for docs/reference/performance.md.
 
 import { readFileSync } from 'node:fs'
 import { stableDigits, stableRatio } from '../../bench/compare/digits.ts'
 import { CASES, PARTS, type Part, type Results } from '../../bench/day/cases.ts'
 import { describe } from '../../bench/machine.ts'
 import { resultFile } from '../../bench/result-file.ts'
-import { table } from './markdown.ts'
+import { type Sections, table } from './markdown.ts'
 
-const README_PARTS: readonly Part[] = ['quiet', 'fleet', 'bulk', 'replay', 'logins', 'compaction']
 const FIGURES = { p50: 'Median latency, ms', p99: 'p99 latency, ms', cpu: 'CPU time, ms' }
 
 const read = (name: string): Results => JSON.parse(readFileSync(resultFile(`day-${name}.json`), 'utf8'))
@@ -36,18 +35,26 @@ function quietTable(title: string, results: Results): string {
   return table([title, ...results.sides.map(({ label }) => label), 'Ratio'], rows)
 }
 
+/** Gives only ratios, because the table of three nodes has Milena's figures for 100 partitions from another run. */
+function growthSentence(results: Results): string {
+  const [few, many] = results.sides.map(({ label }) => label)
+  const [p50, p99, cpu] = Object.keys(FIGURES).map((figure) => cells(results, 'quiet', figure)[2])
+  return `Milena with ${many} ÷ with ${few}: median latency ${p50}, p99 ${p99}, CPU time ${cpu}.`
+}
+
 function caption({ machine, seconds, sides }: Results): string {
   const method = `Medians of ${sides[0]!.rounds.length} alternating rounds of ${seconds} s`
   return `${method}, on ${describe(machine)}; Apache Kafka ${machine.kafka}.`
 }
 
-export function daySections(): Readonly<Record<'short' | 'full', string>> {
+export function daySections(): Sections {
   const [one, three, idle] = [read('one'), read('three'), read('idle')] as const
-  const full = [
+  const blocks = [
     loadTable(one, CASES['one']!.parts),
+    caption(one),
     quietTable('Three nodes, 100 partitions', three),
-    quietTable('Three nodes of Milena', idle),
-    ...new Set([one, three, idle].map(caption)),
+    growthSentence(idle),
+    ...new Set([three, idle].map(caption)),
   ]
-  return { short: loadTable(one, README_PARTS), full: full.join('\n\n') }
+  return { day: blocks.join('\n\n') }
 }

@@ -4,9 +4,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import { roundsOf, stableDigits, stableRatio } from '../../bench/compare/digits.ts'
 import type { Run } from '../../bench/goals.ts'
-import { headlineChart } from '../../bench/headline/chart.ts'
-import { panelsOf } from '../../bench/headline/panels.ts'
-import { HEADLINE_CASES, readHeadline, storeCase } from '../../bench/headline/results.ts'
+import { readHeadline, storeCase } from '../../bench/headline/results.ts'
 import { machine } from '../../bench/machine.ts'
 
 const runsOf = (name: string, kafka: number, milena: number): Run[] => [
@@ -20,7 +18,12 @@ t.test('a figure has fewer digits the more its rounds differ', async (t) => {
   t.equal(stableDigits([1, 7.3, 900]), '7')
   t.equal(stableDigits([6272]), '6,300')
   t.equal(stableDigits([1.9, 2.01, 2.2]), '2.0')
-  t.equal(stableRatio({ kafka: [100, 200, 100], milena: [123, 160, 141] }), '1.4 (0.8 to 1.4)')
+  t.equal(stableRatio({ kafka: [100, 150, 100], milena: [123, 160, 141] }), '1.4 (1.1 to 1.4)')
+})
+
+t.test('a ratio whose rounds disagree about the winner is a tie', async (t) => {
+  t.equal(stableRatio({ kafka: [100, 200, 100], milena: [123, 160, 141] }), 'tie (0.8 to 1.4)')
+  t.equal(stableRatio({ kafka: [100, 100], milena: [100, 100] }), 'tie')
 })
 
 t.test('a case with a failed round has no figure', async (t) => {
@@ -28,20 +31,19 @@ t.test('a case with a failed round has no figure', async (t) => {
   t.throws(() => roundsOf(runs, 'a', 'MB/s'), /a lacks MB\/s in some rounds/)
 })
 
-t.test('a case replaces only its own results, and the chart draws them to scale', async (t) => {
+t.test('a case replaces only its own results', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'milena-headline-'))
   t.teardown(() => rmSync(directory, { recursive: true }))
   const file = join(directory, 'headline.json')
   const setup = { machine: { ...machine(), kafka: '4.4.0' }, seconds: 30, scale: 1 }
-  const store = ({ name }: { name: string }, kafka: number, milena: number) =>
+  const store = (name: string, kafka: number, milena: number) =>
     storeCase(file, name, { ...setup, runs: runsOf(name, kafka, milena) })
-  store(HEADLINE_CASES.java, 1, 1)
-  store(HEADLINE_CASES.librdkafka, 300, 400)
-  store(HEADLINE_CASES.java, 100, 200)
-  const chart = headlineChart(panelsOf(readHeadline(file)).slice(0, 1))
-  const widths = [...chart.matchAll(/width="(\d+)"/g)].slice(-4).map(([, width]) => Number(width))
-  t.strictSame(
-    widths.map((width) => width / widths[0]!),
-    [1, 2, 3, 4],
-  )
+  store('a', 1, 1)
+  store('b', 300, 400)
+  store('a', 100, 200)
+  const stored = Object.entries(readHeadline(file)).map(([name, { runs }]) => roundsOf(runs, name, 'MB/s'))
+  t.strictSame(stored, [
+    { kafka: [100], milena: [200] },
+    { kafka: [300], milena: [400] },
+  ])
 })
