@@ -25,9 +25,9 @@ const PAUSE_MS = 5000
 const CATCH_UP_MS = 30_000
 const DISPLACED = 'the restore begins again, because a node or a disk is lost'
 
-/** Outlasts the starts of a node's parts. */
+/** A process has one, which keeps its state while the node's parts stop and start again. */
 export class RestoreTurns {
-  /** What this node has read for the first step. */
+  /** What this node has read from the bucket for the restore's first step. */
   restored: Restored | null = null
   /** The present start cannot go on, and whatever error it ends with is a consequence of that. */
   isDisplaced = false
@@ -58,7 +58,7 @@ export class RestoreTurns {
     return failure.promise
   }
 
-  /** While the state is being written. Resolves to this node's controller if it is to write it, and else to null. */
+  /** Resolves to this node's controller if this node is to write the restore's internal topics, and else to null. */
   async ownTurn(node: NodeSetup, control: ControlPlane): Promise<Controller | null> {
     const { metadata, channel, activeController } = control
     const restorer = () =>

@@ -32,7 +32,7 @@ interface WatchOptions {
 }
 
 export class GroupWatch {
-  /** Without any, nothing is asked or held. */
+  /** The watched groups. While there are none, no coordinator is asked and no record is held. */
   readonly groupIds = new Set<string>()
   readonly task: Task
   readonly #parts: WatchParts
