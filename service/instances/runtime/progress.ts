@@ -85,7 +85,7 @@ export class Progress {
     const brokers = this.#store.brokersOf(instance)
     if (!brokers.some(({ state }) => state === 'running')) {
       await beginOnOtherBroker(services, entry, brokers)
-      return null
+      return PLACEMENT_RETRY_MS
     }
     // The brokers that run take over the work of one that is down, so the restore does not wait for it.
     if (brokers.some(({ state }) => state === 'starting')) return null

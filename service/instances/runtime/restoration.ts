@@ -56,17 +56,21 @@ export async function placeRestored(
 }
 
 /**
- * The other brokers start only when the first has reported that it serves. If its node is lost before that, the restore
- * begins again with another broker in the first place. Does nothing otherwise.
+ * The other brokers start only when the first has reported that it serves. If its node is lost before that, or it
+ * keeps failing, as on a broken disk, the restore begins again with another broker in the first place.
  */
 export async function beginOnOtherBroker(
-  { catalog, host }: ServicePort,
+  { catalog, config, host }: ServicePort,
   { value: instance, revision }: Entry<Instance>,
   brokers: readonly BrokerView[],
 ): Promise<void> {
   const first = brokers[0]!
-  const next = brokers.findIndex(({ state }) => state !== 'unreachable')
-  if (next <= 0 || first.report?.hasServed) return
+  // Each new beginning leaves a folder behind, so a fault that all brokers share must not cause one often.
+  const triedMs = host.clock.now() - instance.restore!.placedAtMs!
+  const keepsFailing = first.state === 'down' && triedMs >= config.get('milena.auto.balance.delay.ms')
+  if (first.report?.hasServed || !(first.state === 'unreachable' || keepsFailing)) return
+  const next = brokers.findIndex((broker) => broker !== first && broker.state !== 'unreachable')
+  if (next < 0) return
   const key = reportKey(instance.id, first.id)
   const rotated = [...instance.brokers.slice(next), ...instance.brokers.slice(0, next)]
   const restore = { ...instance.restore!, placedAtMs: host.clock.now() }

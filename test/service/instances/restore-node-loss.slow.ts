@@ -1,5 +1,5 @@
-// An instance of three brokers loses a node while it is restored. The restore ends without an operator. The node that
-// returns sets its old data aside, and the instance keeps all that it has acknowledged.
+// An instance of three brokers loses a node or a disk while it is restored. The restore ends without an operator. The
+// node that returns sets its old data aside, and the instance keeps all that it has acknowledged.
 
 import t from 'tap'
 import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
@@ -220,6 +220,23 @@ await t.test("the first broker's node is lost after it has served", async (t) =>
   service.crash(first)
   await service.finishWithout(t, first)
 })
+
+for (const when of ['before it starts', 'while it writes the state']) {
+  await t.test(`the first broker's disk breaks ${when}, and its node stays up`, async (t) => {
+    const service = await Service.withLostInstance()
+    const [first] = await service.beginRestore()
+    if (when !== 'before it starts') await service.until(() => service.writesState(first))
+    const { disk } = service.nodes.node(first)
+    disk.fault = (_, path) => (path.startsWith(service.path) ? 'failed' : null)
+    await service.until(() => service.instance.state === 'running')
+    await service.write('new')
+    t.strictSame(await service.read(), ['saved', 'new'])
+    disk.fault = null
+    await service.until(() => service.brokers.every(({ state }) => state === 'running'))
+    t.strictSame(await service.read(), ['saved', 'new'])
+    t.strictSame(service.oldDataOn(first), ['before-restore'])
+  })
+}
 
 await t.test("another broker's node is lost", async (t) => {
   const service = await Service.withLostInstance()
