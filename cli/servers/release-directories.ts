@@ -21,19 +21,27 @@ export const isBefore05 = (version: string): boolean => /^0\.[1-4]\./.test(versi
 /** The slow part comes before the node's stop. */
 export interface Swap {
   readonly beforeStop: string
-  readonly whileStopped: string
+  /** `replaceFiles` is the script that gives the node its new settings. */
+  whileStopped(replaceFiles: string): string
 }
 
-/** A power failure between the two renames would leave no release, so a drop-in lets the next start make the second. */
+/**
+ * The node must start after a power failure at any point. Between the two renames there is no release, so a drop-in
+ * lets the next start make the second. Only the later release accepts the settings of both, so they change under it.
+ */
 function swap(from: string, to: string): Swap {
   const dropIn = `${DROP_INS}/finish-installation.conf`
   const finish = `[Service]\nExecStartPre=+/bin/sh -c '[ -e ${CURRENT} ] || mv -T ${from} ${CURRENT}'\n`
+  const exchange = `${replacing(dropIn, finish)}
+    [ ! -e ${CURRENT} ] || mv -T ${CURRENT} ${to}
+    mv -T ${from} ${CURRENT}
+    sync /opt; rm ${dropIn}`
+  const isUpgrade = `printf '%s\\n' "${versionIn(CURRENT)}" "${versionIn(from)}" | sort -V -C`
   return {
     beforeStop: `[ -e ${from}/dist ]; [ ! -e ${CURRENT} ] || rm -rf --one-file-system ${to}`,
-    whileStopped: `${replacing(dropIn, finish)}
-      [ ! -e ${CURRENT} ] || mv -T ${CURRENT} ${to}
-      mv -T ${from} ${CURRENT}
-      sync /opt; rm ${dropIn}`,
+    whileStopped: (replaceFiles) => `exchange() { ${exchange}; }
+      replace_files() { ${replaceFiles}; }
+      if ${isUpgrade}; then exchange; replace_files; else replace_files; exchange; fi`,
   }
 }
 

@@ -220,13 +220,13 @@ export class Service implements Folder {
     // A start of etcd would wait for a quorum.
     const start = `systemctl reset-failed ${unit} || true
       systemctl start ${this.program === 'etcd' ? '--no-block ' : ''}${unit} || true`
+    const replaceFiles = this.#inFolder(`${commit}\nrm -f ${RESTART_NEEDED}`)
     const script = `${this.#inFolder(`${prepare}\n${this.program === 'node' ? `mkdir -p ${STATE}` : ''}`)}
       ${swap?.beforeStop ?? ''}
       systemctl enable --quiet ${unit}
       trap '${start}' EXIT
       systemctl stop ${unit}
-      ${this.#inFolder(`${commit}\nrm -f ${RESTART_NEEDED}`)}
-      ${swap?.whileStopped ?? ''}`
+      ${swap?.whileStopped(replaceFiles) ?? replaceFiles}`
     await this.run(script, `restarting ${unit}`)
     note()
     this.isRunning = true

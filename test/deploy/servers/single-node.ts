@@ -25,6 +25,18 @@ async function checkServing(release: 'archive' | 'earlier'): Promise<void> {
   await site.checkRelease([HOST], release)
 }
 
+/** Installs `file`, and cuts the power at the mv that has these arguments: before it, or else after it. */
+async function installUntilPowerFails(file: string, words: string, { isMoved = false } = {}): Promise<void> {
+  const move = isMoved ? '/bin/mv "$@";' : ''
+  const stall = `[ "$*" != "${words}" ] || { ${move} touch /tmp/stalled; exec sleep infinity; }`
+  writeFileSync(join(server.root, 'usr/local/bin/mv'), `#!/bin/sh\n${stall}\nexec /bin/mv "$@"\n`, { mode: 0o755 })
+  const installation = bash(`! milena servers install prod ${file}`)
+  await retried(() => server.run('rm /tmp/stalled && rm /usr/local/bin/mv'))
+  await server.powerOff()
+  await installation
+  await server.powerOn()
+}
+
 await step("release 0.5 installs the node, whose unit gets a credential and the operator's own command", async () => {
   configureSsh('')
   await fleet.allowRootLogin(server)
@@ -78,16 +90,24 @@ await step('a node that never starts to serve gets its earlier properties back',
 })
 
 await step('the power fails between the two renames of an upgrade', async () => {
-  const stall = '[ "$*" != "-T /opt/milena.next /opt/milena" ] || { touch /srv/stalled; exec sleep infinity; }'
-  writeFileSync(join(server.root, 'usr/local/bin/mv'), `#!/bin/sh\n${stall}\nexec /bin/mv "$@"\n`, { mode: 0o755 })
-  const upgrade = bash('! milena servers install prod release/milena-*.tar.gz')
-  await retried(() => server.run('[ -e /srv/stalled ] && [ ! -e /opt/milena ] && rm /usr/local/bin/mv'))
-  await server.powerOff()
-  await upgrade
-  await server.powerOn()
+  await installUntilPowerFails('release/milena-*.tar.gz', '-T /opt/milena.next /opt/milena')
   await checkServing('archive')
   refuse(await bash('milena servers install prod release/milena-*.tar.gz'), /tarting|warning/)
   expect(await server.run('cat /proc/$(systemctl show --value -p MainPID milena)/cmdline'), /--no-warnings/)
+})
+
+await step('the power fails while a property that 0.5 lacks changes together with the release', async () => {
+  const replacement = '-f .server.properties.new server.properties'
+  const addProperty = 'echo milena.fair.enable=true >> prod/node-1/server.properties'
+  const removeProperty = 'sed -i /milena.fair.enable/d prod/node-1/server.properties'
+  await bash(`${addProperty}; milena servers apply prod; ${removeProperty}`)
+  await installUntilPowerFails('earlier/milena-0.5.0.tgz', replacement)
+  await checkServing('archive')
+  await bash(`milena servers install prod earlier/milena-0.5.0.tgz; ${addProperty}`)
+  await checkServing('earlier')
+  await installUntilPowerFails('release/milena-*.tar.gz', replacement, { isMoved: true })
+  await checkServing('archive')
+  await bash(`milena servers install prod release/milena-*.tar.gz; ${removeProperty}; milena servers apply prod`)
 })
 
 await step('no secret is left in the journal, or in a file that others can read', async () => {
