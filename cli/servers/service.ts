@@ -301,7 +301,12 @@ export class Service implements Folder {
       files: Object.fromEntries(noted.map(([name, text]) => [name, entriesOf(name, text)]).sort()),
       fallback,
     }
-    const written = [...changed, [APPLIED, JSON.stringify(applied)] as const]
+    // The settings come last, so that they name no missing file after a power failure.
+    const isSettings = ([name]: readonly string[]) => Number(name === PROGRAMS[this.program].settings)
+    const written = [
+      ...changed.toSorted((a, b) => isSettings(a) - isSettings(b)),
+      [APPLIED, JSON.stringify(applied)] as const,
+    ]
     const kept = changed.map(([name]) => name).filter((name) => name !== MASTER_KEY && this.held.has(name))
     return {
       isNeeded: changed.length > 0 || JSON.stringify(applied) !== JSON.stringify(this.#applied),

@@ -98,12 +98,13 @@ await step('the power fails between the two renames of an upgrade', async () => 
 
 await step('the power fails while a property that 0.5 lacks changes together with the release', async () => {
   const replacement = '-f .server.properties.new server.properties'
-  const addProperty = 'echo milena.fair.enable=true >> prod/node-1/server.properties'
-  const removeProperty = 'sed -i /milena.fair.enable/d prod/node-1/server.properties'
-  await bash(`${addProperty}; milena servers apply prod; ${removeProperty}`)
+  const addProperty = (name) => `printf 'version: 1\\ntopics: []\\n' > prod/node-1/${name}
+    echo milena.resources.file=/etc/milena/${name} >> prod/node-1/server.properties`
+  const removeProperty = 'sed -i /milena.resources.file/d prod/node-1/server.properties'
+  await bash(`${addProperty('resources.yaml')}; milena servers apply prod; ${removeProperty}`)
   await installUntilPowerFails('earlier/milena-0.5.0.tgz', replacement)
   await checkServing('archive')
-  await bash(`milena servers install prod earlier/milena-0.5.0.tgz; ${addProperty}`)
+  await bash(`milena servers install prod earlier/milena-0.5.0.tgz; ${addProperty('topics.yaml')}`)
   await checkServing('earlier')
   await installUntilPowerFails('release/milena-*.tar.gz', replacement, { isMoved: true })
   await checkServing('archive')
