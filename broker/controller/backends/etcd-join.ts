@@ -252,7 +252,10 @@ export class EtcdJoin {
 
   /** False after a pause: running nodes have not had the time to announce themselves in an etcd that is just back. */
   async #mayCreate(): Promise<boolean> {
-    const { clock, timers } = this.#node.host
+    const { config, host } = this.#node
+    // The service has deleted an instance's keys to restore it, so whoever objects is left over from before that.
+    if (config.get('milena.remote.instance') !== null && config.get('milena.remote.restore')) return true
+    const { clock, timers } = host
     const { keys } = this.#store
     const lost = `etcd has lost the cluster at ${keys.prefix}`
     const ids = await survivorIds(this.#client, keys)

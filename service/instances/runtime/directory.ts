@@ -18,6 +18,7 @@ import { parseProperties } from '../../../storage/java-properties.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { InstanceNode } from './node.ts'
 
+const ASIDE_PREFIX = 'before-restore-'
 const MAX_LOG_SIZE = 4 * 1024 * 1024
 const MAX_OFFSET_FILE_SIZE = 64
 const MAX_PROPERTIES_SIZE = 64 * 1024
@@ -78,7 +79,7 @@ export class InstanceDirectory {
   }
 
   #asidePath(timeMs: number): string {
-    return join(this.path, `before-restore-${Math.floor(timeMs)}`)
+    return join(this.path, ASIDE_PREFIX + Math.floor(timeMs))
   }
 
   /** Throws DiskError. */
@@ -141,6 +142,15 @@ export class InstanceDirectory {
   closeLog(): void {
     this.#log?.close()
     this.#log = null
+  }
+
+  /** As `remove`, but it keeps the data from before a restore for the operator. Rejects with DiskError. */
+  async release(): Promise<void> {
+    const { disk } = this.#host
+    const hasOldData = disk.exists(this.path) && disk.list(this.path).some(({ name }) => name.startsWith(ASIDE_PREFIX))
+    if (!hasOldData) return await this.remove()
+    if (this.exists) await removeTree(disk, this.dataPath)
+    disk.syncDirectory(this.path)
   }
 
   /** Rejects with DiskError. */

@@ -6,6 +6,7 @@ import { ANY_REVISION, type Entry, put, remove } from '../../../broker/coordinat
 import { callBackups } from '../../../client/admin/backups.ts'
 import { alterConfigs } from '../../../client/admin/configs.ts'
 import type { Task } from '../../../host/scheduling/task.ts'
+import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import type { InstanceClients } from '../clients.ts'
 import { allBrokersOf, BROKER_REPORTS, INSTANCE_FORMAT, INSTANCES, type Instance, reportKey } from '../definition.ts'
 import { limitProperties } from '../limits.ts'
@@ -89,7 +90,7 @@ export class Progress {
     }
     // The brokers that run take over the work of one that is down, so the restore does not wait for it.
     if (brokers.some(({ state }) => state === 'starting')) return null
-    if (instance.brokers.length > 1 && (await this.#isUnfinished(entry))) return DOWNLOAD_POLL_MS
+    if (instance.brokers.length > 1 && (await this.#isUnfinished(entry, brokers))) return DOWNLOAD_POLL_MS
     // The restored limits may be those of another number of brokers, which an update corrects.
     const restored: Instance = { ...instance, format: INSTANCE_FORMAT, state: 'updating', failure: null }
     await services.catalog.write([put(INSTANCES, this.#id, restored, entry.revision)])
@@ -97,8 +98,17 @@ export class Progress {
   }
 
   /** Several brokers share the download and then copy the replicas, both of which go on after their start. */
-  async #isUnfinished({ value: instance, revision }: Entry<Instance>): Promise<boolean> {
-    const { topics } = await callBackups(await this.#clients.service(instance), 'progress')
+  async #isUnfinished(
+    { value: instance, revision }: Entry<Instance>,
+    brokers: readonly BrokerView[],
+  ): Promise<boolean> {
+    const progress = await callBackups(await this.#clients.service(instance), 'progress')
+    // A user's topic may need a replica on every broker, and a lost broker is replaced only after the restore. The
+    // brokers refuse its writes meanwhile.
+    const isWhole = brokers.every(({ state }) => state === 'running')
+    const topics = progress.topics.filter(
+      ({ name, partitionsAwaitingReplicas }) => isWhole || !partitionsAwaitingReplicas || isInternalTopic(name),
+    )
     if (topics.length === 0) return false
     const problem = topics.find((topic) => topic.problem !== null)?.problem
     if (problem) this.worker.report(new Error(`its restore is held up: ${problem}`))

@@ -338,8 +338,9 @@ export class Supervisor {
     await this.#end('kill')
     if (instance === undefined || broker === undefined || broker.state === 'removed') return null
     if (this.#directory.isLocked) return LOCK_POLL_MS
-    // A broker that has never served may have missed a restore, and only the operator deletes the data from before it.
-    if (isEnding(instance) || broker.report?.hasServed) await this.#directory.remove()
+    if (isEnding(instance)) await this.#directory.remove()
+    else if (broker.report?.hasServed) await this.#directory.release()
+    // A broker that has never served may have missed a restore, so its data may be from before that.
     else if (this.#directory.exists) this.#directory.setAside(this.#node.services.host.clock.now())
     // The node may later get a new broker of this instance.
     this.#hasServed = false

@@ -13,6 +13,7 @@ import { produceRecords } from '../../../client/records/producer.ts'
 import { readRecords } from '../../../client/records/reader.ts'
 import { type BrokerProcessOptions, PULSE_INTERVAL_MS } from '../../../host/broker-process.ts'
 import { every } from '../../../host/scheduling/every.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { Authority } from '../../../service/instances/authority.ts'
 import { InstanceClients } from '../../../service/instances/clients.ts'
@@ -30,6 +31,8 @@ await loadTiering()
 
 const TOPIC = 'events'
 const NODES = [1, 2, 3]
+/** In this time, the broker of a replaced restore notices that its keys in etcd are gone. */
+const SPAWN_MS = 2000
 /** In place of the ten minutes for which nodes and brokers wait for an absent one. */
 const DELAY = { 'milena.auto.balance.delay.ms': '30000' }
 
@@ -46,7 +49,7 @@ class Service {
   id = ''
 
   /** The instance has the record `saved` in its backup, and none of its brokers runs. */
-  static async withLostInstance(): Promise<Service> {
+  static async withLostInstance(configs = {}): Promise<Service> {
     const service = new Service()
     await service.simulation.complete(Promise.all(NODES.map((id) => service.launch(id))))
     await service.simulation.run(10_000)
@@ -55,7 +58,7 @@ class Service {
     service.#api = api
     service.id = (await api.expect(200, 'POST', `/v2/${api.projectId}/instances`, order)).body.instance_id
     await service.until(() => service.instance.state === 'running')
-    await service.use((client) => createTopic(client, { name: TOPIC, partitions: 1, replicationFactor: 3 }))
+    await service.use((client) => createTopic(client, { name: TOPIC, partitions: 1, replicationFactor: 3, configs }))
     await service.write('saved')
     await service.simulation.run(10_000)
     await service.use((client) => callBackups(client, 'take'))
@@ -93,14 +96,15 @@ class Service {
       'remote.log.manager.task.interval.ms': '5000',
       'milena.etcd.endpoints': this.etcd.endpoints,
     })
-    Object.assign(node.host, { startBroker: async (options) => this.#startBroker(id, options) })
+    Object.assign(node.host, { startBroker: (options) => this.#startBroker(id, options) })
     await launched
     await this.nodes.services(id).catalog.sync()
     this.up.add(id)
   }
 
-  #startBroker(id: number, { directory, properties, onPulse, onReady }: BrokerProcessOptions) {
+  async #startBroker(id: number, { directory, properties, onPulse, onReady }: BrokerProcessOptions) {
     if (this.#refusesStarts) throw new Error('the broker cannot start')
+    await sleep(this.nodes.node(id).host.timers, SPAWN_MS)
     const { host } = this.nodes.node(id)
     const [hooks, ending, end] = [[], new AbortController(), Promise.withResolvers<string>()]
     let turnCount = 0
@@ -260,22 +264,47 @@ await t.test('the node returns during the restore, after another broker has begu
   t.equal(clusterOf(), cluster)
 })
 
+await t.test("the first broker's node is cut off, and its broker goes on with a replaced restore", async (t) => {
+  const service = await Service.withLostInstance()
+  const [first, ...others] = await service.beginRestore()
+  await service.until(() => service.writesState(first))
+  const { network } = service.simulation
+  const peers = [...others.map((id) => `node${id}`), ...service.etcd.members]
+  service.up.delete(first)
+  for (const peer of peers) network.partition(`node${first}`, peer)
+  await service.until(() => service.instance.state === 'running')
+  await service.write('new')
+  await service.post('confirmation')
+  for (const peer of peers) network.heal(`node${first}`, peer)
+  await service.simulation.run(30_000)
+  await service.expectWhole(t, first)
+})
+
+await t.test('what the broker of a replaced restore has left in etcd does not hold up the new one', async (t) => {
+  const service = await Service.withLostInstance()
+  const [first, ...others] = await service.beginRestore()
+  await service.until(() => service.writesState(first))
+  service.up.delete(first)
+  for (const id of others) service.simulation.network.partition(`node${first}`, `node${id}`)
+  await service.until(() => service.brokers[0].nodeId !== first)
+  await service.simulation.run(10_000)
+  service.crash(first)
+  for (const id of others) service.simulation.network.heal(`node${first}`, `node${id}`)
+  await service.finishWithout(t, first)
+})
+
 await t.test(
-  "the first broker's node is cut off, and its broker goes on with a restore that is replaced",
+  'the restore ends although a topic needs all three brokers, so that the lost one is replaced',
   async (t) => {
-    const service = await Service.withLostInstance()
-    const [first, ...others] = await service.beginRestore()
-    await service.until(() => service.writesState(first))
-    const { network } = service.simulation
-    const peers = [...others.map((id) => `node${id}`), ...service.etcd.members]
-    service.up.delete(first)
-    for (const peer of peers) network.partition(`node${first}`, peer)
+    const service = await Service.withLostInstance({ 'min.insync.replicas': '3' })
+    const [, second] = await service.beginRestore()
+    await service.until(() => service.brokers[1].state === 'running')
+    service.crash(second)
+    await service.simulation.complete(service.launch(4))
     await service.until(() => service.instance.state === 'running')
+    await service.until(() => service.instance.leaving?.[0]?.phase === 'released')
     await service.write('new')
-    await service.post('confirmation')
-    for (const peer of peers) network.heal(`node${first}`, peer)
-    await service.simulation.run(30_000)
-    await service.expectWhole(t, first)
+    t.strictSame(await service.read(), ['saved', 'new'])
   },
 )
 
@@ -290,6 +319,20 @@ await t.test('a node that returns after its broker has been replaced keeps the o
   await service.simulation.complete(service.launch(second))
   await service.until(() => service.instance.leaving.length === 0)
   await service.expectWhole(t, second)
+})
+
+await t.test('a broker that has served and is replaced leaves the data from before the restore', async (t) => {
+  const service = await Service.withLostInstance()
+  const [, second] = await service.beginRestore()
+  await service.until(() => service.instance.state === 'running')
+  await service.write('new')
+  service.crash(second)
+  await service.simulation.complete(service.launch(4))
+  await service.until(() => service.instance.leaving?.[0]?.phase === 'released')
+  await service.simulation.complete(service.launch(second))
+  await service.until(() => service.instance.leaving.length === 0)
+  await service.expectWhole(t, second)
+  t.notOk(service.nodes.node(second).host.disk.exists(`${service.path}/data`))
 })
 
 await t.test("the power fails during the restore and after it, and the first broker's node misses it", async (t) => {
