@@ -82,6 +82,15 @@ export const itsAbsentReplicas: Resources = (problem, { image }) => {
   return topic === undefined ? [] : on('broker', absentReplicasOf(topic))
 }
 
+/** The leaders that no follower keeps up with. The fault may be theirs, and they cannot hand their partitions over. */
+export const itsLoneLeaders: Resources = (problem, { image }) => {
+  const partitions = image.topics.byName(topicOf(problem))?.partitions ?? []
+  const leaders = partitions.flatMap(({ leader, replicas, isr }) =>
+    isr.length === 1 && replicas.length > 1 ? leader : [],
+  )
+  return on('broker', [...new Set(leaders)])
+}
+
 /** The replicas that are out of sync, and all replicas of a partition without a leader. */
 export function absentReplicasOf({ partitions }: TopicImage): number[] {
   const ids = new Set<number>()

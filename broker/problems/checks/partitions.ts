@@ -14,6 +14,7 @@ import {
   itsAbsentReplicas,
   itsBucket,
   itsDisks,
+  itsLoneLeaders,
   itsReads,
   itsWrites,
   namedBrokers,
@@ -89,6 +90,7 @@ const conditions = {
       'Start the nodes that `milena topics describe TOPIC` names, or free their disks. Lowering ' +
       '`min.insync.replicas` restores writes sooner, but keeps new records on fewer disks.',
     breaks: [itsWrites],
+    needs: [...REPLICAS, itsLoneLeaders],
   },
   under_replicated: {
     severity: 'warning',
@@ -101,7 +103,7 @@ const conditions = {
     unit: 'partition',
     isSeenByAll: true,
     hasPlainDetail: true,
-    needs: REPLICAS,
+    needs: [...REPLICAS, itsLoneLeaders],
   },
 } satisfies Record<string, Condition>
 

@@ -7,6 +7,7 @@ import { WireClient } from '../../../client/connection/wire-client.ts'
 import { StoreUnavailable } from '../../../host/object-store.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { batchOf } from '../../harness/broker.ts'
+import { createReplicated } from '../../harness/nodes.ts'
 import { problemsAt } from '../../harness/problems.ts'
 import { seed } from '../../host/implementations.ts'
 import { Liveness } from '../../sim/cluster/liveness.ts'
@@ -61,6 +62,27 @@ await t.test('writes that are refused for too few replicas stand under the dead 
     'requests_refused broker_down',
     'under_replicated broker_down',
   ])
+})
+
+await t.test('a follower that is behind stands under its leader, whose port is closed', async (t) => {
+  const cluster = await EtcdCluster.withTopic()
+  const { simulation, controllerId, standbys } = cluster
+  const [leaderId, followerId] = standbys
+  const producer = await cluster.connect(leaderId)
+  await createReplicated(producer, 'pair', standbys, { 'min.insync.replicas': '1' })
+  await createReplicated(producer, 'all', [...standbys, controllerId], {})
+  await simulation.run(1000)
+  const address = { host: `node${leaderId}`, port: 9092 }
+  for (const id of [followerId, controllerId]) simulation.network.block(`node${id}`, address)
+  for (const topic of ['pair', 'all']) await producer.produce(topic, batchOf(['x']))
+  await simulation.run(60_000)
+  const problems = await simulation.complete(problemsAt(cluster, controllerId))
+  const pair = problems.find(({ name, subjectId }) => name === 'under_replicated' && subjectId === 'pair')
+  t.has(pair, { detail: `waiting for broker ${followerId}`, cause: 'broker_unhealthy' })
+  t.strictSame(
+    problems.flatMap(({ cause, subjectId }) => (cause === '' ? subjectId : [])),
+    [`${leaderId}`],
+  )
 })
 
 await t.test('a node that alone cannot reach the bucket is named, and otherwise the bucket is', async (t) => {
