@@ -119,6 +119,7 @@ async function withService(root: string, data: string): Promise<void> {
   }
   const written = await withBroker(CURRENT, data, 'SIGTERM', fill, settings)
   const point = newestPoint()
+  for (const field of ['fair', 'expired_messages', 'expired_deadletters']) written.forget(field)
   if (isFourth) written.forget('tags_fixed')
   const check = async (_: Client, bootstrap: string) => {
     await written.check(address, bootstrap)
