@@ -224,9 +224,12 @@ export class BucketKeeper {
     } catch (error) {
       requests?.reject(error)
       this.problem = messageOf(error)
-      this.failure = error instanceof Deposed ? null : this.problem
+      // Every rolling restart hands the bucket over. If it has a fault, the next keeper reports that.
+      const isHandedOver = error instanceof Deposed || (error instanceof NotOwner && !this.#task.isActive)
+      this.failure = isHandedOver ? null : this.problem
       this.isMarkerLost ||= error instanceof MarkerLost
-      throw error
+      if (!isHandedOver) throw error
+      return this.#context.config.get('remote.log.manager.task.retry.backoff.ms')
     }
   }
 

@@ -66,3 +66,29 @@ t.test('a keeper that was replaced does not write its outdated state as the newe
     [],
   )
 })
+
+t.test('a keeper that is replaced while it renews the claim reports no failure', async (t) => {
+  const cluster = await TieredCluster.start(EAGER, [1, 2, 3])
+  await cluster.tier(2)
+  const ids = [1, 2, 3]
+  const keeperId = ids.find((id) => cluster.nodes.services(id).catalog.isLeader)!
+  const store = cluster.nodes.node(keeperId).host.bucket!
+  const { put } = store
+  const held = Promise.withResolvers<void>()
+  let isHeld = false
+  store.put = async (key, parts) => {
+    await put(key, parts)
+    if (!key.startsWith(OWNER_PREFIX)) return
+    isHeld = true
+    await held.promise
+  }
+  await cluster.until(() => isHeld)
+  const partitions = [{ partitionIndex: 0, replicas: ids.filter((id) => id !== keeperId) }]
+  const move = { timeoutMs: 10_000, topics: [{ name: CATALOG_TOPIC, partitions }] }
+  await (await cluster.client(1)).request('AlterPartitionReassignments', 0, move)
+  await cluster.run(1000)
+  held.resolve()
+  await cluster.tier(2)
+  await cluster.run(2000)
+  t.notMatch(cluster.nodes.log(keeperId), /maintenance has failed/)
+})
