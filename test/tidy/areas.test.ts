@@ -47,6 +47,14 @@ t.test('the folders, campaigns and steps of each row exist', async (t) => {
   t.strictSame(unknown, [])
 })
 
+t.test('the files that .ci/long runs exist, since nothing else notices when one moves', async (t) => {
+  const paths = readFileSync(join(root, '.ci/long'), 'utf8').match(/\b(test|bench|scripts)\/[\w./-]+\.m?[jt]s\b/g)!
+  t.strictSame(
+    paths.filter((path) => !existsSync(join(root, path))),
+    [],
+  )
+})
+
 const EXAMPLE = Object.entries({
   'test/broker/data/fetch.test.ts': '',
   'test/broker/metrics/names.test.ts': "import { helper } from './helper.ts'",
