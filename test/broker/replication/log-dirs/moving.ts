@@ -97,10 +97,13 @@ export class Moving {
    */
   get folders(): string[] {
     const { disk } = this.node
+    const hasTopicId = (path: string) =>
+      disk.names(path).includes(PARTITION_METADATA) &&
+      /topic_id: [\w-]{22}/.test(Buffer.from(disk.bytes(`${path}/${PARTITION_METADATA}`)).toString())
     return [SOURCE, TARGET]
       .flatMap((path) => disk.names(path).map((name) => `${path}/${name}`))
       .filter((path) => path.includes('/t-0'))
-      .filter((path) => !path.endsWith('-stray') || disk.names(path).includes(PARTITION_METADATA))
+      .filter((path) => !path.endsWith('-stray') || hasTopicId(path))
       .map((path) => path.replace(/\.\w{32}/, ''))
   }
 
