@@ -1,5 +1,6 @@
 // Creates the replicas, the coordinators and the catalog, registers the broker, and starts the replicas.
 
+import { DiskError } from '../../host/disk.ts'
 import type { Services } from '../api/services.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { serveSpace } from '../controller/balance/space-report.ts'
@@ -97,7 +98,11 @@ export async function register(storage: LogStorage, control: ControlPlane, { rep
   replicas.placement.missing.previous = previous
   const registeredEpoch = Number(previous?.epoch)
   replicas.recovery.wasCleanRestart = storage.directories.every((one) => one.previousBrokerEpoch === registeredEpoch)
-  await control.register()
+  await control.register().catch((error: unknown) => {
+    // The controller refuses a broker without a log directory, but its error code does not say why.
+    if (!storage.directories.every(({ isOffline }) => isOffline)) throw error
+    throw new DiskError('failed', storage.directories.map(({ path }) => path).join(','), 'no log directory is online')
+  })
   // Read at the stop, because the broker may have registered again by then.
   storage.life.brokerEpoch = () => (replicas.isInDoubt ? -1 : Number(lifecycle.brokerEpoch))
 }
