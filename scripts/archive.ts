@@ -46,7 +46,8 @@ export async function buildArchive(folder: string, cpu: string, level: number): 
     for (const path of installDependencies(join(work, 'dependencies'), 'linux', cpu)) {
       cpSync(join(work, 'dependencies', path), join(tree, path), { recursive: true })
     }
-    renameSync(fetchNode(join(work, 'node'), `node-linux-${cpu}@${LOCKED_NODE_VERSION}`), join(tree, 'node'))
+    const node = fetchNode(join(work, 'node'), `node-linux-${cpu}@${LOCKED_NODE_VERSION}`, ['bin', 'LICENSE'])
+    renameSync(node, join(tree, 'node'))
     mkdirSync(join(tree, 'bin'))
     writeFileSync(join(tree, 'bin', 'milena'), LAUNCHER)
 

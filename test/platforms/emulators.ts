@@ -69,7 +69,7 @@ export async function installMilena(checkout: string, target: string, { os, cpu 
 
 /** Resolves to the folder of the executable. */
 async function nodeOf(release: string): Promise<string> {
-  return join(await cached(release, (cwd) => fetchNode(cwd, release)), 'package/bin')
+  return join(await cached(release, (cwd) => fetchNode(cwd, release, ['bin'])), 'package/bin')
 }
 
 /** A folder gets its name only when it is complete. */
