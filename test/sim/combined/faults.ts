@@ -20,7 +20,8 @@ const failedDisk: Fault = ({ cluster, random }) => {
   const id = random.pick(cluster.nodeIds)
   const medium = cluster.node(id).disk.mount(SEVERAL_DISKS[1]!)
   cluster.note(`the second disk of node ${id} fails`)
-  cluster.expectErrors(id, DISK_ERRORS)
+  // A replica can leave the node and come back to its other disk. The old log is set aside when this disk returns.
+  cluster.expectErrors(id, new RegExp(`${DISK_ERRORS.source}|one is set aside .* in=${SEVERAL_DISKS[1]} `))
   medium.fault = () => 'failed'
   return () => {
     medium.fault = null
