@@ -122,7 +122,9 @@ export async function isolation(report: Report): Promise<void> {
     const pid = brokerPid()
     await eventually('room', async () => (await commit('another')) === ErrorCode.NONE, { pollMs: POLL_MS })
     const indexes = Array.from({ length: 4000 }, (_, index) => index)
-    const codes = await mapConcurrently(indexes, (index) => commit(String(index).padEnd(32_000, 'y')))
+    const codes = await mapConcurrently(indexes, (index) => commit(String(index).padEnd(32_000, 'y'))).catch((error) =>
+      assert.fail(`${error.message}\n${node.output.match(/a broker is down.*/g)?.at(-1)}`),
+    )
     assert.deepEqual([...new Set(codes)], [ErrorCode.NONE, ErrorCode.POLICY_VIOLATION])
     assert.equal(brokerPid(), pid)
     await api.ok('POST', '/instances/action', { action: 'restart', instances: [id] })
