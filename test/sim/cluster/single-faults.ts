@@ -30,6 +30,8 @@ const on =
     names.test(one.name) &&
     text.test(one.part + one.detail)
 
+const asFrozen = (id: number) => on(id, /^broker_(down|silent)$/)
+
 const all = (repairs: readonly (() => void)[]) => () => {
   for (const repair of repairs) repair()
 }
@@ -53,7 +55,7 @@ export const SINGLE_FAULTS: Readonly<Record<string, SingleFault>> = {
   },
   frozenNode(cluster, id) {
     cluster.node(id).pause()
-    return { fits: on(id, /^broker_(down|silent)$/), repair: () => cluster.node(id).resume() }
+    return { fits: asFrozen(id), repair: () => cluster.node(id).resume() }
   },
   failedDisk(cluster, id) {
     const { disk } = cluster.node(id)
@@ -79,7 +81,12 @@ export const SINGLE_FAULTS: Readonly<Record<string, SingleFault>> = {
     return { fits: on(id, /^disk_slow$/, /^\/data/), repair: sickDisk(cluster, id, { syncLatencyMs: [300, 400] }) }
   },
   hungDisk(cluster, id) {
-    return { fits: on(id, /^(broker_unhealthy|disk_slow)$/, /fsync/), repair: sickDisk(cluster, id, { hangs: 'sync' }) }
+    const node = cluster.node(id)
+    node.longestStallMs = 0
+    // A few rare fsyncs run on the event loop. A node that hangs in one is frozen, and cannot say why.
+    const fits = (cause: Listed) =>
+      (node.longestStallMs >= ROUND_MS ? asFrozen(id) : on(id, /^(broker_unhealthy|disk_slow)$/, /fsync/))(cause)
+    return { fits, repair: sickDisk(cluster, id, { hangs: 'sync' }) }
   },
   brokenLink(cluster, id, otherId) {
     const { network } = cluster.simulation
