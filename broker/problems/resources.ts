@@ -82,8 +82,8 @@ export const itsAbsentReplicas: Resources = (problem, { image }) => {
   return topic === undefined ? [] : on('broker', absentReplicasOf(topic))
 }
 
-/** The leaders that no follower keeps up with. The fault may be theirs, and they cannot hand their partitions over. */
-export const itsLoneLeaders: Resources = (problem, { image }) => {
+/** The leaders that are alone in an ISR of the problem's topic. The followers may be behind through their fault. */
+export const itsLeadersAloneInIsr: Resources = (problem, { image }) => {
   const partitions = image.topics.byName(topicOf(problem))?.partitions ?? []
   const leaders = partitions.flatMap(({ leader, replicas, isr }) =>
     isr.length === 1 && replicas.length > 1 ? leader : [],

@@ -224,7 +224,7 @@ export class BucketKeeper {
     } catch (error) {
       requests?.reject(error)
       this.problem = messageOf(error)
-      // Every rolling restart hands the bucket over. If it has a fault, the next keeper reports that.
+      // A change of the keeper, as in a rolling restart, is no failure. The next keeper reports a fault of the bucket.
       const isHandedOver = error instanceof Deposed || (error instanceof NotOwner && !this.#task.isActive)
       this.failure = isHandedOver ? null : this.problem
       this.isMarkerLost ||= error instanceof MarkerLost

@@ -253,7 +253,8 @@ export class EtcdJoin {
   /** False after a pause: running nodes have not had the time to announce themselves in an etcd that is just back. */
   async #mayCreate(): Promise<boolean> {
     const { config, host } = this.#node
-    // The service has deleted an instance's keys to restore it, so whoever objects is left over from before that.
+    // The service deletes an instance's keys in order to restore it. A broker that still announces itself, or offers
+    // its copy, belongs to the cluster that the restore replaces.
     if (config.get('milena.remote.instance') !== null && config.get('milena.remote.restore')) return true
     const { clock, timers } = host
     const { keys } = this.#store

@@ -14,7 +14,7 @@ import {
   itsAbsentReplicas,
   itsBucket,
   itsDisks,
-  itsLoneLeaders,
+  itsLeadersAloneInIsr,
   itsReads,
   itsWrites,
   namedBrokers,
@@ -90,7 +90,7 @@ const conditions = {
       'Start the nodes that `milena topics describe TOPIC` names, or free their disks. Lowering ' +
       '`min.insync.replicas` restores writes sooner, but keeps new records on fewer disks.',
     breaks: [itsWrites],
-    needs: [...REPLICAS, itsLoneLeaders],
+    needs: [...REPLICAS, itsLeadersAloneInIsr],
   },
   under_replicated: {
     severity: 'warning',
@@ -103,7 +103,7 @@ const conditions = {
     unit: 'partition',
     isSeenByAll: true,
     hasPlainDetail: true,
-    needs: [...REPLICAS, itsLoneLeaders],
+    needs: [...REPLICAS, itsLeadersAloneInIsr],
   },
 } satisfies Record<string, Condition>
 

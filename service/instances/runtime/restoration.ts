@@ -65,7 +65,7 @@ export async function beginOnOtherBroker(
   brokers: readonly BrokerView[],
 ): Promise<void> {
   const first = brokers[0]!
-  // Each new beginning leaves a folder behind, so a fault that all brokers share must not cause one often.
+  // Each attempt leaves a before-restore folder. The delay limits their number if the restore fails on every broker.
   const triedMs = host.clock.now() - instance.restore!.placedAtMs!
   const keepsFailing = first.state === 'down' && triedMs >= config.get('milena.auto.balance.delay.ms')
   if (first.report?.hasServed || !(first.state === 'unreachable' || keepsFailing)) return
