@@ -103,12 +103,12 @@ export class Progress {
     brokers: readonly BrokerView[],
   ): Promise<boolean> {
     const progress = await callBackups(await this.#clients.service(instance), 'progress')
-    // A user's topic may need a replica on every broker, and a lost broker is replaced only after the restore. The
-    // brokers refuse its writes meanwhile.
-    const isWhole = brokers.every(({ state }) => state === 'running')
-    const topics = progress.topics.filter(
-      ({ name, partitionsAwaitingReplicas }) => isWhole || !partitionsAwaitingReplicas || isInternalTopic(name),
-    )
+    // Any topic may need a replica on every broker, and a lost broker is replaced only after the restore. So without
+    // it, the restore waits only for a second copy of the internal topics, which exists once a second broker runs.
+    const runningCount = brokers.filter(({ state }) => state === 'running').length
+    const needsReplicas = (name: string) =>
+      runningCount === brokers.length || (runningCount === 1 && isInternalTopic(name))
+    const topics = progress.topics.filter((topic) => !topic.partitionsAwaitingReplicas || needsReplicas(topic.name))
     if (topics.length === 0) return false
     const problem = topics.find((topic) => topic.problem !== null)?.problem
     if (problem) this.worker.report(new Error(`its restore is held up: ${problem}`))

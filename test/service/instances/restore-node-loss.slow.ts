@@ -8,6 +8,8 @@ import { shutDown } from '../../../broker/assembly/shutdown.ts'
 import { loadTiering } from '../../../broker/assembly/tiering.ts'
 import { ANY_REVISION, remove } from '../../../broker/coordinator/catalog/entries.ts'
 import { callBackups } from '../../../client/admin/backups.ts'
+import { alterConfigs } from '../../../client/admin/configs.ts'
+import { groupOffsets, setGroupOffsets } from '../../../client/admin/group-offsets.ts'
 import { createTopic } from '../../../client/admin/topics.ts'
 import { produceRecords } from '../../../client/records/producer.ts'
 import { readRecords } from '../../../client/records/reader.ts'
@@ -30,6 +32,7 @@ await loadOperatorCalls()
 await loadTiering()
 
 const TOPIC = 'events'
+const GROUP = { id: 'readers', type: 'classic' } as const
 const NODES = [1, 2, 3]
 /** In this time, the broker of a replaced restore notices that its keys in etcd are gone. */
 const SPAWN_MS = 2000
@@ -49,7 +52,7 @@ class Service {
   id = ''
 
   /** The instance has the record `saved` in its backup, and none of its brokers runs. */
-  static async withLostInstance(configs = {}): Promise<Service> {
+  static async withLostInstance(prepare = async (_client) => {}): Promise<Service> {
     const service = new Service()
     await service.simulation.complete(Promise.all(NODES.map((id) => service.launch(id))))
     await service.simulation.run(10_000)
@@ -58,7 +61,8 @@ class Service {
     service.#api = api
     service.id = (await api.expect(200, 'POST', `/v2/${api.projectId}/instances`, order)).body.instance_id
     await service.until(() => service.instance.state === 'running')
-    await service.use((client) => createTopic(client, { name: TOPIC, partitions: 1, replicationFactor: 3, configs }))
+    await service.use((client) => createTopic(client, { name: TOPIC, partitions: 1, replicationFactor: 3 }))
+    await service.use(prepare)
     await service.write('saved')
     await service.simulation.run(10_000)
     await service.use((client) => callBackups(client, 'take'))
@@ -293,10 +297,15 @@ await t.test('what the broker of a replaced restore has left in etcd does not ho
   await service.finishWithout(t, first)
 })
 
-await t.test(
-  'the restore ends although a topic needs all three brokers, so that the lost one is replaced',
-  async (t) => {
-    const service = await Service.withLostInstance({ 'min.insync.replicas': '3' })
+for (const [what, resource] of [
+  ['a topic', { type: 'topic', name: TOPIC }],
+  ['every topic, even that of the offsets,', { type: 'broker', name: '' }],
+] as const) {
+  await t.test(`the restore ends although ${what} needs all three brokers, and the lost one is replaced`, async (t) => {
+    const service = await Service.withLostInstance(async (client) => {
+      await alterConfigs(client, resource, { 'min.insync.replicas': '3' })
+      await setGroupOffsets(client, GROUP, [{ topic: TOPIC, partition: 0, offset: 0n }])
+    })
     const [, second] = await service.beginRestore()
     await service.until(() => service.brokers[1].state === 'running')
     service.crash(second)
@@ -305,8 +314,9 @@ await t.test(
     await service.until(() => service.instance.leaving?.[0]?.phase === 'released')
     await service.write('new')
     t.strictSame(await service.read(), ['saved', 'new'])
-  },
-)
+    t.match(await service.use((client) => groupOffsets(client, GROUP)), [{ topic: TOPIC, offset: 0n }])
+  })
+}
 
 await t.test('a node that returns after its broker has been replaced keeps the old data', async (t) => {
   const service = await Service.withLostInstance()
