@@ -22,7 +22,8 @@ export interface Figure {
 }
 
 export const FIGURES = {
-  // Bounded caches of write ids, tokens and UUIDs take hours to fill, and use most of this allowance.
+  // Bounded caches of write ids, tokens, receipt handles and UUIDs take hours to fill. They use most of this allowance,
+  // together with the lists that V8 keeps in the heap for its optimised code.
   'heap MiB': { unit: MIB, allowance: 2 },
   // V8 goes on compiling the functions that run rarely, ever more slowly.
   'code MiB': { unit: MIB, allowance: 8 },

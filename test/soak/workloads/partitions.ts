@@ -21,13 +21,15 @@ export async function manyPartitions({ admin, nodes }: SoakCluster, count: numbe
     await produceRecords(admin, name, records)
   }
   await untilInSync(nodes)
+  const read = async (index: number) => {
+    const place = (await describeTopics(admin, [topicOf(index)]))[0]!.partitions[index % PER_TOPIC]!
+    assert.equal((await nextRecord(admin, place.leader!, place, 0n)).kind, 'readable')
+  }
+  // A partition's first read loads its indexes, which would look like a leak if it came after the warm-up.
+  for (let index = 0; index < count; index++) await read(index)
   return {
     name: `${count} lasting partitions`,
     periodMs: 2000,
-    start: async (_cluster, random) => async () => {
-      const index = random.below(count)
-      const place = (await describeTopics(admin, [topicOf(index)]))[0]!.partitions[index % PER_TOPIC]!
-      assert.equal((await nextRecord(admin, place.leader!, place, 0n)).kind, 'readable')
-    },
+    start: async (_cluster, random) => () => read(random.below(count)),
   }
 }
