@@ -43,7 +43,7 @@ export const FIGURES = {
   'bucket KiB': { unit: KIB, allowance: 200 },
   // An upload to a topic that is being deleted stays until the next search for orphans, which takes 20 minutes.
   objects: { unit: 1, allowance: 30 },
-  // etcd's file never shrinks. Without any leak, it grows by a snapshot's size if no run of free pages is that long.
+  // These are the keys and values. etcd's file could hide a leak in its free pages, and also grows without one.
   'etcd KiB': { unit: KIB, allowance: 200 },
   'etcd keys': { unit: 1, allowance: 30 },
 } satisfies Record<string, Figure>
@@ -64,7 +64,7 @@ export async function measure(cluster: SoakCluster): Promise<Sample> {
     disks.map((files) => sum(files.filter(({ path }) => kindOf(path) === kind).map(({ size }) => size)))
   // A restore point can be deleted while it is read.
   const objects = await retried(async () => objectSizes(cluster.keyFile, await leftOutTopicIds(cluster)))
-  const everyKey = { key: btoa('\0'), range_end: btoa('\0'), count_only: true }
+  const { kvs } = await askEtcd(cluster, 'kv/range', { key: btoa('\0'), range_end: btoa('\0') })
   return {
     'heap MiB': memories.map(({ heap }) => heap),
     'code MiB': memories.map(({ code }) => code),
@@ -79,8 +79,8 @@ export async function measure(cluster: SoakCluster): Promise<Sample> {
     'audit KiB': [Math.max(...sizesOf('audit'))],
     'bucket KiB': [sum(objects)],
     objects: [objects.length],
-    'etcd KiB': [Number((await askEtcd(cluster, 'maintenance/status', {})).dbSize)],
-    'etcd keys': [Number((await askEtcd(cluster, 'kv/range', everyKey)).count)],
+    'etcd KiB': [sum(kvs.map(({ key, value = '' }) => atob(key).length + atob(value).length))],
+    'etcd keys': [kvs.length],
   }
 }
 
