@@ -117,9 +117,9 @@ export function nextState(state: ClusterState, { topic, partition: before }: Par
   return { ...next, eligibleLeaderReplicas, lastKnownElr, leaderEpoch: before.leaderEpoch + (isNewEpoch ? 1 : 0) }
 }
 
-/** Whether a leader that this change leaves alone has to report that. With two replicas, the other is no majority. */
+/** Whether a leader that this change leaves alone has to report that. */
 function awaitsReport({ brokers }: MetadataImage, { isr, replicas }: PartitionImage, change: Change): boolean {
-  if (change.isProposed || isr.length > 1 || replicas.length < 3) return false
+  if (change.isProposed || isr.length > 1) return false
   return replicas.every((id) => supports(brokers.get(id) ?? { features: [] }, 'reportsBeingAlone'))
 }
 
