@@ -44,18 +44,25 @@ export function restoredFactor(state: ClusterState, topic: string): number {
 
 /** For how many replicas of each partition the restore waits; 0 unless the topic is being restored. */
 export function awaitedCount(state: ClusterState, topic: string): number {
+  return countOfAtLeast(topicNotes(state.image.configs, topic).refill ? 2 : 0, state, topic)
+}
+
+function countOfAtLeast(least: number, state: ClusterState, topic: string): number {
   const factor = restoredFactor(state, topic)
   if (factor === 0 || restoreProgress(state.image) !== null) return 0
   const minimum = Math.min(state.config.logConfigFor(topic).minInsyncReplicas, countUsableNodes(state.image))
-  return Math.min(factor, Math.max(minimum, topicNotes(state.image.configs, topic).refill ? 2 : 0))
+  return Math.min(factor, Math.max(minimum, least))
 }
 
 /**
  * On how many nodes a write with acks=all must be. The first node needs the catalog to keep the bucket and to lead
- * tiered partitions, so the catalog commits on one node, and itself refuses all other entries meanwhile.
+ * tiered partitions, so the catalog commits on one node, and itself refuses all other entries meanwhile. Its note
+ * `refill` never raises its minimum, because only a leader of the catalog that can commit removes such notes.
  */
-export const restoredMinimum = (state: ClusterState, topic: string): number =>
-  topic === CATALOG_TOPIC && stateOnOneNode(state.image) !== null ? 0 : awaitedCount(state, topic)
+export function restoredMinimum(state: ClusterState, topic: string): number {
+  if (topic !== CATALOG_TOPIC) return awaitedCount(state, topic)
+  return stateOnOneNode(state.image) === null ? countOfAtLeast(0, state, topic) : 0
+}
 
 /** Whether a restore keeps a partition with these replicas from committing. */
 export function awaitsReplicas(state: ClusterState, topic: string, replicas: readonly number[]): boolean {
