@@ -12,13 +12,22 @@ import { Task } from '../../host/scheduling/task.ts'
 import { BackupError } from '../../protocol/backups.ts'
 import { LeaderTask } from '../coordinator/catalog/leader-task.ts'
 import { awaitsUpgrade } from '../metadata/features.ts'
-import { keeperEpochOf } from '../metadata/restore-progress.ts'
+import { keeperEpochOf, stateOnOneNode } from '../metadata/restore-progress.ts'
 import { Collector, censusOf } from './collector.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
 import { Deletions } from './deletions.ts'
 import { holdForAdoption, limitInherited } from './holds.ts'
 import { EndedInstances } from './instance-prefixes.ts'
-import { CLAIM_KEY, CLAIMS, isOutdatedMarker, MarkerLost, NotOwner, OWNER_PREFIX, renewalMs } from './ownership.ts'
+import {
+  CLAIM_KEY,
+  CLAIMS,
+  isOutdatedMarker,
+  MarkerLost,
+  NotOwner,
+  OWNER_PREFIX,
+  RENEWAL_MS,
+  renewalMs,
+} from './ownership.ts'
 import { KeptPacks } from './packs/kept-packs.ts'
 import { announce, takeCut } from './points/cluster-cut.ts'
 import { type Composed, compose } from './points/compose.ts'
@@ -373,6 +382,9 @@ export class BucketKeeper {
   }
 
   async #renew(): Promise<void> {
+    const { metadata } = this.#context
+    // A catalog on one node commits even if that node is cut off. The others take over only once its markers end.
+    if (stateOnOneNode(metadata.image) !== null && !(await metadata.catchUp(RENEWAL_MS))) throw deposed()
     const hold = (adopted: string) => holdForAdoption(this.#context, this.#client, adopted)
     const { previous, marker, outdatedKeys } = await this.#context.ownership.renew(hold)
     void this.deletions.delete(outdatedKeys)
