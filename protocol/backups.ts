@@ -166,6 +166,8 @@ export interface RestoreProgress {
     readonly problem: string | null
     /** Is set once the topic is downloaded. It then has no point and no sizes. */
     readonly partitionsAwaitingReplicas?: number
+    /** The restore has done all that it can: the topic's min.insync.replicas needs a node that is down. */
+    readonly lacksNodes?: true
   }[]
   /** For the slowest broker, at its speed so far; null while something is waited for. */
   readonly leftMs: number | null

@@ -12,6 +12,7 @@ import {
   restoredFactor,
 } from '../../controller/balance/restored-replicas.ts'
 import { type ClusterState, NO_LEADER } from '../../controller/partition-change.ts'
+import { topicNotes } from '../../metadata/controller-notes.ts'
 import { holderOf } from './fill-survey.ts'
 import { awaitsSecondNode } from './refills.ts'
 
@@ -32,6 +33,9 @@ export function topicsAwaitingReplicas(state: ClusterState, only: string | null 
       ? null
       : `the copying of ${name} to other nodes has not begun; if this lasts, check their disk space`
   }
+  // A topic with the note `refill` waits for its second node only for a limited time (refills.ts).
+  const lacksNodes = (name: string) =>
+    fitCount < awaitedCount(state, name) && topicNotes(state.image.configs, name).refill === undefined
   return waiting
     .filter(({ topic: { name } }) => name === (only ?? name))
     .map((one) => ({
@@ -41,6 +45,7 @@ export function topicsAwaitingReplicas(state: ClusterState, only: string | null 
       doneSize: 0,
       problem: problemOf(one),
       partitionsAwaitingReplicas: one.partitions.length,
+      ...(lacksNodes(one.topic.name) && { lacksNodes: true }),
     }))
 }
 

@@ -6,7 +6,6 @@ import { ANY_REVISION, type Entry, put, remove } from '../../../broker/coordinat
 import { callBackups } from '../../../client/admin/backups.ts'
 import { alterConfigs } from '../../../client/admin/configs.ts'
 import type { Task } from '../../../host/scheduling/task.ts'
-import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import type { InstanceClients } from '../clients.ts'
 import { allBrokersOf, BROKER_REPORTS, INSTANCE_FORMAT, INSTANCES, type Instance, reportKey } from '../definition.ts'
 import { limitProperties } from '../limits.ts'
@@ -90,7 +89,7 @@ export class Progress {
     }
     // The brokers that run take over the work of one that is down, so the restore does not wait for it.
     if (brokers.some(({ state }) => state === 'starting')) return null
-    if (instance.brokers.length > 1 && (await this.#isUnfinished(entry, brokers))) return DOWNLOAD_POLL_MS
+    if (instance.brokers.length > 1 && (await this.#isUnfinished(entry))) return DOWNLOAD_POLL_MS
     // The restored limits may be those of another number of brokers, which an update corrects.
     const restored: Instance = { ...instance, format: INSTANCE_FORMAT, state: 'updating', failure: null }
     await services.catalog.write([put(INSTANCES, this.#id, restored, entry.revision)])
@@ -98,17 +97,10 @@ export class Progress {
   }
 
   /** Several brokers share the download and then copy the replicas, both of which go on after their start. */
-  async #isUnfinished(
-    { value: instance, revision }: Entry<Instance>,
-    brokers: readonly BrokerView[],
-  ): Promise<boolean> {
+  async #isUnfinished({ value: instance, revision }: Entry<Instance>): Promise<boolean> {
     const progress = await callBackups(await this.#clients.service(instance), 'progress')
-    // Any topic may need a replica on every broker, and a lost broker is replaced only after the restore. So without
-    // it, the restore waits only for a second copy of the internal topics, which exists once a second broker runs.
-    const runningCount = brokers.filter(({ state }) => state === 'running').length
-    const needsReplicas = (name: string) =>
-      runningCount === brokers.length || (runningCount === 1 && isInternalTopic(name))
-    const topics = progress.topics.filter((topic) => !topic.partitionsAwaitingReplicas || needsReplicas(topic.name))
+    // A topic that needs a lost broker is no worse off than in a running instance, which replaces that broker.
+    const topics = progress.topics.filter(({ lacksNodes }) => !lacksNodes)
     if (topics.length === 0) return false
     const problem = topics.find((topic) => topic.problem !== null)?.problem
     if (problem) this.worker.report(new Error(`its restore is held up: ${problem}`))
