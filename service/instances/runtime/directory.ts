@@ -118,9 +118,8 @@ export class InstanceDirectory {
   create(): void {
     const { disk } = this.#host
     if (disk.exists(this.#root)) makePrivate(this.#host, this.#root, ({ name }) => INSTANCE_ID.test(name))
-    if (this.exists) return
     disk.makeDirectory(this.dataPath)
-    // The broker syncs only what lies in its own directory.
+    // The broker syncs only what lies in its own directory, which the operator may have just created.
     for (const path of [this.path, this.#root, resolve(this.#root, '..')]) disk.syncDirectory(path)
   }
 
