@@ -22,6 +22,7 @@ import { hasClusterId } from '../replication/log-dirs/open-log-dirs.ts'
 import { NO_AUDIT } from '../security/audit/audit.ts'
 import { type BoundPorts, createControlServices, takePorts } from './control.ts'
 import { planCores, prepareCores } from './cores/on-demand.ts'
+import { watchInstanceDisk } from './instance-disk.ts'
 import { holdWhileAlone } from './lone-start.ts'
 import { checkRegistrySettings, createRegistry, openRegistry } from './registry.ts'
 import {
@@ -131,7 +132,8 @@ async function startParts(
   const controlServices = createControlServices(node, storage, ports, control, audit ?? NO_AUDIT)
   const replication = createReplicas(node, storage, control, events)
   await control.loadMetadata()
-  const failure = Promise.race([control.failure, turns.watch(node, storage, control)])
+  const failures = [control.failure, turns.watch(node, storage, control), watchInstanceDisk(node, storage, control)]
+  const failure = Promise.race(failures)
   await node.tls?.watch()
   await node.sasl?.applyDynamicSettings()
   ports.controller?.serve(new Dispatch(controlServices, controllerHandlers))

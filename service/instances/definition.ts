@@ -148,6 +148,8 @@ export interface BrokerReport {
   readonly state: 'starting' | 'running' | 'down' | 'removed'
   /** Why it is down. */
   readonly problem: string | null
+  /** It is down because its directory is missing or its disk fails, and not because it refuses to start. */
+  readonly hasLostDisk?: true
   readonly generation: number
   /** Identifies the node's process. The report of an earlier process says nothing about the present. */
   readonly incarnationId: string

@@ -1,6 +1,7 @@
 // Keeps the brokers of one instance on nodes that work. Only the catalog's leader does this. A broker whose node is
-// removed, drained or stays down gets a successor with a new id on another node, so a node that returns can never be a
-// second broker with the same identity. The old broker keeps its directory until it holds no replica.
+// removed or drained, or that stays without its node or disk, gets a successor with a new id on another node. So a node
+// that returns can never be a second broker with the same identity. The old broker keeps its directory until it holds
+// no replica.
 //
 //   emptying ── holds no replica ──▶ stopping ── is unregistered ──▶ released ── directory removed ──▶ no entry
 //      ▲                                │
@@ -49,7 +50,7 @@ export class Relocation {
     const brokers = instance === undefined || instance.etcdName === null ? [] : this.#store.brokersOf(instance)
     // Without a running broker there is nothing to copy from, and the fault may lie with this node's own network.
     const isServing = brokers.some(({ state }) => state === 'running')
-    const down = isServing ? brokers.filter(({ state }) => state === 'unreachable') : []
+    const down = isServing ? brokers.filter(isLost) : []
     const nowMs = host.clock.monotonic()
     this.#downSinceMs = new Map(down.map(({ nodeId }) => [nodeId, this.#downSinceMs.get(nodeId) ?? nowMs]))
     if (instance?.state !== 'running' || !isServing) return null
@@ -164,6 +165,10 @@ export class Relocation {
     ])
   }
 }
+
+/** A broker that is down for another reason may be refusing outdated metadata, and then has the newest records. */
+const isLost = ({ state, report }: BrokerView): boolean =>
+  state === 'unreachable' || (state === 'down' && report?.hasLostDisk === true)
 
 async function contentsOf(client: KafkaClient): Promise<Contents> {
   const reassignments = await listReassignments(client)

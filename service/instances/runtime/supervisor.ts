@@ -5,6 +5,7 @@ import { isEnding } from '../../../broker/api/service-port.ts'
 import { ANY_REVISION, CatalogUnavailable, check, put } from '../../../broker/coordinator/catalog/entries.ts'
 import { describeCluster } from '../../../client/admin/cluster.ts'
 import { type BrokerProcess, heapFullReason, PULSE_INTERVAL_MS } from '../../../host/broker-process.ts'
+import { DiskError } from '../../../host/disk.ts'
 import { NetworkError } from '../../../host/network.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { every } from '../../../host/scheduling/every.ts'
@@ -43,6 +44,8 @@ const MAX_LOCK_POLLS = 400
 /** A port may be taken between its check and its use, so one failure does not fail a creation. */
 const MAX_CREATION_ATTEMPTS = 3
 
+class MissingDirectory extends Error {}
+
 interface Child {
   readonly handle: BrokerProcess
   readonly hosts: BrokerHosts
@@ -75,6 +78,8 @@ export class Supervisor {
   #placedAtMs: number | undefined
   /** Why the broker has last failed; null once it serves again. */
   #problem: string | null = null
+  /** The latest start attempt has found the directory missing, or its disk failing. */
+  #hasLostDisk = false
   readonly #backoff = new Backoff(RESTART)
   /** The processes in a row that have run out of memory before, or soon after, they began to serve. */
   #shortageCount = 0
@@ -176,6 +181,7 @@ export class Supervisor {
 
   async #attemptStart(instance: Instance, broker: InstanceBroker): Promise<void> {
     this.#generation = instance.generation
+    this.#hasLostDisk = false
     try {
       this.#lockPollCount = this.#directory.isLocked ? this.#lockPollCount + 1 : 0
       if (this.#lockPollCount === 0) await this.#start(instance, broker)
@@ -184,6 +190,7 @@ export class Supervisor {
       else this.#retryAtMs = this.#node.services.host.clock.monotonic() + LOCK_POLL_MS
     } catch (error) {
       if (error instanceof CatalogUnavailable) throw error
+      this.#hasLostDisk = error instanceof DiskError || error instanceof MissingDirectory
       this.#onFailure(error instanceof Error ? error.message : String(error))
     }
   }
@@ -198,7 +205,8 @@ export class Supervisor {
     }
     // An empty broker would lead the partitions that have no other replica, or whose other replicas are missing too.
     if (this.#hasServed && !directory.exists) {
-      throw new Error(`${directory.dataPath} is missing; put it back, or create it to copy the other brokers' records`)
+      const advice = "put it back, or create it to copy the other brokers' records"
+      throw new MissingDirectory(`${directory.dataPath} is missing; ${advice}`)
     }
     const hosts = brokerHosts(this.#node, instance)
     if (!this.#hasServed && (await this.#replacesTakenPorts(broker, hosts))) return
@@ -361,6 +369,7 @@ export class Supervisor {
     const report: BrokerReport = {
       state,
       problem: state === 'down' ? problem : null,
+      ...(state === 'down' && this.#hasLostDisk && { hasLostDisk: true }),
       generation: this.#generation,
       incarnationId,
       hasServed: this.#hasServed,
