@@ -5,8 +5,8 @@
 //   node --conditions=milena-source test/sim/crash.ts --seed 42                one again, with what the broker logged
 //   … --seconds 600                              new seeds for that long, unless --from or --seeds says otherwise
 //   … --bail                                     no more seeds of a kind after one has failed
-//   … --kind log|compaction|swap|broker|txn|cluster|backup|recovery|combined     without it, the first six
-//   … --only share,rot,blackout                  only these workloads and faults of the last four kinds
+//   … --kind log|compaction|swap|broker|txn|cluster|backup|recovery|combined|instance     without it, the first six
+//   … --only share,rot,blackout                  only these workloads and faults of the last five kinds
 //   … --verbose                                  a line for each seed that passes, too
 //   … --faults all                               writes fail on any file of a broker, not on the logs of topics alone
 
@@ -18,6 +18,7 @@ import { onlyRows, runCampaign } from './cluster/campaign.ts'
 import { runCombined } from './combined/campaign.ts'
 import { Meetings } from './combined/meetings.ts'
 import { runCompactionCrash } from './compaction-crash.ts'
+import { runInstanceRestore } from './instances/campaign.ts'
 import { runLogCrash } from './log-crash.ts'
 import { runRecovery } from './recovery/campaign.ts'
 import { runSwapCrash } from './swap-crash.ts'
@@ -56,6 +57,7 @@ const kinds: Record<string, Run> = {
   backup: (seed, onLog) => runBackup(seed, only, onLog),
   recovery: (seed, onLog) => runRecovery(seed, only, onLog),
   combined: (seed, onLog) => runCombined(seed, { only, onLog, meetings }),
+  instance: (seed, onLog) => runInstanceRestore(seed, only, onLog),
 }
 const isTimed = values.seconds !== undefined
 const first = Number(values.seed ?? values.from ?? (isTimed ? randomInt(1, 1e9) : 1))

@@ -1,0 +1,150 @@
+// One run of the campaign for the restore of a dedicated instance. Its faults are those of our model: one node or disk
+// is lost, and the power of all nodes may fail before or after that. A client writes all the time.
+//
+//   all brokers are down ─▶ the restore begins ─▶ faults ─▶ it ends by itself ─▶ verify ─▶ the repair ─▶ verify
+
+import assert from 'node:assert/strict'
+import { alterConfigs } from '../../../client/admin/configs.ts'
+import { groupOffsets, setGroupOffsets } from '../../../client/admin/group-offsets.ts'
+import { WireClient } from '../../../client/connection/wire-client.ts'
+import { ClientError } from '../../../client/errors.ts'
+import { produceRecords } from '../../../client/records/producer.ts'
+import { logLine } from '../../../host/logging/log-line.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
+import { SeededRandom } from '../../../host/simulated/random.ts'
+import { type Choices, draw, narrowed } from '../cluster/campaign.ts'
+import { LOSSES, MOMENTS, POWER, powerFailure } from './faults.ts'
+import { GROUP, Service, TOPIC } from './service.ts'
+
+const PARTITIONS = 3
+const SAVED_OFFSET = { topic: TOPIC, partition: 0, offset: 1n }
+const WRITE_INTERVAL_MS = 500
+/** Eight times the delay for which the nodes and the brokers wait for an absent one. */
+const LIMIT_MS = 240_000
+const SPARE_ID = 4
+
+const BROKERS: Choices<number> = { twoBrokers: [1, 2], threeBrokers: [1, 3] }
+const NODE_COUNTS: Choices<number> = { threeNodes: [2, 3], fourNodes: [1, 4] }
+/** Where min.insync.replicas is set, and to what. */
+const MINIMUMS: Choices<(brokerCount: number) => { type: string; name: string; minimum: number } | null> = {
+  defaultMinimum: [2, () => null],
+  minimumOfTwo: [1, () => ({ type: 'broker', name: '', minimum: 2 })],
+  topicNeedsAll: [1, (minimum) => ({ type: 'topic', name: TOPIC, minimum })],
+  instanceNeedsAll: [1, (minimum) => ({ type: 'broker', name: '', minimum })],
+}
+const ROWS = { ...BROKERS, ...NODE_COUNTS, ...MINIMUMS, ...LOSSES, ...MOMENTS, ...POWER }
+
+/** Returns counts of what happened. Throws if a check fails. `only` narrows each table of which it names a row. */
+export async function runInstanceRestore(seed: number, only: readonly string[] = [], onLog?: (line: string) => void) {
+  const unknown = only.filter((name) => !Object.hasOwn(ROWS, name))
+  if (unknown.length > 0) throw new Error(`the instance campaign has no row named ${unknown}`)
+  const random = new SeededRandom(-seed)
+  const drawn: string[] = []
+  const choose = <T>(choices: Choices<T>): T => {
+    const [name, value] = draw(narrowed(choices, only) ?? choices, random)
+    drawn.push(name)
+    return value
+  }
+  const brokerCount = choose(BROKERS)
+  const setting = choose(MINIMUMS)(brokerCount)
+  const prepare = async (client) => {
+    if (setting !== null) await alterConfigs(client, setting, { 'min.insync.replicas': String(setting.minimum) })
+    await setGroupOffsets(client, GROUP, [SAVED_OFFSET])
+  }
+  const service = await Service.withLostInstance({ seed, brokerCount, partitions: PARTITIONS, prepare })
+  try {
+    const records = await restoreWithFaults(service, random, choose, setting?.minimum === brokerCount)
+    return { ...Object.fromEntries(drawn.map((name) => [name, 1])), records }
+  } catch (error) {
+    for (const line of [...logOf(service), ...service.partitions]) onLog?.(line)
+    error.message = `${drawn}: ${error.message}`
+    throw error
+  }
+}
+
+/** `needsAll`: the user's min.insync.replicas allows no write until a lost broker is repaired or replaced. */
+async function restoreWithFaults(service: Service, random: SeededRandom, choose, needsAll: boolean): Promise<number> {
+  const { simulation } = service
+  const nodeCount = choose(NODE_COUNTS)
+  if (nodeCount === SPARE_ID) await simulation.complete(service.launch(SPARE_ID))
+  simulation.network.latencyMs = [0.05, random.pick([0.3, 5, 40])]
+  const nodeIds = await service.beginRestore()
+  const writer = startWriter(service)
+  const victim = random.pick(nodeIds)
+  const loss = choose(LOSSES)(service, victim)
+  for (const fault of choose(POWER)(loss.strike, () => powerFailure(service))) {
+    const hasCome = choose(MOMENTS)
+    await service.until(() => hasCome(service) || service.instance.state === 'running', LIMIT_MS)
+    await simulation.run(random.fraction() * random.pick([0, 100, 1000, 5000]))
+    simulation
+      .node('client')
+      .logger.info(`fault: ${fault === loss.strike ? `node ${victim} is lost` : 'the power fails'}`)
+    await fault()
+  }
+  await service.until(() => service.instance.state === 'running', LIMIT_MS)
+  const hasSpareNode = nodeCount > nodeIds.length
+  if (!needsAll || hasSpareNode) await verify(service, writer.acknowledged)
+  await loss.repair()
+  const isWhole = () =>
+    service.brokers.every(({ state }) => state === 'running') && (service.instance.leaving ?? []).length === 0
+  await service.until(isWhole, LIMIT_MS)
+  await writer.stop()
+  await verify(service, writer.acknowledged)
+  assert.equal(service.brokers.length, nodeIds.length)
+  for (const id of nodeIds.filter((one) => one !== victim || loss.keepsFiles)) {
+    assert.deepEqual(service.oldDataOn(id), ['before-restore'], `node ${id} has not set its old data aside`)
+  }
+  return writer.acknowledged.length
+}
+
+/** Writes with acks=all as a project's client does, which also reaches a node that is cut off from the others. */
+function startWriter({ simulation, instance }: Service) {
+  const { host } = simulation.node('client')
+  const bootstrap = instance.brokers.map(({ nodeId, port }) => ({ host: `node${nodeId}`, port }))
+  const client = new WireClient(host, { bootstrap })
+  const acknowledged: string[] = []
+  let isStopped = false
+  const write = async () => {
+    for (let count = 0; !isStopped; count++) {
+      try {
+        await produceRecords(client, TOPIC, [
+          { partition: count % PARTITIONS, key: null, value: Buffer.from(`${count}`) },
+        ])
+        acknowledged.push(`${count}`)
+      } catch (error) {
+        if (!(error instanceof ClientError)) throw error
+      }
+      await sleep(host.timers, WRITE_INTERVAL_MS)
+    }
+    client.close()
+  }
+  const writing = write()
+  const stop = () => {
+    isStopped = true
+    return simulation.complete(writing)
+  }
+  return { acknowledged, stop }
+}
+
+/** The instance takes records and commits, and has what was saved and what it has acknowledged. */
+async function verify(service: Service, acknowledged: readonly string[]): Promise<void> {
+  for (let partition = 0; partition < PARTITIONS; partition++) {
+    await service.eventually(() => service.write('new', partition), LIMIT_MS)
+  }
+  const expected = [...acknowledged]
+  const values = await service.eventually(() => service.read(), LIMIT_MS)
+  assert.equal(values.filter((value) => value === 'saved').length, PARTITIONS, 'saved records are lost or repeated')
+  const lost = expected.filter((value) => !values.includes(value))
+  assert.deepEqual(lost, [], `acknowledged records are lost: ${lost}`)
+  const [committed] = await service.eventually(() => service.use((client) => groupOffsets(client, GROUP)), LIMIT_MS)
+  assert.equal(committed?.offset, SAVED_OFFSET.offset, "the group's position is lost")
+  await service.eventually(() => service.use((client) => setGroupOffsets(client, GROUP, [SAVED_OFFSET])), LIMIT_MS)
+}
+
+function logOf({ nodes }: Service): string[] {
+  const machines = [...[1, 2, 3, SPARE_ID].map((id) => nodes.node(id)), nodes.simulation.node('client')]
+  const events = machines.flatMap(({ name, logger }) => logger.events.map((event) => ({ name, ...event })))
+  return events
+    .sort((a, b) => a.timeMs - b.timeMs)
+    .map(({ name, timeMs, level, message, fields }) => `${name} ${logLine(timeMs, level, message, fields)}`)
+}
