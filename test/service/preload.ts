@@ -3,6 +3,7 @@
 
 import '../../broker/security/audit/audit-log.ts'
 import '../../service/monitoring/sampler.ts'
+import '../../service/monitoring/measure-instance.ts'
 import '../../service/instances/runtime/runtime.ts'
 import '../../service/api/route-table.ts'
 import '../../service/api/sqs/table.ts'

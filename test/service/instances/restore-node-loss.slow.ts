@@ -7,7 +7,10 @@ import { ANY_REVISION, remove } from '../../../broker/coordinator/catalog/entrie
 import { alterConfigs } from '../../../client/admin/configs.ts'
 import { groupOffsets, setGroupOffsets } from '../../../client/admin/group-offsets.ts'
 import { BROKER_REPORTS, reportKey } from '../../../service/instances/definition.ts'
+import { LOSSES } from '../../sim/instances/faults.ts'
 import { GROUP, NODES, Service, TOPIC } from '../../sim/instances/service.ts'
+
+const commitOffset = (client) => setGroupOffsets(client, GROUP, [{ topic: TOPIC, partition: 0, offset: 0n }])
 
 /** Lets the restore end without the node, which then returns. */
 async function finishWithout(t, service: Service, id: number, { isConfirmed = false } = {}): Promise<void> {
@@ -126,7 +129,7 @@ for (const [what, resource] of [
   await t.test(`the restore ends although ${what} needs all three brokers, and the lost one is replaced`, async (t) => {
     const prepare = async (client) => {
       await alterConfigs(client, resource, { 'min.insync.replicas': '3' })
-      await setGroupOffsets(client, GROUP, [{ topic: TOPIC, partition: 0, offset: 0n }])
+      await commitOffset(client)
     }
     const service = await Service.withLostInstance({ prepare })
     const [, second] = await service.beginRestore()
@@ -209,4 +212,35 @@ await t.test('a broker keeps its restored data, even if no report says that it h
   await service.simulation.complete(service.launch(second))
   await expectWhole(t, service, second)
   t.ok(service.nodes.node(second).host.disk.exists(`${service.path}/data/restored.txt`))
+})
+
+await t.test('the second of two brokers is lost before it has copied the internal topics', async (t) => {
+  const service = await Service.withLostInstance({ brokerCount: 2, prepare: commitOffset })
+  const [, second] = await service.beginRestore()
+  await service.until(() => service.hasSecondRegistration)
+  service.crash(second)
+  await service.until(() => service.instance.leaving?.[0]?.phase === 'released')
+  await service.write('new')
+  t.strictSame(await service.read(), ['saved', 'new'])
+  await service.eventually(() => service.use(commitOffset), 60_000)
+})
+
+await t.test("the first broker's node is cut off after it has served, and still reaches the bucket", async (t) => {
+  const service = await Service.withLostInstance()
+  const [first] = await service.beginRestore()
+  await service.until(() => service.brokers[0].report?.hasServed === true)
+  await LOSSES.cutOffNode[1](service, first).strike()
+  await service.until(() => service.instance.state === 'running')
+  await service.write('new')
+  t.strictSame(await service.read(), ['saved', 'new'])
+})
+
+await t.test('the first of two brokers is lost just after the second has copied the internal topics', async (t) => {
+  const service = await Service.withLostInstance({ brokerCount: 2, prepare: commitOffset })
+  const [first] = await service.beginRestore()
+  await service.until(() => service.hasSecondRegistration && service.hasCopiedState)
+  service.crash(first)
+  await service.until(() => service.instance.state === 'running')
+  await service.write('new')
+  t.strictSame(await service.read(), ['saved', 'new'])
 })

@@ -22,6 +22,7 @@ export const MOMENTS: Choices<(service: Service) => boolean> = {
   firstRuns: [2, (service) => runningCount(service) > 0],
   secondRegisters: [3, (service) => service.hasSecondRegistration],
   secondCopies: [3, (service) => writerCount(service) > 1],
+  stateIsCopied: [3, (service) => service.hasCopiedState],
   secondRuns: [3, (service) => runningCount(service) > 1],
 }
 

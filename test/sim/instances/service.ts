@@ -1,11 +1,14 @@
 // Nodes on etcd, on whose simulated machines the brokers of one instance really run.
 
+import crypto from 'node:crypto'
+import { syncBuiltinESMExports } from 'node:module'
 import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
 import type { Services } from '../../../broker/api/services.ts'
 import { assemble } from '../../../broker/assembly/assembly.ts'
 import { shutDown } from '../../../broker/assembly/shutdown.ts'
 import { loadTiering } from '../../../broker/assembly/tiering.ts'
 import { partitionsOf } from '../../../broker/controller/partition-change.ts'
+import { stateOnOneNode } from '../../../broker/metadata/restore-progress.ts'
 import { callBackups } from '../../../client/admin/backups.ts'
 import { createTopic } from '../../../client/admin/topics.ts'
 import { ClientError } from '../../../client/errors.ts'
@@ -18,8 +21,6 @@ import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { Authority } from '../../../service/instances/authority.ts'
 import { InstanceClients } from '../../../service/instances/clients.ts'
 import { InstanceError } from '../../../service/instances/errors.ts'
-// An import during the simulation would take real time.
-import '../../../service/instances/runtime/runtime.ts'
 import { InstanceStore } from '../../../service/instances/store.ts'
 import { EtcdModel } from '../../broker/controller/backends/etcd/model.ts'
 import { TIERING } from '../../broker/tiering/harness.ts'
@@ -28,6 +29,12 @@ import { RestClient, SERVICE } from '../../service/rest-client.ts'
 
 await loadOperatorCalls()
 await loadTiering()
+// Virtual time would race ahead while the thread pool makes a certificate's key, so a seed would not replay.
+crypto.generateKeyPair = (type, options, done) => {
+  const { publicKey, privateKey } = crypto.generateKeyPairSync(type, options)
+  done(null, publicKey, privateKey)
+}
+syncBuiltinESMExports()
 
 export const TOPIC = 'events'
 export const GROUP = { id: 'readers', type: 'classic' } as const
@@ -54,7 +61,8 @@ export class Service {
   readonly #processes = new Map<number, { kill(): void }>()
   /** Of the brokers that have served since the restore began. */
   #restored: Services[] = []
-  #refusesStarts = false
+  /** The nodes on which a broker refuses to start. */
+  readonly refusing = new Set<number>()
   #api!: RestClient
   id = ''
 
@@ -79,12 +87,11 @@ export class Service {
     for (let partition = 0; partition < partitions; partition++) await service.write('saved', partition)
     await service.simulation.run(10_000)
     await service.use((client) => callBackups(client, 'take'))
-    service.#refusesStarts = true
     for (const id of service.nodeIds) {
       service.nodes.writeFile(id, `${service.path}/data/old.txt`, 'from before')
       service.nodes.node(id).host.disk.syncDirectory(`${service.path}/data`)
     }
-    for (const process of service.#processes.values()) process.kill()
+    for (const id of service.nodeIds) service.endBroker(id)
     await service.until(() => service.brokers.every(({ state }) => state === 'down'))
     return service
   }
@@ -115,6 +122,11 @@ export class Service {
     return this.#restored.some(({ metadata }) => metadata.image.brokers.size > 1)
   }
 
+  /** The restored internal topics have their second copy. */
+  get hasCopiedState(): boolean {
+    return this.#restored.some(({ metadata }) => stateOnOneNode(metadata.image) === null)
+  }
+
   /** As the broker that has started last sees them. */
   get partitions(): string[] {
     const image = this.#restored.at(-1)?.metadata.image
@@ -142,7 +154,7 @@ export class Service {
   }
 
   async #startBroker(id: number, { directory, properties, onPulse, onReady }: BrokerProcessOptions) {
-    if (this.#refusesStarts) throw new Error('the broker cannot start')
+    if (this.refusing.has(id)) throw new Error('the broker cannot start')
     await sleep(this.nodes.node(id).host.timers, SPAWN_MS)
     const { host } = this.nodes.node(id)
     const [hooks, ending, end] = [[], new AbortController(), Promise.withResolvers<string>()]
@@ -171,6 +183,12 @@ export class Service {
     return process
   }
 
+  /** Ends the node's broker, which then refuses to start. */
+  endBroker(id: number): void {
+    this.refusing.add(id)
+    this.#processes.get(id)!.kill()
+  }
+
   crash(id: number): void {
     this.up.delete(id)
     this.nodes.node(id).crash()
@@ -187,7 +205,7 @@ export class Service {
     await this.post('restore')
     await this.until(() => this.instance.restore?.placedAtMs !== undefined)
     this.#restored = []
-    this.#refusesStarts = false
+    this.refusing.clear()
     for (const lock of locks) lock.release()
     return this.nodeIds
   }

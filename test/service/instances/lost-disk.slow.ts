@@ -1,0 +1,46 @@
+// A broker of an instance is replaced if it has lost its disk, and stays if it is down for another reason.
+
+import t from 'tap'
+import { LOSSES } from '../../sim/instances/faults.ts'
+import { Service } from '../../sim/instances/service.ts'
+
+/** An instance of two brokers on three nodes, which has acknowledged the records `saved` and `new`. */
+async function runningInstance(): Promise<Service> {
+  const service = await Service.withLostInstance({ brokerCount: 2 })
+  await service.beginRestore()
+  await service.until(() => service.instance.state === 'running')
+  await service.write('new')
+  return service
+}
+
+for (const name of ['brokenDisk', 'lostDirectory']) {
+  await t.test(`${name}: the broker gets a successor, which copies the records`, async (t) => {
+    const service = await runningInstance()
+    const [lost, other] = service.nodeIds
+    await LOSSES[name][1](service, lost).strike()
+    await service.until(() => !service.nodeIds.includes(lost))
+    await service.until(() => (service.instance.leaving[0]?.phase ?? 'released') === 'released')
+    service.endBroker(other)
+    t.strictSame(await service.eventually(() => service.read(), 60_000), ['saved', 'new'])
+  })
+}
+
+await t.test('a broker that refuses to start keeps its place', async (t) => {
+  const service = await runningInstance()
+  const { nodeIds } = service
+  service.endBroker(nodeIds[0])
+  await service.simulation.run(90_000)
+  t.equal(service.brokers[0].state, 'down')
+  t.strictSame(service.nodeIds, nodeIds)
+})
+
+await t.test('a directory that the operator has created survives a power failure', async (t) => {
+  const service = await runningInstance()
+  const [lost] = service.nodeIds
+  const { strike, repair } = LOSSES.lostDirectory[1](service, lost)
+  await strike()
+  await service.until(() => service.brokers[0].state === 'down')
+  await repair()
+  await service.until(() => service.brokers[0].state === 'running')
+  t.ok(service.nodes.node(lost).disk.isDurable(`${service.path}/data/meta.properties`, 0, 0))
+})
