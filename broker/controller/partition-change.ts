@@ -27,7 +27,7 @@ import { DIRECTORIES_METADATA_VERSION, isKafka, isMilena, supports } from '../me
 import type { BrokerImage, MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { PartitionRef } from '../metadata/partition-search.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { isSetBack } from '../metadata/restore-progress.ts'
+import { isBeingRestored, isSetBack } from '../metadata/restore-progress.ts'
 import { ELR_VERSION } from './bootstrap.ts'
 import { type ControllerState, canLead, isInOnlineDirectory, recordMaker } from './decision.ts'
 
@@ -103,7 +103,7 @@ export function nextState(state: ClusterState, { topic, partition: before }: Par
   let next: PartitionImage = { ...before, ...change.set }
   next = withoutLeaving(next, change, hasElr)
   next = withCompletedReassignment(next, minInsyncReplicas)
-  const minimum = minInsyncReplicas === 1 && awaitsReport(state.image, next, change) ? 2 : minInsyncReplicas
+  const minimum = minInsyncReplicas === 1 && awaitsReport(state, topic.name, next, change) ? 2 : minInsyncReplicas
   next = withElr(before, next, change, hasElr ? minimum : 0)
   next = withLeader(state.image, next, change, config)
   const { isr, leader } = next
@@ -117,10 +117,17 @@ export function nextState(state: ClusterState, { topic, partition: before }: Par
   return { ...next, eligibleLeaderReplicas, lastKnownElr, leaderEpoch: before.leaderEpoch + (isNewEpoch ? 1 : 0) }
 }
 
-/** Whether a leader that this change leaves alone has to report that. */
-function awaitsReport({ brokers }: MetadataImage, { isr, replicas }: PartitionImage, change: Change): boolean {
+/**
+ * Whether a leader that this change leaves alone has to report that. One of two replicas is no majority, so it is
+ * elected only after a wait, and the report can delay an election too. That pays off only during a restore, where
+ * partitions that had three replicas have two for a while.
+ */
+function awaitsReport({ image, config }: ClusterState, topic: string, next: PartitionImage, change: Change): boolean {
+  const { isr, replicas } = next
   if (change.isProposed || isr.length > 1) return false
-  return replicas.every((id) => supports(brokers.get(id) ?? { features: [] }, 'reportsBeingAlone'))
+  const mayStandIn = () => isBeingRestored(image.configs, topic) && config.logConfigFor(topic).flushOnAcksAll
+  if (replicas.length < 3 && !mayStandIn()) return false
+  return replicas.every((id) => supports(image.brokers.get(id) ?? { features: [] }, 'reportsBeingAlone'))
 }
 
 /** Whether the new leader lacks acknowledged records. A change that can be made later is then not made now. */

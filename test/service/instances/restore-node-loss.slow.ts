@@ -7,7 +7,7 @@ import { ANY_REVISION, remove } from '../../../broker/coordinator/catalog/entrie
 import { alterConfigs } from '../../../client/admin/configs.ts'
 import { groupOffsets, setGroupOffsets } from '../../../client/admin/group-offsets.ts'
 import { BROKER_REPORTS, reportKey } from '../../../service/instances/definition.ts'
-import { LOSSES } from '../../sim/instances/faults.ts'
+import { LOSSES, powerFailure } from '../../sim/instances/faults.ts'
 import { GROUP, NODES, Service, TOPIC } from '../../sim/instances/service.ts'
 
 const commitOffset = (client) => setGroupOffsets(client, GROUP, [{ topic: TOPIC, partition: 0, offset: 0n }])
@@ -235,12 +235,15 @@ await t.test("the first broker's node is cut off after it has served, and still 
   t.strictSame(await service.read(), ['saved', 'new'])
 })
 
-await t.test('the first of two brokers is lost just after the second has copied the internal topics', async (t) => {
-  const service = await Service.withLostInstance({ brokerCount: 2, prepare: commitOffset })
-  const [first] = await service.beginRestore()
-  await service.until(() => service.hasSecondRegistration && service.hasCopiedState)
-  service.crash(first)
-  await service.until(() => service.instance.state === 'running')
-  await service.write('new')
-  t.strictSame(await service.read(), ['saved', 'new'])
-})
+for (const place of [0, 1]) {
+  await t.test(`the power fails once two brokers have the internal topics, and broker ${place} is lost`, async (t) => {
+    const service = await Service.withLostInstance({ brokerCount: 2, prepare: commitOffset })
+    const lost = (await service.beginRestore())[place]
+    await service.until(() => service.hasCopiedState)
+    await powerFailure(service)
+    service.crash(lost)
+    await service.until(() => service.instance.state === 'running')
+    await service.eventually(() => service.write('new'), 60_000)
+    t.strictSame(await service.read(), ['saved', 'new'])
+  })
+}
