@@ -384,7 +384,8 @@ export class BucketKeeper {
   async #renew(): Promise<void> {
     const { metadata } = this.#context
     // A catalog on one node commits even if that node is cut off. The others take over only once its markers end.
-    if (stateOnOneNode(metadata.image) !== null && !(await metadata.catchUp(RENEWAL_MS))) throw deposed()
+    const isCutOff = stateOnOneNode(metadata.image) !== null && !(await metadata.catchUp(RENEWAL_MS))
+    if (isCutOff) throw new Deposed('this node reaches no controller, so another may take the restore over')
     const hold = (adopted: string) => holdForAdoption(this.#context, this.#client, adopted)
     const { previous, marker, outdatedKeys } = await this.#context.ownership.renew(hold)
     void this.deletions.delete(outdatedKeys)
