@@ -25,6 +25,8 @@ export async function shutDown(
   const areClosed = await closeLogs(host, [...state.logs()], () => state.checkpoints.stop())
   checkpointWriter.writeAll(areClosed)
   const isClean = isRecovered && isMetadataClosed && areClosed && state.fault === null
+  // A directory that has failed attempts nothing more, but must not keep its files open.
+  if (state.fault !== null) state.journal.close(false)
   const failure = state.attempt('shutdown', () => state.journal.close(isClean))
   // The thread pool may still be writing the journal, and another broker may take the directory once it is unlocked.
   await state.journal.quiet()
