@@ -148,7 +148,7 @@ export interface BrokerReport {
   readonly state: 'starting' | 'running' | 'down' | 'removed'
   /** Why it is down. */
   readonly problem: string | null
-  /** It is down because its directory is missing or its disk fails, and not because it refuses to start. */
+  /** It is down because its directory is missing or takes no write, and not because it refuses to start. */
   readonly hasLostDisk?: true
   readonly generation: number
   /** Identifies the node's process. The report of an earlier process says nothing about the present. */

@@ -6,7 +6,7 @@
 //                     bucket.properties   written by the operator: milena.remote.adopt, and options of a restore
 //                     before-restore-TIME/   what data/ held when a restore began
 
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { INSTANCE_ID, instanceLogDir, instancesRoot } from '../../../broker/api/service-port.ts'
 import { readConfigFile } from '../../../host/config-file.ts'
 import { type Disk, DiskError, type DiskFile } from '../../../host/disk.ts'
@@ -14,11 +14,13 @@ import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
 import { readMetaProperties } from '../../../storage/directory/meta-properties.ts'
 import { makePrivate } from '../../../storage/directory/private-directory.ts'
+import { makeDurably } from '../../../storage/durability/sync-files.ts'
 import { parseProperties } from '../../../storage/java-properties.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { InstanceNode } from './node.ts'
 
 const ASIDE_PREFIX = 'before-restore-'
+const PROBE_FILE = '.milena-probe'
 const MAX_LOG_SIZE = 4 * 1024 * 1024
 const MAX_OFFSET_FILE_SIZE = 64
 const MAX_PROPERTIES_SIZE = 64 * 1024
@@ -87,13 +89,36 @@ export class InstanceDirectory {
     return !this.exists || this.#host.disk.list(this.dataPath).every(({ name }) => name === '.lock')
   }
 
-  /** null if the data does not say, which may be the damage that has led to a restore. Throws DiskError. */
-  get clusterId(): string | null {
+  /** False also if the data does not say, which may be the damage that has led to a restore. Throws DiskError. */
+  belongsTo(clusterId: string | null, brokerId: number): boolean {
     try {
-      return readMetaProperties(this.#host.disk, this.dataPath)?.clusterId ?? null
+      const owner = readMetaProperties(this.#host.disk, this.dataPath)
+      return owner?.clusterId === clusterId && owner.nodeId === brokerId
     } catch (error) {
-      if (error instanceof StorageFault) return null
+      if (error instanceof StorageFault) return false
       throw error
+    }
+  }
+
+  /** Returns the error if the disk takes no write in the data's directory. A disk that is only full has not failed. */
+  probe(): DiskError | null {
+    const { disk } = this.#host
+    const path = join(this.dataPath, PROBE_FILE)
+    try {
+      if (!this.exists) return null
+      const file = disk.open(path, 'write')
+      try {
+        file.writeSync([Uint8Array.of(0)], 0)
+        file.syncSync()
+      } finally {
+        file.close()
+      }
+      disk.remove(path)
+      return null
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      // A file system that has become read-only after an error denies the write.
+      return error.reason === 'failed' || error.reason === 'denied' ? error : null
     }
   }
 
@@ -118,9 +143,10 @@ export class InstanceDirectory {
   create(): void {
     const { disk } = this.#host
     if (disk.exists(this.#root)) makePrivate(this.#host, this.#root, ({ name }) => INSTANCE_ID.test(name))
+    makeDurably(this.#host, this.#root)
     disk.makeDirectory(this.dataPath)
     // The broker syncs only what lies in its own directory, which the operator may have just created.
-    for (const path of [this.path, this.#root, resolve(this.#root, '..')]) disk.syncDirectory(path)
+    for (const path of [this.path, this.#root]) disk.syncDirectory(path)
   }
 
   /** A line that cannot be written is dropped, since the broker has to go on. */

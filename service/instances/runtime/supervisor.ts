@@ -5,7 +5,6 @@ import { isEnding } from '../../../broker/api/service-port.ts'
 import { ANY_REVISION, CatalogUnavailable, check, put } from '../../../broker/coordinator/catalog/entries.ts'
 import { describeCluster } from '../../../client/admin/cluster.ts'
 import { type BrokerProcess, heapFullReason, PULSE_INTERVAL_MS } from '../../../host/broker-process.ts'
-import { DiskError } from '../../../host/disk.ts'
 import { NetworkError } from '../../../host/network.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { every } from '../../../host/scheduling/every.ts'
@@ -44,8 +43,6 @@ const MAX_LOCK_POLLS = 400
 /** A port may be taken between its check and its use, so one failure does not fail a creation. */
 const MAX_CREATION_ATTEMPTS = 3
 
-class MissingDirectory extends Error {}
-
 interface Child {
   readonly handle: BrokerProcess
   readonly hosts: BrokerHosts
@@ -78,7 +75,7 @@ export class Supervisor {
   #placedAtMs: number | undefined
   /** Why the broker has last failed; null once it serves again. */
   #problem: string | null = null
-  /** The latest start attempt has found the directory missing, or its disk failing. */
+  /** As found by the latest start attempt. */
   #hasLostDisk = false
   readonly #backoff = new Backoff(RESTART)
   /** The processes in a row that have run out of memory before, or soon after, they began to serve. */
@@ -181,8 +178,8 @@ export class Supervisor {
 
   async #attemptStart(instance: Instance, broker: InstanceBroker): Promise<void> {
     this.#generation = instance.generation
-    this.#hasLostDisk = false
     try {
+      if (this.#lockPollCount === 0) this.#checkDisk()
       this.#lockPollCount = this.#directory.isLocked ? this.#lockPollCount + 1 : 0
       if (this.#lockPollCount === 0) await this.#start(instance, broker)
       else if (this.#lockPollCount > MAX_LOCK_POLLS)
@@ -190,9 +187,15 @@ export class Supervisor {
       else this.#retryAtMs = this.#node.services.host.clock.monotonic() + LOCK_POLL_MS
     } catch (error) {
       if (error instanceof CatalogUnavailable) throw error
-      this.#hasLostDisk = error instanceof DiskError || error instanceof MissingDirectory
       this.#onFailure(error instanceof Error ? error.message : String(error))
     }
+  }
+
+  /** On a disk that takes no write, a broker could join its instance again and again, and serve nothing. */
+  #checkDisk(): void {
+    const error = this.#directory.probe()
+    this.#hasLostDisk = error !== null || (this.#hasServed && !this.#directory.exists)
+    if (error !== null) throw error
   }
 
   async #start(instance: Instance, broker: InstanceBroker): Promise<void> {
@@ -205,8 +208,7 @@ export class Supervisor {
     }
     // An empty broker would lead the partitions that have no other replica, or whose other replicas are missing too.
     if (this.#hasServed && !directory.exists) {
-      const advice = "put it back, or create it to copy the other brokers' records"
-      throw new MissingDirectory(`${directory.dataPath} is missing; ${advice}`)
+      throw new Error(`${directory.dataPath} is missing; put it back, or create it to copy the other brokers' records`)
     }
     const hosts = brokerHosts(this.#node, instance)
     if (!this.#hasServed && (await this.#replacesTakenPorts(broker, hosts))) return
@@ -218,7 +220,7 @@ export class Supervisor {
     if (!this.#hasServed) {
       await (instance.state === 'restoring'
         ? this.#clearForRestore(instance, broker)
-        : this.#clearAfterRestore(instance))
+        : this.#clearForeignData(instance, broker))
     }
     if (this.#isStopped) return
     directory.create()
@@ -268,14 +270,15 @@ export class Supervisor {
   }
 
   /**
-   * A node that has missed a restore still has the data from before it, which has another cluster id. While no broker
-   * runs that could tell the present id, the broker itself refuses such data, and is started again.
+   * A new broker may find the data from before a restore that its node has missed, or that of a replaced broker whose
+   * disk has returned. While no broker runs that could tell the present cluster id, the new one itself refuses such
+   * data, and is started again.
    */
-  async #clearAfterRestore(instance: Instance): Promise<void> {
+  async #clearForeignData(instance: Instance, { id }: InstanceBroker): Promise<void> {
     const isServed = this.#store.brokersOf(instance).some(({ state }) => state === 'running')
     if (instance.state === 'creating' || !isServed || this.#directory.isEmpty) return
     const { clusterId } = await describeCluster(await this.#clients.service(instance))
-    if (clusterId !== this.#directory.clusterId) this.#directory.setAside(this.#node.services.host.clock.now())
+    if (!this.#directory.belongsTo(clusterId, id)) this.#directory.setAside(this.#node.services.host.clock.now())
   }
 
   #onFinding(child: Child, finding: Finding | null): void {

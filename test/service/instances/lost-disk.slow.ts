@@ -13,7 +13,7 @@ async function runningInstance(): Promise<Service> {
   return service
 }
 
-for (const name of ['brokenDisk', 'lostDirectory']) {
+for (const name of ['brokenDisk', 'failingWrites', 'lostDirectory']) {
   await t.test(`${name}: the broker gets a successor, which copies the records`, async (t) => {
     const service = await runningInstance()
     const [lost, other] = service.nodeIds
@@ -43,4 +43,20 @@ await t.test('a directory that the operator has created survives a power failure
   await repair()
   await service.until(() => service.brokers[0].state === 'running')
   t.ok(service.nodes.node(lost).disk.isDurable(`${service.path}/data/meta.properties`, 0, 0))
+})
+
+await t.test("a replaced broker's directory that returns is set aside for the node's next broker", async (t) => {
+  const service = await runningInstance()
+  const [first, second] = service.nodeIds
+  await LOSSES.lostDirectory[1](service, first).strike()
+  await service.until(() => !service.nodeIds.includes(first) && service.instance.leaving.length === 0)
+  const { disk } = service.nodes.node(first)
+  disk.move('/lost', service.path)
+  service.endBroker(second)
+  service.nodes.node(second).disk.move(service.path, '/lost')
+  await service.until(
+    () => service.nodeIds.includes(first) && service.brokers.every(({ state }) => state === 'running'),
+  )
+  t.strictSame(await service.eventually(() => service.read(), 60_000), ['saved', 'new'])
+  t.equal(disk.names(service.path).filter((name) => name.startsWith('before-restore')).length, 2)
 })
