@@ -6,19 +6,14 @@
 import assert from 'node:assert/strict'
 import { alterConfigs } from '../../../client/admin/configs.ts'
 import { groupOffsets, setGroupOffsets } from '../../../client/admin/group-offsets.ts'
-import { WireClient } from '../../../client/connection/wire-client.ts'
-import { ClientError } from '../../../client/errors.ts'
-import { produceRecords } from '../../../client/records/producer.ts'
 import { logLine } from '../../../host/logging/log-line.ts'
-import { sleep } from '../../../host/scheduling/sleep.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { type Choices, draw, narrowed } from '../cluster/campaign.ts'
 import { LOSSES, MOMENTS, POWER, powerFailure } from './faults.ts'
 import { GROUP, Service, TOPIC } from './service.ts'
+import { PARTITIONS, Writer } from './writer.ts'
 
-const PARTITIONS = 3
 const SAVED_OFFSET = { topic: TOPIC, partition: 0, offset: 1n }
-const WRITE_INTERVAL_MS = 500
 /** Eight times the delay for which the nodes and the brokers wait for an absent one. */
 const LIMIT_MS = 240_000
 const SPARE_ID = 4
@@ -53,8 +48,8 @@ export async function runInstanceRestore(seed: number, only: readonly string[] =
   }
   const service = await Service.withLostInstance({ seed, brokerCount, partitions: PARTITIONS, prepare })
   try {
-    const records = await restoreWithFaults(service, random, choose, setting?.minimum === brokerCount)
-    return { ...Object.fromEntries(drawn.map((name) => [name, 1])), records }
+    const counts = await restoreWithFaults(service, random, choose, setting?.minimum === brokerCount)
+    return { ...Object.fromEntries(drawn.map((name) => [name, 1])), ...counts }
   } catch (error) {
     for (const line of [...logOf(service), ...service.partitions]) onLog?.(line)
     error.message = `${drawn}: ${error.message}`
@@ -63,15 +58,16 @@ export async function runInstanceRestore(seed: number, only: readonly string[] =
 }
 
 /** `needsAll`: the user's min.insync.replicas allows no write until a lost broker is repaired or replaced. */
-async function restoreWithFaults(service: Service, random: SeededRandom, choose, needsAll: boolean): Promise<number> {
+async function restoreWithFaults(service: Service, random: SeededRandom, choose, needsAll: boolean) {
   const { simulation } = service
   const nodeCount = choose(NODE_COUNTS)
   if (nodeCount === SPARE_ID) await simulation.complete(service.launch(SPARE_ID))
   simulation.network.latencyMs = [0.05, random.pick([0.3, 5, 40])]
   const nodeIds = await service.beginRestore()
-  const writer = startWriter(service)
+  const writer = new Writer(service)
   const victim = random.pick(nodeIds)
   const loss = choose(LOSSES)(service, victim)
+  let faultsAfterRestore = 0
   for (const fault of choose(POWER)(loss.strike, () => powerFailure(service))) {
     const hasCome = choose(MOMENTS)
     await service.until(() => hasCome(service) || service.instance.state === 'running', LIMIT_MS)
@@ -79,65 +75,38 @@ async function restoreWithFaults(service: Service, random: SeededRandom, choose,
     simulation
       .node('client')
       .logger.info(`fault: ${fault === loss.strike ? `node ${victim} is lost` : 'the power fails'}`)
+    if (service.instance.state !== 'restoring') faultsAfterRestore++
     await fault()
   }
   await service.until(() => service.instance.state === 'running', LIMIT_MS)
   const hasSpareNode = nodeCount > nodeIds.length
-  if (!needsAll || hasSpareNode) await verify(service, writer.acknowledged)
+  if (!needsAll || hasSpareNode) await verify(service, writer)
   await loss.repair()
   const isWhole = () =>
     service.brokers.every(({ state }) => state === 'running') && (service.instance.leaving ?? []).length === 0
   await service.until(isWhole, LIMIT_MS)
   await writer.stop()
-  await verify(service, writer.acknowledged)
+  await verify(service, writer)
   assert.equal(service.brokers.length, nodeIds.length)
   for (const id of nodeIds.filter((one) => one !== victim || loss.keepsFiles)) {
     assert.deepEqual(service.oldDataOn(id), ['before-restore'], `node ${id} has not set its old data aside`)
   }
-  return writer.acknowledged.length
-}
-
-/** Writes with acks=all as a project's client does, which also reaches a node that is cut off from the others. */
-function startWriter({ simulation, instance }: Service) {
-  const { host } = simulation.node('client')
-  const bootstrap = instance.brokers.map(({ nodeId, port }) => ({ host: `node${nodeId}`, port }))
-  const client = new WireClient(host, { bootstrap })
-  const acknowledged: string[] = []
-  let isStopped = false
-  const write = async () => {
-    for (let count = 0; !isStopped; count++) {
-      try {
-        await produceRecords(client, TOPIC, [
-          { partition: count % PARTITIONS, key: null, value: Buffer.from(`${count}`) },
-        ])
-        acknowledged.push(`${count}`)
-      } catch (error) {
-        if (!(error instanceof ClientError)) throw error
-      }
-      await sleep(host.timers, WRITE_INTERVAL_MS)
-    }
-    client.close()
-  }
-  const writing = write()
-  const stop = () => {
-    isStopped = true
-    return simulation.complete(writing)
-  }
-  return { acknowledged, stop }
+  return { records: writer.acknowledged.length, faultsAfterRestore }
 }
 
 /** The instance takes records and commits, and has what was saved and what it has acknowledged. */
-async function verify(service: Service, acknowledged: readonly string[]): Promise<void> {
+async function verify(service: Service, writer: Writer): Promise<void> {
   for (let partition = 0; partition < PARTITIONS; partition++) {
     await service.eventually(() => service.write('new', partition), LIMIT_MS)
   }
-  const expected = [...acknowledged]
+  const [expected, { committedOffset }] = [[...writer.acknowledged], writer]
   const values = await service.eventually(() => service.read(), LIMIT_MS)
   assert.equal(values.filter((value) => value === 'saved').length, PARTITIONS, 'saved records are lost or repeated')
   const lost = expected.filter((value) => !values.includes(value))
   assert.deepEqual(lost, [], `acknowledged records are lost: ${lost}`)
-  const [committed] = await service.eventually(() => service.use((client) => groupOffsets(client, GROUP)), LIMIT_MS)
-  assert.equal(committed?.offset, SAVED_OFFSET.offset, "the group's position is lost")
+  const [saved, moved] = await service.eventually(() => service.use((client) => groupOffsets(client, GROUP)), LIMIT_MS)
+  assert.equal(saved?.offset, SAVED_OFFSET.offset, 'the saved position is lost')
+  assert.ok((moved?.offset ?? 0n) >= committedOffset, `the commit of offset ${committedOffset} is lost`)
   await service.eventually(() => service.use((client) => setGroupOffsets(client, GROUP, [SAVED_OFFSET])), LIMIT_MS)
 }
 

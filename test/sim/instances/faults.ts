@@ -36,7 +36,8 @@ export const POWER: Choices<(loss: Fault, powerFailure: Fault) => Fault[]> = {
 export const LOSSES: Choices<(service: Service, id: number) => Loss> = {
   lostNode: [3, lostNode],
   cutOffNode: [1, cutOffNode],
-  brokenDisk: [1, brokenDisk],
+  brokenDisk: [1, (service, id) => brokenDisk(service, id, () => true)],
+  failingWrites: [1, (service, id) => brokenDisk(service, id, (operation) => operation === 'write')],
   lostDirectory: [1, lostDirectory],
 }
 
@@ -76,11 +77,11 @@ function cutOffNode(service: Service, id: number): Loss {
 }
 
 /** Only the disk of the instances breaks, so the node stays in its cluster. */
-function brokenDisk(service: Service, id: number): Loss {
+function brokenDisk(service: Service, id: number, fails: (operation: string) => boolean): Loss {
   const { disk } = service.nodes.node(id)
   return {
     strike() {
-      disk.fault = (_, path) => (path.startsWith(service.path) ? 'failed' : null)
+      disk.fault = (operation, path) => (fails(operation) && path.startsWith(service.path) ? 'failed' : null)
     },
     repair() {
       disk.fault = null
