@@ -6,7 +6,7 @@
 //                     bucket.properties   written by the operator: milena.remote.adopt, and options of a restore
 //                     before-restore-TIME/   what data/ held when a restore began
 
-import { join } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { INSTANCE_ID, instanceLogDir, instancesRoot } from '../../../broker/api/service-port.ts'
 import { readConfigFile } from '../../../host/config-file.ts'
 import { type Disk, DiskError, type DiskFile } from '../../../host/disk.ts'
@@ -100,20 +100,21 @@ export class InstanceDirectory {
     }
   }
 
-  /** Returns the error if the disk takes no write in the data's directory. A disk that is only full has not failed. */
+  /** Returns the error if the disk takes no write where the data is, or is to be. A full disk has not failed. */
   probe(): DiskError | null {
     const { disk } = this.#host
-    const path = join(this.dataPath, PROBE_FILE)
+    let directory = resolve(this.dataPath)
+    while (!disk.exists(directory) && directory !== dirname(directory)) directory = dirname(directory)
+    const path = join(directory, PROBE_FILE)
     try {
-      if (!this.exists) return null
       const file = disk.open(path, 'write')
       try {
         file.writeSync([Uint8Array.of(0)], 0)
         file.syncSync()
       } finally {
         file.close()
+        disk.remove(path)
       }
-      disk.remove(path)
       return null
     } catch (error) {
       if (!(error instanceof DiskError)) throw error

@@ -179,8 +179,10 @@ export class Supervisor {
   async #attemptStart(instance: Instance, broker: InstanceBroker): Promise<void> {
     this.#generation = instance.generation
     try {
-      if (this.#lockPollCount === 0) this.#checkDisk()
-      this.#lockPollCount = this.#directory.isLocked ? this.#lockPollCount + 1 : 0
+      const pollCount = this.#lockPollCount
+      this.#lockPollCount = 0
+      if (pollCount === 0) this.#checkDisk()
+      if (this.#directory.isLocked) this.#lockPollCount = pollCount + 1
       if (this.#lockPollCount === 0) await this.#start(instance, broker)
       else if (this.#lockPollCount > MAX_LOCK_POLLS)
         throw new Error(`another process holds ${this.#directory.dataPath}`)

@@ -60,3 +60,13 @@ await t.test("a replaced broker's directory that returns is set aside for the no
   t.strictSame(await service.eventually(() => service.read(), 60_000), ['saved', 'new'])
   t.equal(disk.names(service.path).filter((name) => name.startsWith('before-restore')).length, 2)
 })
+
+await t.test('a broker whose disk fails before it has a directory gets a successor', async (t) => {
+  const service = await Service.withLostInstance({ brokerCount: 2 })
+  const [, second] = await service.beginRestore()
+  const { disk } = service.nodes.node(second)
+  disk.move(service.path, '/lost')
+  disk.fault = (_, path) => (path.startsWith('/data-instances') ? 'failed' : null)
+  await service.until(() => !service.nodeIds.includes(second))
+  t.strictSame(await service.eventually(() => service.read(), 60_000), ['saved'])
+})
