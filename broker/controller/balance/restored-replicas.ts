@@ -44,10 +44,11 @@ export function restoredFactor(state: ClusterState, topic: string): number {
 
 /** For how many replicas of each partition the restore waits; 0 unless the topic is being restored. */
 export function awaitedCount(state: ClusterState, topic: string): number {
-  return countOfAtLeast(topicNotes(state.image.configs, topic).refill ? 2 : 0, state, topic)
+  return minIsrDuringRestore(state, topic, topicNotes(state.image.configs, topic).refill ? 2 : 0)
 }
 
-function countOfAtLeast(least: number, state: ClusterState, topic: string): number {
+/** The topic's min.insync.replicas, capped by the nodes, raised to `least`, and capped by its final replicas. */
+function minIsrDuringRestore(state: ClusterState, topic: string, least: number): number {
   const factor = restoredFactor(state, topic)
   if (factor === 0 || restoreProgress(state.image) !== null) return 0
   const minimum = Math.min(state.config.logConfigFor(topic).minInsyncReplicas, countUsableNodes(state.image))
@@ -61,7 +62,7 @@ function countOfAtLeast(least: number, state: ClusterState, topic: string): numb
  */
 export function restoredMinimum(state: ClusterState, topic: string): number {
   if (topic !== CATALOG_TOPIC) return awaitedCount(state, topic)
-  return stateOnOneNode(state.image) === null ? countOfAtLeast(0, state, topic) : 0
+  return stateOnOneNode(state.image) === null ? minIsrDuringRestore(state, topic, 0) : 0
 }
 
 /** Whether a restore keeps a partition with these replicas from committing. */

@@ -89,7 +89,7 @@ export class InstanceDirectory {
     return !this.exists || this.#host.disk.list(this.dataPath).every(({ name }) => name === '.lock')
   }
 
-  /** False also if the data does not say, which may be the damage that has led to a restore. Throws DiskError. */
+  /** Whether meta.properties names this cluster and broker. It may be damaged or missing. Throws DiskError. */
   belongsTo(clusterId: string | null, brokerId: number): boolean {
     try {
       const owner = readMetaProperties(this.#host.disk, this.dataPath)

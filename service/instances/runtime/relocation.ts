@@ -166,7 +166,7 @@ export class Relocation {
   }
 }
 
-/** A broker that is down for another reason may be refusing outdated metadata, and then has the newest records. */
+/** Only the loss of its node or disk counts. A broker that refuses outdated metadata may have the newest records. */
 const isLost = ({ state, report }: BrokerView): boolean =>
   state === 'unreachable' || (state === 'down' && report?.hasLostDisk === true)
 

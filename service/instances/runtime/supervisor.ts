@@ -75,7 +75,7 @@ export class Supervisor {
   #placedAtMs: number | undefined
   /** Why the broker has last failed; null once it serves again. */
   #problem: string | null = null
-  /** As found by the latest start attempt. */
+  /** The latest start attempt has found the broker's directory missing, or its disk failing. */
   #hasLostDisk = false
   readonly #backoff = new Backoff(RESTART)
   /** The processes in a row that have run out of memory before, or soon after, they began to serve. */
