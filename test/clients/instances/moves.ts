@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
+import { renameSync } from 'node:fs'
 import { promisify } from 'node:util'
 import { unregisterBroker } from '../../../client/admin/cluster.ts'
 import { WireClient } from '../../../client/connection/wire-client.ts'
@@ -41,10 +42,13 @@ export async function moves(report: Report): Promise<void> {
     promisify(execFile)(process.execPath, [...command, ...words, '-b', formatAddress(bootstrap)])
   const { instance_id: id } = await api.create({ name: 'moving', broker_num: 2, storage_space: 10 })
   const show = (instanceId = id) => api.ok('GET', `/instances/${instanceId}`)
-  const kafka = async () =>
-    kafkaOf({ connect_address: '', port: 0 }, { brokers: (await show()).kafka_private_connect_address.split(',') })
-  const inSync = async (topic: string) => {
-    const { topics } = await connected((await kafka()).admin(), (one) => one.fetchTopicMetadata({ topics: [topic] }))
+  const kafka = async (instanceId = id) => {
+    const brokers = (await show(instanceId)).kafka_private_connect_address.split(',')
+    return kafkaOf({ connect_address: '', port: 0 }, { brokers })
+  }
+  const inSync = async (topic: string, instanceId = id) => {
+    const admin = (await kafka(instanceId)).admin()
+    const { topics } = await connected(admin, (one) => one.fetchTopicMetadata({ topics: [topic] }))
     return topics[0]!.partitions[0]!.isr.toSorted((a, b) => a - b)
   }
   const directories = () => nodes.map((node) => Number(node.directories().includes(id))).join('')
@@ -91,6 +95,24 @@ export async function moves(report: Report): Promise<void> {
     await eventually('a fourth broker', async () => (await show(smallId)).node_num === 4, { pollMs: POLL_MS })
     await api.status(smallId, 'RUNNING', POLL_MS)
     await api.remove(smallId)
+  })
+
+  await report.check('a broker leaves a running node on which its directory is gone', async () => {
+    const { instance_id: wipedId } = await api.create({ name: 'wiped', broker_num: 2, storage_space: 10 })
+    const creation = { topics: topics.slice(0, 1), timeout: 60_000 }
+    await connected((await kafka(wipedId)).admin(), (admin) => admin.createTopics(creation))
+    await produce(await kafka(wipedId), 'replicated', ['kept'])
+    const node = nodes.findLast((one) => one.directories().includes(wipedId))!
+    const pids = node.brokerPids(wipedId)
+    renameSync(`${node.instancesPath}/${wipedId}`, `${node.dataPath}-lost`)
+    for (const pid of pids) process.kill(pid, 'SIGKILL')
+    const hasSuccessor = () => nodes.filter((one) => one !== node && one.brokerPids(wipedId).length > 0).length === 2
+    await eventually('a successor', hasSuccessor, { pollMs: POLL_MS })
+    await api.status(wipedId, 'RUNNING', POLL_MS)
+    const isRepaired = async () => /^[01],100$/.test((await inSync('replicated', wipedId)).join())
+    await eventually('the new replica', isRepaired, { pollMs: POLL_MS })
+    assert.deepEqual(await consume(await kafka(wipedId), 'replicated'), ['kept'])
+    await api.remove(wipedId)
   })
 
   await report.check('a broker leaves a drained node while it serves', async () => {
