@@ -39,10 +39,6 @@ export const countNodes = (brokerIds: Iterable<number>): number => new Set(Array
 export const countCopies = (brokerIds: readonly number[]): number =>
   secondOnNode(brokerIds) === undefined ? brokerIds.length : countNodes(brokerIds)
 
-/** Whether the first brokers run on more than half of the nodes that all brokers use. */
-export const isMajority = (brokerIds: readonly number[], allIds: readonly number[]): boolean =>
-  2 * countNodes(brokerIds) > countNodes(allIds)
-
 /** A list of brokers, or those of an image. */
 interface Brokers {
   values(): Iterable<{ readonly id: number }>

@@ -1,4 +1,4 @@
-// Ends the wait of a partition of which no majority of the replicas returns. A replica that was eligible until it
+// Ends the wait of a partition of which no quorum of the replicas returns. A replica that was eligible until it
 // crashed has fsynced every committed record, so it is elected once the partition has been without a leader for
 // milena.replica.recovery.wait.ms. No other log shows whether its disk has lost any, so that election is unclean.
 

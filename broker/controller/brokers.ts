@@ -8,6 +8,7 @@
 
 import { apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
+import { nodeOf } from '../../protocol/broker-ids.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { isKafkaInternalTopic } from '../../protocol/internal-topics.ts'
 import { reportedBits, reportedLostPeers } from '../metadata/broker-health.ts'
@@ -218,9 +219,11 @@ function shutDown(state: ControllerState, broker: BrokerImage, isCaughtUp: boole
     })
   const hasSuccessor = (partition: PartitionImage) =>
     partition.isr.some((other) => other !== id && canLead(image.brokers.get(other), partition))
+  const stopsController = !state.quorum.isExternal && nodeOf(id) === state.quorum.nodeId
   if (partitionsLedBy(image, broker).some(({ partition }) => hasSuccessor(partition))) {
     const stopping = { ...broker, inControlledShutdown: true }
-    const moves = leavePartitions(state, stopping, (partition) => (hasSuccessor(partition) ? 'nothing' : null))
+    const lossOf = (partition: PartitionImage) => (hasSuccessor(partition) ? 'nothing' : null)
+    const moves = leavePartitions(state, stopping, lossOf, stopsController)
     const records = inControlledShutdown ? moves : [change(0), ...moves]
     state.sessions.beginHandOver(id, state.nextOffset + records.length - 1)
     return beat(records, { isCaughtUp, isFenced: false })
@@ -228,9 +231,9 @@ function shutDown(state: ControllerState, broker: BrokerImage, isCaughtUp: boole
   if (isHandOverPending(state, id)) return beat([], { isCaughtUp, isFenced: false })
   // Kafka 4.4 may open this directory next. It would load a coordinator that still has a leader twice, and can take the
   // end of the first load for that of the second. It then serves and stores a part of the state.
-  const rest = leavePartitions(state, { ...broker, fenced: true }, (partition, topic) =>
-    staysWithSingleNode(image, partition) && !isKafkaInternalTopic(topic) ? null : 'nothing',
-  )
+  const lossOf = (partition: PartitionImage, topic: string) =>
+    staysWithSingleNode(image, partition) && !isKafkaInternalTopic(topic) ? null : 'nothing'
+  const rest = leavePartitions(state, { ...broker, fenced: true }, lossOf, stopsController)
   return beat([...rest, change(YES)], { isCaughtUp, isFenced: true, shouldShutDown: true })
 }
 
@@ -300,10 +303,12 @@ function leavePartitions(
   state: ControllerState,
   broker: BrokerImage,
   lossOf: (partition: PartitionImage, topic: string) => Loss | null,
+  stopsController = false,
 ): MetadataRecord[] {
   return changeReplicasOf(state, broker, (ref) => {
     const lost = lossOf(ref.partition, ref.topic.name)
-    return lost === null ? [] : changePartition(state, ref, { broker, leaving: { brokerId: broker.id, lost } })
+    if (lost === null) return []
+    return changePartition(state, ref, { broker, leaving: { brokerId: broker.id, lost }, stopsController })
   })
 }
 

@@ -5,8 +5,8 @@
 //   1. the ISR
 //   2. the ELR, if the ISR is empty: replicas that left while the high watermark stood still below min ISR
 //   3. the last known leader, if both are empty: it has crashed, but had fsynced what it acknowledged
-//   4. any replica that was eligible until it crashed, once a majority of the replicas runs
-//   5. such a replica without a majority, after a wait (absent-replicas.ts)
+//   4. any replica that was eligible until it crashed, once a quorum of the replicas runs
+//   5. such a replica without a quorum, after a wait (absent-replicas.ts)
 //   6. the replica with the latest log, once all have responded (survivor-elections.ts)
 //   7. any replica, if the topic allows that or an operator asks for it
 //
@@ -20,14 +20,14 @@
 // be the node that stays dead. So the replicas that the controller has removed stay listed until the leader has
 // reported that it is alone, and the leader commits nothing before that (replication/isr.ts).
 
-import { countCopies, isMajority } from '../../protocol/broker-ids.ts'
+import { countCopies, countNodes } from '../../protocol/broker-ids.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import { hasFault } from '../metadata/broker-health.ts'
 import { DIRECTORIES_METADATA_VERSION, isKafka, isMilena, supports } from '../metadata/features.ts'
 import type { BrokerImage, MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { PartitionRef } from '../metadata/partition-search.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { isBeingRestored, isSetBack } from '../metadata/restore-progress.ts'
+import { isSetBack } from '../metadata/restore-progress.ts'
 import { ELR_VERSION } from './bootstrap.ts'
 import { type ControllerState, canLead, isInOnlineDirectory, recordMaker } from './decision.ts'
 
@@ -59,6 +59,8 @@ export interface Change {
   readonly survivor?: number
   /** The leader has proposed the new ISR. */
   readonly isProposed?: true
+  /** The broker is shutting down, and the cluster's only controller stops with it. */
+  readonly stopsController?: boolean
 }
 
 export type Loss = 'nothing' | 'unsynced' | 'everything'
@@ -86,6 +88,19 @@ export function isFsyncEvidence(
   return flushOnAcksAll && !replicas.some((id) => isKafka(brokers.get(id))) && !isSetBack(configs)
 }
 
+/**
+ * How many nodes with a replica must run before one that has crashed leads. A majority also notices a disk that has
+ * silently lost records. With two replicas, min.insync.replicas=1 asks that either serves alone, so one is enough.
+ */
+export function quorumSize(
+  image: MetadataImage,
+  { replicas }: PartitionImage,
+  { minInsyncReplicas }: Pick<LogConfig, 'minInsyncReplicas'>,
+): number {
+  const nodeCount = countNodes(replicas)
+  return nodeCount === 2 && minInsyncReplicas === 1 && isElrEnabled(image) ? 1 : Math.floor(nodeCount / 2) + 1
+}
+
 function isElrEnabled(image: MetadataImage): boolean {
   return image.features.get(ELR_VERSION) > 0
 }
@@ -103,7 +118,7 @@ export function nextState(state: ClusterState, { topic, partition: before }: Par
   let next: PartitionImage = { ...before, ...change.set }
   next = withoutLeaving(next, change, hasElr)
   next = withCompletedReassignment(next, minInsyncReplicas)
-  const minimum = minInsyncReplicas === 1 && awaitsReport(state, topic.name, next, change) ? 2 : minInsyncReplicas
+  const minimum = minInsyncReplicas === 1 && awaitsReport(state.image, next, change, config) ? 2 : minInsyncReplicas
   next = withElr(before, next, change, hasElr ? minimum : 0)
   next = withLeader(state.image, next, change, config)
   const { isr, leader } = next
@@ -118,15 +133,15 @@ export function nextState(state: ClusterState, { topic, partition: before }: Par
 }
 
 /**
- * Whether a leader that this change leaves alone has to report that. One of two replicas is no majority, so it is
- * elected only after a wait, and the report can delay an election too. That pays off only during a restore, where
- * partitions that had three replicas have two for a while.
+ * Whether a leader that this change leaves alone has to report that. With two replicas, the absence of one node must
+ * never stop the other. It would if no controller were left for the report, or if the leader crashed and had no fsyncs
+ * to show that it is as complete as the listed replica.
  */
-function awaitsReport({ image, config }: ClusterState, topic: string, next: PartitionImage, change: Change): boolean {
+function awaitsReport(image: MetadataImage, next: PartitionImage, change: Change, config: LogConfig): boolean {
   const { isr, replicas } = next
   if (change.isProposed || isr.length > 1) return false
-  const mayStandIn = () => isBeingRestored(image.configs, topic) && config.logConfigFor(topic).flushOnAcksAll
-  if (replicas.length < 3 && !mayStandIn()) return false
+  const cannotReport = change.stopsController === true && isr.length === 1
+  if (replicas.length < 3 && (cannotReport || !isFsyncEvidence(image, next, config))) return false
   return replicas.every((id) => supports(image.brokers.get(id) ?? { features: [] }, 'reportsBeingAlone'))
 }
 
@@ -197,9 +212,10 @@ function withLeader(image: MetadataImage, partition: PartitionImage, change: Cha
     const id = elr.some(hasDisk) ? undefined : firstLive(lastKnownElr.filter(hasDisk).slice(0, 1))
     return id !== undefined && isMilena(brokerOf(id)!) ? id : undefined
   }
-  const withMajority = () =>
-    isMajority(live, replicas) && isFsyncEvidence(image, partition, config) ? firstLive(lastKnownElr) : undefined
-  const complete = firstLive(elr.length === 0 ? lastKnownElr.slice(0, 1) : elr) ?? successor() ?? withMajority()
+  const hasQuorum = () => countNodes(live) >= quorumSize(image, partition, config)
+  const withQuorum = () =>
+    hasQuorum() && isFsyncEvidence(image, partition, config) ? firstLive(lastKnownElr) : undefined
+  const complete = firstLive(elr.length === 0 ? lastKnownElr.slice(0, 1) : elr) ?? successor() ?? withQuorum()
   const eligible = complete ?? firstLive(change.standIns)
   if (eligible !== undefined) {
     // The last leader stays unclean if it was, and any other complete replica is not.

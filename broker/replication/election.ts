@@ -7,7 +7,7 @@ import type { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import type { Semaphore } from '../../host/scheduling/semaphore.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { recoveryWaitMs } from '../controller/absent-replicas.ts'
-import { isFsyncEvidence } from '../controller/partition-change.ts'
+import { isFsyncEvidence, quorumSize } from '../controller/partition-change.ts'
 import { isMilena } from '../metadata/features.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
@@ -59,7 +59,7 @@ export interface Outcome {
   readonly unclean: string | null
   readonly without: readonly number[]
   /** No other eligible replica has responded. */
-  readonly isByMajority: boolean
+  readonly isByQuorum: boolean
 }
 
 export class Election {
@@ -134,7 +134,7 @@ export class Election {
     this.#limitMs = verdict.limitMs ?? this.#limitMs
     if (verdict.action === 'lead') {
       const unclean = this.#acceptedBy ?? (verdict.mayLose ? 'the other replicas are absent or cannot be read' : null)
-      return { unclean, without: inquiry.silent, isByMajority: unclean === null && verdict.limitMs !== null }
+      return { unclean, without: inquiry.silent, isByQuorum: unclean === null && verdict.limitMs !== null }
     }
     if (verdict.action === 'copy') void this.#copy(verdict.source)
     else this.#keepWaiting(inquiry)
@@ -175,6 +175,7 @@ export class Election {
       ...this.#doubted,
       // Kafka's controllers report the elections of eligible replicas and of others alike.
       isFsyncEvidence: !isControllerKafka() && isFsyncEvidence(metadata.image, this.#doubted.state, config),
+      quorumSize: quorumSize(metadata.image, this.#doubted.state, config),
       own: { ...endOf(this.partition.log), highWatermark: this.partition.log.highWatermark },
       responses: this.#others.flatMap((id) => (this.#failures.has(id) ? [] : (this.#logOf(id) ?? []))),
       silent: this.#silent,

@@ -203,8 +203,8 @@ export class LeaderRecovery {
       this.onUncleanElection()
       const message = 'unclean leader election: committed records may be missing'
       logger.warn(message, { ...fields, reason: outcome.unclean, without })
-    } else if (outcome.isByMajority) {
-      logger.info('a restarted replica leads, because a majority has compared logs', { ...fields, without })
+    } else if (outcome.isByQuorum) {
+      logger.info('a restarted replica leads, because a quorum has compared logs', { ...fields, without })
     }
     const { state } = this.#doubted.get(partition)!
     this.#trust(partition)

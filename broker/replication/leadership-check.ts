@@ -50,10 +50,7 @@ export class LeadershipCheck {
     partition.leader.reportAlone()
     const { isr } = partition.leader
     const { replicas, followers } = isr
-    const state = this.#metadata.image.topics.byId(partition.topicId)?.partitions[partition.index]
-    const asked = followers.filter(
-      ({ brokerId: id }) => isr.isAwaited(id) || (state !== undefined && isEligible(state, id)),
-    )
+    const asked = followers.filter(({ brokerId }) => this.#maySucceed(brokerId, partition))
     if (asked.length === 0) return true
     const minimum = Math.min(partition.log.config.minInsyncReplicas, replicas.length)
     let neededCount = Math.min(asked.length, Math.max(1, replicas.length - minimum))
@@ -79,6 +76,11 @@ export class LeadershipCheck {
     return confirmations.length === 0 ? null : Promise.all(confirmations)
   }
 
+  #maySucceed(brokerId: number, { leader, topicId, index }: Partition): boolean {
+    const state = this.#metadata.image.topics.byId(topicId)?.partitions[index]
+    return leader?.isr.isAwaited(brokerId) === true || (state !== undefined && isEligible(state, brokerId))
+  }
+
   /** Undefined: the broker has not responded. Kafka and earlier releases cannot be asked, and count as agreeing. */
   async #agrees(brokerId: number, { topicId, index, leaderEpoch }: Partition): Promise<boolean | undefined> {
     const broker = this.#metadata.image.brokers.get(brokerId)
@@ -89,15 +91,20 @@ export class LeadershipCheck {
 
   /**
    * A follower that this broker cannot call may still fetch from it, and it does so only in the current epoch. The
-   * first fetch may have waited in a buffer, but the second was sent after the response to the first.
+   * first fetch may have waited in a buffer, but the second was sent after the response to the first. A follower that
+   * is down needs no response once the leader is known to be alone.
    */
   async #agreesOrFetches(follower: Readonly<FollowerProgress>, partition: Partition): Promise<boolean | undefined> {
     const { promise, resolve } = Promise.withResolvers<boolean | undefined>()
     const fetchTimes = new Set([follower.lastFetchMs])
+    const { leaderEpoch } = partition
+    const isAlone = () =>
+      partition.leaderEpoch === leaderEpoch &&
+      partition.leader?.isr.followers.every(({ brokerId }) => !this.#maySucceed(brokerId, partition)) === true
     let waitedMs = 0
     const timer = every(this.#timers, POLL_MS, () => {
       waitedMs += POLL_MS
-      if (fetchTimes.add(follower.lastFetchMs).size > 2) resolve(true)
+      if (fetchTimes.add(follower.lastFetchMs).size > 2 || isAlone()) resolve(true)
       else if (waitedMs >= TIMEOUT_MS) resolve(undefined)
     })
     const response = this.#agrees(follower.brokerId, partition).then((agrees) => agrees ?? promise)

@@ -10,9 +10,9 @@
 //   epoch 3   C copies a from A   C  [ … a ]
 //
 // An eligible replica has fsynced every acknowledged record, so its log is complete unless recovery has found a sign of
-// a loss. It then leads once a majority of the replicas has compared logs. Any other replica needs a witness.
+// a loss. It then leads once a quorum of the replicas has compared logs. Any other replica needs a witness.
 
-import { isMajority } from '../../protocol/broker-ids.ts'
+import { countNodes } from '../../protocol/broker-ids.ts'
 import { isEligible } from '../controller/partition-change.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import { compareEnds, endsBeforeEpochs, type LogEnd } from '../network/peers/log-ends.ts'
@@ -45,6 +45,8 @@ export interface Inquiry {
   readonly own: LogEnd & { readonly highWatermark: number }
   /** Whether an eligible replica is known to have had every acknowledged record on its disk. */
   readonly isFsyncEvidence: boolean
+  /** How many nodes must compare their logs, including this one. */
+  readonly quorumSize: number
   readonly doubt: Doubt
   /** The logs that can be copied. */
   readonly responses: readonly OtherLog[]
@@ -98,11 +100,11 @@ function mayCopy({ own, copied, knownEndOffset }: Inquiry, source: OtherLog): bo
   return !endsBeforeEpochs(source) && own.endOffset < knownEndOffset && source.endOffset >= knownEndOffset
 }
 
-/** Whether the own log shows no sign of a loss, and has been compared with those of a majority. */
-function isVouchedFor({ state, doubt, responses, isFsyncEvidence }: Inquiry): boolean {
+/** Whether the own log shows no sign of a loss, and has been compared with those of a quorum. */
+function isVouchedFor({ state, doubt, responses, isFsyncEvidence, quorumSize }: Inquiry): boolean {
   const compared = responses.filter(({ hasLoss }) => !hasLoss).map(({ brokerId }) => brokerId)
   const isIntact = doubt === 'crashed' || doubt === 'torn'
-  return isFsyncEvidence && isIntact && isMajority([state.leader, ...compared], state.replicas)
+  return isFsyncEvidence && isIntact && countNodes([state.leader, ...compared]) >= quorumSize
 }
 
 function limitOf(inquiry: Inquiry, risk: Risk, isComplete: boolean): number {

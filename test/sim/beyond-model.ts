@@ -1,9 +1,9 @@
 // Two faults at once that no broker can see through: a disk has lost fsynced records without a trace, and the only
-// other replica that has them is absent. A majority then elects the shorter log, and the records are set aside later.
+// other replica that has them is absent. A quorum then elects the shorter log, and the records are set aside later.
 
 import type { FaultyCluster } from './faulty-cluster.ts'
 
-export const BY_MAJORITY = 'a restarted replica leads, because a majority has compared logs'
+const BY_QUORUM = 'a restarted replica leads, because a quorum has compared logs'
 const FILES_CHANGE = 'files change behind the back of a node'
 const ALL_IN_SYNC = 'all replicas are in sync'
 
@@ -16,7 +16,7 @@ export function isBeyondModel(cluster: FaultyCluster, partition = ''): boolean {
   for (const line of cluster.log()) {
     if (line.includes(FILES_CHANGE)) changed.add(cluster.machine(Number(/ id=(\d+)/.exec(line)![1])))
     else if (line.includes(ALL_IN_SYNC)) changed.clear()
-    else if (line.includes(`${BY_MAJORITY} partition=${partition}`) && changed.has(line.split(' ')[0]!)) return true
+    else if (line.includes(`${BY_QUORUM} partition=${partition}`) && changed.has(line.split(' ')[0]!)) return true
   }
   return false
 }

@@ -16,7 +16,7 @@ export const milenaConfigs = {
   'milena.replica.recovery.wait.ms': long(300_000, {
     min: -1,
     dynamic: 'cluster',
-    doc: 'How long a crashed replica without a majority, or with damage, waits for an unclean election. -1: for ever.',
+    doc: 'How long a crashed replica without a quorum, or with damage, waits for an unclean election. -1: for ever.',
   }),
   'milena.stall.timeout.ms': int(5000, {
     min: 1000,

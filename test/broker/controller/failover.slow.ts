@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
+import { batchOf } from '../../harness/broker.ts'
 import { SimulatedCluster } from '../../harness/cluster.ts'
 import { createTopicsRequest, topicOf } from './harness.ts'
 
@@ -73,6 +74,7 @@ t.test('a broker whose advertised address refuses the controller is not fenced',
 t.test('enabling unclean elections gives a partition without a leader the replica that lags', async (t) => {
   const { cluster, client, roles } = await start()
   await cluster.stop(3)
+  await (await cluster.connect(2)).produce('a', batchOf(['late']))
   await cluster.stop(2)
   await cluster.start(3)
   t.strictSame(await roles(2000), [-1, []])

@@ -25,14 +25,16 @@ const uuidOf = (number: number) => `Id${String(number).padStart(19, '0')}A`
 
 export class ControllerModel {
   image = MetadataImage.empty
+  /** Otherwise node 1 is the only controller. */
+  isExternal = true
   readonly simulation = simulate(1)
   readonly #config = new BrokerConfig()
   readonly #sessions = new Sessions(this.simulation.node('controller').host.clock, 2000, () => 9000)
   readonly #features
   #uuidCount = 0
 
-  /** Brokers 1 to 4 are unfenced; 1, 2 and 3 hold the partition, with min.insync.replicas=2. */
-  constructor({ hasElr = true, areBrokersMilena = false } = {}) {
+  /** Brokers 1 to 4 are unfenced; by default 1, 2 and 3 hold the partition, with min.insync.replicas=2. */
+  constructor({ hasElr = true, areBrokersMilena = false, replicas = [1, 2, 3], minInsyncReplicas = 2 } = {}) {
     const features = areBrokersMilena ? [...FEATURES, MILENA_FEATURE] : FEATURES
     this.#features = features.map(({ name, min, max }) => ({
       name,
@@ -42,8 +44,8 @@ export class ControllerModel {
     const records = featureRecords().filter(({ bytes }) => hasElr || !Buffer.from(bytes).includes('eligible'))
     this.run(() => ({ records, response: null }))
     for (const id of [1, 2, 3, 4]) this.restart(id)
-    const assignments = [{ partitionIndex: 0, brokerIds: [1, 2, 3] }]
-    const configs = [{ name: 'min.insync.replicas', value: '2' }]
+    const assignments = [{ partitionIndex: 0, brokerIds: [...replicas] }]
+    const configs = [{ name: 'min.insync.replicas', value: String(minInsyncReplicas) }]
     const topic = topicOf('a', { numPartitions: -1, replicationFactor: -1, assignments, configs })
     this.run((state) => createTopics(state, createTopicsRequest(topic)))
   }
@@ -67,10 +69,11 @@ export class ControllerModel {
   }
 
   run<Response>(decide: (state: ControllerState) => Decision<Response>): Response {
-    const { image } = this
+    const { image, isExternal } = this
     const state: Partial<ControllerState> = {
       ...{ image, nextOffset: image.offset + 1, clusterId: 'cluster', config: this.#config },
       ...{ sessions: this.#sessions, mutations: UNLIMITED, newUuid: () => this.#newUuid(), random: () => 0 },
+      quorum: { nodeId: 1, isExternal } as ControllerState['quorum'],
     }
     const { records, response } = decide(state as ControllerState)
     const delta = new MetadataDelta(image)

@@ -1,7 +1,10 @@
 // `roles` is [leader, ISR, ELR, last known ELR].
 
 import t from 'tap'
-import { nextState } from '../../../broker/controller/partition-change.ts'
+import { recordMaker } from '../../../broker/controller/decision.ts'
+import { nextState, quorumSize } from '../../../broker/controller/partition-change.ts'
+import { RESOURCE } from '../../../broker/metadata/image.ts'
+import { SET_BACK, UNCONFIRMED } from '../../../broker/metadata/restore-progress.ts'
 import { brokerIdOf } from '../../../protocol/broker-ids.ts'
 import { ControllerModel } from './model.ts'
 
@@ -147,4 +150,32 @@ t.test('a silent broker delays a controlled shutdown for a limited time', async 
   model.heartbeat(1, true)
   await model.simulation.run(3000)
   t.equal(model.heartbeat(1, true).shouldShutDown, true)
+})
+
+const PAIR = { areBrokersMilena: true, replicas: [1, 2], minInsyncReplicas: 1 }
+
+t.test('the only controller stays eligible if it stops while the other replica is out of sync', async (t) => {
+  const model = new ControllerModel(PAIR)
+  model.isExternal = false
+  model.restart(2)
+  model.heartbeat(1, true)
+  t.strictSame(model.roles.slice(0, 3), [2, [2], [1]])
+  model.register(1, 'clean stop')
+  t.strictSame(model.roles.slice(0, 3), [2, [2], [1]])
+})
+
+t.test('while the metadata is set back, a removed replica of two is given up at once', async (t) => {
+  const model = new ControllerModel(PAIR)
+  const config = { resourceType: RESOURCE.broker, resourceName: '', name: UNCONFIRMED, value: SET_BACK }
+  model.run(({ image }) => ({ records: [recordMaker(image)('ConfigRecord', config)], response: null }))
+  model.fence(2)
+  t.strictSame(model.roles, [1, [1], [], []])
+})
+
+t.test('one of two replicas is a quorum only with the ELR and min.insync.replicas=1', async (t) => {
+  const sizeIn = ({ image, partition }, minInsyncReplicas) => quorumSize(image, partition, { minInsyncReplicas })
+  t.equal(sizeIn(new ControllerModel(PAIR), 1), 1)
+  t.equal(sizeIn(new ControllerModel(PAIR), 2), 2)
+  t.equal(sizeIn(new ControllerModel({ ...PAIR, hasElr: false }), 1), 2)
+  t.equal(sizeIn(new ControllerModel(), 1), 2)
 })

@@ -69,6 +69,19 @@ export async function stop(cluster: Replicated, id: number) {
   await cluster.runUntil(() => cluster.stateOf(id) === 'down')
 }
 
+/** Makes a leader that is alone in the ISR report that, without a write. The other replicas then cannot be elected. */
+export async function reportAlone(cluster: Replicated, id: number) {
+  const fetched = await (await cluster.connect(id)).fetch('t', 1_000_000, { maxWaitMs: 0 })
+  if (fetched.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) throw new Error(`node ${id} has error ${fetched.errorCode}`)
+}
+
+/** Stops the two replicas of a topic with min.insync.replicas=1, so that only node 2 can be elected. */
+export async function stopBoth(cluster: Replicated) {
+  await stop(cluster, 3)
+  await reportAlone(cluster, 2)
+  await stop(cluster, 2)
+}
+
 export const hasLogged = (cluster: Replicated, id: number, text: string) =>
   cluster.logLines(id).some((line) => line.includes(text))
 

@@ -3,7 +3,18 @@
 
 import t from 'tap'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
-import { countLines, hasLogged, isServed, put, putUnsynced, read, setAsideBytes, stop, UNCLEAN } from './compacted.ts'
+import {
+  countLines,
+  hasLogged,
+  isServed,
+  put,
+  putUnsynced,
+  read,
+  setAsideBytes,
+  stop,
+  stopBoth,
+  UNCLEAN,
+} from './compacted.ts'
 import { Replicated } from './replicated.ts'
 
 const SEGMENT = '/data/t-0/00000000000000000000.log'
@@ -25,7 +36,7 @@ async function withOldLeader() {
   await cluster.until(({ isr }) => isr.length === 2)
   for (const key of KEYS.slice(2)) await put(cluster, key, LARGE)
   await cluster.simulation.run(1000)
-  for (const id of [3, 2]) await stop(cluster, id)
+  await stopBoth(cluster)
   new StoppedDisk(cluster.node(2)).restore(backup)
   await cluster.startAll([3])
   return cluster

@@ -5,7 +5,7 @@ import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
-import { stagedFolder } from './compacted.ts'
+import { stagedFolder, stopBoth } from './compacted.ts'
 import { Replicated } from './replicated.ts'
 
 const FOLDER = '/data/t-0'
@@ -19,13 +19,6 @@ async function put(cluster: Replicated, keys: readonly string[]): Promise<void> 
     const { errorCode } = await client.produce('t', buildBatch({ timestamp: cluster.clientHost.clock.now(), records }))
     if (errorCode !== ErrorCode.NONE) throw new Error(`${key} is refused with error ${errorCode}`)
     await cluster.simulation.run(5)
-  }
-}
-
-async function stopBoth(cluster: Replicated): Promise<void> {
-  for (const id of [3, 2]) {
-    cluster.takeDown(id, 'stop')
-    await cluster.runUntil(() => cluster.stateOf(id) === 'down')
   }
 }
 

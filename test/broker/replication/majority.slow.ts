@@ -68,17 +68,6 @@ await t.test('with min.insync.replicas=1, a leader that was alone and idle is no
   await checkServes(t, cluster, [3, 4])
 })
 
-await t.test('with two replicas and min.insync.replicas=1, an idle leader does not wait for a dead one', async (t) => {
-  const cluster = await threeReplicas({ 'min.insync.replicas': '1' }, { 'milena.replica.recovery.wait.ms': '300000' })
-  await cluster.reassign([2, 3])
-  await cluster.until(({ replicas }) => replicas.length === 2)
-  cluster.takeDown(3, 'crash')
-  await cluster.until(({ isr }) => isr.length === 1)
-  await powerFailure(cluster)
-  t.equal(await servingAfterStart(cluster, [2]), 2)
-  t.strictSame((await read(cluster, 2)).live, KEYS)
-})
-
 await t.test('one replica is no majority', async (t) => {
   const cluster = await threeReplicas()
   await powerFailure(cluster)

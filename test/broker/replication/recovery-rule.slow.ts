@@ -15,9 +15,11 @@ import {
   put,
   REPLACED,
   read,
+  reportAlone,
   setAsideKeys,
   stagedFolder,
   stop,
+  stopBoth,
   UNCLEAN,
 } from './compacted.ts'
 import { dropDamage } from './dropped-damage.ts'
@@ -42,12 +44,18 @@ async function settled(cluster: Replicated) {
   return [(await read(cluster, 2)).live, (await read(cluster, 3)).live]
 }
 
-/** Node 3 is down, and alone has `late`. Node 2 runs from a snapshot. */
+/**
+ * Node 3 is down, and alone has `late`. Node 2 runs from a snapshot. With min.insync.replicas=1 it waits only for a
+ * sign of a loss, which a snapshot from an earlier clean stop has.
+ */
 async function withLeaderFromSnapshot(waitMs: number, minInsyncReplicas: number) {
   const cluster = await start({ 'min.insync.replicas': String(minInsyncReplicas) }, { [WAIT]: String(waitMs) })
+  if (minInsyncReplicas === 1) await stop(cluster, 2)
   const snapshot = StoppedDisk.copyOf(cluster, 2)
+  await settled(cluster)
   await put(cluster, 'late', 'v')
   await stop(cluster, 3)
+  if (minInsyncReplicas === 1) await reportAlone(cluster, 2)
   cluster.takeDown(2, 'kill')
   new StoppedDisk(cluster.node(2)).restore(snapshot)
   await cluster.startAll([2])
@@ -76,7 +84,7 @@ for (const [place, minInsyncReplicas] of Object.entries({ 'the controller': 2, '
 
 await t.test('the only surviving log is elected as soon as every replica has responded', async (t) => {
   const cluster = await start({}, { [WAIT]: '-1' })
-  for (const id of [3, 2]) await stop(cluster, id)
+  await stopBoth(cluster)
   new StoppedDisk(cluster.node(2)).write('/data/t-0/00000000000000000000.log', '')
   await cluster.startAll([2])
   await cluster.simulation.run(5000)
@@ -193,10 +201,11 @@ await t.test('two damaged replicas are not put together if one has removed a tom
     [(await read(cluster, 2)).stored.includes('c'), (await read(cluster, 3)).stored.includes('c')],
     [false, true],
   )
-  for (const id of [3, 2]) await stop(cluster, id)
-  // Node 3 loses the tombstone. Node 2 cannot be patched, because its disk takes no write to that file.
+  await stopBoth(cluster)
+  // Node 3 loses the tombstone. Node 2 cannot be patched, because each write to that file fails. A failed write is
+  // partial, so the damage is at the end of its batch.
   cluster.node(3).disk.unlink('/data/t-0/00000000000000000003.log')
-  damage(cluster, 2, 'early')
+  damage(cluster, 2, 'y\0')
   cluster.node(2).disk.fault = (operation, path) =>
     operation === 'write' && /t-0.0+\.log$/.test(path) ? 'failed' : null
   await cluster.startAll()
@@ -220,7 +229,7 @@ await t.test('an elected replica without space for the records that it lacks let
   const snapshot = StoppedDisk.copyOf(cluster, 2)
   for (const key of KEYS) await put(cluster, key, LARGE)
   await cluster.simulation.run(1000)
-  for (const id of [3, 2]) await stop(cluster, id)
+  await stopBoth(cluster)
   new StoppedDisk(cluster.node(2)).restore(snapshot)
   limitSpace(cluster, 2, 2_500_000)
   await cluster.startAll()
@@ -235,7 +244,7 @@ await t.test('two replicas of a compacted log that have lost different segments 
   await cluster.simulation.run(2000)
   cluster.node(2).disk.unlink('/data/t-0/00000000000000000001.log')
   cluster.node(3).disk.unlink('/data/t-0/00000000000000000003.log')
-  for (const id of [3, 2]) await stop(cluster, id)
+  await stopBoth(cluster)
   await cluster.startAll()
   await cluster.simulation.run(20_000)
   t.equal(await damageOnDisks(cluster), undefined)
@@ -244,7 +253,7 @@ await t.test('two replicas of a compacted log that have lost different segments 
 
 await t.test('a log that release 0.3 has listed as an unfinished copy is not elected', async (t) => {
   const cluster = await start({}, { [WAIT]: '1000' })
-  for (const id of [3, 2]) await stop(cluster, id)
+  await stopBoth(cluster)
   new StoppedDisk(cluster.node(2)).write('/data/.milena-unfinished-copies', checkpointText(['t-0 9']))
   await cluster.startAll([2])
   await cluster.simulation.run(5000)

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { PrivateCalls } from '../../../broker/network/peers/private-calls.ts'
 import { batchOf } from '../../harness/broker.ts'
+import { reportAlone } from './compacted.ts'
 import { Replicated } from './replicated.ts'
 
 const FREQUENT = { 'log.initial.task.delay.ms': '100', 'log.retention.check.interval.ms': '500' }
@@ -39,6 +40,7 @@ for (const [name, value] of [
     t.strictSame(startsOf(cluster, [2, 3]), [0, 0])
     cluster.node(3).kill()
     await cluster.until(({ isr }) => isr.length === 1)
+    await reportAlone(cluster, 2)
     cluster.takeDown(2, 'kill')
     await cluster.until(({ leaderId }) => leaderId < 0)
     await cluster.start(3, { [name]: value })

@@ -170,7 +170,10 @@ await t.test('the wait for a running replica whose reads hang can be ended', asy
   const snapshot = StoppedDisk.copyOf(cluster, 2)
   await cluster.fill('v')
   await cluster.simulation.run(1000)
-  await stop(4, 2)
+  await stop(4)
+  // To refuse this offset, node 2 reports that it is alone, so that node 4 cannot be elected.
+  await (await cluster.connect(2)).fetch('v', 1_000_000, { maxWaitMs: 0 })
+  await stop(2)
   new StoppedDisk(cluster.node(2)).restore(snapshot)
   await cluster.startAll([4])
   cluster.node(4).disk.options.readLatencyMs = [600_000, 600_000]

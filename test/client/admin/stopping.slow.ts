@@ -47,6 +47,7 @@ t.test('neither a replica that is being added nor an offline partition keeps a b
   t.strictSame([await cluster.moving(), await inSync(3)], [['single-0>3'], '200 in sync'])
   await cluster.create('pair', [[2, 3]])
   await cluster.stop(3)
+  await cluster.fill('pair')
   await cluster.stop(2)
   await cluster.start(3)
   await cluster.reaches(() => inSync(3), '200 in sync')

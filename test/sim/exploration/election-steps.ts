@@ -4,7 +4,8 @@
 import { recoveryWaitMs } from '../../../broker/controller/absent-replicas.ts'
 import { decide, type Inquiry } from '../../../broker/replication/log-comparison.ts'
 import { MISSING } from '../../../broker/replication/log-ends.ts'
-import { config, LONG_WAIT_MS, NODE_IDS } from './metadata.ts'
+import { NODE_IDS } from './layout.ts'
+import { config, LONG_WAIT_MS } from './metadata.ts'
 import { copyFrom, isSettled } from './replication-steps.ts'
 import { lead } from './roles.ts'
 import { atEachNode, has, type Step } from './step.ts'
@@ -45,6 +46,7 @@ function inquiryOf({ id, log, highWatermark, doubt, knownEndOffset, metadata, el
     state: metadata.partition,
     own: { ...log.end, highWatermark },
     isFsyncEvidence: metadata.isFsyncEvidence,
+    quorumSize: metadata.quorumSize,
     doubt: doubt!,
     responses: others.filter((other) => !silent.includes(other)).map(described),
     silent,

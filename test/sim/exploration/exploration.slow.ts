@@ -3,8 +3,8 @@
 import t from 'tap'
 import { explore } from './search.ts'
 import { FAULTS } from './step.ts'
-import { exploreWeakened } from './weaken.ts'
 import { WEAKENED_RULES } from './weakened-rules.ts'
+import { exploreInWorker } from './worker.ts'
 
 t.setTimeout(600_000)
 
@@ -14,6 +14,10 @@ t.test('two records and one fault lose nothing and need no operator', async (t) 
 
 t.test('one record and two faults lose nothing and need no operator', async (t) => {
   t.equal(explore({ records: 1, faults: 2, kinds: FAULTS }).violation, null)
+})
+
+t.test('two replicas with min.insync.replicas=1 lose nothing, and either serves alone', async (t) => {
+  t.equal((await exploreInWorker({ records: 2, faults: 2, kinds: FAULTS, isPair: true })).violation, null)
 })
 
 t.test('a record that all replicas have fsynced survives a disk that loses it silently', async (t) => {
@@ -30,7 +34,8 @@ t.test('a record that two replicas have is lost if one loses it silently, and th
 
 for (const [name, { patches, bounds, violation }] of Object.entries(WEAKENED_RULES)) {
   t.test(`the exploration fails if ${name}`, async (t) => {
-    t.match((await exploreWeakened(patches, bounds)).violation?.text, violation)
-    t.equal(explore(bounds).violation, null, 'the intact rule passes within the same bounds')
+    t.match((await exploreInWorker(bounds, patches)).violation?.text, violation)
+    const intact = bounds.isPair ? await exploreInWorker(bounds) : explore(bounds)
+    t.equal(intact.violation, null, 'the intact rule passes within the same bounds')
   })
 }

@@ -1,19 +1,21 @@
 // Explores within the given bounds, and prints the counts of states or the shortest trace of a violation.
 //
 //   node --conditions=milena-source test/sim/exploration/explore.ts [--records 2] [--faults 2] [--kinds 'crash,lag']
+//   node --conditions=milena-source test/sim/exploration/explore.ts --pair [--records 2] [--faults 2]
 //   node --conditions=milena-source test/sim/exploration/explore.ts --weakened 'words of a rule'
 
 import { parseArgs } from 'node:util'
 import { type Bounds, explore } from './search.ts'
 import { FAULTS, type Fault, SILENT_LOSSES } from './step.ts'
-import { exploreWeakened } from './weaken.ts'
 import { WEAKENED_RULES } from './weakened-rules.ts'
+import { exploreInWorker } from './worker.ts'
 
 const { values } = parseArgs({
   options: {
     records: { type: 'string', default: '2' },
     faults: { type: 'string', default: '2' },
     kinds: { type: 'string', default: FAULTS.join() },
+    pair: { type: 'boolean', default: false },
     weakened: { type: 'string' },
   },
 })
@@ -25,18 +27,21 @@ function givenBounds(): Bounds {
   const known = [...FAULTS, ...SILENT_LOSSES]
   const kinds = values.kinds.split(',') as Fault[]
   if (!kinds.every((kind) => known.includes(kind))) throw new Error(`--kinds takes some of: ${known}`)
-  return { records: Number(values.records), faults: Number(values.faults), kinds }
+  return { records: Number(values.records), faults: Number(values.faults), kinds, isPair: values.pair }
 }
 
 function exploreWithout(words: string) {
   const rule = Object.entries(WEAKENED_RULES).find(([name]) => name.includes(words))?.[1]
   if (rule === undefined) throw new Error(`--weakened takes words of: ${Object.keys(WEAKENED_RULES).join('; ')}`)
-  return exploreWeakened(rule.patches, rule.bounds)
+  return exploreInWorker(rule.bounds, rule.patches)
 }
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
 const { weakened } = values
-const { stateCounts, violation } = weakened === undefined ? explore(givenBounds()) : await exploreWithout(weakened)
+const exploreIntact = values.pair ? exploreInWorker : explore
+const { stateCounts, violation } = await (weakened === undefined
+  ? exploreIntact(givenBounds())
+  : exploreWithout(weakened))
 for (const [faultCount, count] of stateCounts.entries()) print(`faults: ${faultCount}, new states: ${count}`)
 if (violation !== null) print(`${violation.trace}\nVIOLATION: ${violation.text}`)
 print(`exploration: ${Number(violation === null)} passed, ${Number(violation !== null)} failed`)

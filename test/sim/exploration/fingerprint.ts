@@ -83,7 +83,7 @@ function hash(world: World): void {
   high = 2
   epochBits = epochBitsOf(world)
   add(world.metadata.id)
-  add((world.lossId << 1) | Number(world.isLossSilent))
+  add((world.onlyCopyId << 3) | (world.lossId << 1) | Number(world.isLossSilent))
   addLog(world.acknowledged)
   for (const node of world.nodes) addNode(node)
   add(lateRequest === null ? -1 : keyOfRequest(lateRequest))

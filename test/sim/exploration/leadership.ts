@@ -4,7 +4,8 @@
 // Events lie so far apart in time that no back-off is ever running. The exploration decides when a follower lags.
 
 import { Isr, UNKNOWN_BROKER_EPOCH } from '../../../broker/replication/isr.ts'
-import { type Decided, type IsrRequest, type Metadata, MIN_ISR, NODE_IDS } from './metadata.ts'
+import { MIN_ISR, NODE_IDS } from './layout.ts'
+import type { Decided, IsrRequest, Metadata } from './metadata.ts'
 
 const EVENT_INTERVAL_MS = 60_000
 const FIRST_BROKER_EPOCH = 1000n
@@ -157,6 +158,10 @@ export class Leadership {
   drop(laggingIds: readonly number[]): Leadership {
     const isKept = (id: number) => !laggingIds.includes(id)
     return this.#after(`drop ${laggingIds}`, ({ isr, nowMs }) => void isr.shrink(isr.members.filter(isKept), nowMs))
+  }
+
+  reportAlone(): Leadership {
+    return this.#after('alone', ({ isr, nowMs }) => void isr.reportAlone(MIN_ISR, nowMs))
   }
 
   accepted(): Leadership {

@@ -6,17 +6,21 @@ import { AbsentReplicas } from '../../../broker/controller/absent-replicas.ts'
 import { alterPartition } from '../../../broker/controller/alter-partition.ts'
 import { isInOnlineDirectory } from '../../../broker/controller/decision.ts'
 import { assignReplicasToDirs } from '../../../broker/controller/directories.ts'
-import { changePartition, isEligible, isFsyncEvidence } from '../../../broker/controller/partition-change.ts'
+import {
+  changePartition,
+  isEligible,
+  isFsyncEvidence,
+  quorumSize,
+} from '../../../broker/controller/partition-change.ts'
 import type { MetadataImage, PartitionImage } from '../../../broker/metadata/image.ts'
 import { UNKNOWN_BROKER_EPOCH } from '../../../broker/replication/isr.ts'
 import { ControllerModel } from '../../broker/controller/model.ts'
+import { MIN_ISR, NODE_IDS } from './layout.ts'
 
-export const NODE_IDS = [1, 2, 3] as const
-export const MIN_ISR = 2
 /** Every wait that has a limit is over by then. */
 export const LONG_WAIT_MS = 1e9
 
-const controller = new ControllerModel({ areBrokersMilena: true })
+const controller = new ControllerModel({ areBrokersMilena: true, replicas: NODE_IDS, minInsyncReplicas: MIN_ISR })
 export const config = new BrokerConfig({ 'milena.replica.recovery.wait.ms': '-1' })
 config.apply(controller.image.configs, null)
 
@@ -56,6 +60,7 @@ export class Metadata {
   /** The partition's leader and lists. */
   readonly roles: string
   readonly isFsyncEvidence: boolean
+  readonly quorumSize: number
   readonly #image: MetadataImage
   readonly #brokers
   readonly #decisions = new Map<string | number, Decided>()
@@ -68,6 +73,7 @@ export class Metadata {
     this.partition = partition
     this.roles = `leader ${leader}${leaderRecoveryState === 0 ? '' : ' (unclean)'}, ${lists}`
     this.isFsyncEvidence = isFsyncEvidence(image, partition, config.logConfigFor('a'))
+    this.quorumSize = quorumSize(image, partition, config.logConfigFor('a'))
     this.#brokers = NODE_IDS.map((id) => ({
       isFenced: image.brokers.get(id)!.fenced,
       hasRecordedDisk: isInOnlineDirectory(image.brokers.get(id)!, partition),

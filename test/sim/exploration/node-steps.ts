@@ -1,8 +1,8 @@
 // Nodes stop and start, lose their disks, are fenced and unfenced, and learn of the metadata late.
 
 import { NO_LEADER } from '../../../broker/controller/partition-change.ts'
+import { NODE_IDS } from './layout.ts'
 import { Log } from './logs.ts'
-import { NODE_IDS } from './metadata.ts'
 import { catchUp, openLog, publish } from './roles.ts'
 import { atEachNode, type Fault, type Step } from './step.ts'
 import { type Node, newNode, type World } from './world.ts'
@@ -132,7 +132,7 @@ const FAILURES: Step[] = [
   ...atEachNode(
     'empty disk',
     '# starts with an empty disk',
-    ({ isRunning }, { lossId }) => !isRunning && lossId === 0,
+    ({ id, isRunning }, { lossId, onlyCopyId }) => !isRunning && lossId === 0 && id !== onlyCopyId,
     (node, world) => {
       world.lossId = node.id
       start(node, world, Log.empty, 0, 'wipe')

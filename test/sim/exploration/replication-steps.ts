@@ -5,7 +5,8 @@
 
 import { REFUSED } from '../../../broker/replication/isr-changes.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { MIN_ISR, NODE_IDS } from './metadata.ts'
+import { MIN_ISR, NODE_IDS } from './layout.ts'
+import type { Decided, IsrRequest } from './metadata.ts'
 import { publish, setLeadership } from './roles.ts'
 import { atEachNode, type Step } from './step.ts'
 import type { Fetch, Node, World } from './world.ts'
@@ -77,9 +78,22 @@ const mayFetch = (node: Node, world: World) =>
   leaderOf(node, world) !== null && (isSettled(node) || mayReport(node, world))
 const isProposing = ({ leadership }: Node) => leadership !== null && leadership.isr.proposal !== null
 
+function decideRequest(world: World, request: IsrRequest): Decided {
+  const { senderId, members } = request
+  const decided = world.metadata.alterPartition(request)
+  const isAlone = MIN_ISR === 1 && members === 1 << senderId
+  if (decided.errorCode === ErrorCode.NONE) world.onlyCopyId = isAlone ? senderId : 0
+  return decided
+}
+
+function needsToReportAlone({ leadership, log, highWatermark }: Node): boolean {
+  if (leadership === null || leadership.isr.proposal !== null || log.endOffset <= highWatermark) return false
+  return leadership.isr.isAloneUnreported && !leadership.isr.isBelowMinimum(MIN_ISR)
+}
+
 /** Any other error leaves the proposal pending until newer metadata arrives. */
 function decideProposal(node: Node, world: World): void {
-  const decided = world.metadata.alterPartition(node.leadership!.request(node.backlog))
+  const decided = decideRequest(world, node.leadership!.request(node.backlog))
   if (decided.errorCode === ErrorCode.NONE) setLeadership(world, node, node.leadership!.accepted())
   else if (REFUSED.has(decided.errorCode)) setLeadership(world, node, node.leadership!.refused())
   publish(world, decided)
@@ -109,7 +123,7 @@ const LATE_ARRIVALS: Step[] = [
     text: 'the late AlterPartition request arrives',
     isPossible: ({ lateRequest }) => lateRequest !== null,
     run(world) {
-      const decided = world.metadata.alterPartition(world.lateRequest!)
+      const decided = decideRequest(world, world.lateRequest!)
       world.lateRequest = null
       publish(world, decided)
     },
@@ -138,6 +152,9 @@ export const REPLICATION_STEPS: Step[] = [
   ),
   ...atEachNode('progress', '# acknowledges its offset', mayFetch, (node, world) => receive(world, fetchOf(node))),
   ...atEachNode('progress', '# reports its offset', mayReport, (node, world) => receive(world, fetchOf(node, true))),
+  ...atEachNode('progress', '# reports that it is alone', needsToReportAlone, (node, world) =>
+    setLeadership(world, node, node.leadership!.reportAlone()),
+  ),
   ...LAGGING_SETS.flatMap((ids) =>
     atEachNode(
       'lag',

@@ -7,7 +7,7 @@
 
 import { ELECTION_STEPS } from './election-steps.ts'
 import { StateNumbers } from './fingerprint.ts'
-import { NODE_IDS } from './metadata.ts'
+import { IS_PAIR, NODE_IDS } from './layout.ts'
 import { forgetRepairedLoss, MAX_RECORDS, NODE_STEPS } from './node-steps.ts'
 import { REPLICATION_STEPS, WRITES } from './replication-steps.ts'
 import { violationOf } from './safety.ts'
@@ -22,6 +22,8 @@ export interface Bounds {
   readonly kinds: readonly Fault[]
   /** The texts of steps with which every run begins. Their faults do not count. */
   readonly prelude?: readonly string[]
+  /** The partition has two replicas and min.insync.replicas=1. This needs `exploreInWorker`. */
+  readonly isPair?: boolean
 }
 
 export interface Result {
@@ -67,9 +69,10 @@ function after(world: World, step: Step): World {
   return next
 }
 
-/** The model of faults allows the loss of one node or of one disk, but not of both. */
+/** The model of faults allows the loss of one node or of one disk, but not of both. Nothing replaces an only copy. */
 function mayStayDead(world: World, id: number): boolean {
-  return id === NOBODY || (!world.node(id).isRunning && (world.lossId === 0 || world.lossId === id))
+  if (id === NOBODY) return true
+  return !world.node(id).isRunning && (world.lossId === 0 || world.lossId === id) && id !== world.onlyCopyId
 }
 
 const standstill = (deadId: number) => (deadId === NOBODY ? 'with all nodes running' : `while ${deadId} stays dead`)
@@ -107,6 +110,7 @@ class Search {
 
   constructor(bounds: Bounds) {
     if (bounds.records > MAX_RECORDS) throw new Error(`at most ${MAX_RECORDS} records are possible`)
+    if ((bounds.isPair ?? false) !== IS_PAIR) throw new Error('two replicas can be explored only in a worker')
     this.#bounds = bounds
     this.#faults = STEPS.filter(({ kind }) => bounds.kinds.includes(kind as Fault))
     this.#prelude = preludeOf(bounds)

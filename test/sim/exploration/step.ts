@@ -1,6 +1,6 @@
 // What may happen next. The steps form a fixed table, so that a trace is a list of their indexes.
 
-import { NODE_IDS } from './metadata.ts'
+import { NODE_IDS } from './layout.ts'
 import type { Node, World } from './world.ts'
 
 /** The kinds of faults that the guarantees cover. */

@@ -17,6 +17,8 @@ const ALTER_PARTITION = 'broker/controller/alter-partition.ts'
 const LOSS = /is eligible, and has not fsynced an acknowledged record|leads without an acknowledged record/
 const STANDSTILL = /no write is committed while \d stays dead/
 
+const HAS_COMPARED = 'countNodes([state.leader, ...compared]) >= quorumSize'
+
 const patch = (file: string, original: string, broken: string) => [{ file, original, broken }]
 
 /** A record that all three replicas have fsynced. */
@@ -104,12 +106,12 @@ export const WEAKENED_RULES: Readonly<Record<string, WeakenedRule>> = {
     violation: LOSS,
   },
   'no replica stands in': {
-    patches: patch(PARTITION_CHANGE, ' ?? withMajority()', ''),
+    patches: patch(PARTITION_CHANGE, ' ?? withQuorum()', ''),
     bounds: { records: 1, faults: 1, kinds: ['power failure'] },
     violation: STANDSTILL,
   },
   'a crashed replica needs an eligible witness': {
-    patches: patch(COMPARISON, 'isMajority([state.leader, ...compared], state.replicas)', 'false'),
+    patches: patch(COMPARISON, HAS_COMPARED, 'false'),
     bounds: { records: 1, faults: 1, kinds: ['power failure'] },
     violation: STANDSTILL,
   },
@@ -141,13 +143,28 @@ export const WEAKENED_RULES: Readonly<Record<string, WeakenedRule>> = {
     violation: /leads after an unclean election/,
   },
   'a crashed replica leads without a majority': {
-    patches: patch(COMPARISON, 'isMajority([state.leader, ...compared], state.replicas)', 'true'),
+    patches: patch(COMPARISON, HAS_COMPARED, 'true'),
     bounds: {
       records: 1,
       faults: 2,
       kinds: ['power failure', 'silent loss of shared records'],
       prelude: SHARED_RECORD,
     },
+    violation: LOSS,
+  },
+  'one of two replicas is no quorum': {
+    patches: patch(PARTITION_CHANGE, 'nodeCount === 2', 'false'),
+    bounds: { records: 1, faults: 1, kinds: ['power failure'], isPair: true },
+    violation: STANDSTILL,
+  },
+  'the controller gives up one of two replicas without a report': {
+    patches: patch(PARTITION_CHANGE, '(cannotReport || !isFsyncEvidence(image, next, config))', 'true'),
+    bounds: { records: 1, faults: 1, kinds: ['power failure'], isPair: true },
+    violation: STANDSTILL,
+  },
+  'a leader commits alone before its report': {
+    patches: patch(ISR, ' || this.isAloneUnreported) return UNKNOWN_OFFSET', ') return UNKNOWN_OFFSET'),
+    bounds: { records: 1, faults: 1, kinds: ['crash'], isPair: true },
     violation: LOSS,
   },
 }

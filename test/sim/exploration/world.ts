@@ -1,9 +1,10 @@
-// One state of the exploration: three replicas, the controller, and the messages that have been held up.
+// One state of the exploration: the replicas, the controller, and the messages that have been held up.
 
 import type { Doubt } from '../../../broker/replication/log-comparison.ts'
+import { NODE_IDS } from './layout.ts'
 import { type Acknowledgement, Leadership } from './leadership.ts'
 import { Log } from './logs.ts'
-import { type Decided, type IsrRequest, Metadata, NODE_IDS } from './metadata.ts'
+import { type Decided, type IsrRequest, Metadata } from './metadata.ts'
 
 /** What a node with late metadata has missed. It applies all of that as one delta. */
 export interface Backlog extends Pick<Decided, 'newLeaderEpochs' | 'newPartitionEpochs'> {
@@ -76,6 +77,8 @@ export class World {
   /** The node whose disk has lost records, until it is in sync again; otherwise 0. */
   lossId = 0
   isLossSilent = false
+  /** The leader whose proposal has made it the only copy, as min.insync.replicas=1 allows; otherwise 0. */
+  onlyCopyId = 0
   /** Set by a step that has done something forbidden. */
   violation: string | null = null
 
@@ -104,12 +107,13 @@ export class World {
     copy.lateRequest = this.lateRequest
     copy.lossId = this.lossId
     copy.isLossSilent = this.isLossSilent
+    copy.onlyCopyId = this.onlyCopyId
     return copy
   }
 
-  /** The number of different records in the three logs. */
+  /** The number of different records in the logs. */
   get recordCount(): number {
-    const [{ log: first }, { log: second }, { log: third }] = this.nodes
+    const [first, second, third = Log.empty] = this.nodes.map(({ log }) => log)
     const shared = first.sharedCount(second) + Math.max(third.sharedCount(first), third.sharedCount(second))
     return first.endOffset + second.endOffset + third.endOffset - shared
   }

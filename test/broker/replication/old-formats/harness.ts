@@ -14,7 +14,7 @@ import { segmentFileName } from '../../../../storage/file-names.ts'
 import { message } from '../../../protocol/records/old-messages.ts'
 import { StoppedDisk } from '../../../sim/stopped-disk.ts'
 import { TieredCluster, TOPIC } from '../../tiering/harness.ts'
-import { CONFIGS, put, stop } from '../compacted.ts'
+import { CONFIGS, put, stop, stopBoth } from '../compacted.ts'
 import { Replicated } from '../replicated.ts'
 
 export const FOLDER = '/data/t-0'
@@ -147,7 +147,7 @@ export async function prepared(directory: Directory, options: Options = {}) {
   const { replicas = [2, 3], configs, properties, follower } = options
   const cluster = await Replicated.with(replicas, configs, properties)
   await put(cluster, 'a', 'v')
-  for (const id of [3, 2]) await stop(cluster, id)
+  await stopBoth(cluster)
   writeDirectory(new StoppedDisk(cluster.node(2)), 't', directory)
   if (replicas.includes(3)) writeDirectory(new StoppedDisk(cluster.node(3)), 't', { ...directory, ...follower })
   return cluster

@@ -1,5 +1,5 @@
-// Explores with a weakened rule. A module hook changes the source as it loads, in a worker that has its own copy of
-// every module, so no file is written.
+// Explores in a worker, which has its own copy of every module. To weaken a rule, a module hook changes the source as
+// it loads, so no file is written.
 
 import { registerHooks } from 'node:module'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
@@ -7,7 +7,7 @@ import { mutate } from '../cluster/mutations.ts'
 import type { Bounds, Result } from './search.ts'
 import type { WeakenedRule } from './weakened-rules.ts'
 
-export function exploreWeakened(patches: WeakenedRule['patches'], bounds: Bounds): Promise<Result> {
+export function exploreInWorker(bounds: Bounds, patches: WeakenedRule['patches'] = []): Promise<Result> {
   const worker = new Worker(new URL(import.meta.url), {
     workerData: { patches, bounds },
     execArgv: ['--conditions=milena-source'],
