@@ -85,7 +85,9 @@ export const RECOVERY_MUTATIONS = {
     file: 'broker/replication/log-comparison.ts',
     original: 'mayLose: !isComplete ||',
     broken: 'mayLose:',
-    ...AFTER_ROLLBACK,
+    workloads: [],
+    faults: [],
+    test: 'test/broker/replication/recovery-rule.slow.ts',
   },
   'nobody waits once every replica has responded': {
     file: 'broker/controller/survivor-elections.ts',
