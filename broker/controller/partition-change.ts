@@ -133,9 +133,9 @@ export function nextState(state: ClusterState, { topic, partition: before }: Par
 }
 
 /**
- * Whether a leader that this change leaves alone has to report that. With two replicas, the absence of one node must
- * never stop the other. It would if no controller were left for the report, or if the leader crashed and had no fsyncs
- * to show that it is as complete as the listed replica.
+ * Whether a leader that this change leaves alone in the ISR must report that before it commits. A leader of two
+ * replicas is exempt where the report would make it wait for the other node: if that node stops with the only
+ * controller, or if fsyncs cannot show that the leader's log is complete after a crash.
  */
 function awaitsReport(image: MetadataImage, next: PartitionImage, change: Change, config: LogConfig): boolean {
   const { isr, replicas } = next
