@@ -85,9 +85,7 @@ export const RECOVERY_MUTATIONS = {
     file: 'broker/replication/log-comparison.ts',
     original: 'mayLose: !isComplete ||',
     broken: 'mayLose:',
-    workloads: [],
-    faults: [],
-    test: 'test/broker/replication/recovery-rule.slow.ts',
+    ...AFTER_ROLLBACK,
   },
   'nobody waits once every replica has responded': {
     file: 'broker/controller/survivor-elections.ts',

@@ -125,7 +125,7 @@ async function verify(run: Run, topics: readonly Topic[], writers: readonly Writ
   if (logs === null) return
   for (const audit of cluster.audits) {
     if (cluster.hasReportedUncleanElection(audit.topic)) run.count('uncleanPartitions')
-    else if (isBeyondModel(cluster, audit.topic.partition)) run.count('partitionsBeyondModel')
+    else if (isBeyondModel(cluster, audit.topic)) run.count('partitionsBeyondModel')
     else if (audit.destroyedCopyCount <= 1) {
       audit.checkServed(logs.get(audit.topic.partition)!)
       run.count('losslessPartitions')
