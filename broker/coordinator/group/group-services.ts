@@ -1,8 +1,9 @@
 // The group coordinator put together with the parts of a broker that it lives on.
 
 import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
-import { initialFactor } from '../../controller/internal-replication.ts'
-import { RESOURCE } from '../../metadata/image.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { initialFactor, SAFE } from '../../controller/internal-replication.ts'
+import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
 import type { CoordinatorTopic } from '../runtime/find-coordinator.ts'
 import { InternalTopic } from '../runtime/internal-topic.ts'
@@ -41,28 +42,31 @@ export function createGroupServices(dependencies: CoordinatorDependencies): Grou
     if (delta.deletedTopics.length > 0) groups.onTopicsDeleted(delta.deletedTopics.map(({ name }) => name))
   })
   config.onDeletable('state of unknown topics', () => groups.onMetadataConfirmed())
-  const topic = new InternalTopic(
-    GROUP_TOPIC,
-    host.logger,
-    () => ({
-      partitionCount: config.get('offsets.topic.num.partitions'),
-      replicationFactor: initialFactor(config, metadata.image, 'offsets.topic'),
-      configs: {
-        'compression.type': 'producer',
-        'cleanup.policy': 'compact',
-        'segment.bytes': String(config.get('offsets.topic.segment.bytes')),
-        // Kafka has no property for it, and its default of 1 would let one replica acknowledge a commit.
-        ...(config.get('milena.etcd.endpoints').length > 0 && config.get('min.insync.replicas') < 2
-          ? { 'min.insync.replicas': '2' }
-          : {}),
-      },
-    }),
-    createTopics,
-  )
+  const topic = new InternalTopic(GROUP_TOPIC, host.logger, () => topicSettings(config, metadata.image), createTopics)
   const groupTopic: CoordinatorTopic = {
     name: GROUP_TOPIC,
     partitionOf: (groupId) => groups.partitionOf(groupId),
     create: () => topic.create(),
   }
   return { groups, groupTopic }
+}
+
+function topicSettings(config: BrokerConfig, image: MetadataImage) {
+  const replicationFactor = initialFactor(config, image, 'offsets.topic')
+  // Kafka has no property for this topic's minimum, and the default of 1 would let one replica acknowledge a commit.
+  // With fewer than three replicas, a minimum of two would stop all groups when a broker fails.
+  const needsOwnMinimum =
+    config.get('milena.etcd.endpoints').length > 0 &&
+    replicationFactor >= SAFE.replicas &&
+    config.get('min.insync.replicas') < SAFE.minIsr
+  return {
+    partitionCount: config.get('offsets.topic.num.partitions'),
+    replicationFactor,
+    configs: {
+      'compression.type': 'producer',
+      'cleanup.policy': 'compact',
+      'segment.bytes': String(config.get('offsets.topic.segment.bytes')),
+      ...(needsOwnMinimum && { 'min.insync.replicas': String(SAFE.minIsr) }),
+    },
+  }
 }

@@ -1,8 +1,9 @@
 // A broker of an instance is replaced if it has lost its disk, and stays if it is down for another reason.
 
 import t from 'tap'
+import { groupOffsets, setGroupOffsets } from '../../../client/admin/group-offsets.ts'
 import { LOSSES } from '../../sim/instances/faults.ts'
-import { Service } from '../../sim/instances/service.ts'
+import { GROUP, Service, TOPIC } from '../../sim/instances/service.ts'
 
 /** An instance of two brokers on three nodes, which has acknowledged the records `saved` and `new`. */
 async function runningInstance(): Promise<Service> {
@@ -33,6 +34,18 @@ await t.test('a broker that refuses to start keeps its place', async (t) => {
   t.equal(service.brokers[0].state, 'down')
   t.strictSame(service.nodeIds, nodeIds)
 })
+
+for (const index of [0, 1]) {
+  await t.test(`groups commit while broker ${index + 1} of two is down`, async (t) => {
+    const service = await runningInstance()
+    const commit = (offset: bigint) =>
+      service.use((client) => setGroupOffsets(client, GROUP, [{ topic: TOPIC, partition: 0, offset }]))
+    await commit(1n)
+    service.endBroker(service.nodeIds[index])
+    await service.eventually(() => commit(2n), 60_000)
+    t.match(await service.use((client) => groupOffsets(client, GROUP)), [{ offset: 2n }])
+  })
+}
 
 await t.test('a directory that the operator has created survives a power failure', async (t) => {
   const service = await runningInstance()
