@@ -90,15 +90,11 @@ export function isFsyncEvidence(
 
 /**
  * How many nodes with a replica must run before one that has crashed leads. A majority also notices a disk that has
- * silently lost records. With two replicas, min.insync.replicas=1 asks that either serves alone, so one is enough.
+ * silently lost records. Two replicas have no majority after the loss of one, so there one is enough.
  */
-export function quorumSize(
-  image: MetadataImage,
-  { replicas }: PartitionImage,
-  { minInsyncReplicas }: Pick<LogConfig, 'minInsyncReplicas'>,
-): number {
+export function quorumSize(image: MetadataImage, { replicas }: PartitionImage): number {
   const nodeCount = countNodes(replicas)
-  return nodeCount === 2 && minInsyncReplicas === 1 && isElrEnabled(image) ? 1 : Math.floor(nodeCount / 2) + 1
+  return nodeCount === 2 && isElrEnabled(image) ? 1 : Math.floor(nodeCount / 2) + 1
 }
 
 function isElrEnabled(image: MetadataImage): boolean {
@@ -212,7 +208,7 @@ function withLeader(image: MetadataImage, partition: PartitionImage, change: Cha
     const id = elr.some(hasDisk) ? undefined : firstLive(lastKnownElr.filter(hasDisk).slice(0, 1))
     return id !== undefined && isMilena(brokerOf(id)!) ? id : undefined
   }
-  const hasQuorum = () => countNodes(live) >= quorumSize(image, partition, config)
+  const hasQuorum = () => countNodes(live) >= quorumSize(image, partition)
   const withQuorum = () =>
     hasQuorum() && isFsyncEvidence(image, partition, config) ? firstLive(lastKnownElr) : undefined
   const complete = firstLive(elr.length === 0 ? lastKnownElr.slice(0, 1) : elr) ?? successor() ?? withQuorum()

@@ -1,5 +1,5 @@
-// With min.insync.replicas=1, either of two replicas serves after a power failure, unless the other has committed alone
-// or there is a sign of a loss. No timer ends a wait.
+// Either of two replicas leads after a power failure, unless the other has committed alone or there is a sign of a
+// loss. No timer ends a wait.
 
 import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -54,6 +54,19 @@ for (const [survivorId, deadId] of [
     await powerFailure(cluster)
     await checkServes(t, cluster, [survivorId])
   })
+
+  await t.test(
+    `with min.insync.replicas=2, node ${survivorId} leads alone, and commits on a new replica`,
+    async (t) => {
+      const cluster = await twoReplicas({ configs: { 'min.insync.replicas': '2' } })
+      await powerFailure(cluster)
+      t.equal(await servingAfterStart(cluster, [survivorId]), survivorId)
+      const client = await cluster.connect(survivorId)
+      t.equal((await client.produce('t', batchOf(cluster, 'alone', 'value'))).errorCode, ErrorCode.NOT_ENOUGH_REPLICAS)
+      await cluster.reassign([survivorId, CONTROLLER_ID])
+      await checkServes(t, cluster, [survivorId, CONTROLLER_ID])
+    },
+  )
 
   await t.test(`node ${survivorId} has committed alone, and then loses power`, async (t) => {
     const cluster = await twoReplicas()
@@ -122,12 +135,6 @@ await t.test('a leader that is alone and idle responds to a read that needs a co
   await loseNode(cluster, 3)
   const { errorCode } = await (await cluster.connect(2)).fetch('t', 1000, { maxWaitMs: 0 })
   t.equal(errorCode, ErrorCode.OFFSET_OUT_OF_RANGE)
-})
-
-await t.test('with min.insync.replicas=2, one replica is no quorum', async (t) => {
-  const cluster = await twoReplicas({ configs: { 'min.insync.replicas': '2' } })
-  await powerFailure(cluster)
-  t.equal(await servingAfterStart(cluster, [3]), null)
 })
 
 await t.test('without fsyncs, an idle leader does not wait for a follower that has died earlier', async (t) => {

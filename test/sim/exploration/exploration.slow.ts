@@ -20,6 +20,11 @@ t.test('two replicas with min.insync.replicas=1 lose nothing, and either serves 
   t.equal((await exploreInWorker({ records: 2, faults: 2, kinds: FAULTS, isPair: true })).violation, null)
 })
 
+t.test('two replicas with min.insync.replicas=2 lose nothing, and either leads alone', async (t) => {
+  const bounds = { records: 2, faults: 2, kinds: FAULTS, isPair: true, needsBoth: true }
+  t.equal((await exploreInWorker(bounds)).violation, null)
+})
+
 t.test('a record that all replicas have fsynced survives a disk that loses it silently', async (t) => {
   const kinds = ['power failure', 'silent loss of shared records'] as const
   t.equal(explore({ records: 1, faults: 3, kinds }).violation, null)

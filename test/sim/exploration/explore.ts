@@ -1,7 +1,7 @@
 // Explores within the given bounds, and prints the counts of states or the shortest trace of a violation.
 //
 //   node --conditions=milena-source test/sim/exploration/explore.ts [--records 2] [--faults 2] [--kinds 'crash,lag']
-//   node --conditions=milena-source test/sim/exploration/explore.ts --pair [--records 2] [--faults 2]
+//   node --conditions=milena-source test/sim/exploration/explore.ts --pair [--needs-both] [--records 2] [--faults 2]
 //   node --conditions=milena-source test/sim/exploration/explore.ts --weakened 'words of a rule'
 
 import { parseArgs } from 'node:util'
@@ -16,6 +16,7 @@ const { values } = parseArgs({
     faults: { type: 'string', default: '2' },
     kinds: { type: 'string', default: FAULTS.join() },
     pair: { type: 'boolean', default: false },
+    'needs-both': { type: 'boolean', default: false },
     weakened: { type: 'string' },
   },
 })
@@ -27,7 +28,8 @@ function givenBounds(): Bounds {
   const known = [...FAULTS, ...SILENT_LOSSES]
   const kinds = values.kinds.split(',') as Fault[]
   if (!kinds.every((kind) => known.includes(kind))) throw new Error(`--kinds takes some of: ${known}`)
-  return { records: Number(values.records), faults: Number(values.faults), kinds, isPair: values.pair }
+  const { pair: isPair, 'needs-both': needsBoth } = values
+  return { records: Number(values.records), faults: Number(values.faults), kinds, isPair, needsBoth }
 }
 
 function exploreWithout(words: string) {

@@ -5,4 +5,4 @@ import { workerData } from 'node:worker_threads'
 
 export const IS_PAIR = workerData?.bounds?.isPair === true
 export const NODE_IDS: readonly number[] = IS_PAIR ? [1, 2] : [1, 2, 3]
-export const MIN_ISR = IS_PAIR ? 1 : 2
+export const MIN_ISR = IS_PAIR && workerData.bounds.needsBoth !== true ? 1 : 2

@@ -7,7 +7,7 @@
 
 import { ELECTION_STEPS } from './election-steps.ts'
 import { StateNumbers } from './fingerprint.ts'
-import { IS_PAIR, NODE_IDS } from './layout.ts'
+import { IS_PAIR, MIN_ISR, NODE_IDS } from './layout.ts'
 import { forgetRepairedLoss, MAX_RECORDS, NODE_STEPS } from './node-steps.ts'
 import { REPLICATION_STEPS, WRITES } from './replication-steps.ts'
 import { violationOf } from './safety.ts'
@@ -24,6 +24,8 @@ export interface Bounds {
   readonly prelude?: readonly string[]
   /** The partition has two replicas and min.insync.replicas=1. This needs `exploreInWorker`. */
   readonly isPair?: boolean
+  /** The pair has min.insync.replicas=2. */
+  readonly needsBoth?: boolean
 }
 
 export interface Result {
@@ -77,8 +79,9 @@ function mayStayDead(world: World, id: number): boolean {
 
 const standstill = (deadId: number) => (deadId === NOBODY ? 'with all nodes running' : `while ${deadId} stays dead`)
 
-/** For a state in which nothing is left to do. */
+/** For a state in which nothing is left to do. Where a write needs the dead node, a leader is all that can be asked. */
 function commitsWrite(quiet: World, deadId: number): boolean {
+  if (deadId !== NOBODY && MIN_ISR === NODE_IDS.length) return quiet.nodes.some(({ leadership }) => leadership !== null)
   const write = WRITES.find((step) => step.isPossible(quiet))
   if (write === undefined) return false
   let world = after(quiet, write)

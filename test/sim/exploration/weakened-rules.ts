@@ -157,6 +157,11 @@ export const WEAKENED_RULES: Readonly<Record<string, WeakenedRule>> = {
     bounds: { records: 1, faults: 1, kinds: ['power failure'], isPair: true },
     violation: STANDSTILL,
   },
+  'one of two replicas is no quorum where a write needs both': {
+    patches: patch(PARTITION_CHANGE, 'nodeCount === 2', 'false'),
+    bounds: { records: 1, faults: 1, kinds: ['power failure'], isPair: true, needsBoth: true },
+    violation: STANDSTILL,
+  },
   'the controller gives up one of two replicas without a report': {
     patches: patch(PARTITION_CHANGE, '(cannotReport || !isFsyncEvidence(image, next, config))', 'true'),
     bounds: { records: 1, faults: 1, kinds: ['power failure'], isPair: true },
