@@ -2,6 +2,7 @@
 // must serve every partition by themselves, with every acknowledged record. Each machine is the dead one once.
 //
 //   node --conditions=milena-source test/clients/cluster/power-failure.ts [--partitions 1000] [--dead 1,2,3]
+//     [--replicas 3] [--min-isr 2]
 //
 // It prints how long after the start of the second node all partitions take writes. Needs root.
 
@@ -32,7 +33,12 @@ const PROPERTIES = [
 ]
 
 const { values } = parseArgs({
-  options: { partitions: { type: 'string', default: '1000' }, dead: { type: 'string', default: IDS.join() } },
+  options: {
+    partitions: { type: 'string', default: '1000' },
+    dead: { type: 'string', default: IDS.join() },
+    replicas: { type: 'string', default: '3' },
+    'min-isr': { type: 'string', default: '2' },
+  },
 })
 if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
 
@@ -46,6 +52,8 @@ const places = []
 for (const _ of IDS) places.push({ machine: await network.addMachine(), clientPort: 2379, peerPort: 2380 })
 const { members, endpoints } = etcdMembers(root, places)
 const properties = [`milena.etcd.endpoints=${endpoints}`, ...PROPERTIES]
+// Where a write needs every replica, the controller must first rebuild those of the dead node.
+if (values['min-isr'] === values.replicas) properties.push('milena.auto.balance.delay.ms=5000')
 const nodes = places.map(
   ({ machine }, index) =>
     new MilenaNode({ milena, root, id: index + 1, machine, port: 9092, httpPort: 9644, properties }),
@@ -115,7 +123,10 @@ try {
   await run('chmod', ['700', ...disks.map(({ path }) => path)])
   await Promise.all(servers.map((server) => server.start()))
   await untilInSync(nodes)
-  await createTopic(kafkaAt(nodes), TOPIC, partitionCount)
+  await createTopic(kafkaAt(nodes), TOPIC, partitionCount, {
+    replicationFactor: Number(values.replicas),
+    configEntries: [{ name: 'min.insync.replicas', value: values['min-isr'] }],
+  })
   await untilInSync(nodes)
   for (const deadId of values.dead.split(',').map(Number)) {
     if (!(await report.check(`two nodes serve without node ${deadId}`, () => surviveWithout(deadId)))) break

@@ -29,8 +29,9 @@ export async function connected<Client extends { connect(): Promise<void>; disco
 export const producerOf = (kafka: Kafka): Producer =>
   kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })
 
-export async function createTopic(kafka: Kafka, topic: string, numPartitions = 1): Promise<void> {
-  await connected(kafka.admin(), (admin) => admin.createTopics({ topics: [{ topic, numPartitions }], timeout: 60_000 }))
+export async function createTopic(kafka: Kafka, topic: string, numPartitions = 1, more = {}): Promise<void> {
+  const topics = [{ topic, numPartitions, ...more }]
+  await connected(kafka.admin(), (admin) => admin.createTopics({ topics, timeout: 60_000 }))
 }
 
 export async function produce(kafka: Kafka, topic: string, values: readonly Message['value'][]): Promise<void> {
