@@ -34,7 +34,7 @@ export function register(metadata: Command, context: Context): void {
     destructive(metadata.command('recover')),
     'milena metadata recover server.properties --dry-run',
     'milena metadata recover server.properties --without 3',
-    'milena metadata recover server.properties --copy node2.copy --copy node3.copy',
+    'milena metadata recover server.properties --copy node2/ --copy node3/',
   )
     .description("Replace lost or old metadata by the best of the nodes' copies; run it on one node")
     .argument('[settings...]', 'The properties file and key=value pairs with which this node runs')

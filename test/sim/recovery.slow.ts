@@ -6,3 +6,7 @@ import { runRecovery } from './recovery/campaign.ts'
 await t.test('a node on old metadata copies no records, and its log is elected if it is the last', async (t) => {
   for (const known of [748, 796]) await t.resolves(runRecovery(known), `seed ${known}`)
 })
+
+await t.test('the recovery of the metadata satisfies a node whose position is ahead of its copy', async (t) => {
+  await t.resolves(runRecovery(304196462))
+})

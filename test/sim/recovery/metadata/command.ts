@@ -1,13 +1,14 @@
 // The operator who runs `milena metadata recover`, and does what its refusals say.
 
 import { strict as assert } from 'node:assert'
+import { basename } from 'node:path/posix'
 import { ConfigError } from '../../../../broker/assembly/options.ts'
 import { type RecoveryOptions, recoverMetadata } from '../../../../broker/assembly/recover-metadata.ts'
 import { StoppedDisk } from '../../stopped-disk.ts'
 import type { DiskHook } from '../audited-cluster.ts'
 import { halt } from '../copy-faults.ts'
 import { COPY_PATH, type Incident, POSITION_PATH } from './losses.ts'
-import { type Run, stop, tryStart } from './run.ts'
+import { FIRST_DISK, type Run, stop, tryStart } from './run.ts'
 import { storedCopies } from './stamps.ts'
 
 const MAX_ATTEMPTS = 12
@@ -48,13 +49,15 @@ export async function useCommand(run: Run, { unawareIds, absentId }: Incident, i
 
 const hasFile = ({ cluster }: Run, id: number, path: string): boolean => cluster.node(id).restart().disk.exists(path)
 
-/** Puts the brokers' copies on the controller's machine. Of a broker that has none, it takes the position. */
+/** Puts each broker's files into a folder on the controller's machine. A broker's position may be ahead of its copy. */
 function fetchCopies(run: Run, absentId: number | undefined): string[] {
   const { cluster } = run
   return cluster.replaceableNodeIds.flatMap((id) => {
-    const path = [COPY_PATH, POSITION_PATH].find((one) => hasFile(run, id, one))
-    if (path === undefined || id === absentId) return []
-    new StoppedDisk(cluster.node(1)).write(`/copies/${id}`, cluster.node(id).disk.bytes(path))
+    const paths = [COPY_PATH, POSITION_PATH].filter((one) => hasFile(run, id, one))
+    if (paths.length === 0 || id === absentId) return []
+    for (const path of [`${FIRST_DISK}/meta.properties`, ...paths]) {
+      new StoppedDisk(cluster.node(1)).write(`/copies/${id}/${basename(path)}`, cluster.node(id).disk.bytes(path))
+    }
     cluster.node(1).restart().disk.syncDirectory('/')
     return `/copies/${id}`
   })
