@@ -88,6 +88,7 @@ export class Encryption implements LogCiphers {
   #untilKnown: AwaitedCatalog | null = null
   #catalogWait: Timer | null = null
   #isCatalogLate = false
+  #isStopped = false
   /** Whether one of `brokers` was started with encryption as its default. */
   #default: { readonly brokers: object; readonly isOn: boolean } | null = null
 
@@ -152,6 +153,7 @@ export class Encryption implements LogCiphers {
   }
 
   stop(): void {
+    this.#isStopped = true
     this.#catalogWait?.cancel()
     this.#maintenance.stop()
     this.keyWatch.stop()
@@ -292,6 +294,8 @@ export class Encryption implements LogCiphers {
   }
 
   #report(owner: string, problem: string): void {
+    // A shutdown closes the catalog, which fails every load in flight.
+    if (this.#isStopped) return
     const name = this.#options.metadata.image.topics.byId(owner)?.name
     const { logger, failures } = this.#options.host
     failures?.repeated('loading encryption keys', problem, 0, name)
