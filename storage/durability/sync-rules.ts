@@ -11,6 +11,7 @@ interface Segment {
   readonly baseOffset: number
   readonly writtenSize: number
   readonly isReleased: boolean
+  readonly damage: readonly { readonly position: number; readonly endPosition: number }[]
   path(suffix: string): string
 }
 
@@ -34,15 +35,22 @@ export function expectSynced(log: SegmentedLog, fromOffset: number, unsyncedSize
   return (inspection) => {
     for (const { segment, size } of sizes) {
       if (size === 0 || segment.isReleased) continue
-      requireDurable(
-        inspection,
-        segment.path(LOG_SUFFIX),
-        Math.max(0, size - Math.max(SECTOR_SIZE, unsyncedSize)),
-        size,
-      )
+      requireRecordsDurable(inspection, segment, Math.max(0, size - Math.max(SECTOR_SIZE, unsyncedSize)), size)
       if (log.topicId !== null) requireDurable(inspection, join(log.directory, PARTITION_METADATA))
     }
   }
+}
+
+/** Damaged bytes are no records. A repair may be overwriting them, and fsyncs them itself before they count again. */
+function requireRecordsDurable(inspection: Inspection, segment: Segment, start: number, end: number): void {
+  const path = segment.path(LOG_SUFFIX)
+  let from = start
+  for (const { position, endPosition } of segment.damage.toSorted((a, b) => a.position - b.position)) {
+    if (position >= end || endPosition <= from) continue
+    if (position > from) requireDurable(inspection, path, from, position)
+    from = Math.min(endPosition, end)
+  }
+  requireDurable(inspection, path, from, end)
 }
 
 /** For a record between these positions of one of the journal's files. */

@@ -6,3 +6,11 @@ import { runCampaign } from './cluster/campaign.ts'
 await t.test('a log whose rollback finds the disk full catches up without a restart', async (t) => {
   t.ok((await runCampaign(8393)).fullDisk > 0)
 })
+
+await t.test('a shutdown while a key is being loaded logs no error', async (t) => {
+  await t.resolves(runCampaign(450804284))
+})
+
+await t.test('a damaged batch is repaired during the first fsync after a start', async (t) => {
+  t.ok((await runCampaign(450804370)).repairs > 0)
+})
