@@ -17,6 +17,7 @@ const WORKERS = 2
 const DRAIN_LIMIT_MS = 300_000
 const BEING_CREATED = 10240032
 const STALE_HANDLE = 10542209
+const DELETION = /segments deleted log=\S+\/k-[\w-]+-(\d+) reason="retention.* firstOffset=(\d+) lastOffset=(\d+)/
 
 export const startExpiry: StartWorkload = Object.assign(start, {
   properties: { ...startQueue.properties, 'log.retention.check.interval.ms': '1000' },
@@ -52,6 +53,23 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
     },
     verify: () => queue.counts,
   }
+}
+
+/**
+ * The positions of the messages that a full disk has deleted. It does not wait for the groups, which then can neither
+ * read the labels nor make dead letters.
+ */
+function deletedOnFullDisks(cluster: FaultyCluster): Set<string> {
+  const full = new Set<string>()
+  const positions = new Set<string>()
+  for (const line of cluster.log()) {
+    const [, id, state] = /the disk of node (\d+) (is full|has space)/.exec(line) ?? []
+    if (state === 'is full') full.add(cluster.machine(Number(id)))
+    else if (state === 'has space') full.delete(cluster.machine(Number(id)))
+    const [, partition, first, last] = full.has(line.split(' ')[0]!) ? (DELETION.exec(line) ?? []) : []
+    for (let offset = Number(first); offset <= Number(last); offset++) positions.add(`${partition}/${offset}`)
+  }
+  return positions
 }
 
 class ExpiringQueue {
@@ -206,18 +224,16 @@ class ExpiringQueue {
     const count = (isMeant: (job: Job) => boolean) => jobs.filter(isMeant).length
     const [slow, absent, labelled] = await this.#groups()
     assert.equal(absent.expired_messages, jobs.length, 'a group without workers counts every message once')
-    assert.equal(
-      labelled.expired_messages,
-      count((job) => job.isLabelled),
-      'a group counts only its labels',
-    )
+    const deleted = deletedOnFullDisks(this.#cluster)
+    const excess = labelled.expired_messages - count((job) => job.isLabelled)
+    assert.ok(excess >= 0 && excess <= deleted.size, `a group of one label counts ${excess} more`)
     const least = count(({ success, isLetter }) => success === 'none' && !isLetter)
     const most = count(({ success, isLetter }) => success !== 'confirmed' && !isLetter)
     const expired = slow.expired_messages
     assert.ok(least <= expired && expired <= most, `${expired} are counted as expired, in place of ${least} to ${most}`)
     for (const [number, { success, isLetter, hasFailed, position }] of jobs.entries()) {
       assert.ok(!(isLetter && success === 'confirmed'), `${number} is confirmed and a dead letter`)
-      const isOwed = this.#hasLetters && hasFailed && success === 'none'
+      const isOwed = this.#hasLetters && hasFailed && success === 'none' && !deleted.has(position!)
       assert.ok(isLetter || !isOwed, `the retry of ${number} has neither happened nor become a dead letter`)
       if (position === null) continue
       const fates = (await this.#get(`${this.#queue}/messages/${position}/fate`)).body.groups ?? []
