@@ -35,6 +35,11 @@ export async function startOldFormats(stage: CombinedStage): Promise<Workload> {
   const turns = random.pick([[], [], [holder], [other], [holder, other], [holder, other]])
   const isUnclean = turns.includes(other)
   const set = (configs: Record<string, string | null>) => configure(cluster, RESOURCE.topic, TOPIC, configs)
+  const setBalancing = async (value: string | null) => {
+    if (has.balancing) await configure(cluster, RESOURCE.broker, '', { 'milena.auto.balance.enable': value })
+  }
+  // A rebuild would take the replicas off the nodes that are stopped to get Kafka's files.
+  await setBalancing('false')
   await createTopics({ ...stage, placement: () => REPLICAS }, { [TOPIC]: 1 })
   await set({
     'min.insync.replicas': '1',
@@ -63,6 +68,7 @@ export async function startOldFormats(stage: CombinedStage): Promise<Workload> {
   await retry(cluster, () => whyNotInSync(cluster))
   await set({ 'min.insync.replicas': null, 'unclean.leader.election.enable': null })
   await write(random.pick([0, 0, 2]))
+  await setBalancing(null)
   cluster.stopExpecting(UNCLEAN)
   return {
     check: () => cluster.check(),
