@@ -5,7 +5,7 @@
 //   1. the ISR
 //   2. the ELR, if the ISR is empty: replicas that left while the high watermark stood still below min ISR
 //   3. the last known leader, if both are empty: it has crashed, but had fsynced what it acknowledged
-//   4. any replica that was eligible until it crashed, once a quorum of the replicas runs
+//   4. any replica that was eligible until it crashed, once a quorum of the replicas runs, or one of two
 //   5. such a replica without a quorum, after a wait (absent-replicas.ts)
 //   6. the replica with the latest log, once all have responded (survivor-elections.ts)
 //   7. any replica, if the topic allows that or an operator asks for it
@@ -90,11 +90,15 @@ export function isFsyncEvidence(
 
 /**
  * How many nodes with a replica must run before one that has crashed leads. A majority also notices a disk that has
- * silently lost records. Two replicas have no majority after the loss of one, so there one is enough.
+ * silently lost records. With two replicas, min.insync.replicas=1 asks that either serves alone, so one is enough.
  */
-export function quorumSize(image: MetadataImage, { replicas }: PartitionImage): number {
+export function quorumSize(
+  image: MetadataImage,
+  { replicas }: PartitionImage,
+  { minInsyncReplicas }: Pick<LogConfig, 'minInsyncReplicas'>,
+): number {
   const nodeCount = countNodes(replicas)
-  return nodeCount === 2 && isElrEnabled(image) ? 1 : Math.floor(nodeCount / 2) + 1
+  return nodeCount === 2 && minInsyncReplicas === 1 && isElrEnabled(image) ? 1 : Math.floor(nodeCount / 2) + 1
 }
 
 function isElrEnabled(image: MetadataImage): boolean {
@@ -208,7 +212,9 @@ function withLeader(image: MetadataImage, partition: PartitionImage, change: Cha
     const id = elr.some(hasDisk) ? undefined : firstLive(lastKnownElr.filter(hasDisk).slice(0, 1))
     return id !== undefined && isMilena(brokerOf(id)!) ? id : undefined
   }
-  const hasQuorum = () => countNodes(live) >= quorumSize(image, partition)
+  // One of two replicas is elected whatever the minimum, because only a partition with a leader is rebuilt. With a
+  // minimum of 2 it serves once a second replica has compared logs with it, which may be the rebuilt one.
+  const hasQuorum = () => countNodes(live) >= quorumSize(image, partition, { minInsyncReplicas: 1 })
   const withQuorum = () =>
     hasQuorum() && isFsyncEvidence(image, partition, config) ? firstLive(lastKnownElr) : undefined
   const complete = firstLive(elr.length === 0 ? lastKnownElr.slice(0, 1) : elr) ?? successor() ?? withQuorum()

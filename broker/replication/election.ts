@@ -175,7 +175,7 @@ export class Election {
       ...this.#doubted,
       // Kafka's controllers report the elections of eligible replicas and of others alike.
       isFsyncEvidence: !isControllerKafka() && isFsyncEvidence(metadata.image, this.#doubted.state, config),
-      quorumSize: quorumSize(metadata.image, this.#doubted.state),
+      quorumSize: quorumSize(metadata.image, this.#doubted.state, config),
       own: { ...endOf(this.partition.log), highWatermark: this.partition.log.highWatermark },
       responses: this.#others.flatMap((id) => (this.#failures.has(id) ? [] : (this.#logOf(id) ?? []))),
       silent: this.#silent,

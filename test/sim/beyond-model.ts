@@ -12,10 +12,10 @@ export const noteChangedFiles = (cluster: FaultyCluster, id: number) => cluster.
 export const noteAllInSync = (cluster: FaultyCluster) => cluster.note(ALL_IN_SYNC)
 
 /** Counts the replicas that took part in the logged election, so that a broker's claim of a quorum excuses nothing. */
-function hadQuorum(line: string, { replicas }: Topic): boolean {
+function hadQuorum(line: string, { replicas, minInsyncReplicas }: Topic): boolean {
   const absentCount = / without="?([\d,]+)/.exec(line)?.[1].split(',').length ?? 0
   const presentCount = replicas.length - absentCount
-  return 2 * presentCount > replicas.length || replicas.length === 2
+  return 2 * presentCount > replicas.length || (replicas.length === 2 && minInsyncReplicas === 1)
 }
 
 /** Whether a node whose files were changed has led without an absent replica, and with no other that was in sync. */

@@ -172,9 +172,10 @@ t.test('while the metadata is set back, a removed replica of two is given up at 
   t.strictSame(model.roles, [1, [1], [], []])
 })
 
-t.test('one of two replicas is a quorum only with the ELR', async (t) => {
-  const sizeIn = ({ image, partition }) => quorumSize(image, partition)
-  t.equal(sizeIn(new ControllerModel(PAIR)), 1)
-  t.equal(sizeIn(new ControllerModel({ ...PAIR, hasElr: false })), 2)
-  t.equal(sizeIn(new ControllerModel()), 2)
+t.test('one of two replicas is a quorum only with the ELR and min.insync.replicas=1', async (t) => {
+  const sizeIn = ({ image, partition }, minInsyncReplicas) => quorumSize(image, partition, { minInsyncReplicas })
+  t.equal(sizeIn(new ControllerModel(PAIR), 1), 1)
+  t.equal(sizeIn(new ControllerModel(PAIR), 2), 2)
+  t.equal(sizeIn(new ControllerModel({ ...PAIR, hasElr: false }), 1), 2)
+  t.equal(sizeIn(new ControllerModel(), 1), 2)
 })

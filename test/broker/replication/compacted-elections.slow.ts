@@ -144,8 +144,7 @@ await t.test('an elected replica does not wait for an uncommitted record that is
 await t.test('an elected replica gives up a source that responds but cannot be read', async (t) => {
   const { cluster, live } = await electDiverged()
   await startSourceWith(cluster, () => cluster.node(2).disk.makeUnreadable(...placesOf(cluster, 2, 'key7')[0]))
-  t.ok(hasLogged(cluster, 3, 'cannot copy the records that it lacks'))
-  t.notOk(hasLogged(cluster, 3, UNCLEAN), 'its own log has every acknowledged record')
+  t.ok(hasLogged(cluster, 3, UNCLEAN))
   t.ok(await isServed(cluster, 3))
   // The I/O error has taken the directory of node 2 offline, so its disk is replaced.
   cluster.wipe(2)

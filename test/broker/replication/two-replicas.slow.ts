@@ -1,5 +1,5 @@
-// Either of two replicas leads after a power failure, unless the other has committed alone or there is a sign of a
-// loss. No timer ends a wait.
+// Either of two replicas serves after a power failure, unless the other has committed alone or there is a sign of a
+// loss. With min.insync.replicas=2 it needs a second replica, which may be a new one. No timer ends a wait.
 
 import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -55,18 +55,14 @@ for (const [survivorId, deadId] of [
     await checkServes(t, cluster, [survivorId])
   })
 
-  await t.test(
-    `with min.insync.replicas=2, node ${survivorId} leads alone, and commits on a new replica`,
-    async (t) => {
-      const cluster = await twoReplicas({ configs: { 'min.insync.replicas': '2' } })
-      await powerFailure(cluster)
-      t.equal(await servingAfterStart(cluster, [survivorId]), survivorId)
-      const client = await cluster.connect(survivorId)
-      t.equal((await client.produce('t', batchOf(cluster, 'alone', 'value'))).errorCode, ErrorCode.NOT_ENOUGH_REPLICAS)
-      await cluster.reassign([survivorId, CONTROLLER_ID])
-      await checkServes(t, cluster, [survivorId, CONTROLLER_ID])
-    },
-  )
+  await t.test(`node ${survivorId} is elected alone, and meets a minimum of 2 with a new replica`, async (t) => {
+    const cluster = await twoReplicas({ configs: { 'min.insync.replicas': '2' } })
+    await powerFailure(cluster)
+    t.equal(await servingAfterStart(cluster, [survivorId]), null)
+    t.equal((await cluster.state()).leaderId, survivorId)
+    await cluster.reassign([survivorId, CONTROLLER_ID])
+    await checkServes(t, cluster, [survivorId, CONTROLLER_ID])
+  })
 
   await t.test(`node ${survivorId} has committed alone, and then loses power`, async (t) => {
     const cluster = await twoReplicas()
@@ -128,6 +124,17 @@ await t.test('a replica that has silently lost records leads alone, and the othe
   t.equal(await servingAfterStart(cluster, [3]), 3)
   await checkServes(t, cluster, [2, 3])
   t.strictSame(setAsideKeys(cluster, 2), ['late'])
+})
+
+await t.test('with min.insync.replicas=2, a replica that has silently lost records waits for the other', async (t) => {
+  const cluster = await twoReplicas({ configs: { 'min.insync.replicas': '2' } })
+  cluster.expectsErrors = true
+  const snapshot = StoppedDisk.copyOf(cluster, 3)
+  await put(cluster, 'late', 'value')
+  await powerFailure(cluster)
+  new StoppedDisk(cluster.node(3)).restore(snapshot)
+  t.equal(await servingAfterStart(cluster, [3]), null)
+  await checkServes(t, cluster, [2, 3], [...KEYS, 'late'])
 })
 
 await t.test('a leader that is alone and idle responds to a read that needs a confirmed leadership', async (t) => {

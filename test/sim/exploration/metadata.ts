@@ -73,7 +73,7 @@ export class Metadata {
     this.partition = partition
     this.roles = `leader ${leader}${leaderRecoveryState === 0 ? '' : ' (unclean)'}, ${lists}`
     this.isFsyncEvidence = isFsyncEvidence(image, partition, config.logConfigFor('a'))
-    this.quorumSize = quorumSize(image, partition)
+    this.quorumSize = quorumSize(image, partition, config.logConfigFor('a'))
     this.#brokers = NODE_IDS.map((id) => ({
       isFenced: image.brokers.get(id)!.fenced,
       hasRecordedDisk: isInOnlineDirectory(image.brokers.get(id)!, partition),

@@ -157,10 +157,21 @@ export const WEAKENED_RULES: Readonly<Record<string, WeakenedRule>> = {
     bounds: { records: 1, faults: 1, kinds: ['power failure'], isPair: true },
     violation: STANDSTILL,
   },
-  'one of two replicas is no quorum where a write needs both': {
-    patches: patch(PARTITION_CHANGE, 'nodeCount === 2', 'false'),
+  'one of two replicas is not elected where a write needs both': {
+    patches: patch(PARTITION_CHANGE, '{ minInsyncReplicas: 1 }', 'config'),
     bounds: { records: 1, faults: 1, kinds: ['power failure'], isPair: true, needsBoth: true },
     violation: STANDSTILL,
+  },
+  'one of two replicas serves alone where a write needs both': {
+    patches: patch(PARTITION_CHANGE, 'nodeCount === 2 && minInsyncReplicas === 1', 'nodeCount === 2'),
+    bounds: {
+      records: 1,
+      faults: 2,
+      kinds: ['power failure', 'silent loss of any records'],
+      isPair: true,
+      needsBoth: true,
+    },
+    violation: LOSS,
   },
   'the controller gives up one of two replicas without a report': {
     patches: patch(PARTITION_CHANGE, '(cannotReport || !isFsyncEvidence(image, next, config))', 'true'),
