@@ -139,7 +139,7 @@ async function start(stage: CombinedStage, only: readonly string[]): Promise<Run
     mirror,
     liveness,
     partitions,
-    mayDestroyCopy: stage.replicationFactor > 1,
+    mayDestroyCopy: partitions.every(({ replicas }) => replicas.length > 1),
     replicas: await auditOf(cluster, partitions, finishing.keptOffset, LATER_PLACES),
     rehearsals: new Rehearsals(stage, workloads, properties),
     faults: drawFaults(stage, mirror, only),
