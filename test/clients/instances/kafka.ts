@@ -45,11 +45,15 @@ let groupCount = 0
 export async function consume(kafka: Kafka, topic: string, knownCount?: number): Promise<string[]> {
   const offsets = await connected(kafka.admin(), (admin) => admin.fetchTopicOffsets(topic))
   const count = knownCount ?? offsets.reduce((sum, { low, high }) => sum + Number(high) - Number(low), 0)
-  const values: string[] = []
+  // After a change of leader, KafkaJS can deliver a record again.
+  const values = new Map<string, string>()
   await connected(kafka.consumer({ groupId: `readers-${groupCount++}`, maxWaitTimeInMs: 100 }), async (consumer) => {
     await consumer.subscribe({ topic, fromBeginning: true })
-    await consumer.run({ eachMessage: async ({ message }) => void values.push(String(message.value)) })
-    await eventually(`${count} records`, () => values.length >= count)
+    await consumer.run({
+      eachMessage: async ({ partition, message }) =>
+        void values.set(`${partition}/${message.offset}`, String(message.value)),
+    })
+    await eventually(`${count} records`, () => values.size >= count)
   })
-  return values
+  return [...values.values()]
 }
