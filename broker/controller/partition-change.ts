@@ -5,7 +5,7 @@
 //   1. the ISR
 //   2. the ELR, if the ISR is empty: replicas that left while the high watermark stood still below min ISR
 //   3. the last known leader, if both are empty: it has crashed, but had fsynced what it acknowledged
-//   4. any replica that was eligible until it crashed, once a quorum of the replicas runs, or one of two
+//   4. any replica that was eligible until it crashed, once a quorum of the replicas runs
 //   5. such a replica without a quorum, after a wait (absent-replicas.ts)
 //   6. the replica with the latest log, once all have responded (survivor-elections.ts)
 //   7. any replica, if the topic allows that or an operator asks for it
@@ -212,9 +212,7 @@ function withLeader(image: MetadataImage, partition: PartitionImage, change: Cha
     const id = elr.some(hasDisk) ? undefined : firstLive(lastKnownElr.filter(hasDisk).slice(0, 1))
     return id !== undefined && isMilena(brokerOf(id)!) ? id : undefined
   }
-  // One of two replicas is elected whatever the minimum, because only a partition with a leader is rebuilt. With a
-  // minimum of 2 it serves once a second replica has compared logs with it, which may be the rebuilt one.
-  const hasQuorum = () => countNodes(live) >= quorumSize(image, partition, { minInsyncReplicas: 1 })
+  const hasQuorum = () => countNodes(live) >= quorumSize(image, partition, config)
   const withQuorum = () =>
     hasQuorum() && isFsyncEvidence(image, partition, config) ? firstLive(lastKnownElr) : undefined
   const complete = firstLive(elr.length === 0 ? lastKnownElr.slice(0, 1) : elr) ?? successor() ?? withQuorum()

@@ -4,6 +4,7 @@
 import { canJoin, Draft, type Slot } from '../../../client/planner/draft.ts'
 import { addedReplicas, type Layout, type Move, type PlanPartition } from '../../../client/planner/layout.ts'
 import type { Steps } from '../../../client/planner/steps.ts'
+import { countNodes } from '../../../protocol/broker-ids.ts'
 import type { MoveReason } from '../../../protocol/controller-notes.ts'
 import { automaticMoves, topicNotes } from '../../metadata/controller-notes.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
@@ -15,6 +16,7 @@ import {
   restoreProgress,
   stateOnOneNode,
 } from '../../metadata/restore-progress.ts'
+import { canLead } from '../decision.ts'
 import { type ClusterState, NO_LEADER, partitionsOf } from '../partition-change.ts'
 import { failedDirectoryOf, finalReplicas, isReassigning, sameMembers } from './assignments.ts'
 import { shortTopics } from './growth.ts'
@@ -55,7 +57,8 @@ export function isMovable(
   reason: MoveReason,
 ) {
   const partition = image.topics.partition(topic, index)
-  if (partition === undefined || partition.leader === NO_LEADER) return false
+  if (partition === undefined) return false
+  if (partition.leader === NO_LEADER && !(reason === 'rebuild' && awaitsSecondReplica(image, partition))) return false
   if (fillOf(image.configs, topic, index) !== undefined) return false
   if (restoreProgress(image) !== null) return false
   const isStateCopy = reason === 'growth' && topicNotes(image.configs, topic).refill?.isState
@@ -63,6 +66,15 @@ export function isMovable(
   const isAutomatic = topicNotes(image.configs, topic).moves?.[index] !== undefined
   if (isReassigning(partition) || isAutomatic) return reason === 'rebuild' && (isAutomatic || isStuck(image, partition))
   return reason !== 'balance' || partition.isr.length === partition.replicas.length
+}
+
+/**
+ * Whether one of two replicas runs and has every committed record, but has crashed and is no quorum. The replica that a
+ * rebuild adds completes the quorum, and so gives the partition a leader.
+ */
+function awaitsSecondReplica({ brokers }: MetadataImage, partition: PartitionImage): boolean {
+  const { replicas, lastKnownElr } = partition
+  return countNodes(replicas) === 2 && lastKnownElr.some((id) => canLead(brokers.get(id), partition))
 }
 
 /** Whether the reassignment waits for a new replica that is down, or only for enough of the others to be in sync. */

@@ -114,12 +114,3 @@ export async function isServed(cluster: Replicated, id: number) {
   const { errorCode } = await (await cluster.connect(id)).fetch('t', 0, { maxWaitMs: 0 })
   return errorCode === ErrorCode.NONE
 }
-
-/** Gives the partition of nodes 2 and 3 a third replica that is down and out of sync, so that a quorum needs both. */
-export async function addStoppedReplica(cluster: Replicated) {
-  await cluster.startAll([4])
-  await cluster.reassign([2, 3, 4])
-  await cluster.until(({ isr }) => isr.length === 3)
-  await stop(cluster, 4)
-  await cluster.until(({ isr }) => isr.length === 2)
-}

@@ -7,7 +7,7 @@ import { LEADER_EPOCH } from '../../../protocol/records/layout.ts'
 import { batchOf } from '../../harness/broker.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
 import { HTTP_PORT } from '../metrics/endpoints/scraper.ts'
-import { addStoppedReplica, UNCLEAN } from './compacted.ts'
+import { UNCLEAN } from './compacted.ts'
 import { Replicated } from './replicated.ts'
 
 const FOLDER = '/data/t-0'
@@ -142,7 +142,6 @@ await t.test('a directory from a backup gets the later records before it leads',
 
 await t.test('a replica that is known to have had everything is waited for, but not for ever', async (t) => {
   const cluster = await create()
-  await addStoppedReplica(cluster)
   await produce(cluster, VALUES)
   await blackout(cluster)
   await cluster.startAll([2])
@@ -165,7 +164,6 @@ await t.test('a crashed replica that does not fsync is not elected in place of a
 
 await t.test('a leader waits for a crashed replica that has registered and is gone again', async (t) => {
   const cluster = await create()
-  await addStoppedReplica(cluster)
   await produce(cluster, VALUES)
   await blackout(cluster)
   await cluster.startAll([3])
@@ -197,7 +195,6 @@ await t.test('a partition shows in the metrics that alerts use until its elected
     )
   }
   const alerts = () => gauges('offlinepartitionscount', 'underreplicatedpartitions', 'underminisrpartitioncount')
-  await addStoppedReplica(cluster)
   await produce(cluster, VALUES)
   await blackout(cluster)
   await cluster.startAll([3])
@@ -211,9 +208,7 @@ await t.test('a partition shows in the metrics that alerts use until its elected
   await cluster.simulation.run(WAIT_MS - 2000)
   t.equal(await fetchError(cluster, 2), ErrorCode.NOT_LEADER_OR_FOLLOWER, 'to stop a node now starts the long wait')
   t.strictSame(await alerts(), ['0,1', '0,1', '0,1'])
-  await cluster.startAll()
-  await cluster.until(({ isr }) => isr.length === 3)
-  await cluster.simulation.run(1000)
+  await settled(cluster)
   t.strictSame(await alerts(), ['0,0', '0,0', '0,0'])
 })
 

@@ -6,7 +6,6 @@ import { checkpointText } from '../../../storage/checkpoint.ts'
 import { damageOnDisks } from '../../sim/cluster/stored-logs.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
 import {
-  addStoppedReplica,
   CONFIGS,
   compact,
   countLines,
@@ -39,20 +38,19 @@ async function start(configs = {}, properties = {}, value = 'v') {
 
 /** Resolves to the keys of both replicas once they are in sync. */
 async function settled(cluster: Replicated) {
-  await cluster.startAll([1, 2, 3])
+  await cluster.startAll()
   await cluster.until(({ isr }) => isr.length === 2)
   await cluster.simulation.run(600)
   return [(await read(cluster, 2)).live, (await read(cluster, 3)).live]
 }
 
 /**
- * Node 3 is down, and alone has `late`. Node 2 runs from a snapshot. With min.insync.replicas=2 it lacks a quorum. With
- * 1 it shows a sign of a loss, because the snapshot is from an earlier clean stop.
+ * Node 3 is down, and alone has `late`. Node 2 runs from a snapshot. With min.insync.replicas=1 it waits only for a
+ * sign of a loss, which a snapshot from an earlier clean stop has.
  */
 async function withLeaderFromSnapshot(waitMs: number, minInsyncReplicas: number) {
   const cluster = await start({ 'min.insync.replicas': String(minInsyncReplicas) }, { [WAIT]: String(waitMs) })
   if (minInsyncReplicas === 1) await stop(cluster, 2)
-  else await addStoppedReplica(cluster)
   const snapshot = StoppedDisk.copyOf(cluster, 2)
   await settled(cluster)
   await put(cluster, 'late', 'v')

@@ -55,11 +55,10 @@ for (const [survivorId, deadId] of [
     await checkServes(t, cluster, [survivorId])
   })
 
-  await t.test(`node ${survivorId} is elected alone, and meets a minimum of 2 with a new replica`, async (t) => {
+  await t.test(`node ${survivorId} is no quorum with a minimum of 2, until it gets a new replica`, async (t) => {
     const cluster = await twoReplicas({ configs: { 'min.insync.replicas': '2' } })
     await powerFailure(cluster)
     t.equal(await servingAfterStart(cluster, [survivorId]), null)
-    t.equal((await cluster.state()).leaderId, survivorId)
     await cluster.reassign([survivorId, CONTROLLER_ID])
     await checkServes(t, cluster, [survivorId, CONTROLLER_ID])
   })

@@ -20,7 +20,7 @@ t.test('two replicas with min.insync.replicas=1 lose nothing, and either serves 
   t.equal((await exploreInWorker({ records: 2, faults: 2, kinds: FAULTS, isPair: true })).violation, null)
 })
 
-t.test('two replicas with min.insync.replicas=2 lose nothing, and either is elected alone', async (t) => {
+t.test('two replicas with min.insync.replicas=2 lose nothing, and need no operator once both run', async (t) => {
   const bounds = { records: 2, faults: 2, kinds: FAULTS, isPair: true, needsBoth: true }
   t.equal((await exploreInWorker(bounds)).violation, null)
 })

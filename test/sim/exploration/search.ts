@@ -79,9 +79,9 @@ function mayStayDead(world: World, id: number): boolean {
 
 const standstill = (deadId: number) => (deadId === NOBODY ? 'with all nodes running' : `while ${deadId} stays dead`)
 
-/** For a state in which nothing is left to do. If a write needs the dead node, the leader lets a rebuild begin. */
+/** For a state in which nothing is left to do. A write that needs the dead node is not asked for. */
 function commitsWrite(quiet: World, deadId: number): boolean {
-  if (deadId !== NOBODY && MIN_ISR === NODE_IDS.length) return quiet.metadata.partition.leader > 0
+  if (deadId !== NOBODY && MIN_ISR === NODE_IDS.length) return true
   const write = WRITES.find((step) => step.isPossible(quiet))
   if (write === undefined) return false
   let world = after(quiet, write)

@@ -157,11 +157,6 @@ export const WEAKENED_RULES: Readonly<Record<string, WeakenedRule>> = {
     bounds: { records: 1, faults: 1, kinds: ['power failure'], isPair: true },
     violation: STANDSTILL,
   },
-  'one of two replicas is not elected where a write needs both': {
-    patches: patch(PARTITION_CHANGE, '{ minInsyncReplicas: 1 }', 'config'),
-    bounds: { records: 1, faults: 1, kinds: ['power failure'], isPair: true, needsBoth: true },
-    violation: STANDSTILL,
-  },
   'one of two replicas serves alone where a write needs both': {
     patches: patch(PARTITION_CHANGE, 'nodeCount === 2 && minInsyncReplicas === 1', 'nodeCount === 2'),
     bounds: {

@@ -41,8 +41,8 @@ export const GROUP = { id: 'readers', type: 'classic' } as const
 export const NODES = [1, 2, 3]
 /** In this time, the broker of a replaced restore notices that its keys in etcd are gone. */
 const SPAWN_MS = 2000
-/** An absent node or broker is replaced sooner than by default, and no timer ends the wait for a replica. */
-const DELAY = { 'milena.auto.balance.delay.ms': '30000', 'milena.replica.recovery.wait.ms': '-1' }
+/** In place of the minutes for which nodes and brokers wait for an absent one. */
+const DELAY = { 'milena.auto.balance.delay.ms': '30000', 'milena.replica.recovery.wait.ms': '15000' }
 
 interface Setting {
   readonly seed?: number

@@ -48,6 +48,13 @@ export class Balanced extends FaultyCluster {
     return this.#client
   }
 
+  /** All nodes crash. The client forgets its connections, which it would find broken only at their next use. */
+  cutPower(): void {
+    for (const id of this.nodeIds) this.takeDown(id, 'crash')
+    this.#client?.close()
+    this.#client = null
+  }
+
   async create(name: string, assignments: number[][], configs: Record<string, string> = {}): Promise<void> {
     await this.runUntilSettled(createTopic(this.client, { name, assignments, configs }))
     await this.simulation.run(50)

@@ -6,6 +6,7 @@ import { unregisterBroker } from '../../../../client/admin/cluster.ts'
 import { describeLogDirs } from '../../../../client/admin/log-dirs.ts'
 import { cancelReassignments, listUserReassignments } from '../../../../client/admin/reassignments.ts'
 import { NOTES } from '../../../../protocol/controller-notes.ts'
+import { UNCLEAN } from '../../replication/compacted.ts'
 import { Balanced, DELAY_MS, ENABLED, RATE, RECORD_COUNT, SLOW } from './balanced.ts'
 
 const FAST = { [RATE]: '1000000000' }
@@ -84,6 +85,31 @@ t.test('a partition keeps its replicas while it has no leader, and while most no
   t.strictSame(await cluster.replicas('alone'), [[3]])
   await cluster.startAll([3])
   t.strictSame(await cluster.read('alone'), WRITTEN)
+})
+
+for (const survivorId of [2, 3]) {
+  t.test(`node ${survivorId} alone has a pair after a power failure, and a rebuild gives it a quorum`, async (t) => {
+    const cluster = await Balanced.with(3, { ...ENABLED, 'milena.replica.recovery.wait.ms': -1 })
+    await cluster.create('t', [[2, 3]], { 'min.insync.replicas': '2' })
+    await cluster.fill('t')
+    cluster.cutPower()
+    await cluster.startAll([1, survivorId])
+    await cluster.reaches(async () => (await cluster.replicas('t'))[0]!.toSorted(), [1, survivorId])
+    await cluster.fill('t')
+    t.strictSame(await cluster.read('t'), [...WRITTEN, ...WRITTEN])
+    t.equal(cluster.countLogged(UNCLEAN), 0)
+  })
+}
+
+t.test('a pair whose surviving replica has fallen behind is not rebuilt', async (t) => {
+  const cluster = await Balanced.with(3)
+  await cluster.create('t', [[2, 3]], { 'min.insync.replicas': '1' })
+  cluster.takeDown(3, 'kill')
+  await cluster.fill('t')
+  cluster.takeDown(2, 'crash')
+  await cluster.startAll([3])
+  await cluster.simulation.run(10 * DELAY_MS)
+  t.strictSame([cluster.startedCount, await cluster.replicas('t')], [0, [[2, 3]]])
 })
 
 t.test('two lost replicas are rebuilt together, also that of an unregistered node', async (t) => {
