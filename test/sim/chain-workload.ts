@@ -119,6 +119,11 @@ export class ChainWorkload {
     return this.#consumers.every(({ seen, partition }) => seen.length >= (inputCount - partition) / OUTPUT_PARTITIONS)
   }
 
+  /** The number of outputs that the consumers have seen, counted once for each consumer. */
+  get seenCount(): number {
+    return this.#consumers.reduce((sum, { seen }) => sum + seen.length, 0)
+  }
+
   /** Committed by the chains, so far. */
   get transactions(): number {
     return this.#chains.reduce((sum, { transactions }) => sum + transactions, 0)

@@ -5,6 +5,11 @@ import { createTopics, type Stage, type Workload } from './workload.ts'
 
 /** Enough for a transaction on a healthy cluster. */
 const MAX_LINE_UP_BURSTS = 15
+/**
+ * The backlog grows with the length of the run, so a rate is demanded and not a total time. Two chains that fence each
+ * other and read one small tiered segment per transaction reach about 500 on the slowest network.
+ */
+const MIN_OUTPUTS_PER_MINUTE = 100
 
 export async function startTransactions(stage: Stage): Promise<Workload> {
   const { cluster, placement, pace } = stage
@@ -34,7 +39,10 @@ export async function startTransactions(stage: Stage): Promise<Workload> {
     check: () => chains.check(),
     async drain() {
       chains.finish()
-      await cluster.runUntil(() => chains.isDone)
+      while (!chains.isDone) {
+        const goal = chains.seenCount + MIN_OUTPUTS_PER_MINUTE
+        await cluster.runUntil(() => chains.isDone || chains.seenCount >= goal, 60_000)
+      }
       chains.readAgain()
       await cluster.runUntil(() => chains.isDone)
     },
