@@ -11,7 +11,7 @@ import { createReplicated } from '../../harness/nodes.ts'
 import { problemsAt } from '../../harness/problems.ts'
 import { seed } from '../../host/implementations.ts'
 import { Liveness } from '../../sim/cluster/liveness.ts'
-import { checkCause, singleFaultsOf } from '../../sim/cluster/single-faults.ts'
+import { checkCause, SINGLE_FAULTS, singleFaultsOf } from '../../sim/cluster/single-faults.ts'
 import { FaultyCluster } from '../../sim/faulty-cluster.ts'
 import { rotatingPlacement } from '../../sim/placement.ts'
 import { EtcdCluster } from '../controller/backends/etcd/etcd-cluster.ts'
@@ -29,10 +29,22 @@ for (const [backend, etcdMembers] of Object.entries({ controller: 0, etcd: 3 }))
       await cluster.startAll([1, 2, 3])
       await Liveness.start({ cluster, placement: rotatingPlacement(cluster.nodeIds, 0, 3) })
       await cluster.simulation.run(15_000)
-      await t.resolves(checkCause(cluster, name, random))
+      t.ok(await checkCause(cluster, name, random))
     })
   }
 }
+
+await t.test('the other nodes name a node that leads nothing and whose port is closed', async (t) => {
+  const cluster = new FaultyCluster({ 'min.insync.replicas': '2' }, seed)
+  const { simulation } = cluster
+  await cluster.startAll([1, 2, 3])
+  const liveness = await Liveness.start({ cluster, placement: () => [2, 1, 3] })
+  await simulation.run(15_000)
+  const { fits } = SINGLE_FAULTS['closedPort']!(cluster, 3, 1)
+  await liveness.check()
+  t.equal(liveness.writeCount, 3)
+  for (const id of [1, 2]) t.strictSame((await simulation.complete(problemsAt(cluster, id))).map(fits), [true])
+})
 
 await t.test('a client gets the list of the majority, even if an isolated node responds first', async (t) => {
   const cluster = await EtcdCluster.withTopic()

@@ -96,8 +96,10 @@ export class ProblemAudit {
 
   async #checkCause(): Promise<void> {
     const name = this.#random.pick(singleFaultsOf(this.#cluster))
-    await this.#pace.easing(0, () => checkCause(this.#cluster, name, this.#random, this.#isOld))
-    this.counts[`${name}Named`] = (this.counts[`${name}Named`] ?? 0) + 1
+    await this.#pace.easing(0, async () => {
+      const isChecked = await checkCause(this.#cluster, name, this.#random, this.#isOld)
+      if (isChecked) this.counts[`${name}Named`] = (this.counts[`${name}Named`] ?? 0) + 1
+    })
   }
 
   /** Waits until all listed problems are expected, and resolves to them. */
