@@ -195,9 +195,10 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
     const partitions = await cluster.partitions()
     const compacted = await compactedOf(cluster, partitions)
     const audit = new ReplicaAudit(cluster, partitions, compacted, (topic) => workload.keptOffset?.(topic) ?? 0)
+    const mayDestroyCopy = replicationFactor > 1
     // An internal topic has one replica at first if it was created before the other nodes had registered.
-    const mayDestroyCopy = partitions.every(({ replicas }) => replicas.length > 1)
-    const target = { cluster, random, pace, partitions, mayDestroyCopy }
+    const exposed = partitions.filter(({ replicas }) => !mayDestroyCopy || replicas.length > 1)
+    const target = { cluster, random, pace, partitions: exposed, mayDestroyCopy }
     try {
       const injected = await injectFaults(target, faultChoices, pace, { audit, workload, liveness, problems })
       await retry(cluster, async () => whyNotInSync(cluster))
