@@ -53,7 +53,8 @@ for (const _ of IDS) places.push({ machine: await network.addMachine(), clientPo
 const { members, endpoints } = etcdMembers(root, places)
 const properties = [`milena.etcd.endpoints=${endpoints}`, ...PROPERTIES]
 // Where a write needs every replica, the controller must first rebuild those of the dead node.
-if (values['min-isr'] === values.replicas) properties.push('milena.auto.balance.delay.ms=5000')
+if (values['min-isr'] === values.replicas)
+  properties.push('milena.auto.balance.delay.ms=5000', 'milena.auto.balance.max.moves=100')
 const nodes = places.map(
   ({ machine }, index) =>
     new MilenaNode({ milena, root, id: index + 1, machine, port: 9092, httpPort: 9644, properties }),

@@ -1,11 +1,13 @@
 // KafkaJS, unchanged, at the address that the API shows for an instance.
 
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Kafka, type KafkaConfig, logLevel, type Message, Partitioners, type Producer } from 'kafkajs'
 import { eventually } from '../../harness/until.ts'
 import type { Json } from './service.ts'
 
 export const PASSWORD = 'Odd,pass]"$x=1'
 
+const LEADER_MOVED = ['NOT_LEADER_FOR_PARTITION', 'LEADER_NOT_AVAILABLE']
 const PATIENT = { connectionTimeout: 30_000, authenticationTimeout: 30_000, retry: { retries: 12 } }
 
 export function kafkaOf({ connect_address, port }: Json, config: Partial<KafkaConfig> = {}): Kafka {
@@ -39,11 +41,22 @@ export async function produce(kafka: Kafka, topic: string, values: readonly Mess
   await connected(producerOf(kafka), (producer) => producer.send({ topic, messages }))
 }
 
+/** KafkaJS does not repeat this request when a leader has moved. */
+async function offsetsOf(kafka: Kafka, topic: string, attemptsLeft = 20) {
+  try {
+    return await connected(kafka.admin(), (admin) => admin.fetchTopicOffsets(topic))
+  } catch (error) {
+    if (attemptsLeft === 1 || !LEADER_MOVED.includes(error.type)) throw error
+    await sleep(500)
+    return await offsetsOf(kafka, topic, attemptsLeft - 1)
+  }
+}
+
 let groupCount = 0
 
 /** All values of the topic, through a new consumer group. `knownCount` is for a topic with transaction markers. */
 export async function consume(kafka: Kafka, topic: string, knownCount?: number): Promise<string[]> {
-  const offsets = await connected(kafka.admin(), (admin) => admin.fetchTopicOffsets(topic))
+  const offsets = await offsetsOf(kafka, topic)
   const count = knownCount ?? offsets.reduce((sum, { low, high }) => sum + Number(high) - Number(low), 0)
   // After a change of leader, KafkaJS can deliver a record again.
   const values = new Map<string, string>()
