@@ -10,3 +10,7 @@ await t.test('a node on old metadata copies no records, and its log is elected i
 await t.test('the recovery of the metadata satisfies a node whose position is ahead of its copy', async (t) => {
   await t.resolves(runRecovery(304196462))
 })
+
+await t.test('an operator gets the internal topics back when their last copies in sync are lost', async (t) => {
+  for (const known of [649630603, 649630657]) await t.resolves(runRecovery(known), `seed ${known}`)
+})

@@ -39,6 +39,8 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
     ...brokerProperties(random),
     ...(etcdMembers > 0 && ETCD_PROPERTIES),
     'milena.replica.recovery.wait.ms': String(waitMs),
+    // The audits expect each replica to stay on its node.
+    'milena.auto.balance.enable': 'false',
     'replica.fetch.max.bytes': random.pick(['1', '300', '1048576']),
     'log.cleaner.backoff.ms': random.pick(['300', '1000']),
   }
@@ -58,6 +60,7 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
     const run: Run = {
       ...{ cluster, random, pace, partitions: [], mayDestroyCopy: false, snapshots: new Map(), active: new Set() },
       destructionsLeft: random.pick([1, 1, 2, 6]),
+      replacedDiskIds: [],
       count(name) {
         counts[name] = (counts[name] ?? 0) + 1
       },

@@ -15,6 +15,8 @@ export interface Run extends Target {
   readonly active: Set<() => void>
   /** How many more times data may be destroyed. */
   destructionsLeft: number
+  /** The node's id, for each time that a disk was wiped or restored from a snapshot. */
+  readonly replacedDiskIds: number[]
   count(name: string): void
 }
 
@@ -120,13 +122,15 @@ export function claimDestruction(run: Run, id: number): boolean {
   return cluster.replaceableNodeIds.includes(id) && cluster.auditsOf(id).length > 0 && run.destructionsLeft-- > 0
 }
 
-function restore({ cluster, random, snapshots }: Run, id: number): void {
+function restore({ cluster, random, snapshots, replacedDiskIds }: Run, id: number): void {
+  replacedDiskIds.push(id)
   const index = random.below(snapshots.get(id)!.length)
   cluster.note(`node ${id} is restored from snapshot ${index}`)
   cluster.destroy(id, cluster.auditsOf(id), (disk) => disk.restore(snapshots.get(id)![index]!))
 }
 
-export function wipe({ cluster }: Run, id: number): void {
+export function wipe({ cluster, replacedDiskIds }: Run, id: number): void {
+  replacedDiskIds.push(id)
   cluster.note(`wipe node ${id}`)
   cluster.destroy(id, cluster.auditsOf(id), (disk) => disk.restore(new Map()))
 }

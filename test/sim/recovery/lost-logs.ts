@@ -1,7 +1,8 @@
 // The operator's part when a partition waits for a log that the campaign has destroyed.
 
 import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
-import { findTopics } from '../../../client/admin/topics.ts'
+import { describeTopicConfigs } from '../../../client/admin/configs.ts'
+import { findTopics, listTopics } from '../../../client/admin/topics.ts'
 import { describeWaits, endWaits } from '../../../client/admin/waits.ts'
 import { WireClient } from '../../../client/connection/wire-client.ts'
 import type { Run } from './faults.ts'
@@ -15,17 +16,11 @@ const PATIENCE_MS = 20_000
 export async function giveUpLostLogs(run: Run): Promise<void> {
   const { cluster } = run
   await cluster.startAll()
-  const exposed = cluster.audits.filter(
-    ({ destroyedCopyCount, topic }) => destroyedCopyCount >= topic.minInsyncReplicas,
-  )
-  if (
-    exposed.length === 0 ||
-    cluster.countLogged('the log of a partition is missing, and no other replica leads') === 0
-  )
-    return
-  await cluster.simulation.run(PATIENCE_MS)
+  if (cluster.countLogged('the log of a partition is missing, and no other replica leads') === 0) return
   const client = new WireClient(cluster.clientHost, { bootstrap: cluster.bootstrap })
-  const names = exposed.map(({ topic }) => topic.name)
+  const names = await cluster.runUntilSettled(exposedTopics(run, client))
+  if (names.length === 0) return client.close()
+  await cluster.simulation.run(PATIENCE_MS)
   const partitions = (await cluster.runUntilSettled(findTopics(client, names))).flatMap((topic) => topic.partitions)
   const { waits } = await cluster.runUntilSettled(describeWaits(client, partitions))
   for (const wait of waits.filter(({ replicas }) => replicas.some(({ state }) => state === 'missing'))) {
@@ -34,4 +29,22 @@ export async function giveUpLostLogs(run: Run): Promise<void> {
     await cluster.runUntilSettled(endWaits(client, [wait], PATIENCE_MS))
   }
   client.close()
+}
+
+/** The names of the topics that have lost at least min ISR copies. Each topic has one partition. */
+async function exposedTopics({ cluster, replacedDiskIds }: Run, client: WireClient): Promise<string[]> {
+  const topics = await listTopics(client, { includeInternal: true })
+  const configs = await describeTopicConfigs(
+    client,
+    topics.map(({ name }) => name),
+  )
+  const exposed = topics.filter(({ name, partitions }) => {
+    const audit = cluster.audits.find(({ topic }) => topic.name === name)
+    if (audit !== undefined) return audit.destroyedCopyCount >= audit.topic.minInsyncReplicas
+    // An internal topic has no audit, and loses a copy only with a whole disk.
+    const { replicas } = partitions[0]!
+    const minimum = Number(configs.get(name)!.find((config) => config.name === 'min.insync.replicas')!.value)
+    return replacedDiskIds.filter((id) => replicas.includes(id)).length >= Math.min(minimum, replicas.length)
+  })
+  return exposed.map(({ name }) => name)
 }
