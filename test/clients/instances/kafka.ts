@@ -1,7 +1,15 @@
 // KafkaJS, unchanged, at the address that the API shows for an instance.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Kafka, type KafkaConfig, logLevel, type Message, Partitioners, type Producer } from 'kafkajs'
+import {
+  Kafka,
+  type KafkaConfig,
+  type KafkaJSProtocolError,
+  logLevel,
+  type Message,
+  Partitioners,
+  type Producer,
+} from 'kafkajs'
 import { eventually } from '../../harness/until.ts'
 import type { Json } from './service.ts'
 
@@ -46,7 +54,7 @@ async function offsetsOf(kafka: Kafka, topic: string, attemptsLeft = 20) {
   try {
     return await connected(kafka.admin(), (admin) => admin.fetchTopicOffsets(topic))
   } catch (error) {
-    if (attemptsLeft === 1 || !LEADER_MOVED.includes(error.type)) throw error
+    if (attemptsLeft === 1 || !LEADER_MOVED.includes((error as KafkaJSProtocolError).type)) throw error
     await sleep(500)
     return await offsetsOf(kafka, topic, attemptsLeft - 1)
   }
