@@ -4,6 +4,7 @@ import t from 'tap'
 import { BROKER } from '../../../../broker/api/local-client/local-client.ts'
 import { replicationDefaults } from '../../../../broker/config/local-cluster.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
+import { setGroupOffsets } from '../../../../client/admin/group-offsets.ts'
 import { startReassignments } from '../../../../client/admin/reassignments.ts'
 import { createTopic } from '../../../../client/admin/topics.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -131,4 +132,17 @@ t.test("an instance's topics get what was ordered, although its first broker has
   for (const name of ['ordered', '__transaction_state']) {
     await cluster.reaches(() => cluster.configs(name, [MIN_ISR]), { [MIN_ISR]: '2' })
   }
+})
+
+t.test('on etcd, the offsets topic needs two replicas in sync only once it has three', async (t) => {
+  const properties = { 'offsets.topic.replication.factor': 2, 'offsets.topic.num.partitions': 1, [MIN_ISR]: 1 }
+  const cluster = await Balanced.with(2, properties, { etcdMembers: 1 })
+  await cluster.create('t', [[1, 2]])
+  const offsets = [{ topic: 't', partition: 0, offset: 1n }]
+  await cluster.runUntilSettled(setGroupOffsets(cluster.client, { id: 'g', type: 'consumer' }, offsets))
+  const minimum = async () => (await cluster.configs(GROUP_TOPIC))[MIN_ISR] ?? '1'
+  t.equal(await minimum(), '1')
+  await cluster.startAll([3])
+  await cluster.reassign(GROUP_TOPIC, [[1, 2, 3]])
+  await t.resolves(cluster.reaches(minimum, '2'))
 })
