@@ -78,7 +78,7 @@ export class Balancer {
     this.#refresh(this.#repairs, image, `${targets} ${gone} ${failed}`, function* () {
       const repairs = yield* planRepairs(state, targets, { nodes: gone, directories: failed }, space)
       if (repairs === null || repairs.moves.length > 0) return repairs
-      return { ...repairs, moves: yield* planCores(image, targets) }
+      return { ...repairs, moves: yield* planCores(state, targets) }
     })
     this.#announce(
       'warn',
@@ -93,7 +93,7 @@ export class Balancer {
       this.#balancing.clear()
       return this.#startFrom(this.#repairs, state)
     }
-    this.#refresh(this.#balancing, image, String(targets), () => planBalance(image, targets, space))
+    this.#refresh(this.#balancing, image, String(targets), () => planBalance(state, targets, space))
     return this.#startFrom(this.#balancing, state)
   }
 

@@ -7,6 +7,7 @@ import type { Steps } from '../../../client/planner/steps.ts'
 import { hasFurtherCores, mayHold, nodeOf, secondOnNode } from '../../../protocol/broker-ids.ts'
 import { isLeaving } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import type { ClusterState } from '../partition-change.ts'
 import { isMovable, isVacated, layoutOf, type PlannedMove } from './plans.ts'
 
 /** A core that holds less than this share of its node's mean counts as new. Smaller differences move nothing. */
@@ -19,15 +20,16 @@ interface Replica {
 }
 
 /** Separates replicas that share a node and empties leaving cores, or else fills new cores. */
-export function* planCores(image: MetadataImage, targets: readonly number[]): Steps<PlannedMove[]> {
+export function* planCores(state: ClusterState, targets: readonly number[]): Steps<PlannedMove[]> {
+  const { image } = state
   if (!hasFurtherCores(image.brokers)) return []
-  const draft = new Draft(yield* layoutOf(image, targets))
+  const draft = new Draft(yield* layoutOf(state, targets))
   for (const slot of draft.slots) {
     yield
-    if (isMovable(image, slot, 'cores')) replaceMisplaced(image, draft, slot)
+    if (isMovable(state, slot, 'cores')) replaceMisplaced(image, draft, slot)
   }
   if (draft.moves().length === 0) {
-    for (const cores of Map.groupBy(targets, nodeOf).values()) if (cores.length > 1) yield* fill(image, draft, cores)
+    for (const cores of Map.groupBy(targets, nodeOf).values()) if (cores.length > 1) yield* fill(state, draft, cores)
   }
   return draft.moves().map((move) => ({ reason: 'cores', ...move }))
 }
@@ -42,7 +44,7 @@ function replaceMisplaced(image: MetadataImage, draft: Draft, slot: Slot): void 
   }
 }
 
-function* fill(image: MetadataImage, { slots }: Draft, cores: readonly number[]): Steps {
+function* fill(state: ClusterState, { slots }: Draft, cores: readonly number[]): Steps {
   const spread = new Spread<Replica>(cores)
   for (const slot of slots) {
     const id = slot.to.find((one) => cores.includes(one))
@@ -53,7 +55,7 @@ function* fill(image: MetadataImage, { slots }: Draft, cores: readonly number[])
   if (Math.min(...counts) >= NEW_CORE_SHARE * mean) return
   yield* spread.level(({ slot }, from, to) => {
     if (slot.to.includes(to) || !mayHold(to, slot.topic)) return false
-    if (isVacated(image, slot.topic, to) || !isMovable(image, slot, 'balance')) return false
+    if (isVacated(state.image, slot.topic, to) || !isMovable(state, slot, 'balance')) return false
     slot.to[slot.to.indexOf(from)] = to
     return true
   })

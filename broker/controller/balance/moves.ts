@@ -156,7 +156,7 @@ export function startMoves(
       continue
     }
     planned.delete(move)
-    const isDue = (one: PlannedMove) => !started.has(`${one.topic}-${one.partition}`) && isCurrent(image, one)
+    const isDue = (one: PlannedMove) => !started.has(`${one.topic}-${one.partition}`) && isCurrent(state, one)
     if (!isDue(move) || (move.reason === 'balance' && !together.every(isDue))) continue
     // A move between the cores of a node frees as much space as it takes.
     const receivers = move.reason === 'cores' ? [] : addedReplicas(move)
@@ -183,11 +183,12 @@ function withInlet({ configs, topics }: MetadataImage, move: PlannedMove): Plann
   return sameMembers(from, move.from) && !keepsItsFactor ? [move, { ...move, topic, from }] : [move]
 }
 
-function isCurrent(image: MetadataImage, move: PlannedMove): boolean {
+function isCurrent(state: ClusterState, move: PlannedMove): boolean {
+  const { image } = state
   const partition = image.topics.partition(move.topic, move.partition)
   if (partition === undefined || !sameList(finalReplicas(partition), move.from)) return false
   const undoesUser = move.reason === 'balance' && addedReplicas(move).some((id) => isVacated(image, move.topic, id))
-  return !undoesUser && isMovable(image, move, move.reason)
+  return !undoesUser && isMovable(state, move, move.reason)
 }
 
 function start(changes: Changes, image: MetadataImage, move: PlannedMove): boolean {

@@ -17,7 +17,7 @@ import {
   stateOnOneNode,
 } from '../../metadata/restore-progress.ts'
 import { canLead } from '../decision.ts'
-import { type ClusterState, NO_LEADER, partitionsOf } from '../partition-change.ts'
+import { type ClusterState, isFsyncEvidence, NO_LEADER, partitionsOf } from '../partition-change.ts'
 import { failedDirectoryOf, finalReplicas, isReassigning, sameMembers } from './assignments.ts'
 import { shortTopics } from './growth.ts'
 import type { SpaceBudget, SpaceSurvey } from './space.ts'
@@ -52,13 +52,14 @@ const TOLERANCE = 0.1
  * progress, and that of a user only if it cannot end. Balancing waits until all replicas are in sync.
  */
 export function isMovable(
-  image: MetadataImage,
+  state: ClusterState,
   { topic, partition: index }: Omit<Move, 'from' | 'to'>,
   reason: MoveReason,
 ) {
+  const { image } = state
   const partition = image.topics.partition(topic, index)
   if (partition === undefined) return false
-  if (partition.leader === NO_LEADER && !(reason === 'rebuild' && awaitsSecondReplica(image, partition))) return false
+  if (reason === 'rebuild' ? !canBeRebuilt(state, topic, partition) : partition.leader === NO_LEADER) return false
   if (fillOf(image.configs, topic, index) !== undefined) return false
   if (restoreProgress(image) !== null) return false
   const isStateCopy = reason === 'growth' && topicNotes(image.configs, topic).refill?.isState
@@ -69,12 +70,14 @@ export function isMovable(
 }
 
 /**
- * Whether one of two replicas runs and has every committed record, but has crashed and is no quorum. The replica that a
- * rebuild adds completes the quorum, and so gives the partition a leader.
+ * Whether a rebuild will have a leader to copy from. One of two replicas that has crashed is no quorum, even if it has
+ * fsynced every committed record. The replica that a rebuild adds completes the quorum, so that the other is elected.
  */
-function awaitsSecondReplica({ brokers }: MetadataImage, partition: PartitionImage): boolean {
-  const { replicas, lastKnownElr } = partition
-  return countNodes(replicas) === 2 && lastKnownElr.some((id) => canLead(brokers.get(id), partition))
+function canBeRebuilt({ image, config }: ClusterState, topic: string, partition: PartitionImage): boolean {
+  const { leader, replicas, lastKnownElr } = partition
+  if (leader !== NO_LEADER) return true
+  const hasSurvivor = countNodes(replicas) === 2 && lastKnownElr.some((id) => canLead(image.brokers.get(id), partition))
+  return hasSurvivor && isFsyncEvidence(image, partition, config.logConfigFor(topic))
 }
 
 /** Whether the reassignment waits for a new replica that is down, or only for enough of the others to be in sync. */
@@ -95,7 +98,7 @@ export function* planRepairs(
   gone: Gone,
   space: SpaceSurvey,
 ): Planning {
-  const rebuild = yield* planRebuild(state.image, targets, gone, space)
+  const rebuild = yield* planRebuild(state, targets, gone, space)
   if (rebuild === null || rebuild.moves.length > 0) return rebuild
   const growth = yield* planGrowth(state, targets, space, shortTopics(state, targets))
   return growth && { ...growth, unplacedCount: rebuild.unplacedCount + growth.unplacedCount }
@@ -136,19 +139,20 @@ class Repairs extends Draft {
 }
 
 /** Replaces the replicas that are gone where a target is free. Partitions with the fewest copies come first. */
-function* planRebuild(image: MetadataImage, targets: readonly number[], gone: Gone, space: SpaceSurvey): Planning {
+function* planRebuild(state: ClusterState, targets: readonly number[], gone: Gone, space: SpaceSurvey): Planning {
+  const { image } = state
   if (gone.nodes.length === 0 && gone.directories.length === 0) return NO_PLAN
   const isGone = (partition: PartitionImage, id: number) =>
     gone.nodes.includes(id) || gone.directories.includes(failedDirectoryOf(image, partition, id) ?? '')
   const goneOf = ({ topic, partition }: Omit<Move, 'from' | 'to'>, ids: readonly number[]) =>
     ids.filter((id) => isGone(image.topics.partition(topic, partition)!, id))
   // An inlet may lie in another log directory than its topic, and then fails without it.
-  const layout = yield* layoutOf(image, targets, (inlet, parent) =>
+  const layout = yield* layoutOf(state, targets, (inlet, parent) =>
     parent.replicas.some((id) => isGone(inlet, id) && !isGone(parent, id)),
   )
   const isDue = (one: Omit<Move, 'from' | 'to'>, ids: readonly number[]) =>
     goneOf(one, ids).some((id) => targets.some((target) => canJoin(ids, target, id))) &&
-    isMovable(image, one, 'rebuild')
+    isMovable(state, one, 'rebuild')
   if (!layout.partitions.some((one) => isDue(one, one.replicas))) return NO_PLAN
   const budget = space.budget(image)
   if (budget === null) return null
@@ -177,8 +181,8 @@ function* planGrowth(
   if (factors.size === 0) return NO_PLAN
   const budget = space.budget(state.image)
   if (budget === null) return null
-  const draft = new Repairs(yield* layoutOf(state.image, targets), budget)
-  for (const slot of draft.slots.filter((one) => factors.has(one.topic) && isMovable(state.image, one, 'growth'))) {
+  const draft = new Repairs(yield* layoutOf(state, targets), budget)
+  for (const slot of draft.slots.filter((one) => factors.has(one.topic) && isMovable(state, one, 'growth'))) {
     yield
     // See restored-replicas.ts for why the second replica comes alone.
     const isSecond = slot.from.length === 1 && topicNotes(state.image.configs, slot.topic).refill !== undefined
@@ -191,11 +195,12 @@ function* planGrowth(
 }
 
 /** Returns inlets to their topics, or else evens out replicas and preferred leaders if they are out of tolerance. */
-export function* planBalance(image: MetadataImage, targets: readonly number[], space: SpaceSurvey): Planning {
+export function* planBalance(state: ClusterState, targets: readonly number[], space: SpaceSurvey): Planning {
+  const { image } = state
   if (automaticMoves(image.configs).size > 0) return NO_PLAN
-  const layout = yield* layoutOf(image, targets)
+  const layout = yield* layoutOf(state, targets)
   const mayGive = (one: Omit<Move, 'from' | 'to'>, id: number) =>
-    !isVacated(image, one.topic, id) && isMovable(image, one, 'balance')
+    !isVacated(image, one.topic, id) && isMovable(state, one, 'balance')
   const reunions = layout.partitions.flatMap(({ topic, partition, replicas }) => {
     const parent = parentOf(image, topic, partition)
     if (parent === undefined || isReassigning(parent) || parent.replicas.length !== replicas.length) return []
@@ -216,7 +221,7 @@ export function* planBalance(image: MetadataImage, targets: readonly number[], s
   // Moving a topic's replicas upsets its leaders, so the user's choice of them cannot be kept.
   const moved = new Set(draft.moves().map(({ topic }) => topic))
   yield* draft.levelLeaders((slot, id) =>
-    moved.has(slot.topic) ? isMovable(image, slot, 'balance') : mayGive(slot, id),
+    moved.has(slot.topic) ? isMovable(state, slot, 'balance') : mayGive(slot, id),
   )
   return planOf(draft.moves())
 }
@@ -241,17 +246,18 @@ function parentOf({ configs, topics }: MetadataImage, topic: string, index: numb
 
 /** The assignment as it will be when the reassignments in progress are complete. */
 export function* layoutOf(
-  image: MetadataImage,
+  state: ClusterState,
   targets: readonly number[],
   movesAlone: (inlet: PartitionImage, parent: PartitionImage) => boolean = () => false,
 ): Steps<Layout> {
+  const { image } = state
   const brokers = Array.from(image.brokers.values(), ({ id, rack }) => ({ id, rack, isTarget: targets.includes(id) }))
   const partitions: PlanPartition[] = []
   for (const { topic, index, partition } of partitionsOf(image)) {
     yield
     const replicas = finalReplicas(partition)
     const parent = parentOf(image, topic.name, index)
-    const canFollow = parent !== undefined && parent.leader !== NO_LEADER && !isReassigning(parent)
+    const canFollow = parent !== undefined && canBeRebuilt(state, topic.name, parent) && !isReassigning(parent)
     if (canFollow && sameMembers(parent.replicas, replicas) && !movesAlone(partition, parent)) continue
     partitions.push({ topic: topic.name, partition: index, replicas, isr: partition.isr })
   }

@@ -101,6 +101,29 @@ for (const survivorId of [2, 3]) {
   })
 }
 
+t.test('a pair that does not fsync is not rebuilt without a leader, because no quorum would give it one', async (t) => {
+  const cluster = await Balanced.with(3, { ...ENABLED, 'milena.replica.recovery.wait.ms': -1 })
+  await cluster.create('t', [[2, 3]], { 'min.insync.replicas': '2', 'milena.flush.on.acks.all': 'false' })
+  cluster.cutPower()
+  await cluster.startAll([1, 3])
+  await cluster.simulation.run(30 * DELAY_MS)
+  t.strictSame([cluster.startedCount, await cluster.replicas('t')], [0, [[2, 3]]])
+})
+
+t.test('the inlets of pairs without a leader are rebuilt on the nodes of their topic', async (t) => {
+  const cluster = await Balanced.with(5, { [RATE]: 1024, 'milena.replica.recovery.wait.ms': -1 })
+  await cluster.create('t', Array(8).fill([2, 3]), { 'min.insync.replicas': '2', 'milena.delay.enable': 'true' })
+  for (let partition = 0; partition < 8; partition++) await cluster.fill('t', partition)
+  cluster.cutPower()
+  await cluster.startAll([1, 3, 4, 5])
+  await cluster.simulation.run(15_000)
+  await cluster.configure('', { 'milena.auto.balance.enable': 'true' })
+  await cluster.reaches(async () => (await cluster.replicas('t')).every((ids) => ids.length === 3), true)
+  const targetsOf = async (topic: string) =>
+    (await cluster.replicas(topic)).map((ids) => ids.filter((id) => id !== 2).sort())
+  t.strictSame(await targetsOf('t.delayed'), await targetsOf('t'))
+})
+
 t.test('a pair whose surviving replica has fallen behind is not rebuilt', async (t) => {
   const cluster = await Balanced.with(3)
   await cluster.create('t', [[2, 3]], { 'min.insync.replicas': '1' })
