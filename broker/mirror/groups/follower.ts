@@ -14,7 +14,7 @@ import { type CopiedGroup, CopyOffsets, type CopyResult } from '../calls.ts'
 import type { MirrorContext } from '../context.ts'
 import { groupObstacles } from '../control/obstacles.ts'
 import { type RangeOf, type ReportOf, readReports, readSourceRanges } from '../control/survey.ts'
-import { type LinkedTopic, linkedTopics } from '../links.ts'
+import { isUnpromoted, type LinkedTopic, linkedTopics } from '../links.ts'
 import { findingAbout } from '../problems.ts'
 import { isRecreated, type Source } from '../source.ts'
 import { copiedGroups, noteGroups } from './copied.ts'
@@ -62,6 +62,8 @@ export class GroupFollower {
   readonly #leftBehind = new Map<string, string[]>()
   #held: Reading | null = null
   #findings: readonly MirrorFinding[] = []
+  /** Why the latest round has not copied some offsets. */
+  #failures: readonly string[] = []
   #idsInFindings: readonly string[] = []
   #idsInLastCopy: readonly string[] = []
 
@@ -72,7 +74,16 @@ export class GroupFollower {
 
   get findings(): MirrorFinding[] {
     const message = 'these still had members at the source during the promotion, whose later commits are not copied'
-    return [...this.#findings, ...findingAbout('warning', 'groups', message, [...this.#leftBehind.values()].flat())]
+    const leftBehind = findingAbout('warning', 'groups', message, [...this.#leftBehind.values()].flat())
+    return [...this.#findings, ...this.#failureFindings(), ...leftBehind]
+  }
+
+  /** No round follows the promotion of the last topic, so a warning would then never end. */
+  #failureFindings(): MirrorFinding[] {
+    if (this.#failures.length === 0) return []
+    return linkedTopics(this.#context.metadata.image, this.#source.definition).some(isUnpromoted)
+      ? findingAbout('warning', 'groups', 'some offsets are not copied at present', this.#failures)
+      : findingAbout('note', 'groups', 'the last copy of some offsets has failed', this.#failures)
   }
 
   /** The groups that the findings, or the error of a last copy, may name. */
@@ -167,9 +178,11 @@ export class GroupFollower {
 
   async #report(read: SourceGroups, written: readonly Written[], lateTopics: readonly string[] = []): Promise<void> {
     this.#idsInFindings = read.mentionedIds
+    const failed = written.filter((one) => one.errorCode !== ErrorCode.NONE && !isFenced(one))
+    this.#failures = [...read.gaps, ...failed.map(failureOf)]
     this.#findings = [
       ...unreadGroups(read, this.#source.definition.settings),
-      ...findingsOf(read, written),
+      ...findingsOf(written),
       ...findingAbout(
         'note',
         'groups',
@@ -275,7 +288,7 @@ const failureOf = ({ id, errorCode }: Written): string =>
     ? `group ${id} has members here that read other topics (stop them for a moment)`
     : `group ${id} cannot be written here (${errorName(errorCode)})`
 
-function findingsOf({ gaps }: SourceGroups, written: readonly Written[]): MirrorFinding[] {
+function findingsOf(written: readonly Written[]): MirrorFinding[] {
   const warn = (message: string, applies: (group: Written) => boolean) =>
     findingAbout(
       'warning',
@@ -283,9 +296,7 @@ function findingsOf({ gaps }: SourceGroups, written: readonly Written[]): Mirror
       message,
       written.filter(applies).map(({ id }) => id),
     )
-  const failures = written.filter((one) => one.errorCode !== ErrorCode.NONE && !isFenced(one)).map(failureOf)
   return [
-    ...findingAbout('warning', 'groups', 'some offsets are not copied at present', [...gaps, ...failures]),
     ...warn(
       'these are in use in both clusters, so they process records twice',
       (one) => one.hasMoved && one.hasMembers,

@@ -63,6 +63,17 @@ t.test('active groups: a group with members here is not written, and one on both
   t.same(await offsetsOf(target), { 'bills-0': 4 })
 })
 
+t.test('a failed copy of offsets is a warning until a forced promotion, and then a note', async (t) => {
+  const { world, source, target, settle } = await withOrders()
+  await join(target, 'orders')
+  await commit(source, 'bills', 4)
+  await settle()
+  const levelsOf = ({ findings }) =>
+    findings.flatMap(({ level, message }) => (/members here/.test(message) ? level : []))
+  t.same(levelsOf(await world.operate('describe')), ['warning'])
+  t.same(levelsOf(await world.promote({ isForced: true })), ['note'])
+})
+
 t.test('active groups: a share group follows the source until a member joins here', async (t) => {
   const properties = { 'share.coordinator.state.topic.num.partitions': '1' }
   const { source, target, settle } = await withOrders({ properties, sourceProperties: properties })
