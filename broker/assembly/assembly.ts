@@ -104,6 +104,7 @@ export async function assemble(
       return null
     })
     if (facts !== null) return facts
+    if (turns.fatalError !== null) throw turns.fatalError
     await shutDown(machine, shutdownHooks)
   }
 }

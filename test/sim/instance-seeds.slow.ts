@@ -10,3 +10,7 @@ await t.test('a broker whose directory has failed leaves no file open', async (t
 await t.test('a first broker whose disk fails writes does not hold up the takeover', async (t) => {
   t.equal((await runInstanceRestore(321)).failingWrites, 1)
 })
+
+await t.test('a second broker whose disk fails writes during its start ends, and is replaced', async (t) => {
+  t.equal((await runInstanceRestore(271345060)).failingWrites, 1)
+})
