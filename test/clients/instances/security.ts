@@ -15,7 +15,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { INSTANCE_ERROR } from '../../../service/api/dms/instances/errors.ts'
 import { SERVICE_USER } from '../../../service/instances/definition.ts'
 import { Authority } from '../../harness/certificates.ts'
-import { eventually } from '../../harness/until.ts'
+import { eventually, retried } from '../../harness/until.ts'
 import { milenaCommand } from '../built.ts'
 import type { Report } from '../harness.ts'
 import { consume, createTopic, kafkaOf, PASSWORD, produce } from './kafka.ts'
@@ -62,10 +62,14 @@ export async function security(report: Report): Promise<void> {
   })
 
   await report.check('no disk shows a record, a password or a private key', async () => {
-    const files = readdirSync(service.directory, { recursive: true, withFileTypes: true }).filter((one) => one.isFile())
+    // A running broker can rename a file after its directory was listed.
+    const files = await retried(async () =>
+      readdirSync(service.directory, { recursive: true, withFileTypes: true })
+        .filter((one) => one.isFile())
+        .map(({ parentPath, name }) => ({ parentPath, name, bytes: readFileSync(join(parentPath, name)) })),
+    )
     assert.ok(files.some(({ parentPath, name }) => parentPath.endsWith('orders-0') && name.endsWith('.log')))
-    for (const { parentPath, name } of files) {
-      const bytes = readFileSync(join(parentPath, name))
+    for (const { parentPath, name, bytes } of files) {
       for (const text of [SECRET_TEXT, PASSWORD, 'PRIVATE KEY', 'clear:']) {
         assert.ok(!bytes.includes(text), `${parentPath}/${name} holds ${text}`)
       }
