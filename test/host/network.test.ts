@@ -340,10 +340,13 @@ for (const subject of [...plain, secured]) {
 
     t.test('a part that cannot be read ends its connection, and what is behind it is dropped', async (t) => {
       const { client, server, listener } = await complete(pair(network))
+      // A connection that fails drops all unsent bytes, so the one that is to arrive is awaited.
+      client.send('a')
+      await complete(server.until((peer) => peer.receivedSize === 1))
       const [faulty, other] = [new Part(Buffer.alloc(100), 50, timers), new Part(Buffer.alloc(100), 50, timers)]
-      client.connection.write([Buffer.from('a'), faulty, other])
+      client.connection.write([faulty, Buffer.from('b'), other])
       faulty.isFaulty = true
-      await complete(client.until((peer) => peer.closes > 0))
+      await complete(Promise.all([client, server].map((peer) => peer.until(({ closes }) => closes > 0))))
       t.equal(client.error, 'EIO')
       t.equal(server.receivedSize, 1)
       t.equal(faulty.drops, 1)
