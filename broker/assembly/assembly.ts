@@ -22,7 +22,7 @@ import { hasClusterId } from '../replication/log-dirs/open-log-dirs.ts'
 import { NO_AUDIT } from '../security/audit/audit.ts'
 import { type BoundPorts, createControlServices, takePorts } from './control.ts'
 import { planCores, prepareCores } from './cores/on-demand.ts'
-import { watchInstanceDisk } from './instance-disk.ts'
+import { watchDisks } from './disk-loss.ts'
 import { holdWhileAlone } from './lone-start.ts'
 import { checkRegistrySettings, createRegistry, openRegistry } from './registry.ts'
 import {
@@ -97,15 +97,20 @@ export async function assemble(
   signal?: AbortSignal,
 ): Promise<BrokerFacts> {
   const turns = new RestoreTurns()
+  const diskLoss = new AbortController()
+  const ending = {
+    signal: AbortSignal.any(signal === undefined ? [diskLoss.signal] : [signal, diskLoss.signal]),
+    endStart: (error: Error) => diskLoss.abort(error),
+  }
   for (;;) {
     turns.isDisplaced = false
-    const facts = await startParts(machine, properties, shutdownHooks, signal, turns).catch((error: unknown) => {
+    const facts = await startParts(machine, properties, shutdownHooks, ending, turns).catch((error: unknown) => {
       if (!turns.isDisplaced || signal?.aborted) throw error
       return null
     })
     if (facts !== null) return facts
-    if (turns.fatalError !== null) throw turns.fatalError
     await shutDown(machine, shutdownHooks)
+    diskLoss.signal.throwIfAborted()
   }
 }
 
@@ -114,7 +119,7 @@ async function startParts(
   machine: Host,
   properties: Properties,
   shutdownHooks: ShutdownHook[],
-  signal: AbortSignal | undefined,
+  { signal, endStart }: { signal: AbortSignal; endStart: (error: Error) => void },
   turns: RestoreTurns,
 ): Promise<BrokerFacts | null> {
   const { layout, node, applyResources } = await readSettings(machine, properties, shutdownHooks, { signal })
@@ -133,7 +138,7 @@ async function startParts(
   const controlServices = createControlServices(node, storage, ports, control, audit ?? NO_AUDIT)
   const replication = createReplicas(node, storage, control, events)
   await control.loadMetadata()
-  const failures = [control.failure, turns.watch(node, storage, control), watchInstanceDisk(node, storage, control)]
+  const failures = [control.failure, turns.watch(node, storage, control), watchDisks(node, storage, control, endStart)]
   const failure = Promise.race(failures)
   await node.tls?.watch()
   await node.sasl?.applyDynamicSettings()

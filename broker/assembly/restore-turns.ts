@@ -31,11 +31,6 @@ export class RestoreTurns {
   restored: Restored | null = null
   /** The present start cannot go on, and whatever error it ends with is a consequence of that. */
   isDisplaced = false
-  /**
-   * The disk of an instance's broker has failed, so the process ends instead of starting again. The instance's node
-   * tests the disk, and has the broker replaced, only while no process runs.
-   */
-  fatalError: Error | null = null
   /** Since when, on the monotonic clock, the restorer's process with this broker epoch has been found absent. */
   #absence: { readonly epoch: bigint; readonly sinceMs: number } | null = null
 
@@ -44,27 +39,20 @@ export class RestoreTurns {
    * read of the old one. A node that was cut off meanwhile finds itself unregistered. A node with a failed disk stops
    * too, because only a start can take the restore over. Resolves to the reason.
    */
-  watch(
-    { nodeId, config }: NodeSetup,
-    { directories }: LogStorage,
-    { metadata, lifecycle }: ControlPlane,
-  ): Promise<Error> {
+  watch({ nodeId }: NodeSetup, { directories }: LogStorage, { metadata, lifecycle }: ControlPlane): Promise<Error> {
     const failure = Promise.withResolvers<Error>()
     const isRegistered = ({ brokers }: MetadataImage) => brokers.get(nodeId)?.epoch === lifecycle.brokerEpoch
-    const hasFailedDisk = () => directories.some(({ isOffline }) => isOffline)
     const isDisplacedBy = (next: MetadataImage): boolean => {
       const isServed = stateOnOneNode(metadata.image) !== null
       if (!isServed && restoreProgress(metadata.image) === null) return false
       if (isServed && restoreProgress(next) !== null) return true
-      return (isRegistered(metadata.image) && !isRegistered(next)) || hasFailedDisk()
+      return (isRegistered(metadata.image) && !isRegistered(next)) || directories.some(({ isOffline }) => isOffline)
     }
     const { veto } = metadata
     metadata.veto = (next) => {
       if (!isDisplacedBy(next)) return veto(next)
       this.isDisplaced = true
-      const error = new RestoreError(`${DISPLACED}; start this node again`)
-      if (hasFailedDisk() && config.get('milena.operator.listener') !== null) this.fatalError = error
-      failure.resolve(error)
+      failure.resolve(new RestoreError(`${DISPLACED}; start this node again`))
       return DISPLACED
     }
     return failure.promise

@@ -190,6 +190,20 @@ for (const [at, [moment, reach]] of Object.entries(MOMENTS).entries()) {
   }
 }
 
+for (const [moment, reach] of Object.entries(MOMENTS).slice(0, 3)) {
+  t.test(`the start of the first node ends if its disk fails ${moment}, and the others restore`, async (t) => {
+    const cluster = beginRestore(3)
+    await reach(cluster, 3)
+    cluster.expectErrors(1, /./)
+    cluster.node(1).disk.fault = (operation) => (operation === 'write' ? 'failed' : null)
+    await cluster.runUntil(() => cluster.stateOf(1) === 'down', 120_000)
+    for (const id of [2, 3]) cluster.beginStart(id, restoring(3))
+    await cluster.runUntil(() => [2, 3].every((id) => cluster.stateOf(id) === 'running'), 120_000)
+    await untilRestored(cluster)
+    for (const index of INDEXES) t.strictSame(await valuesOf(cluster, index), VALUES)
+  })
+}
+
 t.test(
   'the first node acknowledges no write to an internal topic alone, nor to one with a single replica',
   async (t) => {

@@ -1,0 +1,29 @@
+// Ends a broker whose last log directory has failed, where nothing else would. Such a directory stays offline until the
+// next process. A start would wait for it for ever, and a dedicated instance has no operator who restarts the broker.
+
+import type { ControlPlane } from '../controller/backends/control-plane.ts'
+import type { NodeSetup } from './setup.ts'
+import type { LogStorage } from './storage.ts'
+
+/**
+ * To be called once the replicas exist. Resolves if the broker has to stop even after its start. An instance's node
+ * then tests the disk. The only broker of an instance goes on, because it can still serve reads.
+ */
+export function watchDisks(
+  { config }: NodeSetup,
+  { directories }: LogStorage,
+  { metadata }: ControlPlane,
+  endStart: (error: Error) => void,
+): Promise<Error> {
+  const failure = Promise.withResolvers<Error>()
+  for (const directory of directories) {
+    const { onOffline } = directory
+    directory.onOffline = (_, error) => {
+      onOffline?.(directory, error)
+      if (directories.some(({ isOffline }) => !isOffline)) return
+      endStart(error)
+      if (config.get('milena.operator.listener') !== null && metadata.image.brokers.size > 1) failure.resolve(error)
+    }
+  }
+  return failure.promise
+}
