@@ -98,13 +98,10 @@ export async function assemble(
 ): Promise<BrokerFacts> {
   const turns = new RestoreTurns()
   const diskLoss = new AbortController()
-  const ending = {
-    signal: AbortSignal.any(signal === undefined ? [diskLoss.signal] : [signal, diskLoss.signal]),
-    endStart: (error: Error) => diskLoss.abort(error),
-  }
   for (;;) {
     turns.isDisplaced = false
-    const facts = await startParts(machine, properties, shutdownHooks, ending, turns).catch((error: unknown) => {
+    const start = startParts(machine, properties, shutdownHooks, signal, turns, diskLoss)
+    const facts = await start.catch((error: unknown) => {
       if (!turns.isDisplaced || signal?.aborted) throw error
       return null
     })
@@ -119,10 +116,13 @@ async function startParts(
   machine: Host,
   properties: Properties,
   shutdownHooks: ShutdownHook[],
-  { signal, endStart }: { signal: AbortSignal; endStart: (error: Error) => void },
+  signal: AbortSignal | undefined,
   turns: RestoreTurns,
+  diskLoss: AbortController,
 ): Promise<BrokerFacts | null> {
-  const { layout, node, applyResources } = await readSettings(machine, properties, shutdownHooks, { signal })
+  // The loss of the disks ends only the waits that have no time limit, because the node can otherwise serve reads.
+  const waits = { signal: signal === undefined ? diskLoss.signal : AbortSignal.any([signal, diskLoss.signal]) }
+  const { layout, node, applyResources } = await readSettings(machine, properties, shutdownHooks, waits)
   const { http, httpListeners } = await openHttp(node)
   await checkHosts(machine.network, node.listeners)
   refuseUnmounted(machine.disk, node.config)
@@ -138,7 +138,7 @@ async function startParts(
   const controlServices = createControlServices(node, storage, ports, control, audit ?? NO_AUDIT)
   const replication = createReplicas(node, storage, control, events)
   await control.loadMetadata()
-  const failures = [control.failure, turns.watch(node, storage, control), watchDisks(node, storage, control, endStart)]
+  const failures = [control.failure, turns.watch(node, storage, control), watchDisks(node, storage, control, diskLoss)]
   const failure = Promise.race(failures)
   await node.tls?.watch()
   await node.sasl?.applyDynamicSettings()

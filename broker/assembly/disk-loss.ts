@@ -6,14 +6,14 @@ import type { NodeSetup } from './setup.ts'
 import type { LogStorage } from './storage.ts'
 
 /**
- * To be called once the replicas exist. Resolves if the broker has to stop even after its start. An instance's node
- * then tests the disk. The only broker of an instance goes on, because it can still serve reads.
+ * To be called once the replicas exist. Aborts `diskLoss` with the disk's error, and resolves if the broker has to stop
+ * even after its start. An instance's node then tests the disk. Its only broker goes on, because it can serve reads.
  */
 export function watchDisks(
   { config }: NodeSetup,
   { directories }: LogStorage,
   { metadata }: ControlPlane,
-  endStart: (error: Error) => void,
+  diskLoss: AbortController,
 ): Promise<Error> {
   const failure = Promise.withResolvers<Error>()
   for (const directory of directories) {
@@ -21,7 +21,7 @@ export function watchDisks(
     directory.onOffline = (_, error) => {
       onOffline?.(directory, error)
       if (directories.some(({ isOffline }) => !isOffline)) return
-      endStart(error)
+      diskLoss.abort(error)
       if (config.get('milena.operator.listener') !== null && metadata.image.brokers.size > 1) failure.resolve(error)
     }
   }
