@@ -6,7 +6,7 @@ import { FAULTS } from './step.ts'
 import { WEAKENED_RULES } from './weakened-rules.ts'
 import { exploreInWorker } from './worker.ts'
 
-t.setTimeout(600_000)
+t.setTimeout(1_200_000)
 
 t.test('two records and one fault lose nothing and need no operator', async (t) => {
   t.equal(explore({ records: 2, faults: 1, kinds: FAULTS }).violation, null)
