@@ -51,7 +51,11 @@ export async function startOldFormats(stage: CombinedStage): Promise<Workload> {
   await produce(stage)
   // After a crash the replicas compare their logs, so the election may also fall on the one that lacks records.
   const hasCrashed = turns.length === 0 && random.chance(0.7)
-  for (const id of hasCrashed ? shuffled(REPLICAS, random) : [other, holder]) await takeDown(stage, id, 'stop')
+  const [first, last] = hasCrashed ? shuffled(REPLICAS, random) : [other, holder]
+  await takeDown(stage, first, 'stop')
+  // The other replica stays eligible until the holder has committed alone, which Kafka's files may say that it has.
+  if (!hasCrashed) await produce(stage)
+  await takeDown(stage, last, 'stop')
   const { logs, sharedCount, committed } = writeLogs(stage, holder, hasCrashed)
   const acknowledged = new Map<number, string>()
   const write = async (count: number) => {
