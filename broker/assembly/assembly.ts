@@ -120,7 +120,7 @@ async function startParts(
   turns: RestoreTurns,
   diskLoss: AbortController,
 ): Promise<BrokerFacts | null> {
-  // The loss of the disks ends only the waits that have no time limit, because the node can otherwise serve reads.
+  // `diskLoss` aborts only the waits of `node.startup`. A node that gets past them without a disk still serves reads.
   const waits = { signal: signal === undefined ? diskLoss.signal : AbortSignal.any([signal, diskLoss.signal]) }
   const { layout, node, applyResources } = await readSettings(machine, properties, shutdownHooks, waits)
   const { http, httpListeners } = await openHttp(node)

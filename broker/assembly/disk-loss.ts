@@ -1,13 +1,13 @@
-// Ends a broker whose last log directory has failed, where nothing else would. Such a directory stays offline until the
-// next process. A start would wait for it for ever, and a dedicated instance has no operator who restarts the broker.
+// Stops a broker whose last log directory has failed, if it is still starting or belongs to a dedicated instance. The
+// directory stays offline until a restart, so the start could wait for ever, and an instance has no operator.
 
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import type { NodeSetup } from './setup.ts'
 import type { LogStorage } from './storage.ts'
 
 /**
- * To be called once the replicas exist. Aborts `diskLoss` with the disk's error, and resolves if the broker has to stop
- * even after its start. An instance's node then tests the disk. Its only broker goes on, because it can serve reads.
+ * To be called once the replicas exist. Aborts `diskLoss` with the disk's error, which ends a start. Resolves if a
+ * running broker of an instance has to stop. The only broker of an instance keeps running, because it can serve reads.
  */
 export function watchDisks(
   { config }: NodeSetup,
