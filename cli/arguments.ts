@@ -42,11 +42,7 @@ export interface CheckCommand {
 }
 
 export type Command =
-  | ServeCommand
-  | CheckCommand
-  | ClusterCommand
-  | { readonly name: 'help' }
-  | { readonly name: 'version' }
+  ServeCommand | CheckCommand | ClusterCommand | { readonly name: 'help' } | { readonly name: 'version' }
 
 export function parseArguments(words: readonly string[]): Command {
   let parsed: ReturnType<typeof parseWords>

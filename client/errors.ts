@@ -10,14 +10,7 @@ import { UnencodableValue } from '../protocol/errors.ts'
  * `timeout`, `closed`: no response arrived, and the request may have taken effect.
  */
 export type ClientErrorKind =
-  | 'response'
-  | 'invalid'
-  | 'unreachable'
-  | 'tls'
-  | 'authentication'
-  | 'unsupported'
-  | 'timeout'
-  | 'closed'
+  'response' | 'invalid' | 'unreachable' | 'tls' | 'authentication' | 'unsupported' | 'timeout' | 'closed'
 
 export interface ClientErrorOptions {
   /** The default is `response`. */

@@ -7,13 +7,7 @@
  * taken effect. `too large`: the response exceeded the caller's allowance.
  */
 export type PeerErrorReason =
-  | 'refused'
-  | 'unreachable'
-  | 'unsupported'
-  | 'overloaded'
-  | 'timeout'
-  | 'closed'
-  | 'too large'
+  'refused' | 'unreachable' | 'unsupported' | 'overloaded' | 'timeout' | 'closed' | 'too large'
 
 export class PeerError extends Error {
   readonly reason: PeerErrorReason

@@ -10,11 +10,7 @@ import { checkPartition, topicLeaders } from './topic-leaders.ts'
  * means its nearest end.
  */
 export type Position =
-  | 'beginning'
-  | 'end'
-  | { readonly offset: bigint }
-  | { readonly timeMs: number }
-  | { readonly last: bigint }
+  'beginning' | 'end' | { readonly offset: bigint } | { readonly timeMs: number } | { readonly last: bigint }
 
 export interface RangeOptions {
   /** The default is all. */

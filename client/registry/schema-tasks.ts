@@ -32,8 +32,7 @@ export interface Results {
 }
 
 export type Outcome =
-  | { readonly result: Results[Task['kind']] }
-  | { readonly reason: SchemaErrorReason; readonly message: string }
+  { readonly result: Results[Task['kind']] } | { readonly reason: SchemaErrorReason; readonly message: string }
 
 /** Characters of source text. A parsed schema takes about twenty times its text. */
 const MAX_CACHED_SIZE = 4 * 1024 * 1024

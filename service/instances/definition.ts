@@ -17,15 +17,7 @@ export const RETENTION_POLICIES = ['produce_reject', 'time_base'] as const
 export const SASL_MECHANISMS = ['PLAIN', 'SCRAM-SHA-512'] as const
 
 export type InstanceState =
-  | 'creating'
-  | 'running'
-  | 'restarting'
-  | 'extending'
-  | 'updating'
-  | 'restoring'
-  | 'failed'
-  | 'deleting'
-  | 'deleted'
+  'creating' | 'running' | 'restarting' | 'extending' | 'updating' | 'restoring' | 'failed' | 'deleting' | 'deleted'
 
 export interface InstanceBroker {
   /** The broker's id within the instance: from 0, and from 100 for those that replace others. */

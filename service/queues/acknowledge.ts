@@ -41,12 +41,7 @@ export type Acknowledgement = {
  * `unsupported`: the leader runs a release that cannot reject, and the message is still locked.
  */
 export type AcknowledgementOutcome =
-  | 'done'
-  | 'not-in-flight'
-  | 'expired'
-  | 'invalid-handle'
-  | 'unavailable'
-  | 'unsupported'
+  'done' | 'not-in-flight' | 'expired' | 'invalid-handle' | 'unavailable' | 'unsupported'
 
 export interface Acknowledged {
   readonly confirmedCount: number

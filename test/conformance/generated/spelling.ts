@@ -5,14 +5,7 @@ import type { Field, Fields, ScalarType } from '../../../protocol/field.ts'
 import type { Message } from '../../../protocol/schema.ts'
 
 export type Value =
-  | boolean
-  | number
-  | bigint
-  | string
-  | null
-  | Uint8Array
-  | readonly Value[]
-  | { [name: string]: Value }
+  boolean | number | bigint | string | null | Uint8Array | readonly Value[] | { [name: string]: Value }
 
 /** Where a length, a count or a presence stands in the bytes. */
 export interface Mark {

@@ -23,7 +23,7 @@ export const deleteGroups: Guard<'DeleteGroups'> = async (access, request, next)
 
 interface Description<Group> {
   readonly describe: (groupIds: string[]) => Promise<{ readonly groups: readonly Group[] }>
-  readonly error: (groupId: string, errorCode: number, errorMessage: string | null) => Group
+  readonly error: (groupId: string, errorCode: number, errorMessage: string | null) => NoInfer<Group>
   /** The topics that a group's description names. The caller must be allowed to describe them all. */
   readonly topicsOf: (group: Group) => readonly string[]
 }
