@@ -4,7 +4,7 @@
 
 import { existsSync } from 'node:fs'
 import { checkProperties, type Properties } from '../broker/config/properties.ts'
-import { namesOfSetting } from '../broker/config/unknown-keys.ts'
+import { isBrokerProperty, namesOfSetting } from '../broker/config/unknown-keys.ts'
 import { isWildcard, parseListeners } from '../broker/network/listeners.ts'
 import { type ServeCommand, UsageError } from './arguments.ts'
 import { readConfigFile } from './config-file.ts'
@@ -62,7 +62,8 @@ export function loadKafkaProperties(path: string, environment: Environment): Pro
 
 /** The properties of a single broker: with the REST API and the schema registry, if nothing at all is configured. */
 export function withDefaultService(command: ServeCommand, { properties, variables }: Configuration): Properties {
-  const isUnconfigured = command.configFile === null && Object.keys(command.properties).length + variables.length === 0
+  const hasVariable = variables.some(({ property }) => isBrokerProperty(property))
+  const isUnconfigured = command.configFile === null && Object.keys(command.properties).length === 0 && !hasVariable
   return isUnconfigured ? { ...properties, ...DEFAULT_SERVICE } : properties
 }
 

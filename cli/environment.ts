@@ -9,6 +9,7 @@
 // properties are read. Source: KafkaDockerWrapper.
 
 import { printable } from '../broker/config/properties.ts'
+import { ZOOKEEPER_CONNECT } from '../broker/config/split-cluster.ts'
 import { intendedProperty, isBrokerProperty } from '../broker/config/unknown-keys.ts'
 import { readVariableValue } from './variable-escapes.ts'
 
@@ -34,7 +35,8 @@ export function readEnvironment(environment: Environment): { variables: Variable
     const written = environment[variable]
     if (written === undefined) continue
     const property = propertyOf(variable)
-    if (isBrokerProperty(property)) {
+    // The broker does not use ZooKeeper, but must know of it to notice settings that describe a cluster.
+    if (isBrokerProperty(property) || property === ZOOKEEPER_CONNECT) {
       const { value, doubt } = readVariableValue(property, written)
       variables.push({ variable, property, value })
       if (doubt !== undefined) warnings.push(`Environment variable ${printable(variable)} ${doubt}`)

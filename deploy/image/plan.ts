@@ -9,7 +9,7 @@ import { addListeners, addWebListeners } from './listeners.ts'
 import { fitMemory } from './memory.ts'
 import { checkOtherVariables, translateLogLevels } from './other-variables.ts'
 import { Settings } from './settings.ts'
-import { checkQuorum, leaveZooKeeper } from './topology.ts'
+import { leaveZooKeeper } from './topology.ts'
 import { placeData } from './volumes.ts'
 import { advertiseHostName, declareTopics } from './wurstmeister.ts'
 
@@ -30,7 +30,6 @@ export function planStart(
   const command = parseArguments(['serve', ...words])
   if (command.name !== 'serve') return null
   const settings = new Settings(words, command, environment, files)
-  checkQuorum(settings)
   advertiseHostName(settings)
   addListeners(settings)
   leaveZooKeeper(settings)

@@ -204,9 +204,8 @@ t.test('the heap is divided among the cores, also those that are leaving', async
   t.throws(() => start({ MILENA_MEMORY_LIMIT: '1g', KAFKA_MILENA_CORES: '16' }), refusal(/too low for 16 cores/))
 })
 
-t.test('a cluster that Milena cannot form is refused with the cure', async (t) => {
+t.test('a cluster with ZooKeeper is refused with the cure', async (t) => {
   const zooKeeper = { KAFKA_ZOOKEEPER_CONNECT: 'zookeeper:2181' }
-  t.throws(() => start({ KAFKA_CONTROLLER_QUORUM_VOTERS: '1@a:1,2@b:1,3@c:1' }), refusal(/3 voters.*etcd.*to 1@a:1 on/))
   t.throws(() => start({ ...zooKeeper, KAFKA_BROKER_ID: '2' }), refusal(/broker\.id=2 suggests several brokers/))
   t.throws(() => start({ ...zooKeeper, KAFKA_DEFAULT_REPLICATION_FACTOR: '3' }), refusal(/suggests several brokers/))
   const { properties, warnings } = start({
