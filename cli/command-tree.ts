@@ -6,13 +6,17 @@ import type { Context } from './context.ts'
 import { CLIENT_OPTIONS } from './option-table.ts'
 import { repeated } from './options.ts'
 import { escapeControlsInLines } from './output/escape.ts'
+import { withSafeSuggestion } from './suggestions.ts'
 
 /** Commander accepts the options of the root anywhere in the command line, so no command may reuse their names. */
 export async function commandTree(noun: string | undefined, context: Context): Promise<Command> {
   const root = new Command('milena')
     .exitOverride()
     .configureHelp({ showGlobalOptions: true })
-    .configureOutput({ outputError: (text, write) => write(escapeControlsInLines(text.replace(/^error:/, 'milena:'))) })
+    .configureOutput({
+      outputError: (text, write) =>
+        write(escapeControlsInLines(withSafeSuggestion(text).replace(/^error:/, 'milena:'))),
+    })
     .helpOption('-h, --help', 'Show this help')
     .showHelpAfterError('Add --help to see the usage.')
   for (const { names, value, summary, isRepeatable } of CLIENT_OPTIONS) {

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { splitList } from '../broker/config/config-row.ts'
 import { printable } from '../broker/config/properties.ts'
-import { intendedProperty, isBrokerProperty } from '../broker/config/unknown-keys.ts'
+import { isBrokerProperty, similarProperty } from '../broker/config/unknown-keys.ts'
 import { DIRECTORY_PROPERTIES, misreadUtf8 } from '../broker/config/value-mistakes.ts'
 import { escapeValue, type PropertyEntry } from '../storage/java-properties.ts'
 import { UsageError } from './arguments.ts'
@@ -50,7 +50,7 @@ function read(path: string): Buffer {
 /** YAML, XML and any other text also parse as properties, all of them unknown. */
 function checkFormat(path: string, entries: readonly PropertyEntry[]): void {
   const odd = entries.find(({ key }) => !/^[\w-]+(\.[\w-]+)+$/.test(key))
-  if (odd === undefined || entries.some(({ key }) => isBrokerProperty(key) || intendedProperty(key) !== undefined))
+  if (odd === undefined || entries.some(({ key }) => isBrokerProperty(key) || similarProperty(key) !== undefined))
     return
   const found = `line ${odd.line} has the key '${printable(odd.key.slice(0, 40))}', and no line sets a broker property`
   throw new UsageError(`${path} is not a server.properties: ${found}; write key=value, as in num.partitions=3`)
@@ -71,5 +71,5 @@ function encodingWarning({ key, value, rawValue }: PropertyEntry): string | null
   const advice = 'write non-ASCII characters as \\uXXXX'
   // The value of any other property may be a secret.
   if (!DIRECTORY_PROPERTIES.includes(key)) return `${misread}; ${advice}`
-  return `${misread}, so the directory is ${value}; for ${meant}, ${advice}: ${escapeValue(meant)}`
+  return `${misread}, so the directory is ${value}; for ${meant}, move any data there, and ${advice}: ${escapeValue(meant)}`
 }

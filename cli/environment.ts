@@ -10,7 +10,7 @@
 
 import { printable } from '../broker/config/properties.ts'
 import { ZOOKEEPER_CONNECT } from '../broker/config/split-cluster.ts'
-import { intendedProperty, isBrokerProperty } from '../broker/config/unknown-keys.ts'
+import { adviceOnName, isBrokerProperty } from '../broker/config/unknown-keys.ts'
 import { readVariableValue } from './variable-escapes.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
@@ -72,6 +72,5 @@ function propertyOf(variable: string): string {
 function adviceFor(property: string): string | null {
   if (/^(kraft\.)?cluster\.id$/.test(property)) return 'did you mean CLUSTER_ID?'
   if (property === 'advertised.host.name') return 'set KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://HOST:PORT instead'
-  const intended = intendedProperty(property)
-  return intended === undefined ? null : `did you mean KAFKA_${intended.toUpperCase().replaceAll('.', '_')}?`
+  return adviceOnName(property, (name) => `KAFKA_${name.toUpperCase().replaceAll('.', '_')}`)
 }

@@ -62,8 +62,9 @@ const isRecord = (value: unknown): boolean =>
 
 function adviceFor(option: string): string {
   if (['port', 'hostname', 'listen'].includes(option)) return SET_LISTENERS
-  const example = intendedProperty(option) ?? 'log.dirs'
-  return `broker properties go under properties, as in { properties: { '${example}': … } }`
+  const intended = intendedProperty(option)
+  const example = intended === undefined ? "'num.partitions': 3" : `'${intended}': …`
+  return `broker properties go under properties, as in { properties: { ${example} } }`
 }
 
 function textOf(name: string, value: PropertyValue): string {

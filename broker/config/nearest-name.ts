@@ -20,7 +20,7 @@ function distance(left: string, right: string): number {
   return last[right.length]!
 }
 
-/** undefined: no name is near enough to be a misspelling of it. */
+/** undefined: no name is near. The result may mean something else, so only `correctedName` is fit for advice. */
 export function nearestName(name: string, names: Iterable<string>): string | undefined {
   // A fifth of the letters, two at least and three at most, is where typing ends and guessing begins: what Kafka had
   // once and has no more is no misspelling of what it has.
@@ -35,4 +35,36 @@ export function nearestName(name: string, names: Iterable<string>): string | und
     }
   }
   return nearest
+}
+
+/** A shorter word is one edit away from words with other meanings: `ms` from `mb`, and `ssl` from `sasl`. */
+const MIN_LETTERS_FOR_ONE_EDIT = 4
+const MIN_LETTERS_FOR_TWO_EDITS = 8
+
+const wordsOf = (name: string): string[] => name.toLowerCase().match(/[a-z0-9]+/g) ?? []
+
+/**
+ * The name that may be suggested in place of `written`. It has the same words apart from typos, because another word
+ * can change the unit or reverse the meaning: `days` and `ms`, `min` and `max`, `undelete` and `delete`.
+ */
+export function correctedName(written: string, names: readonly string[]): string | undefined {
+  const words = wordsOf(written)
+  const hasSameWords = (name: string): boolean => {
+    const meant = wordsOf(name)
+    if (meant.join('') === words.join('')) return true
+    return meant.length === words.length && meant.every((word, index) => isSameWord(words[index]!, word))
+  }
+  return nearestName(written, names.filter(hasSameWords))
+}
+
+function isSameWord(written: string, meant: string): boolean {
+  if (written === meant) return true
+  const [shorter, longer] = written.length < meant.length ? [written, meant] : [meant, written]
+  // A prefix makes another word, as in `kbytes` and `nack`.
+  if (longer.endsWith(shorter) || longer.length > shorter.length + 2) return false
+  if (shorter.length > 2 && longer === `${shorter}s`) return true
+  const edits = distance(written, meant)
+  const isSwap = edits === 1 && [...written].sort().join() === [...meant].sort().join()
+  if (isSwap || shorter.length < MIN_LETTERS_FOR_ONE_EDIT) return isSwap
+  return edits === 1 || (edits === 2 && meant.length >= MIN_LETTERS_FOR_TWO_EDITS && written[0] === meant[0])
 }

@@ -4,7 +4,7 @@
 import { brokerConfigRow, brokerConfigs, serverSynonymsOf } from './broker-configs.ts'
 import { baseOfListener } from './listener-configs.ts'
 import { topicConfigRow } from './log-configs.ts'
-import { nearestName } from './nearest-name.ts'
+import { correctedName, nearestName } from './nearest-name.ts'
 import { isIgnoredProperty } from './tables/removed.ts'
 import { URL_ENCODE } from './tables/sasl.ts'
 
@@ -41,8 +41,33 @@ export const isProviderKey = (name: string): boolean => /^config\.providers\.[^.
 export const isBrokerProperty = (name: string): boolean =>
   brokerConfigRow(name) !== undefined || baseOfListener(name) !== null || isProviderKey(name) || name === URL_ENCODE
 
-/** The broker property that `name` resembles, by another way of writing it or by a typo. */
+/** The broker property that `name` is another way of writing, or a typo of. It takes the same value. */
 export function intendedProperty(name: string): string | undefined {
+  // In Kafka, kafka.logs.dir is the directory of Log4j's files, and not that of the data.
+  if (dotted(name) === 'logs.dir') return undefined
+  return sameProperty(name) ?? correctedName(dotted(name), Object.keys(brokerConfigs))
+}
+
+/** Whether a new value of the property can delete records or offsets that are stored already. */
+export const decidesDeletion = (name: string): boolean => /\.(retention|cleanup\.policy|compaction\.lag)\b/.test(name)
+
+/** What to do about a key that resembles a property; null if it resembles none. `spell` writes a property's name. */
+export function adviceOnName(name: string, spell = (property: string) => property): string | null {
+  const intended = intendedProperty(name)
+  if (intended !== undefined) return didYouMean(intended, spell(intended))
+  const similar = similarProperty(name)
+  if (similar === undefined) return null
+  return `remove it, which changes nothing. Do not just rename it: ${spell(similar)} may have another unit or meaning`
+}
+
+/** Kafka ignores a misspelt key, so its value may never have applied to the data that is there. */
+function didYouMean(property: string, spelt = property): string {
+  const caution = ' Check the value first: it has had no effect so far, and can delete stored data.'
+  return `did you mean ${spelt}?${decidesDeletion(property) ? caution : ''}`
+}
+
+/** The broker property that `name` resembles, whatever it means. */
+export function similarProperty(name: string): string | undefined {
   return (
     sameProperty(name) ??
     nearestName(name, Object.keys(brokerConfigs)) ??
@@ -91,19 +116,19 @@ export function unknownKeyFinding(name: string, properties: Readonly<Record<stri
 
   const same = sameProperty(name)
   if (same !== undefined) {
-    return properties[same]?.trim() === value.trim() ? warning(`${same} is set`) : error(`did you mean ${same}?`)
+    return properties[same]?.trim() === value.trim() ? warning(`${same} is set`) : error(didYouMean(same))
   }
-  const intended = intendedProperty(name)
-  if (intended !== undefined) {
-    const set = [intended, ...(ALIASES.find((names) => names.includes(intended)) ?? [])].find(isSet)
-    return set === undefined ? error(`did you mean ${intended}?`) : warning(`the similar ${set} is set`)
+  const similar = similarProperty(name)
+  if (similar !== undefined) {
+    const set = [similar, ...(ALIASES.find((names) => names.includes(similar)) ?? [])].find(isSet)
+    return set === undefined ? error(adviceOnName(name)!) : warning(`the similar ${set} is set`)
   }
   const misplaced = misplacedProperty(name, value)
-  if (misplaced !== undefined) return error(`did you mean ${misplaced}? Write ${misplaced}=VALUE on a line of its own`)
+  if (misplaced !== undefined) return error(`${didYouMean(misplaced)} Write ${misplaced}=VALUE on a line of its own`)
   if (/[^ -~]/.test(name)) return error('property names are printable ASCII; check the encoding of the file')
   if (name.toLowerCase().startsWith('milena.')) return error('Milena has no such property')
   const ofBroker = topicConfigRow(name)?.server
-  return warning(ofBroker === undefined ? '' : `it is a topic config; the broker property is ${ofBroker}`)
+  return warning(ofBroker === undefined ? '' : `it is a topic config; the default for all topics is set by ${ofBroker}`)
 }
 
 /** A property behind another word (`export`, `-`, `--override`), or with a separator that is neither `=` nor `:`. */

@@ -97,7 +97,7 @@ t.test('without a file the first member of a group does not wait for others', as
   const delay = 'group.initial.rebalance.delay.ms'
   t.strictSame(load(null).properties, { [delay]: '0' })
   t.strictSame(load(null, { KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: '5' }).properties, { [delay]: '5' })
-  t.throws(() => load(null, {}, 'group.initial.rebalance.delay.m=5'), refusal(/did you mean/))
+  t.throws(() => load(null, {}, 'group.initial.rebalance.dealy.ms=5'), refusal(/did you mean/))
 })
 
 t.test('variables of container images set broker properties, and no others', async (t) => {
@@ -108,7 +108,7 @@ t.test('variables of container images set broker properties, and no others', asy
     CLUSTER_ID: '4L6g3nShT-eMCtK--X86sw',
     KAFKA_HEAP_OPTS: '-Xmx1G',
     KAFKA_PORT: 'tcp://kafka:9092',
-    KAFKA_LOG_RETENTION_HOUR: '1',
+    KAFKA_LOG_ROLL_HOUR: '1',
     NUM_IO_THREADS: '1',
   })
   t.strictSame(properties, {
@@ -118,9 +118,7 @@ t.test('variables of container images set broker properties, and no others', asy
     'listener.name.my_net-a.max.connections': '9',
     'milena.cluster.id': '4L6g3nShT-eMCtK--X86sw',
   })
-  t.strictSame(warnings, [
-    'Environment variable KAFKA_LOG_RETENTION_HOUR is ignored: did you mean KAFKA_LOG_RETENTION_HOURS?',
-  ])
+  t.strictSame(warnings, ['Environment variable KAFKA_LOG_ROLL_HOUR is ignored: did you mean KAFKA_LOG_ROLL_HOURS?'])
   t.throws(() => load(null, { KAFKA_NUM_PARTITIONS: '"3"' }), refusal(/quotes.*variable KAFKA_NUM_PARTITIONS/))
   t.throws(() => load(null, { CLUSTER_ID: 'a b' }), refusal(/variable CLUSTER_ID/))
 })

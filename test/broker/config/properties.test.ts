@@ -6,8 +6,8 @@ import { checkProperties } from '../../../broker/config/properties.ts'
 
 t.test('a misspelt key is an error with the nearest name, one without effect a warning', (t) => {
   t.same(checkProperties({ 'log.retention.ms': '5', 'node.id': '2' }), { errors: [], warnings: [] })
-  t.same(checkProperties({ 'log.retension.ms': '5' }).errors, [
-    'Unknown configuration log.retension.ms: did you mean log.retention.ms?',
+  t.same(checkProperties({ 'log.rol1.ms': '5' }).errors, [
+    'Unknown configuration log.rol1.ms: did you mean log.roll.ms?',
   ])
   t.same(checkProperties({ 'num.partitions': 'many' }).errors, [
     'Invalid value many for configuration num.partitions: Not a number of type INT',
