@@ -45,8 +45,8 @@ const conditions = {
     title: 'A member of etcd does not serve',
     meaning: 'If etcd loses its majority, the next failure of a node stops writes.',
     remedy:
-      'If other nodes reach the member, repair the network of those that do not. Otherwise start it, or replace it ' +
-      'if its data is lost. Stop no other member until then.',
+      'If other nodes reach the member, repair the network of those that do not. Otherwise start it, repair its ' +
+      'disk, or replace it if its data is lost. Stop no other member until then.',
     afterMs: 5000,
     isSeenByAll: true,
     isObservation: true,
@@ -93,16 +93,18 @@ export const etcd = check({
         found.push({ name: 'etcd_unchecked', subject: { type: 'etcd', id }, detail: 'no endpoint leads to it' })
       }
       // A node that has refused the metadata no longer polls etcd, and is listed for that.
-      const detail = metadata.haltReason === null ? problem() : null
-      if (detail !== null) found.push({ name: 'etcd_unavailable', subject: ETCD, count: 1, detail })
+      const error = metadata.haltReason === null ? problem() : null
+      if (error === null) return found
+      const disks = survey.members.flatMap(({ address, diskFault }) => (diskFault ? `${address}: ${diskFault}` : []))
+      found.push({ name: 'etcd_unavailable', subject: ETCD, count: 1, detail: [error, ...disks].join('; ') })
       return found
     },
 })
 
-function* ofMember({ address, problem, alarms, size, quota }: MemberState): Generator<Found> {
+function* ofMember({ address, problem, diskFault, alarms, size, quota }: MemberState): Generator<Found> {
   const subject: Subject = { type: 'etcd', id: address }
   for (const part of alarms) yield { name: 'etcd_alarm', subject: ETCD, part }
-  if (problem !== null) yield { name: 'etcd_member_down', subject, detail: problem }
+  if (problem !== null) yield { name: 'etcd_member_down', subject, detail: diskFault ?? problem }
   else if (Number.isNaN(size + quota)) yield { name: 'etcd_unchecked', subject, detail: 'it does not serve /metrics' }
   // A negative quota turns the limit off.
   else if (quota > 0 && size >= FULL_SHARE * quota) {

@@ -1,7 +1,7 @@
 // What the list of problems says of etcd.
 
 import t from 'tap'
-import { problemsAt } from '../../harness/problems.ts'
+import { problemsAt, textOf } from '../../harness/problems.ts'
 import { EtcdCluster } from '../controller/backends/etcd/etcd-cluster.ts'
 import { urlOf } from '../controller/backends/etcd/model.ts'
 
@@ -41,6 +41,25 @@ await t.test('the loss of the quorum is critical', async (t) => {
   t.equal((await listedAfter(20))[0], 'etcd_unavailable')
   etcd.start()
   t.strictSame(await listedAfter(10), [])
+})
+
+await t.test('a hung disk is named, and is not blamed for a frozen process or a lost quorum', async (t) => {
+  const textAfter = async (seconds: number) => {
+    await simulation.run(seconds * 1000)
+    return textOf(await simulation.complete(problemsAt(cluster, 1)))
+  }
+  etcd.hung.add('etcd1').add('etcd2')
+  simulation.node('etcd3').pause()
+  const text = await textAfter(40)
+  t.match(text, /^etcd_unavailable [^_]*; http:..etcd1:\d+: its disk seems to hang/)
+  t.match(text, `${down('etcd2')} its disk seems to hang`)
+  t.match(text, `${down('etcd3')} etcd at ${urlOf('etcd3')} has not responded`)
+  simulation.node('etcd3').resume()
+  etcd.kill(['etcd2', 'etcd3'])
+  t.notMatch(await textAfter(30), /disk/)
+  etcd.hung.clear()
+  etcd.start()
+  t.strictSame(await listedAfter(20), [])
 })
 
 await t.test('a database that fills up is listed before its alarm', async (t) => {

@@ -52,6 +52,10 @@ export interface MemberMetrics {
   readonly quota: number
   /** The members that are connected to it, and with any of them the member itself. */
   readonly connectedIds: readonly string[]
+  readonly hasLeader: boolean
+  /** The totals of its write-ahead log since its start. */
+  readonly fsyncCount: number
+  readonly fsyncSeconds: number
 }
 
 /** Every method rejects with EtcdError. Reads are linearizable. */
@@ -142,8 +146,8 @@ export class EtcdClient {
     return { size: Number(dbSize), alarms }
   }
 
-  async metricsAt(endpoint: EtcdEndpoint): Promise<MemberMetrics> {
-    const text = await this.#callAt(endpoint, (member, attempt) => member.metrics(attempt))
+  async metricsAt(endpoint: EtcdEndpoint, timeoutMs?: number): Promise<MemberMetrics> {
+    const text = await this.#callAt(endpoint, (member, attempt) => member.metrics(attempt), timeoutMs)
     const read = (name: string) => Number(new RegExp(`^${name} (.+)$`, 'm').exec(text)?.[1])
     const connectedIds = [...text.matchAll(ACTIVE_PEER)].flatMap(([, ...ids]) =>
       ids.map((id) => `${BigInt(`0x${id}`)}`),
@@ -152,6 +156,9 @@ export class EtcdClient {
       size: read('etcd_mvcc_db_total_size_in_bytes'),
       quota: read('etcd_server_quota_backend_bytes'),
       connectedIds,
+      hasLeader: read('etcd_server_has_leader') === 1,
+      fsyncCount: read('etcd_disk_wal_fsync_duration_seconds_count'),
+      fsyncSeconds: read('etcd_disk_wal_fsync_duration_seconds_sum'),
     }
   }
 
@@ -163,8 +170,8 @@ export class EtcdClient {
     this.#gateway.close()
   }
 
-  #callAt<Result>(endpoint: EtcdEndpoint, call: MemberCall<Result>): Promise<Result> {
-    return this.#gateway.callAt(endpoint, stretched(SMALL_CALL, this.slowdown()).timeoutMs, call)
+  #callAt<Result>(endpoint: EtcdEndpoint, call: MemberCall<Result>, timeoutMs = SMALL_CALL.timeoutMs): Promise<Result> {
+    return this.#gateway.callAt(endpoint, Math.round(timeoutMs * this.slowdown()), call)
   }
 
   /** The `{}` of another server must not pass for an empty etcd. */

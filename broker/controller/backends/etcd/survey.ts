@@ -10,12 +10,17 @@ import type { Clock } from '../../../../host/host.ts'
 import type { EtcdEndpoint } from '../../../config/etcd.ts'
 import type { EtcdClient, ListedMember, MemberMetrics } from './client.ts'
 import { EtcdError } from './etcd-error.ts'
+import { diskFaultBetween } from './member-disk.ts'
 
 /** Before release 3.6 only etcd's metrics tell its quota, and they are over 100 kB. */
 const METRICS_INTERVAL_MS = 300_000
 /** For a load balancer, whose metrics also tell which members work. */
 const PEERS_INTERVAL_MS = 15_000
 const CERTIFICATE_INTERVAL_MS = 30_000
+/** A read that fails sooner than this was refused, and has not waited for a disk. */
+const STALLED_READ_MS = 4000
+/** For the metrics of a member whose read has timed out. A dead machine delays the survey by this much more. */
+const STALLED_METRICS_MS = 1000
 /** Fewer members do not survive the loss of one. */
 const REDUNDANT_COUNT = 3
 
@@ -24,6 +29,8 @@ export interface MemberState {
   readonly address: string
   /** Why it does not serve; null if it does. */
   readonly problem: string | null
+  /** Set if its disk seems to be why it does not serve. */
+  readonly diskFault?: string
   readonly alarms: readonly string[]
   /** Of its database. Both are NaN if it does not tell them, and -1 if those of a load balancer stand for them. */
   readonly size: number
@@ -48,6 +55,8 @@ export class EtcdSurvey {
   readonly #key: string
   readonly #metrics = new Map<EtcdEndpoint, MemberMetrics & { readonly atMs: number }>()
   readonly #certificates = new Map<EtcdEndpoint, { readonly readMs: number; readonly expiresAtMs: number }>()
+  /** The last metrics of each member whose reads time out. */
+  readonly #stalled = new Map<EtcdEndpoint, MemberMetrics | null>()
   #listed: readonly ListedMember[] | null = null
   #running: Promise<void> | null = null
 
@@ -106,9 +115,11 @@ export class EtcdSurvey {
 
   async #probe(endpoint: EtcdEndpoint): Promise<Probed> {
     const address = endpoint.url
+    const startMs = this.#clock.monotonic()
     try {
       const id = await this.#client.readAt(endpoint, this.#key)
       this.servedAtMs.set(address, this.#clock.now())
+      this.#stalled.delete(endpoint)
       // Some releases tell their status only to etcd's root user.
       const status = await this.#client.statusAt(endpoint).catch(asUnknown)
       const { size, quota } = await this.#metricsAt(endpoint, METRICS_INTERVAL_MS)
@@ -118,8 +129,17 @@ export class EtcdSurvey {
       if (!(error instanceof EtcdError)) throw error
       // It may come back with another quota.
       this.#metrics.delete(endpoint)
-      return { id: null, address, problem: error.message, alarms: [], size: NaN, quota: NaN }
+      const failed = { id: null, address, problem: error.message, alarms: [], size: NaN, quota: NaN }
+      const diskFault = await this.#diskFaultAt(endpoint, this.#clock.monotonic() - startMs >= STALLED_READ_MS)
+      return diskFault === null ? failed : { ...failed, diskFault }
     }
+  }
+
+  async #diskFaultAt(endpoint: EtcdEndpoint, isStalled: boolean): Promise<string | null> {
+    const after = isStalled ? await this.#client.metricsAt(endpoint, STALLED_METRICS_MS).catch(asUnknown) : null
+    const before = this.#stalled.get(endpoint)
+    this.#stalled.set(endpoint, after)
+    return before && after ? diskFaultBetween(before, after) : null
   }
 
   async #readCertificate(endpoint: EtcdEndpoint): Promise<void> {
@@ -129,7 +149,10 @@ export class EtcdSurvey {
     if (certificate !== null) this.#certificates.set(endpoint, { readMs, expiresAtMs: expiryOf([certificate], []) })
   }
 
-  async #metricsAt(endpoint: EtcdEndpoint, maxAgeMs: number): Promise<MemberMetrics> {
+  async #metricsAt(
+    endpoint: EtcdEndpoint,
+    maxAgeMs: number,
+  ): Promise<Pick<MemberMetrics, 'size' | 'quota' | 'connectedIds'>> {
     const atMs = this.#clock.monotonic()
     const known = this.#metrics.get(endpoint)
     if (known !== undefined && atMs - known.atMs < maxAgeMs) return known

@@ -30,6 +30,8 @@ export class EtcdModel {
   readonly learners = new Set<string>()
   /** Members that refuse writes, as one does that has fallen behind in applying them. */
   readonly overloaded = new Set<string>()
+  /** Members whose disks hang. They serve only their metrics, as etcd 3.4 does on a frozen file system. */
+  readonly hung = new Set<string>()
   /** Requests that arrive now are never responded to, as while etcd's leader is frozen and not replaced yet. */
   isHolding = false
   /** The names of the members' machines. */
@@ -128,7 +130,7 @@ export class EtcdModel {
   }
 
   #handle(host: Host, received: Received, send: (response: string) => void): void {
-    if (this.isHolding) return
+    if (this.isHolding || (this.hung.has(received.member) && received.path !== '/metrics')) return
     const { random } = host
     const delay = () => this.delayMs[0] + random.below(this.delayMs[1] - this.delayMs[0] + 1)
     if (this.unknownOutcomeChance > 0 && random.below(1000) < 1000 * this.unknownOutcomeChance) {
@@ -155,7 +157,8 @@ export class EtcdModel {
           return `etcd_network_active_peers{${labels}} ${Number(this.#up.has(one))}`
         })
       const sizes = [`etcd_mvcc_db_total_size_in_bytes ${this.size}`, 'etcd_server_quota_backend_bytes 1.048576e+08']
-      return sized(`${[...sizes, ...peers].join('\n')}\n`)
+      const raft = [`etcd_server_has_leader ${Number(this.#hasQuorum)}`, 'etcd_disk_wal_fsync_duration_seconds_count 9']
+      return sized(`${[...sizes, ...raft, ...peers].join('\n')}\n`)
     }
     const describe = (one: string) => ({
       ID: String(idOf(one)),
