@@ -144,7 +144,7 @@ export class PrivateCalls {
         lane: call.lane,
         mayBeRelayed: call.mayBeRelayed,
         timeoutMs,
-        request: () => ({ brokerProof: proof, callName: call.name, callVersion, body: encode() }),
+        request: () => ({ brokerProof: proof, callName: call.name, callVersion, body: encode(), receiverId: brokerId }),
         result: (received) => received,
         local: () => null,
         unavailable: () => null,
@@ -165,6 +165,9 @@ export class PrivateCalls {
   async receive(request: MilenaCallRequest, listener: string): Promise<Reply> {
     const isPeer = isBrokerProof(this.#options.metadata.image, request.brokerProof)
     if (!isPeer || listener !== this.#options.listener) return refusal(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+    // An outdated address can lead to another broker, whose response, such as a log end, must not count as the first's.
+    const isMisdirected = request.receiverId >= 0 && request.receiverId !== this.#options.router.nodeId
+    if (isMisdirected) return refusal(ErrorCode.BROKER_NOT_AVAILABLE)
     return await this.receiveTrusted(request)
   }
 

@@ -11,6 +11,8 @@ export const MilenaCallRequest = request('MilenaCall', MILENA_CALL_KEY, versions
   callName: string(),
   callVersion: int16(),
   body: bytes(),
+  /** The broker that the call is meant for; -1 if the sender does not say. */
+  receiverId: int32({ tag: 0, default: -1 }),
 })
 export type MilenaCallRequest = Infer<typeof MilenaCallRequest>
 

@@ -135,3 +135,14 @@ t.test('private calls agree on a version, and are neither listed nor served to c
     t.equal(errorCode, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
   }
 })
+
+t.test('a private call that reaches another broker than the intended one is refused', async (t) => {
+  const nodes = await Nodes.start(2, {})
+  const Ping = privateCall('Ping', versions(0, 0, { flexible: 0 }), {}, {})
+  nodes.services(1).privateCalls.serve(Ping, () => ({}))
+  const { privateCalls, router } = nodes.services(2)
+  const toBroker = router.toBroker.bind(router)
+  router.toBroker = (id, call) => toBroker(id === 3 ? 1 : id, call)
+  t.not(await nodes.simulation.complete(privateCalls.toBroker(1, Ping, {})), null)
+  t.equal(await nodes.simulation.complete(privateCalls.toBroker(3, Ping, {})), null)
+})
