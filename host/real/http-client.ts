@@ -7,9 +7,12 @@ import type { HttpClient, HttpReply, OutgoingRequest } from '../http.ts'
 import { free } from '../memory/free.ts'
 import { type Connection, type ConnectionEvents, NetworkError } from '../network.ts'
 import type { TlsClientOptions } from '../tls.ts'
+import { asLookupOption, remoteNames } from './name-cache.ts'
 
 /** Some firewalls refuse a request that lacks these. */
 const DEFAULT_HEADERS = { 'User-Agent': 'node', Accept: '*/*' }
+
+const lookup = asLookupOption((name) => remoteNames.addressesOf(name))
 
 export async function sendHttp(request: OutgoingRequest): Promise<HttpReply> {
   const { method, headers, body, tls, keepsAlive, idleTimeoutMs, timeoutMs, maxSize } = request
@@ -26,7 +29,7 @@ export async function sendHttp(request: OutgoingRequest): Promise<HttpReply> {
     const url = new URL(request.url)
     const client = process.getBuiltinModule(url.protocol === 'https:' ? 'node:https' : 'node:http')
     const secure = tls && { ...(await optionsFor(url.hostname, tls)), ...(keepsAlive && { agent: agentFor(tls) }) }
-    const options = { ...secure, method, headers: { ...DEFAULT_HEADERS, ...headers }, signal }
+    const options = { ...secure, method, headers: { ...DEFAULT_HEADERS, ...headers }, signal, lookup }
     const outgoing = client.request(url, { ...options, ...(idleTimeoutMs && { timeout: idleTimeoutMs }) })
     if (idleTimeoutMs) outgoing.on('timeout', failWith('ETIMEDOUT', `no progress for ${idleTimeoutMs} ms`))
     const reply = await exchange(outgoing, body, maxSize)

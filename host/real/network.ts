@@ -38,9 +38,10 @@ import { descriptors } from './descriptors.ts'
 import { FairScheduler, type ScheduledTask } from './fair-scheduler.ts'
 import { setImmediate, setTimeout } from './globals.ts'
 import { hasSocketInternals, onHandle, takeHandle, unsentSizeOf } from './internals.ts'
+import { localNames, remoteNames } from './name-cache.ts'
 import { Outbox, type OutboxOwner } from './outbox.ts'
 import { resetIfOpen } from './reset.ts'
-import { addressOf, networkError } from './socket-facts.ts'
+import { addressOf, type Destination, networkError } from './socket-facts.ts'
 import { StreamConnection } from './stream-connection.ts'
 import { realClock, realTimers } from './time.ts'
 import { setV8Flag } from './v8-flags.ts'
@@ -150,6 +151,10 @@ export class RealNetwork implements Network {
   }
 
   connect(address: Address, tls?: TlsClientOptions): Promise<Connection> {
+    return remoteNames.connect(address.host, (lookup) => this.#connect({ ...address, lookup }, tls))
+  }
+
+  #connect(address: Destination, tls?: TlsClientOptions): Promise<Connection> {
     if (tls !== undefined) return loadTls().then(({ connectTls }) => connectTls(address, tls, sends))
     if (!hasSocketInternals()) return connectStream(address)
     return new Promise((resolve, reject) => {
@@ -195,11 +200,7 @@ export class RealNetwork implements Network {
  */
 export async function hostToBind(host: string): Promise<string | undefined> {
   if (host === '' || host === '0.0.0.0') return undefined
-  try {
-    return (await lookup(host, { order: 'ipv4first' })).address
-  } catch (error) {
-    throw networkError(error)
-  }
+  return (await localNames.addressesOf(host))[0]!.address
 }
 
 /** Rejects with NetworkError. */
@@ -248,9 +249,9 @@ function overStream(socket: Socket): Connection {
 }
 
 /** Rejects with NetworkError. */
-function connectStream({ host, port }: Address): Promise<Connection> {
+function connectStream({ host, port, lookup }: Destination): Promise<Connection> {
   return new Promise((resolve, reject) => {
-    const socket = connect({ host, port, noDelay: true }, () => resolve(overStream(socket)))
+    const socket = connect({ host, port, lookup, noDelay: true }, () => resolve(overStream(socket)))
     socket.once('error', (error) => reject(networkError(error)))
   })
 }
@@ -334,7 +335,7 @@ class RealConnection implements Connection, OutboxOwner, ScheduledTask {
     return addressOf(localAddress, localPort)
   }
 
-  connect(address: Address, done: (error: NetworkError | null) => void): void {
+  connect(address: Destination, done: (error: NetworkError | null) => void): void {
     let isDone = false
     const finish = (error: NetworkError | null): void => {
       if (isDone) return
@@ -342,7 +343,7 @@ class RealConnection implements Connection, OutboxOwner, ScheduledTask {
       done(error)
     }
     this.#socket.once('close', () => finish(this.#error ?? new NetworkError('ECONNRESET', 'closed while connecting')))
-    this.#socket.connect({ host: address.host, port: address.port }, () => {
+    this.#socket.connect({ host: address.host, port: address.port, lookup: address.lookup }, () => {
       this.#socket.setNoDelay(true)
       this.#socket.pause()
       this.#setRemote()

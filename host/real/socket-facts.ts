@@ -1,7 +1,13 @@
 // What node:net reports about a socket, in the terms of host/network.ts.
 
+import type { LookupFunction } from 'node:net'
 import { types } from 'node:util'
 import { type Address, canonicalAddress, NetworkError } from '../network.ts'
+
+/** An address to connect to, and what resolves its host if that is a name. */
+export interface Destination extends Address {
+  readonly lookup?: LookupFunction | undefined
+}
 
 export function networkError(error: unknown): NetworkError {
   if (!types.isNativeError(error)) return new NetworkError('UNKNOWN', String(error))

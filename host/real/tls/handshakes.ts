@@ -3,7 +3,7 @@
 import { connect as connectTcp, type Socket } from 'node:net'
 import { connect, createSecureContext, createServer, type SecureContext, type Server, type TLSSocket } from 'node:tls'
 import type { Logger, Timer } from '../../host.ts'
-import { type Address, type Connection, NetworkError } from '../../network.ts'
+import { type Connection, NetworkError } from '../../network.ts'
 import { markedReason } from '../../probe-mark.ts'
 import {
   HANDSHAKE_FAILED,
@@ -14,7 +14,7 @@ import {
 } from '../../tls.ts'
 import { descriptors } from '../descriptors.ts'
 import type { FairScheduler } from '../fair-scheduler.ts'
-import { networkError } from '../socket-facts.ts'
+import { type Destination, networkError } from '../socket-facts.ts'
 import { StreamConnection } from '../stream-connection.ts'
 import { realTimers } from '../time.ts'
 import { contextOptions, nameOptions } from './context.ts'
@@ -174,12 +174,12 @@ const certificateOf = (socket: TLSSocket) => socket.getPeerX509Certificate()?.ra
 const clientContexts = new WeakMap<TlsClientOptions, SecureContext>()
 
 /** Resolves once the server's certificate is verified. Rejects with NetworkError. */
-export function connectTls({ host, port }: Address, options: TlsClientOptions, sends: FairScheduler) {
+export function connectTls({ host, port, lookup }: Destination, options: TlsClientOptions, sends: FairScheduler) {
   return new Promise<Connection>((resolve, reject) => {
     const secureContext = clientContexts.get(options) ?? createSecureContext(contextOptions(options))
     clientContexts.set(options, secureContext)
     // The TCP socket is made here and not by node:tls, because only a plain socket can be reset.
-    const transport = connectTcp({ host, port, noDelay: true })
+    const transport = connectTcp({ host, port, lookup, noDelay: true })
     let socket: TLSSocket | null = null
     const fail = (error: NetworkError): void => {
       timer.cancel()
