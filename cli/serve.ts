@@ -113,7 +113,8 @@ function nearPath(path: string): string {
 }
 
 const CA_FILE = 'milena.remote.ca.file'
-const OTHER_DATA = 'choose another directory with --data DIR'
+/** In another directory, a node that has data would come up empty under its old address. */
+const OTHER_DATA = 'choose another directory with --data DIR if this node has no data yet'
 /** Advice for each kind of disk error. The message of a lock error has its own. */
 const diskAdvice: Readonly<Record<DiskErrorReason, string>> = {
   missing: `; ${OTHER_DATA}`,

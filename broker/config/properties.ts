@@ -121,7 +121,10 @@ function* directories(properties: Properties, exists: Exists): Iterable<Finding>
     const mistake = pathMistake(path)
     if (mistake === null) continue
     yield !path.includes('\0') && exists(logDirPath(path))
-      ? warning(`${name}: the existing directory ${path} is used, but its name looks like a mistake: ${mistake}`)
+      ? warning(
+          `${name}: the existing directory ${path} is used, but its name looks like a mistake: ${mistake}. ` +
+            'If you change the path, stop the node and move the data there first',
+        )
       : error(`Invalid value ${path} for configuration ${name}: ${mistake} (to use this name, create it first)`)
   }
 }

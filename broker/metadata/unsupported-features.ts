@@ -25,7 +25,7 @@ export function unsupportedFeature(image: MetadataImage, hasTiering: boolean): s
   const name = firstTieredTopic(configs)
   if (name === null) return null
   const found = `has records of topic ${name} in tiered storage`
-  const ifKafkas = `set ${TIERED}=false with Kafka first`
+  const ifKafkas = `copy the topic with Kafka, and only then set ${TIERED}=false, which deletes its remote records`
   if (topics.byName(KAFKAS_TIER_TOPIC) !== undefined) return `${found}, which only Kafka can read: ${ifKafkas}`
   return hasTiering ? null : `${found}: set remote.log.storage.system.enable=true, or if Kafka wrote them, ${ifKafkas}`
 }

@@ -17,7 +17,9 @@ import { abortMarker, openAtSource } from './open-transactions.ts'
 const ABORT_RETRY = { firstMs: 100, maxMs: 5000 }
 /** All open transactions are aborted and logged, but a report lists only the oldest of each partition. */
 const MAX_REPORTED_TRANSACTIONS = 100
-const TOO_FEW_REPLICAS = 'it has too few in-sync replicas in this cluster: start them, or lower min.insync.replicas'
+const TOO_FEW_REPLICAS =
+  'it has too few in-sync replicas in this cluster: start them, ' +
+  'or lower min.insync.replicas, which keeps new records on fewer disks'
 
 export class MirrorCopiers {
   readonly #context: MirrorContext

@@ -51,8 +51,9 @@ export const jobs = check({
       title: 'Dead letters cannot be written',
       meaning: 'The failed records wait in their topic, and hold back its retention.',
       remedy:
-        'Act on the error. To discard the letters, purge the queue or remove the setting ' +
-        '`errors.deadletterqueue.topic.name` from the group.',
+        'Act on the error. To discard the letters, remove the setting ' +
+        '`errors.deadletterqueue.topic.name` from the group. Purging a queue discards them too, ' +
+        'but deletes all its other messages as well.',
       unit: 'record',
     },
     errors_repeating: {

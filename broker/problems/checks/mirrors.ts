@@ -45,7 +45,9 @@ const conditions = {
     alerts: ['MilenaMirrorIncomplete'],
     title: 'Mirrors leave out topics, groups or ACLs',
     meaning: "Usually a topic's name is taken here, or a right is missing at the source.",
-    remedy: 'Correct that, or exclude the topic with `milena mirrors alter NAME --exclude TOPICS`.',
+    remedy:
+      'Correct that, or exclude the topic with `milena mirrors alter NAME --exclude TOPICS`. ' +
+      'That replaces the list, so also name the topics that are excluded already.',
   },
   mirror_differs: {
     ...NOT_COPYING,

@@ -133,7 +133,8 @@ function refuseUnformatted(disk: Disk, path: string): void {
 function refuseWithoutFirst(disk: Disk, paths: readonly string[]): void {
   const first = paths[0]!
   if (disk.exists(`${first}/${META_PROPERTIES}`) || paths.some((path) => disk.exists(`${path}/${METADATA_LOG}`))) return
-  const advice = 'mount its disk, restore it from a copy, or start with all directories empty'
+  const advice =
+    'mount its disk, or restore it from a copy. For a new cluster without this data, name other directories'
   throw new StorageFault(`${first}/${METADATA_LOG}`, `is gone or empty, though other directories are in use: ${advice}`)
 }
 
@@ -152,7 +153,9 @@ function refuseWithoutMetadata(disk: Disk, online: readonly LogDirectory[], meta
   if (partitionCount === 0 && online.every(({ previousBrokerEpoch }) => previousBrokerEpoch < 0)) return
   const places = online.map(({ path }) => path).join(', ')
   const lost = `is gone or empty, though a broker has been served from ${places} (partitions there: ${partitionCount})`
-  const advice = 'restore it from a copy, set metadata.log.dir to its location, or start with another, empty directory'
+  const advice =
+    'restore it from a copy, or set metadata.log.dir to its location. ' +
+    'For a new cluster without this data, name another directory'
   throw new StorageFault(`${metadataPath}/${METADATA_LOG}`, `${lost}, and nothing can be served without it: ${advice}`)
 }
 

@@ -41,5 +41,8 @@ export function choiceOf<const Choice extends string>(
 export function refusePlugIn(settings: TlsSettings, name: string, builtIn: readonly string[]): void {
   const value = settings.get(name)
   if (!value || builtIn.some((one) => one.toLowerCase() === value.toLowerCase())) return
-  throw new TlsConfigError(`${settings.keyOf(name)}=${value} names a Java plug-in, which Milena cannot run; remove it`)
+  throw new TlsConfigError(
+    `${settings.keyOf(name)}=${value} names a Java plug-in, which Milena cannot run; ` +
+      'remove it once you have checked that no login or ACL depends on it',
+  )
 }

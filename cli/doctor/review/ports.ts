@@ -81,7 +81,9 @@ export async function reviewListeners(broker: ConfiguredBroker, examiner: Examin
     const protocol = protocols.get(name) ?? name
     if (!protocol.endsWith('SSL')) {
       const message = protocol === 'SASL_PLAINTEXT' ? 'it is not encrypted' : 'it has neither a login nor encryption'
-      const cure = `Map ${name} to SASL_SSL in listener.security.protocol.map; milena init writes a complete example.`
+      const cure =
+        `Map ${name} to SASL_SSL in listener.security.protocol.map; milena init writes a complete example. ` +
+        'That locks out the clients and nodes that use it now, so move them to a second, secured listener first.'
       return [exposed(listener)(subject, 'open-listener', message, cure)]
     }
     const address = reachedAt(listener, broker, endpointsOf(broker, 'advertised.listeners'))

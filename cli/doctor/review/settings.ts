@@ -96,7 +96,8 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
       if (text('authorizer.class.name') === '') {
         const cure =
           'Set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer, and super.users to ' +
-          'the administrators and the nodes.'
+          'the administrators and the nodes. Clients without ACLs are then denied, so also set ' +
+          'allow.everyone.if.no.acl.found=true until you have created theirs.'
         return problem(subject, 'no-acls', 'every client may do everything', cure)
       }
       // Milena reports this property only if it is set.
@@ -110,7 +111,8 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
     given('master key', MASTER_KEYS, (subject) => {
       if (MASTER_KEYS.some(text)) return ok(subject, 'it is set')
       const cure =
-        'Write one with openssl rand -base64 32, and name its file in milena.encryption.key.file on every node.'
+        'Write one with openssl rand -base64 32, unless another node has one. Keep a copy, and give every node ' +
+        'the same file in milena.encryption.key.file.'
       return problem(subject, 'no-master-key', 'there is none, so access keys and signing keys are unencrypted', cure)
     }),
     given('audit log', ['milena.audit.enable', 'milena.service.listeners'], (subject) => {
