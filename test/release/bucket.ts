@@ -1,7 +1,8 @@
 // A bucket that the latest release has written: this checkout restores from it, and goes on with it after an upgrade.
 // With --third, the release is 0.3, whose snapshots have format 1. With --fourth it is 0.4, which has no packs.
+// With --fifth it is 0.5.
 //
-//   node --conditions=milena-source test/release/bucket.ts [--third | --fourth]
+//   node --conditions=milena-source test/release/bucket.ts [--third | --fourth | --fifth]
 
 import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'

@@ -14,7 +14,8 @@ const RELEASES = {
   second: '898b9a1e308ed229322b30f420336f248c915e85',
   third: 'e62d87cf52d6ae53ee9f6379a37ea26b2521b542',
   fourth: '76336c245c74d31978df4476cc407e4a28598314',
-  latest: '22333f4b95a4e305ede3dc7cad03c2728c4bda94',
+  fifth: '22333f4b95a4e305ede3dc7cad03c2728c4bda94',
+  latest: '7ec110cd80375a8823a6f01559c84dafa9f3e75a',
 }
 
 export const CURRENT = join(import.meta.dirname, '..', '..')

@@ -1,8 +1,9 @@
 // The latest release serves a node's data after this checkout has written it, and refuses what it would damage. This
 // is the rule of "Going back" in docs/guides/upgrade.md. rolling.ts and bucket.ts go back with clusters.
 // With --fourth, the release is 0.4, which lacks some properties, packs and the holds after a recovery.
+// With --fifth it is 0.5, which lacks fair queues and declared resources.
 //
-//   node --conditions=milena-source test/release/downgrade.ts [--fourth] [WORDS OF A CHECK]
+//   node --conditions=milena-source test/release/downgrade.ts [--fourth | --fifth] [WORDS OF A CHECK]
 
 import assert from 'node:assert/strict'
 import { existsSync, globSync, mkdirSync, mkdtempSync } from 'node:fs'
@@ -23,6 +24,7 @@ import { ENDINGS, type Ending, withBroker } from './turns.ts'
 import { assertWritten, read, resume, type Sessions, write } from './workload.ts'
 
 const isFourth = flaggedRelease() === 'fourth'
+const isFifth = flaggedRelease() === 'fifth'
 const [filter = ''] = process.argv.slice(2).filter((word) => !word.startsWith('--'))
 const [released] = await Promise.all([buildRelease(flaggedRelease()), build(CURRENT)])
 const milena = (...words: string[]) => run(process.execPath, [commandOf(CURRENT), ...words])
@@ -119,7 +121,8 @@ async function withService(root: string, data: string): Promise<void> {
   }
   const written = await withBroker(CURRENT, data, 'SIGTERM', fill, settings)
   const point = newestPoint()
-  for (const field of ['fair', 'expired_messages', 'expired_deadletters']) written.forget(field)
+  if (isFourth || isFifth)
+    for (const field of ['fair', 'expired_messages', 'expired_deadletters']) written.forget(field)
   if (isFourth) written.forget('tags_fixed')
   const check = async (_: Client, bootstrap: string) => {
     await written.check(address, bootstrap)
@@ -147,5 +150,5 @@ await runAndExit('downgrade', async ({ root, report }) => {
     await afterRecovery(data, settings).finally(() => etcd.stop())
   })
   await check("with the service's data and backups", (data) => withService(root, data))
-  if (!isFourth) await check('with what the release does not know', (folder) => goBackWithNewerData(released, folder))
+  if (isFifth) await check('with what the release does not know', (folder) => goBackWithNewerData(released, folder))
 })

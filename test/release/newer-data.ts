@@ -1,5 +1,5 @@
-// What this checkout stores and the latest release does not know. The release must serve it, and must keep it for the
-// next upgrade. docs/guides/upgrade.md promises that under "Going back to 0.5".
+// What is stored since release 0.6. This checkout must serve what that release has stored. Release 0.5 must serve it
+// too, and keep it for the next upgrade, as docs/guides/upgrade.md promises under "Going back to 0.5".
 
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
@@ -97,7 +97,19 @@ async function resumeQueues(address: string): Promise<void> {
   await sendWithChosenKey(address)
 }
 
-export async function goBackWithNewerData(release: string, root: string): Promise<void> {
+async function assertOrders(bootstrap: string, topic: string): Promise<void> {
+  expect(await milena(CURRENT, 'consume', topic, '--until', 'end', '-b', bootstrap), /^teapot$/m)
+}
+
+async function assertKept(address: string): Promise<void> {
+  const { api, path } = await queueAt(address, 'tenants')
+  const { fair, ack_wait } = await api.ok('GET', path)
+  assert.deepEqual({ fair, ack_wait }, { fair: true, ack_wait: 90 })
+  const { group } = await queueAt(address, 'neglected')
+  await eventually('the count is still there', async () => (await group()).expired_messages === 1)
+}
+
+async function store(writer: string, root: string) {
   const port = await reservePorts(1)
   const address = `127.0.0.1:${port}`
   const [data, bucket, copy] = [join(root, 'data'), join(root, 'bucket'), join(root, 'copy-of-bucket')]
@@ -111,20 +123,33 @@ export async function goBackWithNewerData(release: string, root: string): Promis
   mkdirSync(bucket)
   writeFileSync(join(root, 'resources.yaml'), RESOURCES)
   writeFileSync(join(root, 'secret.txt'), KEY.secret)
-  const assertOrders = async (bootstrap: string, topic: string) =>
-    expect(await milena(CURRENT, 'consume', topic, '--until', 'end', '-b', bootstrap), /^teapot$/m)
 
-  await withBroker(CURRENT, data, 'SIGKILL', (client) => client.produce('orders', ['teapot']), declared)
+  await withBroker(writer, data, 'SIGKILL', (client) => client.produce('orders', ['teapot']), declared)
   const use = async (client: Client, bootstrap: string) => {
     await useQueues(address, client)
-    await milena(CURRENT, 'backups', 'take', '-b', bootstrap)
-    await milena(CURRENT, 'backups', 'restore', 'orders', '--as', 'unconfirmed', '-b', bootstrap)
+    await milena(writer, 'backups', 'take', '-b', bootstrap)
+    await milena(writer, 'backups', 'restore', 'orders', '--as', 'unconfirmed', '-b', bootstrap)
     await eventually('the crash is remembered', async () => existsSync(join(data, 'milena-events')))
   }
-  await withBroker(CURRENT, data, 'SIGKILL', use, declared)
+  await withBroker(writer, data, 'SIGKILL', use, declared)
   assert.ok(existsSync(join(data, 'milena-running')))
   cpSync(bucket, copy, { recursive: true })
+  return { address, data, settings, declared, restoring: [...settingsWith(copy), 'milena.remote.restore=true'] }
+}
 
+export async function upgradeWithNewerData(release: string, root: string): Promise<void> {
+  const { address, data, declared } = await store(release, root)
+  const resume = async (_: Client, bootstrap: string) => {
+    await assertOrders(bootstrap, 'unconfirmed')
+    expect(await milena(CURRENT, 'backups', 'confirm', '--yes', '-b', bootstrap), /Confirmed/)
+    await resumeQueues(address)
+    await assertKept(address)
+  }
+  await withBroker(CURRENT, data, 'SIGTERM', resume, declared)
+}
+
+export async function goBackWithNewerData(release: string, root: string): Promise<void> {
+  const { address, data, settings, declared, restoring } = await store(CURRENT, root)
   const fail = async () => assert.fail('the release has started')
   await assert.rejects(withBroker(release, data, 'SIGKILL', fail, declared), /configuration milena\.resources\.file/)
   const resume = async (client: Client, bootstrap: string) => {
@@ -137,20 +162,11 @@ export async function goBackWithNewerData(release: string, root: string): Promis
     await assertOrders(bootstrap, 'restored')
   }
   await withBroker(release, data, 'SIGTERM', resume, settings)
-
-  const checkKept = async () => {
-    const { api, path } = await queueAt(address, 'tenants')
-    const { fair, ack_wait } = await api.ok('GET', path)
-    assert.deepEqual({ fair, ack_wait }, { fair: true, ack_wait: 90 })
-    const { group } = await queueAt(address, 'neglected')
-    await eventually('the count is still there', async () => (await group()).expired_messages === 1)
-  }
-  await withBroker(CURRENT, data, 'SIGTERM', checkKept, settings)
+  await withBroker(CURRENT, data, 'SIGTERM', () => assertKept(address), settings)
 
   const checkRestored = async (_: Client, bootstrap: string) => {
     await assertOrders(bootstrap, 'orders')
     await resumeQueues(address)
   }
-  const restoring = [...settingsWith(copy), 'milena.remote.restore=true']
   await withBroker(release, join(root, 'restored'), 'SIGTERM', checkRestored, restoring)
 }

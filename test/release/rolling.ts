@@ -1,11 +1,11 @@
 // Three nodes of the latest release, on etcd, are replaced by the current code one after the other, as the manual says.
 // Four client libraries and two queues are under load throughout, and the service's data is checked at every step.
 // With --jobs, two more queues use renewals, retry delays, keys and de-duplication ids.
-// With --second, the nodes begin as release 0.2, which lacks those features, with --third as 0.3, and with --fourth
-// as 0.4.
+// With --second, the nodes begin as release 0.2, which lacks those features, with --third as 0.3, with --fourth as 0.4,
+// and with --fifth as 0.5.
 // With --back, the nodes then return to that release in the same way, and have backups throughout.
 //
-//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second|--third|--fourth] [--back]
+//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second|…|--fifth] [--back]
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -35,6 +35,7 @@ const { values } = parseArgs({
     second: { type: 'boolean' },
     third: { type: 'boolean' },
     fourth: { type: 'boolean' },
+    fifth: { type: 'boolean' },
     back: { type: 'boolean' },
   },
 })

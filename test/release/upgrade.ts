@@ -1,6 +1,6 @@
 // A data directory of each release opens with the current code, however the release's process ended.
 //
-//   node --conditions=milena-source test/release/upgrade.ts [first] [second] [third] [fourth] [latest]
+//   node --conditions=milena-source test/release/upgrade.ts [first] [second] [third] [fourth] [fifth] [latest]
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -12,6 +12,7 @@ import { Report } from '../clients/harness.ts'
 import { assertServed } from '../clients/served.ts'
 import { build, buildChosenReleases, CURRENT, serve } from './builds.ts'
 import type { Client } from './client.ts'
+import { upgradeWithNewerData } from './newer-data.ts'
 import { OPERATOR_DATA } from './operator-data.ts'
 import { ServiceData, serviceDataProperties } from './service-data.ts'
 import { ENDINGS, type Ending, withBroker } from './turns.ts'
@@ -30,6 +31,10 @@ try {
     for (const [what, check] of Object.entries(OPERATOR_DATA)) {
       await report.check(`${name}: ${what}`, () => check(release, mkdtempSync(join(folder, 'case-'))))
     }
+    if (name === 'fifth') continue // It lacks these features.
+    await report.check(`${name}: declared resources, fair queues and remembered events`, () =>
+      upgradeWithNewerData(release, mkdtempSync(join(folder, 'case-'))),
+    )
   }
 } finally {
   rmSync(folder, { recursive: true, force: true })

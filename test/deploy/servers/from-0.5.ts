@@ -10,7 +10,7 @@ import { installDebianEtcd, installNode } from './downloads.ts'
 import { ALLOW_LOAD, type Load, startLoad } from './load.ts'
 import { startSite } from './site.ts'
 
-const site = await startSite('from-0.5', HOSTS, { earlier: 'latest' })
+const site = await startSite('from-0.5', HOSTS, { earlier: 'fifth' })
 const { earlier, fleet, bash, follow, on, step } = site
 let load: Load
 

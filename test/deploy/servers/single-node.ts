@@ -14,7 +14,7 @@ const [HOST, JUMP] = ['mq.test', 'jump.test']
 const DENIED = 4
 const THROUGH_JUMP = `User ${USER}\nHost ${HOST}\nPort 2222\nHostKeyAlias ${HOST}\nProxyJump ${JUMP}\n`
 
-const site = await startSite('single-node', [HOST, JUMP], { earlier: 'latest' })
+const site = await startSite('single-node', [HOST, JUMP], { earlier: 'fifth' })
 const { fleet, bash, refused, invocations, step } = site
 const server = fleet.get(HOST)
 const configureSsh = (text: string) =>
