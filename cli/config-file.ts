@@ -71,5 +71,5 @@ function encodingWarning({ key, value, rawValue }: PropertyEntry): string | null
   const advice = 'write non-ASCII characters as \\uXXXX'
   // The value of any other property may be a secret.
   if (!DIRECTORY_PROPERTIES.includes(key)) return `${misread}; ${advice}`
-  return `${misread}, so the directory is ${value}; for ${meant}, move any data there, and ${advice}: ${escapeValue(meant)}`
+  return `${misread}, so the directory is ${value}; for ${meant}, move the data and ${advice}: ${escapeValue(meant)}`
 }

@@ -9,6 +9,7 @@ import { isWildcard, parseListeners } from '../broker/network/listeners.ts'
 import { type ServeCommand, UsageError } from './arguments.ts'
 import { readConfigFile } from './config-file.ts'
 import { type Environment, readEnvironment, type Variable } from './environment.ts'
+import { ignoredVariables } from './ignored-variables.ts'
 import { resolvePlaceholders } from './providers.ts'
 
 /** As in the server.properties that Kafka ships: the first member of a group does not wait 3 s for others. */
@@ -40,17 +41,21 @@ export function loadConfiguration(command: ServeCommand, environment: Environmen
   const file = configFile === null ? { properties: {}, warnings: [] } : readConfigFile(configFile, isReplaced)
   const merged: Record<string, string> = { ...advertisedByListen(command), ...file.properties, ...command.properties }
 
-  const { variables, warnings } = readEnvironment(environment)
+  const { variables, warnings, mistaken } = readEnvironment(environment)
   const used = usedVariables(variables, command, merged)
   for (const { property, value } of used) merged[property] = value
 
   const resolved = resolvePlaceholders(merged, environment)
   const { errors } = checkProperties(resolved.properties, existsSync)
   if (errors.length > 0) throw new UsageError(errors.map((error) => withVariable(error, used)).join('\nmilena: '))
+  const isHandled = (name: string): boolean =>
+    mistaken.includes(name) ||
+    variables.some(({ variable }) => variable === name) ||
+    Object.values(merged).some((value) => value.includes(`:${name}}`))
   return {
     properties: { ...(configFile === null ? WITHOUT_CONFIG_FILE : {}), ...resolved.properties },
     unresolved: merged,
-    warnings: [...file.warnings, ...warnings, ...resolved.warnings],
+    warnings: [...file.warnings, ...warnings, ...ignoredVariables(environment, isHandled), ...resolved.warnings],
     variables: variables.map((one) => ({ variable: one.variable, property: one.property, isUsed: used.includes(one) })),
   }
 }

@@ -23,10 +23,11 @@ export interface Variable {
 
 const SEPARATORS: Readonly<Record<string, string>> = { _: '.', __: '_', ___: '-' }
 
-/** `variables` has those with the highest precedence first. */
-export function readEnvironment(environment: Environment): { variables: Variable[]; warnings: string[] } {
+/** `variables` has those with the highest precedence first. `mistaken` names those that are ignored with a warning. */
+export function readEnvironment(environment: Environment) {
   const variables: Variable[] = []
   const warnings: string[] = []
+  const mistaken: string[] = []
   const isBitnami = (name: string): boolean => name.startsWith('KAFKA_CFG_')
   const names = Object.keys(environment)
     .filter((name) => name.startsWith('KAFKA_'))
@@ -43,13 +44,15 @@ export function readEnvironment(environment: Environment): { variables: Variable
       continue
     }
     const advice = adviceFor(property) ?? (isBitnami(variable) ? `${property} is not a broker property` : null)
-    if (advice !== null) warnings.push(printable(`Environment variable ${variable} is ignored: ${advice}`))
+    if (advice === null) continue
+    mistaken.push(variable)
+    warnings.push(printable(`Environment variable ${variable} is ignored: ${advice}`))
   }
   const clusterId = environment['CLUSTER_ID']
   if (clusterId) variables.push({ variable: 'CLUSTER_ID', property: 'milena.cluster.id', value: clusterId })
   const jaasFile = jaasFileOf(environment)
   if (jaasFile) variables.push({ variable: 'KAFKA_OPTS', property: 'milena.sasl.jaas.file', value: jaasFile })
-  return { variables, warnings }
+  return { variables, warnings, mistaken }
 }
 
 /** As in Java, the value may begin with a second `=` or with `file:`. */

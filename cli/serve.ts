@@ -52,6 +52,7 @@ export async function serve(command: ServeCommand, whenUp: () => void, setV8Flag
   })
   if (broker !== null) {
     isUp = true
+    if (parent === undefined) logClosedListeners(host, properties)
     process.stdout.write(`${readyLine(broker, performance.now())}\n`)
     whenUp()
     const failure = await Promise.race([stopAsked, broker.failure])
@@ -86,8 +87,23 @@ function configure(command: ServeCommand, parent?: Parent): { host: Host; proper
   for (const { variable, property, isUsed } of variables) {
     host.logger.info(`environment variable ${isUsed ? 'used' : 'overridden'}`, { variable, property })
   }
-  for (const warning of warnings) host.logger.warn(warning)
+  // A further core inherits variables of which the first core has warned.
+  if (properties['milena.core.role'] === undefined) for (const warning of warnings) host.logger.warn(warning)
   return { host, properties }
+}
+
+/** A start without arguments opens these, so a user who adds one argument does not expect them to close. */
+const WEB_LISTENERS = [
+  ['milena.service.listeners', 'the console, the REST API and SQS are', '--service 127.0.0.1:9292'],
+  ['milena.registry.listeners', 'the schema registry is', '--registry 127.0.0.1:8081'],
+] as const
+
+/** A listener that is open logs its own address. */
+function logClosedListeners({ logger }: Host, properties: Properties): void {
+  if (properties['process.roles']?.trim() === 'controller') return
+  for (const [property, subject, option] of WEB_LISTENERS) {
+    if (!properties[property]?.trim()) logger.info(`${subject} off; if needed, add ${option}, or set ${property}`)
+  }
 }
 
 /** The reader of the output, such as tee, may exit on the same Ctrl-C. The broker must still stop cleanly. */

@@ -18,6 +18,7 @@ import { readSettings } from './assembly.ts'
 import type { CoreLayout } from './cores/layout.ts'
 import { ConfigError } from './options.ts'
 import { acceptProperties, startError } from './refusals.ts'
+import { warnOfIneffectiveSettings } from './setting-warnings.ts'
 import { type NodeSetup, setUpNode } from './setup.ts'
 import { type ShutdownHook, shutDown } from './shutdown.ts'
 
@@ -35,6 +36,7 @@ export async function checkSettings(host: Host, properties: Properties): Promise
     if (usesEtcd(properties) && etcdEndpoints(config.get('milena.etcd.endpoints')).some(({ isTls }) => isTls)) {
       await node.openEtcdTls()
     }
+    warnOfIneffectiveSettings(node)
     checkDirectories(node)
     checkBucket(node)
     for (const name of httpsListeners(config)) await NodeTls.ofHttps(node.hostOf('service'), config, name)

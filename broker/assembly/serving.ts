@@ -2,6 +2,7 @@
 
 import type { Family } from '../../host/metrics/exposition.ts'
 import { watchEventLoop } from '../../host/scheduling/stalls.ts'
+import { countNodesOf } from '../../protocol/broker-ids.ts'
 import { runInstancesOnDemand } from '../../service/instances/runtime/on-demand.ts'
 import { ClosedQueues } from '../../service/queues/closed-queues.ts'
 import { reconcileOnDemand } from '../../service/queues/reconcile/on-demand.ts'
@@ -19,6 +20,7 @@ import { Health } from '../replication/health/health.ts'
 import { watchIsolation } from '../replication/isolation.ts'
 import type { BoundPorts } from './control.ts'
 import type { Replication } from './replication.ts'
+import { warnOfIneffectiveSettings } from './setting-warnings.ts'
 import type { NodeSetup } from './setup.ts'
 import type { LogStorage } from './storage.ts'
 
@@ -93,11 +95,9 @@ export function sendClientsAwayWhenIsolated(
 }
 
 /** Brokers that start together do not warn of each other's absence. */
-export function logSettingProblems(
-  { host, shutdownHooks }: NodeSetup,
-  problems: () => string[],
-  isSingleNode: boolean,
-): void {
+export function logSettingProblems(node: NodeSetup, problems: () => string[], isSingleNode: boolean): void {
+  const { host, shutdownHooks } = node
+  warnOfIneffectiveSettings(node)
   const log = () => {
     for (const problem of problems()) host.logger.warn(problem)
   }
@@ -136,7 +136,9 @@ export async function openRestService(
 ) {
   const serviceFamilies: (Family | (() => Promise<Family[]>))[] = []
   if ((config.get('milena.service.listeners') ?? []).length === 0) {
-    shutdownHooks.push(reconcileOnDemand({ ...services, host: hostOf('service') }, localClient))
+    const isOnlyNode = () =>
+      config.get('milena.core.role') === null && countNodesOf(services.metadata.image.brokers) === 1
+    shutdownHooks.push(reconcileOnDemand({ ...services, host: hostOf('service') }, localClient, isOnlyNode))
     return { serviceUrls: [], serviceFamilies, serviceLogins: null, service: null }
   }
   const { openService } = await import('../../service/service.ts')

@@ -19,6 +19,15 @@ import { DIRECTORY_PROPERTIES, pathMistake, valueMistake } from './value-mistake
 /** A file of another format has an error on every line; the first ones show the cause. */
 const MAX_ERRORS = 20
 
+/** Java classes on which a user relies, and what follows from their absence. */
+const PLUG_INS: ReadonlyMap<string, string> = new Map([
+  ['create.topic.policy.class.name', 'The policy is NOT enforced; use ACLs to limit who may create topics'],
+  ['alter.config.policy.class.name', 'The policy is NOT enforced; use ACLs to limit who may alter configs'],
+  ['client.quota.callback.class', 'Its quotas are NOT enforced; set them with milena quotas'],
+  ['metric.reporters', 'For metrics in Prometheus format, set milena.http.listeners'],
+  ['kafka.metrics.reporters', 'For metrics in Prometheus format, set milena.http.listeners'],
+])
+
 export type Properties = Readonly<Record<string, string>>
 
 export interface PropertiesReport {
@@ -81,7 +90,11 @@ function* keysAndValues(properties: Properties): Iterable<Finding> {
     if (fault !== null) yield error(fault)
     else if (!hasEffect(name, row, value.trim()) && value.trim() !== (row.default ?? '')) withoutEffect.push(name)
   }
-  if (withoutEffect.length > 0) yield warning(`Not supported yet, without effect: ${withoutEffect.join(', ')}`)
+  for (const name of withoutEffect.filter((one) => PLUG_INS.has(one) && properties[one]!.trim() !== '')) {
+    yield warning(`${name} is without effect, because Milena cannot run Java plug-ins. ${PLUG_INS.get(name)}`)
+  }
+  const others = withoutEffect.filter((name) => !PLUG_INS.has(name))
+  if (others.length > 0) yield warning(`Not supported yet, without effect: ${others.join(', ')}`)
 }
 
 function hasEffect(name: string, row: ConfigRow, value: string): boolean {

@@ -3,12 +3,12 @@
 import { LOGGERS, levelOfName } from '../../broker/config/loggers.ts'
 import { printable } from '../../broker/config/properties.ts'
 import { UsageError } from '../../cli/arguments.ts'
+import { JMX_VARIABLE } from '../../cli/ignored-variables.ts'
 import type { Settings } from './settings.ts'
 
 /** Variables without effect, and what to use instead. */
 const IGNORED: readonly (readonly [RegExp, string])[] = [
   [/^KAFKA_(HEAP|JVM_PERFORMANCE|GC_LOG)_OPTS$/, "Milena's memory follows the container's limit"],
-  [/^(KAFKA_)?JMX_/, 'metrics are served for Prometheus, at milena.http.listeners'],
   [/^KAFKA_(LOG4J_OPTS|TOOLS_LOG4J_LOGLEVEL)$/, 'milena.log.levels and milena.log.format configure the log'],
   [/^KAFKA_(ENABLE_KRAFT|KRAFT_MODE|SKIP_KRAFT_STORAGE_INIT)$/, 'Milena formats an empty directory by itself'],
   [/^KAFKA_CLIENT_(LISTENER_NAME|SASL_MECHANISM)$/, "the image has none of Kafka's tools"],
@@ -47,6 +47,8 @@ export function checkOtherVariables(settings: Settings): void {
     settings.variables.some(({ variable }) => variable === name) || settings.isInPlaceholder(name)
   const unknown = settings
     .variablesLike(/^KAFKA_/)
+    // The broker warns of these. Without JMX, its login protects nothing.
+    .filter((name) => !JMX_VARIABLE.test(name))
     .filter((name) => SECURITY_WORD.test(name) && !SERVICE_LINK.test(name) && settings.variable(name) && !isUsed(name))
   if (unknown.length === 0) return
   throw new UsageError(

@@ -118,9 +118,30 @@ t.test('variables of container images set broker properties, and no others', asy
     'listener.name.my_net-a.max.connections': '9',
     'milena.cluster.id': '4L6g3nShT-eMCtK--X86sw',
   })
-  t.strictSame(warnings, ['Environment variable KAFKA_LOG_ROLL_HOUR is ignored: did you mean KAFKA_LOG_ROLL_HOURS?'])
+  t.strictSame(warnings, [
+    'Environment variable KAFKA_LOG_ROLL_HOUR is ignored: did you mean KAFKA_LOG_ROLL_HOURS?',
+    'Ignored in the environment: KAFKA_HEAP_OPTS. Milena runs no Java; for its memory, see docs/reference/limits.md',
+  ])
   t.throws(() => load(null, { KAFKA_NUM_PARTITIONS: '"3"' }), refusal(/quotes.*variable KAFKA_NUM_PARTITIONS/))
   t.throws(() => load(null, { CLUSTER_ID: 'a b' }), refusal(/variable CLUSTER_ID/))
+})
+
+t.test("Kafka's variables that have no effect are named, without their values", async (t) => {
+  const jaas = '-Djava.security.auth.login.config=/jaas.conf'
+  const { warnings } = load(null, {
+    JMX_PORT: '9999',
+    KAFKA_OPTS: `-javaagent:/exporter.jar=secret ${jaas} -Djavax.net.ssl.trustStorePassword=secret`,
+    KAFKA_PORT: '9093',
+    KAFKA_SSL_KEY_CREDENTIALS: 'secret',
+  })
+  t.match(warnings, [
+    /: JMX_PORT\. .*milena\.http\.listeners/,
+    /: KAFKA_PORT, KAFKA_SSL_KEY_CREDENTIALS\. /,
+    /KAFKA_OPTS: -javaagent, -Djavax\.net\.ssl\.trustStorePassword\. .*milena\.http\.listeners/,
+  ])
+  t.notMatch(warnings.join(), /secret/)
+  const harmless = { KAFKA_OPTS: jaas, JMX_PORT: '', KAFKA_HOME: '/opt/kafka', KAFKA_SERVICE_PORT: '9092' }
+  t.strictSame(load(null, harmless).warnings, [])
 })
 
 t.test("backslashes in a variable are escapes, as in Kafka's images, unless they can only be literal", async (t) => {

@@ -31,3 +31,11 @@ t.test('the doctor names a safeguard that is left at its default', async (t) => 
 t.test('a single node without the REST API needs only the list of its directories', async (t) => {
   t.strictSame(advised({}, 1), ['milena.known.dirs.file'])
 })
+
+t.test('the doctor warns of a policy class on Milena, and not on Kafka, which runs it', async (t) => {
+  const configs = new Map([['create.topic.policy.class.name', { value: 'a.Policy', isSensitive: false }]])
+  const findings = () => reviewSettings({ id: 1, configs }, 1).filter(({ subject }) => subject === 'plug-ins')
+  t.strictSame(findings(), [])
+  configs.set('milena.flush.on.acks.all', { value: 'true', isSensitive: false })
+  t.match(findings(), [{ status: 'warning', message: /not enforced/ }])
+})

@@ -113,8 +113,24 @@ t.test('properties come from a file and from the command line, which goes first'
   t.equal((await admin.describeCluster()).brokers[0]?.port, portOf(line), 'clients are sent to where it listens')
   await admin.disconnect()
   t.match(command.errors, /WARN .*ssl\.protocol/, 'what has no effect is named')
+  t.match(command.errors, /SQS are off.*--service.*\n.*registry is off.*--registry/, 'and so is what is not served')
   command.process.kill('SIGINT')
   t.equal(await command.ended, 0)
+})
+
+t.test('a node that has queues warns if it does not serve them', async (t) => {
+  writeFileSync(join(directory, 'queues.yaml'), 'version: 1\nqueues:\n  - name: mail\n')
+  const words = ['serve', '--listen', '127.0.0.1:0', '--data', 'queues']
+  const first = new Command(...words, '--service', '127.0.0.1:0', 'milena.resources.file=queues.yaml')
+  await first.ready()
+  first.process.kill('SIGTERM')
+  await first.ended
+  t.notMatch(first.errors, /--service/)
+  const second = new Command(...words)
+  await second.ready()
+  await until('the node warns', () => /WARN +this node has queues.*--service/.test(second.errors))
+  second.process.kill('SIGTERM')
+  t.equal(await second.ended, 0)
 })
 
 t.test('--data is where all of it is, whatever a file says of the metadata log', async (t) => {

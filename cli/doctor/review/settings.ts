@@ -19,6 +19,7 @@ const FACTORS = [
   'transaction.state.log.replication.factor',
   'share.coordinator.state.topic.replication.factor',
 ]
+const POLICIES = ['create.topic.policy.class.name', 'alter.config.policy.class.name', 'client.quota.callback.class']
 const MASTER_KEYS = ['milena.encryption.key.file', 'milena.encryption.transit.url']
 
 export interface ConfiguredBroker extends BrokerDescription {
@@ -54,6 +55,15 @@ function reviewSafeguards(broker: ConfiguredBroker, nodeCount: number): Finding[
     }
     const cure = `Set ${name}=${value ?? 'FILE, with a file outside the data disks'}, and restart the nodes one by one.`
     return { subject: 'safeguards', status: 'note', cause: 'safeguard-off', message: risk, cure }
+  })
+}
+
+/** Apache Kafka, which lacks Milena's properties, does run these classes. */
+function reviewPolicies(broker: ConfiguredBroker): Finding[] {
+  if (!broker.configs.has('milena.flush.on.acks.all')) return []
+  return POLICIES.filter((name) => textOf(broker, name) !== '').map((name) => {
+    const message = `${name} is not enforced, because Milena cannot run Java plug-ins`
+    return warning('plug-ins', 'safeguard-off', message, 'Replace it with ACLs or quotas, and remove the property.')
   })
 }
 
@@ -132,6 +142,7 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
       return warning(subject, 'no-metrics', 'neither metrics nor health checks are served', cure)
     }),
     ...reviewSafeguards(broker, brokerCount),
+    ...reviewPolicies(broker),
   ]
   // Replicas can be rebuilt only on a broker that does not have them yet.
   if (brokerCount <= SAFE_REPLICAS) return findings

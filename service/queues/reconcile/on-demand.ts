@@ -5,11 +5,20 @@ import type { LocalClient, ServicePort } from '../../../broker/api/service-port.
 import { loadOnDemand } from '../../../broker/api/service-port.ts'
 import { QUEUES } from '../definition.ts'
 
-/** Returns the function that stops it. */
-export function reconcileOnDemand(services: ServicePort, client: LocalClient): () => Promise<void> {
+const NOT_SERVED =
+  'this node has queues, but neither SQS nor the REST API is served; ' +
+  'add --service 127.0.0.1:9292, or set milena.service.listeners'
+
+/** Returns the function that stops it. In a cluster, other nodes may serve the queues, so only a single node warns. */
+export function reconcileOnDemand(
+  services: ServicePort,
+  client: LocalClient,
+  isOnlyNode: () => boolean,
+): () => Promise<void> {
   return loadOnDemand(services, {
     kinds: [QUEUES],
     load: async () => {
+      if (isOnlyNode()) services.host.logger.warn(NOT_SERVED)
       const { startBackground } = await import('../background.ts')
       return () => startBackground(services, client)
     },
