@@ -39,6 +39,9 @@ import {
 export const NOT_DECODED = -1
 /** Decoders may read and write this far beyond their ranges. */
 export const OVERRUN_SIZE = 16
+/** The end conditions of an lz4 block: its last match ends, and begins, at least this many bytes before its end. */
+export const LZ4_LAST_LITERALS = 5
+export const LZ4_LAST_MATCH_START = 12
 
 export type BlockDecoder = (inputStart: number, inputEnd: number, outputStart: number, outputEnd: number) => number
 
@@ -53,9 +56,10 @@ const distance = variable(7)
 const byte = variable(8)
 const from = variable(9)
 const to = variable(10)
+const matchLength = variable(11)
 
 function decoder(body: readonly Code[]): WasmFunction {
-  return { parameterCount: 4, variableCount: 11, body: [set(output, outputStart), ...body] }
+  return { parameterCount: 4, variableCount: 12, body: [set(output, outputStart), ...body] }
 }
 
 const refuseIf = (condition: Code): Code => when(condition, [returnValue(NOT_DECODED)])
@@ -99,22 +103,25 @@ function copyMatch(): Code[] {
  *             distance u16 LE | length bytes?
  *
  * A length of 15 is continued by bytes, up to the first that is not 255. The last sequence ends after its literals.
+ * A block that breaks the end conditions is refused.
  */
 export function lz4Decoder(): WasmFunction {
   const isContinued = and(equal(byte, 255), less(position, inputEnd))
   const addByte = [set(byte, load8(position)), increase(position, 1), increase(length, byte)]
   const continueLength = when(equal(length, 15), [doWhile(addByte, isContinued)])
+  const endsEarly = or(less(length, LZ4_LAST_LITERALS), less(add(matchLength, length), LZ4_LAST_MATCH_START))
   const sequence = [
     ...readToken(),
     set(length, shiftRight(token, 4)),
     continueLength,
     ...copyLiterals(),
-    when(equal(position, inputEnd), [returnValue(output)]),
+    when(equal(position, inputEnd), [refuseIf(and(greater(matchLength, 0), endsEarly)), returnValue(output)]),
     set(distance, load16(position)),
     increase(position, 2),
     set(length, and(token, 15)),
     continueLength,
     increase(length, 4),
+    set(matchLength, length),
     ...copyMatch(),
   ]
   return decoder([doWhile(sequence, less(position, inputEnd)), returnValue(NOT_DECODED)])

@@ -121,10 +121,15 @@ export function decompress(codec: Codec, bytes: Uint8Array, maxSize: number): Ui
   }
 }
 
-/** As `decompress`, for a reader that keeps nothing. Usual batches are decoded into the reused buffer. */
-export function scan(codec: Codec, bytes: Uint8Array, maxSize: number, reader: ChunkReader): void {
+/**
+ * As `decompress`, for a reader that keeps nothing. Usual batches are decoded into the reused buffer. Returns whether
+ * the bytes are portable, which means that the Java client and librdkafka can both decode them.
+ */
+export function scan(codec: Codec, bytes: Uint8Array, maxSize: number, reader: ChunkReader): boolean {
+  const limit = new OutputLimit(maxSize, true)
   if (codec === 'none') reader.write(bytes)
-  else for (const chunk of transientChunks(codec, bytes, maxSize)) reader.write(chunk)
+  else for (const chunk of transientChunks(codec, bytes, limit)) reader.write(chunk)
+  return limit.isPortable
 }
 
 /** As `scan`, without blocking the event loop. The threads of the pool cannot share the reused buffer. */
@@ -134,14 +139,16 @@ export async function scanInPool(
   maxSize: number,
   reader: ChunkReader,
   nextTurn: NextTurn,
-): Promise<void> {
+): Promise<boolean> {
+  const limit = new OutputLimit(maxSize, true)
   if (codec === 'none') reader.write(bytes)
   else if (codec === 'gzip' || codec === 'zstd') {
-    for await (const chunk of decompressedChunks(codec, bytes, maxSize, nextTurn)) {
+    for await (const chunk of pooledChunks(codec, bytes, limit, nextTurn)) {
       reader.write(chunk)
       freeCopy(chunk)
     }
-  } else await readInTurns(transientChunks(codec, bytes, maxSize), reader, nextTurn)
+  } else await readInTurns(transientChunks(codec, bytes, limit), reader, nextTurn)
+  return limit.isPortable
 }
 
 /** Other batches use the reused buffer during an `await`, so none lies between decoding a chunk and reading it. */
@@ -158,8 +165,7 @@ async function readInTurns(chunks: Iterable<Uint8Array>, reader: ChunkReader, ne
 }
 
 /** A chunk with memory of its own is freed after its use, so that the next one need not touch fresh pages. */
-function* transientChunks(codec: Exclude<Codec, 'none'>, bytes: Uint8Array, maxSize: number): Generator<Uint8Array> {
-  const limit = new OutputLimit(maxSize)
+function* transientChunks(codec: Exclude<Codec, 'none'>, bytes: Uint8Array, limit: OutputLimit): Generator<Uint8Array> {
   const target = reusedBuffer() ?? undefined
   // From Buffer.poolSize on, a chunk has memory of its own. Freeing one from Node's buffer pool would detach the pool.
   const chunkSize = Math.max(Buffer.poolSize, Math.min(TURN_SIZE, EXPECTED_RATIO * bytes.length))
@@ -188,13 +194,16 @@ export async function decompressInPool(
 }
 
 /** As `decompressInPool`, piece by piece: the whole output is never in memory unless the caller keeps it. */
-export async function* decompressedChunks(
+export function decompressedChunks(
   codec: Codec,
   bytes: Uint8Array,
   maxSize: number,
   nextTurn: NextTurn,
 ): AsyncGenerator<Uint8Array> {
-  const limit = new OutputLimit(maxSize)
+  return pooledChunks(codec, bytes, new OutputLimit(maxSize), nextTurn)
+}
+
+async function* pooledChunks(codec: Codec, bytes: Uint8Array, limit: OutputLimit, nextTurn: NextTurn) {
   try {
     if (codec === 'none') yield bytes
     else if (codec === 'gzip') yield* gzipChunksInPool(bytes, limit)

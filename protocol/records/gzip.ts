@@ -4,7 +4,8 @@
  *   member: 0x1f 0x8b 8 | flags | 6 bytes | extra? name? comment? header CRC? | deflate data | CRC-32 | size u32 LE
  *
  * Members may follow each other. Unlike zlib's gunzip, Java ignores reserved flags and bytes after the last member, so
- * the framing is parsed here and zlib only inflates.
+ * the framing is parsed here and zlib only inflates. Only one member without either is portable: librdkafka stops
+ * after the first, and so silently skips the records of the others.
  */
 
 import * as zlib from 'node:zlib'
@@ -21,6 +22,7 @@ const HEADER_CRC_FLAG = 0x02
 const EXTRA_FLAG = 0x04
 const NAME_FLAG = 0x08
 const COMMENT_FLAG = 0x10
+const RESERVED_FLAGS = 0xe0
 const NO_MEMBER = -1
 
 /** What zlib returns with the option `info`, which its types omit. */
@@ -40,7 +42,7 @@ export function* gzipChunks(
     limit.addFrame()
     const { buffer, engine } = inflate(bytes.subarray(start), limit, target, chunkSize)
     limit.addOutput(buffer.length)
-    start = nextMember(bytes, start + engine.bytesWritten, zlib.crc32(buffer), buffer.length)
+    start = nextMember(bytes, start + engine.bytesWritten, zlib.crc32(buffer), buffer.length, limit)
     yield buffer
   }
 }
@@ -62,7 +64,7 @@ export async function* gzipChunksInPool(bytes: Uint8Array, limit: OutputLimit): 
       size += chunk.length
       yield chunk
     }
-    start = nextMember(bytes, start + stream.bytesWritten, crc, size)
+    start = nextMember(bytes, start + stream.bytesWritten, crc, size, limit)
   }
 }
 
@@ -73,12 +75,13 @@ function firstMember(bytes: Uint8Array): number {
 }
 
 /** Checks the trailer at `position`, and returns where the deflate data of the next member begins. */
-function nextMember(bytes: Uint8Array, position: number, crc: number, size: number): number {
+function nextMember(bytes: Uint8Array, position: number, crc: number, size: number, limit: OutputLimit): number {
   if (bytes.length - position < TRAILER_SIZE) throw new CorruptBatch('a gzip member without its trailer')
   const storedCrc = uint16(bytes, position) + uint16(bytes, position + 2) * 0x10000
   const storedSize = uint16(bytes, position + 4) + uint16(bytes, position + 6) * 0x10000
   if (storedCrc !== crc || storedSize !== size) throw new CorruptBatch('a gzip member with a wrong checksum or size')
   const end = position + TRAILER_SIZE
+  if (end < bytes.length || (bytes[3]! & RESERVED_FLAGS) !== 0) limit.isPortable = false
   return bytes.length - end > FIXED_HEADER_SIZE + TRAILER_SIZE ? deflateStart(bytes, end) : NO_MEMBER
 }
 

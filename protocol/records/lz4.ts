@@ -8,18 +8,23 @@
  * package verifies both and has no limit on its output. So it is given the blocks in new frames ("parts") that have
  * neither field and whose output is bounded, unless the frame is such a part already. For validation, a
  * part is decoded into the reused buffer instead, if it fits and has independent blocks without checksums.
+ *
+ * A frame is portable if both fields are right and nothing follows it, as librdkafka requires, and if its blocks keep
+ * the end conditions of the block format, which the package does not check.
  */
 
-import { NOT_DECODED } from './block-decoders.ts'
+import { LZ4_LAST_LITERALS, LZ4_LAST_MATCH_START, NOT_DECODED } from './block-decoders.ts'
 import { lz4Package } from './codec-packages.ts'
 import { CorruptBatch } from './errors.ts'
 import { freeCopy } from './free-copy.ts'
 import type { OutputLimit } from './output-limit.ts'
 import { MAX_REUSED_SIZE, type ReusedBuffer } from './reused-buffer.ts'
+import { shortXxHash32, XxHash32 } from './xxhash32.ts'
 
 const FRAME_MAGIC = 0x184d2204
 const FLAGS = 4
 const BLOCK_DESCRIPTOR = 5
+const CONTENT_SIZE = 6
 const SHORT_HEADER_SIZE = 7
 const END_MARK_SIZE = 4
 const INDEPENDENT_BLOCKS_FLAG = 0x20
@@ -46,13 +51,35 @@ interface Blocks {
 }
 
 export function* lz4Chunks(frame: Uint8Array, limit: OutputLimit, target?: ReusedBuffer): Generator<Uint8Array> {
+  const hash = limit.isPortable && (frame[FLAGS]! & CONTENT_CHECKSUM_FLAG) !== 0 ? new XxHash32() : null
+  let size = 0
   for (const blocks of blocksOfParts(frame, limit)) {
     // Without the package, a node must not accept a batch that it could not read later.
     lz4Package()
-    const plain = (target && decodeInto(target, frame, blocks)) ?? decode(frame, blocks)
+    const reused = target && decodeInto(target, frame, blocks)
+    const plain = reused ?? decode(frame, blocks)
     limit.addOutput(plain.length)
+    if (!reused) limit.isPortable &&= keepEndConditions(frame, blocks)
+    hash?.update(plain)
+    size += plain.length
     yield plain
   }
+  if (hash !== null) limit.isPortable &&= hash.digest() === uint32(frame, frame.length - 4) >>> 0
+  if ((frame[FLAGS]! & CONTENT_SIZE_FLAG) !== 0) {
+    limit.isPortable &&= uint32(frame, CONTENT_SIZE) === size && uint32(frame, CONTENT_SIZE + 4) === 0
+  }
+}
+
+function keepEndConditions(frame: Uint8Array, { start, end }: Blocks): boolean {
+  const checksumSize = (frame[FLAGS]! & BLOCK_CHECKSUM_FLAG) !== 0 ? 4 : 0
+  for (let position = start; position < end; ) {
+    const header = uint32(frame, position)
+    const blockEnd = position + 4 + (header & BLOCK_SIZE_MASK)
+    const isRaw = header < 0
+    if (!isRaw && !measureBlock(frame, position + 4, blockEnd).keepsEndConditions) return false
+    position = blockEnd + checksumSize
+  }
+  return true
 }
 
 /** Null if the blocks are left to the package. */
@@ -141,7 +168,7 @@ function* blocksOfParts(frame: Uint8Array, limit: OutputLimit): Generator<Blocks
     // The package takes a block without output for the end of the frame, and would not look at the rest.
     if (size === 1 && !isRaw) throw new CorruptBatch('an lz4 block without data')
     if (isRaw) partOutputSize += size
-    else if (isLinked) partOutputSize += exactBlockSize(frame, start, start + size)
+    else if (isLinked) partOutputSize += measureBlock(frame, start, start + size).size
     else partOutputSize += Math.min(blockMaxSize, size * MAX_RATIO)
     // Linked blocks cannot be decoded apart.
     if (isLinked && partOutputSize > limit.left) throw limit.exceeded()
@@ -152,6 +179,7 @@ function* blocksOfParts(frame: Uint8Array, limit: OutputLimit): Generator<Blocks
   }
   const end = position + END_MARK_SIZE + ((flags & CONTENT_CHECKSUM_FLAG) !== 0 ? 4 : 0)
   if (end > frame.length) throw new CorruptBatch('an lz4 frame without its content checksum')
+  if (end < frame.length || uint32(frame, position) !== 0) limit.isPortable = false
   if (position > partStart) yield { start: partStart, end: position }
 }
 
@@ -182,7 +210,7 @@ function headerSizeOf(frame: Uint8Array): number {
 }
 
 function headerChecksum(frame: Uint8Array, headerSize: number): number {
-  return (xxHash32(frame, FLAGS, headerSize - 1) >>> 8) & 0xff
+  return (shortXxHash32(frame, FLAGS, headerSize - 1) >>> 8) & 0xff
 }
 
 function uint32(bytes: Uint8Array, position: number): number {
@@ -190,8 +218,10 @@ function uint32(bytes: Uint8Array, position: number): number {
 }
 
 /** Adds up the sequences of a block (literals, then a match) without copying any. */
-function exactBlockSize(bytes: Uint8Array, position: number, end: number): number {
-  let total = 0
+function measureBlock(bytes: Uint8Array, position: number, end: number) {
+  let size = 0
+  let literals = 0
+  let match = 0
   const extended = (nibble: number) => {
     let length = nibble
     if (nibble !== 15) return length
@@ -204,14 +234,17 @@ function exactBlockSize(bytes: Uint8Array, position: number, end: number): numbe
   }
   while (position < end) {
     const token = bytes[position++]!
-    const literals = extended(token >> 4)
+    literals = extended(token >> 4)
     position += literals
-    total += literals
-    if (position >= end) return total
+    size += literals
+    if (position >= end) break
     position += 2 // match distance
-    total += extended(token & 15) + 4
+    match = extended(token & 15) + 4
+    size += match
+    literals = 0
   }
-  return total
+  const endsEarly = literals < LZ4_LAST_LITERALS || match + literals < LZ4_LAST_MATCH_START
+  return { size, keepsEndConditions: match === 0 || !endsEarly }
 }
 
 /** The same frame with a correct header checksum. For magic 0, Kafka computed it over the magic too (KAFKA-3160). */
@@ -220,29 +253,4 @@ export function repairLz4Header(frame: Uint8Array): Uint8Array {
   const repaired = new Uint8Array(frame)
   repaired[headerSize - 1] = headerChecksum(frame, headerSize)
   return repaired
-}
-
-const PRIME_1 = 0x9e3779b1
-const PRIME_2 = 0x85ebca77
-const PRIME_3 = 0xc2b2ae3d
-const PRIME_4 = 0x27d4eb2f
-const PRIME_5 = 0x165667b1
-
-/** xxHash-32 with seed 0, of inputs below 16 bytes: a frame's descriptor has at most 14. */
-function xxHash32(bytes: Uint8Array, start: number, end: number): number {
-  let hash = (PRIME_5 + (end - start)) | 0
-  let position = start
-  for (; position + 4 <= end; position += 4) {
-    hash = Math.imul(rotate(hash + Math.imul(uint32(bytes, position), PRIME_3), 17), PRIME_4)
-  }
-  for (; position < end; position++) {
-    hash = Math.imul(rotate(hash + Math.imul(bytes[position]!, PRIME_5), 11), PRIME_1)
-  }
-  hash = Math.imul(hash ^ (hash >>> 15), PRIME_2)
-  hash = Math.imul(hash ^ (hash >>> 13), PRIME_3)
-  return (hash ^ (hash >>> 16)) >>> 0
-}
-
-function rotate(value: number, bits: number): number {
-  return (value << bits) | (value >>> (32 - bits))
 }

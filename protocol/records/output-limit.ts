@@ -7,11 +7,17 @@ const BYTES_PER_FRAME = 8 * 1024
 const MIN_FRAME_LIMIT = 64
 
 export class OutputLimit {
+  /**
+   * Whether the Java client and librdkafka can both decode the input so far. A decoder clears it when it tolerates
+   * something that one of them does not. It begins as false unless the caller wants to know, which saves the checks.
+   */
+  isPortable: boolean
   readonly #maxSize: number
   #size = 0
   #frameCount = 0
 
-  constructor(maxSize: number) {
+  constructor(maxSize: number, checksPortability = false) {
+    this.isPortable = checksPortability
     this.#maxSize = maxSize
   }
 

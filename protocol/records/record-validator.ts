@@ -156,10 +156,11 @@ export class RecordValidator {
       if (shortVarint(bytes, position) !== index) break
       position = shortVarintEnd(bytes, position)
       const keySize = shortVarint(bytes, position)
-      if (keySize === NOT_SHORT || (keySize < 0 && keysRequired)) break
+      // NOT_SHORT is below -1 too.
+      if (keySize < -1 || (keySize < 0 && keysRequired)) break
       position = shortVarintEnd(bytes, position) + Math.max(0, keySize)
       const valueSize = shortVarint(bytes, position)
-      if (valueSize === NOT_SHORT) break
+      if (valueSize < -1) break
       position = shortVarintEnd(bytes, position) + Math.max(0, valueSize)
       const endsWithoutHeaders = position + 1 === recordEnd && bytes[position] === 0
       if (!endsWithoutHeaders) break
@@ -180,6 +181,7 @@ export class RecordValidator {
     const headersStart = reader.position
     skipHeaders(reader)
     if (reader.position !== end) throw new CorruptBatch('a record whose length does not match its fields')
+    if (reader.hasSkippedBadNull) throw new CorruptBatch('a key or a value with a length below -1')
     if (timestampDelta > this.maxTimestampDelta) this.maxTimestampDelta = timestampDelta
     const rules = this.#rules
     const timestamp = this.#baseTimestamp + timestampDelta

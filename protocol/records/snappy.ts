@@ -4,6 +4,7 @@
  *   0x82 'SNAPPY' 0x00 | version i32 = 1 | compatible i32 = 1 | { size i32 | block }*
  *
  * As in the Java library, streams may follow each other, and up to three bytes after the last block are ignored.
+ * Neither is portable, because librdkafka refuses both.
  * A block opens with its plain size as a varint, which is checked before the package allocates it.
  */
 
@@ -67,6 +68,7 @@ function blocksOf(bytes: Uint8Array, limit: OutputLimit): Uint8Array[] {
   let position = 0
   while (bytes.length - position >= 4) {
     if (isXerialHeader(bytes, position)) {
+      if (position > 0) limit.isPortable = false
       position += XERIAL_HEADER_SIZE
       continue
     }
@@ -76,6 +78,7 @@ function blocksOf(bytes: Uint8Array, limit: OutputLimit): Uint8Array[] {
     blocks.push(counted(bytes.subarray(position, position + size), limit))
     position += size
   }
+  if (position < bytes.length) limit.isPortable = false
   return blocks
 }
 

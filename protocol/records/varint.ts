@@ -8,6 +8,8 @@ import { CorruptBatch } from './errors.ts'
 
 /** Reads values in sequence, within the bounds of one batch's records. */
 export class RecordReader {
+  /** `skipBytes` has met a length below -1. Java reads that as null, and librdkafka cannot read it. */
+  hasSkippedBadNull = false
   bytes: Uint8Array
   position: number
   readonly end: number
@@ -97,6 +99,7 @@ export class RecordReader {
   /** Steps over bytes; returns whether they were null. */
   skipBytes(): boolean {
     const length = this.varint()
+    if (length < -1) this.hasSkippedBadNull = true
     if (length < 0) return true
     if (length > this.left) throw new CorruptBatch(`a length of ${length} with ${this.left} bytes left`)
     this.position += length

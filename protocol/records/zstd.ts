@@ -28,6 +28,8 @@ const BLOCK_HEADER_SIZE = 3
 const RUN_LENGTH_BLOCK = 1
 /** The kept decoder holds on to a window of the size that a frame declares. Levels up to 19 declare no more. */
 const MAX_KEPT_WINDOW_SIZE = 8 * 1024 * 1024
+/** zstd refuses a larger window unless the output fits into one step, and Java's steps are smaller than ours. */
+const MAX_PORTABLE_WINDOW_SIZE = 128 * 1024 * 1024
 
 /** Node has zstd from 22.15 and 23.8 on. */
 export function requireZstd(): void {
@@ -63,9 +65,14 @@ function decodeInto(
 ): Uint8Array | null {
   // The window of a single segment is its content.
   if ((frame[4]! & SINGLE_SEGMENT_FLAG) !== 0) return decodeKept(keptZstdDecoder, frame, limit, chunkSize, output)
-  const windowSize = 2 ** (7 + (frame[5]! >> 3)) * (8 + (frame[5]! & 7))
+  const windowSize = statedWindowSize(frame)
   if (windowSize > MAX_KEPT_WINDOW_SIZE || statedContentSize(frame) > windowSize) return null
   return decodeKept(keptZstdDecoder, frame, limit, chunkSize, output, Math.min(output.length, windowSize + 1))
+}
+
+/** 0 for a single segment, which states none. */
+function statedWindowSize(frame: Uint8Array): number {
+  return (frame[4]! & SINGLE_SEGMENT_FLAG) !== 0 ? 0 : 2 ** (7 + (frame[5]! >> 3)) * (8 + (frame[5]! & 7))
 }
 
 /** Of a frame that has a window byte; 0 if it states none. */
@@ -101,6 +108,7 @@ function frames(bytes: Uint8Array, limit: OutputLimit): Uint8Array[] {
     if (!isSkippable) found.push(bytes.subarray(start, end))
     start = end
   } while (start < bytes.length)
+  if (found.some((frame) => statedWindowSize(frame) > MAX_PORTABLE_WINDOW_SIZE)) limit.isPortable = false
   return found
 }
 

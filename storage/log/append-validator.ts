@@ -6,6 +6,7 @@
 // them or the header's max timestamp is implausible.
 //
 // Each accept function returns the batch to append (under another codec, where the topic wants that), or an error.
+// Records that Milena can decompress, and the Java client or librdkafka cannot, are compressed again with their codec.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as batch from '../../protocol/records/batch.ts'
@@ -51,7 +52,8 @@ const LARGE_RECOMPRESSED_SIZE = 64 * 1024
 /** Validates on the calling thread, however long it takes. */
 export function acceptProduced(bytes: Uint8Array, view: DataView, config: LogConfig, now: number): Acceptance {
   try {
-    return acceptWithin(bytes, view, config, now, config.maxDecompressedBatchBytes)
+    const maxSize = config.maxDecompressedBatchBytes
+    return acceptWithin(bytes, view, config, now, maxSize, maxSize)
   } catch (error) {
     return errors.decodingError(error)
   }
@@ -65,7 +67,7 @@ export function acceptIfSmall(bytes: Uint8Array, view: DataView, config: LogConf
   const isLarge = bytes.length >= LARGE_COMPRESSED_SIZE && codecOf(view) !== 'none'
   if (isLarge && needsRecords(view, config, now)) return null
   try {
-    return acceptWithin(bytes, view, config, now, target === null ? LARGE_DECOMPRESSED_SIZE : LARGE_RECOMPRESSED_SIZE)
+    return acceptWithin(bytes, view, config, now, LARGE_DECOMPRESSED_SIZE, LARGE_RECOMPRESSED_SIZE)
   } catch (error) {
     return error instanceof OversizeBatch ? null : errors.decodingError(error)
   }
@@ -81,15 +83,18 @@ export async function acceptInPool(
 ): Promise<Acceptance> {
   const error = headerError(bytes, view, config)
   if (error !== null) return error
-  const target = targetCodec(view, config)
-  const validator = new RecordValidator(view, rulesOf(view, config, now))
+  let target = targetCodec(view, config)
+  const rules = rulesOf(view, config, now)
   const maxSize = config.maxDecompressedBatchBytes
   try {
     const sent = recordsOf(bytes, view)
     if (target === null) {
-      await scanInPool(codecOf(view), sent, maxSize, validator, nextTurn)
-      return finishRecords(bytes, view, validator) ?? bytes
+      const scanned = new RecordValidator(view, rules)
+      const isPortable = await scanInPool(codecOf(view), sent, maxSize, scanned, nextTurn)
+      if (isPortable) return finishRecords(bytes, view, scanned) ?? bytes
+      target = codecOf(view)
     }
+    const validator = new RecordValidator(view, rules)
     const chunks: Uint8Array[] = []
     for await (const chunk of decompressedChunks(codecOf(view), sent, maxSize, nextTurn)) {
       validator.write(chunk)
@@ -104,20 +109,30 @@ export async function acceptInPool(
   }
 }
 
-function acceptWithin(bytes: Uint8Array, view: DataView, config: LogConfig, now: number, maxSize: number): Acceptance {
+function acceptWithin(
+  bytes: Uint8Array,
+  view: DataView,
+  config: LogConfig,
+  now: number,
+  maxScannedSize: number,
+  maxRecompressedSize: number,
+): Acceptance {
   const error = headerError(bytes, view, config)
   if (error !== null) return error
   if (!needsRecords(view, config, now)) return bytes
-  const validator = new RecordValidator(view, rulesOf(view, config, now))
-  const target = targetCodec(view, config)
+  const rules = rulesOf(view, config, now)
+  let target = targetCodec(view, config)
   if (target === null) {
     const codec = codecOf(view)
+    const scanned = new RecordValidator(view, rules)
     // For an uncompressed batch, the slice would be a large part of all that its append allocates.
-    if (codec === 'none') validator.write(bytes, RECORDS)
-    else scan(codec, recordsOf(bytes, view), maxSize, validator)
-    return finishRecords(bytes, view, validator) ?? bytes
+    if (codec === 'none') scanned.write(bytes, RECORDS)
+    const isPortable = codec === 'none' || scan(codec, recordsOf(bytes, view), maxScannedSize, scanned)
+    if (isPortable) return finishRecords(bytes, view, scanned) ?? bytes
+    target = codec
   }
-  const plain = decompress(codecOf(view), recordsOf(bytes, view), maxSize)
+  const validator = new RecordValidator(view, rules)
+  const plain = decompress(codecOf(view), recordsOf(bytes, view), maxRecompressedSize)
   validator.write(plain)
   const faults = finishRecords(bytes, view, validator)
   if (faults !== null) return faults

@@ -123,7 +123,7 @@ t.test('large batches that are scanned in turns see only their own bytes', async
   const scans = [...CODECS, 'lz4', 'snappy'].map(async (codec, index) => {
     const plain = Buffer.alloc(3 * MAX_REUSED_SIZE, `batch ${index} `)
     // The package would choose a single block of 4 MiB.
-    const block = [...lz4Sequence([...plain.subarray(0, 8)], 8, 65_528), ...lz4Sequence([])]
+    const block = [...lz4Sequence([...plain.subarray(0, 8)], 8, 65_520), ...lz4Sequence([...plain.subarray(0, 8)])]
     const bytes = codec === 'lz4' ? lz4Frame(Array(48).fill(block)) : compress(codec, plain)
     const copies = []
     const memories = new Set()

@@ -6,11 +6,14 @@ import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchCodec, batchMaxTimestamp, isLogAppendTime, verifyCrc, viewOf } from '../../../protocol/records/batch.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
-import { compress } from '../../../protocol/records/compression.ts'
+import { lz4Package } from '../../../protocol/records/codec-packages.ts'
+import { compress, decompress } from '../../../protocol/records/compression.ts'
 import { BASE_TIMESTAMP, CODECS, MAX_TIMESTAMP, RECORDS } from '../../../protocol/records/layout.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
+import { XxHash32 } from '../../../protocol/records/xxhash32.ts'
 import { type Acceptance, acceptIfSmall, acceptInPool, acceptProduced } from '../../../storage/log/append-validator.ts'
 import { defaultLogConfig, type LogConfig, UNLIMITED } from '../../../storage/log/log-config.ts'
+import { lz4Frame, lz4Sequence } from '../../protocol/records/compressed-inputs.ts'
 import * as unusual from '../../protocol/records/unusual-batches.ts'
 
 const { BASE_TIME, batchAround, compressedBatch } = unusual
@@ -37,7 +40,7 @@ function accepted(result: Acceptance): Uint8Array {
   throw new Error(`refused: ${result.errorMessage}`)
 }
 
-const both = (errorCode: number): number[] => [errorCode, errorCode]
+const both = <Result>(result: Result): Result[] => [result, result]
 
 t.test('malformed and misnumbered records are INVALID_RECORD under every codec', async (t) => {
   for (const [label, content] of Object.entries({ ...unusual.MALFORMED_RECORDS, ...unusual.MISNUMBERED_RECORDS })) {
@@ -76,11 +79,81 @@ t.test('frames that Java cannot read are INVALID_RECORD, also where they would b
   }
 })
 
-t.test('frames that Java reads are stored unchanged, and can be read back', async (t) => {
+/** librdkafka 2.0 and 2.16 fail on most of these. The others break their format too. */
+const NOT_PORTABLE = /^gzip: (?!a file name)|^snappy: two|^lz4: (a wrong|an end mark|bytes after|a second)/
+
+/** For each way to validate: `unchanged`, or `recompressed` if it stores what our compressor makes of the records. */
+async function storedForms(batch: Uint8Array) {
+  const codec = batchCodec(viewOf(batch), 0)
+  const again = Buffer.from(compress(codec, decompress(codec, batch.subarray(RECORDS), 2 ** 24)))
+  return (await accept(batch)).map(accepted).map((stored) => {
+    if (Buffer.from(stored).equals(batch)) return 'unchanged'
+    return verifyCrc(stored, viewOf(stored), 0) && again.equals(stored.subarray(RECORDS)) ? 'recompressed' : 'damaged'
+  })
+}
+
+const zeroRecord = (size: number) =>
+  buildBatch({ records: [{ key: null, value: Buffer.alloc(size) }] }).subarray(RECORDS)
+const batchOfOne = (codec, records) => batchAround(codec, { records, count: 1, maxTimestamp: BASE_TIME })
+
+t.test('an lz4 block that breaks the end conditions is compressed again', async (t) => {
+  // The larger block does not fit into the reused buffer, so the package decodes it.
+  for (const plain of [zeroRecord(40), zeroRecord(1_100_000)]) {
+    for (const [match, literals, isKept] of [
+      [20, 0, false],
+      [20, 4, false],
+      [6, 5, false],
+      [7, 5, true],
+      [4, 8, true],
+    ]) {
+      const first = lz4Sequence([...plain.subarray(0, 16)], 1, plain.length - 16 - match - literals)
+      const block = [...first, ...lz4Sequence([], 1, match), ...lz4Sequence(Array(literals).fill(0))]
+      const batch = batchOfOne('lz4', lz4Frame([block], 0x60, 0x70))
+      for (const stored of (await accept(batch)).map(accepted)) {
+        t.equal(Buffer.from(stored).equals(batch), isKept, `${plain.length} bytes end with ${match} and ${literals}`)
+        t.ok(Buffer.from(plain).equals(decompress('lz4', stored.subarray(RECORDS), plain.length)))
+        t.strictSame(await storedForms(stored), both('unchanged'))
+      }
+    }
+  }
+})
+
+t.test('a right lz4 content checksum is recognised, wherever the blocks end', async (t) => {
+  for (const size of [0, 9, 30, 100_003]) {
+    const plain = buildBatch({ records: [{ key: null, value: Buffer.alloc(size, 'seventeen letters') }] }).subarray(
+      RECORDS,
+    )
+    const frame = lz4Package().compressFrameSync(plain, { contentChecksum: true })
+    t.strictSame(await storedForms(batchOfOne('lz4', frame)), both('unchanged'))
+    for (const step of [1, 16, 23, 1000]) {
+      const hash = new XxHash32()
+      for (let start = 0; start < plain.length; start += step) hash.update(plain.subarray(start, start + step))
+      t.equal(hash.digest(), frame.readUInt32LE(frame.length - 4))
+    }
+  }
+})
+
+t.test('a zstd frame with a window that Java refuses is not stored as it is', async (t) => {
+  const plain = zeroRecord(30_000)
+  // The magic, a window of 1 GiB, and room for the content size and the header of one raw block.
+  const header = Buffer.from('28b52ffd80a000000000000000', 'hex')
+  header.writeUInt32LE(plain.length, 6)
+  header.writeUIntLE((plain.length << 3) | 1, 10, 3)
+  const [atOnce, inPool] = await accept(batchOfOne('zstd', Buffer.concat([header, plain])))
+  t.equal(codeOf(atOnce), ErrorCode.INVALID_RECORD)
+  t.ok(Buffer.from(compress('zstd', plain)).equals(accepted(inPool).subarray(RECORDS)), 'the pool takes larger steps')
+})
+
+t.test('a large batch that must be compressed again is left to the pool', async (t) => {
+  const batch = batchOfOne('gzip', Buffer.concat([compress('gzip', zeroRecord(500_000)), Buffer.alloc(1)]))
+  t.equal(acceptIfSmall(batch, viewOf(batch), defaultLogConfig, NOW), null)
+})
+
+t.test('frames that Java reads can be read back, and are stored unchanged if they are portable', async (t) => {
   for (const [label, [codec, records]] of Object.entries(unusual.READABLE_FRAMES)) {
     const batch = batchAround(codec, { records })
-    const isUnchanged = (await accept(batch)).map((result) => Buffer.from(accepted(result)).equals(batch))
-    t.strictSame([...isUnchanged, readRecords(batch).length], [true, true, 3], label)
+    const form = NOT_PORTABLE.test(label) ? 'recompressed' : 'unchanged'
+    t.strictSame([...(await storedForms(batch)), readRecords(batch).length], [form, form, 3], label)
   }
 })
 
