@@ -4,6 +4,7 @@
 import { strict as assert } from 'node:assert'
 import type { Broker } from '../../broker/assembly/broker.ts'
 import { ConfigError } from '../../broker/assembly/options.ts'
+import { SOFTWARE } from '../../client/connection/peer-client.ts'
 import type { Disk } from '../../host/disk.ts'
 import type { Host, LogFields } from '../../host/host.ts'
 import { logLine } from '../../host/logging/log-line.ts'
@@ -258,6 +259,8 @@ export class FaultyCluster extends SimulatedCluster {
   /** All partitions, as node 1 knows them. */
   async partitions(): Promise<PartitionState[]> {
     const client = await this.connect(1)
+    // Only Milena's own tools are shown the catalog.
+    await client.request('ApiVersions', 3, SOFTWARE)
     const { topics } = await client.request('Metadata', 12, { topics: null, allowAutoTopicCreation: false })
     client.close()
     return topics.flatMap(({ name, partitions }) =>

@@ -83,6 +83,11 @@ export class Access {
     return this.#enforce(this.decide(operation, type, name), operation, type, name)
   }
 
+  /** Whether a subscription by pattern may find the topic. One that no client may read would stop the consumer. */
+  isOffered(topic: string): boolean {
+    return !isReservedOperation('read', topic) && this.allows('describe', 'topic', topic)
+  }
+
   /** As `check` for a topic, but by ACLs alone: for the few changes that a reserved topic accepts. */
   checkTopicAcls(operation: Operation, name: string): boolean {
     const decision = this.#services.authorizer.decide(this.#caller, operation, 'topic', name)

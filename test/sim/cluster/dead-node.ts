@@ -55,8 +55,11 @@ export async function surviveDeadNode({ cluster, random, pace }: Target): Promis
 
 /** A follower joins the ISR only of a leader that serves. */
 async function waitingPartitions(cluster: FaultyCluster, survivors: readonly number[]) {
-  const request = { topics: null, allowAutoTopicCreation: false }
-  const response = await cluster.runUntilSettled(sendOnce(cluster, survivors[0]!, 'Metadata', 12, request))
+  // Unlike Metadata, this lists the catalog too.
+  const request = { topics: [], responsePartitionLimit: 2000, cursor: null }
+  const response = await cluster.runUntilSettled(
+    sendOnce(cluster, survivors[0]!, 'DescribeTopicPartitions', 0, request),
+  )
   if (response === null) return ['no response']
   return response.topics.flatMap(({ name, partitions }) =>
     partitions

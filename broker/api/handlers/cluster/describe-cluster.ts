@@ -6,7 +6,8 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { Access } from '../../../security/acl/access.ts'
 import type { ControlServices } from '../../services.ts'
 import { OPERATIONS_NOT_ASKED } from '../authorized-operations.ts'
-import { controlHandler } from '../handler.ts'
+import { isOwnTool, withNodeRacks } from '../client-view.ts'
+import { controlHandler, type RequestContext } from '../handler.ts'
 import { shownControllerId } from './shown-controller.ts'
 
 const BROKERS = 1
@@ -29,21 +30,23 @@ export const describeCluster = controlHandler('DescribeCluster', (services, requ
     brokers:
       controllerListener !== null && own === CONTROLLERS
         ? [{ ...controllerListener, brokerId: services.nodeId, rack: null, isFenced: false }]
-        : brokersOf(services, listener, request.includeFencedBrokers),
+        : brokersOf(services, context, request.includeFencedBrokers),
     clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
       ? new Access(services, context, 'DescribeCluster').clusterOperations()
       : OPERATIONS_NOT_ASKED,
   }
 })
 
-function brokersOf({ metadata }: ControlServices, listener: string, includeFenced: boolean) {
+function brokersOf({ metadata }: ControlServices, context: RequestContext, includeFenced: boolean) {
   const shown = Array.from(metadata.image.brokers.values()).filter(({ fenced }) => !fenced || includeFenced)
-  return shown.flatMap(({ id, endPoints, rack, fenced }) => {
-    const endPoint = endPoints.find(({ name }) => name === listener)
+  const rows = shown.flatMap(({ id, endPoints, rack, fenced }) => {
+    const endPoint = endPoints.find(({ name }) => name === context.listener)
     return endPoint === undefined
       ? []
-      : [{ brokerId: id, host: endPoint.host, port: endPoint.port, rack, isFenced: fenced }]
+      : [{ nodeId: id, host: endPoint.host, port: endPoint.port, rack, isFenced: fenced }]
   })
+  const listed = isOwnTool(context) ? rows : withNodeRacks(rows, metadata.image.brokers)
+  return listed.map(({ nodeId, ...row }) => ({ brokerId: nodeId, ...row }))
 }
 
 function wrongType(own: number, wanted: number, apiVersion: number) {

@@ -3,6 +3,7 @@
 
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import type { Services } from '../../services.ts'
+import { withNodeRacks } from '../client-view.ts'
 
 export interface CurrentLeader {
   readonly leaderId: number
@@ -21,5 +22,6 @@ export function currentLeader(services: Services, name: string, topicId: string,
 /** The endpoints of these brokers on the listener that the client used. */
 export function leaderEndpoints(services: Services, listener: string, leaderIds: ReadonlySet<number>) {
   const { brokers } = services.metadata.image
-  return Array.from(leaderIds).flatMap((id) => brokers.endpoint(id, listener) ?? [])
+  const endpoints = Array.from(leaderIds).flatMap((id) => brokers.endpoint(id, listener) ?? [])
+  return withNodeRacks(endpoints, brokers)
 }

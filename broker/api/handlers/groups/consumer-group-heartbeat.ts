@@ -13,5 +13,5 @@ export const consumerGroupHeartbeat = handler('ConsumerGroupHeartbeat', (service
     return heartbeatError(ErrorCode.UNSUPPORTED_VERSION)
   }
   const access = new Access(services, context, 'ConsumerGroupHeartbeat')
-  return heartbeat(services.groups, context, request, (topic) => access.allows('describe', 'topic', topic))
+  return heartbeat(services.groups, context, request, (topic) => access.isOffered(topic))
 })

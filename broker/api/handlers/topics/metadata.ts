@@ -4,7 +4,8 @@
 // Null topics are all of them; so is an empty array at v0, where there is no null. A topic that is not there is created
 // when the client allows it (always before v4) and auto.create.topics.enable does (auto-create.ts).
 //
-// A topic needs Describe, whether or not it exists, and its creation needs Create.
+// A topic needs Describe, whether or not it exists, and its creation needs Create. Clients match their patterns against
+// the list of all topics, so it lacks those that no client may read (client-view.ts).
 
 import { TimeBudget } from '../../../../host/scheduling/coroutines.ts'
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
@@ -17,6 +18,7 @@ import type { TopicImage } from '../../../metadata/image.ts'
 import { Access } from '../../../security/acl/access.ts'
 import type { Services } from '../../services.ts'
 import { OPERATIONS_NOT_ASKED } from '../authorized-operations.ts'
+import { isOwnTool, withNodeRacks } from '../client-view.ts'
 import { shownControllerId } from '../cluster/shown-controller.ts'
 import { handler, type RequestContext } from '../handler.ts'
 import { autoCreateTopics } from './auto-create.ts'
@@ -78,7 +80,7 @@ function respond(query: Query, found: readonly Found[]) {
 function responseOf({ services, request, context, access }: Query, topics: readonly TopicRow[]) {
   return {
     throttleTimeMs: 0,
-    brokers: listedBrokers(services, context.listener),
+    brokers: listedBrokers(services, context),
     clusterId: services.clusterId,
     controllerId: shownControllerId(services, context.listener),
     topics,
@@ -94,9 +96,10 @@ function responseOf({ services, request, context, access }: Query, topics: reado
  * an empty list, librdkafka would discard every address that it has, including its bootstrap servers, and never
  * connect again. A listener that is not advertised has no address to list.
  */
-function listedBrokers({ metadata, nodeId, advertised, config }: Services, listener: string) {
+function listedBrokers({ metadata, nodeId, advertised, config }: Services, context: RequestContext) {
+  const { listener } = context
   const unfenced = metadata.image.brokers.endpoints(listener)
-  if (unfenced.length > 0) return unfenced
+  if (unfenced.length > 0) return isOwnTool(context) ? unfenced : withNodeRacks(unfenced, metadata.image.brokers)
   const own = advertised.find(({ name }) => name === listener)
   return own === undefined ? [] : [{ nodeId, host: own.host, port: own.port, rack: config.get('broker.rack') }]
 }
@@ -123,7 +126,9 @@ function findTopics(query: Query, toCreate: string[]): Found[] {
   const { topics } = services.metadata.image
   const asked = request.topics
   if (asked === null || (context.apiVersion === 0 && asked.length === 0)) {
-    return Array.from(topics.values()).filter(({ name }) => access.allows('describe', 'topic', name))
+    const isOwn = isOwnTool(context)
+    const isListed = (name: string) => (isOwn ? access.allows('describe', 'topic', name) : access.isOffered(name))
+    return Array.from(topics.values()).filter(({ name }) => isListed(name))
   }
   const ids = new Set(asked.map(({ topicId }) => topicId).filter((id) => id !== ZERO_UUID))
   if (ids.size > 0) {
