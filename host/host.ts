@@ -6,6 +6,7 @@ import type { StartBrokerProcess } from './broker-process.ts'
 import type { Disk } from './disk.ts'
 import type { Http } from './http.ts'
 import type { Inspection } from './inspection.ts'
+import type { LocalEtcd } from './local-etcd.ts'
 import type { SlabPool } from './memory/slab.ts'
 import type { Histogram } from './metrics/histogram.ts'
 import type { Network } from './network.ts'
@@ -66,6 +67,8 @@ export interface Host {
   readonly hold?: () => Timer
   /** Absent on a simulated host, and where the disk is only in memory. */
   readonly startBroker?: StartBrokerProcess | undefined
+  /** Absent where `startBroker` is. */
+  readonly openLocalEtcd?: (() => Promise<LocalEtcd>) | undefined
 }
 
 /** The process's limit of open files (ulimit -n), which files and connections share. */

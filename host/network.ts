@@ -69,7 +69,7 @@ export interface Connection {
   readonly peerCertificate?: Uint8Array | null
   /** Set by the owner of an accepted TLS connection before `start`. Called after the handshake, before any bytes. */
   onHandshake?: (() => void) | null
-  /** Starts reading. No event is emitted within this call. */
+  /** Starts reading. No event is emitted within this call. A second call passes the connection to a new owner. */
   start(events: ConnectionEvents): void
   /**
    * Sends the chunks as one write. False: the peer does not keep up, so hold further output until `onDrain`. The

@@ -39,7 +39,13 @@ export function embedded({ host, properties, sqs }: CheckedOptions): {
   const password: Properties = sqs ? { 'milena.service.admin.password': randomUuid(real.random) } : {}
   const inMemory = { ...IN_MEMORY_PROPERTIES, ...forSqs, ...password, ...properties }
   return {
-    host: { ...real, disk: memoryDisk(real.timers), configDisk: real.disk, startBroker: undefined },
+    host: {
+      ...real,
+      disk: memoryDisk(real.timers),
+      configDisk: real.disk,
+      startBroker: undefined,
+      openLocalEtcd: undefined,
+    },
     properties: inMemory,
     isInMemory: true,
   }

@@ -107,12 +107,12 @@ export function startBrokerProcess(options: BrokerProcessOptions): BrokerProcess
   return { ended, renew: send, stop, kill }
 }
 
-const startFailure = ({ message }: Error): string => `its process cannot be started: ${message}`
+export const startFailure = ({ message }: Error): string => `its process cannot be started: ${message}`
 
 const neverStarted = (ended: Promise<string>): BrokerProcess => ({ ended, renew() {}, stop() {}, kill() {} })
 
 /** A wrapper may have started the broker as a child of its own. */
-function killGroup(child: ChildProcess): void {
+export function killGroup(child: ChildProcess): void {
   child.kill('SIGKILL')
   if (process.platform === 'win32') return
   try {

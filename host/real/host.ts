@@ -62,6 +62,11 @@ export function realHost(options: RealHostOptions = {}): Host {
     heap: realHeap,
     hold: holdProcess,
     startBroker: async (options) => (await import('./broker-process.ts')).startBrokerProcess(options),
+    async openLocalEtcd() {
+      const { findProgram, start } = await import('./etcd-process.ts')
+      const { connect, createSocketDirectory } = await import('./unix-sockets.ts')
+      return { findProgram, start, connect, createSocketDirectory: () => createSocketDirectory(logger) }
+    },
   }
 }
 

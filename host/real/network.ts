@@ -242,7 +242,7 @@ function adopt(accepted: Socket): Connection | null {
   return new RealConnection(handle)
 }
 
-function overStream(socket: Socket): Connection {
+export function overStream(socket: Socket): Connection {
   const connection = new StreamConnection(socket, sends, null)
   connection.open(socket, null)
   return connection

@@ -67,7 +67,7 @@ export class StreamConnection implements Connection, OutboxOwner {
     socket.allowHalfOpen = true
     this.onHandshake?.()
     if (this.#isDestroyed) return
-    if (this.#events !== null) this.#read(socket, this.#events)
+    if (this.#events !== null) this.#read(socket)
     this.#outbox?.proceed()
   }
 
@@ -78,16 +78,18 @@ export class StreamConnection implements Connection, OutboxOwner {
   }
 
   start(events: ConnectionEvents): void {
+    const isStarted = this.#events !== null
     this.#events = events
     if (this.#isClosed) setImmediate(() => this.#emitClose())
-    else if (this.#socket !== null) this.#read(this.#socket, events)
+    else if (isStarted) return
+    else if (this.#socket !== null) this.#read(this.#socket)
     else if (!this.#transport.destroyed) this.#onStart?.()
   }
 
-  #read(socket: Socket, events: ConnectionEvents): void {
+  #read(socket: Socket): void {
     if (this.#isDestroyed) return
     const onBytes = (bytes: Uint8Array): void => {
-      if (!this.#isDestroyed) events.onBytes(bytes)
+      if (!this.#isDestroyed) this.#events!.onBytes(bytes)
     }
     this.#readDirectly?.(socket, onBytes)
     if (this.#isPaused) socket.pause()

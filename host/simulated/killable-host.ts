@@ -82,6 +82,7 @@ export function killableHost(real: Host, disk: SimulatedDisk): KillableHost {
     disk: disk.session((_delayMs, run) => endOfTurn(run)),
     configDisk: real.disk,
     startBroker: undefined,
+    openLocalEtcd: undefined,
     network: killableNetwork(real.network, resources),
     http: {
       listen: (...args) => listening(real.http.listen(...args), resources),
