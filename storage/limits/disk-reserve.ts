@@ -14,6 +14,7 @@
 
 import { DiskError, type DiskFile, type Space, withFile } from '../../host/disk.ts'
 import type { Host, Timer } from '../../host/host.ts'
+import { every } from '../../host/scheduling/every.ts'
 import { join } from '../file-names.ts'
 
 const NAME = '.milena-reserve'
@@ -34,6 +35,9 @@ const LARGEST_DISK = 2 ** 50
 /** Assumed where a file system reports no sizes: there only failed writes show that it is full. */
 const UNKNOWN_SPACE: Space = { freeSize: LARGEST_DISK, totalSize: LARGEST_DISK, isOutOfInodes: false }
 const CHECK_MS = 1000
+/** No write fails when the logs reach a headroom, so they take from it what they write in this time. */
+const HEADROOM_CHECK_MS = 100
+const MAX_HEADROOM_FRACTION = 0.25
 const FREE_SIZE_VALID_MS = 50
 /** A failed write marks the disk as full for at least this long: an exceeded quota does not show in the free space. */
 const FULL_AFTER_FAILURE_MS = 3000
@@ -59,6 +63,8 @@ export class DiskReserve {
   readonly #path: string
   readonly #wholeSize: number
   #size = 0
+  #headroomSize = 0
+  #headroomChecks: Timer | null = null
   #isRefilling = false
   #isStopped = false
   #timer: Timer | null = null
@@ -132,7 +138,18 @@ export class DiskReserve {
     })
   }
 
+  /** For another process that needs room on this disk: the disk counts as full while no more than this is free. */
+  leaveFree(size: number): void {
+    this.#headroomSize = Math.min(size, this.#space().totalSize * MAX_HEADROOM_FRACTION)
+    this.#headroomChecks = every(this.#host.timers, HEADROOM_CHECK_MS, () => {
+      if (this.isSpent || this.#isRefilling || this.#space().freeSize > 0) return
+      this.#markSpent()
+      this.#refillLater()
+    })
+  }
+
   stop(): void {
+    this.#headroomChecks?.cancel()
     this.#isStopped = true
     this.#timer?.cancel()
   }
@@ -147,7 +164,8 @@ export class DiskReserve {
   #space(): Space {
     try {
       const space = this.#host.disk.space(this.directory)
-      return space.totalSize > 0 ? space : UNKNOWN_SPACE
+      const freeSize = Math.max(0, space.freeSize - this.#headroomSize)
+      return space.totalSize > 0 ? { ...space, freeSize } : UNKNOWN_SPACE
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       return UNKNOWN_SPACE
