@@ -6,6 +6,7 @@ import type { Loggers, NamedLogger } from '../../host/logging/loggers.ts'
 import type { ApiName } from '../../protocol/apis.ts'
 import type { UnwrittenMemory } from '../../storage/durability/commit/write-coalescer.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
+import type { VoterEntry } from '../config/controllers.ts'
 import type { Controller } from '../controller/controller.ts'
 import type { Catalog } from '../coordinator/catalog/catalog.ts'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts'
@@ -38,6 +39,7 @@ import type { ClientList } from '../network/clients/client-list.ts'
 import type { ListenerAddress } from '../network/listeners.ts'
 import type { ClusterClock } from '../network/peers/clock/cluster-clock.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
+import type { PulledCalls } from '../network/peers/pulled-calls.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
 import type { Quotas } from '../network/quotas/quotas.ts'
 import type { Problems } from '../problems/problems.ts'
@@ -89,6 +91,10 @@ export interface ControlServices {
   readonly advertised: readonly ListenerAddress[]
   /** The listener on which tools reach the controller directly; null if there is none. */
   readonly controllerListener: { readonly name: string; readonly host: string; readonly port: number } | null
+  /** Empty unless the cluster has several Milena voters. */
+  readonly voters: readonly VoterEntry[]
+  /** null on a node that is a broker. */
+  readonly pulledCalls: PulledCalls | null
   /** What ApiVersions lists. */
   readonly servedApis: readonly ServedApi[]
 }

@@ -8,10 +8,10 @@
 import type { Host } from '../../host/host.ts'
 import type { Address } from '../../host/network.ts'
 import { Dispatch } from '../api/dispatch.ts'
-import { controllerHandlers } from '../api/handlers/table.ts'
+import { controllerHandlersOf } from '../api/handlers/table.ts'
 import { BROKER, type LocalClient } from '../api/local-client/local-client.ts'
 import type { Services } from '../api/services.ts'
-import { usesEtcd } from '../config/etcd.ts'
+import { isControllerOnly, isVoter } from '../config/controllers.ts'
 import type { Properties } from '../config/properties.ts'
 import { unusableSettings } from '../config/unusable-settings.ts'
 import { ControlPlane, chooseBackend } from '../controller/backends/control-plane.ts'
@@ -20,7 +20,8 @@ import { checkHosts, type OpenListener } from '../network/listeners.ts'
 import { refuseUnmounted } from '../replication/log-dirs/known-dirs.ts'
 import { hasClusterId } from '../replication/log-dirs/open-log-dirs.ts'
 import { NO_AUDIT } from '../security/audit/audit.ts'
-import { type BoundPorts, createControlServices, takePorts } from './control.ts'
+import { createControlServices, takePorts } from './control.ts'
+import { serveAsController } from './controller-only.ts'
 import { planCores, prepareCores } from './cores/on-demand.ts'
 import { watchDisks } from './disk-loss.ts'
 import { holdWhileAlone } from './lone-start.ts'
@@ -50,11 +51,10 @@ import {
   startReporting,
   watchHealth,
 } from './serving.ts'
-import { isControllerOnly, type NodeSetup, type SetupOptions, setUpNode } from './setup.ts'
+import { type SetupOptions, setUpNode } from './setup.ts'
 import { type ShutdownHook, shutDown } from './shutdown.ts'
 import {
   expireSetAside,
-  type LogStorage,
   openAudit,
   openEvents,
   openStorage,
@@ -71,6 +71,7 @@ import {
   startTiering,
   writesRestore,
 } from './tiering.ts'
+import type { VoterRole } from './voter.ts'
 
 /** What `Broker` exposes about a started broker. */
 export interface BrokerFacts {
@@ -98,17 +99,30 @@ export async function assemble(
 ): Promise<BrokerFacts> {
   const turns = new RestoreTurns()
   const diskLoss = new AbortController()
-  for (;;) {
-    turns.isDisplaced = false
-    const start = startParts(machine, properties, shutdownHooks, signal, turns, diskLoss)
-    const facts = await start.catch((error: unknown) => {
-      if (!turns.isDisplaced || signal?.aborted) throw error
-      return null
-    })
-    if (facts !== null) return facts
-    await shutDown(machine, shutdownHooks)
-    diskLoss.signal.throwIfAborted()
+  const voter = isVoter(properties) ? new (await import('./voter.ts')).VoterRole() : null
+  try {
+    for (;;) {
+      turns.isDisplaced = false
+      const start = startParts(machine, properties, shutdownHooks, signal, { turns, diskLoss, voter })
+      const facts = await start.catch((error: unknown) => {
+        if (!turns.isDisplaced || signal?.aborted) throw error
+        return null
+      })
+      voter?.onRoundEnded()
+      if (facts !== null) return facts
+      await shutDown(machine, shutdownHooks)
+      diskLoss.signal.throwIfAborted()
+    }
+  } finally {
+    if (voter !== null) shutdownHooks.unshift(() => voter.stop(machine))
   }
+}
+
+/** What outlasts the parts when they are stopped and started again. */
+interface Lasting {
+  readonly turns: RestoreTurns
+  readonly diskLoss: AbortController
+  readonly voter: VoterRole | null
 }
 
 /** Resolves to null if a restore needs the parts to be stopped and started again. */
@@ -117,8 +131,7 @@ async function startParts(
   properties: Properties,
   shutdownHooks: ShutdownHook[],
   signal: AbortSignal | undefined,
-  turns: RestoreTurns,
-  diskLoss: AbortController,
+  { turns, diskLoss, voter }: Lasting,
 ): Promise<BrokerFacts | null> {
   // `diskLoss` aborts only the waits of `node.startup`. A node that gets past them without a disk still serves reads.
   const waits = { signal: signal === undefined ? diskLoss.signal : AbortSignal.any([signal, diskLoss.signal]) }
@@ -126,34 +139,42 @@ async function startParts(
   const { http, httpListeners } = await openHttp(node)
   await checkHosts(machine.network, node.listeners)
   refuseUnmounted(machine.disk, node.config)
-  const backend = await chooseBackend(node)
+  // The metadata of voters is in reach only once they serve each other, so a voter binds its ports first.
+  const joined = voter && (await voter.join(node))
+  if (turns.owesPause) await pauseForRestorer(node)
+  turns.owesPause = false
+  const backend = await chooseBackend(node, joined?.voters)
   // Directories that have an id are opened without the controllers, so that their errors are reported at once.
   const isFormatted = backend.asksOthersForClusterId && hasClusterId(machine.disk, node.config)
   const storage = openStorage(node, backend, isFormatted ? null : await backend.clusterIdForNewDirectories())
+  voter?.protect(node, storage)
   resumeClock(node, storage)
   const events = openEvents(node, storage)
   const audit = await openAudit(node, storage)
-  const ports = await takePorts(node)
+  const ports = joined?.ports ?? (await takePorts(node))
   const control = new ControlPlane(node, await backend.open(storage, ports), storage, ports)
   const controlServices = createControlServices(node, storage, ports, control, audit ?? NO_AUDIT)
-  const replication = createReplicas(node, storage, control, events)
+  const replication = createReplicas(node, storage, control, events, controlServices.pulledCalls)
   await control.loadMetadata()
   const failures = [control.failure, turns.watch(node, storage, control), watchDisks(node, storage, control, diskLoss)]
   const failure = Promise.race(failures)
   await node.tls?.watch()
   await node.sasl?.applyDynamicSettings()
-  ports.controller?.serve(new Dispatch(controlServices, controllerHandlers))
+  const controllerDispatch = () => new Dispatch(controlServices, controllerHandlersOf(properties))
+  if (voter === null) ports.controller?.serve(controllerDispatch())
+  else voter.serve(node, ports, controllerDispatch(), controlServices)
   refuseIgnoredRestore(node, control)
-  if (isControllerOnly(node)) {
+  if (isControllerOnly(node.properties)) {
     await expireSetAside(node, storage, control)
-    return asController(node, storage, ports, control)
+    return { ...(await serveAsController(node, storage, ports, control, http)), httpListeners }
   }
   refuseDuringRestore(node, control)
   const isRestoring = writesRestore(node, control)
   const controller = isRestoring ? await turns.ownTurn(node, control) : null
   if (isRestoring && controller === null) {
     await shutDown(machine, shutdownHooks)
-    await pauseForRestorer(node)
+    if (voter === null) await pauseForRestorer(node)
+    else turns.owesPause = true
     return null
   }
   holdWhileAlone(node, control, replication.calls)
@@ -190,7 +211,7 @@ async function startParts(
   // A rehearsal must not reach the sources of the live cluster's mirrors.
   if (!node.config.get('milena.remote.read.only')) startMirrors(node, services, localClient)
   // Fetched ahead, so that new idempotent producers can start while etcd is down.
-  if (usesEtcd(properties)) void services.producerIds.replenish()
+  if (node.config.isOnEtcd) void services.producerIds.replenish()
   sendClientsAwayWhenIsolated(node, ports, control, replication)
   const servers = ports.controller === null ? [ports.clients] : [ports.clients, ports.controller]
   const settingProblems = () => unusableSettings(node.config, control.metadata.image)
@@ -247,20 +268,8 @@ export async function readSettings(
   shutdownHooks: ShutdownHook[],
   options: SetupOptions,
 ) {
-  const layout = await planCores(machine, properties)
+  const layout = isControllerOnly(properties) ? null : await planCores(machine, properties)
   const node = await setUpNode(machine, layout?.first ?? properties, shutdownHooks, options)
   checkRegistrySettings(node)
   return { layout, node, applyResources: await readResources(node) }
-}
-
-/** The node never registers, so it is no broker to anybody. Its only listener is the controller's. */
-async function asController(
-  { nodeId }: NodeSetup,
-  { clusterId }: LogStorage,
-  ports: BoundPorts,
-  { failure }: ControlPlane,
-) {
-  await ports.clients.close()
-  const listeners = [{ address: ports.controllerListener!, advertised: null }]
-  return { clusterId, nodeId, listeners, httpListeners: [], serviceUrls: [], registryUrls: [], logDirs: [], failure }
 }

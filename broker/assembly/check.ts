@@ -5,6 +5,7 @@
 import type { Host } from '../../host/host.ts'
 import { randomUuid } from '../../host/random/random-uuid.ts'
 import { refuseOtherNode } from '../../storage/directory/meta-properties.ts'
+import { isVoter } from '../config/controllers.ts'
 import { etcdEndpoints, usesEtcd } from '../config/etcd.ts'
 import { logDirPaths } from '../config/log-dir-path.ts'
 import type { Properties } from '../config/properties.ts'
@@ -38,6 +39,7 @@ export async function checkSettings(host: Host, properties: Properties): Promise
     }
     warnOfIneffectiveSettings(node)
     checkDirectories(node)
+    if (isVoter(properties)) await (await import('./voter.ts')).checkVoter(node)
     checkBucket(node)
     for (const name of httpsListeners(config)) await NodeTls.ofHttps(node.hostOf('service'), config, name)
     if (layout !== null) await checkFurtherCore(host, layout, shutdownHooks)

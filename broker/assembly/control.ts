@@ -1,8 +1,9 @@
 // Binds the ports, and creates the parts that the controller's listener needs before any replica runs.
 
 import { servedApis } from '../api/handlers/handler.ts'
-import { controllerHandlers } from '../api/handlers/table.ts'
+import { controllerHandlersOf } from '../api/handlers/table.ts'
 import type { ControlServices } from '../api/services.ts'
+import { isControllerOnly } from '../config/controllers.ts'
 import { LOGGERS } from '../config/loggers.ts'
 import type { NodeEndpoints } from '../controller/backends/backend.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
@@ -10,6 +11,7 @@ import { RequestMetrics } from '../metrics/request-metrics.ts'
 import { ClientTelemetry } from '../metrics/telemetry/client-telemetry.ts'
 import { ClientList } from '../network/clients/client-list.ts'
 import type { OpenListener, PlannedListener } from '../network/listeners.ts'
+import { PulledCalls } from '../network/peers/pulled-calls.ts'
 import { Quotas } from '../network/quotas/quotas.ts'
 import { Server } from '../network/server.ts'
 import { serverLimits } from '../network/server-limits.ts'
@@ -120,6 +122,8 @@ export function createControlServices(
     clientList: ports.clientList,
     advertised: ports.advertised,
     controllerListener,
-    servedApis: servedApis(controllerHandlers),
+    voters: control.etcd?.voters ?? [],
+    pulledCalls: isControllerOnly(node.properties) ? new PulledCalls(node.host, metadata) : null,
+    servedApis: servedApis(controllerHandlersOf(node.properties)),
   }
 }

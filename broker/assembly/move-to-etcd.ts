@@ -6,16 +6,19 @@ import { KeyUnavailable } from '../../storage/log-cipher.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
 import { DEFAULTS_BEFORE_KAFKA_4, harmfulChanges, isComparable, type SettingChange } from '../config/client-settings.ts'
+import { isVoter, votersOf } from '../config/controllers.ts'
 import { usesEtcd } from '../config/etcd.ts'
 import type { Properties } from '../config/properties.ts'
 import { EtcdError } from '../controller/backends/etcd/etcd-error.ts'
 import { connectEtcd } from '../controller/backends/etcd-backend.ts'
 import { LeavingNode } from '../controller/backends/move/leaving-node.ts'
 import { Move, type MoveProgress } from '../controller/backends/move/move.ts'
+import { MoveToVoters } from '../controller/backends/move/to-voters.ts'
 import { refuseUnmigrated } from '../controller/backends/zookeeper.ts'
 import { KAFKA_4_METADATA_VERSION, METADATA_VERSION } from '../metadata/features.ts'
 import { checkHosts, ListenerError } from '../network/listeners.ts'
 import { openEtcdTls } from '../security/tls/etcd-tls.ts'
+import { findEtcd } from './find-etcd.ts'
 import { ConfigError } from './options.ts'
 import { setUpNode } from './setup.ts'
 import { type ShutdownHook, shutDown } from './shutdown.ts'
@@ -54,7 +57,10 @@ export async function moveToEtcd(
   lostIds: readonly number[] = [],
   previous = properties,
 ): Promise<MoveResult> {
-  if (!usesEtcd(properties)) throw new ConfigError('the settings name no etcd: set milena.etcd.endpoints')
+  const isToVoters = !usesEtcd(properties)
+  if (isToVoters && votersOf(properties).length < 2) {
+    throw new ConfigError('the settings name no etcd: set milena.etcd.endpoints, or several controller.quorum.voters')
+  }
   const shutdownHooks: ShutdownHook[] = []
   const config = new BrokerConfig(properties)
   const context = { host, config, properties, shutdownHooks, hostOf: () => host }
@@ -63,13 +69,16 @@ export async function moveToEtcd(
     const node = new LeavingNode(context)
     const { nodeId, clusterId, isBroker } = node
     // Listeners, keys and logins that would stop the broker's start have to fail while there is a way back.
-    if (isBroker && action !== 'undo') {
+    if ((isBroker || isToVoters) && action !== 'undo') {
       await checkHosts(host.network, (await setUpNode(host, properties, shutdownHooks)).listeners)
+      if (isVoter(properties)) await findEtcd(host)
     }
-    const { moves } = await connectEtcd({ ...context, openEtcdTls: () => openEtcdTls(context, new Map()) })
-    const ending = isBroker || action === 'undo' ? [] : CONTROLLER_SETTINGS.filter((name) => properties[name])
+    const connect = () => connectEtcd({ ...context, openEtcdTls: () => openEtcdTls(context, new Map()) })
+    const move = isToVoters ? new MoveToVoters(host, config, node) : new Move(host, node, (await connect()).moves)
+    const ending =
+      isBroker || isToVoters || action === 'undo' ? [] : CONTROLLER_SETTINGS.filter((name) => properties[name])
     const endingSettings = ending.map((name) => `${name}=${properties[name]}`)
-    const progress = await new Move(host, node, moves)[action](lostIds)
+    const progress = await move[action](lostIds)
     const isCompared = isBroker && action === 'check' && progress.state === 'unchanged'
     const changedSettings = isCompared ? compareSettings(node, previous, properties) : []
     return { nodeId, clusterId, isBroker, endingSettings, changedSettings, ...progress }
@@ -91,6 +100,8 @@ function compareSettings(node: LeavingNode, previous: Properties, next: Properti
   const own = { ...Object.fromEntries(given), 'node.id': String(node.nodeId) }
   const before = new BrokerConfig({ ...(isOld && DEFAULTS_BEFORE_KAFKA_4), ...own })
   const after = new BrokerConfig(next)
+  after.useEtcd()
+  if (next === previous && !usesEtcd(next)) before.useEtcd()
   if (image !== undefined) for (const config of [before, after]) config.apply(image.configs, null)
   return harmfulChanges(before, after)
 }

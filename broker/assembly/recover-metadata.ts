@@ -3,12 +3,13 @@
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
+import { NetworkError } from '../../host/network.ts'
 import { claimDirectory } from '../../storage/directory/claimed-directory.ts'
 import { readMetaProperties } from '../../storage/directory/meta-properties.ts'
 import { LOCK } from '../../storage/file-names.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
-import { isBrokerOnly } from '../config/controllers.ts'
+import { isBrokerOnly, isVoter } from '../config/controllers.ts'
 import { usesEtcd } from '../config/etcd.ts'
 import { instanceClusterName, instanceLogDirs } from '../config/instance-dirs.ts'
 import { logDirPaths } from '../config/log-dir-path.ts'
@@ -18,7 +19,7 @@ import { EtcdError } from '../controller/backends/etcd/etcd-error.ts'
 import { LogStore } from '../controller/backends/etcd/store.ts'
 import { connectEtcd } from '../controller/backends/etcd-backend.ts'
 import { hasOwnMetadata } from '../controller/backends/etcd-join.ts'
-import { exists, isMarked, refuseMarkedDirectories } from '../controller/backends/marker.ts'
+import { exists, findMarker, isMarked, refuseMarkedDirectories } from '../controller/backends/marker.ts'
 import { EtcdCopies, instancesOnEtcd, mayOffer, offerCopies } from '../controller/backends/recovery/etcd-copies.ts'
 import { findEtcdLog } from '../controller/backends/recovery/etcd-log.ts'
 import { findLocalLog } from '../controller/backends/recovery/local-log.ts'
@@ -31,9 +32,11 @@ import {
   statesIn,
   withOwn,
 } from '../controller/backends/recovery/sources.ts'
+import { findVoters } from '../controller/backends/voters/access.ts'
 import { ListenerError } from '../network/listeners.ts'
 import { openEtcdTls } from '../security/tls/etcd-tls.ts'
 import { ConfigError } from './options.ts'
+import { setUpNode } from './setup.ts'
 import { type ShutdownHook, shutDown } from './shutdown.ts'
 
 export interface RecoveryOptions extends Wishes {
@@ -85,7 +88,12 @@ export async function recoverMetadata(host: Host, properties: Properties, option
   const context = { host, config, properties, shutdownHooks, hostOf: () => host }
   try {
     const etcdOptions = { ...context, openEtcdTls: () => openEtcdTls(context, new Map()) }
-    const client = usesEtcd(properties) ? (await connectEtcd(etcdOptions)).client : null
+    const hasVoters = isVoter(properties) || (isBrokerOnly(properties) && findMarker(host.disk, config, ['voters']))
+    const voters = hasVoters
+      ? await findVoters(await setUpNode(host, properties, shutdownHooks, { isOffline: true }))
+      : null
+    const isOnEtcd = voters !== null || usesEtcd(properties)
+    const client = isOnEtcd ? (await connectEtcd(etcdOptions, undefined, voters?.endpoints)).client : null
     if (client === null && options.instanceId === undefined) {
       if (isBrokerOnly(properties)) throw new RecoveryError("this node is only a broker: run this on the controller's")
       refuseMarkedDirectories(host.disk, config)
@@ -93,6 +101,7 @@ export async function recoverMetadata(host: Host, properties: Properties, option
     return await recover({ ...context, client }, options)
   } catch (error) {
     if (error instanceof EtcdError) throw new ConfigError(`${error.message}; the command can be repeated`)
+    if (error instanceof NetworkError) throw new ConfigError(`${error.message}; start all voters, and repeat this`)
     if (error instanceof DiskError && error.reason === 'locked')
       throw new ConfigError(`${error.message}: stop the node`)
     const isCorrectable = [DiskError, StorageFault, RecoveryError, ListenerError].some((one) => error instanceof one)

@@ -14,6 +14,7 @@ import { ExpiryWatch } from '../delivery/share/expiry-watch.ts'
 import { RetentionHolds } from '../delivery/share/retention-holds.ts'
 import { ClockWatch } from '../network/peers/clock/clock-watch.ts'
 import { PrivateCalls } from '../network/peers/private-calls.ts'
+import { type PulledCalls, pullCalls } from '../network/peers/pulled-calls.ts'
 import { PeerRouter } from '../network/peers/router.ts'
 import { type Events, eventOfNode } from '../problems/events.ts'
 import { createReplicaManager } from '../replication/create-replicas.ts'
@@ -24,7 +25,7 @@ import type { ReplicaManager } from '../replication/replica-manager.ts'
 import { appliesRetention } from '../replication/retention-role.ts'
 import { startUrgentRetention } from '../replication/urgent-retention.ts'
 import { Encryption } from '../security/encryption/encryption.ts'
-import { isControllerOnly, type NodeSetup } from './setup.ts'
+import type { NodeSetup } from './setup.ts'
 import type { LogStorage } from './storage.ts'
 
 export interface Replication {
@@ -48,6 +49,7 @@ export function createReplicas(
   storage: LogStorage,
   control: ControlPlane,
   events: Events,
+  pulled: PulledCalls | null,
 ): Replication {
   const { config, nodeId, hostOf, shutdownHooks, listeners, peerSecurity } = node
   const { channel, metadata, sender } = control
@@ -56,7 +58,11 @@ export function createReplicas(
   const router = new PeerRouter({ host, nodeId, metadata, listener, security: peerSecurity(listener) })
   shutdownHooks.push(() => router.close())
   metadata.subscribe((_image, delta) => router.onBrokersChanged(delta.changedBrokers))
-  const calls = new PrivateCalls({ router, metadata, listener, isControllerOnly: isControllerOnly(node) })
+  const calls = new PrivateCalls({ router, metadata, listener, pulled })
+  if (pulled === null && listeners.toControllers !== null) {
+    const pulling = pullCalls(host, nodeId, control, calls)
+    shutdownHooks.push(() => pulling.stop())
+  }
   control.usePeers(calls)
   const { directories, offlinePaths } = storage
   serveSpace(host, config, directories, calls)

@@ -18,8 +18,8 @@ import type { Restored } from '../tiering/restore/restore.ts'
 import type { NodeSetup } from './setup.ts'
 import type { LogStorage } from './storage.ts'
 import { writesRestore } from './tiering.ts'
+import { until } from './until.ts'
 
-const POLL_MS = 100
 /** Long enough for the restorer to regain the controller's role from the nodes that wait. */
 const PAUSE_MS = 5000
 const CATCH_UP_MS = 30_000
@@ -31,6 +31,8 @@ export class RestoreTurns {
   restored: Restored | null = null
   /** The present start cannot go on, and whatever error it ends with is a consequence of that. */
   isDisplaced = false
+  /** A voter pauses at its next start instead of before it, because the other voters need its listener. */
+  owesPause = false
   /** Since when, on the monotonic clock, the restorer's process with this broker epoch has been found absent. */
   #absence: { readonly epoch: bigint; readonly sinceMs: number } | null = null
 
@@ -116,17 +118,3 @@ const hasBucket = ({ config }: NodeSetup): boolean => config.get('remote.log.sto
 
 const hasLostLog = (image: MetadataImage, broker: BrokerImage): boolean =>
   [...partitionsOf(image)].some(({ partition }) => !isInOnlineDirectory(broker, partition))
-
-/** Resolves to the first result of `check` that is neither null nor false. */
-function until<Result>(node: NodeSetup, what: string, check: () => Result | null | false): Promise<Result> {
-  const { host, startup, shutdownHooks } = node
-  const ending = new AbortController()
-  shutdownHooks.push(() => ending.abort())
-  const poll = async (): Promise<Result> => {
-    for (; ; await sleep(host.timers, POLL_MS, ending.signal)) {
-      const result = check()
-      if (result) return result
-    }
-  }
-  return startup.wait(what, () => null, poll())
-}

@@ -123,6 +123,7 @@ export function runInstances(
     logDir,
     starvation: node.starvation,
     removeEtcdCluster: control.removeEtcdCluster,
+    shareVoters: control.etcd?.shareVoters,
   })
   node.shutdownHooks.push(stop)
 }

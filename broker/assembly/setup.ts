@@ -93,6 +93,3 @@ export async function setUpNode(
     peerSecurity,
   }
 }
-
-/** Only the library's Cluster gives a node this role: Broker.start refuses it. */
-export const isControllerOnly = ({ properties }: NodeSetup): boolean => properties['process.roles'] === 'controller'

@@ -6,6 +6,7 @@ import { every } from '../../host/scheduling/every.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { BROKER, type LocalClient } from '../api/local-client/local-client.ts'
 import type { Services } from '../api/services.ts'
+import { isControllerOnly } from '../config/controllers.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { Catalog } from '../coordinator/catalog/catalog.ts'
 import { CatalogUnavailable } from '../coordinator/catalog/entries.ts'
@@ -22,7 +23,7 @@ import {
 import type { Restore, Restored } from '../tiering/restore/restore.ts'
 import type { Tiering } from '../tiering/tiering.ts'
 import { type CatalogAndKeys, type Replication, startReplicas } from './replication.ts'
-import { isControllerOnly, type NodeSetup } from './setup.ts'
+import type { NodeSetup } from './setup.ts'
 import type { LogStorage } from './storage.ts'
 
 const REMINDER_MS = 3_600_000
@@ -75,7 +76,8 @@ const wantsRestore = (config: NodeSetup['config']): boolean =>
 /** A node that ignored the request would look like the restored cluster, and have none of its records. */
 export function refuseIgnoredRestore(node: NodeSetup, { metadata: { image } }: ControlPlane): void {
   if (!node.config.get('milena.remote.restore') || restoreProgress(image) !== null || wasRestored(image)) return
-  if (isControllerOnly(node)) throw new RestoreError('a restore needs a node that is both a broker and the controller')
+  if (isControllerOnly(node.properties))
+    throw new RestoreError('a restore needs a node that is both a broker and the controller')
   if (image.topics.size === 0) return
   const advice =
     'to restore, give all nodes new directories and an unused milena.cluster.name, and keep the old directories; ' +

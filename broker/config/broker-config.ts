@@ -28,6 +28,7 @@ import {
 import { usesBucket } from './bucket.ts'
 import { type ConfigRow, configFault, parseConfig, splitList } from './config-row.ts'
 import { Confirmation, type Subject } from './confirmation.ts'
+import { isControllerOnly, isVoter } from './controllers.ts'
 import { isCordoned } from './cordoned-log-dirs.ts'
 import { derivedLogConfig } from './derived-log-config.ts'
 import { usesEtcd } from './etcd.ts'
@@ -52,6 +53,7 @@ export class BrokerConfig {
   )
   readonly #staticValues: Map<string, string>
   readonly #givenNames: ReadonlySet<string>
+  #isOnEtcd = false
   #configs = new ConfigsImage()
   readonly #values = new Map<string, unknown>()
   readonly #logConfigs = new Map<string, LogConfig>()
@@ -61,9 +63,7 @@ export class BrokerConfig {
 
   /** `properties` have passed checkProperties. */
   constructor(properties: Properties = {}) {
-    const values = new Map(
-      Object.entries({ ...shippedProperties, ...(usesEtcd(properties) ? shippedEtcdProperties : {}) }),
-    )
+    const values = new Map(Object.entries(shippedProperties))
     // The older names count when only they are set.
     if (properties['log.dir'] !== undefined && properties['log.dirs'] === undefined) values.delete('log.dirs')
     for (const [name, value] of Object.entries(properties)) values.set(name, value)
@@ -71,6 +71,9 @@ export class BrokerConfig {
     values.set('node.id', nodeId)
     values.set('broker.id', nodeId)
     if (values.get('log.dirs') === undefined) values.set('log.dirs', values.get('log.dir')!)
+    // As in Kafka, a node that is only a controller has no use for another directory than that of its metadata.
+    const metadataDir = values.get('metadata.log.dir')?.trim()
+    if (metadataDir && isControllerOnly(properties)) values.set('log.dirs', metadataDir)
     const responseBytes = values.get('milena.queued.max.response.bytes') ?? values.get('milena.queued.max.answer.bytes')
     if (responseBytes !== undefined) {
       values.set('milena.queued.max.response.bytes', responseBytes)
@@ -82,6 +85,21 @@ export class BrokerConfig {
     this.#staticValues = values
     this.#givenNames = new Set(Object.keys(properties))
     this.nodeId = Number(nodeId)
+    if (usesEtcd(properties) || isVoter(properties)) this.useEtcd()
+  }
+
+  /** Whether the metadata is in etcd, be it a separate one or that of the voters. */
+  get isOnEtcd(): boolean {
+    return this.#isOnEtcd
+  }
+
+  /** A node that is only a broker learns this from its controllers, early in its start. */
+  useEtcd(): void {
+    this.#isOnEtcd = true
+    for (const [name, value] of Object.entries(shippedEtcdProperties)) {
+      if (!this.#givenNames.has(name)) this.#staticValues.set(name, value)
+      this.#values.delete(name)
+    }
   }
 
   /** The properties given at the start, over the built-in ones. */

@@ -1,5 +1,6 @@
 // How the properties of tiered storage, backups and restores depend on each other.
 
+import { isVoter } from './controllers.ts'
 import { usesEtcd } from './etcd.ts'
 
 type Properties = Readonly<Record<string, string>>
@@ -25,6 +26,9 @@ export function* bucketErrors(properties: Properties): Iterable<string> {
   const isRehearsal = isOn(properties, 'milena.remote.read.only')
   if (isRehearsal && usesEtcd(properties)) {
     yield 'milena.remote.read.only is for a node of its own; with etcd it would join the cluster there'
+  }
+  if (isRehearsal && isVoter(properties)) {
+    yield 'milena.remote.read.only is for a node of its own; as one of several voters it would join their cluster'
   }
   if (!isRehearsal && properties['milena.remote.restore.topics']?.trim()) {
     yield 'milena.remote.restore.topics needs milena.remote.read.only=true'

@@ -1,4 +1,4 @@
-// Whether this node is its own controller, and if not, where the controllers are.
+// Which roles this node has, and where the controllers are.
 //
 //   controller.quorum.bootstrap.servers=HOST:PORT,…     controller.quorum.voters=ID@HOST:PORT,…
 
@@ -7,8 +7,10 @@ import { splitList } from './config-row.ts'
 const ROLES = 'process.roles'
 const VOTERS = 'controller.quorum.voters'
 const SERVERS = 'controller.quorum.bootstrap.servers'
-const ENTRY = /^(?:(\d{1,9})@)?(\[[0-9a-fA-F:.]+\]|[\w.-]+):(\d{1,5})$/
+/** As in Kafka, a listener's name before the host is ignored. */
+const ENTRY = /^(?:(\d{1,9})@)?(?:[\w.-]+:\/\/)?(\[[0-9a-fA-F:.]+\]|[\w.-]+):(\d{1,5})$/
 const MAX_PORT = 65_535
+const MAX_VOTERS = 15
 
 type Texts = Readonly<Record<string, string>>
 
@@ -18,11 +20,27 @@ export interface ControllerEntry {
   readonly port: number
 }
 
+export type VoterEntry = Required<ControllerEntry>
+
 const entries = (properties: Texts, name: string) => splitList(properties[name] ?? '').filter((entry) => entry !== '')
 
 export function isBrokerOnly(properties: Texts): boolean {
   const roles = entries(properties, ROLES)
   return roles.length > 0 && !roles.includes('controller')
+}
+
+export const isControllerOnly = (properties: Texts): boolean => entries(properties, ROLES).join() === 'controller'
+
+/** Whether this node is one of several voters, and so runs an etcd member. */
+export const isVoter = (properties: Texts): boolean =>
+  !isBrokerOnly(properties) && entries(properties, VOTERS).length > 1
+
+/** In the order of their ids. */
+export function votersOf(properties: Texts): VoterEntry[] {
+  const voters = controllersOf(properties).flatMap(({ nodeId, ...address }) =>
+    nodeId === undefined ? [] : { nodeId, ...address },
+  )
+  return voters.sort((left, right) => left.nodeId - right.nodeId)
 }
 
 /** The bootstrap servers, then the voters. */
@@ -41,18 +59,23 @@ function parse(name: string, entry: string): ControllerEntry | null {
 /** One line for each reason why the roles and the controllers' addresses do not fit together. */
 export function* roleErrors(properties: Texts, nodeId: number): Iterable<string> {
   if (isBrokerOnly(properties)) return yield* brokerOnlyErrors(properties, nodeId)
-  const roles = entries(properties, ROLES)
-  if (roles.length > 0 && !roles.includes('broker')) {
-    yield `Invalid value ${roles.join(',')} for configuration ${ROLES}: use broker,controller or broker`
+  const voters = entries(properties, VOTERS)
+  const ids = voters.map((voter) => Number(voter.split('@')[0]))
+  if (voters.length > 0 && !ids.includes(nodeId)) {
+    const advice = `correct node.id, or set ${ROLES}=broker if this node is to join those controllers`
+    yield `${VOTERS} names ${voters.join(',')}, but not node ${nodeId}, which is a controller: ${advice}`
   }
-  // A voter that led its metadata log alone would fork the cluster.
-  const advice =
-    "Milena's own quorum has one voter; to join other controllers, set process.roles=broker; " +
-    'to replace them, see "From KRaft to etcd" in docs/guides/migrate.md'
-  const others = entries(properties, VOTERS).filter((voter) => Number(voter.split('@')[0]) !== nodeId)
-  if (others.length > 0) yield `${VOTERS} names ${others.join(',')} beside node ${nodeId}: ${advice}`
   const { length } = entries(properties, SERVERS)
-  if (length > 1) yield `${SERVERS} names ${length} controllers: ${advice}`
+  // A voter that led its metadata log alone would fork the cluster.
+  if (length > 1 && voters.length <= 1) {
+    const advice = `name them all in ${VOTERS}, as ID@HOST:PORT; to join them as a broker, set ${ROLES}=broker`
+    yield `${SERVERS} names ${length} controllers, but Milena's list of voters is static: ${advice}`
+  }
+  if (voters.length <= 1) return
+  for (const entry of voters) if (parse(VOTERS, entry) === null) yield `${VOTERS}: '${entry}' is not ID@HOST:PORT`
+  const repeated = votersOf(properties).find((one, at, all) => one.nodeId === all[at + 1]?.nodeId)
+  if (repeated !== undefined) yield `${VOTERS} names node ${repeated.nodeId} twice`
+  if (voters.length > MAX_VOTERS) yield `${VOTERS} names ${voters.length} voters; the limit is ${MAX_VOTERS}`
 }
 
 function* brokerOnlyErrors(properties: Texts, nodeId: number): Iterable<string> {

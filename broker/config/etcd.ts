@@ -2,6 +2,7 @@
 //
 //   milena.etcd.endpoints=http://HOST:PORT,https://HOST:PORT,…
 
+import { type Connection, formatAddress } from '../../host/network.ts'
 import { type ConfigTable, splitList } from './config-row.ts'
 import { etcdConfigs } from './tables/etcd.ts'
 
@@ -16,6 +17,11 @@ export interface EtcdEndpoint {
   readonly host: string
   readonly port: number
   readonly isTls: boolean
+  /** Stands in for the host and the port. A node gives such endpoints to its instances (voters/access.ts). */
+  readonly socketPath?: string
+  /** For a member that a voter runs: that voter, and how a connection is opened. Rejects with NetworkError. */
+  readonly voterId?: number
+  readonly connect?: () => Promise<Connection>
 }
 
 const entries = (text: string | undefined) => splitList(text ?? '').filter((entry) => entry !== '')
@@ -24,7 +30,16 @@ export const usesEtcd = (properties: Texts): boolean => entries(properties[ENDPO
 
 export const etcdEndpoints = (urls: readonly string[]): EtcdEndpoint[] => urls.flatMap((url) => parse(url) ?? [])
 
+/** For messages. The operator of voters need not know that they run etcd. */
+export const nameOf = (endpoint: EtcdEndpoint): string =>
+  endpoint.voterId === undefined ? `etcd at ${endpoint.url}` : `voter ${endpoint.voterId} at ${formatAddress(endpoint)}`
+
+export const nameOfAll = (endpoints: readonly EtcdEndpoint[]): string =>
+  endpoints[0]?.voterId === undefined ? 'etcd' : "the voters' quorum"
+
 function parse(url: string): EtcdEndpoint | null {
+  const socketPath = /^unix:\/\/(\/.+)$/.exec(url)?.[1]
+  if (socketPath !== undefined) return { url, host: 'localhost', port: 0, isTls: false, socketPath }
   const [, scheme, host, port] = ENDPOINT.exec(url) ?? []
   if (host === undefined || Number(port) === 0 || !URL.canParse(url)) return null
   return { url, host: host.replace(/^\[|\]$/g, ''), port: Number(port), isTls: scheme === 'https' }
@@ -55,7 +70,7 @@ export function* etcdErrors(properties: Texts): Iterable<string> {
     yield 'milena.etcd.user and milena.etcd.password must be set together'
   }
   for (const name of ['controller.quorum.bootstrap.servers', 'controller.quorum.voters']) {
-    if (isSet(name)) yield `${name} and ${ENDPOINTS} both say where the metadata is: remove one`
+    if (isSet(name)) yield `${name} and ${ENDPOINTS} both say where the metadata is: keep the one that the cluster uses`
   }
   if (isSet('process.roles') && entries(properties['process.roles']).sort().join() !== 'broker,controller') {
     yield 'with etcd every node is a broker and may become the controller: remove process.roles'

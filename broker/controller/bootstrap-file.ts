@@ -4,8 +4,10 @@
 import type { Disk } from '../../host/disk.ts'
 import { cursorOver } from '../../protocol/records/cursor.ts'
 import { readFile } from '../../storage/checkpoint.ts'
+import { METADATA_LOG } from '../../storage/file-names.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { statesMetadataVersion } from './bootstrap.ts'
+import { readSnapshotFile } from './snapshot-file.ts'
 
 /**
  * null if the log directory has no such file. A damaged file throws StorageFault while the metadata log is empty, and
@@ -20,6 +22,12 @@ export function readBootstrapFile(disk: Disk, logDirectory: string, isLogEmpty: 
     path,
     'is damaged: format the directory again, or move the file away to use the latest features',
   )
+}
+
+/** What the storage tool has left in a directory for a new cluster, in either of its forms. */
+export function readBootstrap(disk: Disk, logDirectory: string): Uint8Array | null {
+  const snapshot = readSnapshotFile(disk, `${logDirectory}/${METADATA_LOG}`, { endOffset: 0, epoch: 0 })
+  return statesMetadataVersion(snapshot) ? snapshot : readBootstrapFile(disk, logDirectory, true)
 }
 
 function hasValidBatches(bytes: Uint8Array): boolean {

@@ -92,7 +92,9 @@ function updateError(
   if (needs !== undefined && level >= needs.from && levelOf(needs.feature) < needs.level) {
     return invalid(`It depends on ${needs.feature} of level ${needs.level} at least.`)
   }
-  if (name === KRAFT_VERSION && level > current && quorum.isExternal) return invalid('The metadata is kept in etcd.')
+  if (name === KRAFT_VERSION && level > current && quorum.isExternal) {
+    return invalid(quorum.voters.voters.length > 1 ? 'The list of voters is static.' : 'The metadata is kept in etcd.')
+  }
   if (name === KRAFT_VERSION && level < current) return invalid("Can't downgrade the version of this feature.")
   return name === METADATA_VERSION ? metadataError(current, level, how) : null
 }

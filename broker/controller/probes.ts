@@ -15,6 +15,8 @@ export interface ProbesOptions {
   readonly host: Host
   /** The controller's node, which is not probed. */
   readonly nodeId: number
+  /** A controller that is no broker need not be able to reach the brokers' addresses. */
+  readonly isBroker: boolean
   /** The inter-broker listener. A broker without it is probed at its first listener. */
   readonly listenerName: string
   readonly onRefused: (brokerId: number, epoch: bigint) => void
@@ -23,10 +25,11 @@ export interface ProbesOptions {
 export class Probes {
   readonly #options: ProbesOptions
   readonly #probes = new Map<number, { readonly epoch: bigint; readonly probe: Probe }>()
-  #isFirstUpdate = true
+  #trustsRefusal: boolean
 
   constructor(options: ProbesOptions) {
     this.#options = options
+    this.#trustsRefusal = options.isBroker
   }
 
   /** Starts and stops probes to match the brokers. Those of the first call may have died while no controller ran. */
@@ -40,7 +43,7 @@ export class Probes {
     for (const broker of brokers.values()) {
       if (!broker.fenced && broker.id !== this.#options.nodeId && !this.#probes.has(broker.id)) this.#start(broker)
     }
-    this.#isFirstUpdate = false
+    this.#trustsRefusal = false
   }
 
   stop(): void {
@@ -53,7 +56,7 @@ export class Probes {
     const endPoint = endPoints.find(({ name }) => name === listenerName) ?? endPoints[0]
     if (endPoint === undefined) return
     const address = { host: endPoint.host, port: endPoint.port }
-    this.#probes.set(id, { epoch, probe: new Probe(host, address, this.#isFirstUpdate, () => onRefused(id, epoch)) })
+    this.#probes.set(id, { epoch, probe: new Probe(host, address, this.#trustsRefusal, () => onRefused(id, epoch)) })
   }
 }
 

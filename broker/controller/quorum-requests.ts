@@ -1,4 +1,4 @@
-// Admin requests about a quorum of one voter: it is described, and its voter cannot change. The error messages are
+// Admin requests about the quorum: it is described, and its voters cannot change. The error messages are
 // Kafka's, because kafka-metadata-quorum prints them. Source: KafkaRaftClient, AddVoterHandler, RemoveVoterHandler,
 // ClusterControlManager.
 
@@ -42,6 +42,9 @@ export function describeQuorum(
 
 function logState(quorum: ControllerState['quorum'], observers: Observers, now: number): DescribedPartition {
   const { nodeId, leaderEpoch, highWatermark, logEndOffset } = quorum
+  // The other voters fetch the log from the controller as brokers do.
+  const fetchers = observers.describe(now)
+  const isVoter = (id: number) => id !== nodeId && quorum.voters.voters.some(({ voterId }) => voterId === id)
   return {
     partitionIndex: 0,
     errorCode: ErrorCode.NONE,
@@ -51,6 +54,8 @@ function logState(quorum: ControllerState['quorum'], observers: Observers, now: 
     highWatermark: BigInt(highWatermark),
     currentVoters: quorum.voters.voters.map(({ voterId, voterDirectoryId }) => {
       const leads = voterId === nodeId
+      const fetcher = fetchers.find(({ replicaId }) => replicaId === voterId)
+      if (fetcher !== undefined && !leads) return fetcher
       const heard = leads ? BigInt(now) : -1n
       return {
         replicaId: voterId,
@@ -60,7 +65,7 @@ function logState(quorum: ControllerState['quorum'], observers: Observers, now: 
         lastCaughtUpTimestamp: heard,
       }
     }),
-    observers: observers.describe(now),
+    observers: fetchers.filter(({ replicaId }) => !isVoter(replicaId)),
   }
 }
 
@@ -81,7 +86,7 @@ function voterKeys({ quorum }: ControllerState): string {
 
 /** The voters of a static quorum can be changed only in the properties. */
 function staticError({ quorum }: ControllerState, change: string): ApiError | null {
-  if (quorum.isExternal) {
+  if (quorum.isExternal && quorum.voters.voters.length === 1) {
     return apiError(ErrorCode.UNSUPPORTED_VERSION, 'The metadata is kept in etcd: change its members with etcdctl')
   }
   const { kraftVersion } = quorum.voters

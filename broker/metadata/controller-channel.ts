@@ -1,7 +1,7 @@
 // How a broker reaches the active controller: Kafka's broker-to-controller requests, as objects. A controller in the
 // same process is called directly (controller/channel.ts), any other over the network (peers/remote-channel.ts).
 
-import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
+import type { RequestOf, ResponseInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { errorName } from '../../protocol/error-codes.ts'
 
 /** A client's quota on created and deleted partitions, for one request (KIP-599). */
@@ -82,6 +82,10 @@ export interface ControllerChannel {
   readonly controllerId: number
   /** The controllers are Apache Kafka's. Known once one of them has responded. */
   readonly isKafka?: boolean
+  /** Present while the controller is another node that serves private calls. Resolves to null without a response. */
+  readonly privateCall?:
+    | ((request: RequestOf<'MilenaCall'>, timeoutMs: number) => Promise<ResponseOf<'MilenaCall'> | null>)
+    | undefined
   /** Why the node at the controller's address cannot be this cluster's controller. Lasts until a fetch succeeds. */
   readonly mismatch?: string | null
   /**

@@ -12,6 +12,8 @@ interface Messages {
   readonly recovered: string
   /** The name by which a lasting outage is listed, unless a check reads `problem`. */
   readonly job?: string
+  /** Replaces the half minute, for a wait that an operator is likely to be watching. */
+  readonly intervalMs?: number
 }
 
 export class OutageLog {
@@ -37,7 +39,7 @@ export class OutageLog {
     outage.attempts++
     if (this.#messages.job !== undefined) this.#host.failures?.failed(this, this.#messages.job, problem)
     if (now < outage.nextLineMs) return
-    outage.nextLineMs = now + INTERVAL_MS
+    outage.nextLineMs = now + (this.#messages.intervalMs ?? INTERVAL_MS)
     this.#host.logger.warn(this.#messages.failing, { error: problem, attempts: outage.attempts })
   }
 

@@ -5,7 +5,10 @@ import { MOVE_REASONS } from '../../protocol/controller-notes.ts'
 import { automaticMoves } from '../metadata/controller-notes.ts'
 import type { MetricSources } from './sources.ts'
 
-export function balanceFamilies({ metadata, activeController }: MetricSources): Family[] {
+export function balanceFamilies({
+  metadata,
+  activeController,
+}: Pick<MetricSources, 'metadata' | 'activeController'>): Family[] {
   return [
     family('milena_automatic_moves', 'gauge', 'Partitions that the controller is moving by itself, by reason.', () => {
       const moves = [...automaticMoves(metadata.image.configs).values()].flatMap((ofTopic) => Object.values(ofTopic))

@@ -4,6 +4,7 @@ import { type Family, family, single } from '../../host/metrics/exposition.ts'
 import { balanceFamilies } from './balance-families.ts'
 import { clientListFamilies } from './client-list-families.ts'
 import { clockFamilies } from './clock-families.ts'
+import { controllerFamilies } from './controller-families.ts'
 import { deadLetterFamilies } from './dead-letter-families.ts'
 import { delayFamilies } from './delay-families.ts'
 import { etcdFamilies } from './etcd-families.ts'
@@ -73,7 +74,20 @@ export async function serviceFamilies(sources: MetricSources): Promise<Family[]>
   return (await Promise.all(collected)).flat()
 }
 
-function certificateFamily({ certificates, etcdMembers }: MetricSources): Family {
+/** For a node that is only a controller. */
+export function controllerOnlyFamilies(
+  sources: Pick<MetricSources, 'host' | 'metadata' | 'controller' | 'nodeId' | 'certificates' | 'activeController'>,
+): Family[] {
+  const certificates = certificateFamily({ ...sources, etcdMembers: () => [] })
+  return [
+    ...processFamilies(sources),
+    certificates,
+    ...controllerFamilies(sources, () => 0),
+    ...balanceFamilies(sources),
+  ]
+}
+
+function certificateFamily({ certificates, etcdMembers }: Pick<MetricSources, 'certificates' | 'etcdMembers'>): Family {
   const help = 'When the certificate in use or one of its issuers expires, in seconds since the Unix epoch.'
   return family('milena_certificate_expiry_timestamp_seconds', 'gauge', help, function* () {
     for (const [listener, expiry] of certificates) {

@@ -17,11 +17,11 @@ type LoopTimes = Pick<Usage, 'busySeconds' | 'idleSeconds'>
 const AT_START: LoopTimes = { busySeconds: 0, idleSeconds: 0 }
 const scrapedTimes = new WeakMap<Host, readonly [older: LoopTimes, newer: LoopTimes]>()
 
-export function processFamilies(sources: MetricSources): Family[] {
+export function processFamilies(sources: Pick<MetricSources, 'host'>): Family[] {
   return [...usageFamilies(sources), ...descriptorFamilies(sources), ...timingFamilies(sources)]
 }
 
-function usageFamilies({ host }: MetricSources): Family[] {
+function usageFamilies({ host }: Pick<MetricSources, 'host'>): Family[] {
   const { usage } = host
   if (usage === undefined) return []
   return [
@@ -77,7 +77,7 @@ function idleShare(host: Host, now: LoopTimes): number {
   return (now.idleSeconds - from.idleSeconds) / secondsSince(from)
 }
 
-function descriptorFamilies({ host: { descriptors } }: MetricSources): Family[] {
+function descriptorFamilies({ host: { descriptors } }: Pick<MetricSources, 'host'>): Family[] {
   if (descriptors === undefined) return []
   return [
     single('process_open_fds', 'gauge', 'Number of open files and sockets.', () => descriptors.usedCount),
@@ -85,7 +85,7 @@ function descriptorFamilies({ host: { descriptors } }: MetricSources): Family[] 
   ]
 }
 
-function timingFamilies({ host: { timings } }: MetricSources): Family[] {
+function timingFamilies({ host: { timings } }: Pick<MetricSources, 'host'>): Family[] {
   if (timings === undefined) return []
   return [
     family(

@@ -442,6 +442,19 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
     this.#connection.end()
   }
 
+  /** Called by a handler; see `ResponseSlot`. */
+  release(): Connection | null {
+    // A read may still write into a partial frame, whose memory is therefore released only when the socket closes.
+    if (this.#assembler.partialSize > 0 || this.#queue.nextWaiting !== null) {
+      this.close('bytes were sent before the response that changes the protocol', 'malformed')
+    }
+    if (this.#halfClosed !== null || this.#isDraining) this.close(null)
+    if (this.#closed) return null
+    this.onClose(null)
+    this.#connection.resume()
+    return this.#connection
+  }
+
   /** Closes at once and drops unsent output. */
   destroy(): void {
     this.#finish()

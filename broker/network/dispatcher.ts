@@ -1,6 +1,7 @@
 // The interfaces between a connection and the code that handles its requests (broker/api/dispatch.ts).
 
 import type { Chunk } from '../../host/file-part.ts'
+import type { Connection } from '../../host/network.ts'
 import type { Work } from '../../host/scheduling/scheduler.ts'
 import type { RefusalKind } from '../../protocol/refusal-kinds.ts'
 import type { SecurityProtocol } from './security-protocol.ts'
@@ -28,7 +29,14 @@ export interface HeadWaiter {
 /** Receives the response to one request. */
 export interface ResponseSlot {
   /** Absent for a request that is made inside a broker. */
-  readonly connection?: { close(reason: string): void }
+  readonly connection?: {
+    close(reason: string): void
+    /**
+     * In place of `reply`, and not within `dispatch`: takes the socket away from the server, for another protocol. The
+     * caller has to start it at once. null if the connection has closed.
+     */
+    release(): Connection | null
+  }
   /** When its last bytes were read, in monotonic milliseconds. Absent for a request that is made inside a broker. */
   readonly receivedMs?: number
   /** Called exactly once, now or later. */

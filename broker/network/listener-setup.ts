@@ -1,13 +1,21 @@
 // The listeners of a node with their security protocols, read from its configuration once, at the start.
 
 import type { BrokerConfig } from '../config/broker-config.ts'
-import { controllerProtocolOf, ListenerError, type ListenerPlan, parsePairs, planListeners } from './listeners.ts'
+import { isControllerOnly, isVoter, votersOf } from '../config/controllers.ts'
+import {
+  controllerProtocolOf,
+  ListenerError,
+  type ListenerPlan,
+  parsePairs,
+  planControllerOnly,
+  planListeners,
+} from './listeners.ts'
 import type { SecurityProtocol } from './security-protocol.ts'
 
 export interface ListenerSetup extends ListenerPlan {
   /** The listener at which this broker reaches other brokers. */
   readonly interBroker: string
-  /** The listener at which this broker reaches remote controllers; null if it is its own controller. */
+  /** The listener at which this broker reaches remote controllers or the other voters; otherwise null. */
   readonly toControllers: string | null
   /** By name: the listeners that this node opens, and `toControllers`. */
   readonly protocols: ReadonlyMap<string, SecurityProtocol>
@@ -17,10 +25,22 @@ export interface ListenerSetup extends ListenerPlan {
 export function readListeners(config: BrokerConfig, isBrokerOnly: boolean): ListenerSetup {
   const controllerNames = (config.get('controller.listener.names') ?? []).map((name) => name.toUpperCase())
   const map = parsePairs(config.get('listener.security.protocol.map').toUpperCase())
-  const plan = planListeners(config.get('listeners'), config.get('advertised.listeners') ?? [], controllerNames, map)
+  const properties = Object.fromEntries(config.staticValues)
+  const given = [config.get('listeners'), config.get('advertised.listeners') ?? [], controllerNames, map] as const
+  const plan = isControllerOnly(properties)
+    ? planControllerOnly(...given, config.isGiven('listener.security.protocol.map'))
+    : planListeners(...given)
+  if (plan.controller === null && (isVoter(properties) || isControllerOnly(properties))) {
+    const port = votersOf(properties).find(({ nodeId }) => nodeId === config.nodeId)?.port ?? 9093
+    const missing = `${controllerNames[0] ?? 'CONTROLLER'}://HOST:${port}`
+    throw new ListenerError(
+      `listeners lacks the controller listener, at which the other nodes reach this one: add ${missing}`,
+    )
+  }
   const opened = plan.controller === null ? plan.clients : [...plan.clients, plan.controller]
   const protocols = new Map(opened.map(({ listen, protocol }) => [listen.name, protocol]))
   const setup = { ...plan, interBroker: interBrokerListener(config, plan), toControllers: null, protocols }
+  if (isVoter(properties)) return { ...setup, toControllers: plan.controller!.listen.name }
   if (!isBrokerOnly) return setup
   if (plan.controller !== null) {
     const { name } = plan.controller.listen
@@ -36,7 +56,7 @@ function interBrokerListener(config: BrokerConfig, { clients }: ListenerPlan): s
   const names = clients.flatMap(({ advertise }) => advertise?.name ?? [])
   const named = config.get('inter.broker.listener.name')?.toUpperCase()
   const wanted = named ?? config.get('security.inter.broker.protocol').toUpperCase()
-  if (names.includes(wanted)) return wanted
+  if (names.includes(wanted) || clients.length === 0) return wanted
   // Another listener could be less secure than the one that was asked for.
   const isSecurityAskedFor = named === undefined ? wanted !== 'PLAINTEXT' : clients.some(isSecured)
   if (!isSecurityAskedFor) return named ?? names[0]!

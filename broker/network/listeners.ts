@@ -55,7 +55,7 @@ export interface PlannedListener {
 }
 
 export interface ListenerPlan {
-  /** At least one is advertised. */
+  /** At least one is advertised, unless the node is only a controller. */
   readonly clients: readonly PlannedListener[]
   /** Where tools reach the controller directly; null if there is no such listener. */
   readonly controller: PlannedListener | null
@@ -103,6 +103,29 @@ export function planListeners(
   return { clients: planned, controller: { listen: controller, advertise, protocol } }
 }
 
+/** The plan of a node that is only a controller. It opens none of the listeners for clients that it may name. */
+export function planControllerOnly(
+  listeners: readonly string[],
+  advertised: readonly string[],
+  controllerNames: readonly string[],
+  securityProtocols: ReadonlyMap<string, string>,
+  isMapGiven: boolean,
+): ListenerPlan {
+  const all = parseListeners('listeners', listeners)
+  const listen = all.find(({ name }) => controllerNames.includes(name))
+  if (listen === undefined) return { clients: [], controller: null }
+  const named = parseListeners('advertised.listeners', advertised).find(({ name }) => name === listen.name) ?? listen
+  const others = all.filter((one) => one !== listen).map(({ name }) => protocolOf(name, securityProtocols))
+  // Without other listeners, only the map shows whether the cluster is meant to be secured.
+  const inUse = others.length === 0 && isMapGiven ? [...securityProtocols.values()] : others
+  const protocol = controllerProtocolOf(
+    listen.name,
+    securityProtocols,
+    inUse.map((one) => ({ protocol: one })),
+  )
+  return { clients: [], controller: { listen, advertise: withUsableHost(named, { ...named, host: '' }), protocol } }
+}
+
 /** Two listeners may share a port only on different hosts. */
 function checkPorts(listeners: readonly ListenerAddress[]): void {
   for (const [index, { name, host, port }] of listeners.entries()) {
@@ -145,7 +168,7 @@ export function protocolOf(name: string, securityProtocols: ReadonlyMap<string, 
 export function controllerProtocolOf(
   name: string,
   securityProtocols: ReadonlyMap<string, string>,
-  clients: readonly PlannedListener[],
+  clients: readonly { readonly protocol: string }[],
 ): SecurityProtocol {
   const isOmitted = !securityProtocols.has(name) && !isSecurityProtocol(name)
   if (isOmitted && clients.every(({ protocol }) => protocol === 'PLAINTEXT')) return 'PLAINTEXT'

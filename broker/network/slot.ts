@@ -2,6 +2,7 @@
 // connections that have responses to send.
 
 import { dropChunks } from '../../host/file-part.ts'
+import type { Connection } from '../../host/network.ts'
 import { queueMicrotask } from '../../host/scheduling/microtask.ts'
 import type { Work } from '../../host/scheduling/scheduler.ts'
 import type { HeadWaiter, Peer, Reply, ResponseSlot } from './dispatcher.ts'
@@ -16,6 +17,7 @@ export interface SlotOwner {
   setAuthenticated(isAuthenticated: boolean): void
   flushPending(): void
   close(reason: string): void
+  release(): Connection | null
 }
 
 export class Slot implements ResponseSlot {

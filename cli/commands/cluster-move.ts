@@ -2,6 +2,7 @@
 // and calls no broker.
 
 import { type Command, Option } from 'commander'
+import { usesEtcd } from '../../broker/config/etcd.ts'
 import { missingText } from '../../broker/controller/backends/move/move-record.ts'
 import { parseServe, UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
@@ -15,17 +16,18 @@ interface Options {
   readonly without?: readonly number[]
 }
 
-const WAY_BACK = 'You can go back with --undo until the command has run on the last node.'
-
 export function registerMove(cluster: Command, context: Context): void {
   const undo = new Option('--undo', 'Let this node start with its old settings again, unless the metadata has moved')
   examples(
     destructive(cluster.command('move-to-etcd')),
+    'milena cluster move-to-etcd server.properties && milena serve server.properties',
     'milena cluster move-to-etcd etcd.properties --dry-run --compare server.properties',
     'milena cluster move-to-etcd etcd.properties && milena serve etcd.properties',
   )
-    .description("Move the metadata from Kafka's controllers to etcd; run it on every stopped broker and controller")
-    .argument('[settings...]', 'The properties file and key=value pairs with which this node will run on etcd')
+    .description(
+      "Move the metadata from Kafka's controllers to Milena's voters or to etcd; run it on every stopped node",
+    )
+    .argument('[settings...]', 'The properties file and key=value pairs with which this node will run afterwards')
     .option('--without <node>', 'Do not wait for this node, which is down; may be repeated', repeated(integer(0)))
     .option('--compare <file>', 'With --dry-run: the properties file with which this node has run so far')
     .addOption(undo.conflicts(['dryRun', 'without']))
@@ -48,7 +50,10 @@ async function move(context: Context, settings: readonly string[], options: Opti
   secrets.hideSecretArguments()
   const { properties, warnings } = loadConfiguration(parseServe({}, settings), process.env)
   for (const warning of warnings) output.warn(warning)
-  if (!undo) await context.confirm(`${WAY_BACK} Take this node away from Kafka's controllers?`)
+  const isToVoters = !usesEtcd(properties)
+  const lastChance = isToVoters ? 'Milena has started on all voters' : 'the command has run on the last node'
+  const wayBack = `You can go back with --undo until ${lastChance}.`
+  if (!undo) await context.confirm(`${wayBack} Take this node away from Kafka's controllers?`)
   const action = undo ? 'undo' : isDryRun ? 'check' : 'run'
   const previous = compare === undefined ? properties : loadKafkaProperties(compare, process.env)
   const result = await moveToEtcd(host, properties, action, without, previous).catch((error: unknown) => {
@@ -56,14 +61,19 @@ async function move(context: Context, settings: readonly string[], options: Opti
   })
   const { nodeId, clusterId, isBroker, state, missingIds } = result
   const missing = missingText(missingIds)
+  const place = isToVoters ? 'the voters' : 'etcd'
   const lines = {
     unchanged: undo
       ? [`Node ${nodeId} can start with its old settings.`]
-      : [`Node ${nodeId} is ready. Stop the cluster, and run this without --dry-run on ${missing}.`, WAY_BACK],
-    sealed: [`Node ${nodeId} is sealed. The move waits for ${missing}.`, WAY_BACK],
+      : [`Node ${nodeId} is ready. Stop the cluster, and run this without --dry-run on ${missing}.`, wayBack],
+    sealed: isToVoters
+      ? [`Node ${nodeId} is sealed. Seal ${missing} too, and then start all nodes with milena serve.`, wayBack]
+      : [`Node ${nodeId} is sealed. The move waits for ${missing}.`, wayBack],
     moved: [
-      `The metadata of cluster ${clusterId} has moved to etcd. There is no way back to Kafka's controllers.`,
-      isBroker ? 'Start this node with milena serve and the same settings.' : 'This controller is no longer needed.',
+      `The metadata of cluster ${clusterId} has moved to ${place}. There is no way back to Kafka's controllers.`,
+      isBroker || isToVoters
+        ? 'Start this node with milena serve and the same settings.'
+        : 'This controller is no longer needed.',
     ],
   }[state]
   for (const setting of result.endingSettings) {

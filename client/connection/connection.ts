@@ -105,6 +105,14 @@ export class PeerConnection implements ConnectionEvents {
     }
   }
 
+  /** Gives the socket to the caller, who has to start it before the next I/O event. */
+  release(): Connection {
+    if (this.#error !== null) throw this.#error
+    this.#error = new PeerError('closed', 'the connection now carries another protocol')
+    this.#onClosed(this)
+    return this.#socket
+  }
+
   /** Fails the request in flight. Returns the error with which the connection was first closed. */
   close(error: PeerError): PeerError {
     if (this.#error !== null) return this.#error

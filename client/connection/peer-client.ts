@@ -93,7 +93,8 @@ export class PeerClient {
     request: RequestInputOf<Name>,
     options: SendOptions = {},
   ): Promise<ResponseOf<Name>> {
-    return (await this.#send(name, request, options, null)).response
+    return (await this.#send(name, options, (attempt) => this.#exchange(attempt, name, request, options, null)))
+      .response
   }
 
   /** As `send`, for responses that carry record batches: the caller releases the frame (host/memory/slab.ts). */
@@ -102,7 +103,36 @@ export class PeerClient {
     request: RequestInputOf<Name>,
     options: SendOptions = {},
   ): Promise<Received<Name>> {
-    return this.#send(name, request, options, this.#host.slabs)
+    return this.#send(name, options, (attempt) => this.#exchange(attempt, name, request, options, this.#host.slabs))
+  }
+
+  /**
+   * For a request after whose response the connection carries another protocol, unless `check` throws. The caller owns
+   * the connection, and has to start it at once.
+   */
+  upgrade<Name extends ApiName>(
+    name: Name,
+    request: RequestInputOf<Name>,
+    check: (response: ResponseOf<Name>) => void,
+    options: SendOptions = {},
+  ): Promise<Connection> {
+    return this.#send(name, options, async (attempt) => {
+      const connection = this.#takeIdle() ?? (await this.#connect(attempt))
+      attempt.connection = connection
+      try {
+        check((await connection.request(name, this.#version(connection, apis[name], options), request)).response)
+        return connection.release()
+      } finally {
+        this.#putBack(attempt, connection)
+      }
+    })
+  }
+
+  /** Connects unless a connection is idle, so that `serves` is up to date. Rejects with PeerError. */
+  connect(timeoutMs: number): Promise<void> {
+    return this.#send('ApiVersions', { timeoutMs }, async (attempt) =>
+      this.#putBack(attempt, this.#takeIdle() ?? (await this.#connect(attempt))),
+    )
   }
 
   /** Fails every request that is queued or in flight; later ones connect again. */
@@ -116,12 +146,7 @@ export class PeerClient {
     for (const connection of [...this.#idle]) connection.close(this.#error('closed', 'the client was closed'))
   }
 
-  #send<Name extends ApiName>(
-    name: Name,
-    request: RequestInputOf<Name>,
-    options: SendOptions,
-    slabs: SlabPool | null,
-  ): Promise<Received<Name>> {
+  #send<Result>(name: ApiName, options: SendOptions, exchange: (attempt: Attempt) => Promise<Result>): Promise<Result> {
     if (this.#isClosed) return Promise.reject(this.#error('unreachable', 'the client was closed'))
     const lane = this.#lanes.get(options.lane ?? name) ?? { inFlight: 0, queued: new Set() }
     this.#lanes.set(options.lane ?? name, lane)
@@ -141,7 +166,7 @@ export class PeerClient {
       const attempt: Attempt = {
         error: null,
         connection: null,
-        run: () => void this.#exchange(attempt, name, request, options, slabs).finally(settle).then(resolve, reject),
+        run: () => void exchange(attempt).finally(settle).then(resolve, reject),
         fail: (error) => {
           attempt.error = error
           attempt.connection?.close(error)
@@ -171,9 +196,13 @@ export class PeerClient {
       const version = this.#version(connection, apis[name], options)
       return await connection.request(name, version, request, slabs, options.allowance)
     } finally {
-      attempt.connection = null
-      if (connection.isOpen) this.#idle.push(connection)
+      this.#putBack(attempt, connection)
     }
+  }
+
+  #putBack(attempt: Attempt, connection: PeerConnection): void {
+    attempt.connection = null
+    if (connection.isOpen) this.#idle.push(connection)
   }
 
   #takeIdle(): PeerConnection | undefined {

@@ -36,8 +36,7 @@ export interface Demand {
   readonly leaving?: readonly LeavingBroker[]
 }
 
-export const usesEtcd = ({ config }: PlacementServices): boolean =>
-  config.get('milena.etcd.endpoints').some((url) => url !== '')
+export const usesEtcd = ({ config }: PlacementServices): boolean => config.isOnEtcd
 
 export function etcdNameOf(services: PlacementServices, instanceId: string): string | null {
   const clusterName = services.config.get('milena.cluster.name').slice(0, MAX_NAME_PREFIX_LENGTH)

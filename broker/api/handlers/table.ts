@@ -2,6 +2,8 @@
 // API without a row is not advertised, and a request for it closes its connection. Every row states who may use its
 // API.
 
+import { isControllerOnly, isVoter } from '../../config/controllers.ts'
+import type { Properties } from '../../config/properties.ts'
 import type { ControlServices } from '../services.ts'
 import * as clusterGuards from './authorization/cluster.ts'
 import * as configGuards from './authorization/configs.ts'
@@ -27,6 +29,7 @@ import { describeConfigs } from './configs/describe-configs.ts'
 import { incrementalAlterConfigs } from './configs/incremental-alter-configs.ts'
 import { listConfigResources } from './configs/list-config-resources.ts'
 import * as ofBrokers from './controller/broker-requests.ts'
+import { controllerCall, controllerCallGuard } from './controller/controller-call.ts'
 import { envelope } from './controller/envelope.ts'
 import { withControllerRequests } from './controller/shared-listener.ts'
 import { deleteRecords } from './data/delete-records.ts'
@@ -227,3 +230,9 @@ export const controllerHandlers: readonly HandlerRow<ControlServices>[] = [
   ...controllerAdminHandlers,
   ...brokerToControllerHandlers.map((row) => ({ ...row, isExemptFromQuotas: true }) as const),
 ]
+
+/** A controller that is no broker needs the private calls. A voter lists them as a sign for the brokers. */
+export function controllerHandlersOf(properties: Properties): readonly HandlerRow<ControlServices>[] {
+  if (!isControllerOnly(properties) && !isVoter(properties)) return controllerHandlers
+  return [...controllerHandlers, { ...authorized(controllerCall, controllerCallGuard), isExemptFromQuotas: true }]
+}

@@ -53,6 +53,7 @@ export class CoreLayout {
   readonly first: Properties
   readonly #config: BrokerConfig
   readonly #listeners: ListenerSetup
+  /** Core 0 is the controller or a voter, and the further cores are only brokers. */
   readonly #hasOwnController: boolean
 
   /** Throws ConfigError and ListenerError. */
@@ -79,7 +80,8 @@ export class CoreLayout {
   /** `controller` is where core 0 takes requests to the controller, if it is the controller for good. */
   propertiesOf(core: number, clusterId: string, controller: Address): Properties {
     const config = this.#config
-    const dropped = this.#hasOwnController ? [...OF_FIRST_CORE, 'controller.quorum.voters'] : OF_FIRST_CORE
+    const dropped =
+      this.#hasOwnController && !config.isOnEtcd ? [...OF_FIRST_CORE, 'controller.quorum.voters'] : OF_FIRST_CORE
     const isKept = (name: string) => !dropped.includes(name) && !OF_WEB_LISTENER.test(name)
     const planned = this.#listenersOf(core)
     const text = (all: readonly ListenerAddress[]) => all.map((one) => `${one.name}://${formatAddress(one)}`).join()
@@ -102,7 +104,7 @@ export class CoreLayout {
       'milena.log.format': 'json',
       ...(this.#hasOwnController && {
         'process.roles': 'broker',
-        'controller.quorum.bootstrap.servers': formatAddress(controller),
+        'controller.quorum.bootstrap.servers': config.isOnEtcd ? '' : formatAddress(controller),
         ...(this.#listeners.controller && { 'controller.listener.names': this.#listeners.controller.listen.name }),
       }),
     }

@@ -20,7 +20,7 @@ export const clusterConfigs = {
   }),
   'controlled.shutdown.enable': boolean(true),
   'controller.listener.names': list(null, {
-    doc: 'Listeners of the controller; opened where listeners names them and they are PLAINTEXT.',
+    doc: 'Listeners of the controller; the first of them in listeners is opened.',
   }),
   'controller.performance.always.log.threshold.ms': long(2000, { min: 0, internal: true }),
   'controller.performance.sample.period.ms': long(60_000, { min: 100, internal: true }),
@@ -30,7 +30,10 @@ export const clusterConfigs = {
     doc: 'With process.roles=broker: the listeners of the controllers, as HOST:PORT.',
   }),
   'controller.quorum.election.backoff.max.ms': int(1000, { min: 0 }),
-  'controller.quorum.election.timeout.ms': int(1000, { min: 0 }),
+  'controller.quorum.election.timeout.ms': int(1000, {
+    min: 0,
+    doc: 'Silence of their leader after which several voters elect another, from 100 to 50000. If not set, 500.',
+  }),
   'controller.quorum.fetch.max.bytes': int(1_048_576, { min: 1 }),
   'controller.quorum.fetch.snapshot.max.bytes': int(1_048_576, { min: 1 }),
   'controller.quorum.fetch.timeout.ms': int(2000, { min: 0 }),
@@ -40,7 +43,7 @@ export const clusterConfigs = {
   }),
   'controller.quorum.retry.backoff.ms': int(20, { min: 0 }),
   'controller.quorum.voters': list('', {
-    doc: 'With process.roles=broker: the controllers, as ID@HOST:PORT.',
+    doc: 'The controllers, as ID@HOST:PORT. Their addresses may change later, but not their ids.',
   }),
   'controller.quota.window.num': int(11, {
     min: 1,
@@ -75,7 +78,7 @@ export const clusterConfigs = {
   'node.id': int(null, { min: 0, doc: 'Id of this node in the cluster.' }),
   'process.roles': list(null, {
     values: ['broker', 'controller'],
-    doc: 'broker,controller for a node that is its own controller; broker for one that joins other controllers.',
+    doc: 'broker for a node that serves clients, controller for one that keeps the metadata, or both.',
   }),
   'server.max.startup.time.ms': long(UNLIMITED, { min: 0, internal: true }),
   'unstable.api.versions.enable': boolean(false, { internal: true }),

@@ -1,5 +1,6 @@
 // Where the cluster's metadata lives, as the assembly sees it: in this node's own log (local-backend.ts), with remote
-// controllers (remote-backend.ts), or in etcd (etcd-backend.ts). The rest of a broker is the same for all backends.
+// controllers (remote-backend.ts), or in etcd (etcd-backend.ts), which is separate or run by the voters (voters/). The
+// rest of a broker is the same for all backends.
 
 import type { PeerSecurity } from '../../../client/connection/peer-security.ts'
 import type { DiskLock } from '../../../host/disk.ts'
@@ -9,6 +10,7 @@ import type { TlsClientOptions } from '../../../host/tls.ts'
 import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import type { StorageEnvironment } from '../../../storage/environment.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { VoterEntry } from '../../config/controllers.ts'
 import type { LOGGERS } from '../../config/loggers.ts'
 import type { Properties } from '../../config/properties.ts'
 import type { ControllerChannel } from '../../metadata/controller-channel.ts'
@@ -61,7 +63,7 @@ export interface NodeStorage {
 }
 
 export interface NodeEndpoints {
-  /** The listeners for clients, as advertised; at least one. */
+  /** The listeners for clients, as advertised; at least one on a broker. */
   readonly advertised: readonly ListenerAddress[]
   readonly controllerListener: ListenerAddress | null
 }
@@ -105,8 +107,12 @@ export interface MetadataCopy {
 }
 
 export interface ElectedBackend extends MetadataCopy {
-  /** The listener at which other brokers reach this node as the controller. */
-  readonly listenerName: string
+  /** The listener at which other brokers reach this node as the controller; null if it never has that role. */
+  readonly listenerName: string | null
+  /** Empty unless voters run the etcd. */
+  readonly voters: readonly VoterEntry[]
+  /** Present if they do; see voters/access.ts. */
+  readonly shareVoters: (() => Promise<string>) | undefined
   readonly survey: EtcdSurvey
   /** Why this node cannot use the store; null if it can. */
   readonly problem: () => string | null

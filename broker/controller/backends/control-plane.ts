@@ -25,14 +25,16 @@ import type {
 } from './backend.ts'
 import { localBackend } from './local-backend.ts'
 import { remoteBackend } from './remote-backend.ts'
+import type { VoterAccess } from './voters/access.ts'
 import { refuseUnmigrated } from './zookeeper.ts'
 
 /** For the image to show the new leaders after a controlled shutdown, so that error responses can name them. */
 const HAND_OVER_MS = 500
 
-export async function chooseBackend(node: NodeContext): Promise<MetadataBackend> {
+/** `voters` is given on a node that is one of them. */
+export async function chooseBackend(node: NodeContext, voters: VoterAccess | null = null): Promise<MetadataBackend> {
   await refuseUnmigrated(node.host.disk, node.config)
-  if (usesEtcd(node.properties)) return (await import('./etcd-backend.ts')).etcdBackend(node)
+  if (voters !== null || usesEtcd(node.properties)) return (await import('./etcd-backend.ts')).etcdBackend(node, voters)
   return isBrokerOnly(node.properties) ? remoteBackend(node) : localBackend(node)
 }
 
@@ -124,7 +126,7 @@ export class ControlPlane {
   }
 
   /** Undefined unless the metadata is in etcd. */
-  get etcd(): Pick<ElectedBackend, 'survey' | 'problem'> | undefined {
+  get etcd(): Pick<ElectedBackend, 'survey' | 'problem' | 'voters' | 'shareVoters'> | undefined {
     return this.#backend.elected
   }
 
@@ -147,6 +149,12 @@ export class ControlPlane {
   async register(): Promise<void> {
     this.#node.shutdownHooks.push(() => this.lifecycle.stop())
     await this.#wait('the registration', this.lifecycle.register())
+    await this.recordOwnLog()
+    if (this.isAlone) await this.#wait('the controller to unfence this broker', this.lifecycle.unfence())
+  }
+
+  /** Lets a node that is the controller for good keep a copy of its log, once no broker has objected to that log. */
+  async recordOwnLog(): Promise<void> {
     const { probation } = this.#backend
     if (probation !== undefined) {
       await this.#node.startup.wait('brokers that have used this controller before', () => null, probation.held)
@@ -157,7 +165,6 @@ export class ControlPlane {
       this.metadata.subscribe(record)
       record()
     }
-    if (this.isAlone) await this.#wait('the controller to unfence this broker', this.lifecycle.unfence())
   }
 
   /** To be called once the listeners serve: the shutdown hook that it adds has to run before they close. */

@@ -1,11 +1,12 @@
-// The metadata is in etcd, and any node may become the controller. Loaded only if milena.etcd.endpoints is set.
+// The metadata is in etcd. With a separate etcd any node may become the controller, and otherwise any of the voters.
 
 import { BrokerConfig } from '../../config/broker-config.ts'
-import { etcdEndpoints } from '../../config/etcd.ts'
+import { type EtcdEndpoint, etcdEndpoints } from '../../config/etcd.ts'
 import { sessionTimeoutMs } from '../../config/session-timing.ts'
 import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
+import { readBootstrap } from '../bootstrap-file.ts'
 import { Controller } from '../controller.ts'
 import type { MetadataBackend, NodeContext, NodeEndpoints, NodeStorage, OpenBackend } from './backend.ts'
 import { EtcdChannel } from './etcd/channel.ts'
@@ -20,18 +21,21 @@ import { Survivor } from './etcd/survivors.ts'
 import { EtcdJoin, hasOwnMetadata, lossIn, restoreAdvice } from './etcd-join.ts'
 import { MoveStore } from './move/move-store.ts'
 import { SeenMetadata } from './seen-metadata.ts'
+import { shareVoters, type VoterAccess } from './voters/access.ts'
 
 interface Connected {
   readonly client: EtcdClient
   readonly store: LogStore
   readonly slowdown: EtcdSlowdown
+  readonly voters: VoterAccess | null
 }
 
-export async function etcdBackend(node: NodeContext): Promise<MetadataBackend> {
+export async function etcdBackend(node: NodeContext, voters: VoterAccess | null): Promise<MetadataBackend> {
   const { host, config } = node
+  config.useEtcd()
   const slowdown = new EtcdSlowdown(host.clock, node.starvation)
-  const { client, store, moves } = await connectEtcd(node, () => slowdown.factor)
-  const join = new EtcdJoin(node, client, store, moves)
+  const { client, store, moves } = await connectEtcd(node, () => slowdown.factor, voters?.endpoints)
+  const join = new EtcdJoin(node, client, store, moves, voters?.founding)
   return {
     isLocal: hasOwnMetadata(host.disk, config),
     asksOthersForClusterId: true,
@@ -39,7 +43,7 @@ export async function etcdBackend(node: NodeContext): Promise<MetadataBackend> {
     async open(storage, own) {
       const seen = new SeenMetadata(node, storage)
       await join.admit(storage, own, seen)
-      return open(node, { client, store, slowdown }, storage, own, seen)
+      return open(node, { client, store, slowdown, voters }, storage, own, seen)
     },
   }
 }
@@ -47,8 +51,8 @@ export async function etcdBackend(node: NodeContext): Promise<MetadataBackend> {
 export async function connectEtcd(
   { host, config, shutdownHooks, openEtcdTls }: Pick<NodeContext, 'host' | 'config' | 'shutdownHooks' | 'openEtcdTls'>,
   slowdown?: () => number,
+  endpoints: readonly EtcdEndpoint[] = etcdEndpoints(config.get('milena.etcd.endpoints')),
 ) {
-  const endpoints = etcdEndpoints(config.get('milena.etcd.endpoints'))
   const tls = endpoints.some(({ isTls }) => isTls) ? await openEtcdTls() : undefined
   const [name, password] = [config.get('milena.etcd.user'), config.get('milena.etcd.password')]
   const login = name === null || password === null ? undefined : { name, password }
@@ -60,14 +64,20 @@ export async function connectEtcd(
 
 function open(
   node: NodeContext,
-  { client, store, slowdown }: Connected,
+  { client, store, slowdown, voters }: Connected,
   { clusterId, first }: NodeStorage,
   { advertised, controllerListener }: NodeEndpoints,
   seen: SeenMetadata,
 ): OpenBackend {
   const { properties, config, nodeId, hostOf, shutdownHooks, listeners, starvation } = node
   const host = hostOf('controller')
-  const endpoint = controllerListener ?? advertised.find(({ name }) => name === listeners.interBroker) ?? advertised[0]!
+  const shared = advertised.find(({ name }) => name === listeners.interBroker) ?? advertised[0]!
+  const ownVoter = voters?.voters.find((voter) => voter.nodeId === nodeId)
+  if (ownVoter !== undefined && controllerListener === null) {
+    throw new RegistrationError(`node.id ${nodeId} belongs to one of the cluster's voters: choose another`)
+  }
+  const asVoter = ownVoter === undefined ? null : { ...ownVoter, name: controllerListener!.name }
+  const endpoint = voters === null ? (controllerListener ?? shared) : asVoter
   const survivor = new Survivor({ host, config, client, store, clusterId, seen })
   shutdownHooks.push(() => survivor.stop())
   const objections = new Objections({ nodeId: seen.nodeId, clusterId, wasEmpty: seen.applied === null })
@@ -76,7 +86,7 @@ function open(
     nodeId,
     clusterId,
     requestTimeoutMs: config.get('controller.quorum.request.timeout.ms'),
-    security: node.peerSecurity(endpoint.name),
+    security: node.peerSecurity(listeners.toControllers ?? endpoint!.name),
     onFailure: () => election.poll(),
     problem: (): string | null => election.problem,
   })
@@ -90,6 +100,8 @@ function open(
     nodeId,
     directoryId: first.directoryId,
     endpoint,
+    voters: voters?.voters ?? [],
+    bootstrapSnapshot: asVoter && seen.applied === null ? readBootstrap(host.disk, config.metadataDirPath) : null,
     leaseMs: (factor) => sessionTimeoutMs(config, 0, factor),
     slowdown,
     createController: (quorum, tenure) =>
@@ -132,7 +144,9 @@ function open(
       election.usePeers({ calls, brokerIds })
     },
     elected: {
-      listenerName: endpoint.name,
+      listenerName: endpoint?.name ?? null,
+      voters: voters?.voters ?? [],
+      shareVoters: voters === null ? undefined : shareVoters(node, voters),
       survey: new EtcdSurvey(host.clock, client, store.keys.objection),
       problem: () => election.problem,
       lossAdvice: () => restoreAdvice(seen),

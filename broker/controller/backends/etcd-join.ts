@@ -10,6 +10,9 @@
 // A member that refuses offers its copy for `milena metadata recover`. It restores the metadata by itself only if the
 // operator has set milena.etcd.restore.offset, or if its copy has nothing that etcd lacks.
 //
+// Where voters run the etcd, only they create the cluster, and never an empty one if any of them had metadata. A node
+// then waits for a recovery instead of refusing, because a voter's member would end with it.
+//
 // An import marks the directories, writes etcd, and renames the metadata log, in this order. From the mark on the
 // directory cannot start as a single node, and a start after a crash finishes the import. Another node may
 // create the cluster in between, even with the same id, so etcd records whose log it began with.
@@ -20,6 +23,8 @@ import { sleep } from '../../../host/scheduling/sleep.ts'
 import { METADATA_COPY, METADATA_LOG } from '../../../storage/file-names.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { isBrokerOnly } from '../../config/controllers.ts'
+import { nameOfAll } from '../../config/etcd.ts'
 import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import type { LogPosition } from '../../metadata/controller-channel.ts'
 import { objectionTo } from '../../metadata/history.ts'
@@ -41,17 +46,21 @@ import { CONTROLLER_COPY } from './metadata-copy.ts'
 import { chooseLog, type MoveRecord, missingText, otherMoveText } from './move/move-record.ts'
 import type { MoveStore } from './move/move-store.ts'
 import { IMPORTED_SUFFIX, Seal } from './move/seal.ts'
+import { reportToVoters } from './move/to-voters.ts'
 import { EtcdCopies, mayOffer, offerCopies } from './recovery/etcd-copies.ts'
 import { findEtcdLog } from './recovery/etcd-log.ts'
 import { recoverAtStart } from './recovery/plan.ts'
 import { statesOfNode, withOwn } from './recovery/sources.ts'
 import { RECOVER, type SeenMetadata } from './seen-metadata.ts'
+import { hasMetadata, MOVE_TO_VOTERS } from './voters/holdings.ts'
+import type { Founding } from './voters/rule.ts'
 
 const RETRY_MS = 250
 const ANNOUNCED_WITHIN_MS = 1500
 const IMPORT_ADVICE = 'to import it, choose an unused milena.cluster.name and start this node before any other'
 const CONTROLLER_FIRST = "this node was a broker of one controller, so start that controller's node first"
 const MOVE_FIRST = "to leave Kafka's controllers, run milena cluster move-to-etcd on every node first"
+const VOTERS_LACK = 'the voters lack metadata that the cluster has had'
 const RESTORE = 'milena.etcd.restore.offset'
 
 /** Whether the directories are opened as a single node's: they were never a member's, or an import is unfinished. */
@@ -92,12 +101,15 @@ export class EtcdJoin {
   readonly #moves: MoveStore
   readonly #client: EtcdClient
   readonly #copies: EtcdCopies
+  /** Undefined on a separate etcd. */
+  readonly #founding: Founding | undefined
   #isStopped = false
   #hasOffered = false
   /** When a step last failed, on the monotonic clock. */
   #outageMs = Number.NEGATIVE_INFINITY
 
-  constructor(node: NodeContext, client: EtcdClient, store: LogStore, moves: MoveStore) {
+  constructor(node: NodeContext, client: EtcdClient, store: LogStore, moves: MoveStore, founding?: Founding) {
+    this.#founding = founding
     this.#client = client
     this.#copies = new EtcdCopies(client, node.config.get('milena.cluster.name'))
     this.#node = node
@@ -115,13 +127,15 @@ export class EtcdJoin {
     return this.#untilSettled(async ({ cluster, head }) => {
       if (cluster === null) {
         if (head !== null) throw new EtcdError('damaged', `${this.#store.keys.cluster} in etcd is missing`)
-        if (!(await this.#mayCreate())) return null
-        await this.#store.create(wanted ?? randomUuid(host.random), randomUuid(host.random), null, null)
+        if (!(await this.#mayCreate(false))) return null
+        const clusterId = wanted ?? this.#founding?.clusterId ?? randomUuid(host.random)
+        await this.#store.create(clusterId, randomUuid(host.random), null, null)
         return null
       }
       if (wanted === null || wanted === cluster.clusterId) return { result: cluster.clusterId }
-      const found = `etcd has cluster ${cluster.clusterId}, but CLUSTER_ID or milena.cluster.id is ${wanted}`
-      throw new RegistrationError(`${found}: correct or unset it, or choose another milena.cluster.name`)
+      const found = `${this.#name} has cluster ${cluster.clusterId}, but CLUSTER_ID or milena.cluster.id is ${wanted}`
+      const otherName = this.#founding === undefined ? ', or choose another milena.cluster.name' : ''
+      throw new RegistrationError(`${found}: correct or unset it${otherName}`)
     })
   }
 
@@ -135,12 +149,15 @@ export class EtcdJoin {
     const applied = seen.applied ?? { endOffset: 0, epoch: 0 }
     const ownLog = metadata === null ? null : `${metadata.path}/${METADATA_LOG}`
     const isImport = ownLog !== null && hasMetadataLog(host.disk, ownLog)
+    const isOfVoters = this.#founding !== undefined
+    const kinds = isOfVoters ? (['voters', 'etcd'] as const) : (['etcd'] as const)
     const markAll = () => {
-      for (const path of paths) mark(host.disk, path, 'etcd')
+      for (const kind of kinds) for (const path of paths) mark(host.disk, path, kind)
     }
-    const wasMarked = findMarker(host.disk, config, ['etcd']) !== null
+    const wasMarked = findMarker(host.disk, config, kinds) !== null
+    const wasUsed = isOfVoters ? hasMetadata(host.disk, config) : isImport || metadata === null
     // A further core follows its node's first broker, which has passed this check.
-    const isFromKraft = !wasMarked && (isImport || metadata === null) && config.get('milena.core.role') === null
+    const isFromKraft = !wasMarked && wasUsed && config.get('milena.core.role') === null
     const ownId = isImport ? metadata!.directoryId : undefined
     let imported: Snapshot | undefined
     await this.#untilSettled(async (state) => {
@@ -155,16 +172,24 @@ export class EtcdJoin {
         const found = `has taken no part in the move to ${store.keys.prefix} in etcd`
         throw new StorageFault(first.path, `${found}: run milena cluster move-to-etcd on this node first`)
       }
+      // Under Kafka's controllers a broker keeps no copy by which it could notice that this cluster began empty.
+      const isUnrelated = isFromKraft && seen.applied === null && this.#founding?.holderIds.length === 0
+      if (isUnrelated && cluster?.clusterId === clusterId) {
+        const found = 'has served with other controllers, but these voters have begun without any metadata'
+        throw new StorageFault(first.path, `${found}: give them those controllers' directories, ${MOVE_TO_VOTERS}`)
+      }
       // A write of this import that is still in flight cannot succeed any more.
       const isOvertaken = isImport && cluster !== null && cluster.importedFrom !== ownId
-      if (isOvertaken && imported !== undefined && !wasMarked) for (const path of paths) unmark(host.disk, path, 'etcd')
+      if (isOvertaken && imported !== undefined && !wasMarked) {
+        for (const kind of kinds) for (const path of paths) unmark(host.disk, path, kind)
+      }
       const wasMember = wasMarked && mayOffer(seen, store.keys)
       if (cluster !== null && cluster.clusterId !== clusterId) {
         if (wasMember) await object(this.#client, store.keys, config.nodeId, clusterId)
         throw this.#foreign(storage, cluster.clusterId, isImport)
       }
-      if (cluster === null && head === null && metadata !== null) {
-        if (!(await this.#mayCreate())) return null
+      if (cluster === null && head === null && (metadata !== null || (isOfVoters && !wasMarked))) {
+        if (!(await this.#mayCreate(isImport))) return null
         if (isImport) imported ??= await this.#readOwnLog(storage, endpoints, seen)
         if (isImport) markAll()
         return create(imported ?? null)
@@ -180,8 +205,12 @@ export class EtcdJoin {
       if (loss === null) await this.#awaitRecovery(state, seen)
       // Another node may have restored the log meanwhile.
       if (loss === null || lossIn(await store.readState(), store, clusterId, applied) === null) return { result: null }
-      if (wasMember && cluster !== null) await object(this.#client, store.keys, config.nodeId, clusterId)
-      if (wasMember) await offerCopies(host, config, this.#client)
+      if (wasMember && !(isOfVoters && this.#hasOffered)) {
+        if (cluster !== null) await object(this.#client, store.keys, config.nodeId, clusterId)
+        await offerCopies(host, config, this.#client)
+        this.#hasOffered = true
+      }
+      if (isOfVoters) throw new EtcdError('unavailable', `${VOTERS_LACK}; ${seen.description}: ${RECOVER}`)
       const otherwise = isFromKraft && seen.copied === null ? MOVE_FIRST : restoreAdvice(seen)
       const advice = seen.applied?.controllers === undefined ? otherwise : CONTROLLER_FIRST
       throw new StorageFault(first.path, `belongs to cluster ${clusterId}, but ${loss}: ${advice}`)
@@ -237,6 +266,7 @@ export class EtcdJoin {
     if (!seal.isPending) return
     const moveId = seal.readMoveId()
     await this.#untilSettled(async () => {
+      if (this.#founding !== undefined) return { result: await reportToVoters(this.#node, this.#moves) }
       const { cluster, move } = await this.#moves.read()
       if (cluster?.importedFrom === moveId) return { result: null }
       if (cluster === null && move?.id === moveId) throw unfinished(move)
@@ -251,14 +281,22 @@ export class EtcdJoin {
   }
 
   /** False after a pause: running nodes have not had the time to announce themselves in an etcd that is just back. */
-  async #mayCreate(): Promise<boolean> {
-    const { config, host } = this.#node
+  async #mayCreate(isImport: boolean): Promise<boolean> {
+    const { config, host, properties } = this.#node
+    const { holderIds = [] } = this.#founding ?? {}
+    if (holderIds.length > 0 && !isImport) {
+      throw new EtcdError(
+        'unavailable',
+        `the metadata has yet to come from ${missingText(holderIds)}; see the log there`,
+      )
+    }
+    if (isBrokerOnly(properties)) throw new EtcdError('unavailable', 'the voters have not created the cluster yet')
     // The service deletes an instance's keys in order to restore it. A broker that still announces itself, or offers
     // its copy, belongs to the cluster that the restore replaces.
     if (config.get('milena.remote.instance') !== null && config.get('milena.remote.restore')) return true
     const { clock, timers } = host
     const { keys } = this.#store
-    const lost = `etcd has lost the cluster at ${keys.prefix}`
+    const lost = `${this.#name} has lost the cluster at ${keys.prefix}`
     const ids = await survivorIds(this.#client, keys)
     if (ids.length > 0)
       throw new EtcdError('unavailable', `${lost}, whose nodes ${ids.join(', ')} still run: ${RECOVER}`)
@@ -275,6 +313,10 @@ export class EtcdJoin {
   }
 
   #foreign({ first, clusterId }: NodeStorage, theirs: string, isImport: boolean): StorageFault {
+    if (this.#founding !== undefined) {
+      const advice = `check controller.quorum.voters and the voters' disks; if they have lost this cluster, ${RECOVER}`
+      return new StorageFault(first.path, `belongs to cluster ${clusterId}, but the voters have ${theirs}: ${advice}`)
+    }
     const found = `belongs to cluster ${clusterId}, but ${this.#store.keys.prefix} in etcd has cluster ${theirs}`
     const advice = isImport
       ? IMPORT_ADVICE
@@ -301,7 +343,8 @@ export class EtcdJoin {
     }
     const { image } = replay.publish()
     if (!seen.accepts(image)) {
-      const advice = 'start the node once without milena.etcd.endpoints, which recovers it'
+      const setting = this.#founding === undefined ? 'milena.etcd.endpoints' : 'the other voters'
+      const advice = `start the node once without ${setting}, which recovers it`
       throw new StorageFault(storage.metadata!.path, `has a metadata log that was set back: ${advice}`)
     }
     const hasTiering = this.#node.config.get('remote.log.storage.system.enable')
@@ -311,10 +354,14 @@ export class EtcdJoin {
     return { endOffset: image.offset + 1, epoch: image.epoch, bytes }
   }
 
+  get #name(): string {
+    return nameOfAll(this.#client.endpoints)
+  }
+
   /** Calls `step` with the state of etcd until it has a result. Waits for ever while etcd is down or full. */
   #untilSettled<Result>(step: (state: ClusterState) => Promise<{ result: Result } | null>): Promise<Result> {
     const host = this.#node.hostOf('metadata')
-    const outage = new OutageLog(host, { failing: 'waiting for etcd', recovered: 'etcd was reached' })
+    const outage = new OutageLog(host, { failing: `waiting for ${this.#name}`, recovered: `${this.#name} was reached` })
     const run = async (): Promise<Result> => {
       for (;;) {
         try {
@@ -330,6 +377,6 @@ export class EtcdJoin {
         }
       }
     }
-    return this.#node.startup.wait('etcd', () => outage.problem, run())
+    return this.#node.startup.wait(this.#name, () => outage.problem, run())
   }
 }

@@ -7,7 +7,15 @@ import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { logDirPaths } from '../../config/log-dir-path.ts'
 
+/** A voter's folder (voters/directory.ts). */
+export const QUORUM_DIRECTORY = 'milena-quorum'
+
 const MARKERS = {
+  voters: {
+    file: 'milena-voters',
+    text: "The metadata of this directory's partitions is kept by the cluster's voters.\n",
+    refusal: 'belongs to a cluster with several voters: start it with its controller.quorum.voters and process.roles',
+  },
   etcd: {
     file: 'milena-etcd',
     text: "The metadata of this directory's partitions is kept in etcd.\n",
@@ -25,8 +33,8 @@ const MARKERS = {
 
 type Kind = keyof typeof MARKERS
 
-/** A directory that has moved to etcd has both files, so that one is looked for first. */
-const KINDS: readonly Kind[] = ['etcd', 'brokerOnly']
+/** A directory with one of these files may have the later ones too. */
+const KINDS: readonly Kind[] = ['voters', 'etcd', 'brokerOnly']
 
 export function mark(disk: Disk, directory: string, kind: Kind): void {
   const { file, text } = MARKERS[kind]
@@ -53,6 +61,23 @@ export function findMarker(disk: Disk, config: BrokerConfig, kinds = KINDS): { p
 export function refuseMarkedDirectories(disk: Disk, config: BrokerConfig, kinds = KINDS): void {
   const found = findMarker(disk, config, kinds)
   if (found !== null) throw new StorageFault(found.path, MARKERS[found.kind].refusal)
+}
+
+/** Looks in all directories, because a new order of log.dirs changes which one is meant for the metadata. */
+export function findQuorumDirectory(disk: Disk, config: BrokerConfig): string | null {
+  const paths = [config.metadataDirPath, ...logDirPaths(config.get('log.dirs'))]
+  const candidates = paths.map((path) => `${path}/${QUORUM_DIRECTORY}`)
+  return candidates.find((path) => exists(disk, path) && isReadable(disk, path)) ?? null
+}
+
+/** `exists` is also true on a disk that has failed. */
+function isReadable(disk: Disk, path: string): boolean {
+  try {
+    return disk.list(path).length > 0
+  } catch (error) {
+    if (error instanceof DiskError) return false
+    throw error
+  }
 }
 
 export function exists(disk: Disk, path: string): boolean {

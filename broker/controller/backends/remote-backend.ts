@@ -1,21 +1,26 @@
 // The metadata is kept by other nodes: Apache Kafka's KRaft controllers, or a Milena with a controller listener. This
-// node has process.roles=broker, has no metadata log, and fetches all of the metadata at each start.
+// node has process.roles=broker, has no metadata log, and fetches all of the metadata at each start. If the
+// controllers turn out to be several Milena voters, the etcd backend takes over.
 
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
-import { controllersOf } from '../../config/controllers.ts'
+import { controllersOf, votersOf } from '../../config/controllers.ts'
 import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import { ControllerUnavailable } from '../../metadata/controller-channel.ts'
 import { OutageLog } from '../../metadata/outage-log.ts'
 import { RemoteChannel } from '../../network/peers/remote-channel.ts'
 import type { MetadataBackend, NodeContext } from './backend.ts'
-import { mark, refuseMarkedDirectories } from './marker.ts'
+import { findMarker, mark, refuseMarkedDirectories } from './marker.ts'
 
 const RETRY_MS = 100
 
 export function remoteBackend(node: NodeContext): MetadataBackend {
   const { host, properties, config, nodeId, shutdownHooks } = node
-  refuseMarkedDirectories(host.disk, config, ['etcd'])
+  // A further core follows its node, which has passed this check.
+  const isCore = config.get('milena.core.role') !== null
+  const isOfVoters =
+    findMarker(host.disk, config, [isCore && votersOf(properties).length > 1 ? 'etcd' : 'voters']) !== null
+  if (!isOfVoters) refuseMarkedDirectories(host.disk, config, ['etcd'])
   const controllers = controllersOf(properties)
   const requestTimeoutMs = config.get('controller.quorum.request.timeout.ms')
   const { toControllers, interBroker } = node.listeners
@@ -26,17 +31,24 @@ export function remoteBackend(node: NodeContext): MetadataBackend {
   const key = config.get('milena.core.listener.key')
   const channel = new RemoteChannel({ host, nodeId, controllers, requestTimeoutMs, security, key, known })
   shutdownHooks.push(() => channel.close())
-  let asked = known && Promise.resolve(known.clusterId)
-  const clusterId = () => {
-    asked ??= waitForClusterId(node, channel)
+  let asked: Promise<string | MetadataBackend> | undefined = known && Promise.resolve(known.clusterId)
+  const ask = () => {
+    asked ??= isOfVoters ? joinVoters(node, true).then((found) => found!) : waitForControllers(node, channel)
     return asked
   }
   return {
     isLocal: false,
     asksOthersForClusterId: true,
-    clusterIdForNewDirectories: clusterId,
-    async open(storage) {
-      const theirs = await clusterId()
+    async clusterIdForNewDirectories() {
+      const found = await ask()
+      return typeof found === 'string' ? found : found.clusterIdForNewDirectories()
+    },
+    async open(storage, endpoints) {
+      const theirs = await ask()
+      if (typeof theirs !== 'string') {
+        channel.close()
+        return theirs.open(storage, endpoints)
+      }
       const copy = new (await import('./broker-copy.ts')).BrokerCopy(node, channel, storage)
       if (theirs !== storage.clusterId) {
         const found = `belongs to cluster ${storage.clusterId}, but the controllers are those of cluster ${theirs}`
@@ -55,26 +67,38 @@ export function remoteBackend(node: NodeContext): MetadataBackend {
   }
 }
 
-async function waitForClusterId({ config, hostOf, startup, shutdownHooks }: NodeContext, channel: RemoteChannel) {
+/** Resolves to null if the controller is a single one, unless only voters will do. */
+async function joinVoters(node: NodeContext, needsVoters: boolean): Promise<MetadataBackend | null> {
+  const voters = await (await import('./voters/access.ts')).waitForVoters(node, needsVoters)
+  return voters && (await import('./etcd-backend.ts')).etcdBackend(node, voters)
+}
+
+/** Resolves to the id of their cluster, or to the backend for several voters. */
+async function waitForControllers(node: NodeContext, channel: RemoteChannel): Promise<string | MetadataBackend> {
+  const { config, hostOf, startup, shutdownHooks } = node
   const host = hostOf('metadata')
   const outage = new OutageLog(host, { failing: 'waiting for a controller', recovered: 'a controller was reached' })
   let isStopped = false
   shutdownHooks.push(() => {
     isStopped = true
   })
-  const ask = async (): Promise<string> => {
+  const ask = async (): Promise<string | MetadataBackend> => {
     for (;;) {
+      let clusterId: string | null = null
       try {
-        return await channel.askClusterId()
+        clusterId = await channel.askClusterId()
       } catch (error) {
         if (isStopped || !(error instanceof ControllerUnavailable)) throw error
         outage.failed(error.message)
       }
+      const found = (channel.mayBeVoters ? await joinVoters(node, false) : null) ?? clusterId
+      if (found !== null) return found
       await sleep(host.timers, RETRY_MS)
     }
   }
   const clusterId = await startup.wait('a controller', () => outage.problem, ask())
   outage.succeeded()
+  if (typeof clusterId !== 'string') return clusterId
   const wanted = config.get('milena.cluster.id') ?? clusterId
   if (wanted === clusterId) return clusterId
   const found = `the controllers are those of cluster ${clusterId}, but CLUSTER_ID or milena.cluster.id is ${wanted}`

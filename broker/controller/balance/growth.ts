@@ -50,7 +50,7 @@ export function wantedReplication({ image, config }: ClusterState, topic: string
     case AUDIT_TOPIC:
       return { replicas: factorOf('offsets.topic'), minIsr: 1 }
     case GROUP_TOPIC:
-      return { replicas: factorOf('offsets.topic'), minIsr: config.get('milena.etcd.endpoints').length > 0 ? 2 : 1 }
+      return { replicas: factorOf('offsets.topic'), minIsr: config.isOnEtcd ? 2 : 1 }
     case TRANSACTION_TOPIC:
     case SHARE_TOPIC: {
       const prefix = name === SHARE_TOPIC ? 'share.coordinator.state.topic' : 'transaction.state.log'

@@ -62,6 +62,12 @@ const scrapeSource = (sources: Sources): ScrapeSource => ({
   clientFamilies: () => clientFamilies(sources),
 })
 
+interface Serving {
+  readonly source: ScrapeSource
+  readonly scrapes: Scrapes
+  readonly probe: (probe: Probe) => Promise<string[]>
+}
+
 export class OperatorHttp implements HttpService {
   readonly limits = LIMITS
   /** What a start is waiting for, if that is another node. */
@@ -77,7 +83,7 @@ export class OperatorHttp implements HttpService {
     ['/readyz', () => this.#probe('ready')],
     ['/in-sync', () => this.#probe('in sync')],
   ])
-  #state: 'starting' | 'stopping' | { readonly sources: Sources; readonly scrapes: Scrapes } = 'starting'
+  #state: 'starting' | 'stopping' | Serving = 'starting'
 
   constructor(host: Host) {
     this.#host = host
@@ -95,16 +101,24 @@ export class OperatorHttp implements HttpService {
   }
 
   serve(sources: Sources): void {
-    const source = this.cores?.scrapeSource(scrapeSource(sources)) ?? scrapeSource(sources)
-    this.#state = { sources, scrapes: new Scrapes(this.#host, this.#log, source) }
+    this.#serve(scrapeSource(sources), (probe) => PROBES[probe](sources))
+  }
+
+  /** For a node that is only a controller. It has no replicas, so it is in sync whenever it is ready. */
+  serveController(reasonsNotReady: () => string[], families: () => Family[]): void {
+    this.#serve({ brokerFamilies: families, clientFamilies: () => [] }, async () => reasonsNotReady())
+  }
+
+  #serve(source: ScrapeSource, probe: Serving['probe']): void {
+    const scrapes = new Scrapes(this.#host, this.#log, this.cores?.scrapeSource(source) ?? source)
+    this.#state = { source, scrapes, probe }
   }
 
   /** On a further core, which has no listeners: core 0 asks for what they would serve. To be called after `serve`. */
   async reportToFirstCore(calls: PrivateCalls): Promise<void> {
     const { serveCoreReports } = await import('./core-reports.ts')
     if (typeof this.#state === 'string') return
-    const { sources } = this.#state
-    serveCoreReports(this.#host, calls, scrapeSource(sources), (probe) => PROBES[probe](sources))
+    serveCoreReports(this.#host, calls, this.#state.source, this.#state.probe)
   }
 
   /** The listeners stay open while the broker stops, so that probes are told. */
@@ -139,7 +153,7 @@ export class OperatorHttp implements HttpService {
   async #probe(probe: Probe): Promise<HttpResponse> {
     const ofCores = this.cores === null || typeof this.#state === 'string' ? [] : await this.cores.reasons(probe)
     const state = this.#state
-    const reasons = typeof state === 'string' ? [state] : [...(await PROBES[probe](state.sources)), ...ofCores]
+    const reasons = typeof state === 'string' ? [state] : [...(await state.probe(probe)), ...ofCores]
     const waitingFor = this.waitingFor()
     if (waitingFor !== null) reasons.push(waitingFor)
     return reasons.length === 0 ? textResponse(200, `${probe}\n`) : textResponse(503, `${reasons.join('\n')}\n`)

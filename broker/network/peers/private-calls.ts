@@ -68,7 +68,10 @@ export interface PrivateCallsOptions {
   readonly metadata: { readonly image: MetadataImage }
   /** The name of the inter-broker listener, the only one that serves these calls. */
   readonly listener: string
-  readonly isControllerOnly?: boolean
+  /** Takes the router's place on a controller that is no broker (pulled-calls.ts). */
+  readonly pulled?: {
+    send(brokerId: number, request: MilenaCallRequest, timeoutMs: number): Promise<Reply | null>
+  } | null
 }
 
 interface Served {
@@ -76,20 +79,16 @@ interface Served {
   readonly handle: (request: never) => unknown
 }
 
-type Reply = Pick<MilenaCallResponse, 'errorCode' | 'maxCallVersion' | 'body'>
+export type Reply = Pick<MilenaCallResponse, 'errorCode' | 'maxCallVersion' | 'body'>
 
 /** The broker runs a release that lacks the call, or has no version of it in common with this one. */
 export const UNKNOWN_CALL = 'unknown call'
 
 const NO_BODY = new Uint8Array(0)
 
-export class PrivateCalls {
-  readonly #options: PrivateCallsOptions
+/** The calls that one listener serves. */
+export class ServedCalls {
   readonly #served = new Map<string, Served>()
-
-  constructor(options: PrivateCallsOptions) {
-    this.#options = options
-  }
 
   serve<Request extends Fields, Response extends Fields>(
     call: CallMessages<Request, Response>,
@@ -97,6 +96,34 @@ export class PrivateCalls {
   ): void {
     if (this.#served.has(call.name)) throw new Error(`assertion: the call ${call.name} is served twice`)
     this.#served.set(call.name, { call, handle })
+  }
+
+  protected handlerOf(name: string): Served['handle'] | undefined {
+    return this.#served.get(name)?.handle
+  }
+
+  /** Handles a call from the network whose sender the caller has authorized. */
+  async receiveTrusted({
+    callName,
+    callVersion,
+    body,
+  }: Pick<MilenaCallRequest, 'callName' | 'callVersion' | 'body'>): Promise<Reply> {
+    const served = this.#served.get(callName)
+    if (!served?.call.request.supports(callVersion)) {
+      return { ...refusal(ErrorCode.UNSUPPORTED_VERSION), maxCallVersion: served?.call.request.maxVersion ?? -1 }
+    }
+    const decoded = decodeOrNull(served.call.request, body, callVersion)
+    if (decoded === null) return refusal(ErrorCode.INVALID_REQUEST)
+    return replyOf(served.call, (await served.handle(decoded as never)) as never, callVersion)
+  }
+}
+
+export class PrivateCalls extends ServedCalls {
+  readonly #options: PrivateCallsOptions
+
+  constructor(options: PrivateCallsOptions) {
+    super()
+    this.#options = options
   }
 
   /** As `toBroker`, to the current leader of a partition. */
@@ -132,23 +159,24 @@ export class PrivateCalls {
     body: Body<Request>,
     timeoutMs = DEFAULT_TIMEOUT_MS,
   ): Promise<Body<Response> | null | typeof UNKNOWN_CALL> {
-    const { router, metadata } = this.#options
+    const { router, metadata, pulled } = this.#options
     // The table of handlers has lost the link between a call and its types, hence the casts.
-    if (brokerId === router.nodeId) return ((await this.#served.get(call.name)?.handle(body as never)) ?? null) as never
-    // A controller that is no broker has no registration. The receiver's shows as well that it has the metadata log.
-    const proof = brokerProof(metadata.image, this.#options.isControllerOnly ? brokerId : router.nodeId)
+    if (brokerId === router.nodeId) return ((await this.handlerOf(call.name)?.(body as never)) ?? null) as never
+    const proof = brokerProof(metadata.image, router.nodeId)
     for (let callVersion = call.request.maxVersion; ; ) {
-      const encode = () => call.request.encodeBytes(body as never, callVersion)
-      const reply: Reply | null = await router.toBroker<'MilenaCall', Reply | null>(brokerId, {
-        api: 'MilenaCall',
-        lane: call.lane,
-        mayBeRelayed: call.mayBeRelayed,
-        timeoutMs,
-        request: () => ({ brokerProof: proof, callName: call.name, callVersion, body: encode(), receiverId: brokerId }),
-        result: (received) => received,
-        local: () => null,
-        unavailable: () => null,
-      })
+      const request = () => ({ ...requestOf(call, body, callVersion), brokerProof: proof, receiverId: brokerId })
+      const reply: Reply | null = pulled
+        ? await pulled.send(brokerId, request(), timeoutMs)
+        : await router.toBroker<'MilenaCall', Reply | null>(brokerId, {
+            api: 'MilenaCall',
+            lane: call.lane,
+            mayBeRelayed: call.mayBeRelayed,
+            timeoutMs,
+            request,
+            result: (received) => received,
+            local: () => null,
+            unavailable: () => null,
+          })
       if (reply?.errorCode === ErrorCode.NONE) return decodeOrNull(call.response, reply.body, callVersion)
       if (reply?.errorCode !== ErrorCode.UNSUPPORTED_VERSION) return null
       if (reply.maxCallVersion >= callVersion || !call.request.supports(reply.maxCallVersion)) return UNKNOWN_CALL
@@ -170,19 +198,24 @@ export class PrivateCalls {
     if (isMisdirected) return refusal(ErrorCode.BROKER_NOT_AVAILABLE)
     return await this.receiveTrusted(request)
   }
+}
 
-  /** Handles a call from the network whose sender the caller has authorized. */
-  async receiveTrusted({ callName, callVersion, body }: MilenaCallRequest): Promise<Reply> {
-    const served = this.#served.get(callName)
-    if (!served?.call.request.supports(callVersion)) {
-      return { ...refusal(ErrorCode.UNSUPPORTED_VERSION), maxCallVersion: served?.call.request.maxVersion ?? -1 }
-    }
-    const decoded = decodeOrNull(served.call.request, body, callVersion)
-    if (decoded === null) return refusal(ErrorCode.INVALID_REQUEST)
-    const result = await served.handle(decoded as never)
-    const encoded = served.call.response.encodeBytes(result as never, callVersion)
-    return { errorCode: ErrorCode.NONE, maxCallVersion: -1, body: encoded }
-  }
+/** A request without a broker's proof, for any receiver. */
+export function requestOf<Request extends Fields, Response extends Fields>(
+  call: CallMessages<Request, Response>,
+  body: Body<Request>,
+  callVersion = call.request.maxVersion,
+): MilenaCallRequest {
+  const encoded = call.request.encodeBytes(body as never, callVersion)
+  return { brokerProof: null, receiverId: -1, callName: call.name, callVersion, body: encoded }
+}
+
+export function replyOf<Request extends Fields, Response extends Fields>(
+  call: CallMessages<Request, Response>,
+  body: Body<Response>,
+  callVersion: number,
+): Reply {
+  return { errorCode: ErrorCode.NONE, maxCallVersion: -1, body: call.response.encodeBytes(body as never, callVersion) }
 }
 
 export function refusal(errorCode: number): Reply {

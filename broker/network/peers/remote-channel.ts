@@ -91,6 +91,8 @@ export class RemoteChannel implements ControllerChannel {
   readonly fault = null
   readonly committedOffset = null
   isKafka = false
+  /** A node that `askClusterId` has reached serves private calls, as each of several Milena voters does. */
+  mayBeVoters = false
   mismatch: string | null = null
   readonly #options: RemoteChannelOptions
   /** The node that the next fetch goes to. */
@@ -114,6 +116,16 @@ export class RemoteChannel implements ControllerChannel {
     return this.#leaderId
   }
 
+  get privateCall(): ControllerChannel['privateCall'] {
+    const client = this.#client
+    if (this.#leaderId < 0 || !client.serves('MilenaCall')) return undefined
+    return (request, timeoutMs) =>
+      client.send('MilenaCall', request, { timeoutMs }).catch((error: unknown) => {
+        if (error instanceof PeerError) return null
+        throw error
+      })
+  }
+
   close(): void {
     this.#isClosed = true
     this.#client.close()
@@ -128,7 +140,12 @@ export class RemoteChannel implements ControllerChannel {
     const request = { includeClusterAuthorizedOperations: false, endpointType: CONTROLLERS }
     const options = { minVersion: 1, timeoutMs: this.#options.requestTimeoutMs }
     const client = this.#client
-    const response = await client.send('DescribeCluster', request, options).catch((error) => this.#fail(client, error))
+    const response = await client
+      .send('DescribeCluster', request, options)
+      .catch((error) => this.#fail(client, error))
+      .finally(() => {
+        this.mayBeVoters = client.serves('MilenaCall')
+      })
     if (response.errorCode === ErrorCode.MISMATCHED_ENDPOINT_TYPE) {
       this.#fail(client, "this is a broker's listener; name the controller's listener instead")
     }

@@ -94,6 +94,12 @@ export class Authenticator implements OpenSession {
     this.#session = session
   }
 
+  /** For a connection that sends no further requests: its session has neither expired nor lost its credential. */
+  get isLoggedIn(): boolean {
+    const isExpired = this.#listener.host.clock.monotonic() >= this.#expiresAtMs
+    return this.#state.name === 'complete' && !isExpired && !this.#isWithdrawn?.()
+  }
+
   /** True if the request may be dispatched. Otherwise the authenticator has taken the frame and replies to the slot. */
   admits(frame: Uint8Array, slot: ResponseSlot): boolean {
     const state = this.#state

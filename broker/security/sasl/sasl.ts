@@ -28,7 +28,7 @@ import { oauthBearerServer } from './oauthbearer-server.ts'
 import { OpenSessions } from './open-sessions.ts'
 import { operatorLogins } from './operator.ts'
 import { plainServer, plainUsers, scramPasswordCheck } from './plain.ts'
-import { scramAccounts } from './scram-accounts.ts'
+import { configuredAccounts, scramAccounts } from './scram-accounts.ts'
 import { type FindAccount, scramServer } from './scram-server.ts'
 import { SaslSettings } from './settings.ts'
 
@@ -45,7 +45,7 @@ export interface SaslOptions {
 type Values = ReadonlyMap<string, string>
 
 export class Sasl {
-  /** Where SCRAM users and delegation tokens are looked up. No listener serves before the first one is loaded. */
+  /** Where SCRAM users and delegation tokens are looked up. Only a voter serves before the first one is loaded. */
   #image = MetadataImage.empty
   #warnings: readonly string[] = []
   /** The dynamic settings in force; null until the metadata is loaded. */
@@ -229,7 +229,11 @@ export class Sasl {
     const isOnlyForNodes = names.length === 0 && listener !== listeners.interBroker
     const hasPeers = () => [...this.#image.brokers.values()].some(({ id }) => id !== config.nodeId)
     const isOfNodes = (user: string) => (isOnlyForNodes || names.includes(user)) && hasPeers()
-    return scramAccounts(host, () => this.#image, tokenSecretOf(config), isOfNodes)
+    const stored = scramAccounts(host, () => this.#image, tokenSecretOf(config), isOfNodes)
+    if (listener !== listeners.toControllers) return stored
+    // The voters need each other in order to read the users. Until then, each knows the login in its own settings.
+    const configured = configuredAccounts(host, entries)
+    return (...wanted) => (this.#image.offset < 0 ? configured : stored)(...wanted)
   }
 
   #addClient(listener: string, key: `sasl.mechanism.${'inter.broker' | 'controller'}.protocol`): void {

@@ -9,10 +9,13 @@ import {
 } from '../../../client/connection/sasl/scram-keys.ts'
 import { base64 } from '../../../client/connection/sasl/scram-messages.ts'
 import type { Host } from '../../../host/host.ts'
+import { getOrCreate } from '../../../host/memory/maps.ts'
+import { randomUuid } from '../../../host/random/random-uuid.ts'
 import type { DelegationTokenRecord } from '../../../protocol/messages/metadata-log/security.ts'
 import { hasExpired, hmacOf } from '../../metadata/delegation-tokens.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { scramKey, tokenKey } from '../../metadata/keyed-records.ts'
+import type { JaasEntry } from './jaas.ts'
 import type { FindAccount } from './scram-server.ts'
 
 /**
@@ -64,5 +67,19 @@ export function scramAccounts(
       credential: await credential,
       identity: { principal: token.owner, isTokenAuthenticated: true, expiresAtMs, isWithdrawn },
     }
+  }
+}
+
+/** The accounts with which a node itself logs in. */
+export function configuredAccounts(host: Host, entries: readonly JaasEntry[]): FindAccount {
+  const derived = new Map<string, Promise<ScramCredential>>()
+  return async (hash, name, isToken) => {
+    const password = entries.find(({ options }) => options.get('username') === name)?.options.get('password')
+    if (isToken || !password) return null
+    const credential = getOrCreate(derived, scramKey(hash.id, name), async () => {
+      const salting = { salt: Buffer.from(randomUuid(host.random)), iterations: MIN_ITERATIONS }
+      return { ...salting, ...keysOf(hash, await saltPassword(host, hash, password, salting)) }
+    })
+    return { credential: await credential, identity: { principal: `User:${name}` } }
   }
 }

@@ -81,7 +81,7 @@ export class NodeTls {
       host: this.#host,
       name,
       settings,
-      side: name === this.#setup.toControllers ? 'client' : 'server',
+      side: this.#isOnlyClient(name) ? 'client' : 'server',
       ...this.#useOf(name),
       advertisedHost: () => this.#brokers.endpoints(name).find(({ nodeId }) => nodeId === this.#config.nodeId)?.host,
       allowsSubjectChange: isOn('ssl.allow.dn.changes'),
@@ -90,11 +90,16 @@ export class NodeTls {
     this.#listeners.set(name, listener)
     this.#rules.set(name, parsePrincipalRules(settings.keyOf(RULES), settings.get(RULES) ?? 'DEFAULT'))
     const { clientAuth, trusted } = listener.serverOptions()
-    if (clientAuth !== 'none' && trusted === null && name !== this.#setup.toControllers) {
+    if (clientAuth !== 'none' && trusted === null && !this.#isOnlyClient(name)) {
       this.#host.logger.warn('without a trust store, any public authority can issue client certificates', {
         listener: name,
       })
     }
+  }
+
+  /** A voter both opens the controller listener and connects to it. */
+  #isOnlyClient(name: string): boolean {
+    return name === this.#setup.toControllers && name !== this.#setup.controller?.listen.name
   }
 
   #useOf(name: string): EndpointUse {
@@ -106,13 +111,16 @@ export class NodeTls {
     return {
       // Other nodes most likely ask for a client certificate if this one would.
       rolesOf: ({ server }) => [
-        ...(name === toControllers ? [] : ['server' as const]),
+        ...(this.#isOnlyClient(name) ? [] : ['server' as const]),
         ...(connects && server.clientAuth !== 'none' ? ['client' as const] : []),
       ],
       isBetweenNodes: connects || name === controller?.listen.name,
       hasOtherNodes: () => !isChangedTogether && (this.#brokers.size > 1 || toControllers !== null),
       peers: () => {
-        if (name === toControllers) return controllersOf(Object.fromEntries(this.#config.staticValues))
+        if (name === toControllers) {
+          const controllers = controllersOf(Object.fromEntries(this.#config.staticValues))
+          return controllers.filter(({ nodeId }) => nodeId !== this.#config.nodeId)
+        }
         if (isChangedTogether) return []
         return connects ? this.#brokers.endpoints(name).filter(({ nodeId }) => nodeId !== this.#config.nodeId) : []
       },

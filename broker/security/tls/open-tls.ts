@@ -14,7 +14,7 @@ const SSL_OF_LISTENER = /^listener\.name\.[^.]+\.ssl\./
 export async function openTls(host: Host, config: BrokerConfig, setup: ListenerSetup): Promise<NodeTls | null> {
   refusePrincipalBuilders(config, setup)
   const names = [...setup.protocols].flatMap(([name, protocol]) => (SECURITY_PROTOCOLS[protocol].usesTls ? name : []))
-  const ofNodes = [setup.interBroker, setup.controller?.listen.name ?? setup.interBroker]
+  const ofNodes = [setup.clients.length > 0 ? setup.interBroker : [], setup.controller?.listen.name ?? []].flat()
   const withoutTls = ofNodes.find((name) => !names.includes(name))
   if (withoutTls !== undefined && config.get('milena.node.certificate.host') !== null) {
     throw new TlsConfigError(`milena.node.certificate.host needs TLS on the listener ${withoutTls}`)

@@ -60,7 +60,7 @@ export type FillNotes = Pick<Notes, 'fill' | 'refill'>
 export function fillNotes(point: RestorePoint, snapshot: Snapshot, config: BrokerConfig): Map<string, FillNotes> {
   if (config.get('milena.remote.read.only')) return new Map()
   const nodeCount = config.get('milena.remote.restore.nodes')
-  const expectsNodes = nodeCount > 1 || config.get('milena.etcd.endpoints').length > 0
+  const expectsNodes = nodeCount > 1 || config.isOnEtcd
   const acceptsGaps = config.get('milena.remote.restore.accept.gaps')
   const source = { point: point.id, ...(acceptsGaps && { acceptsGaps }) }
   const fill = nodeCount > 1 ? { ...source, nodeCount } : undefined

@@ -19,4 +19,6 @@ export interface InstanceNode {
   readonly starvation: Pick<Starvation, 'slowdown'>
   /** Deletes the keys of another cluster from this node's etcd. Absent without etcd. */
   readonly removeEtcdCluster: ((name: string) => Promise<void>) | undefined
+  /** If voters run that etcd: resolves to the milena.etcd.endpoints at which an instance's broker reaches it. */
+  readonly shareVoters?: (() => Promise<string>) | undefined
 }

@@ -68,12 +68,13 @@ export function brokerHosts(node: InstanceNode, instance: Instance): BrokerHosts
 }
 
 export async function brokerProperties(
-  { services }: InstanceNode,
+  node: InstanceNode,
   authority: Authority,
   instance: Instance,
   broker: InstanceBroker,
   hosts: BrokerHosts,
 ): Promise<Properties> {
+  const { services } = node
   const { config } = services
   const { diskKey } = instance
   const rack = config.get('broker.rack')
@@ -97,7 +98,7 @@ export async function brokerProperties(
     ...listenerProperties(instance, broker, hosts),
     ...(await loginProperties(services, instance)),
     ...(hosts.isInternalTls && (await tlsProperties(services, authority, instance, hosts))),
-    ...etcdProperties(services, instance),
+    ...(await etcdProperties(node, instance)),
     ...(await bucketProperties(services, instance)),
     ...(diskKey !== null && {
       'milena.encryption.enable': 'true',
@@ -220,11 +221,15 @@ function operatorKeyStore({ config }: ServicePort): Properties | null {
   }
 }
 
-function etcdProperties({ config }: ServicePort, { etcdName }: Instance): Properties {
+async function etcdProperties(
+  { services: { config }, shareVoters }: InstanceNode,
+  { etcdName }: Instance,
+): Promise<Properties> {
   if (etcdName === null) return {}
-  if (!config.staticValues.get('milena.etcd.endpoints')) throw new Error("the instance's etcd is not configured")
+  if (!config.isOnEtcd) throw new Error("the instance's etcd is not configured")
   const isShared = (name: string) =>
     (name.startsWith('milena.etcd.') && name !== 'milena.etcd.restore.offset') || CLUSTER_PROPERTIES.includes(name)
   const shared = [...config.staticValues].filter(([name]) => isShared(name))
-  return { ...Object.fromEntries(shared), 'milena.cluster.name': etcdName }
+  const ofVoters = shareVoters && { 'milena.etcd.endpoints': await shareVoters() }
+  return { ...Object.fromEntries(shared), ...ofVoters, 'milena.cluster.name': etcdName }
 }

@@ -83,10 +83,20 @@ t.test('the limit on responses has two names, of which the newer wins', async (t
 t.test('what names other nodes keeps the broker from starting: alone it would fork their cluster', async (t) => {
   const errors = (properties: Record<string, string>) => checkProperties(properties).errors
   t.match(errors({ 'process.roles': 'broker' }), [/process\.roles=broker needs the address of a controller/])
-  t.match(errors({ 'process.roles': 'controller' }), [/value controller /])
-  t.match(errors({ 'node.id': '2', 'controller.quorum.voters': '1@a:9093,2@b:9093' }), [/names 1@a:9093 beside node 2/])
+  t.match(errors({ 'node.id': '2', 'controller.quorum.voters': '1@a:9093' }), [/names 1@a:9093, but not node 2/])
   t.match(errors({ 'controller.quorum.bootstrap.servers': 'a:9093,b:9093' }), [/names 2 controllers/])
   const alone = { 'process.roles': 'controller, broker', 'controller.quorum.bootstrap.servers': 'localhost:9093' }
   t.strictSame(errors({ ...alone, 'controller.quorum.voters': '1@localhost:9093' }), [])
   t.strictSame(errors({ 'node.id': '1 ', 'controller.quorum.voters': '1@localhost:9093' }), [], 'blanks are trimmed')
+})
+
+t.test('several voters must name this node, and each node once', async (t) => {
+  const errors = (voters: string, more = {}) => checkProperties({ 'controller.quorum.voters': voters, ...more }).errors
+  t.strictSame(errors('1@a:9093, 2@CONTROLLER://b:9093,3@[::1]:9093'), [])
+  t.strictSame(errors('1@a:9093,2@b:9093', { 'process.roles': 'controller' }), [])
+  t.strictSame(errors('1@a:9093,2@b:9093', { 'controller.quorum.bootstrap.servers': 'a:9093,b:9093' }), [])
+  t.match(errors('2@a:9093,3@b:9093'), [/but not node 1/])
+  t.match(errors('1@a:9093,2@b:9093,2@c:9093'), [/names node 2 twice/])
+  t.match(errors('1@a:9093,2@b'), [/'2@b' is not ID@HOST:PORT/])
+  t.match(errors(Array.from({ length: 16 }, (_, id) => `${id}@a:${9000 + id}`).join()), [/the limit is 15/])
 })

@@ -27,15 +27,17 @@ export const describeCluster = controlHandler('DescribeCluster', (services, requ
     endpointType,
     clusterId: services.clusterId,
     controllerId: own === CONTROLLERS ? services.controller.controllerId : shownControllerId(services, listener),
-    brokers:
-      controllerListener !== null && own === CONTROLLERS
-        ? [{ ...controllerListener, brokerId: services.nodeId, rack: null, isFenced: false }]
-        : brokersOf(services, context, request.includeFencedBrokers),
+    brokers: own === CONTROLLERS ? controllersOf(services) : brokersOf(services, context, request.includeFencedBrokers),
     clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
       ? new Access(services, context, 'DescribeCluster').clusterOperations()
       : OPERATIONS_NOT_ASKED,
   }
 })
+
+function controllersOf({ voters, controllerListener, nodeId }: ControlServices) {
+  const controllers = voters.length > 0 ? voters : [{ ...controllerListener!, nodeId }]
+  return controllers.map(({ nodeId: brokerId, host, port }) => ({ brokerId, host, port, rack: null, isFenced: false }))
+}
 
 function brokersOf({ metadata }: ControlServices, context: RequestContext, includeFenced: boolean) {
   const shown = Array.from(metadata.image.brokers.values()).filter(({ fenced }) => !fenced || includeFenced)

@@ -61,6 +61,10 @@ export class EtcdChannel implements ControllerChannel {
     return this.#target?.committedOffset ?? null
   }
 
+  get privateCall(): ControllerChannel['privateCall'] {
+    return this.#target instanceof RemoteChannel ? this.#target.privateCall : undefined
+  }
+
   lead(controller: Controller): void {
     this.#switchTo(new LocalChannel(this.#options.host, controller), null)
   }

@@ -142,7 +142,7 @@ export class EtcdClient {
   async statusAt(endpoint: EtcdEndpoint): Promise<{ size: number; alarms: string[] }> {
     const path = '/v3/maintenance/status'
     const { dbSize, errors } = await this.#callAt(endpoint, (member, attempt) => member.call(path, '{}', attempt))
-    const alarms = stringsIn(errors).flatMap((text) => /alarm:\s*(\w+)/.exec(text)?.[1] ?? [])
+    const alarms = alarmsIn(errors)
     return { size: Number(dbSize), alarms }
   }
 
@@ -204,8 +204,10 @@ function encodeOperation(operation: Operation): Json {
   return { request_delete_range: { key: base64(operation.deleteFrom), range_end: base64(operation.to) } }
 }
 
-const stringsIn = (list: unknown): string[] => (Array.isArray(list) ? list.map(String) : [])
-const objectsIn = (list: unknown): Json[] => (Array.isArray(list) ? list.filter(isObject) : [])
+export const stringsIn = (list: unknown): string[] => (Array.isArray(list) ? list.map(String) : [])
+export const alarmsIn = (errors: unknown): string[] =>
+  stringsIn(errors).flatMap((text) => /alarm:\s*(\w+)/.exec(text)?.[1] ?? [])
+export const objectsIn = (list: unknown): Json[] => (Array.isArray(list) ? list.filter(isObject) : [])
 
 function keyValuesIn(range: unknown): KeyValue[] {
   return objectsIn(isObject(range) ? range.kvs : []).map(({ key, value, mod_revision }) => ({

@@ -10,6 +10,8 @@ import type { Host } from '../../../../host/host.ts'
 import type { Address } from '../../../../host/network.ts'
 import { randomUuid } from '../../../../host/random/random-uuid.ts'
 import { Task } from '../../../../host/scheduling/task.ts'
+import type { VoterEntry } from '../../../config/controllers.ts'
+import { nameOfAll } from '../../../config/etcd.ts'
 import type { LogPosition } from '../../../metadata/controller-channel.ts'
 import type { BrokersImage } from '../../../metadata/image.ts'
 import { OutageLog } from '../../../metadata/outage-log.ts'
@@ -52,8 +54,12 @@ export interface ElectionOptions {
   readonly channel: EtcdChannel
   readonly nodeId: number
   readonly directoryId: string
-  /** Where other nodes reach this one as the controller. */
-  readonly endpoint: Address & { readonly name: string }
+  /** Where other nodes reach this one as the controller; null if it only follows the election. */
+  readonly endpoint: (Address & { readonly name: string }) | null
+  /** Empty unless voters run the etcd. Each node reaches them at the addresses in its own settings. */
+  readonly voters: readonly VoterEntry[]
+  /** What Kafka's storage tool has written for a new cluster. */
+  readonly bootstrapSnapshot: Uint8Array | null
   /** For how long a silent controller keeps its role. */
   readonly leaseMs: (slowdown: number) => number
   readonly slowdown: EtcdSlowdown
@@ -108,9 +114,10 @@ export class Election {
     this.#task = new Task(options.host, () => this.#pollOnce(), 'polling etcd')
     this.#inquiry = new ControllerInquiry(options.host.timers, (leader) => this.#followReported(leader))
     this.#complaints = new Complaints({ ...options, keys: options.store.keys })
+    const etcd = nameOfAll(options.client.endpoints)
     this.#outage = new OutageLog(options.host, {
-      failing: 'etcd cannot be used: partitions are served, but metadata cannot change',
-      recovered: 'etcd can be used again',
+      failing: `${etcd} cannot be used: partitions are served, but metadata cannot change`,
+      recovered: `${etcd} can be used again`,
     })
   }
 
@@ -162,11 +169,11 @@ export class Election {
   }
 
   async #act({ leader, leaderRevision, head }: ClusterState): Promise<number> {
-    const { host, channel } = this.#options
+    const { host, channel, endpoint } = this.#options
     if (this.#leadership !== null && this.#leadership.claim.writer !== leader?.writer) {
       void this.#resign(this.#leadership, leader === null ? 'its lease has expired' : `node ${leader.nodeId} took over`)
     }
-    const other = leader === null || this.#isOwn(leader) ? null : leader
+    const other = leader === null || this.#isOwn(leader) ? null : this.#asKnownHere(leader)
     if (other !== null) this.#watch(other)
     if (other !== null && other.epoch > 0) this.#inquiry.latest = other
     if (this.#leadership !== null || (other !== null && this.#holder?.isDead === false)) {
@@ -178,13 +185,19 @@ export class Election {
       this.#outage.succeeded()
       return POLL_MS
     }
+    if (endpoint === null) {
+      // The holder may seem dead to this node alone, and then stays the controller.
+      channel.follow(other !== null && other.epoch > 0 ? other : null)
+      this.#outage.succeeded()
+      return 2 * HANDOVER_POLL_MS
+    }
     channel.follow(null)
     const nowMs = host.clock.monotonic()
     this.#vacantSinceMs ??= nowMs
     // Running nodes would have replaced a key of this node's previous process by now.
     const yields = !this.isReachable && head?.epoch !== 0 && (leader === null || other !== null)
     if (nowMs < this.#abstainUntilMs || (yields && nowMs < this.#vacantSinceMs + STARTING_GRACE_MS)) return POLL_MS / 2
-    await this.#takeOver(leaderRevision)
+    await this.#takeOver(leaderRevision, endpoint)
     return HANDOVER_POLL_MS
   }
 
@@ -192,7 +205,11 @@ export class Election {
   #followReported(leader: LeaderRecord): void {
     if (this.#isOwn(leader)) return
     if (this.#leadership?.active) void this.#resign(this.#leadership, `node ${leader.nodeId} took over`)
-    this.#options.channel.follow(leader)
+    this.#options.channel.follow(this.#asKnownHere(leader))
+  }
+
+  #asKnownHere(leader: LeaderRecord): LeaderRecord {
+    return { ...leader, ...this.#options.voters.find(({ nodeId }) => nodeId === leader.nodeId) }
   }
 
   /** The lease that suits the load on this node and on etcd. */
@@ -216,7 +233,7 @@ export class Election {
   #isOwn(leader: LeaderRecord): boolean {
     const { nodeId, directoryId, endpoint } = this.#options
     const isSameNode = leader.nodeId === nodeId && leader.directoryId === directoryId
-    return isSameNode && leader.host === endpoint.host && leader.port === endpoint.port
+    return isSameNode && leader.host === endpoint?.host && leader.port === endpoint.port
   }
 
   #watch(leader: LeaderRecord | null): void {
@@ -248,8 +265,8 @@ export class Election {
     )
   }
 
-  async #takeOver(leaderRevision: string): Promise<void> {
-    const { host, client, store, slowdown, nodeId, directoryId, endpoint } = this.#options
+  async #takeOver(leaderRevision: string, endpoint: Address & { readonly name: string }): Promise<void> {
+    const { host, client, store, slowdown, nodeId, directoryId, voters, bootstrapSnapshot } = this.#options
     const claim = { nodeId, directoryId, host: endpoint.host, port: endpoint.port, writer: randomUuid(host.random) }
     const onLost = (reason: string) => void this.#resign(leadership, reason)
     const sinceMs = host.clock.monotonic()
@@ -264,6 +281,8 @@ export class Election {
         claim: leadership.claim,
         lease: lease.id,
         listenerName: endpoint.name,
+        voters,
+        bootstrapSnapshot,
         slowdown: () => slowdown.factor,
         isTiered: () =>
           leadership.active === null || firstTieredTopic(leadership.active.controller.image.configs) !== null,

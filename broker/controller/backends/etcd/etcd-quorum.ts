@@ -8,6 +8,7 @@ import { sleep } from '../../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
+import type { VoterEntry } from '../../../config/controllers.ts'
 import { NotCommitted, TooManyRecords } from '../../../metadata/controller-channel.ts'
 import type { MetadataImage } from '../../../metadata/image.ts'
 import type { MetadataRecord } from '../../../metadata/records.ts'
@@ -30,6 +31,9 @@ export interface EtcdQuorumOptions {
   readonly lease: string
   /** The listener that the claim's address belongs to. */
   readonly listenerName: string
+  /** Without voters, the controller is shown as the only one. */
+  readonly voters?: readonly VoterEntry[]
+  readonly bootstrapSnapshot?: Uint8Array | null
   /** Stretches the limit on a write. */
   readonly slowdown: () => number
   /** Whether a topic is tiered after all records that have been appended, committed or not. */
@@ -42,7 +46,7 @@ export class EtcdQuorum implements Quorum {
   readonly nodeId: number
   readonly leaderEpoch: number
   readonly voters: QuorumVoters
-  readonly bootstrapSnapshot = null
+  readonly bootstrapSnapshot: Uint8Array | null
   readonly isExternal = true
   listener: QuorumListener = { onCommit() {}, onFailed() {} }
   readonly #options: EtcdQuorumOptions
@@ -76,20 +80,20 @@ export class EtcdQuorum implements Quorum {
   }
 
   private constructor(options: EtcdQuorumOptions, { log, snapshot }: StoredLog, head: Head) {
-    const { nodeId, host, port } = options.claim
     this.#options = options
     this.#log = log
     this.#head = head
     this.#snapshots = snapshot === null ? [] : [snapshot]
-    this.nodeId = nodeId
+    this.nodeId = options.claim.nodeId
+    this.bootstrapSnapshot = options.bootstrapSnapshot ?? null
     this.leaderEpoch = head.epoch
-    const voter = {
+    const voters = (options.voters?.length ? options.voters : [options.claim]).map(({ nodeId, host, port }) => ({
       voterId: nodeId,
       voterDirectoryId: ZERO_UUID,
       endpoints: [{ name: options.listenerName, host, port }],
       kraftVersionFeature: { minSupportedVersion: 0, maxSupportedVersion: 0 },
-    }
-    this.voters = { kraftVersion: 0, voters: [voter] }
+    }))
+    this.voters = { kraftVersion: 0, voters }
   }
 
   get logSize(): number {

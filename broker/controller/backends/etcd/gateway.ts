@@ -6,7 +6,7 @@
 // hold what they get before the election ends, and serve only a later attempt.
 
 import type { Timer } from '../../../../host/host.ts'
-import type { EtcdEndpoint } from '../../../config/etcd.ts'
+import { type EtcdEndpoint, nameOf, nameOfAll } from '../../../config/etcd.ts'
 import { EtcdError } from './etcd-error.ts'
 import { Attempt, type EtcdHost, type EtcdSecurity, Member } from './member.ts'
 import type { Json } from './response.ts'
@@ -84,7 +84,7 @@ export class Gateway {
     }
     const limit = timers.after(timeoutMs, () => {
       for (const member of members) member.reset()
-      giveUp(`etcd has not responded within ${timeoutMs} ms`)
+      giveUp(`${nameOfAll(members.map(({ endpoint }) => endpoint))} has not responded within ${timeoutMs} ms`)
     })
     this.#calls.add(fail)
     askNext()
@@ -99,7 +99,7 @@ export class Gateway {
     const { promise, resolve, reject } = Promise.withResolvers<Result>()
     const limit = this.#host.timers.after(timeoutMs, () => {
       member.reset()
-      reject(new EtcdError('unavailable', `etcd at ${endpoint.url} has not responded within ${timeoutMs} ms`))
+      reject(new EtcdError('unavailable', `${nameOf(endpoint)} has not responded within ${timeoutMs} ms`))
     })
     this.#calls.add(reject)
     call(member, attempt).then(resolve, reject)

@@ -5,7 +5,7 @@ import type { Host, Timer } from '../../../../host/host.ts'
 import type { HttpClient } from '../../../../host/http.ts'
 import { type Connection, NetworkError } from '../../../../host/network.ts'
 import type { TlsClientOptions } from '../../../../host/tls.ts'
-import type { EtcdEndpoint } from '../../../config/etcd.ts'
+import { type EtcdEndpoint, nameOf } from '../../../config/etcd.ts'
 import { EtcdError } from './etcd-error.ts'
 import { type Failure, type Json, type Outcome, outcomeOf } from './response.ts'
 
@@ -21,7 +21,7 @@ const LOGIN_LIMIT_MS = 10_000
 /** A password that etcd has refused is not sent again for this long. */
 const REFUSED_LOGIN_MS = 2000
 
-export type EtcdHost = Pick<Host, 'network' | 'http' | 'timers'>
+export type EtcdHost = Pick<Host, 'network' | 'http' | 'timers' | 'openLocalEtcd'>
 
 export interface EtcdSecurity {
   /** For https endpoints. Read for each new connection, so that a renewed certificate is used. */
@@ -149,7 +149,7 @@ export class Member {
 
   async #exchange(path: string, body: string, token: string | null, attempt: Attempt) {
     const headers = {
-      Host: new URL(this.endpoint.url).host,
+      Host: URL.parse(this.endpoint.url)?.host || 'localhost',
       'Content-Type': 'application/json',
       // Without it, a member that has no leader holds the request instead of refusing it.
       'Grpc-Metadata-Hasleader': 'true',
@@ -171,7 +171,13 @@ export class Member {
   }
 
   async #connect(): Promise<Connection> {
-    const { host, port, isTls } = this.endpoint
+    const { host, port, isTls, connect, socketPath } = this.endpoint
+    if (connect !== undefined) return await connect()
+    if (socketPath !== undefined) {
+      const local = await this.#host.openLocalEtcd?.()
+      if (local === undefined) throw new NetworkError('ENOTSUP', 'a broker in memory cannot use a Unix socket')
+      return await local.connect(socketPath)
+    }
     const tls = isTls ? this.#security.tls?.() : undefined
     if (isTls && tls === undefined) throw new Error('assertion: an https endpoint without TLS options')
     return await this.#host.network.connect({ host, port }, tls)
@@ -183,6 +189,8 @@ export class Member {
 
   #error({ reason, message }: Failure): EtcdError {
     const isRetriable = reason === 'needsLogin' || reason === 'needsNoLogin'
-    return new EtcdError(isRetriable ? 'unavailable' : reason, `etcd at ${this.endpoint.url}: ${message}`)
+    const isHealing = reason === 'full' && (this.endpoint.voterId ?? this.endpoint.socketPath) !== undefined
+    const text = isHealing ? 'its database is full, and is being shrunk' : message
+    return new EtcdError(isRetriable ? 'unavailable' : reason, `${nameOf(this.endpoint)}: ${text}`)
   }
 }

@@ -11,7 +11,7 @@ import { ListenerError, parseListeners } from '../../../network/listeners.ts'
 import { partitionsOf } from '../../partition-change.ts'
 import { readStoredLog, type StoredMetadata } from '../../stored-log.ts'
 import type { NodeContext } from '../backend.ts'
-import { findMarker, mark, unmark } from '../marker.ts'
+import { findMarker, isMarked, mark, unmark } from '../marker.ts'
 import { Seal } from './seal.ts'
 
 type Context = Pick<NodeContext, 'host' | 'config' | 'shutdownHooks'>
@@ -22,15 +22,16 @@ export class LeavingNode {
   /** The directory that holds the metadata log, and its id. */
   readonly path: string
   readonly directoryId: string | null
-  /** False for a node that is only a controller, and so is not needed after the move. */
+  /** False for a node that is only a controller, which a separate etcd makes unnecessary. */
   readonly isBroker: boolean
   readonly seal: Seal
   readonly #context: Context
   readonly #paths: readonly string[]
-  #isLocked = false
+  #isLocked: boolean
 
-  /** @throws {StorageFault} unless all directories are this node's. */
-  constructor(context: Context) {
+  /** `isLocked`: this is the node's own start. @throws {StorageFault} unless all directories are this node's. */
+  constructor(context: Context, isLocked = false) {
+    this.#isLocked = isLocked
     const { host, config } = context
     this.#context = context
     this.nodeId = config.nodeId
@@ -99,13 +100,17 @@ export class LeavingNode {
   }
 
   /** The seal stops Kafka, and the markers stop every release of Milena that has the old settings. */
-  sealFor(moveId: string): void {
+  sealFor(moveId: string, isForVoters = false): void {
     this.seal.write(moveId)
+    if (isForVoters) for (const path of this.#paths) mark(this.#context.host.disk, path, 'voters')
     for (const path of this.#paths) mark(this.#context.host.disk, path, 'etcd')
   }
 
   unseal(): void {
     for (const path of this.#paths) unmark(this.#context.host.disk, path, 'etcd')
+    for (const path of this.#paths.filter((one) => isMarked(this.#context.host.disk, one, 'voters'))) {
+      unmark(this.#context.host.disk, path, 'voters')
+    }
     this.seal.remove()
   }
 

@@ -5,6 +5,7 @@ import type { Host } from '../../../../host/host.ts'
 import { randomUuid } from '../../../../host/random/random-uuid.ts'
 import { replaceFile } from '../../../../storage/checkpoint.ts'
 import { makeDurably } from '../../../../storage/durability/sync-files.ts'
+import { nameOfAll } from '../../../config/etcd.ts'
 import { MetadataImage } from '../../../metadata/image.ts'
 import { MetadataReplay } from '../../../metadata/replay.ts'
 import { firstTieredTopic } from '../../../metadata/unsupported-features.ts'
@@ -39,7 +40,7 @@ export async function findEtcdLog(options: EtcdLogOptions): Promise<FoundEtcdLog
   const storedId = state?.cluster?.clusterId ?? clusterId
   const isOther = storedId !== clusterId
   return {
-    place: `${keys.prefix} in etcd`,
+    place: client.endpoints[0]?.voterId === undefined ? `${keys.prefix} in etcd` : nameOfAll(client.endpoints),
     image: isOther ? null : stored,
     fault: isOther ? `has cluster ${storedId}` : fault,
     otherClusterId: isOther ? storedId : null,

@@ -1,0 +1,38 @@
+// The last step in the start of a node with process.roles=controller. It never registers, so no client sees it.
+
+import type { ControlPlane } from '../controller/backends/control-plane.ts'
+import type { OperatorHttp } from '../metrics/endpoints/operator-http.ts'
+import { controllerOnlyFamilies } from '../metrics/families.ts'
+import type { BoundPorts } from './control.ts'
+import type { NodeSetup } from './setup.ts'
+import type { LogStorage } from './storage.ts'
+
+export async function serveAsController(
+  { host, nodeId, certificates, listeners, shutdownHooks }: NodeSetup,
+  { clusterId, directories }: LogStorage,
+  { clients, controllerListener }: BoundPorts,
+  control: ControlPlane,
+  http: OperatorHttp,
+) {
+  const { metadata, etcd, channel, activeController, failure } = control
+  await clients.close()
+  await control.recordOwnLog()
+  const reasons = () => [metadata.haltReason ?? channel.fault ?? etcd?.problem() ?? metadata.problem ?? []].flat()
+  const sources = { host, nodeId, certificates, metadata, controller: channel, activeController }
+  http.serveController(reasons, () => controllerOnlyFamilies(sources))
+  shutdownHooks.push(() => http.stopping())
+  const address = {
+    ...listeners.controller!.listen,
+    port: listeners.controller!.listen.port || controllerListener!.port,
+  }
+  const logDirs = directories.map(({ path }) => path)
+  return {
+    clusterId,
+    nodeId,
+    listeners: [{ address, advertised: controllerListener }],
+    serviceUrls: [],
+    registryUrls: [],
+    logDirs,
+    failure,
+  }
+}

@@ -1,0 +1,141 @@
+// The steps of a start that concern a voter. Its member outlasts the node's other parts, which a restore stops and
+// starts again, because the quorum has to go on meanwhile.
+
+import { dirname } from 'node:path'
+import type { Host } from '../../host/host.ts'
+import { NetworkError } from '../../host/network.ts'
+import { refuseOtherNode } from '../../storage/directory/meta-properties.ts'
+import { servedApis } from '../api/handlers/handler.ts'
+import { controllerHandlersOf } from '../api/handlers/table.ts'
+import { VoterDispatch } from '../api/voter-dispatch.ts'
+import { votersOf } from '../config/controllers.ts'
+import { logDirPaths } from '../config/log-dir-path.ts'
+import { findQuorumDirectory } from '../controller/backends/marker.ts'
+import type { VoterAccess } from '../controller/backends/voters/access.ts'
+import { readRecord, VoterDirectory } from '../controller/backends/voters/directory.ts'
+import { hasMetadata, refuseSharedLog } from '../controller/backends/voters/holdings.ts'
+import { Voter } from '../controller/backends/voters/voter.ts'
+import { refuseUnmigrated } from '../controller/backends/zookeeper.ts'
+import { MetadataImage } from '../metadata/image.ts'
+import type { RequestDispatcher } from '../network/dispatcher.ts'
+import { checkLogDirs, identityOf } from '../replication/log-dirs/open-log-dirs.ts'
+import type { AccessServices } from '../security/acl/access.ts'
+import { Authorizer } from '../security/acl/authorizer.ts'
+import { NO_AUDIT } from '../security/audit/audit.ts'
+import { type BoundPorts, takePorts } from './control.ts'
+import { findEtcd } from './find-etcd.ts'
+import { ConfigError } from './options.ts'
+import type { NodeSetup } from './setup.ts'
+import { type ShutdownHook, shutDown } from './shutdown.ts'
+import type { LogStorage } from './storage.ts'
+import { until } from './until.ts'
+
+/** etcd ends when a write fails, and takes 64 MB at a time for its log. */
+const MEMBER_HEADROOM_SIZE = 256 * 1024 * 1024
+
+/** Writes nothing. Resolves to what runs the member. Rejects with ConfigError or StorageFault. */
+export async function checkVoter({ host, config, properties, nodeId }: NodeSetup) {
+  const { disk } = host
+  await refuseUnmigrated(disk, config)
+  const clusterId = checkLogDirs(disk, config, null)
+  for (const path of [...logDirPaths(config.get('log.dirs')), config.metadataDirPath]) {
+    const identity = identityOf(disk, path)
+    if (identity !== null) refuseOtherNode(path, identity, nodeId)
+  }
+  refuseSharedLog(disk, config)
+  const voterIds = votersOf(properties).map((voter) => voter.nodeId)
+  readRecord(disk, config, voterIds)
+  return { ...(await findEtcd(host)), voterIds, clusterId }
+}
+
+/** One for the life of the process. */
+export class VoterRole {
+  readonly #shutdownHooks: ShutdownHook[] = []
+  #voter: Voter | null = null
+  #dispatch: VoterDispatch | null = null
+  #access: AccessServices | null = null
+
+  /** Binds all ports, serves the other voters, and resolves when this one belongs to their quorum. */
+  async join(node: NodeSetup): Promise<{ ports: BoundPorts; voters: VoterAccess }> {
+    const { host, config, properties, sasl } = node
+    const checked = this.#voter === null ? await checkVoter(node) : null
+    const ports = await takePorts(node)
+    if (checked !== null) this.#voter = await this.#create(node, checked)
+    const voter = this.#voter!
+    const isNew = voter.access === null
+    const metadata = { image: MetadataImage.empty }
+    this.#access = { authorizer: new Authorizer(config, metadata), audit: NO_AUDIT, metadata }
+    const apis = servedApis(controllerHandlersOf(properties))
+    const access = () => this.#access!
+    this.#dispatch = new VoterDispatch({ host: node.hostOf('network'), voter, sasl, servedApis: apis, access })
+    voter.others.connectAs(node)
+    ports.controller!.serve(this.#dispatch)
+    if (checked !== null) await voter.start()
+    // A new member counts for the majority only once it has the state, so the node is not ready before that.
+    const joined = () => {
+      if (voter.refusal !== null) throw new ConfigError(voter.refusal)
+      return isNew && voter.problem !== null ? null : voter.access
+    }
+    const voters = await until(node, 'the other voters', joined, () => voter.problem)
+    if (!hasMetadata(host.disk, config)) await awaitRestorer(node, voter)
+    return { ports, voters }
+  }
+
+  /** Stops the logs before they fill the member's disk. Without a quorum, no topic could be deleted to make room. */
+  protect({ host, config }: NodeSetup, { environment }: LogStorage): void {
+    environment.space.reserveOf(dirname(findQuorumDirectory(host.disk, config)!))?.leaveFree(MEMBER_HEADROOM_SIZE)
+  }
+
+  /** Once the metadata is loaded: the listener takes the requests to a controller, and the ACLs apply. */
+  serve({ shutdownHooks }: NodeSetup, ports: BoundPorts, ordinary: RequestDispatcher, access: AccessServices): void {
+    const dispatch = this.#dispatch!
+    dispatch.ordinary = ordinary
+    this.#access = access
+    shutdownHooks.push(() => {
+      dispatch.ordinary = null
+      this.#access = { ...access, audit: NO_AUDIT }
+      ports.controller!.disconnectAll()
+    })
+  }
+
+  /** After the first start of the node's parts, the metadata tells the other voters whether there is a restore. */
+  onRoundEnded(): void {
+    if (this.#voter !== null) this.#voter.beginsRestore = false
+  }
+
+  stop(host: Host): Promise<void> {
+    return shutDown(host, this.#shutdownHooks)
+  }
+
+  async #create(node: NodeSetup, checked: Awaited<ReturnType<typeof checkVoter>>): Promise<Voter> {
+    const { config, properties } = node
+    const host = node.hostOf('controller')
+    const sockets = await checked.etcd.createSocketDirectory().catch((error: unknown) => {
+      throw error instanceof NetworkError ? new ConfigError(error.message) : error
+    })
+    this.#shutdownHooks.push(() => sockets.close())
+    const directory = new VoterDirectory(host, config, checked.voterIds)
+    this.#shutdownHooks.push(() => directory.close())
+    const holdings = () => ({ clusterId: checked.clusterId, hasMetadata: hasMetadata(host.disk, config) })
+    const voter = new Voter({ ...checked, host, config, voters: votersOf(properties), directory, sockets, holdings })
+    this.#shutdownHooks.push(() => voter.stop())
+    voter.beginsRestore = config.get('milena.remote.restore')
+    return voter
+  }
+}
+
+/**
+ * A restore begins on the first node of a cluster, but voters can only start together. So new voters wait for the first
+ * one that has been asked to restore, also while it is down after a failed attempt.
+ */
+async function awaitRestorer(node: NodeSetup, voter: Voter): Promise<void> {
+  const responses = [voter.describe(), ...(await voter.others.survey()).values()]
+  const ids = responses.flatMap((found) => (typeof found !== 'string' && found.beginsRestore ? found.nodeId : []))
+  const restorerId = Math.min(...ids)
+  if (ids.length === 0 || restorerId === node.nodeId) return
+  node.host.logger.info('restore: this node waits until another voter has begun it', { restorerId })
+  await until(node, `voter ${restorerId} to begin the restore`, async () => {
+    const found = await voter.others.describe(restorerId)
+    return typeof found !== 'string' && !found.beginsRestore
+  })
+}

@@ -1,0 +1,84 @@
+// etcd's calls for membership and maintenance, at one member. Milena uses them only on the members that voters run.
+
+import { isObject } from '../../../../protocol/json.ts'
+import type { EtcdEndpoint } from '../../../config/etcd.ts'
+import { alarmsIn, objectsIn, stringsIn } from './client.ts'
+import { EtcdError } from './etcd-error.ts'
+import { Gateway } from './gateway.ts'
+import type { EtcdHost } from './member.ts'
+import type { Json } from './response.ts'
+
+const TIMEOUT_MS = 10_000
+/** For calls that read or write the whole database. */
+const LONG_TIMEOUT_MS = 120_000
+
+export interface MemberStatus {
+  readonly hasLeader: boolean
+  readonly isLeader: boolean
+  readonly revision: string
+  /** Of the database's file, and of the pages in it that hold data. */
+  readonly size: number
+  readonly usedSize: number
+  /** Some member has reached its quota, so all refuse writes. */
+  readonly isFull: boolean
+}
+
+/** Every method rejects with EtcdError. No call is sent twice. */
+export class EtcdAdmin {
+  readonly #endpoint: EtcdEndpoint
+  readonly #gateway: Gateway
+
+  constructor(host: EtcdHost, endpoint: EtcdEndpoint) {
+    this.#endpoint = endpoint
+    this.#gateway = new Gateway(host, [endpoint], {})
+  }
+
+  async status(): Promise<MemberStatus> {
+    const { header, leader, dbSize, dbSizeInUse, errors } = await this.#call('maintenance/status')
+    const { member_id, revision }: Json = isObject(header) ? header : {}
+    return {
+      hasLeader: leader !== undefined,
+      isLeader: leader === member_id,
+      revision: String(revision),
+      size: Number(dbSize),
+      usedSize: Number(dbSizeInUse),
+      isFull: alarmsIn(errors).includes('NOSPACE'),
+    }
+  }
+
+  /** Gives this URL to a new member with a new id, and resolves to the peer URLs of all members. */
+  async replaceMember(peerUrl: string): Promise<string[]> {
+    for (const { ID, peerURLs } of objectsIn((await this.#call('cluster/member/list')).members)) {
+      if (stringsIn(peerURLs).includes(peerUrl)) await this.#call('cluster/member/remove', { ID })
+    }
+    const { members } = await this.#call('cluster/member/add', { peerURLs: [peerUrl] })
+    return objectsIn(members).flatMap(({ peerURLs }) => stringsIn(peerURLs))
+  }
+
+  async compact(revision: string): Promise<void> {
+    await this.#call('kv/compaction', { revision, physical: true }, LONG_TIMEOUT_MS).catch((error: unknown) => {
+      if (!(error instanceof EtcdError) || !error.message.includes('has been compacted')) throw error
+    })
+  }
+
+  async defragment(): Promise<void> {
+    await this.#call('maintenance/defragment', {}, LONG_TIMEOUT_MS)
+  }
+
+  async clearSpaceAlarms(): Promise<void> {
+    for (const { memberID, alarm } of objectsIn((await this.#call('maintenance/alarm', { action: 'GET' })).alarms)) {
+      if (alarm === 'NOSPACE') await this.#call('maintenance/alarm', { action: 'DEACTIVATE', memberID, alarm })
+    }
+  }
+
+  close(): void {
+    this.#gateway.close()
+  }
+
+  #call(path: string, request: Json = {}, timeoutMs = TIMEOUT_MS): Promise<Json> {
+    const body = JSON.stringify(request)
+    return this.#gateway.callAt(this.#endpoint, timeoutMs, (member, attempt) =>
+      member.call(`/v3/${path}`, body, attempt),
+    )
+  }
+}
