@@ -6,6 +6,18 @@
 # The image gets the Node binary of BUILD_BASE, so BASE needs the same C and C++ libraries, and a shell.
 ARG BUILD_BASE=docker.io/library/node:24-bookworm-slim
 ARG BASE=docker.io/library/debian:bookworm-slim
+ARG GO_BASE=docker.io/library/golang:1.26-bookworm
+
+FROM ${GO_BASE} AS go
+
+# etcd takes minutes to compile. In a stage of its own, it stays cached when Milena's source changes.
+FROM ${BUILD_BASE} AS etcd
+COPY --from=go /usr/local/go /usr/local/go
+COPY --from=go /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+COPY scripts/etcd /source/etcd
+COPY scripts/etcd.ts /source/
+ARG GOPROXY
+RUN program=$(PATH=/usr/local/go/bin:$PATH node /source/etcd.ts) && cp -r "${program%/*}" /etcd
 
 FROM ${BUILD_BASE} AS build
 WORKDIR /source
@@ -46,6 +58,8 @@ RUN mkdir -p /etc/kafka/docker /etc/confluent/docker && cd /etc/confluent/docker
   && cp configure ensure && chown 1000:0 . configure ensure && chmod 775 . configure ensure
 # Debian's sh drops variables whose names have a hyphen, such as KAFKA_LISTENER_NAME_A_SCRAM-SHA-256_SASL_JAAS_CONFIG.
 RUN [ ! -x /bin/bash ] || ln -sf bash /bin/sh
+COPY --from=etcd /etcd/etcd /usr/local/bin/etcd
+COPY --from=etcd /etcd/etcd.license /usr/local/share/doc/etcd/LICENSE
 COPY --from=build /image/bin /usr/local/bin
 COPY --from=build /image/milena /opt/milena
 ENV HOME=/var/lib/milena

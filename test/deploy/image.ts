@@ -12,6 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import { buildEtcd } from '../../scripts/etcd.ts'
 import { run } from '../clients/harness.ts'
 
 export interface Image {
@@ -31,9 +32,10 @@ const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 /** The part of debian:bookworm-slim that the Dockerfile, the chart and the tests use. */
 const BASE_PROGRAMS =
   'sh bash cat chmod chown cp cut env grep head hostname id install ln ls mkdir mv rm sed sleep touch tr'
+const AUTHORITIES = '/etc/ssl/certs/ca-certificates.crt'
 const BUILD_LIMIT_MS = 800_000
 
-/** Builds both stages of the Dockerfile with buildah. That needs npm's registry for what its cache lacks. */
+/** Builds the Dockerfile with buildah. That needs npm's registry for what its cache lacks. */
 export function buildImage(directory: string): Promise<Image> {
   return once(directory, async () => {
     const storage = ['--root', join(directory, 'storage'), '--runroot', join(directory, 'run')]
@@ -46,19 +48,35 @@ export function buildImage(directory: string): Promise<Image> {
     const build = (tag: string, ...words: string[]) =>
       buildah('build', '--isolation=chroot', '--format=docker', '--pull=never', '--tag', tag, ...words)
 
-    await Promise.all([makeBase(join(directory, 'base/base')), addNodeAndNpm(join(directory, 'base/node'))])
-    const bases = { base: `FROM scratch\nENV PATH=${PATH}\nCOPY base /`, node: 'FROM localhost/base\nCOPY node /' }
+    await Promise.all([
+      makeBase(join(directory, 'base/base')),
+      addNodeAndNpm(join(directory, 'base/node')),
+      addGo(join(directory, 'base/go')),
+    ])
+    const bases = {
+      base: `FROM scratch\nENV PATH=${PATH}\nCOPY base /`,
+      node: 'FROM localhost/base\nCOPY node /',
+      go: 'FROM scratch\nCOPY go /',
+    }
     for (const [name, text] of Object.entries(bases)) {
       writeFileSync(join(directory, `${name}.dockerfile`), text)
       await build(`localhost/${name}`, '--file', join(directory, `${name}.dockerfile`), join(directory, 'base'))
     }
     const cache = await npmConfig('cache')
     mkdirSync(cache, { recursive: true })
-    const locals = ['--build-arg=BASE=localhost/base', '--build-arg=BUILD_BASE=localhost/node']
+    // This fills Go's caches, so the image's build only has to link etcd.
+    buildEtcd()
+    const locals = [
+      '--build-arg=BASE=localhost/base',
+      '--build-arg=BUILD_BASE=localhost/node',
+      '--build-arg=GO_BASE=localhost/go',
+    ]
     await build(
       'localhost/milena',
       ...locals,
       `--volume=${cache}:/npm-cache`,
+      `--volume=${await goEnv('GOCACHE')}:/go-cache`,
+      `--volume=${await goEnv('GOMODCACHE')}:/go-modules`,
       `--output=type=local,dest=${root}`,
       repository,
     )
@@ -84,6 +102,7 @@ export function assembleImage(directory: string): Promise<Image> {
       makeBase(root),
       run(process.execPath, [join(repository, 'deploy/image/build.mjs'), join(directory, 'image')]),
     ])
+    cpSync(dirname(buildEtcd().program), join(directory, 'etcd'), { recursive: true })
     const text = readFileSync(join(repository, 'Dockerfile'), 'utf8').replaceAll('\\\n', '')
     const lines = text.slice(text.lastIndexOf('\nFROM ')).split('\n')
     const all = (word: string) =>
@@ -146,11 +165,10 @@ async function addNodeAndNpm(root: string): Promise<void> {
   const npm = resolve(realpathSync(await pathOf('npm')), '../..')
   cpSync(npm, join(root, 'usr/local/lib/node_modules/npm'), { recursive: true, dereference: true })
   symlinkSync('../lib/node_modules/npm/bin/npm-cli.js', join(root, 'usr/local/bin/npm'))
-  const authorities = '/etc/ssl/certs/ca-certificates.crt'
-  copyFile(authorities, root)
+  copyFile(AUTHORITIES, root)
   const lines = [
     `registry=${await npmConfig('registry')}`,
-    `cafile=${authorities}`,
+    `cafile=${AUTHORITIES}`,
     'cache=/npm-cache',
     'prefer-offline',
   ]
@@ -158,6 +176,24 @@ async function addNodeAndNpm(root: string): Promise<void> {
   writeFileSync(join(root, 'usr/local/etc/npmrc'), `${lines.join('\n')}\n`)
 }
 
+/** What the Dockerfile takes from Go's image, with this machine's proxy and caches. */
+async function addGo(root: string): Promise<void> {
+  const [from, to] = [await goEnv('GOROOT'), join(root, 'usr/local/go')]
+  const filter = (path: string) => !/\/testdata$|_test\.go$|\/src\/cmd$/.test(path)
+  for (const name of ['VERSION', 'bin', 'lib', 'pkg', 'src']) {
+    cpSync(join(from, name), join(to, name), { recursive: true, dereference: true, filter })
+  }
+  const lines = [
+    `GOPROXY=${await goEnv('GOPROXY')}`,
+    'GOTOOLCHAIN=local',
+    'GOCACHE=/go-cache',
+    'GOMODCACHE=/go-modules',
+  ]
+  writeFileSync(join(to, 'go.env'), `${lines.join('\n')}\n`)
+  copyFile(AUTHORITIES, root)
+}
+
+const goEnv = (name: string) => run('go', ['env', name], { cwd: join(repository, 'scripts/etcd') })
 const npmConfig = async (name: string) => (await run('npm', ['config', 'get', name, '--silent'])).trim()
 const pathOf = (program: string) => run('sh', ['-c', 'command -v "$0"', program])
 

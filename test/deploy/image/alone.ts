@@ -8,7 +8,7 @@ import { shell } from '../compose.ts'
 import { type Context, expectRecords, logIn, produce } from './suite.ts'
 
 const HOST = 'localhost:9092'
-/** Without the base and Node. */
+/** Without the base, Node and etcd. */
 const MAX_SIZE_MB = 20
 const CODECS = ['gzip', 'snappy', 'lz4', 'zstd']
 
@@ -32,6 +32,10 @@ export async function alone({ report, image, createProject }: Context): Promise<
     assert.ok(sizeMb < MAX_SIZE_MB, `${sizeMb} MB`)
   })
   if (!(await report.check('it becomes healthy without settings', () => project.up('milena')))) return
+  await report.check('etcd lies beside Node, and its licences are there', async () => {
+    expect(await inside('"$(node -p "path.dirname(process.execPath)")/etcd" --version'), /^etcd Version: 3/)
+    expect(await inside('grep server/v3 /usr/local/share/doc/etcd/LICENSE'), /^go\.etcd\.io/)
+  })
   await report.check('the packages that are copied only in part can be loaded', async () => {
     const names = ['hash-wasm/dist/xxhash3.umd.min.js', 'node-forge', 'jks-js', 'find-my-way']
     expect(await inside(`cd /opt/milena && node -r ${names.join(' -r ')} -p '"loaded"'`), /^loaded$/m)
