@@ -1,8 +1,9 @@
-// Packs the built checkout as an archive that runs on Linux with glibc, without Node, npm or a network.
+// Packs the built checkout as an archive that runs on Linux with glibc, without Node, etcd, npm or a network.
 //
 //   milena-VERSION-linux-CPU/
 //     bin/milena                            the launcher
 //     node/bin/node, node/LICENSE           Node, at the version of the lock file
+//     node/bin/etcd, etcd.license           etcd, which a broker looks for beside its Node; see etcd.ts
 //     node_modules/                         the dependencies with their licences, and this CPU's native packages
 //     package.json, dist/, deploy/systemd/  as in the npm package, without type declarations
 //     dist/chunks/*.license                 the licences of the packages that are bundled into dist/
@@ -21,12 +22,13 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve, sep } from 'node:path'
+import { buildEtcd } from './etcd.ts'
 import { fetchNode, installDependencies, LOCKED_NODE_VERSION } from './platform-packages.ts'
 import { writeTar } from './tar.ts'
 
 export const CPUS = ['x64', 'arm64']
 
-const PROGRAMS = ['bin/milena', 'node/bin/node', 'dist/cli/milena.js']
+const PROGRAMS = ['bin/milena', 'node/bin/node', 'node/bin/etcd', 'dist/cli/milena.js']
 const LAUNCHER = `#!/bin/sh
 # Runs Milena with the Node of this installation, also through a symbolic link.
 set -eu
@@ -48,6 +50,9 @@ export async function buildArchive(folder: string, cpu: string, level: number): 
     }
     const node = fetchNode(join(work, 'node'), `node-linux-${cpu}@${LOCKED_NODE_VERSION}`, ['bin', 'LICENSE'])
     renameSync(node, join(tree, 'node'))
+    const etcd = buildEtcd('linux', cpu)
+    cpSync(etcd.program, join(tree, 'node/bin/etcd'))
+    cpSync(etcd.licences, join(tree, 'etcd.license'))
     mkdirSync(join(tree, 'bin'))
     writeFileSync(join(tree, 'bin', 'milena'), LAUNCHER)
 

@@ -1,8 +1,10 @@
 // Fetches Node and the dependencies for any platform from the npm registry that the user has configured.
 
-import { execFileSync, execSync } from 'node:child_process'
-import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
+import { exec, execFileSync, execSync } from 'node:child_process'
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
+import { promisify } from 'node:util'
 
 interface LockedPackage {
   readonly version: string
@@ -16,6 +18,7 @@ const root = resolve(import.meta.dirname, '..')
 const locked: Record<string, LockedPackage> = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')).packages
 
 export const LOCKED_NODE_VERSION = locked['node_modules/node']!.version
+const QUERY_TIMEOUT_MS = 30_000
 
 /** Through a shell, because on Windows npm is a batch file. */
 function npm(cwd: string, words: string): string {
@@ -51,4 +54,28 @@ export function fetchNode(directory: string, release: string, names: readonly st
   execFileSync('tar', ['-xzf', file, ...names.map((name) => `package/${name}`)], { cwd: directory, stdio: 'inherit' })
   rmSync(join(directory, file))
   return join(directory, 'package')
+}
+
+/** Resolves to null only if the registry shows that no Node of the same major version is later than `version`. */
+export async function nodeWarning(version = LOCKED_NODE_VERSION): Promise<string | null> {
+  const line = Number.parseInt(version, 10)
+  const contained = `the archives contain Node ${version}`
+  // With its usual cache, npm would give an old answer if the registry cannot be reached.
+  const cache = mkdtempSync(join(tmpdir(), 'milena-npm-'))
+  try {
+    const flags = `--json --no-update-notifier --fetch-retries=0 --fetch-timeout=${QUERY_TIMEOUT_MS} --cache="${cache}"`
+    const { stdout } = await promisify(exec)(`npm view "node@^${version}" version ${flags}`, { cwd: root })
+    const newest = [JSON.parse(stdout)]
+      .flat()
+      .sort(new Intl.Collator('en', { numeric: true }).compare)
+      .at(-1)
+    if (typeof newest !== 'string') throw new Error('the registry lists no version')
+    if (newest === version) return null
+    return `${contained}, but ${newest} exists and may have security fixes. Run npm update node, and build them again.`
+  } catch (error) {
+    const reason = (error as Error).message.split('\n').slice(0, 2).at(-1)
+    return `${contained}, and npm could not find out whether Node ${line} has a later version: ${reason}`
+  } finally {
+    rmSync(cache, { recursive: true, force: true })
+  }
 }

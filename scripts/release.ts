@@ -1,11 +1,12 @@
 // `npm run release`: builds the files of a release in release/, or in the folder that is given. It publishes nothing.
 //
-//   milena-VERSION-linux-x64.tar.gz     the whole program with Node, which archive.ts describes
+//   milena-VERSION-linux-x64.tar.gz     the whole program with Node and etcd, which archive.ts describes
 //   milena-VERSION-linux-arm64.tar.gz
 //   milena-VERSION.tgz                  the npm package
 //   helm/milena-VERSION.tgz             the Helm chart
 //   SHA256SUMS                          for `sha256sum --check`
 //
+// With `--cpu x64`, it leaves out the other CPU's archive, whose etcd takes minutes to compile.
 // For tests, `node scripts/release.ts --only x64 [FOLDER]` quickly builds the archive of one CPU and nothing else. It
 // has the same files, but is compressed less.
 //
@@ -19,11 +20,20 @@ import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync }
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { buildArchive, CPUS } from './archive.ts'
+import { buildEtcd } from './etcd.ts'
+import { nodeWarning } from './platform-packages.ts'
 
 const GZIP_LEVEL = { release: 6, quick: 1 }
 
-const { values, positionals } = parseArgs({ allowPositionals: true, options: { only: { type: 'string' } } })
-if (values.only !== undefined && !CPUS.includes(values.only)) throw new Error(`--only takes ${CPUS.join(' or ')}`)
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { only: { type: 'string' }, cpu: { type: 'string' } },
+})
+for (const [flag, cpu] of Object.entries(values)) {
+  if (!CPUS.includes(cpu)) throw new Error(`--${flag} takes ${CPUS.join(' or ')}`)
+}
+const chosenCpu = values.only ?? values.cpu
+const cpus = chosenCpu === undefined ? CPUS : [chosenCpu]
 const root = resolve(import.meta.dirname, '..')
 const folder = resolve(positionals[0] ?? join(root, 'release'))
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
@@ -74,7 +84,7 @@ function buildChart(): string {
 async function buildAll(): Promise<string[]> {
   const chart = buildChart()
   const npmPackage = buildPackage()
-  const archives = await Promise.all(CPUS.map((cpu) => buildArchive(folder, cpu, GZIP_LEVEL.release)))
+  const archives = await Promise.all(cpus.map((cpu) => buildArchive(folder, cpu, GZIP_LEVEL.release)))
   return [...archives, npmPackage, chart]
 }
 
@@ -83,6 +93,8 @@ async function buildOnly(cpu: string): Promise<string[]> {
   return [await buildArchive(folder, cpu, GZIP_LEVEL.quick)]
 }
 
+// This comes first, so that a machine without Go keeps the files of its last release.
+for (const cpu of cpus) buildEtcd('linux', cpu)
 mkdirSync(folder, { recursive: true })
 const earlier = globSync(['SHA256SUMS', '{.,helm}/milena-*.tgz', 'milena-*-linux-*.tar.gz'], { cwd: folder })
 for (const file of earlier) rmSync(join(folder, file))
@@ -95,3 +107,5 @@ const sha256Of = (file: string) =>
 const sums = files.map((file) => `${sha256Of(file)}  ${file}\n`).join('')
 writeFileSync(join(folder, 'SHA256SUMS'), sums)
 process.stdout.write(`${folder}:\n${sums}`)
+const warning = values.only === undefined ? await nodeWarning() : null
+if (warning !== null) process.stderr.write(`Warning: ${warning}\n`)

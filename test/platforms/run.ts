@@ -119,8 +119,12 @@ async function checkWindowsLaunchers(): Promise<void> {
 /** The kernel does not know QEMU, so the archive's Node is started without the launcher. */
 async function checkArchive(): Promise<void> {
   const folder = join(directory, 'release')
-  await run(process.execPath, [join(checkout, 'scripts/release.ts'), '--only', 'arm64', folder], { timeoutMs: 900_000 })
+  await run(process.execPath, [join(checkout, 'scripts/release.ts'), '--only', 'arm64', folder], {
+    timeoutMs: 1_200_000,
+  })
   const installed = await unpackArchive(folder, 'arm64')
+  const etcd = [...emulator.node.slice(0, -1), join(installed, 'node/bin/etcd')]
+  expect(await start([...etcd, '--version']).ended(), /linux\/arm64/)
   const node = [...emulator.node.slice(0, -1), join(installed, 'node/bin/node')]
   await broker.kill()
   broker = start([...node, join(installed, 'dist/cli/milena.js'), 'serve', '--data=of-archive', ...LISTEN])

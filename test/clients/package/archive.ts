@@ -25,11 +25,17 @@ export async function unpackArchive(folder: string, cpu: string): Promise<string
   const cwd = join(parent, top)
   const native = globSync('node_modules/**/*.node', { cwd })
   assert.equal(native.length, cpu === 'x64' ? 5 : 4, native.join())
-  for (const path of ['node/bin/node', ...native]) {
+  for (const path of ['node/bin/node', 'node/bin/etcd', ...native]) {
     assert.equal(readFileSync(join(cwd, path)).readUInt16LE(18), ELF_MACHINE[cpu], path)
   }
   const read = (path: string) => readFileSync(join(cwd, path), 'utf8')
   expect(read('node/LICENSE'), /Node\.js is licensed/)
+  expect(
+    read('etcd.license'),
+    /^go\.etcd\.io\/etcd\/server\/v3 v.*\s+Apache License/m,
+    /^go\.uber\.org\/zap /m,
+    / itself$/m,
+  )
   expect(read('dist/chunks/console.license'), /^preact$/m, /^uplot$/m)
   expect(read('deploy/systemd/milena.service'), /^ExecStart=/m)
   return cwd
@@ -61,6 +67,11 @@ export async function checkArchive(report: Report, folder: string): Promise<void
   }
   try {
     await namespace.printed(/^up$/)
+    await report.check('archive: has the etcd that go.mod names', async () => {
+      const version = /etcd Version: (\S+)/.exec(await run(join(installed, 'node/bin/etcd'), ['--version']))?.[1]
+      const modules = readFileSync(join(import.meta.dirname, '../../../scripts/etcd/go.mod'), 'utf8')
+      assert.ok(modules.includes(`go.etcd.io/etcd/server/v3 v${version} `), version)
+    })
     await report.check('archive: serves without Node or a network, with native codecs and a dedicated instance', () =>
       whileRunning(`serve --service 9292 milena.service.admin.password=${PASSWORD}`, READY_LINE, async () => {
         for (const codec of ['lz4', 'snappy']) await roundTrip(codec, `--config compression.type=${codec}`)

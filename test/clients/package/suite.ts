@@ -13,7 +13,7 @@ import { Kafka, logLevel } from 'kafkajs'
 import { UNPACK } from '../../../cli/servers/releases.ts'
 import { until } from '../../harness/until.ts'
 import { expect, type Report, run, type Target } from '../harness.ts'
-import { checkArchive, unpackArchive } from './archive.ts'
+import { checkArchive } from './archive.ts'
 
 const root = join(import.meta.dirname, '..', '..', '..')
 const node = process.execPath
@@ -99,10 +99,7 @@ export async function suite(_target: Target, report: Report): Promise<void> {
   const cloned = join(folder, 'cloned')
   const tarball = join(folder, `milena-${version}.tgz`)
   try {
-    await report.check('the archives, the package and the chart are built, with checksums', () => release(folder))
-    await report.check('the archive for arm64 has the programs of that CPU', async () => {
-      await unpackArchive(folder, 'arm64')
-    })
+    await report.check('the archive, the package and the chart are built, with checksums', () => release(folder))
     await checkArchive(report, folder)
     await report.check('npm pack: is installed', () => install(packed, tarball))
     await checkUse(report, 'npm pack', packed)
@@ -129,9 +126,12 @@ export async function suite(_target: Target, report: Report): Promise<void> {
 /** Files of earlier builds must not stand in for what `prepack` fails to build. */
 async function release(folder: string): Promise<void> {
   rmSync(join(root, 'dist', 'broker'), { recursive: true, force: true })
-  await run('npm', ['run', 'release', '--', folder], { cwd: root, timeoutMs: INSTALL_TIMEOUT_MS })
+  await run('npm', ['run', 'release', '--', '--cpu', process.arch, folder], {
+    cwd: root,
+    timeoutMs: INSTALL_TIMEOUT_MS,
+  })
   const name = `milena-${version}.tgz`
-  const files = [...['x64', 'arm64'].map((cpu) => `milena-${version}-linux-${cpu}.tar.gz`), name, `helm/${name}`]
+  const files = [`milena-${version}-linux-${process.arch}.tar.gz`, name, `helm/${name}`]
   const checked = await run('sha256sum', ['--check', 'SHA256SUMS'], { cwd: folder })
   assert.deepEqual(
     checked.split('\n'),
