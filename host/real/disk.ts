@@ -28,6 +28,7 @@ import {
   writev,
   writevSync,
 } from 'node:fs'
+import { constants as system } from 'node:os'
 import { dirname } from 'node:path'
 import { getSystemErrorMap, types } from 'node:util'
 import {
@@ -74,11 +75,18 @@ const reasons: Readonly<Record<string, DiskErrorReason>> = {
   ENFILE: 'exhausted',
 }
 
+/** libuv has no names for these, so Node reports them as unknown errors with a number. */
+const UNNAMED_ERRORS = [
+  ['EDQUOT', 'disk quota exceeded'],
+  ['ESTALE', 'stale file handle'],
+] as const
+
 /** Under Jest, which has its own Error class, Node's errors fail `instanceof Error`. */
 function diskError(path: string, error: unknown): DiskError {
   if (error instanceof DiskError) return error
   if (!types.isNativeError(error)) return new DiskError('failed', path, String(error))
-  const code = 'code' in error ? String(error.code) : ''
+  const unnamed = 'errno' in error ? UNNAMED_ERRORS.find(([name]) => -system.errno[name] === error.errno) : undefined
+  const code = unnamed?.[0] ?? ('code' in error ? String(error.code) : '')
   // Node's message is not used, because it repeats the call and the path in varying order.
   return new DiskError(reasons[code] ?? 'failed', path, systemText(code) ?? error.message)
 }
@@ -87,7 +95,9 @@ function diskError(path: string, error: unknown): DiskError {
 let systemTexts: ReadonlyMap<string, string> | null = null
 
 function systemText(code: string): string | null {
-  systemTexts ??= new Map([...getSystemErrorMap().values()].map(([name, text]) => [name, `${name}: ${text}`]))
+  systemTexts ??= new Map(
+    [...UNNAMED_ERRORS, ...getSystemErrorMap().values()].map(([name, text]) => [name, `${name}: ${text}`]),
+  )
   return systemTexts.get(code) ?? null
 }
 

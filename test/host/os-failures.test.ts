@@ -5,7 +5,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import type { Server } from 'node:net'
-import { tmpdir } from 'node:os'
+import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import type { DiskFile } from '../../host/disk.ts'
@@ -17,11 +17,11 @@ const systemError = (code: string): Error => Object.assign(new Error(code), { co
 const messagesOf = (logger: SimulatedLogger): string[] => logger.events.map(({ message }) => message)
 
 /** Like close(2) on NFS, this releases the descriptor and then reports the error. */
-function closeWithError(file: DiskFile): void {
+function closeWithError(file: DiskFile, error = systemError('EIO')): void {
   const { closeSync } = fs
   fs.closeSync = (descriptor) => {
     closeSync(descriptor)
-    throw systemError('EIO')
+    throw error
   }
   syncBuiltinESMExports()
   try {
@@ -61,6 +61,13 @@ t.test('an fsync in the thread pool reports a failed close too', async (t) => {
   const { written, reopen } = setUp(t)
   closeWithError(written)
   t.match(await new Promise((resolve) => reopen().sync(resolve)), { reason: 'failed', message: /EIO/ })
+})
+
+t.test('an exceeded disk quota is named, although Node reports only its number', async (t) => {
+  const { written, reopen } = setUp(t)
+  const errno = -constants.errno.EDQUOT
+  closeWithError(written, Object.assign(systemError(`Unknown system error ${errno}`), { errno }))
+  t.throws(() => reopen().syncSync(), { reason: 'full', message: /segment: EDQUOT: disk quota exceeded/ })
 })
 
 t.test('a failed close of a synced file is only logged', async (t) => {
