@@ -89,7 +89,8 @@ function diagnoseListener(address: Address, { tls, protocol }: Probe, examiner: 
     message: `${where} accepts connections, but ${protocol === 'closed' ? 'closes them' : 'does not respond'}`,
     cure:
       'A proxy or a published container port may have no broker behind it. Otherwise the broker is starting, ' +
-      'overloaded or at its limit of connections (max.connections, max.connections.per.ip); see its log.',
+      'overloaded or at its limit of connections (max.connections, max.connections.per.ip); see its log.' +
+      (protocol === 'silent' ? ' A wrong MTU on the way has the same effect.' : ''),
   }
 }
 

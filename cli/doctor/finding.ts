@@ -8,6 +8,7 @@ export const CAUSES = {
   'nothing-listening': ExitCode.UNREACHABLE,
   'no-route': ExitCode.UNREACHABLE,
   'no-response': ExitCode.UNREACHABLE,
+  'packets-lost': ExitCode.UNREACHABLE,
   'http-port': ExitCode.UNREACHABLE,
   'wrong-protocol': ExitCode.UNREACHABLE,
   'controller-listener': ExitCode.UNREACHABLE,

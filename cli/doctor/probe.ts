@@ -23,8 +23,11 @@ export interface Probe {
   readonly connectError: string | null
   /** null: the listener does not use TLS. */
   readonly tls: TlsFacts | null
-  /** `closed`: the listener closes connections without a response. `silent`: it keeps them open without one. */
-  readonly protocol: 'kafka' | 'http' | 'other' | 'closed' | 'silent'
+  /**
+   * `closed`: the listener closes connections without a response. `silent`: it keeps them open without one. `stalled`:
+   * it rejects a small request in plain text, as a TLS listener does, but the TLS handshake does not end.
+   */
+  readonly protocol: 'kafka' | 'http' | 'other' | 'closed' | 'silent' | 'stalled'
 }
 
 /** ApiVersions v0 with correlation id 0x6d696c65, which every Kafka listener serves before a login. */
@@ -37,6 +40,7 @@ const KAFKA_REQUEST = Buffer.concat([
 const CORRELATION_ID = KAFKA_REQUEST.subarray(8, 12)
 const HTTP_REQUEST = Buffer.from(`HEAD / HTTP/1.0\r\nUser-Agent: ${PROBE_MARK}\r\n\r\n`)
 const RESPONSE_HEAD_SIZE = 8
+const TLS_ALERT = 21
 
 interface Exchange extends Omit<Probe, 'protocol'> {
   readonly response: Buffer
@@ -53,6 +57,8 @@ export async function probe(address: Address, own: TlsClientOptions | undefined,
   if (first.response.subarray(4, 8).equals(CORRELATION_ID)) return { connectError, tls, protocol: 'kafka' }
   const { response } = await (tls === null ? inPlain : overTls)(HTTP_REQUEST)
   if (response.toString('latin1').startsWith('HTTP/')) return { connectError, tls, protocol: 'http' }
+  const isRejected = !first.hasTimedOut && (first.response.length === 0 || first.response[0] === TLS_ALERT)
+  if (secure.hasTimedOut && isRejected) return { connectError, tls, protocol: 'stalled' }
   if (first.response.length + response.length > 0) return { connectError, tls, protocol: 'other' }
   return { connectError, tls, protocol: first.hasTimedOut ? 'silent' : 'closed' }
 }

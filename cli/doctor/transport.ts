@@ -20,8 +20,17 @@ export function ownCertificate(own: TlsClientOptions | undefined): X509Certifica
 
 export const subjectOf = ({ subject }: X509Certificate): string => nameOf(subject)
 
-/** null if a TCP connection could be made. */
-export function diagnoseConnection(address: Address, { connectError }: Probe): Diagnosis | null {
+/** null if a TCP connection could be made, and nothing shows that it loses packets. */
+export function diagnoseConnection(address: Address, { connectError, protocol }: Probe): Diagnosis | null {
+  if (protocol === 'stalled') {
+    return {
+      cause: 'packets-lost',
+      message: `${formatAddress(address)} reacts to small packets, while the large ones of TLS seem to be lost`,
+      cure:
+        'Compare the MTU of both machines with that of each tunnel or overlay network between them, and let ' +
+        'firewalls pass the ICMP messages "fragmentation needed" and "packet too big".',
+    }
+  }
   if (connectError === null) return null
   if (connectError === 'ENOTFOUND' || connectError.startsWith('EAI_')) {
     return {

@@ -1,12 +1,14 @@
 // On real sockets, a node tells the doctor's probes from clients that fail in the same way.
 
-import { connect } from 'node:net'
+import { once } from 'node:events'
+import { connect, createServer } from 'node:net'
 import t from 'tap'
 import { assemble } from '../../broker/assembly/assembly.ts'
 import { embedded } from '../../broker/assembly/embedded.ts'
 import { readOptions } from '../../broker/assembly/options.ts'
 import { shutDown } from '../../broker/assembly/shutdown.ts'
 import { probe } from '../../cli/doctor/probe.ts'
+import { diagnoseConnection } from '../../cli/doctor/transport.ts'
 import { isMarkedReason } from '../../host/probe-mark.ts'
 import { Authority, clientOptions, EXPIRED, pemProperties } from '../harness/certificates.ts'
 import { until } from '../harness/until.ts'
@@ -57,4 +59,18 @@ await t.test('an expired certificate and bytes that are no HTTP are refusals of 
     'SERVICE 127.0.0.1 the request is not valid HTTP',
     /^SSL 127.0.0.1 a login has failed: .*CERT_HAS_EXPIRED$/,
   ])
+})
+
+await t.test('a path that loses large packets is not taken for a node that closes connections', async (t) => {
+  const path = createServer((client) => {
+    const node = connect(tls)
+    client.on('data', (packet) => packet.length < 100 && node.write(packet))
+    node.on('error', () => client.destroy()).pipe(client)
+    client.on('error', () => node.destroy()).on('close', () => node.destroy())
+  }).listen(0, HOST)
+  t.teardown(() => path.close())
+  await once(path, 'listening')
+  const address = { host: HOST, port: path.address().port }
+  t.match(diagnoseConnection(address, await probe(address, undefined, 2000)), { cause: 'packets-lost', cure: /MTU/ })
+  t.equal(diagnoseConnection(tls, await probe(tls, undefined, 5000)), null)
 })
