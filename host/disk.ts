@@ -119,11 +119,14 @@ export type DiskErrorReason = 'missing' | 'exists' | 'full' | 'locked' | 'denied
 export class DiskError extends Error {
   readonly reason: DiskErrorReason
   readonly path: string
+  /** The message without the path, which can name a topic. */
+  readonly text: string
   constructor(reason: DiskErrorReason, path: string, message: string) {
     super(`${path}: ${message}`)
     this.name = 'DiskError'
     this.reason = reason
     this.path = path
+    this.text = message
   }
 }
 

@@ -64,10 +64,10 @@ export function createReplicas(
     shutdownHooks.push(() => pulling.stop())
   }
   control.usePeers(calls)
-  const { directories, offlinePaths } = storage
+  const { directories, offlineReasons } = storage
   serveSpace(host, config, directories, calls)
   const peers = { channel, router, calls, sender }
-  const replicas = createReplicaManager({ host, config, metadata, ...peers, directories, offlinePaths })
+  const replicas = createReplicaManager({ host, config, metadata, ...peers, directories, offlineReasons })
   shutdownHooks.push(() => replicas.stop())
   replicas.recovery.onUncleanElection = () => events.add(eventOfNode('unclean_election', nodeId), 1)
   const retaining = { clock: host.clock, config, replicas, space: storage.environment.space }

@@ -21,7 +21,7 @@ import type { NodeSetup } from './setup.ts'
 const EVENTS_STOP_MS = 2000
 
 export interface LogStorage extends NodeStorage {
-  readonly offlinePaths: readonly string[]
+  readonly offlineReasons: ReadonlyMap<string, string>
   /** Gives the broker epoch for the clean-shutdown marker; -1 while the broker is not registered. */
   readonly life: { brokerEpoch: () => number }
 }
@@ -49,7 +49,7 @@ export function openStorage(
   }
   if (descriptors !== undefined) shutdownHooks.push(descriptors.onShortage(() => environment.files.closeIdleFile()))
   const life = { brokerEpoch: () => -1 }
-  const { online, offlinePaths, first, metadata } = openLogDirs(
+  const { online, offlineReasons, first, metadata } = openLogDirs(
     environment,
     config,
     { isLocal, newClusterId },
@@ -61,7 +61,7 @@ export function openStorage(
   )
   shutdownHooks.push(() => metadata?.lock?.release())
   rememberDirs(disk, config, metadata === null ? online : [...online, metadata])
-  return { environment, directories: online, offlinePaths, first, metadata, clusterId: first.clusterId, life }
+  return { environment, directories: online, offlineReasons, first, metadata, clusterId: first.clusterId, life }
 }
 
 /** Before the controller or a log acts on the time. */

@@ -33,18 +33,18 @@ export interface ReplicasOptions {
   readonly sender: () => { readonly brokerId: number; readonly brokerEpoch: bigint }
   readonly directories: readonly LogDirectory[]
   /** The entries of log.dirs that could not be opened. */
-  readonly offlinePaths: readonly string[]
+  readonly offlineReasons: ReadonlyMap<string, string>
 }
 
 export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
-  const { host, config, metadata, channel, router, calls, sender, directories, offlinePaths } = options
+  const { host, config, metadata, channel, router, calls, sender, directories, offlineReasons } = options
   const { nodeId } = config
   const find = (topicId: string, index: number): Partition | undefined => replicas.partitionById(topicId, index)
   const placement = new LogPlacement({
     nodeId,
     host,
     directories,
-    offlinePaths,
+    offlineReasons,
     assignReplicas: (assigned) => channel.send('AssignReplicasToDirs', { ...sender(), directories: assigned }),
     isCordoned: (path) => config.isCordoned(path),
     moveBytesPerSecond: () => config.rate('replica.alter.log.dirs.io.max.bytes.per.second'),

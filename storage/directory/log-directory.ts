@@ -114,6 +114,11 @@ export class LogDirectory {
     return this.#state.fault !== null
   }
 
+  /** Why the directory is offline. */
+  get fault(): DiskError | null {
+    return this.#state.fault
+  }
+
   get isClosed(): boolean {
     return this.#state.isClosed
   }

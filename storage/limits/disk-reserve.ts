@@ -69,6 +69,7 @@ export class DiskReserve {
   #isStopped = false
   #timer: Timer | null = null
   #lastFailureMs: number | null = null
+  #lastFailureText = ''
   #recentFreeSize = 0
   #freeSizeValidUntilMs = Number.NEGATIVE_INFINITY
 
@@ -103,6 +104,13 @@ export class DiskReserve {
     return this.#space().isOutOfInodes
   }
 
+  /** The error of the writes that fail although space is free, as at a quota or a limit on file sizes; else null. */
+  get limitError(): string | null {
+    const { freeSize } = this.#space()
+    const hasSpace = freeSize >= AMPLE_SIZE && freeSize !== UNKNOWN_SPACE.freeSize
+    return this.#lastFailureMs !== null && hasSpace ? this.#lastFailureText : null
+  }
+
   get hasAmpleSpace(): boolean {
     return !this.isDiskFull && this.#space().freeSize >= AMPLE_SIZE
   }
@@ -117,7 +125,8 @@ export class DiskReserve {
   }
 
   /** A write or a sync in the directory has failed for lack of space. */
-  noteFull(): void {
+  noteFull({ text }: DiskError): void {
+    this.#lastFailureText = text
     this.#lastFailureMs = this.#host.clock.monotonic()
     this.#recentFreeSize = 0
   }

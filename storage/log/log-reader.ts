@@ -34,6 +34,7 @@ import { type PartFound, partFrom, type ReadWith } from '../segment/segment-part
 import { segmentIndexFor } from '../segment/segment-search.ts'
 import { visit } from '../segment/segment-visit.ts'
 import { EPOCH_MISMATCH, hasWrongEpoch } from './batch-epochs.ts'
+import { IO_JOBS } from './io-jobs.ts'
 import type { EpochEntry } from './leader-epoch-cache.ts'
 import { endOffsetOf, mayRepair, type RepairedLog, repairSegment } from './segment-repair.ts'
 import { dependsOnUnverified, TransactionCheck } from './transaction-check.ts'
@@ -265,6 +266,7 @@ function* waitingFor(promise: Promise<void>): Coroutine {
 
 function storageError(log: ReadableLog, error: unknown, offset: number, done: ReadDone): void {
   if (!(error instanceof DiskError)) throw error
+  log.environment.host.failures?.repeated(IO_JOBS.read, error)
   if (mayLog(log))
     log.environment.host.logger.error('a read failed', { log: log.directory, offset, error: error.message })
   done(ErrorCode.KAFKA_STORAGE_ERROR, NOTHING, 0, offset)

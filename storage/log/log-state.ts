@@ -14,6 +14,7 @@ import { isDiskFailure, isNoSpace } from '../limits/disk-space.ts'
 import type { LogCipher } from '../log-cipher.ts'
 import type { Segment } from '../segment/segment.ts'
 import { AppendGate, type GatedLog } from './append-gate.ts'
+import { IO_JOBS } from './io-jobs.ts'
 import type { LeaderEpochCache } from './leader-epoch-cache.ts'
 import { LocalLog, type SyncOwner } from './local-log.ts'
 import type { LogConfig } from './log-config.ts'
@@ -139,6 +140,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
     local.sync.queue()
     const offline = this.isOffline
     const fields = { log: local.directory, error: error.message, logEndOffset: local.logEndOffset, offline }
+    this.environment.host.failures?.repeated(IO_JOBS.write, error)
     if (gate.logLimiter.take() || offline) this.environment.host.logger.error('write failed', fields)
     if (!offline) this.listener.onFailed(error)
     this.#reportDiskError(gate.fault ?? error)
@@ -224,7 +226,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
     if (isDiskFailure(error) && hasDirectory) this.directoryListener?.onDiskFailed(error)
     if (!isNoSpace(error)) return
     const { space } = this.environment
-    space.reserveOf(parentOf(directory))?.noteFull()
+    space.reserveOf(parentOf(directory))?.noteFull(error)
     if (this.isOffline && !this.isClosed) space.offlineLogs.add(directory)
   }
 }

@@ -5,6 +5,7 @@ import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
+import { IO_JOBS } from '../../../storage/log/io-jobs.ts'
 import type { Log } from '../../../storage/log/log.ts'
 import type { LogConfig } from '../../../storage/log/log-config.ts'
 import { DIRECTORIES_METADATA_VERSION } from '../../metadata/features.ts'
@@ -19,8 +20,8 @@ export interface LogPlacementOptions {
   readonly nodeId: number
   readonly host: Host
   readonly directories: readonly LogDirectory[]
-  /** The entries of log.dirs that could not be opened. */
-  readonly offlinePaths: readonly string[]
+  /** The entries of log.dirs that could not be opened, with their errors. */
+  readonly offlineReasons: ReadonlyMap<string, string>
   readonly assignReplicas: SendAssignments
   /** No new replica is put in a directory of cordoned.log.dirs (KIP-1066). */
   readonly isCordoned: (path: string) => boolean
@@ -74,8 +75,14 @@ export class LogPlacement {
   }
 
   get offlinePaths(): readonly string[] {
-    const failed = this.directories.filter(({ isOffline }) => isOffline).map(({ path }) => path)
-    return [...this.#options.offlinePaths, ...failed]
+    return [...this.offlineReasons.keys()]
+  }
+
+  /** By path, the error that has taken each directory offline. */
+  get offlineReasons(): ReadonlyMap<string, string> {
+    const reasons = new Map(this.#options.offlineReasons)
+    for (const { path, fault } of this.directories) if (fault !== null) reasons.set(path, fault.message)
+    return reasons
   }
 
   /** The replicas for which opening the log is worth another attempt. */
@@ -137,6 +144,7 @@ export class LogPlacement {
         return log
       } catch (error) {
         if (!(error instanceof DiskError)) throw error
+        this.#options.host.failures?.repeated(IO_JOBS.open, error)
         // Logged once, although opening is retried every few seconds.
         if (!this.#unopened.has(key)) {
           const fields = { topic: topic.name, partition: index, error: error.message }
@@ -273,7 +281,7 @@ export class LogPlacement {
   #assign(topic: TopicImage, index: number, { directoryId }: LogDirectory): void {
     if (this.#options.metadataVersion() < DIRECTORIES_METADATA_VERSION) return
     const assigned = this.#assignedDirectory(topic, index)
-    const isOnly = this.directories.length + this.#options.offlinePaths.length === 1
+    const isOnly = this.directories.length + this.#options.offlineReasons.size === 1
     if (assigned === directoryId || (isOnly && assigned === DIRECTORY.unassigned)) return
     this.#assignments.add(topic.id, index, directoryId)
   }

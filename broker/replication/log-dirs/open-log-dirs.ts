@@ -23,7 +23,7 @@ const MAX_FLUSH_CHECK_MS = 1_000
 
 export interface LogDirs {
   readonly online: readonly LogDirectory[]
-  readonly offlinePaths: readonly string[]
+  readonly offlineReasons: ReadonlyMap<string, string>
   /** The directory with the metadata log, or the first one if the metadata log has its own directory. */
   readonly first: LogDirectory
   /** null on a node that keeps no metadata log. */
@@ -42,7 +42,7 @@ export function openLogDirs(
   const { disk } = environment.host
   const clusterId = checkLogDirs(disk, config, metadataPath)
   const online: LogDirectory[] = []
-  const offlinePaths: string[] = []
+  const offlineReasons = new Map<string, string>()
   for (const path of paths) {
     try {
       const directory = open(environment, path, config, online[0]?.clusterId ?? clusterId ?? backend.newClusterId)
@@ -52,7 +52,7 @@ export function openLogDirs(
       const isFatal = !(error instanceof DiskError) || error.reason === 'locked' || path === metadataPath
       if (isFatal || paths.length === 1) throw error
       environment.host.logger.error('a log directory is offline', { path, error: error.message })
-      offlinePaths.push(path)
+      offlineReasons.set(path, error.message)
     }
   }
   const first = online.find(({ path }) => path === metadataPath) ?? online[0]
@@ -61,7 +61,7 @@ export function openLogDirs(
   const metadata = metadataPath === null ? null : metadataDirectory(environment, config, first, metadataPath)
   environment.space.hasCatalogPart = config.get('remote.log.storage.system.enable')
   for (const { path } of metadata === null ? online : [...online, metadata]) environment.space.protect(path)
-  return { online, offlinePaths, first, metadata }
+  return { online, offlineReasons, first, metadata }
 }
 
 /**
