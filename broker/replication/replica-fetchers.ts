@@ -27,18 +27,18 @@ export interface ReplicaFetchersOptions extends Pick<ReplicaFetcherOptions, 'sen
 export class ReplicaFetchers {
   /** For metrics: bytes copied from leaders since the start. */
   bytesIn = 0
+  readonly throttle: ReplicationThrottle
   readonly #options: ReplicaFetchersOptions
   /** By leader id, then by the fetcher's number. */
   readonly #byLeader = new Map<number, Map<number, ReplicaFetcher>>()
   readonly #numbers = new Map<Follower, number>()
-  readonly #throttle: ReplicationThrottle
   readonly #truncations = new Semaphore(MAX_TRUNCATIONS)
   readonly #replacements = new Semaphore(MAX_TRUNCATIONS)
   #nextNumber = 0
 
   constructor(options: ReplicaFetchersOptions) {
     this.#options = options
-    this.#throttle = new ReplicationThrottle('follower', options.host.clock, options.config)
+    this.throttle = new ReplicationThrottle('follower', options.host.clock, options.config)
   }
 
   followers(): IterableIterator<Follower> {
@@ -89,7 +89,7 @@ export class ReplicaFetchers {
         const leader = metadata.image.brokers.get(leaderId)
         return leader !== undefined && supports(leader, 'pipelinedFetches')
       },
-      throttle: this.#throttle,
+      throttle: this.throttle,
       truncations: this.#truncations,
       replacements: this.#replacements,
       connect: () => router.newClient(leaderId, `broker-${sender().brokerId}-fetcher-${number}`),

@@ -6,13 +6,16 @@
 import type { Clock } from '../../../host/host.ts'
 import { TokenBucket } from '../../../host/metrics/token-bucket.ts'
 import type { ClientQuota, QuotaClient } from './client-quota.ts'
+import { ThrottledClients } from './throttled-clients.ts'
 
 /** Short, so that the limit holds within a few percent over a few seconds. */
 const BURST_SECONDS = 0.1
 /** Clients that honour their throttle times stay below this debt, unless there are very many. */
 const MAX_DEBT_MS = 30_000
+const CLIENTS = { produce: 'all producers', fetch: 'all consumers' } as const
 
 export class BandwidthLimit {
+  readonly throttled = new ThrottledClients<string>()
   readonly bytesPerSecond: number
   /** The clients' own quotas. */
   inner: ClientQuota | null = null
@@ -37,6 +40,7 @@ export class BandwidthLimit {
     const foundMs = this.#bucket.debtMs(this.bytesPerSecond, now)
     this.#bucket.take(size, this.bytesPerSecond, now)
     const debtMs = this.#direction === 'fetch' ? foundMs : this.#bucket.debtMs(this.bytesPerSecond, now)
+    if (debtMs > 0) this.throttled.note({ key: '', limit: this.bytesPerSecond }, CLIENTS[this.#direction], debtMs, now)
     return Math.max(debtMs, this.inner?.record(client, size) ?? 0)
   }
 

@@ -5,6 +5,7 @@ import type { Clock } from '../../../host/host.ts'
 import { WindowedRate, type Windows } from '../../../host/metrics/rate.ts'
 import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
 import type { Bounds } from './bounds.ts'
+import { ThrottledClients } from './throttled-clients.ts'
 
 /** The most rates that are tracked at a time. */
 const MAX_RATES = 10_000
@@ -26,6 +27,7 @@ export function quotaClient(principal: string, clientId: string | null): QuotaCl
 }
 
 export class ClientQuota {
+  readonly throttled = new ThrottledClients<QuotaClient>()
   readonly #clock: Clock
   readonly #windows: Windows
   readonly #maxThrottleMs: number
@@ -51,7 +53,9 @@ export class ClientQuota {
     const now = this.#clock.monotonic()
     const rate = this.#rate(bound.key, now)
     rate.record(amount, now)
-    return Math.min(rate.excessMs(bound.limit, now), this.#maxThrottleMs)
+    const throttleMs = Math.min(rate.excessMs(bound.limit, now), this.#maxThrottleMs)
+    if (throttleMs > 0) this.throttled.note(bound, client, throttleMs, now)
+    return throttleMs
   }
 
   /** Refunds an amount that was recorded but not sent. */

@@ -5,6 +5,7 @@
 import type { Clock } from '../../../host/host.ts'
 import { WindowedRate, type Windows } from '../../../host/metrics/rate.ts'
 import type { Bounds } from './bounds.ts'
+import { ThrottledClients } from './throttled-clients.ts'
 
 /** A connection that would wait longer is closed. Otherwise all would queue until their clients time out. */
 const MAX_WAIT_MS = 10_000
@@ -52,6 +53,8 @@ class Entrance {
 }
 
 export class ConnectionRates {
+  /** The listeners whose new connections wait. A connection above the rate of its address is refused instead. */
+  readonly throttled = new ThrottledClients<string>()
   readonly #clock: Clock
   readonly #windows: Windows
   /** max.connection.creation.rate of a listener, or with null of the broker; Infinity: none. */
@@ -77,6 +80,10 @@ export class ConnectionRates {
     const brokerTurn = isProtected ? now : ofBroker.turn(this.#limit(null), now)
     const turns = [brokerTurn, ofListener.turn(this.#limit(listener), now)] as const
     const waitMs = Math.max(...turns) - now
+    if (waitMs > 0) {
+      const limit = this.#limit(turns[1] > brokerTurn ? listener : null)
+      this.throttled.note({ key: `${listener} ${limit}`, limit }, `new connections on ${listener}`, waitMs, now)
+    }
     if (waitMs > Math.max(MAX_WAIT_MS, this.#windows.sizeMs)) return { waitMs: COME_AGAIN_MS, isRefused: true }
     if (!isProtected) ofBroker.count(brokerTurn, now)
     ofListener.count(turns[1], now)

@@ -5,6 +5,7 @@
 import type { Host } from '../../../host/host.ts'
 import { TokenBucket } from '../../../host/metrics/token-bucket.ts'
 import { Task } from '../../../host/scheduling/task.ts'
+import { ThrottledClients } from './throttled-clients.ts'
 
 /** Clients are served for this long between two measurements. */
 const PERIOD_MS = 100
@@ -17,6 +18,7 @@ const MAX_DEBT_MS = 10_000
 export type CpuHost = Pick<Host, 'clock' | 'timers' | 'usage'>
 
 export class CpuLimit {
+  readonly throttled = new ThrottledClients<string>()
   /** The limit, in percent of one core. */
   percent: number
   readonly #host: CpuHost
@@ -55,6 +57,7 @@ export class CpuLimit {
     if (debtMs > MAX_DEBT_MS) this.#bucket.take(((MAX_DEBT_MS - debtMs) * msPerSecond) / 1000, msPerSecond, nowMs)
     const pauseMs = Math.min(debtMs, MAX_PAUSE_MS)
     this.#pausedUntilMs = nowMs + pauseMs
+    if (pauseMs > 0) this.throttled.note({ key: '', limit: this.percent }, 'all clients', pauseMs, nowMs)
     return pauseMs + PERIOD_MS
   }
 }

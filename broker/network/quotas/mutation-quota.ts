@@ -8,6 +8,7 @@ import { TokenBucket } from '../../../host/metrics/token-bucket.ts'
 import type { Mutations } from '../../metadata/controller-channel.ts'
 import type { Bounds } from './bounds.ts'
 import type { QuotaClient } from './client-quota.ts'
+import { ThrottledClients } from './throttled-clients.ts'
 
 /** The most buckets that are tracked at a time. An evicted bucket starts full again. */
 const MAX_BUCKETS = 10_000
@@ -15,6 +16,7 @@ const MAX_BUCKETS = 10_000
 export const UNLIMITED: Mutations = { admit: () => true, throttleTimeMs: 0 }
 
 export class MutationQuota {
+  readonly throttled = new ThrottledClients<QuotaClient>()
   readonly #clock: Clock
   readonly #burstSeconds: number
   readonly #buckets = new Map<string, TokenBucket>()
@@ -33,14 +35,18 @@ export class MutationQuota {
     const clock = this.#clock
     let throttleTimeMs = 0
     const owed = () => bucket.debtMs(bound.limit, clock.monotonic())
+    const throttle = () => {
+      throttleTimeMs = owed()
+      if (throttleTimeMs > 0) this.throttled.note(bound, { user, clientId }, throttleTimeMs, clock.monotonic())
+    }
     return {
       admit(partitionCount) {
         if (isStrict && owed() > 0) {
-          throttleTimeMs = owed()
+          throttle()
           return false
         }
         bucket.take(partitionCount, bound.limit, clock.monotonic())
-        if (!isStrict) throttleTimeMs = owed()
+        if (!isStrict) throttle()
         return true
       },
       get throttleTimeMs() {

@@ -7,13 +7,17 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { BandwidthLimit } from './bandwidth-limit.ts'
 import { Bounds } from './bounds.ts'
-import { ClientQuota } from './client-quota.ts'
+import { ClientQuota, type QuotaClient } from './client-quota.ts'
 import { ConnectionRates } from './connection-rates.ts'
 import { type CpuHost, CpuLimit } from './cpu-limit.ts'
 import { MutationQuota } from './mutation-quota.ts'
+import type { Throttled } from './throttled-clients.ts'
 
 /** The property's value for no limit. */
 const NO_CONNECTION_LIMIT = 2_147_483_647
+
+/** A text stands for all clients under a limit of the broker. */
+export type Throttling = Throttled<QuotaClient | string>
 
 export class Quotas {
   /** Bytes of requests. */
@@ -91,6 +95,24 @@ export class Quotas {
   cpuPauseMs(listener: string): number {
     const cpu = this.#cpu
     return cpu === null || listener === cpu.exemptListener ? 0 : cpu.limit.pauseMs
+  }
+
+  /** Those who are held back most of the time, by the name of the quota or the property. */
+  throttling(): [name: string, Throttling[]][] {
+    const nowMs = this.#clock.monotonic()
+    const byName = {
+      [QUOTA.produce]: [this.#ownProduce],
+      [QUOTA.fetch]: [this.#ownFetch],
+      [QUOTA.request]: [this.request],
+      [QUOTA.mutations]: [this.mutations],
+      'max.connection.creation.rate': [this.connections],
+      'milena.limit.bytes.per.second': [this.bandwidth?.produce, this.bandwidth?.fetch],
+      'milena.limit.cpu.percent': [this.#cpu?.limit],
+    }
+    return Object.entries(byName).map(([name, quotas]) => [
+      name,
+      quotas.flatMap((quota): Throttling[] => [...(quota?.throttled.lasting(nowMs) ?? [])]),
+    ])
   }
 
   #combine(): void {

@@ -17,6 +17,9 @@ interface PartitionName {
 }
 
 interface Limit {
+  readonly property: string
+  /** On the monotonic clock. */
+  exceededAtMs?: number
   readonly rate: WindowedRate
   /** Infinity while the limit does not apply. */
   readonly bytesPerSecond: () => number
@@ -24,6 +27,8 @@ interface Limit {
 }
 
 const NO_LIMIT = Number.POSITIVE_INFINITY
+/** A saturated limit is kept for a moment before each fetch, and while the other side's limit holds that back. */
+const SATURATED_MS = 15_000
 
 export class ReplicationThrottle {
   readonly #side: 'leader' | 'follower'
@@ -44,11 +49,13 @@ export class ReplicationThrottle {
     const rateName = `${side}.replication.throttled.rate` as const
     this.#limits = [
       {
+        property: rateName,
         rate: new WindowedRate(windows),
         bytesPerSecond: () => config.rate(rateName),
         covers: (partition) => this.#isListed(partition),
       },
       {
+        property: 'milena.auto.balance.bytes.per.second',
         rate: new WindowedRate(windows),
         bytesPerSecond: () =>
           config.automaticMoves.size > 0 ? config.get('milena.auto.balance.bytes.per.second') : NO_LIMIT,
@@ -78,6 +85,16 @@ export class ReplicationThrottle {
     return this.#limits.some((limit) => limit.covers(partition, followerId) && this.#excessMs(limit) > 0)
   }
 
+  /** Names the limit that covers the follower's replica and has been exceeded lately; null if there is none. */
+  saturatedLimit(partition: PartitionName, followerId = this.#config.nodeId): string | null {
+    const sinceMs = this.#clock.monotonic() - SATURATED_MS
+    for (const { property, exceededAtMs = -Infinity, bytesPerSecond, covers } of this.#limits) {
+      if (exceededAtMs < sinceMs || bytesPerSecond() === NO_LIMIT || !covers(partition, followerId)) continue
+      return `${property}=${bytesPerSecond()} on broker ${this.#config.nodeId}`
+    }
+    return null
+  }
+
   record(partition: PartitionName, size: number, followerId = this.#config.nodeId): void {
     if (size === 0) return
     for (const { rate, bytesPerSecond, covers } of this.#limits) {
@@ -85,9 +102,13 @@ export class ReplicationThrottle {
     }
   }
 
-  #excessMs({ rate, bytesPerSecond }: Limit): number {
-    const limit = bytesPerSecond()
-    return limit === NO_LIMIT ? 0 : rate.excessMs(limit, this.#clock.monotonic())
+  #excessMs(limit: Limit): number {
+    const bytesPerSecond = limit.bytesPerSecond()
+    if (bytesPerSecond === NO_LIMIT) return 0
+    const nowMs = this.#clock.monotonic()
+    const excessMs = limit.rate.excessMs(bytesPerSecond, nowMs)
+    if (excessMs > 0) limit.exceededAtMs = nowMs
+    return excessMs
   }
 
   #isListed({ topic, index }: PartitionName): boolean {
