@@ -36,6 +36,7 @@ import {
 } from './deletion.ts'
 import { GroupStateMachine } from './group-state-machine.ts'
 import { listGroups } from './list.ts'
+import { Evictions } from './model/evictions.ts'
 import type { GroupConfig } from './model/group-config.ts'
 import type { GroupMachine, GroupOutcome } from './model/group-machine.ts'
 import { type GroupRecord, groupRecordFormat, oldReadersFormat } from './model/group-records.ts'
@@ -63,22 +64,25 @@ const MAX_SLICED_GROUPS = 20_000
 export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, GroupRecord> implements GroupShards {
   readonly config: GroupConfig
   readonly topics: TopicLookup
+  readonly evictions: Evictions
   readonly #host: Host
   readonly #confirmLeadership: (index: number) => boolean | Promise<boolean>
   readonly #logLimiter: LogRateLimiter
 
   constructor({ host, config, topics, confirmLeadership = () => true }: GroupCoordinatorOptions) {
+    const evictions = new Evictions(host.clock)
     super({
       host,
       topic: GROUP_TOPIC,
       format: config.get('milena.old.api.versions.enable') ? oldReadersFormat : groupRecordFormat,
-      createMachine: (timers) => new GroupStateMachine(host, config, topics, timers),
+      createMachine: (timers) => new GroupStateMachine(host, config, topics, timers, evictions),
       partitionCount: () => topics.partitionCount(GROUP_TOPIC),
       commitTimeoutMs: () => config.get('offsets.commit.timeout.ms'),
       compression: () => CODECS[config.get('offsets.topic.compression.codec')] ?? 'none',
     })
     this.config = config
     this.topics = topics
+    this.evictions = evictions
     this.#host = host
     this.#confirmLeadership = confirmLeadership
     this.#logLimiter = new LogRateLimiter(host.clock)

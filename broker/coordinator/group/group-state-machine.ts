@@ -11,6 +11,7 @@ import { ConsumerGroup } from './consumer/consumer-group.ts'
 import { replayConsumer } from './consumer/replay.ts'
 import { resumeConsumers } from './consumer/timers.ts'
 import { deleteOffsetsOfLostTopics } from './deletion.ts'
+import type { Evictions } from './model/evictions.ts'
 import type { Group } from './model/group.ts'
 import type { GroupConfig } from './model/group-config.ts'
 import type { GroupMachine, GroupOutcome } from './model/group-machine.ts'
@@ -35,12 +36,20 @@ export class GroupStateMachine implements GroupMachine, StateMachine<GroupRecord
   readonly timers: ShardTimers<GroupRecord>
   readonly groups = new Map<string, Group>()
   readonly offsets = new OffsetStore()
+  readonly evictions: Evictions
 
-  constructor(host: Host, config: GroupConfig, topics: TopicLookup, timers: ShardTimers<GroupRecord>) {
+  constructor(
+    host: Host,
+    config: GroupConfig,
+    topics: TopicLookup,
+    timers: ShardTimers<GroupRecord>,
+    evictions: Evictions,
+  ) {
     this.host = host
     this.config = config
     this.topics = topics
     this.timers = timers
+    this.evictions = evictions
   }
 
   now(): number {

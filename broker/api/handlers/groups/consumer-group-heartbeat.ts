@@ -12,6 +12,7 @@ export const consumerGroupHeartbeat = handler('ConsumerGroupHeartbeat', (service
   if (!isGroupProtocolEnabled(services, 'consumer', 'group.version')) {
     return heartbeatError(ErrorCode.UNSUPPORTED_VERSION)
   }
+  services.groups.evictions.onHeartbeat(context, request)
   const access = new Access(services, context, 'ConsumerGroupHeartbeat')
   return heartbeat(services.groups, context, request, (topic) => access.isOffered(topic))
 })

@@ -4,4 +4,7 @@
 
 import { handler } from '../handler.ts'
 
-export const joinGroup = handler('JoinGroup', ({ groups }, request, context) => groups.joinGroup(context, request))
+export const joinGroup = handler('JoinGroup', ({ groups }, request, context) => {
+  groups.evictions.onJoin(context, request.groupId, request.rebalanceTimeoutMs)
+  return groups.joinGroup(context, request)
+})

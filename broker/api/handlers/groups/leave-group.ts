@@ -2,4 +2,7 @@
 
 import { handler } from '../handler.ts'
 
-export const leaveGroup = handler('LeaveGroup', ({ groups }, request, context) => groups.leaveGroup(context, request))
+export const leaveGroup = handler('LeaveGroup', ({ groups }, request, context) => {
+  groups.evictions.onLeave(context, request.groupId, request.members[0]?.reason ?? null)
+  return groups.leaveGroup(context, request)
+})

@@ -27,6 +27,7 @@ export const streamsGroupHeartbeat = handler('StreamsGroupHeartbeat', async (ser
   const wrong = namesProblem(request)
   if (wrong !== null) return heartbeatError(ErrorCode.STREAMS_INVALID_TOPOLOGY, wrong).response
   const { groups } = services
+  groups.evictions.onHeartbeat(context, request)
   const { response, missingTopics } = await heartbeat(groups, context, request)
   if (missingTopics.length === 0 || response.status === null) return response
   const access = new Access(services, context, 'StreamsGroupHeartbeat')

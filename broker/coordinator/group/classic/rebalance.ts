@@ -148,7 +148,7 @@ function completeJoin(machine: GroupMachine, group: ClassicGroup): GroupOutcome 
   machine.timers.cancel(joinTimer(group))
   group.newMemberAdded = false
   for (const member of [...group.members.values()]) {
-    if (member.join === null && !member.isStatic) removeMember(machine, group, member)
+    if (member.join === null && !member.isStatic) evict(machine, group, member, 'rebalance')
   }
   if (!group.electJoinedLeader() && group.members.size > 0) {
     // Only static members are left, none of which is there: wait for them, or for their sessions to end.
@@ -246,12 +246,22 @@ export function removeMember(machine: GroupMachine, group: ClassicGroup, member:
   endSession(machine, group, member.memberId)
 }
 
+function evict(
+  machine: GroupMachine,
+  group: ClassicGroup,
+  member: ClassicMember,
+  timer: 'session' | 'rebalance',
+): void {
+  machine.evictions.onTimeout(group, member, timer)
+  removeMember(machine, group, member)
+}
+
 function onSessionExpired(machine: GroupMachine, group: ClassicGroup, memberId: string): GroupOutcome {
   if (classicGroup(machine, group.groupId) !== group) return NOTHING
   if (group.pendingJoin.delete(memberId)) return completeJoinIfNobodyIsMissing(machine, group)
   const member = group.members.get(memberId)
   if (member === undefined || member.isExcusedFromHeartbeat) return NOTHING
-  removeMember(machine, group, member)
+  evict(machine, group, member, 'session')
   if (group.state !== 'PreparingRebalance') return rebalanceOrCompleteJoin(machine, group, `${memberId} was removed`)
   return completeJoinIfNobodyIsMissing(machine, group)
 }
@@ -267,7 +277,7 @@ function onSyncExpired(machine: GroupMachine, group: ClassicGroup, generationId:
   if (group.pendingSync.size === 0) return NOTHING
   for (const memberId of [...group.pendingSync]) {
     const member = group.members.get(memberId)
-    if (member !== undefined) removeMember(machine, group, member)
+    if (member !== undefined) evict(machine, group, member, 'rebalance')
   }
   return prepareRebalance(machine, group, 'members did not fetch their assignment')
 }

@@ -11,6 +11,8 @@ import { type ConsumerGroup, consumerGroup } from './consumer-group.ts'
 import { type ConsumerMember, MEMBER_STATE } from './consumer-member.ts'
 import { fenceMembers } from './fence.ts'
 
+const SESSION_EXPIRED = 'its session has expired'
+
 /** Every member gets a whole session to show up in. */
 export function resumeConsumers(machine: GroupMachine, group: ConsumerGroup): void {
   for (const member of group.members.values()) {
@@ -22,7 +24,7 @@ export function resumeConsumers(machine: GroupMachine, group: ConsumerGroup): vo
 
 export function extendSession(machine: GroupMachine, groupId: string, { memberId, classic }: ConsumerMember): void {
   const timeoutMs = classic?.sessionTimeoutMs ?? membershipConfig(machine.config, 'consumer', groupId).sessionTimeoutMs
-  fenceAfter(machine, 'session', groupId, memberId, timeoutMs, 'its session has expired')
+  fenceAfter(machine, 'session', groupId, memberId, timeoutMs, SESSION_EXPIRED)
 }
 
 /** A member has the rebalance timeout to revoke its partitions. */
@@ -78,5 +80,6 @@ function fence(machine: GroupMachine, groupId: string, memberId: string, reason:
   const member = group?.members.get(memberId)
   if (group === undefined || member === undefined) return NOTHING
   machine.host.logger.info('group: member fenced', { group: groupId, member: memberId, reason })
+  machine.evictions.onTimeout(group, member, reason === SESSION_EXPIRED ? 'session' : 'rebalance')
   return fenceMembers(machine, group, [member])
 }

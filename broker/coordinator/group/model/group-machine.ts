@@ -5,6 +5,7 @@
 import type { Host } from '../../../../host/host.ts'
 import type { ShardTimers } from '../../runtime/shard.ts'
 import type { Outcome } from '../../runtime/state-machine.ts'
+import type { Evictions } from './evictions.ts'
 import type { Group } from './group.ts'
 import type { GroupConfig } from './group-config.ts'
 import type { GroupRecord } from './group-records.ts'
@@ -20,6 +21,8 @@ export interface GroupMachine {
   readonly timers: ShardTimers<GroupRecord>
   readonly groups: Map<string, Group>
   readonly offsets: OffsetStore
+  /** All shards share it. */
+  readonly evictions: Evictions
 
   now(): number
 

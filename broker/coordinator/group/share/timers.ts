@@ -20,6 +20,7 @@ export function extendSession(machine: GroupMachine, groupId: string, memberId: 
     const member = group?.members.get(memberId)
     if (group === undefined || member === undefined) return NOTHING
     machine.host.logger.info('share group: the session of a member has expired', { group: groupId, member: memberId })
+    machine.evictions.onTimeout(group, member, 'session')
     return { records: removeMember(machine, group, member), refused: () => extendSession(machine, groupId, memberId) }
   })
 }

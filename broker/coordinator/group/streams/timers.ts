@@ -10,6 +10,8 @@ import { streamsConfig } from './streams-config.ts'
 import { type StreamsGroup, streamsGroup } from './streams-group.ts'
 import { MEMBER_STATE, type StreamsMember } from './streams-member.ts'
 
+const SESSION_EXPIRED = 'its session has expired'
+
 /** Every member gets a whole session to show up in. */
 export function resumeStreams(machine: GroupMachine, group: StreamsGroup): void {
   for (const member of group.members.values()) {
@@ -22,7 +24,7 @@ export function resumeStreams(machine: GroupMachine, group: StreamsGroup): void 
 export function extendSession(machine: GroupMachine, groupId: string, memberId: string): void {
   const { sessionTimeoutMs } = streamsConfig(machine.config, groupId)
   machine.timers.schedule(memberTimer('session', groupId, memberId), sessionTimeoutMs, () =>
-    fence(machine, groupId, memberId, 'its session has expired'),
+    fence(machine, groupId, memberId, SESSION_EXPIRED),
   )
 }
 
@@ -45,5 +47,6 @@ function fence(machine: GroupMachine, groupId: string, memberId: string, reason:
   const member = group?.members.get(memberId)
   if (group === undefined || member === undefined) return NOTHING
   machine.host.logger.info('group: member fenced', { group: groupId, member: memberId, reason })
+  machine.evictions.onTimeout(group, member, reason === SESSION_EXPIRED ? 'session' : 'rebalance')
   return fenceMember(machine, group, member)
 }

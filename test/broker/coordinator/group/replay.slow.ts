@@ -11,6 +11,7 @@ import {
   deleteOffsets,
 } from '../../../../broker/coordinator/group/deletion.ts'
 import { GroupStateMachine } from '../../../../broker/coordinator/group/group-state-machine.ts'
+import { Evictions } from '../../../../broker/coordinator/group/model/evictions.ts'
 import { type GroupRecord, groupRecordFormat } from '../../../../broker/coordinator/group/model/group-records.ts'
 import { expire } from '../../../../broker/coordinator/group/offsets/expiry.ts'
 import { commitError, commitOffsets } from '../../../../broker/coordinator/group/offsets/offset-commit.ts'
@@ -83,7 +84,8 @@ class Life {
       name: 'test',
       partition: this.partition,
       format: groupRecordFormat,
-      createMachine: (timers) => new GroupStateMachine(host, CONFIG, new TestTopics(), timers),
+      createMachine: (timers) =>
+        new GroupStateMachine(host, CONFIG, new TestTopics(), timers, new Evictions(host.clock)),
       compression: () => (this.#random.below(2) === 0 ? 'none' : 'gzip'),
       commitTimeoutMs: () => 5_000,
     })

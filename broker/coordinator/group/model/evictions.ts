@@ -1,0 +1,119 @@
+// The groups that keep losing members to timeouts, for the list of problems.
+//
+// Consumers that are killed one after another are no such loop. So of the members that a group has at an eviction, no
+// further one counts: the next has to have joined since.
+
+import type { Clock } from '../../../../host/host.ts'
+import { keyPart } from '../../../../host/memory/text-key.ts'
+import { type Pace, Streak } from '../../../../host/metrics/streak.ts'
+import { clientOf, type GroupRequestContext } from './request-context.ts'
+
+/** The pause is three times the default of max.poll.interval.ms. */
+export const EVICTION_PACE: Pace = { lastingPeriods: 3, maxPauseMs: 900_000 }
+/** Further groups wait for room. */
+const MAX_GROUPS = 1000
+/** The connection that has joined first is forgotten first. */
+const MAX_CONNECTIONS = 10_000
+/** The reason with which Java's consumer leaves (KIP-800). */
+const POLL_TIMEOUT = /poll timeout has expired/
+
+export const EVICTION_REASONS = {
+  session: 'it sent no heartbeat within its session timeout',
+  rebalance: 'it did not finish a rebalance within max.poll.interval.ms',
+  poll: 'it did not poll within max.poll.interval.ms',
+  rejoin: 'it left and joined again, as a consumer does that exceeds max.poll.interval.ms',
+} as const
+
+export interface Eviction {
+  readonly groupId: string
+  readonly clientId: string
+  readonly clientHost: string
+  readonly reason: keyof typeof EVICTION_REASONS
+}
+
+interface Entry {
+  readonly streak: Streak
+  readonly last: Eviction
+  /** The ids of the group's other members at that eviction. */
+  readonly bystanders: Set<string>
+}
+
+interface Membership {
+  /** Before this monotonic time, the member cannot have exceeded its poll interval. */
+  readonly firstDeadlineMs: number
+  hasLeft: boolean
+}
+
+type Connection = GroupRequestContext & { readonly connectionId: number }
+
+const keyOf = ({ connectionId }: Connection, groupId: string): string => `${connectionId} ${keyPart(groupId)}`
+
+export class Evictions {
+  readonly #clock: Clock
+  readonly #byGroup = new Map<string, Entry>()
+  readonly #memberships = new Map<string, Membership>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** The coordinator removes the member. */
+  onTimeout(
+    { groupId, members }: { readonly groupId: string; readonly members: { keys(): Iterable<string> } },
+    { memberId, clientId, clientHost }: { memberId: string; clientId: string; clientHost: string },
+    reason: Eviction['reason'],
+  ): void {
+    if (this.#byGroup.get(keyPart(groupId))?.bystanders.delete(memberId)) return
+    this.#add({ groupId, clientId, clientHost, reason }, members.keys())?.bystanders.delete(memberId)
+  }
+
+  /** A consumer's rebalance timeout is its max.poll.interval.ms. */
+  onJoin(connection: Connection, groupId: string, rebalanceTimeoutMs: number): void {
+    const key = keyOf(connection, groupId)
+    const memberships = this.#memberships
+    const known = memberships.get(key)
+    if (rebalanceTimeoutMs <= 0 || known?.hasLeft === false) return
+    if (known !== undefined) this.#add({ groupId, ...clientOf(connection), reason: 'rejoin' })
+    memberships.delete(key)
+    if (memberships.size >= MAX_CONNECTIONS) memberships.delete(memberships.keys().next().value!)
+    memberships.set(key, { firstDeadlineMs: this.#clock.monotonic() + rebalanceTimeoutMs, hasLeft: false })
+  }
+
+  /**
+   * A consumer that exceeds its poll interval leaves by itself, and most give no reason. Unlike one that closes, it
+   * joins again on the same connection at its next poll.
+   */
+  onLeave(connection: Connection, groupId: string, reason: string | null): void {
+    const key = keyOf(connection, groupId)
+    const known = this.#memberships.get(key)
+    if (reason && POLL_TIMEOUT.test(reason)) this.#add({ groupId, ...clientOf(connection), reason: 'poll' })
+    if (!reason && known !== undefined && this.#clock.monotonic() >= known.firstDeadlineMs) known.hasLeft = true
+    else this.#memberships.delete(key)
+  }
+
+  /** The members of consumer and streams groups join with the epoch 0, and leave with a negative one. */
+  onHeartbeat(connection: Connection, request: { groupId: string; memberEpoch: number; rebalanceTimeoutMs: number }) {
+    if (request.memberEpoch === 0) this.onJoin(connection, request.groupId, request.rebalanceTimeoutMs)
+    else if (request.memberEpoch < 0) this.onLeave(connection, request.groupId, null)
+  }
+
+  /** Has to be called regularly, because it also removes what has ended. */
+  *lasting(): Generator<Pick<Entry, 'streak' | 'last'>> {
+    const nowMs = this.#clock.monotonic()
+    for (const [key, entry] of this.#byGroup) {
+      if (entry.streak.hasEnded(nowMs)) this.#byGroup.delete(key)
+      else if (entry.streak.isLasting) yield entry
+    }
+  }
+
+  #add(last: Eviction, memberIds: Iterable<string> = []): Entry | undefined {
+    const [key, nowMs] = [keyPart(last.groupId), this.#clock.monotonic()]
+    const known = this.#byGroup.get(key)?.streak
+    if (known === undefined && this.#byGroup.size >= MAX_GROUPS) return undefined
+    const streak = known === undefined || known.hasEnded(nowMs) ? new Streak(EVICTION_PACE, nowMs) : known
+    const entry = { streak, last, bystanders: new Set(memberIds) }
+    streak.extend(nowMs)
+    this.#byGroup.set(key, entry)
+    return entry
+  }
+}
