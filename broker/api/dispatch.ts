@@ -37,6 +37,7 @@ interface Route<Parts> extends CountedApi {
   readonly minVersion: number
   readonly maxVersion: number
   readonly namesGroup: boolean
+  readonly transactionalIdField: string | undefined
   readonly work: { readonly small: Work; readonly large: Work }
 }
 
@@ -58,7 +59,11 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
       const api: Api = apis[row.name]
       const metrics = services.requestMetrics.of(api, api.oldestVersion, maxVersion)
       const namesGroup = 'groupId' in api.request.fields
-      this.#routes[api.key] = { api, row, minVersion, maxVersion, metrics, namesGroup, work: requestWork(row) }
+      const transactionalIdField = ['transactionalId', 'v3AndBelowTransactionalId'].find(
+        (name) => name in api.request.fields,
+      )
+      const work = requestWork(row)
+      this.#routes[api.key] = { api, row, minVersion, maxVersion, metrics, namesGroup, transactionalIdField, work }
     }
   }
 
@@ -152,6 +157,8 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     if (apiVersion < api.minVersion) this.#services.clientList.onOldVersion(peer, api.name, apiVersion)
     const call = new ServedCall(this.#services, this.#writer, route, header, peer, session, slot, frame.length)
     if (route.namesGroup && 'groupId' in request && typeof request.groupId === 'string') call.groupId = request.groupId
+    const transactionalId = route.transactionalIdField && Reflect.get(request, route.transactionalIdField)
+    if (typeof transactionalId === 'string') call.transactionalId = transactionalId
     if (route.row.isExemptFromQuotas) call.exemptFromQuotas()
     this.#handle(route.row, request, call)
     call.onHandlerReturned()

@@ -16,6 +16,10 @@ const MAX_REFUSALS = 16
 /** The resource types of the APIs for configs. */
 const CONFIG_RESOURCES: Readonly<Record<number, 'topic' | 'group'>> = { 2: 'topic', 32: 'group' }
 const TOPIC_ERROR = /TOPIC|PARTITION/
+/** Which of the two a fenced producer gets depends on the API and its version. */
+const FENCING_ERRORS: readonly number[] = [ErrorCode.PRODUCER_FENCED, ErrorCode.INVALID_PRODUCER_EPOCH]
+/** Their POLICY_VIOLATION says which limit is reached. Other messages may repeat what the client has sent. */
+const LIMITED_APIS: readonly string[] = ['Produce', 'CreateTopics', 'CreatePartitions']
 
 type Struct = Readonly<Record<string, unknown>>
 type Subject = Refusal['subject']
@@ -25,24 +29,39 @@ export interface RefusedCall {
   readonly image: MetadataImage
   /** The group that the request names; null if it names none. */
   readonly groupId: string | null
+  readonly transactionalId: string | null
   /** Nodes ask each other for things that have moved or are gone, so only what keeps one out of the cluster counts. */
   readonly isFromNode: boolean
 }
 
 /** The partitions of a topic that have the same error count once. */
-export function refusedParts({ api, image, groupId, isFromNode }: RefusedCall, response: object): Iterable<Refusal> {
+export function refusedParts(call: RefusedCall, response: object): Iterable<Refusal> {
+  const { api, image, groupId, transactionalId, isFromNode } = call
   const found = new Map<string, Refusal>()
   /** The part that is being visited, and before it those that contain it. */
   const path: Struct[] = []
   const note = (code: unknown): void => {
     if (typeof code !== 'number' || !isRefusingCode(code)) return
     if (isFromNode && api.name !== 'BrokerRegistration' && code !== ErrorCode.INCONSISTENT_CLUSTER_ID) return
+    if (transactionalId && FENCING_ERRORS.includes(code)) {
+      const subject = { type: 'other', name: `transactional id ${JSON.stringify(transactionalId)}` } as const
+      found.set('fenced', { of: 'producer', reason: 'PRODUCER_FENCED', subject })
+      return
+    }
     const topicOrGroup = path.reduceRight<Subject>((inner, struct) => inner ?? subjectOf(struct, image), undefined)
     const error = errorName(code)
     const isOfGroup = groupId !== null && !(topicOrGroup && TOPIC_ERROR.test(error))
     const subject = isOfGroup ? ({ type: 'group', name: groupId } as const) : topicOrGroup
     const isMissing = code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION || code === ErrorCode.UNKNOWN_TOPIC_ID
-    found.set(`${code} ${subject?.name}`, { of: 'request', reason: `${api.name}: ${error}`, subject, isMissing })
+    const isAtLimit = code === ErrorCode.POLICY_VIOLATION && LIMITED_APIS.includes(api.name)
+    const message = isAtLimit ? path.at(-1)!['errorMessage']?.toString() : undefined
+    found.set(`${code} ${subject?.name}`, {
+      of: 'request',
+      reason: `${api.name}: ${error}`,
+      subject,
+      isMissing,
+      message,
+    })
   }
   const visit = (fields: Fields, struct: Struct): void => {
     path.push(struct)

@@ -66,8 +66,9 @@ export class ServedCall implements RequestContext {
   readonly requestSize: number
   diskMs = 0
   replicationMs = 0
-  /** The group that the request names, which its response does not repeat. */
+  /** The group and the transactional id that the request names, which its response does not repeat. */
   groupId: string | null = null
+  transactionalId: string | null = null
   readonly #services: ControlServices
   readonly #writer: Writer<FilePart>
   readonly #header: RequestHeader
@@ -206,12 +207,12 @@ export class ServedCall implements RequestContext {
   }
 
   #noteRefusals(response: object, listedCode: number): void {
-    const { api, apiVersion, groupId } = this
+    const { api, apiVersion, groupId, transactionalId } = this
     const { clientList, metadata } = this.#services
     const kind = REFUSING_ERRORS.get(listedCode)
     const listed = kind === undefined ? null : { kind, reason: `${api.name} v${apiVersion}: ${errorName(listedCode)}` }
     clientList.onErrors(this.#peer, listed, (isFromNode) =>
-      refusedParts({ api, image: metadata.image, groupId, isFromNode }, response),
+      refusedParts({ api, image: metadata.image, groupId, transactionalId, isFromNode }, response),
     )
   }
 

@@ -34,6 +34,8 @@ const RETRY_MS = 100
 const REQUEST_TIMEOUT_MS = 3_000
 /** The limit on a controlled shutdown: a controller that cannot write must not keep a broker running. */
 const STOP_LIMIT_MS = 5_000
+/** A timer that is this late shows that the process has stood still. */
+const LATE_MS = 1000
 
 export interface BrokerLifecycleOptions {
   readonly host: Host
@@ -78,6 +80,8 @@ export class BrokerLifecycle {
   health: ReportedHealth = { faultBits: 0, lostPeerIds: [], wantsFence: false }
   /** When the controller has last accepted a heartbeat, in epoch milliseconds. */
   heartbeatAtMs = 0
+  /** Why a heartbeat has last failed or been late, and when on the monotonic clock. */
+  lastLapse: { readonly reason: string; readonly atMs: number } | null = null
   readonly #options: BrokerLifecycleOptions
   /** New with every process. */
   readonly incarnationId: string
@@ -316,7 +320,16 @@ export class BrokerLifecycle {
     // A broker whose image stands still is to be fenced.
     if (this.#stopping !== null || metadata.haltReason !== null) return
     const delayMs = this.#heartbeats.problem === null || channel.fault !== null ? heartbeatIntervalMs() : RETRY_MS
-    this.#timer = host.timers.after(delayMs, () => void this.#beat().then(() => this.#schedule()))
+    const { problem } = this.#heartbeats
+    const scheduledMs = host.clock.monotonic()
+    if (problem !== null) this.lastLapse = { reason: `its heartbeats have failed: ${problem}`, atMs: scheduledMs }
+    this.#timer = host.timers.after(delayMs, () => {
+      const atMs = host.clock.monotonic()
+      const lateMs = atMs - scheduledMs - delayMs
+      if (lateMs >= LATE_MS)
+        this.lastLapse = { reason: `its process has stood still for ${Math.round(lateMs / 1000)} s`, atMs }
+      void this.#beat().then(() => this.#schedule())
+    })
   }
 
   async #beat(): Promise<void> {

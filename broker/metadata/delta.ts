@@ -47,6 +47,8 @@ export class MetadataDelta {
   readonly changedPartitions = new Map<string, ReadonlySet<number>>()
   readonly changedConfigs: ConfigResource[] = []
   readonly changedBrokers = new Set<number>()
+  /** Those that a record has unfenced. The images do not show that if the same delta has fenced them. */
+  readonly unfencedBrokers = new Set<number>()
   featuresChanged = false
   quotasChanged = false
   /** Records that this delta was given and does not know. */
@@ -307,6 +309,7 @@ export class MetadataDelta {
         cordonedLogDirs: cordonedLogDirs ?? before.cordonedLogDirs,
       })
     }
+    if (before.fenced && !this.#brokers.get(id)!.fenced) this.unfencedBrokers.add(id)
   }
 
   #keep(record: KnownRecord): void {

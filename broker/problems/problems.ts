@@ -3,7 +3,8 @@
 //   checks ──▶ ofNode ──┬──▶ milena_problems
 //                       └──▶ ofCluster, on any broker ──▶ milena problems, the doctor, REST and the console
 //
-// The collector checks the nodes' observations against each other (contacts.ts), and finds the causes (causes.ts).
+// The collector checks the nodes' observations against each other (contacts.ts), compares their defaults (defaults.ts),
+// and finds the causes (causes.ts).
 // Neither the controller nor the catalog takes part, so the list works when they do not. Only events are stored.
 
 import type { Host } from '../../host/host.ts'
@@ -14,7 +15,8 @@ import { Task } from '../../host/scheduling/task.ts'
 import { withCauses } from './causes.ts'
 import { type Check, type Condition, nodeSubject, type Problem, type ProblemLists, problemOf } from './condition.ts'
 import { contactsOf, crossChecked, OUT_OF_REACH } from './contacts.ts'
-import { type Node, Reports } from './reports.ts'
+import { defaultsOf, differencesIn, UNEQUAL } from './defaults.ts'
+import { type Node, type Report, Reports } from './reports.ts'
 import type { ProblemSources } from './sources.ts'
 import { Tally } from './tally.ts'
 import { Tracker } from './tracker.ts'
@@ -63,6 +65,8 @@ export class Problems implements ProblemLists {
   #checkedAtMs = Number.NEGATIVE_INFINITY
   /** A node forgets its controller when that fails, which is when the list needs to know it. */
   #controllerId = -1
+  /** Those of the last list, which know since when this node has seen them. */
+  #differences: readonly Problem[] = []
 
   constructor(node: Node) {
     const { host } = node
@@ -73,6 +77,7 @@ export class Problems implements ProblemLists {
     this.#reports = new Reports(node, {
       problems: () => this.ofNode(),
       contacts: () => (this.#sources === null ? [] : contactsOf(this.#sources)),
+      defaults: () => (this.#sources === null ? [] : defaultsOf(this.#sources.config)),
       timeoutMs: PEER_TIMEOUT_MS,
       keptMs: INTERVAL_MS + PEER_TIMEOUT_MS,
     })
@@ -86,7 +91,7 @@ export class Problems implements ProblemLists {
   /** No check runs during the start. */
   start(checks: readonly Check[], sources: ProblemSources): void {
     this.#trackers = checks.map((check) => new Tracker(check, sources, this.#budget))
-    const rows = [OUT_OF_REACH, UNASKED, UNCHECKED, ...checks.map(({ conditions }) => conditions)]
+    const rows = [OUT_OF_REACH, UNASKED, UNCHECKED, ...checks.map(({ conditions }) => conditions), UNEQUAL]
     this.#table = new Map(rows.flatMap((some) => Object.entries<Condition>(some)))
     this.#sources = sources
     this.#controllerId = sources.control.channel.controllerId
@@ -128,6 +133,7 @@ export class Problems implements ProblemLists {
     for (const { brokerId, problems } of reports) {
       await this.#budget.forEach(problems, (problem) => tally.add({ ...problem, observers: [brokerId] }))
     }
+    for (const problem of this.#compareDefaults(reports)) tally.add(problem)
     for (const problem of tooMany(tally.overflowed, [...tally.values()])) tally.add(problem)
     const table = this.#table
     const contacts = new Map(reports.map(({ brokerId, contacts }) => [brokerId, contacts]))
@@ -135,6 +141,14 @@ export class Problems implements ProblemLists {
     const topology = { image: metadata.image, controllerId: this.#controllerId }
     const explained = await withCauses(checked, table, topology, this.#budget)
     return this.#sorted(explained.map((one) => (table.get(one.name)?.isObservation ? one : { ...one, observers: [] })))
+  }
+
+  #compareDefaults(reports: readonly Report[]): readonly Problem[] {
+    this.#differences = Array.from(differencesIn(reports), (finding) => {
+      const known = this.#differences.find(({ part }) => part === finding.part)
+      return problemOf(UNEQUAL.defaults_differ, finding, known?.sinceMs ?? this.#node.host.clock.now())
+    })
+    return this.#differences
   }
 
   /** By severity, with the causes first, by the order of the table, and then the largest count first. */

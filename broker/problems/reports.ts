@@ -11,13 +11,15 @@ import type { BrokerImage } from '../metadata/image.ts'
 import { privateCall, UNKNOWN_CALL } from '../network/peers/private-calls.ts'
 import { nodeSubject, type Problem, problemOf } from './condition.ts'
 import type { Contact } from './contacts.ts'
+import type { Default } from './defaults.ts'
 import { kindsOf, problemsIn } from './kinds.ts'
 import type { ProblemSources } from './sources.ts'
 import { UNASKED } from './unchecked.ts'
 
 const V0 = versions(0, 0, { flexible: 0 })
 const contacts = array({ service: string(), atMs: float64() }, { tag: 0 })
-const NodeProblems = privateCall('NodeProblems', V0, {}, { kinds: problemKinds, contacts })
+const defaults = array({ name: string(), value: string(), text: string() }, { tag: 1 })
+const NodeProblems = privateCall('NodeProblems', V0, {}, { kinds: problemKinds, contacts, defaults })
 const ReportProblems = privateCall('ReportProblems', V0, { brokerId: int32(), kinds: problemKinds }, {})
 
 /** With one of these, a broker is fenced or soon will be. */
@@ -29,6 +31,7 @@ export interface ReportsOptions {
   /** Those of this broker. */
   problems(): Promise<Problem[]>
   contacts(): Contact[]
+  defaults(): Default[]
   readonly timeoutMs: number
   /** For how long a report that was sent unasked counts. */
   readonly keptMs: number
@@ -39,6 +42,8 @@ export interface Report {
   readonly brokerId: number
   readonly problems: readonly Problem[]
   readonly contacts: readonly Contact[]
+  /** Empty if the broker is fenced, or runs a release before 0.7. */
+  readonly defaults: readonly Default[]
 }
 
 export class Reports {
@@ -53,12 +58,13 @@ export class Reports {
     this.#node = node
     this.#options = options
     privateCalls.serve(NodeProblems, async () => {
-      return { kinds: kindsOf(await options.problems()), contacts: options.contacts() }
+      return { kinds: kindsOf(await options.problems()), contacts: options.contacts(), defaults: options.defaults() }
     })
     privateCalls.serve(ReportProblems, ({ brokerId, kinds }) => {
       const broker = metadata.image.brokers.get(brokerId)
       const untilMs = host.clock.monotonic() + options.keptMs
-      if (broker) this.#received.set(broker, { brokerId, problems: [...problemsIn(kinds)], contacts: [], untilMs })
+      const problems = [...problemsIn(kinds)]
+      if (broker) this.#received.set(broker, { brokerId, problems, contacts: [], defaults: [], untilMs })
       return {}
     })
   }
@@ -85,6 +91,7 @@ export class Reports {
         brokerId,
         problems: [...own, ...missing, ...this.#isolation(running, missing)],
         contacts: this.#options.contacts(),
+        defaults: this.#options.defaults(),
       },
       ...asked.filter((one) => 'brokerId' in one),
       ...received.filter(({ untilMs }) => host.clock.monotonic() < untilMs),
@@ -105,7 +112,8 @@ export class Reports {
       : UNKNOWN_CALL
     if (response !== null && response !== UNKNOWN_CALL) {
       this.#unaskedSinceMs.delete(broker)
-      return { brokerId: broker.id, problems: [...problemsIn(response.kinds)], contacts: response.contacts }
+      const { kinds, contacts, defaults } = response
+      return { brokerId: broker.id, problems: [...problemsIn(kinds)], contacts, defaults }
     }
     this.#unaskedSinceMs.set(broker, sinceMs)
     const name = response === null ? 'broker_silent' : 'broker_not_checked'

@@ -22,6 +22,8 @@ export const itsBroker = own('broker')
 /** Whatever else runs beside the broker. */
 export const itsMachine = own('machine')
 export const itsDisks = own('disks')
+/** Single files can fail on a disk that works. */
+export const itsLogFiles = own('log files')
 export const itsDiskSpeed = own('disk speed')
 export const itsNetwork = own('network')
 /** The heartbeats that keep the node from being fenced. */
@@ -75,6 +77,11 @@ export const writesTo =
 /** Of the topic that is the problem's subject, or in which a group or a mirror has it. */
 export const itsReads: Resources = (problem, topology) => readsOf(topicOf(problem))(problem, topology)
 export const itsWrites: Resources = (problem, topology) => writesTo(topicOf(problem))(problem, topology)
+/** The copying by which the topic's replicas get back in sync. */
+export const itsCatchUp: Resources = (problem) => [`catch-up of ${topicOf(problem)}`]
+
+/** For a problem whose subject is a group. */
+export const itsMembers: Resources = ({ subject }) => [`members of ${subject.id}`]
 
 /** The brokers that the partitions of the problem's topic wait for. */
 export const itsAbsentReplicas: Resources = (problem, { image }) => {

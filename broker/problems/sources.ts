@@ -7,6 +7,7 @@ import type { ExpiryWatch } from '../delivery/share/expiry-watch.ts'
 import type { MetricSources } from '../metrics/sources.ts'
 import type { ClusterClock } from '../network/peers/clock/cluster-clock.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
+import type { Quotas } from '../network/quotas/quotas.ts'
 import type { Health } from '../replication/health/health.ts'
 import type { TieringStatus } from '../tiering/status.ts'
 import type { Tiering } from '../tiering/tiering.ts'
@@ -22,6 +23,7 @@ export interface ProblemSources extends MetricSources {
   readonly control: ControlPlane
   readonly trimmer: Pick<LogTrimmer, 'blocked'>
   readonly expiryWatch: Pick<ExpiryWatch, 'atRisk'>
+  readonly quotas: Pick<Quotas, 'throttling'>
   readonly events: Events
   readonly privateCalls: PrivateCalls
 }

@@ -20,12 +20,15 @@ import { damage } from './checks/damage.ts'
 import { disks } from './checks/disks.ts'
 import { erasure } from './checks/erasure.ts'
 import { etcd } from './checks/etcd.ts'
+import { evictions } from './checks/evictions.ts'
+import { fencing } from './checks/fencing.ts'
 import { groups } from './checks/groups.ts'
 import { jobs } from './checks/jobs.ts'
 import { loneStart } from './checks/lone-start.ts'
 import { machine } from './checks/machine.ts'
 import { mirrors } from './checks/mirrors.ts'
 import { partitions } from './checks/partitions.ts'
+import { quotas } from './checks/quotas.ts'
 import { refusals } from './checks/refusals.ts'
 import { replication } from './checks/replication.ts'
 import { security } from './checks/security.ts'
@@ -39,6 +42,7 @@ export const CHECKS: readonly Check[] = [
   brokers,
   loneStart,
   crashes,
+  fencing,
   disks,
   partitions,
   damage,
@@ -53,6 +57,8 @@ export const CHECKS: readonly Check[] = [
   erasure,
   jobs,
   refusals,
+  quotas,
+  evictions,
   groups,
   uncommitted,
 ]

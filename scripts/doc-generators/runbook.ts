@@ -2,12 +2,13 @@
 
 import type { Condition } from '../../broker/problems/condition.ts'
 import { OUT_OF_REACH } from '../../broker/problems/contacts.ts'
+import { UNEQUAL } from '../../broker/problems/defaults.ts'
 import { UNASKED } from '../../broker/problems/unchecked.ts'
 import { nodeConditions } from '../../broker/problems/verdicts.ts'
 import { code, type Sections } from './markdown.ts'
 
 export function runbookSections(): Sections {
-  const all = [...nodeConditions(), ...Object.entries<Condition>({ ...OUT_OF_REACH, ...UNASKED })]
+  const all = [...nodeConditions(), ...Object.entries<Condition>({ ...UNEQUAL, ...OUT_OF_REACH, ...UNASKED })]
   const bySection = Map.groupBy(all, ([, { section, title }]) => section ?? title)
   const sections = Array.from(bySection, ([heading, rows]) => {
     const alerts = [...new Set(rows.flatMap(([, condition]) => condition.alerts ?? []))]

@@ -2,29 +2,26 @@
 // which is a user or else an address, for one reason. The client id is no part of it, since many clients draw a new one
 // at each start. A refusal that names something also counts in a streak for that name.
 //
-//   a refusal in each of 5 periods, without a long pause ──▶ lasting ── a pause beyond its own pace ──▶ ended
-//
-// So a burst does not last, however large it is, and a client that fails once a minute does. Nothing runs on a timer.
+// A burst does not last, however large it is, and a client that fails once a minute does.
 
 import type { Clock } from '../../../host/host.ts'
+import { type Pace, Streak } from '../../../host/metrics/streak.ts'
 import { isMarkedReason, PROBE_MARK } from '../../../host/probe-mark.ts'
 import { type ClientIdentity, isLoggedIn, truncated } from './client.ts'
 
-const PERIOD_MS = 10_000
-const LASTING_PERIODS = 5
+const PRUNE_MS = 10_000
 /** It is below the five minutes at which clients refresh their metadata, also that of topics which are gone. */
 export const MAX_PAUSE_MS = 150_000
-/** A lasting streak ends after twice its last pause, but no sooner than this. */
-const MIN_ENDING_PAUSE_MS = 30_000
+const PACE: Pace = { lastingPeriods: 5, maxPauseMs: MAX_PAUSE_MS }
 /** Users and addresses each. Further ones wait for room, because a fleet that took turns would never last. */
 export const MAX_OWNERS = 200
 export const MAX_STREAKS_OF_OWNER = 32
 
 export interface Refusal {
-  readonly of: 'connection' | 'request' | 'http' | 'node'
+  readonly of: 'connection' | 'request' | 'http' | 'node' | 'producer'
   /** It names no resource. */
   readonly reason: string
-  /** `other` is an account or a path. */
+  /** `other` is an account, a path or a transactional id. */
   readonly subject?: { readonly type: 'topic' | 'group' | 'other'; readonly name: string } | undefined
   /** The subject does not exist. It is normal to ask for such things, so only the same one counts. */
   readonly isMissing?: boolean
@@ -32,52 +29,28 @@ export interface Refusal {
   readonly message?: string | undefined
 }
 
-export class Streak {
+export class RefusalStreak extends Streak {
   readonly key: string
-  /** Monotonic, like the other times. */
-  readonly sinceMs: number
   /** Both are the latest. */
   client: ClientIdentity
   refusal: Refusal
-  count = 0
-  #periodCount = 1
-  #periodStartMs: number
-  #lastMs: number
-  #lastPauseMs = 0
 
   constructor(key: string, client: ClientIdentity, refusal: Refusal, nowMs: number) {
+    super(PACE, nowMs)
     this.key = key
     this.client = client
     this.refusal = refusal
-    this.sinceMs = nowMs
-    this.#periodStartMs = nowMs
-    this.#lastMs = nowMs
-  }
-
-  get isLasting(): boolean {
-    return this.#periodCount >= LASTING_PERIODS
   }
 
   add(client: ClientIdentity, refusal: Refusal, nowMs: number): void {
-    if (nowMs - this.#periodStartMs >= PERIOD_MS) {
-      this.#periodCount++
-      this.#periodStartMs = nowMs
-      this.#lastPauseMs = nowMs - this.#lastMs
-    }
     this.client = client
     this.refusal = refusal
-    this.count++
-    this.#lastMs = nowMs
-  }
-
-  hasEnded(nowMs: number): boolean {
-    const ownPauseMs = Math.max(MIN_ENDING_PAUSE_MS, 2 * this.#lastPauseMs)
-    return nowMs - this.#lastMs > (this.isLasting ? Math.min(ownPauseMs, MAX_PAUSE_MS) : MAX_PAUSE_MS)
+    this.extend(nowMs)
   }
 }
 
 /** By owner, and then by key. */
-type Owners = Map<string, Map<string, Streak>>
+type Owners = Map<string, Map<string, RefusalStreak>>
 
 export class RefusalStreaks {
   readonly #clock: Clock
@@ -93,14 +66,16 @@ export class RefusalStreaks {
   add(client: ClientIdentity, { of, reason, subject, isMissing, message }: Refusal): void {
     if (client.clientId === PROBE_MARK || isMarkedReason(reason)) return
     const nowMs = this.#clock.monotonic()
-    if (nowMs - this.#prunedAtMs >= PERIOD_MS) this.#prune(nowMs)
+    if (nowMs - this.#prunedAtMs >= PRUNE_MS) this.#prune(nowMs)
     const [owners, owner] = isLoggedIn(client) ? [this.#ofUsers, client.user!] : [this.#ofStrangers, client.address]
     if (owners.size >= MAX_OWNERS && !owners.has(owner)) return
-    const streaks = owners.get(owner) ?? new Map<string, Streak>()
+    const streaks = owners.get(owner) ?? new Map<string, RefusalStreak>()
     owners.set(owner, streaks)
     const general = { of, reason: truncated(reason), message: message && truncated(message) }
     const key = reasonKey(general)
-    if (!isMissing || subject === undefined) extend(streaks, key, client, general, nowMs)
+    // A restart of a fleet may fence each of its producers once, so only the same transactional id counts.
+    const needsSameName = isMissing || of === 'producer'
+    if (!needsSameName || subject === undefined) extend(streaks, key, client, general, nowMs)
     if (subject === undefined) return
     const { type, name } = subject
     // The rights on a name that is cut off are not those on the resource.
@@ -110,7 +85,7 @@ export class RefusalStreaks {
   }
 
   /** The lasting streaks of each owner. One without a subject is left out if another tells the subject. */
-  lasting(): Streak[][] {
+  lasting(): RefusalStreak[][] {
     this.#prune(this.#clock.monotonic())
     return [...this.#ofUsers.values(), ...this.#ofStrangers.values()].flatMap((streaks) => {
       const lasting = [...streaks.values()].filter(({ isLasting }) => isLasting)
@@ -134,11 +109,17 @@ export class RefusalStreaks {
 export const reasonKey = ({ of, reason }: Refusal): string =>
   `${of} ${of === 'connection' ? reason.replace(/-?\d+/g, '') : reason}`
 
-function extend(streaks: Map<string, Streak>, key: string, client: ClientIdentity, refusal: Refusal, nowMs: number) {
+function extend(
+  streaks: Map<string, RefusalStreak>,
+  key: string,
+  client: ClientIdentity,
+  refusal: Refusal,
+  nowMs: number,
+) {
   let streak = streaks.get(key)
   if (streak === undefined || streak.hasEnded(nowMs)) {
     if (streak === undefined && streaks.size >= MAX_STREAKS_OF_OWNER) streaks.delete(weakestOf(streaks).key)
-    streak = new Streak(key, client, refusal, nowMs)
+    streak = new RefusalStreak(key, client, refusal, nowMs)
     streaks.set(key, streak)
   }
   streak.add(client, refusal, nowMs)
@@ -148,7 +129,7 @@ function extend(streaks: Map<string, Streak>, key: string, client: ClientIdentit
  * Clients share an owner, so the one with the most streaks gives way: with its smallest, and of those its oldest. This
  * runs for each of the names in a request that is denied, so it makes no lists.
  */
-function weakestOf(streaks: ReadonlyMap<string, Streak>): Streak {
+function weakestOf(streaks: ReadonlyMap<string, RefusalStreak>): RefusalStreak {
   const countsByClient = new Map<string | null, number>()
   let most = 0
   for (const { client } of streaks.values()) {
@@ -156,7 +137,7 @@ function weakestOf(streaks: ReadonlyMap<string, Streak>): Streak {
     countsByClient.set(client.clientId, count)
     most = Math.max(most, count)
   }
-  let weakest: Streak | undefined
+  let weakest: RefusalStreak | undefined
   for (const streak of streaks.values()) {
     if (weakest !== undefined && weakest.count <= streak.count) continue
     // Any client may have two: one for a subject, and one for the reason alone.

@@ -102,6 +102,7 @@ const conditions = {
     meaning: 'Produce requests, offset commits and transactions fail there.',
     remedy:
       'Make space on a full disk, remove files if it lacks inodes, or repair a failed one. ' +
+      'For EDQUOT raise the disk quota, and for EFBIG the limit on file sizes (`ulimit -f`). ' +
       'If logs are offline, restart the broker afterwards.',
     manual: 'guides/troubleshoot.md#full-disk',
     breaks: [itsBroker, itsDisks, itsDirectory],
@@ -163,9 +164,12 @@ export const brokers = check({
       const { control, metadata, nodeId } = sources
       const { space } = sources.environment
       // The first finding of a problem gives its detail, and this one says more than /readyz does.
-      for (const part of space.fullDirectories().filter((path) => space.reserveOf(path)!.isOutOfInodes)) {
-        const detail = `no inode is free in ${part}, so no file can be created`
-        yield { name: 'disk_unwritable', subject: nodeSubject(nodeId), part, detail }
+      for (const part of space.fullDirectories()) {
+        const { isOutOfInodes, limitError } = space.reserveOf(part)!
+        const found = { name: 'disk_unwritable', subject: nodeSubject(nodeId), part } as const
+        if (isOutOfInodes) yield { ...found, detail: `no inode is free in ${part}, so no file can be created` }
+        else if (limitError !== null)
+          yield { ...found, detail: `${part} has free space, but writes fail: ${limitError}` }
       }
       yield* findUnready(sources)
       const detail = control.channel.fault ?? control.lifecycle.problem ?? metadata.problem

@@ -25,7 +25,9 @@ export const disks = check({
       alerts: ['MilenaLogDirectoryOffline'],
       title: 'Disks have failed',
       meaning: 'Their log directories stay offline until the broker restarts.',
-      remedy: "Read the kernel's log, repair or replace the disk, and restart the broker.",
+      remedy:
+        "For EACCES or EPERM, let the broker's user write the path. Otherwise read the kernel's log, and repair or " +
+        'replace the disk. Then restart the broker.',
       manual: 'guides/troubleshoot.md#failed-disk',
       breaks: [itsBroker, itsDisks, itsDirectory],
     },
@@ -92,7 +94,8 @@ export const disks = check({
     const subject = nodeSubject(nodeId)
     const growthOf = trends(host.clock, 6 * HOUR_MS)
     return function* () {
-      for (const part of replicas.placement.offlinePaths) yield { name: 'log_dir_offline', subject, part }
+      for (const [part, detail] of replicas.placement.offlineReasons)
+        yield { name: 'log_dir_offline', subject, part, detail }
       for (const [part, detail] of health.slowDirectories) yield { name: 'disk_slow', subject, part, detail }
       if (replicas.copies.waitingForSpaceCount > 0) yield { name: 'copies_without_space', subject }
       for (const directory of replicas.directories) {

@@ -12,7 +12,7 @@ import { mirrorOf } from '../../metadata/mirrored-topics.ts'
 import { groupPositions, groupRanges, sumKey } from '../../metrics/group-positions.ts'
 import { lag, type Position } from '../../metrics/position.ts'
 import { check, type Finding } from '../condition.ts'
-import { itsReads, writesTo } from '../resources.ts'
+import { itsMembers, itsReads, writesTo } from '../resources.ts'
 import type { ProblemSources } from '../sources.ts'
 import { trend } from '../trend.ts'
 import { UnreadRecords } from '../unread-records.ts'
@@ -75,7 +75,7 @@ const conditions = {
     meaning: 'The group has read none of its waiting messages for a minute. Locked messages do not count.',
     remedy: 'Start or repair its consumers. Delete the group if it is no longer used.',
     unit: 'message',
-    needs: [itsReads, writesTo(GROUP_TOPIC)],
+    needs: [itsReads, writesTo(GROUP_TOPIC), itsMembers],
   },
   group_lag_growing: {
     section,
@@ -86,6 +86,7 @@ const conditions = {
     meaning: 'Its lag is above 10,000 and has grown for half an hour. Retention may delete what it has not read.',
     remedy: 'Add consumers, and partitions if each consumer has only one.',
     unit: 'message',
+    needs: [itsMembers],
   },
   messages_expiring: {
     ...EXPIRY,

@@ -1,6 +1,7 @@
 // Background jobs that keep failing, hang or have stopped, and errors that recur in the log.
 
 import type { Failure } from '../../../host/scheduling/failures.ts'
+import { IO_JOBS } from '../../../storage/log/io-jobs.ts'
 import { DEAD_LETTER_JOB } from '../../delivery/share/dead-letters.ts'
 import { check, nodeSubject, type Subject, topicSubject } from '../condition.ts'
 import {
@@ -9,6 +10,7 @@ import {
   itsDiskSpeed,
   itsDisks,
   itsEtcd,
+  itsLogFiles,
   itsNetwork,
   itsWrites,
   namedBrokers,
@@ -16,11 +18,27 @@ import {
 
 const NAMES = { stopped: 'job_stopped', failing: 'job_failing', hung: 'job_hung', logged: 'errors_repeating' } as const
 
+const LOG_IO: readonly unknown[] = Object.values(IO_JOBS)
+
+/** A logged error can quote anything, so only the operating system's part is listed: that of a file, or of a socket. */
+const SYSTEM_ERROR = /(?<=^|\s)(\S+: )?E[A-Z]{2,}: [a-z/ -]+|\b(accept|connect|getaddrinfo|listen|read|write) E[A-Z_]+/
+
 const JOB_NEEDS = [itsDisks, namedBrokers, itsWrites, itsBucket, itsController, itsEtcd, itsNetwork]
 
 export const jobs = check({
   what: 'the background jobs',
   conditions: {
+    log_io_failing: {
+      section: 'A disk has failed',
+      severity: 'warning',
+      title: 'The files of logs cannot be used',
+      meaning: 'Opening, reading or writing them has failed for at least 20 seconds.',
+      remedy:
+        "Act on the error: check the path's owner and mode, the mount, the process's limits and the kernel's log. " +
+        'Never delete segment files.',
+      breaks: [itsLogFiles],
+      needs: [itsDisks],
+    },
     job_stopped: {
       section: 'A background job fails',
       severity: 'critical',
@@ -71,10 +89,12 @@ export const jobs = check({
       const leavingCounts = failures.some(({ job }) => job === DEAD_LETTER_JOB) ? shares.leavingCounts() : null
       for (const failure of failures) {
         const { kind, job, topic, error, forMs } = failure
-        const found = { subject: subjectOf(failure, nodeId), detail: kind === 'logged' ? '' : error, forMs }
+        const detail = kind === 'logged' ? (SYSTEM_ERROR.exec(error)?.[0] ?? '') : error
+        const found = { subject: subjectOf(failure, nodeId), detail, forMs }
         const count = leavingCounts?.get(topic) ?? 0
         const part = typeof job === 'string' ? job : `${job.name} on node ${nodeId}`
-        if (job !== DEAD_LETTER_JOB) yield { name: NAMES[kind], part, ...found }
+        if (LOG_IO.includes(job)) yield { name: 'log_io_failing', part, ...found }
+        else if (job !== DEAD_LETTER_JOB) yield { name: NAMES[kind], part, ...found }
         else if (count > 0) yield { name: 'dead_letters_blocked', count, ...found }
       }
     },

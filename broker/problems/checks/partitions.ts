@@ -13,8 +13,10 @@ import {
   absentReplicasOf,
   itsAbsentReplicas,
   itsBucket,
+  itsCatchUp,
   itsDisks,
   itsLeadersAloneInIsr,
+  itsLogFiles,
   itsReads,
   itsWrites,
   namedBrokers,
@@ -79,7 +81,7 @@ const conditions = {
     remedy: "Read the leader's log, and repair its disk or its access to the bucket.",
     // A new leader of a tiered partition first reads its manifest.
     afterMs: 5000,
-    needs: [itsDisks, itsBucket],
+    needs: [itsDisks, itsLogFiles, itsBucket],
   },
   below_min_isr: {
     ...UNAVAILABLE,
@@ -90,7 +92,7 @@ const conditions = {
       'Start the nodes that `milena topics describe TOPIC` names, or free their disks. Lowering ' +
       '`min.insync.replicas` restores writes sooner, but keeps new records on fewer disks.',
     breaks: [itsWrites],
-    needs: [...REPLICAS, itsLeadersAloneInIsr],
+    needs: [...REPLICAS, itsLeadersAloneInIsr, itsCatchUp],
   },
   under_replicated: {
     severity: 'warning',
@@ -103,7 +105,19 @@ const conditions = {
     unit: 'partition',
     isSeenByAll: true,
     hasPlainDetail: true,
-    needs: [...REPLICAS, itsLeadersAloneInIsr],
+    needs: [...REPLICAS, itsLeadersAloneInIsr, itsCatchUp],
+  },
+  replicas_throttled: {
+    severity: 'warning',
+    section: 'Replicas are out of sync',
+    title: 'A throttle keeps replicas out of sync',
+    meaning: 'It also applies to replicas that catch up after a restart. A reassignment may have left it behind.',
+    remedy:
+      'If no reassignment of the topic is running, run `milena configs unset --topic TOPIC ' +
+      'leader.replication.throttled.replicas follower.replication.throttled.replicas`. Otherwise raise the rate.',
+    afterMs: 20_000,
+    hasPlainDetail: true,
+    breaks: [itsCatchUp],
   },
 } satisfies Record<string, Condition>
 
@@ -144,6 +158,7 @@ export const partitions = check({
             absence ??= absenceIn(topic)
             findings.push({ detail: absence, ...fault, subject, count: 1 })
           }
+          findings.push(...throttlesOf(sources, topic, index))
         })
         // The end of a restore can reveal a fault without a change of any partition.
         const isSound = findings.length === countBefore && !isUnconfirmed(metadata.image.configs)
@@ -161,6 +176,22 @@ export const partitions = check({
 function absenceIn(topic: TopicImage): string {
   const ids = absentReplicasOf(topic)
   return ids.length === 0 ? '' : `waiting for ${brokersText(ids)}`
+}
+
+/** The leader and the follower each know their own throttle. A replica that is being added is meant to be throttled. */
+function* throttlesOf(
+  { nodeId, replicas: local, metadata }: ProblemSources,
+  topic: TopicImage,
+  index: number,
+): Generator<Finding<Name>> {
+  const { leader, isr, replicas, addingReplicas } = topic.partitions[index]!
+  if (leader < 0 || isr.length === replicas.length) return
+  for (const id of replicas) {
+    if (isr.includes(id) || addingReplicas.includes(id) || metadata.image.brokers.get(id)?.fenced !== false) continue
+    const throttle = leader === nodeId ? local.leaderThrottle : id === nodeId ? local.fetchers.throttle : null
+    const detail = throttle?.saturatedLimit({ topic: topic.name, index }, id)
+    if (detail) yield { name: 'replicas_throttled', subject: topicSubject(topic.name), part: `broker ${id}`, detail }
+  }
 }
 
 function* faultsOf(

@@ -3,9 +3,9 @@
 import { printable } from '../../../host/logging/log-line.ts'
 import { LONE_START } from '../../config/confirmation.ts'
 import { type ClientIdentity, isLoggedIn } from '../../network/clients/client.ts'
-import { reasonKey, type Streak } from '../../network/clients/refusal-streaks.ts'
+import { type RefusalStreak, reasonKey } from '../../network/clients/refusal-streaks.ts'
 import { type Condition, check, type Finding, nodeSubject, type Resources, type Subject } from '../condition.ts'
-import { itsDisks, itsWrites } from '../resources.ts'
+import { itsDisks, itsLogFiles, itsWrites } from '../resources.ts'
 
 /** For each condition. No client may fill the cluster's list, because one that is cut off fails the doctor. */
 export const MAX_LISTED = 20
@@ -40,8 +40,22 @@ const conditions = {
     title: 'Kafka requests are refused',
     meaning: 'Clients keep getting an error that no failover or rebalance explains.',
     remedy: 'Correct the client, its ACLs, or the setting that refuses it.',
-    needs: [atError('NOT_ENOUGH_REPLICAS', itsWrites), atError('KAFKA_STORAGE_ERROR', itsDisks)],
+    needs: [
+      atError('NOT_ENOUGH_REPLICAS', itsWrites),
+      atError('KAFKA_STORAGE_ERROR', itsDisks),
+      atError('KAFKA_STORAGE_ERROR', itsLogFiles),
+    ],
     hasPlainDetail: true,
+  },
+  producers_fenced: {
+    ...COMMON,
+    title: 'Producers are fenced again and again',
+    meaning:
+      "Two producers use the same transactional id and abort each other's transactions, or one takes longer than " +
+      'its `transaction.timeout.ms`.',
+    remedy:
+      'Stop the instance that should not run, or give each its own `transactional.id`. If there is only one, ' +
+      'shorten its transactions or raise the timeout.',
   },
   http_requests_refused: {
     ...COMMON,
@@ -57,6 +71,7 @@ const NAMES = {
   node: 'nodes_refused',
   connection: 'connections_refused',
   request: 'requests_refused',
+  producer: 'producers_fenced',
   http: 'http_requests_refused',
 } as const
 
@@ -70,7 +85,7 @@ export const refusals = check({
       const streaks = inTurns(clientList.streaks.lasting()).filter(({ refusal }) => refusal.reason !== LONE_START)
       for (const [name, ofName] of Map.groupBy(streaks, ({ refusal }) => NAMES[refusal.of])) {
         const all = [...Map.groupBy(ofName, findingKey).values()]
-        const found = (same: Streak[]) => ({ name, ...totalOf(same, clock.monotonic()) })
+        const found = (same: RefusalStreak[]) => ({ name, ...totalOf(same, clock.monotonic()) })
         for (const same of all.slice(0, MAX_LISTED)) yield { ...found(same), ...describe(same, node) }
         const rest = all.slice(MAX_LISTED).flat()
         if (rest.length > 0) yield { ...found(rest), subject: node, part: 'further reasons and subjects' }
@@ -79,38 +94,43 @@ export const refusals = check({
 })
 
 /** Each owner's first streak comes before any owner's second, so that one owner cannot hide the others. */
-function inTurns(byOwner: readonly Streak[][]): Streak[] {
+function inTurns(byOwner: readonly RefusalStreak[][]): RefusalStreak[] {
   const ranked = byOwner.flatMap((streaks) => streaks.map((streak, rank) => ({ streak, rank })))
   return ranked.sort((a, b) => a.rank - b.rank).map(({ streak }) => streak)
 }
 
 /** The reason comes first, and a topic's name has no space. */
-function findingKey({ refusal }: Streak): string {
+function findingKey({ refusal }: RefusalStreak): string {
   const { subject } = refusal
   const reason = reasonKey(refusal)
   return subject === undefined || subject.type === 'other' ? reason : `${reason}\0${subject.type}\0${subject.name}`
 }
 
-function totalOf(streaks: readonly Streak[], nowMs: number): Pick<Finding, 'count' | 'forMs'> {
+function totalOf(streaks: readonly RefusalStreak[], nowMs: number): Pick<Finding, 'count' | 'forMs'> {
   const count = streaks.reduce((sum, one) => sum + one.count, 0)
   return { count, forMs: nowMs - streaks.reduce((first, { sinceMs }) => Math.min(first, sinceMs), nowMs) }
 }
 
 /** The clients are in the detail, because whoever may describe a topic may not yet learn who else uses it. */
-function describe(same: readonly Streak[], node: Subject): Omit<Finding<Name>, 'name'> {
+function describe(same: readonly RefusalStreak[], node: Subject): Omit<Finding<Name>, 'name'> {
   const { reason, subject } = same[0]!.refusal
-  const clients = same.slice(0, MAX_NAMED_CLIENTS).map(streakText)
-  if (same.length > MAX_NAMED_CLIENTS) clients.push(`and ${same.length - MAX_NAMED_CLIENTS} more`)
   // A name with a control character is no valid topic, and as a subject it would have to stay unescaped.
   const isResource = subject !== undefined && subject.type !== 'other' && printable(subject.name) === subject.name
   return {
     subject: isResource ? { type: subject.type === 'topic' ? 'topic' : 'group', id: subject.name } : node,
     part: printable(reason),
-    detail: printable(clients.join('; ')),
+    detail: printable(firstFew(same, streakText)),
   }
 }
 
-function streakText({ client, refusal: { subject, message } }: Streak): string {
+/** Names the first clients, and counts the rest. */
+export function firstFew<Client>(clients: readonly Client[], textOf: (client: Client) => string): string {
+  const texts = clients.slice(0, MAX_NAMED_CLIENTS).map(textOf)
+  if (clients.length > MAX_NAMED_CLIENTS) texts.push(`and ${clients.length - MAX_NAMED_CLIENTS} more`)
+  return texts.join('; ')
+}
+
+function streakText({ client, refusal: { subject, message } }: RefusalStreak): string {
   return [clientText(client), subject?.type === 'other' && subject.name, message].filter(Boolean).join(': ')
 }
 

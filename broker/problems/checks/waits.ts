@@ -46,7 +46,7 @@ export const reassignments = check({
       topicsAtRest = image.topics
       const found: Finding<'reassignment_waiting'>[] = []
       // Copies share a throttle and take turns, so only their sum shows whether a broker catches up.
-      const copies: { brokerId: number; topic: string; lag: number }[] = []
+      const copies: { brokerId: number; topic: string; index: number; lag: number }[] = []
       const report = (topic: string, brokerId: number, detail: string): void => {
         const part = `broker ${brokerId}`
         found.push({ name: 'reassignment_waiting', subject: topicSubject(topic), part, count: 1, detail })
@@ -60,15 +60,19 @@ export const reassignments = check({
             const obstacle = obstacleAt(image, state, brokerId)
             const follower = partition?.leader?.isr.follower(brokerId)
             if (obstacle !== null) report(topic, brokerId, obstacle)
-            else if (follower) copies.push({ brokerId, topic, lag: partition!.log.logEndOffset - follower.endOffset })
+            else if (follower)
+              copies.push({ brokerId, topic, index, lag: partition!.log.logEndOffset - follower.endOffset })
           }
         }
       })
       for (const [brokerId, own] of Map.groupBy(copies, ({ brokerId }) => brokerId)) {
         const lag = own.reduce((sum, one) => sum + one.lag, 0)
         if (progress.stuckForMs(`${brokerId}/${own.length}`, lag) < STUCK_MS) continue
-        const detail = `it does not catch up with broker ${nodeId}: the throttle is too low, or it cannot fetch`
-        for (const { topic } of own) report(topic, brokerId, detail)
+        for (const copy of own) {
+          const limit = replicas.leaderThrottle.saturatedLimit(copy, brokerId)
+          const reason = `the throttle is too low${limit === null ? ', or it cannot fetch' : `: ${limit}`}`
+          report(copy.topic, brokerId, `it does not catch up with broker ${nodeId}: ${reason}`)
+        }
       }
       progress.endRound()
       return found

@@ -1,6 +1,7 @@
 // How the list is made, with scripted checks and peers.
 
 import t from 'tap'
+import { BrokerConfig } from '../../../broker/config/broker-config.ts'
 import { UNKNOWN_CALL } from '../../../broker/network/peers/private-calls.ts'
 import { disks } from '../../../broker/problems/checks/disks.ts'
 import { etcd } from '../../../broker/problems/checks/etcd.ts'
@@ -36,7 +37,8 @@ function start(checks, { peers = {}, hostOf = (id) => `node${id}`, sources = (_h
     const features = response === 'kafka' ? [] : [{ name: 'milena.version' }]
     return { id: Number(id), features, endPoints: [{ host: hostOf(id) }] }
   })
-  const privateCalls = { serve: () => {}, attempt: async (id) => peers[id], errorOf: () => '' }
+  const attempt = async (id) => (peers[id]?.kinds ? { defaults: [], ...peers[id] } : peers[id])
+  const privateCalls = { serve: () => {}, attempt, errorOf: () => '' }
   const node = {
     host,
     nodeId: 1,
@@ -45,7 +47,7 @@ function start(checks, { peers = {}, hostOf = (id) => `node${id}`, sources = (_h
   }
   const problems = new Problems(node)
   const control = { channel: { controllerId: 1 }, lifecycle: { heartbeatAtMs: 0 } }
-  problems.start(checks, { ...node, control, ...sources(host) })
+  problems.start(checks, { ...node, control, config: new BrokerConfig(), ...sources(host) })
   const listAfter = async (ms = 0) => {
     await simulation.run(ms)
     return await simulation.complete(problems.ofCluster())
@@ -176,7 +178,7 @@ t.test('lasting trends are problems until they end', async (t) => {
       host: { clock, disk, usage: () => ({ busySeconds: 0.9 * seconds() }) },
       replicas: {
         directories: [{ path: '/data', journal: { problem: null }, logs: () => [] }],
-        placement: { offlinePaths: [] },
+        placement: { offlineReasons: new Map() },
         copies: {},
       },
       health: { slowDirectories: new Map() },

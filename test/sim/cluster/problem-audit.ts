@@ -112,7 +112,7 @@ export class ProblemAudit {
       const problems = all?.filter((one) => !this.#isOld(one)) ?? null
       if (problems?.every(isExpected)) return problems
       // A refusal that has come now and then is listed for as long as it has paused before.
-      const areRefusals = problems?.every((one) => isExpected(one) || one.name.endsWith('_refused'))
+      const areRefusals = problems?.every((one) => isExpected(one) || /_refused$|^producers_fenced$/.test(one.name))
       const endMs = startMs + (areRefusals ? MAX_PAUSE_MS + MAX_ROUND_MS : EMPTY_WITHIN_MS)
       assert.ok(simulation.nowMs < endMs, `a healed cluster has problems: ${textOf(problems)}`)
     }
