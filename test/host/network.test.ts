@@ -469,7 +469,8 @@ t.test('TLS connections receive into one buffer', async (t) => {
   for (const { events } of [client, server]) {
     const { onBytes } = events
     events.onBytes = (bytes) => {
-      memories.add(bytes.buffer)
+      // Node's own reads may share a buffer too, but each gets another part of it.
+      memories.add(bytes.byteOffset === 0 ? bytes.buffer : bytes)
       onBytes(bytes)
     }
   }
