@@ -55,7 +55,9 @@ export class MemberProcess {
   #fatal: string | null = null
 
   constructor(options: MemberOptions) {
-    const { etcd, program, socketPath } = options
+    const { host, etcd, program, socketPath } = options
+    // etcd 3.4 does not replace the socket that a killed member has left.
+    host.disk.remove(`${socketPath}/${CLIENT_SOCKET}`)
     const args = Object.entries(flagsOf(options)).map(([name, value]) => `--${name}=${value}`)
     this.#options = options
     this.#child = etcd.start(program, args, socketPath, (line) => this.#onLine(line))

@@ -169,7 +169,7 @@ export class Voter {
 
   async #connectLocally(name: string): Promise<Connection> {
     const { etcd, sockets } = this.#options
-    if (this.#allowedIds !== 'all') throw new NetworkError('refused', this.problem ?? 'it is starting')
+    if (this.#allowedIds !== 'all') throw new NetworkError('refused', `it does not vote (${this.problem})`)
     return etcd.connect(`${sockets.path}/${name}`)
   }
 
