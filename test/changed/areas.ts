@@ -24,7 +24,7 @@ export const SEED_COUNTS: Readonly<Record<string, number>> = {
 }
 
 const KAFKA_CLIENTS = ['conformance', 'Java tools', 'Streams', 'native clients', 'old clients']
-const REAL_CLUSTERS = ['faults in a cluster', 'power failure', 'milena cluster', 'rolling upgrade']
+const REAL_CLUSTERS = ['faults in a cluster', 'power failure', 'milena cluster', 'voters', 'rolling upgrade']
 const RELEASES = ['package', 'released', 'rolling upgrade']
 const SECURITY = ['logins', 'TLS', 'secured cluster']
 const REST = ['REST clients', 'SQS clients', 'console', 'released surface']

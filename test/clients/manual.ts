@@ -38,6 +38,7 @@ const PAGES = [
   'docs/guides/cluster.md',
   'docs/guides/configure.md',
   'docs/guides/encryption.md',
+  'docs/guides/from-kafkas-files.md',
   'docs/guides/erase.md',
   'docs/guides/etcd.md',
   'docs/guides/monitor.md',

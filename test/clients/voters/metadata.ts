@@ -1,0 +1,73 @@
+// Directories that have metadata never become an empty cluster.
+
+import assert from 'node:assert/strict'
+import { expect } from '../harness.ts'
+import type { Site } from './site.ts'
+
+const SINGLE = { 'controller.quorum.voters': undefined, 'default.replication.factor': '1', 'min.insync.replicas': '1' }
+const clusterId = async (site: Site) => (await site.admin((admin) => admin.describeCluster())).clusterId
+
+export const growth = (site: Site) => {
+  let ownId = ''
+  return {
+    'two single nodes do not become one cluster': async () => {
+      await site.launch(2, SINGLE).ready()
+      await site.stop('SIGTERM', 2)
+      await site.launch(3, SINGLE).ready()
+      await site.write('alone')
+      ownId = await clusterId(site)
+      await site.stop('SIGTERM', 3)
+      for (const id of [2, 3]) site.launch(id)
+      await site.launch(1).printed(/voter 3 at .* belongs to cluster .*must be of one cluster/)
+    },
+    'a single node keeps its id and data when two empty voters join it': async () => {
+      await site.stop('SIGTERM', 2)
+      site.wipe(2)
+      site.launch(2)
+      await site.ready(1, 2, 3)
+      assert.equal(await clusterId(site), ownId)
+      await site.write('together')
+      await site.checkWhole()
+    },
+    'a new broker joins with the address of one voter': async () => {
+      site.brokerIds.push(4)
+      const servers = { 'controller.quorum.bootstrap.servers': `127.0.0.1:${site.controllerPort(1)}` }
+      await site.launch(4, { ...servers, 'controller.quorum.voters': undefined }).ready()
+      await site.stop('SIGKILL', 1)
+      site.brokerIds = [4]
+      await site.write('through-4')
+    },
+  }
+}
+
+export const recovery = (site: Site) => {
+  let ownId = ''
+  return {
+    'after the loss of two disks, the voters wait': async () => {
+      await site.start(1, 2, 3)
+      await site.write('before')
+      await site.checkWhole()
+      ownId = await clusterId(site)
+      await site.stop('SIGTERM', 1, 2, 3)
+      site.wipe(1)
+      site.wipe(2, 'milena-quorum')
+      for (const id of [2, 3]) site.launch(id)
+      await site.launch(1).printed(/it has no state either.*it has the state.*recover-the-metadata\.md/)
+    },
+    'a new quorum waits for the recovery of the metadata': async () => {
+      await site.stop('SIGTERM', 3)
+      site.wipe(3, 'milena-quorum')
+      site.launch(3)
+      for (const id of [2, 3]) await site.nodes.get(id)!.printed(/the voters lack metadata.*milena metadata recover/)
+      await site.nodes.get(1)!.printed(/has yet to come from nodes 2, 3/)
+    },
+    'milena metadata recover lets the waiting nodes go on': async () => {
+      const printed = await site.command(['metadata', 'recover', site.file(3), '--without', '1', '--yes'])
+      expect(printed, /belongs in the voters' quorum/, /Recovered the metadata/)
+      await site.ready(1, 2, 3)
+      assert.equal(await clusterId(site), ownId)
+      await site.write('after')
+      await site.checkWhole()
+    },
+  }
+}

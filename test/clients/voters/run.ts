@@ -1,0 +1,31 @@
+// Clusters whose voters run their own etcd. `--path` takes the etcd on the PATH instead of that of the archives.
+//
+//   node --conditions=milena-source test/clients/voters/run.ts [--path] [SUITE…]
+
+import { dirname } from 'node:path'
+import { parseArgs } from 'node:util'
+import { buildEtcd } from '../../../scripts/etcd.ts'
+import { Report } from '../harness.ts'
+import { cores, fullDisk, instances, restore } from './features.ts'
+import { lifeCycle } from './life-cycle.ts'
+import { growth, recovery } from './metadata.ts'
+import { oneController, secured } from './secured.ts'
+import { Site } from './site.ts'
+
+const SUITES = { lifeCycle, secured, oneController, growth, recovery, cores, instances, restore, fullDisk }
+const { values, positionals } = parseArgs({ allowPositionals: true, options: { path: { type: 'boolean' } } })
+if (!values.path) process.env['PATH'] = `${dirname(buildEtcd().program)}:${process.env['PATH']}`
+
+const report = new Report('voters')
+for (const name of positionals.length > 0 ? positionals : Object.keys(SUITES)) {
+  const site = new Site()
+  // Each check of a suite builds on the earlier ones.
+  for (const [fact, check] of Object.entries(SUITES[name](site))) {
+    if (await report.check(fact, check)) continue
+    process.stdout.write(`${site.logs}\n`)
+    break
+  }
+  await site.close()
+}
+process.stdout.write(`voters: ${report.passed} passed, ${report.failed} failed\n`)
+process.exit(report.failed > 0 ? 1 : 0)
