@@ -1,4 +1,4 @@
-// What else has to work on voters: cores, dedicated instances, a restore from a bucket, and full disks, which need root.
+// What else has to work on voters: cores, dedicated instances, a restore, and full disks, which need root.
 
 import assert from 'node:assert/strict'
 import { mkdirSync, statfsSync } from 'node:fs'
