@@ -25,7 +25,7 @@ export const PROBLEM_MUTATIONS = {
   },
   'a dead member of etcd is a problem': {
     file: 'broker/problems/checks/etcd.ts',
-    original: "yield { name: 'etcd_member_down', subject, detail: problem }",
+    original: "yield { name: 'etcd_member_down', subject, detail: diskFault ?? problem }",
     broken: '{}',
     campaign: 'combined',
     workloads: ['etcd'],
