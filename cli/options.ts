@@ -1,6 +1,7 @@
 // Options and parsers of values that commands share. A parser is the third argument of commander's `option`.
 
 import { type Command, InvalidArgumentError } from 'commander'
+import { parseDuration } from '../protocol/quantities.ts'
 
 /** Adds `--dry-run` and `--yes`. The action must honour `context.isDryRun`, and call `context.confirm`. */
 export function destructive(command: Command): Command {
@@ -40,21 +41,11 @@ export function keyValue(text: string): [key: string, value: string] {
   return [text.slice(0, equals), text.slice(equals + 1)]
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5, w: 6048e5 }
-const DURATION_PART = /(\d+(?:\.\d+)?)(ms|[smhdw])/g
-
-function durationOrNull(text: string): number | null {
-  if (text === '0') return 0
-  if (text === '' || text.replace(DURATION_PART, '') !== '') return null
-  const parts = [...text.matchAll(DURATION_PART)]
-  const ms = Math.round(parts.reduce((sum, [, count, unit]) => sum + Number(count) * UNIT_MS[unit!]!, 0))
-  return Number.isSafeInteger(ms) ? ms : null
-}
-
 /** `500ms`, `30s` or `1h30m`, in milliseconds. */
 export function duration(text: string): number {
-  const ms = durationOrNull(text)
-  if (ms === null) throw new InvalidArgumentError('Write a duration with its unit, such as 500ms, 30s, 5m, 1h or 7d.')
+  const ms = parseDuration(text)
+  if (Number.isNaN(ms))
+    throw new InvalidArgumentError('Write a duration with its unit, such as 500ms, 30s, 5m, 1h or 7d.')
   return ms
 }
 
@@ -64,8 +55,8 @@ const DATE_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|
 export function timeOrNull(text: string): number | null {
   if (text === 'now') return Date.now()
   if (/^@\d{1,15}$/.test(text)) return Number(text.slice(1))
-  const agoMs = text.startsWith('-') ? durationOrNull(text.slice(1)) : null
-  if (agoMs !== null) return Math.max(0, Date.now() - agoMs)
+  const agoMs = text.startsWith('-') ? parseDuration(text.slice(1)) : Number.NaN
+  if (agoMs >= 0) return Math.max(0, Date.now() - agoMs)
   const [, date, clock = '00:00', zone = ''] = DATE_TIME.exec(text) ?? []
   // Date.parse takes February 30 for a day in March.
   if (date === undefined || !new Date(Date.parse(date) || 0).toISOString().startsWith(date)) return null

@@ -13,6 +13,7 @@ import { type Sections, withSections } from './doc-generators/markdown.ts'
 import { metricSections } from './doc-generators/metrics.ts'
 import { propertySections } from './doc-generators/properties.ts'
 import { protocolSections } from './doc-generators/protocol.ts'
+import { queueSettingSections } from './doc-generators/queue-settings.ts'
 import { restRouteSections } from './doc-generators/rest-routes.ts'
 import { runbookSections } from './doc-generators/runbook.ts'
 
@@ -27,6 +28,7 @@ export async function generatedPages(): Promise<Map<string, string>> {
     'docs/reference/metrics.md': await metricSections(),
     'docs/reference/performance.md': { headline, ...comparisonSections(), ...daySections(), ...figureSections() },
     'docs/reference/properties.md': propertySections(),
+    'docs/reference/queues.md': queueSettingSections(),
     'docs/reference/kafka-apis.md': protocolSections(),
     'docs/reference/clients.md': clientSections(),
     'docs/reference/rest-routes.md': await restRouteSections(),

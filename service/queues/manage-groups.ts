@@ -6,6 +6,7 @@ import type { GroupIds } from './access.ts'
 import { applied, type QueueContext, redefine } from './context.ts'
 import { deadLetterName, type Group, type Queue } from './definition.ts'
 import { QueueError, unknownGroup } from './errors.ts'
+import { sqsGroupAfter } from './sqs-group.ts'
 
 /** Bounds the queue's entry in the catalog while Kafka consumers keep deleted groups alive. */
 const MAX_DELETED_GROUPS = 100
@@ -48,5 +49,6 @@ export function withGroups({ services }: QueueContext, queue: Queue, asked: read
     const deadLetters = queue.maxConsumeCount === null ? null : deadLetterName(config, id)
     return { id, name, isBroadcast, labelRule, deadLetters, version: queue.version }
   })
-  return { ...queue, groups: [...queue.groups, ...added] }
+  const settings = { ...queue.settings, sqsGroup: sqsGroupAfter(queue, added) }
+  return { ...queue, settings, groups: [...queue.groups, ...added] }
 }

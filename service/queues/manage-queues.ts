@@ -2,27 +2,41 @@
 
 import { awaitsUpgrade } from '../../broker/api/service-port.ts'
 import { earliestTime } from '../../host/earliest-time.ts'
+import {
+  ATTEMPTS,
+  type Backoff,
+  changedBackoff,
+  type DefaultSet,
+  FIRST_GROUP,
+  NUMBERS,
+  sqsDefaults,
+} from '../../protocol/queue-settings.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { invalid, unavailable } from '../errors.ts'
 import { newUuid } from '../uuid.ts'
 import { applied, type QueueContext, redefine } from './context.ts'
 import { checkDeadLetterQueue, checkRoomForDeadLetters, withInheritedSources } from './dead-letter-queues.ts'
-import { deadLetterName, type Group, isKafkaMode, type Queue, type QueueMode, RETENTION_HOURS } from './definition.ts'
+import { deadLetterName, type Group, isKafkaMode, labelRuleOf, type Queue, type QueueMode } from './definition.ts'
 import { QueueError } from './errors.ts'
+import { wantsFairness } from './fairness.ts'
 import { type NewGroup, withGroups } from './manage-groups.ts'
 import type { Action } from './policies.ts'
 import { checkSettings, type QueueSettings, settingsOf, wholeHours } from './settings.ts'
+import { checkSqsGroup } from './sqs-group.ts'
 import { withTags } from './tags.ts'
 import { checkTopicConfigs } from './topic-check.ts'
 
-export const MAX_ATTEMPTS = 1000
+/** AWS has no limit on queues, and its users give most of theirs a dead letter queue. */
+const SQS_QUOTA = 1000
+const SQS_GROUP: NewGroup = { name: FIRST_GROUP.sqs, isBroadcast: false, labelRule: labelRuleOf([], 'or') }
 /** Release 0.2 ignores a higher limit, and then writes dead letters without their content. */
 const MAX_EARLIER_ATTEMPTS = 100
 
 type Optional<Members> = { readonly [Name in keyof Members]?: Members[Name] | undefined }
 
-/** An absent member keeps its value, or has its default in a new queue. */
-export interface QueueChange extends Optional<QueueSettings> {
+/** An absent member keeps its value, or has its default in a new queue. So do those of `backoff` and `attributes`. */
+export interface QueueChange extends Optional<Omit<QueueSettings, 'backoff'>> {
+  readonly backoff?: Partial<Backoff> | undefined
   readonly description?: string | undefined
   /** Naming a dead letter queue implies it. */
   readonly hasDeadLetters?: boolean | undefined
@@ -32,27 +46,28 @@ export interface QueueChange extends Optional<QueueSettings> {
 export interface NewQueue extends QueueChange {
   readonly name: string
   readonly mode: QueueMode
-  readonly groups?: readonly NewGroup[]
+  readonly defaults?: DefaultSet | undefined
+  readonly groups?: readonly NewGroup[] | undefined
   readonly tags?: Queue['tags']
-  /** The default is the operator's setting. A FIFO queue always has one. */
   readonly partitionCount?: number | undefined
-  /** The number of queues that the project may have. The default is the operator's setting. */
-  readonly quota?: number | undefined
 }
 
 /** The queue, its groups and its tags are stored in one write. */
 export async function createQueue(context: QueueContext, caller: ProjectCaller, asked: NewQueue): Promise<Queue> {
   const { host, config } = context.services
-  const { name, mode, groups = [], tags = [], partitionCount, quota, ...change } = asked
+  const isSqs = asked.defaults === 'sqs'
+  const { name, mode, defaults, groups = isSqs ? [SQS_GROUP] : [], tags = [], partitionCount, ...change } = asked
+  const settings = { isFair: null, ...(isSqs && sqsDefaults(mode)) }
   const empty: Queue = {
     id: newUuid(host.random),
     projectId: caller.project.id,
     name,
     description: '',
     mode,
-    retentionHours: RETENTION_HOURS,
+    settings,
+    retentionHours: wholeHours(settings.retentionMs ?? NUMBERS.retentionMs.default),
     maxConsumeCount: null,
-    partitionCount: mode === 'FIFO' ? 1 : (partitionCount ?? config.get('milena.queues.partitions')),
+    partitionCount: partitionCountOf(context, asked),
     createdAtMs: Math.floor(host.clock.now()),
     groups: [],
     deletedGroups: [],
@@ -63,11 +78,25 @@ export async function createQueue(context: QueueContext, caller: ProjectCaller, 
   }
   // Its dead letter queue or its sources may have been changed through another node a moment ago.
   await context.services.catalog.sync()
-  const defined = withTags(withGroups(context, changed(context, caller, empty, change), groups), tags)
+  const defined = withTags(changed(context, caller, withGroups(context, empty, groups), change), tags)
   const queue = withInheritedSources(context, caller, defined)
-  await context.store.create(caller, queue, quota ?? config.get('milena.queues.max.per.project'))
+  const hasSqsQuota = isSqs && !config.isGiven('milena.queues.max.per.project')
+  await context.store.create(caller, queue, hasSqsQuota ? SQS_QUOTA : config.get('milena.queues.max.per.project'))
   await applied(context, queue)
   return queue
+}
+
+function partitionCountOf({ services: { config } }: QueueContext, { mode, defaults, partitionCount }: NewQueue) {
+  const most = mode === 'FIFO' ? 1 : config.get('milena.queues.partitions')
+  if ((partitionCount ?? most) > most) {
+    throw invalid(
+      mode === 'FIFO'
+        ? 'A FIFO queue has one partition.'
+        : `milena.queues.partitions limits a queue's partitions to ${most}.`,
+    )
+  }
+  // A quiet queue of AWS delivers its oldest message first, and the tests of applications rely on that.
+  return partitionCount ?? (defaults === 'sqs' && !config.isGiven('milena.queues.partitions') ? 1 : most)
 }
 
 /** The queues of the caller's project that the caller may see, oldest first. */
@@ -143,14 +172,27 @@ function changed(context: QueueContext, caller: ProjectCaller, queue: Queue, cha
     retentionHours: asked.retentionMs === undefined ? queue.retentionHours : wholeHours(asked.retentionMs),
     maxConsumeCount,
     groups: queue.groups.map(withDeadLetters),
-    settings: { ...queue.settings, ...given },
+    settings: {
+      ...queue.settings,
+      isFair: wantsFairness(queue),
+      ...given,
+      ...(asked.backoff && { backoff: backoffAfter(queue, asked.backoff) }),
+      ...(asked.attributes && { attributes: { ...queue.settings?.attributes, ...asked.attributes } }),
+    },
   }
   const settings = settingsOf(next)
   checkSettings(settings)
+  if (asked.sqsGroup != null) checkSqsGroup(next, asked.sqsGroup)
   if (isKafkaMode(queue.mode) && settings.delayMs > 0) throw new QueueError('delay-not-allowed')
   if (asked.deadLetterQueueId != null) checkDeadLetterQueue(context, caller, next, asked.deadLetterQueueId)
   if ((asked.deadLetterQueueId ?? asked.maxMessageSize) !== undefined) checkRoomForDeadLetters(context, next)
   return next
+}
+
+function backoffAfter(queue: Queue, change: Partial<Backoff>): Backoff | null {
+  const backoff = changedBackoff(settingsOf(queue).backoff, change)
+  if (typeof backoff === 'string') throw invalid(`Invalid backoff: ${backoff}.`)
+  return backoff.initialDelayMs === 0 ? null : backoff
 }
 
 function attemptsAfter(queue: Queue, change: QueueChange): number | null {
@@ -166,6 +208,6 @@ function attemptsAfter(queue: Queue, change: QueueChange): number | null {
   }
   if (isKafkaMode(queue.mode)) throw new QueueError('dead-letters-not-allowed')
   const attempts = change.maxConsumeCount ?? queue.maxConsumeCount ?? 0
-  if (attempts < 1 || attempts > MAX_ATTEMPTS) throw new QueueError('attempts-range')
+  if (attempts < ATTEMPTS.min || attempts > ATTEMPTS.max) throw new QueueError('attempts-range')
   return attempts
 }

@@ -1,6 +1,8 @@
 // milena queues list | create | describe | update | delete
 
 import { type Command, Option } from 'commander'
+import { modeOfName, nameMistake } from '../../../protocol/queue-name.ts'
+import { ATTEMPTS, DEFAULT_SETS, FIRST_GROUP, REFERENCES } from '../../../protocol/queue-settings.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure } from '../../failure.ts'
@@ -13,12 +15,10 @@ import { groupName, printGroups } from './groups.ts'
 import { timeText } from './messages.ts'
 import { type SettingOptions, settingOptions, settingRows, settingsBody } from './settings.ts'
 
-const DEFAULT_ATTEMPTS = 3
-const DEFAULT_GROUP = 'default'
 const MODES = ['normal', 'fifo', 'kafka-ha', 'kafka-ht']
 
 interface CreateOptions extends SettingOptions {
-  readonly mode: string
+  readonly mode?: string
   readonly fifo?: boolean
   readonly deadLetters: boolean
   readonly group?: string[]
@@ -56,18 +56,24 @@ export function registerDefinitions(queues: Command, context: Context): void {
     })
 
   examples(
-    settingOptions(
-      queues.command('create'),
-      `Attempts before a message becomes a dead letter (default: ${DEFAULT_ATTEMPTS})`,
-    ),
+    settingOptions(queues.command('create')),
     'milena queues create orders',
+    'milena queues create mail --defaults sqs',
     'milena queues create payments --fifo --max-attempts 5 --group billing --group audit',
     'milena queues create jobs --lock 10m --backoff 5s --backoff-max 15m --retention 14d',
   )
-    .description(`Create a queue, with dead letters and a group named ${DEFAULT_GROUP} unless you say otherwise`)
+    .description(`Create a queue, with dead letters and a group named ${FIRST_GROUP.rest} unless you say otherwise`)
     .argument('<name>')
     .addOption(
-      new Option('--mode <mode>', 'The Kafka modes have no delay and no dead letters').choices(MODES).default('normal'),
+      new Option(
+        '--mode <mode>',
+        'By default normal, or fifo for NAME.fifo. The Kafka modes have no delay and no dead letters',
+      ).choices(MODES),
+    )
+    .addOption(
+      new Option('--defaults <api>', "With sqs, what is not given is as after SQS's CreateQueue")
+        .choices(DEFAULT_SETS)
+        .conflicts('groups'),
     )
     .addOption(new Option('--fifo', 'The same as --mode fifo').conflicts('mode'))
     .addOption(
@@ -98,8 +104,8 @@ export function registerDefinitions(queues: Command, context: Context): void {
       })
     })
 
-  settingOptions(queues.command('update'), 'Attempts before a message becomes a dead letter; enables dead letters')
-    .description('Change the settings that are given')
+  settingOptions(queues.command('update'))
+    .description('Change the settings that are given. --max-attempts enables dead letters')
     .argument('<queue>')
     .action(async (name: string, options: SettingOptions) => {
       if (Object.keys(options).length === 0) throw new UsageError('give a setting; --help lists them')
@@ -127,20 +133,25 @@ export function registerDefinitions(queues: Command, context: Context): void {
 }
 
 async function create(context: Context, name: string, options: CreateOptions): Promise<void> {
-  if (!/^[\w-]{1,64}$/.test(name)) throw new UsageError("a queue's name has 1 to 64 letters, digits, _ and -")
-  const mode = options.fifo ? 'fifo' : options.mode
-  const attempts =
-    options.maxAttempts ?? (options.deadLetters && !mode.startsWith('kafka') ? DEFAULT_ATTEMPTS : undefined)
-  const names = options.groups ? [...new Set(options.group ?? [DEFAULT_GROUP])] : []
+  const { defaults = 'rest', mode = options.fifo ? 'fifo' : modeOfName(name) } = options
+  const queue = { name, defaults, queue_mode: mode.toUpperCase().replace('-', '_') as Queue['queue_mode'] }
+  const mistake = nameMistake(name, queue.queue_mode)
+  if (mistake !== null) throw new UsageError(mistake)
+  const hasLetters =
+    options.deadLetters && !mode.startsWith('kafka') && (defaults === 'rest' || options.deadLetterQueue)
+  const attempts = options.maxAttempts ?? (hasLetters ? ATTEMPTS.default : undefined)
+  const names = options.groups ? [...new Set(options.group ?? [FIRST_GROUP[defaults]])] : []
+  const asked = { groups: names.length === 0 ? undefined : names.map((one) => ({ name: one })) }
   const rest = await restClient(context)
-  const queue = { name, queue_mode: mode.toUpperCase().replace('-', '_') as Queue['queue_mode'] }
-  const body = { ...queue, ...(await settingsBody(context, { ...options, maxAttempts: attempts }, queue)) }
-  const created = await rest.call<{ id: string }>('POST', `${await rest.projectPath()}/queues`, { body })
-  let groups: Group[] = []
+  const path = `${await rest.projectPath()}/queues`
+  const body = { ...queue, ...asked, ...(await settingsBody(context, { ...options, maxAttempts: attempts }, queue)) }
+  const created = await rest.call<{ id: string; groups?: Group[] }>('POST', path, { body })
+  let { groups = [] } = created
   try {
-    const path = `${await rest.projectPath()}/queues/${created.id}/groups`
-    const asked = { groups: names.map((one) => ({ name: one })) }
-    if (names.length > 0) groups = (await rest.call<{ groups: Group[] }>('POST', path, { body: asked })).groups
+    // Earlier releases ignore the groups of a new queue.
+    if (groups.length < names.length) {
+      groups = (await rest.call<{ groups: Group[] }>('POST', `${path}/${created.id}/groups`, { body: asked })).groups
+    }
   } catch (error) {
     if (!(error instanceof CommandFailure)) throw error
     const hint = `Add them with: milena queues groups create ${name} NAME`
@@ -169,5 +180,6 @@ async function queuePrinter({ output }: Context, found: QueueRef, queue: Queue):
       ['Delayed', queue.delayed_messages],
       ['Created', timeText(queue.created)],
       ['Kafka topic', queue.kafka_topic],
+      [REFERENCES.sqsGroup.label, queue.sqs_group],
     ])
 }

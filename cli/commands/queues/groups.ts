@@ -1,6 +1,7 @@
 // milena queues groups list | create | delete, and milena queues reset
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { FIRST_GROUP } from '../../../protocol/queue-settings.ts'
 import type { PlannedMove } from '../../../service/api/dms/queues/groups.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
@@ -32,10 +33,13 @@ export function registerGroups(queues: Command, context: Context): void {
     .option('--label <label>', 'Deliver only messages with this label; up to three', labels)
     .addOption(new Option('--match <rule>', 'Whether a message needs any label or all').choices(['any', 'all']))
     .action(async (queue: string, name: string, options: { broadcast?: boolean; label?: string[]; match?: string }) => {
-      const { rest, path } = await findQueue(context, queue)
+      const { rest, path, listed } = await findQueue(context, queue)
       const mode = options.broadcast ? 'broadcast' : 'shared'
       const body = { groups: [{ name, mode, tags: options.label, tag_type: options.match === 'all' ? 'and' : 'or' }] }
       const created = await rest.call<{ groups: Group[] }>('POST', `${path}/groups`, { body })
+      if (name === FIRST_GROUP.sqs && mode === 'shared' && listed?.sqs_group !== undefined) {
+        output.warn(`SQS now receives from this group instead of ${listed.sqs_group}, starting at the oldest message`)
+      }
       output.result(created.groups[0], `Created the group ${name} in the queue ${queue}.`)
     })
 

@@ -1,14 +1,15 @@
 // Plans the queues of a resource file and their groups. References between queues are set last, so the file may
 // declare the queues in any order.
 
+import { modeOfName, nameMistake } from '../../../protocol/queue-name.ts'
+import { changedBackoffFields, defaultFields, FIRST_GROUP, NUMBERS } from '../../../protocol/queue-settings.ts'
 import { isKafkaMode, labelRuleOf, type QueueMode } from '../../queues/definition.ts'
 import type { ShownGroup } from '../dms/queues/groups.ts'
-import { nameMistake, type ShownQueue } from '../dms/queues/queues.ts'
+import type { ShownQueue } from '../dms/queues/queues.ts'
 import type { Path } from './mistakes.ts'
 import { type Change, difference, initially, type Plan, type RestApi, type Target } from './plan.ts'
 import type { DeclaredQueue } from './schema.ts'
 
-const DEFAULT_GROUPS = [{ name: 'default' }]
 const ALL_SOURCES = '*'
 
 interface Project {
@@ -46,6 +47,7 @@ export async function planQueues(plan: Plan, target: Target, queues: readonly De
     else {
       planSettings(project, path, queue, found)
       await planGroups(project, path, queue, found)
+      planSqsGroup(project, path, queue, found)
     }
   }
   for (const { queue, path } of ordered) planAllowedSources(project, path, queue)
@@ -55,8 +57,7 @@ export async function planQueues(plan: Plan, target: Target, queues: readonly De
 /** undefined if the queue neither exists nor is declared. */
 function modeOf({ existing, declared }: Project, name: string): QueueMode | undefined {
   const queue = declared.get(name)
-  const usual = name.endsWith('.fifo') ? 'FIFO' : 'NORMAL'
-  return existing.get(name)?.queue_mode ?? (queue && (queue.queue_mode ?? usual))
+  return existing.get(name)?.queue_mode ?? (queue && (queue.queue_mode ?? modeOfName(name)))
 }
 
 /** The routes of queues cannot validate without changing, so their rules across fields are checked here beforehand. */
@@ -65,15 +66,20 @@ function checkQueue(project: Project, path: Path, queue: DeclaredQueue): void {
   const refuse = (field: keyof DeclaredQueue, text: string) => project.plan.mistakes.add([...path, field], text)
   const mode = modeOf(project, name)!
   if ((queue.queue_mode ?? mode) !== mode) refuse('queue_mode', `the queue ${name} is ${mode}, which cannot change`)
+  const found = project.existing.get(name)
+  if (found !== undefined && (queue.partition_count ?? found.partition_count) !== found.partition_count) {
+    refuse('partition_count', `the queue ${name} has ${found.partition_count}, which cannot change`)
+  }
   const wrongName = nameMistake(name, mode)
   if (wrongName !== null) refuse('name', wrongName)
   if (queue.fair && mode === 'FIFO') refuse('fair', 'a FIFO queue cannot be fair')
   for (const field of ['max_attempts', 'delay_time'] as const) {
     if (queue[field] && isKafkaMode(mode)) refuse(field, `${field} is only for NORMAL and FIFO queues`)
   }
-  if (backoff && (backoff.max_delay ?? Infinity) < backoff.initial_delay) {
-    refuse('backoff', 'max_delay is below initial_delay')
-  }
+  const nextBackoff = backoff && changedBackoffFields(found?.backoff, backoff)
+  if (typeof nextBackoff === 'string') refuse('backoff', nextBackoff)
+  const isSqsGroup = queue.groups?.some((group) => group.name === queue.sqs_group && group.mode !== 'broadcast')
+  if (queue.sqs_group !== undefined && !isSqsGroup) refuse('sqs_group', 'sqs_group must name a shared group in groups')
   const unknown = queue.allowed_sources?.find((one) => one !== ALL_SOURCES && modeOf(project, one) === undefined)
   if (unknown !== undefined) refuse('allowed_sources', `there is no queue ${unknown}`)
   if (letters === undefined) return
@@ -81,23 +87,35 @@ function checkQueue(project: Project, path: Path, queue: DeclaredQueue): void {
   const refuseLetters = (text: string) => refuse('dead_letter_queue', text)
   if (modeOf(project, letters) === undefined) refuseLetters(`there is no queue ${letters}`)
   else if (letters === name || modeOf(project, letters) !== mode) refuseLetters(`it must be another ${mode} queue`)
-  else if (queue.max_attempts === undefined) refuseLetters('a dead_letter_queue needs max_attempts')
+  else if ((queue.max_attempts ?? found?.max_attempts) === undefined)
+    refuseLetters('a dead_letter_queue needs max_attempts')
   else if (!sources.includes(name) && !sources.includes(ALL_SOURCES)) refuseLetters(`${letters} does not allow ${name}`)
+  else if (lacksRoom(project, queue, letters)) refuseLetters(`${letters} needs the same defaults or max_msg_size_byte`)
 }
 
-function settingsOf({ name, queue_mode, groups, dead_letter_queue, allowed_sources, ...settings }: DeclaredQueue) {
-  return settings
+/** Whether a new dead letter queue would be too small for the source's messages. */
+function lacksRoom(project: Project, source: DeclaredQueue, letters: string): boolean {
+  const sizeOf = (queue: DeclaredQueue) => settingsOf(project, queue).max_msg_size_byte
+  const isLarge = (sizeOf(source) ?? 0) > NUMBERS.maxMessageSize.default
+  return isLarge && !project.existing.has(letters) && sizeOf(project.declared.get(letters)!) === undefined
+}
+
+/** Those that one request can change. */
+function settingsOf(project: Project, queue: DeclaredQueue) {
+  const { name, queue_mode, defaults, partition_count, groups, sqs_group, dead_letter_queue, allowed_sources, ...own } =
+    queue
+  return { ...defaultFields(defaults, modeOf(project, name)!), ...own }
 }
 
 const withRedrive = <Settings extends { max_attempts?: number }>(settings: Settings) =>
   settings.max_attempts === undefined ? settings : { ...settings, redrive_policy: 'enable' }
 
 function planCreation(project: Project, path: Path, queue: DeclaredQueue): void {
-  const { name, groups = DEFAULT_GROUPS } = queue
-  const fields = { queue_mode: modeOf(project, name), ...settingsOf(queue) }
+  const { name, defaults = 'rest', groups = [{ name: FIRST_GROUP[defaults] }], partition_count, sqs_group } = queue
+  const fields = { queue_mode: modeOf(project, name), partition_count, ...settingsOf(project, queue), sqs_group }
   const differences = initially({ ...fields, groups: groups.map((group) => group.name).join(' ') })
   const make = async () => {
-    const body = { name, groups, ...withRedrive(fields) }
+    const body = { name, defaults, groups, ...withRedrive(fields) }
     project.ids.set(name, (await project.rest.call<{ id: string }>('POST', project.queuesPath, body)).id)
   }
   project.plan.changes.push({ path, action: 'create', type: 'queue', name, differences, make })
@@ -114,13 +132,15 @@ function planUpdate(
 }
 
 function planSettings(project: Project, path: Path, queue: DeclaredQueue, found: ShownQueue): void {
-  const { backoff, retention_seconds: retention } = queue
+  const settings = settingsOf(project, queue)
+  const { backoff, retention_seconds: retention } = settings
+  const wanted = { ...settings, ...(backoff && { backoff: changedBackoffFields(found.backoff, backoff) }) }
   const shown: Readonly<Record<string, unknown>> = found
   const hasBackoff =
     backoff?.initial_delay === 0
       ? found.backoff === undefined
       : Object.entries(backoff ?? {}).every(([field, value]) => Reflect.get(found.backoff ?? {}, field) === value)
-  const changed = Object.entries(settingsOf(queue)).filter(([field, value]) =>
+  const changed = Object.entries(wanted).filter(([field, value]) =>
     field === 'backoff' ? !hasBackoff : shown[field] !== value,
   )
   if (changed.length === 0) return
@@ -150,6 +170,12 @@ async function planGroups({ plan, rest, queuesPath }: Project, path: Path, queue
       plan.mistakes.add(at, `the group ${name} exists with another mode or other tags, which cannot change`)
     }
   }
+}
+
+function planSqsGroup(project: Project, path: Path, { name, sqs_group }: DeclaredQueue, found: ShownQueue): void {
+  if (sqs_group === undefined || sqs_group === found.sqs_group) return
+  const differences = [difference('sqs_group', found.sqs_group, sqs_group)]
+  planUpdate(project, { path: [...path, 'sqs_group'], name, differences }, () => ({ sqs_group }))
 }
 
 const nameOf = ({ existing }: Project, id: string): string =>

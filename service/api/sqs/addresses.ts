@@ -5,9 +5,9 @@
 
 import type { AuditedResource } from '../../../broker/api/service-port.ts'
 import type { Group, Queue } from '../../queues/definition.ts'
-import { SQS_GROUP_NAME } from '../../queues/fairness.ts'
 import { queueNamed } from '../../queues/manage-queues.ts'
 import type { Action } from '../../queues/policies.ts'
+import { sqsGroupOf } from '../../queues/sqs-group.ts'
 import { baseUrl } from '../keystone/common.ts'
 import { regionOf } from './authentication.ts'
 import { quoted, required, SqsFailure } from './errors.ts'
@@ -71,15 +71,11 @@ export function auditedQueue(call: SqsCall, address: QueueAddress | null): Audit
 export const auditedUrl = ({ QueueUrl = '' }: { QueueUrl?: string }, call: SqsCall): AuditedResource[] =>
   auditedQueue(call, parseUrl(QueueUrl))
 
-/** The group named `sqs`, or else the only one whose workers share the messages. */
-export function findGroup({ groups }: Queue): Group | undefined {
-  const shared = groups.filter(({ isBroadcast }) => !isBroadcast)
-  return shared.length === 1 ? shared[0] : shared.find(({ name }) => name === SQS_GROUP_NAME)
-}
-
 export function groupOf(queue: Queue): Group {
-  const group = findGroup(queue)
+  const group = sqsGroupOf(queue)
   if (group !== undefined) return group
-  const message = `To receive with SQS, the queue needs exactly one shared group, or one named ${SQS_GROUP_NAME}.`
+  const message = queue.groups.some(({ isBroadcast }) => !isBroadcast)
+    ? `Choose the group that SQS receives from: milena queues update ${queue.name} --sqs-group GROUP`
+    : 'To receive with SQS, the queue needs a shared group.'
   throw new SqsFailure('UnsupportedOperation', message)
 }

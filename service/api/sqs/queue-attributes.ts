@@ -1,26 +1,16 @@
 // The attributes of a queue, as a table: how each is shown, and which of the queue's settings it changes.
 
+import { NUMBERS, type NumericSetting, SWITCHES } from '../../../protocol/queue-settings.ts'
 import { deliveryCounts } from '../../queues/counters.ts'
 import { changedAtMsOf, type Queue, topicOf } from '../../queues/definition.ts'
 import type { QueueChange } from '../../queues/manage-queues.ts'
-import { MAX_LOCK_DURATION_MS, MAX_MESSAGE_SIZE, type QueueSettings, settingsOf } from '../../queues/settings.ts'
-import { arnOf, findGroup, isFifo } from './addresses.ts'
+import { type QueueSettings, settingsOf } from '../../queues/settings.ts'
+import { sqsGroupOf } from '../../queues/sqs-group.ts'
+import { arnOf, isFifo } from './addresses.ts'
 import { checkCanEncrypt, encryptionAttributes } from './encryption-attributes.ts'
 import { noIamPolicies, quoted, SqsFailure } from './errors.ts'
 import type { SqsCall } from './operation.ts'
-import { MAX_WAIT_SECONDS } from './receive.ts'
 import { parseAllowPolicy, parseRedrivePolicy, showAllowPolicy, showRedrivePolicy } from './redrive-policies.ts'
-import { MAX_DELAY_SECONDS } from './send.ts'
-
-const DAY_SECONDS = 24 * 60 * 60
-
-/** AWS's defaults. */
-export const NEW_QUEUE: QueueChange = {
-  lockDurationMs: 30_000,
-  waitMs: 0,
-  maxMessageSize: MAX_MESSAGE_SIZE,
-  retentionMs: 4 * DAY_SECONDS * 1000,
-}
 
 interface Row {
   /** undefined: the queue does not have the attribute. */
@@ -34,15 +24,15 @@ interface Row {
   readonly fitsEveryQueue?: RegExp
 }
 
-type NumericSetting = {
-  [Name in keyof QueueSettings]: QueueSettings[Name] extends number ? Name : never
-}[keyof QueueSettings]
-
-/** `unit` is what the attribute's 1 is in the setting. */
-const integer = (setting: NumericSetting, minimum: number, maximum: number, unit = 1000): Row => ({
-  show: (queue) => Math.floor(settingsOf(queue)[setting] / unit),
-  parse: (text) =>
-    /^\d{1,10}$/.test(text) && +text >= minimum && +text <= maximum ? { [setting]: +text * unit } : null,
+const numbers = Object.entries<NumericSetting>(NUMBERS).flatMap(([name, { unit, min, max, sqs }]): [string, Row][] => {
+  if (sqs?.attribute === undefined) return []
+  const scale = unit === 'bytes' ? 1 : 1000
+  const isValid = (text: string) => /^\d{1,10}$/.test(text) && +text * scale >= min && +text * scale <= (sqs.max ?? max)
+  const row: Row = {
+    show: (queue) => Math.floor(Reflect.get(settingsOf(queue), name) / scale),
+    parse: (text) => (isValid(text) ? { [name]: +text * scale } : null),
+  }
+  return [[sqs.attribute, row]]
 })
 
 /** An attribute that only this API reads. The first choice is the default. */
@@ -71,15 +61,11 @@ const ATTRIBUTES: ReadonlyMap<string, Row> = new Map(
     QueueArn: { show: (queue, call) => arnOf(call, queue) },
     CreatedTimestamp: { show: ({ createdAtMs }) => Math.floor(createdAtMs / 1000) },
     LastModifiedTimestamp: { show: (queue) => Math.floor(changedAtMsOf(queue) / 1000) },
-    VisibilityTimeout: integer('lockDurationMs', 0, MAX_LOCK_DURATION_MS / 1000),
-    MaximumMessageSize: integer('maxMessageSize', 1024, MAX_MESSAGE_SIZE, 1),
-    MessageRetentionPeriod: integer('retentionMs', 60, 14 * DAY_SECONDS),
-    DelaySeconds: integer('delayMs', 0, MAX_DELAY_SECONDS),
-    ReceiveMessageWaitTimeSeconds: integer('waitMs', 0, MAX_WAIT_SECONDS),
+    ...Object.fromEntries(numbers),
     RedrivePolicy: policy('RedrivePolicy', showRedrivePolicy, parseRedrivePolicy),
     RedriveAllowPolicy: policy('RedriveAllowPolicy', showAllowPolicy, parseAllowPolicy),
     FifoQueue: { show: () => true, parse: (text) => (isBoolean(text) ? {} : null), isFifoOnly: true },
-    ContentBasedDeduplication: {
+    [SWITCHES.deduplicatesByContent.sqs.attribute]: {
       show: (queue) => settingsOf(queue).deduplicatesByContent,
       parse: (text) => (isBoolean(text) ? { deduplicatesByContent: isTrue(text) } : null),
       isFifoOnly: true,
@@ -110,7 +96,7 @@ export async function readAttributes(call: SqsCall, queue: Queue, names: readonl
     const value = isAsked(name) && (!isFifoOnly || isFifo(queue)) ? show(queue, call) : undefined
     return value === undefined ? [] : [[name, String(value)]]
   })
-  const group = findGroup(queue)
+  const group = sqsGroupOf(queue)
   if (group === undefined || !COUNTERS.some(isAsked)) return shown
   const { context, caller } = call
   const [{ available, locked, waiting }, delayed] = await Promise.all([
@@ -132,7 +118,7 @@ export function changeOf(
   queue: Queue | null,
 ): QueueChange {
   let change: QueueChange = {}
-  let attributes = queue === null ? {} : settingsOf(queue).attributes
+  let attributes: QueueSettings['attributes'] = {}
   for (const [name, text] of Object.entries(given)) {
     const { parse, spelling, isFifoOnly } = ATTRIBUTES.get(name) ?? {}
     if (parse === undefined) throw unknownAttribute(name)

@@ -1,9 +1,8 @@
 // Creates, finds, lists, changes, purges and deletes queues.
 
 import { deadLetterSources } from '../../queues/dead-letter-queues.ts'
-import { labelRuleOf, type Queue } from '../../queues/definition.ts'
+import type { Queue } from '../../queues/definition.ts'
 import { QueueError } from '../../queues/errors.ts'
-import { SQS_GROUP_NAME } from '../../queues/fairness.ts'
 import { changeQueue, createQueue, deleteQueue, listQueues, type NewQueue } from '../../queues/manage-queues.ts'
 import { ACTIONS } from '../../queues/policies.ts'
 import { purgeQueue } from '../../queues/purge.ts'
@@ -11,12 +10,10 @@ import { auditedUrl, isFifo, queueAt, queueOfUrl, urlOf } from './addresses.ts'
 import { confirmEncryption } from './encryption-attributes.ts'
 import { checkRange, invalidParameter, missingParameter, noIamPolicies, quoted, required } from './errors.ts'
 import { type Input, Integer, operation, type SqsCall, Text, TextMap, Texts } from './operation.ts'
-import { changeOf, checkSameAttributes, NEW_QUEUE, readAttributes } from './queue-attributes.ts'
+import { changeOf, checkSameAttributes, readAttributes } from './queue-attributes.ts'
 import { parseTags } from './tags.ts'
 
 const MAX_PAGE_LENGTH = 1000
-/** AWS has no limit on queues, and its users give most of theirs a dead-letter queue. */
-const DEFAULT_QUOTA = 1000
 
 const paging = { NextToken: Text, MaxResults: Integer }
 const newQueue = { QueueName: Text, Attributes: TextMap, tags: TextMap }
@@ -124,12 +121,8 @@ async function create(
   const definition: NewQueue = {
     name,
     mode: isFifoQueue ? 'FIFO' : 'NORMAL',
-    // A quiet queue of AWS delivers its oldest message first, and the tests of applications rely on that.
-    partitionCount: context.services.config.isGiven('milena.queues.partitions') ? undefined : 1,
-    quota: context.services.config.isGiven('milena.queues.max.per.project') ? undefined : DEFAULT_QUOTA,
-    groups: [{ name: SQS_GROUP_NAME, isBroadcast: false, labelRule: labelRuleOf([], 'or') }],
+    defaults: 'sqs',
     tags: parseTags({ name, tags: [] }, tags),
-    ...NEW_QUEUE,
     ...changeOf(call, Attributes, isFifoQueue, null),
   }
   try {

@@ -1,6 +1,7 @@
 // ReceiveMessage.
 
 import { hash } from 'node:crypto'
+import { NUMBERS } from '../../../protocol/queue-settings.ts'
 import { encodedJson, RawJson } from '../../http/json-response.ts'
 import { jsonString } from '../../http/record-text.ts'
 import { acknowledgeEach } from '../../queues/acknowledge.ts'
@@ -19,7 +20,7 @@ import { type Input, Integer, type Operation, operation, type SqsCall, Text, Tex
 import { ReceiveAttempts } from './receive-attempts.ts'
 import { checkToken } from './send.ts'
 
-export const MAX_WAIT_SECONDS = 20
+const MAX_WAIT_SECONDS = NUMBERS.waitMs.sqs.max / 1000
 /** Of the names and patterns that choose attributes. Each is compared with each attribute. */
 const MAX_ASKED_NAMES = 100
 /** AWS too may return fewer messages than were asked for. */

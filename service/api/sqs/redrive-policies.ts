@@ -2,16 +2,15 @@
 // the queues that may name this one.
 
 import { isJson } from '../../../client/records/json-parse.ts'
+import { ATTEMPTS } from '../../../protocol/queue-settings.ts'
 import type { Queue } from '../../queues/definition.ts'
 import type { QueueChange } from '../../queues/manage-queues.ts'
 import { referenceByName, referredName } from '../../queues/references.ts'
-import { settingsOf } from '../../queues/settings.ts'
+import { MAX_ALLOWED_SOURCES, settingsOf } from '../../queues/settings.ts'
 import { arnOf, parseArn, projectIdOf } from './addresses.ts'
 import { invalidValue, quoted } from './errors.ts'
 import type { SqsCall } from './operation.ts'
 
-const MAX_RECEIVE_COUNT = 1000
-const MAX_SOURCES = 10
 const MAX_POLICY_LENGTH = 8192
 const QUEUE_NAME = /^[\w.-]{1,80}$/
 
@@ -31,8 +30,8 @@ export function parseRedrivePolicy(text: string, call: SqsCall): QueueChange {
   if (missing !== undefined) throw refusal(`Redrive policy does not contain mandatory attribute: ${missing}.`)
   const given = policy.get('maxReceiveCount')
   const count = typeof given === 'string' ? given : JSON.stringify(given)
-  if (!/^\d{1,4}$/.test(count) || +count < 1 || +count > MAX_RECEIVE_COUNT) {
-    const range = `valid values are from 1 to ${MAX_RECEIVE_COUNT} both inclusive.`
+  if (!/^\d{1,4}$/.test(count) || +count < 1 || +count > ATTEMPTS.max) {
+    const range = `valid values are from 1 to ${ATTEMPTS.max} both inclusive.`
     throw refusal(`Invalid value for maxReceiveCount: ${quoted(count)}, ${range}`)
   }
   const arn = policy.get('deadLetterTargetArn')
@@ -63,8 +62,8 @@ export function parseAllowPolicy(text: string, call: SqsCall): QueueChange {
   if (permission !== 'allowAll' && permission !== 'denyAll' && permission !== 'byQueue') {
     throw refusal('The policy is a JSON map whose redrivePermission is allowAll, denyAll or byQueue.')
   }
-  if (!Array.isArray(arns) || arns.length > MAX_SOURCES || arns.length > 0 !== (permission === 'byQueue')) {
-    throw refusal(`byQueue needs 1 to ${MAX_SOURCES} sourceQueueArns, and the other permissions take none.`)
+  if (!Array.isArray(arns) || arns.length > MAX_ALLOWED_SOURCES || arns.length > 0 !== (permission === 'byQueue')) {
+    throw refusal(`byQueue needs 1 to ${MAX_ALLOWED_SOURCES} sourceQueueArns, and the other permissions take none.`)
   }
   // A source need not exist: a template has to create the dead-letter queue first.
   const ids = arns.map((arn) => {

@@ -2,6 +2,7 @@
 
 import { hash } from 'node:crypto'
 import { Type } from 'typebox'
+import { NUMBERS } from '../../../protocol/queue-settings.ts'
 import type { Queue } from '../../queues/definition.ts'
 import type { Outgoing } from '../../queues/outgoing.ts'
 import { send } from '../../queues/send.ts'
@@ -14,7 +15,7 @@ import { type Attribute, AttributeMap, digestOf, isSqsText, parseAttributes, siz
 import { recordOf, sequenceNumberOf } from './message-format.ts'
 import { type Input, Integer, operation, optionals, type SqsCall, Text } from './operation.ts'
 
-export const MAX_DELAY_SECONDS = 900
+const MAX_DELAY_SECONDS = NUMBERS.delayMs.sqs.max / 1000
 const MAX_TRACE_SIZE = 4096
 /** Some SDKs escape characters such as `<`, which then take six bytes each. */
 export const MAX_REQUEST_SIZE = 6 * MAX_MESSAGE_SIZE + 64 * 1024

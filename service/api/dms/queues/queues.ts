@@ -1,6 +1,8 @@
 // Creates, lists, shows, changes and deletes queues, and reports the quota.
 
 import { type Static, type TString, Type } from 'typebox'
+import { MAX_QUEUE_NAME_LENGTH, modeOfName, nameMistake } from '../../../../protocol/queue-name.ts'
+import { DEFAULT_SETS } from '../../../../protocol/queue-settings.ts'
 import { badRequest } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
@@ -8,31 +10,35 @@ import { type Route, route } from '../../../http/route.ts'
 import { InstanceStore } from '../../../instances/store.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { backlogOf, queueCounters } from '../../../queues/counters.ts'
-import { changedAtMsOf, QUEUE_MODES, type Queue, type QueueMode, topicOf } from '../../../queues/definition.ts'
+import { changedAtMsOf, QUEUE_MODES, type Queue, topicOf } from '../../../queues/definition.ts'
 import { changeQueue, createQueue, deleteQueue, listQueues } from '../../../queues/manage-queues.ts'
 import { STORAGE_QUOTA } from '../../../queues/storage-quota.ts'
 import { QUEUE_ERROR } from './errors.ts'
 import { NamedGroup, NewGroups, newGroupsOf } from './groups.ts'
+import { refuseFixedFields, refuseForeignFields } from './ignored-fields.ts'
 import { auditedQueue, Counter, name, ownPaths, paths, QUEUE, QueueParams } from './schemas.ts'
 import { changeOf, OwnSettings, Settings, type ShownBackoff, showSettings } from './settings.ts'
 
 const MAX_QUEUES = 5000
 const MAX_INSTANCES = 500
+const MAX_DMS_NAME_LENGTH = 64
 const MIB = 1024 * 1024
 const MAX_INT32 = 2 ** 31 - 1
 
 /** The characters of a queue's name depend on its mode, so `nameMistake` checks them. */
-const { pattern: _, ...QueueName }: TString & { pattern?: string } = name(64, QUEUE_ERROR.queueNameLength)
-
-/** SQS's clients tell a FIFO queue by the suffix of its name. */
-export function nameMistake(queueName: string, mode: QueueMode): string | null {
-  if (/^[\w-]+$/.test(mode === 'FIFO' ? queueName.replace(/\.fifo$/, '') : queueName)) return null
-  return "A queue's name has only letters, digits, _ and -, and that of a FIFO queue may end with .fifo."
-}
+const { pattern: _, ...QueueName }: TString & { pattern?: string } = name(
+  MAX_QUEUE_NAME_LENGTH,
+  QUEUE_ERROR.queueNameLength,
+)
 
 export const NewQueue = Type.Object({
   name: Type.Unsafe<string>(QueueName),
   queue_mode: Type.Optional(oneOf(QUEUE_MODES)),
+  defaults: Type.Optional({
+    ...oneOf(DEFAULT_SETS),
+    description: `sqs gives what SQS's CreateQueue gives. Without this field, a name has at most ${MAX_DMS_NAME_LENGTH} characters`,
+  }),
+  partition_count: Type.Optional(Type.Integer({ minimum: 1, description: 'At most milena.queues.partitions' })),
   ...Settings.properties,
   groups: Type.Optional(NewGroups),
 })
@@ -47,7 +53,6 @@ const ShownQueue = Type.Object({
   created: Type.Integer(),
   eff_date: Type.Integer(),
   updated: Type.Integer({ description: 'When the settings were last changed' }),
-  max_msg_size_byte: Type.Integer(),
   produced_messages: Counter,
   delayed_messages: Counter,
   group_count: Type.Integer(),
@@ -55,6 +60,7 @@ const ShownQueue = Type.Object({
   max_consume_count: Type.Optional(Type.Integer()),
   retention_hours: Type.Optional(Type.Integer()),
   ...OwnSettings.properties,
+  max_msg_size_byte: Type.Integer(),
   partition_count: Type.Integer(),
   available_messages: Type.Optional(Type.Integer({ description: 'Of the shared group that has the most' })),
   available_deadletters: Type.Optional(Type.Integer({ description: 'Of all groups together' })),
@@ -90,13 +96,10 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     body: NewQueue,
     responses: { 201: Type.Object({ ...Created.properties, groups: Type.Optional(Type.Array(NamedGroup)) }) },
     audit: { name: 'createQueue', resources: ({ body }) => [{ type: 'queue', name: body.name }] },
-    handle: async ({ caller, body }) => {
-      const mode = body.queue_mode ?? 'NORMAL'
-      const mistake = nameMistake(body.name, mode)
-      if (mistake !== null) throw badRequest(QUEUE_ERROR.nameCharacters, mistake)
-      const asked = { name: body.name, mode, groups: newGroupsOf(body.groups ?? []), ...changeOf(mode, body) }
-      const queue = await createQueue(context, caller, asked)
-      const groups = body.groups && queue.groups.map(({ id, name }) => ({ id, name }))
+    handle: async ({ caller, body, source }) => {
+      refuseForeignFields(source)
+      const queue = await createQueue(context, caller, newQueueOf(body))
+      const groups = queue.groups.length === 0 ? undefined : queue.groups.map(({ id, name }) => ({ id, name }))
       return jsonResponse(201, { id: queue.id, name: queue.name, kafka_topic: topicOf(queue), groups })
     },
   }),
@@ -148,9 +151,11 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     body: Settings,
     responses: { 200: ShownQueue },
     audit: { name: 'updateQueue', resources: auditedQueue },
-    handle: async ({ caller, params, body }) => {
-      const { id, mode } = await context.access.queue(caller, 'ChangeSettings', params.queue_id)
-      const queue = await changeQueue(context, caller, id, changeOf(mode, body))
+    handle: async ({ caller, params, body, source }) => {
+      const current = await context.access.queue(caller, 'ChangeSettings', params.queue_id)
+      refuseForeignFields(source)
+      refuseFixedFields(source, current)
+      const queue = await changeQueue(context, caller, current.id, changeOf(current.mode, body))
       return jsonResponse(200, await show(context, queue, context.access.allows(caller, 'GetQueue', queue)))
     },
   }),
@@ -195,6 +200,17 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     },
   }),
 ]
+
+function newQueueOf(body: Static<typeof NewQueue>) {
+  const { name, defaults, queue_mode: mode = modeOfName(name), partition_count: partitionCount, groups } = body
+  if (defaults === undefined && name.length > MAX_DMS_NAME_LENGTH) {
+    const message = `A name of more than ${MAX_DMS_NAME_LENGTH} characters needs the field defaults.`
+    throw badRequest(QUEUE_ERROR.queueNameLength, message)
+  }
+  const mistake = nameMistake(name, mode)
+  if (mistake !== null) throw badRequest(QUEUE_ERROR.nameCharacters, mistake)
+  return { name, mode, defaults, partitionCount, groups: groups && newGroupsOf(groups), ...changeOf(mode, body) }
+}
 
 /** In MiB, because the SDKs read these numbers as 32-bit integers. */
 function storageQuota(quotaSize: number, usedSize: number): Static<typeof Quota> {

@@ -255,10 +255,10 @@ await t.test('REST and Kafka clients share the messages of an SQS queue', async 
   )
 })
 
-await t.test('a queue that was created over REST can be used if it is clear which group receives', async (t) => {
+await t.test('a queue that was created over REST can be used if it has a shared group', async (t) => {
   await cluster.createQueue({ name: 'one-group', queue_mode: 'FIFO' })
-  await cluster.createQueue({ name: 'two-groups' }, [{ name: 'a' }, { name: 'b' }])
-  const [one, two] = [sqs.queue('/default/one-group'), sqs.queue('two-groups')]
+  await cluster.createQueue({ name: 'broadcast' }, [{ name: 'a', mode: 'broadcast' }])
+  const [one, two] = [sqs.queue('/default/one-group'), sqs.queue('broadcast')]
   for (const queue of [one, two]) await queue.send('x')
   t.strictSame(await one.bodies(), ['x'])
   t.equal(errorOf(await sqs.call('ReceiveMessage', { QueueUrl: two.url })), '400 UnsupportedOperation')
