@@ -1,11 +1,11 @@
 // Logs in to a server: chooses the user, and tells a refusal from a server that cannot be reached.
 
-import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { devNull } from 'node:os'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import type { Output } from '../output/output.ts'
 import { RemoteShell, type Reply } from './remote-shell.ts'
+import { type SshSettings, settingsOf } from './ssh-options.ts'
 
 /** What ssh exits with if the failure is its own. */
 export const SSH_FAILED = 255
@@ -16,13 +16,14 @@ const MAX_REASON_LINES = 5
 /** Rejects with CommandFailure, whose code is DENIED after a refusal. */
 export async function logIn(host: string, chosenUser: string | undefined, output: Output): Promise<RemoteShell> {
   const refusals: CommandFailure[] = []
-  for (const user of chosenUser ? [chosenUser] : usersFor(host)) {
+  const settings = settingsOf(host)
+  for (const user of chosenUser ? [chosenUser] : usersFor(host, settings)) {
     const login = user === undefined ? host : `${user}@${host}`
     output.note(`Connecting to ${login}.`)
-    const shell = new RemoteShell(host, user)
+    const shell = new RemoteShell(host, user, settings.overrides)
     const reply = await shell.logIn((text) => output.note(text))
     if (!shell.hasEnded) return shell
-    const failure = loginFailure(login, reply, shell.hasLoggedIn)
+    const failure = loginFailure(login, reply, shell.hasLoggedIn, settings)
     // A server that has refused one user is not dead, even if it then blocks this machine.
     if (failure.exitCode === ExitCode.DENIED) refusals.push(failure)
     else if (refusals.length === 0) throw failure
@@ -35,8 +36,7 @@ export async function logIn(host: string, chosenUser: string | undefined, output
  * The users to try, in order. The `User` of SSH's configuration comes first. Without one, root comes before the local
  * user's name, because scripts of release 0.5 rely on root. undefined leaves the choice to ssh.
  */
-function usersFor(host: string): (string | undefined)[] {
-  const { user, log } = settingsOf(host)
+function usersFor(host: string, { user, log }: SshSettings): (string | undefined)[] {
   if (user === 'root') return ['root']
   if (user === undefined) return ['root', undefined]
   // ssh prints the local user's name if it has no User, so only its files show whether that name was configured.
@@ -47,13 +47,7 @@ function usersFor(host: string): (string | undefined)[] {
   return isConfigured ? [user, 'root'] : ['root', user]
 }
 
-/** `ssh -G` connects to nothing. If it fails, the login fails too and shows why. */
-function settingsOf(host: string, ...options: string[]) {
-  const { stdout, stderr } = spawnSync('ssh', ['-G', '-v', ...options, host], { encoding: 'utf8' })
-  return { user: /^user ([^\r\n]+)/m.exec(stdout ?? '')?.[1], log: stderr ?? '' }
-}
-
-function loginFailure(login: string, reply: Reply, hasLoggedIn: boolean): CommandFailure {
+function loginFailure(login: string, reply: Reply, hasLoggedIn: boolean, { proxy }: SshSettings): CommandFailure {
   const { exitCode, stdout, stderr } = reply
   // Cloud images refuse root with a forced command, which names the right user on the standard output.
   const reason = lastLines(`${stdout}\n${stderr}`) || `ssh has exited with ${exitCode}`
@@ -66,7 +60,9 @@ function loginFailure(login: string, reply: Reply, hasLoggedIn: boolean): Comman
   }
   const isUnknown = stderr.includes('Host key verification failed')
   const hint = isUnknown ? `Run ssh ${login}, and check the server's host key.` : undefined
-  return new CommandFailure(`${login}: ${reason}`, ExitCode.UNREACHABLE, hint)
+  // The overrides do not reach a proxy's own ssh, which may therefore fail without a word.
+  const doubt = proxy === undefined ? '' : `; the cause may be its ${proxy}, so try ssh -v ${login}`
+  return new CommandFailure(`${login}: ${reason}${doubt}`, ExitCode.UNREACHABLE, hint)
 }
 
 export function lastLines(text: string): string {

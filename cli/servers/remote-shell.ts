@@ -6,13 +6,11 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 
-/** `-T` overrides a configuration that asks for a terminal, which would change the bytes. */
-const OPTIONS = ['-T', '-oRemoteCommand=none', '-oConnectTimeout=10', '-oServerAliveInterval=10']
 const LOGGED_IN = 'milena has logged in'
 /** Every login shell reads this alike. With `-n`, sudo fails instead of asking for a password. */
 const ROOT_SHELL = `sh -c 'echo ${LOGGED_IN}; [ $(id -u) = 0 ] || exec sudo -nH sh; exec sh'`
-/** The PATH of sudo lacks /usr/local on some systems. */
-const SET_UP = 'cd /; PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin'
+/** The PATH of sudo lacks /usr/local on some systems. SendEnv and SetEnv must not change what programs print. */
+const SET_UP = 'cd /; PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin; export LC_ALL=C SYSTEMD_COLORS=0'
 const CHUNK_SIZE = 256 * 1024
 /** The slowest command installs the dependencies of the npm package. */
 const TIMEOUT_MINUTES = 15
@@ -36,8 +34,8 @@ export class RemoteShell {
   #wake = () => {}
 
   /** Without `user`, ssh chooses one. */
-  constructor(host: string, user: string | undefined) {
-    this.#child = spawn('ssh', [...OPTIONS, ...(user === undefined ? [] : [`-l${user}`]), host, ROOT_SHELL])
+  constructor(host: string, user: string | undefined, options: readonly string[]) {
+    this.#child = spawn('ssh', [...options, ...(user === undefined ? [] : [`-l${user}`]), host, ROOT_SHELL])
     for (const name of ['stdout', 'stderr'] as const) {
       this.#child[name].setEncoding('utf8').on('data', (text: string) => {
         this.#printed[name] += text

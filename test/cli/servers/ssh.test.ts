@@ -68,12 +68,25 @@ for (const [fact, files, exitCode, message] of [
     /alice@server cannot use sudo: a password is required$/,
   ],
   ['a dead server', { root: 'echo No route to host >&2; exit 255' }, ExitCode.UNREACHABLE, /^root@server: No route/],
+  [
+    'a silent jump host',
+    { config: 'proxyjump gate\n', root: 'exit 255' },
+    ExitCode.UNREACHABLE,
+    /may be its ProxyJump/,
+  ],
   ['a broken configuration', { root: 'echo Bad configuration option >&2; exit 255' }, ExitCode.FAILED, /Bad conf/],
 ]) {
   t.test(`${fact} is reported as such`, async (t) => {
     t.match(await failureOf(connect(t, files).connection.run('true')), { exitCode, message })
   })
 }
+
+t.test('the log level and the locale are fixed, and a newer option only if ssh knows it', async (t) => {
+  const { connection } = connect(t, { config: 'stdinnull yes\n', root: 'export WORDS="$*" LC_ALL=POSIX' })
+  const printed = await connection.run('echo "$LC_ALL $WORDS"')
+  t.match(printed, /^C .* -oLogLevel=INFO .* -oStdinNull=no /)
+  t.notMatch(printed, /SessionType/)
+})
 
 t.test("scripts share one login, and get neither its greeting nor each other's output or input", async (t) => {
   const { connection, logins } = connect(t, { root: 'echo Welcome; echo Beware >&2' })
