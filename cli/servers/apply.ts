@@ -8,6 +8,7 @@ import { UPGRADE_GUIDE } from '../init/next-steps.ts'
 import { etcdMembers, foldersOf, type Program } from '../init/plan.ts'
 import { ETCD_AUTHORITY, ETCD_CLIENT } from '../init/settings.ts'
 import { Etcd } from './etcd.ts'
+import { stageEtcd } from './etcd-program.ts'
 import type { Job } from './job.ts'
 import { restartNodes, startNodes, usesEtcd } from './nodes.ts'
 import type { ReleaseFile } from './release-file.ts'
@@ -16,6 +17,7 @@ import { finishRemoval } from './removal.ts'
 import { checkRestart } from './restarts.ts'
 import { Service } from './service.ts'
 import { isUnreachable } from './ssh.ts'
+import { keepRestartingEtcd } from './unit.ts'
 
 export interface ApplyOptions {
   /** The files of the release that every node is to run. */
@@ -35,8 +37,10 @@ export async function apply(job: Job, { release, restarted = [], lostId }: Apply
   await job.directory.save()
   await copyMasterKeys(job, nodes)
   // This comes before all that needs the cluster, whose certificates may have expired.
-  await copyLiveFiles(services)
+  await copyLiveFiles(services.filter(({ lacksEtcd }) => !lacksEtcd))
   await stageReleases(job, choices)
+  await stageEtcd(job, services, { takesFixes: release !== undefined })
+  for (const { connection } of members) await keepRestartingEtcd(connection)
   // A mistake in any folder ends the job before the first stop. The check would refuse an empty disk that is lost.
   for (const service of services.filter(({ node }) => node.id !== lostId)) {
     if (service.isRunning ? service.needsRestart : service.hasStagedRelease) await checkRestart(job, service)
@@ -64,7 +68,8 @@ export async function apply(job: Job, { release, restarted = [], lostId }: Apply
 export async function foundNewEtcd(job: Job): Promise<void> {
   const { directory } = job
   directory.plan = { ...directory.plan, etcdPeers: undefined }
-  const members = (await survey(job)).filter(({ program }) => program === 'etcd')
+  const services = await survey(job)
+  const members = services.filter(({ program }) => program === 'etcd')
   if (etcdMembers(directory.plan).length === 0) throw new CommandFailure('a single node has no etcd')
   const used = members.find(({ hasData }) => hasData)
   if (used !== undefined) {
@@ -72,6 +77,11 @@ export async function foundNewEtcd(job: Job): Promise<void> {
     throw new CommandFailure(`${used} has data, so no new etcd is founded`, ExitCode.FAILED, hint)
   }
   await directory.save()
+  if (members.some(({ lacksEtcd }) => lacksEtcd)) {
+    const nodes = services.filter(({ program }) => program === 'node')
+    await stageReleases(job, await chooseReleases(job, nodes))
+    await stageEtcd(job, services, { takesFixes: false })
+  }
   await new Etcd(job).found(members)
 }
 

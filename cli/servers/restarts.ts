@@ -3,6 +3,7 @@
 
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { MASTER_KEY } from '../init/master-keys.ts'
+import { etcdSwap } from './etcd-program.ts'
 import type { Job } from './job.ts'
 import { CURRENT, digestIn, isBefore05, PREVIOUS, TO_NEXT, TO_PREVIOUS, versionIn } from './release-directories.ts'
 import { type Fallback, ProgramExit, type Service } from './service.ts'
@@ -30,7 +31,8 @@ export async function restart(job: Job, service: Service): Promise<void> {
   if (service.isRunning) await checkRestart(job, service)
   const fallback = await fallbackOf(service, files)
   job.note(`${service.isRunning ? 'Restarting' : 'Starting'} ${service}.`)
-  await service.stopAndStart(files, service.hasStagedRelease ? TO_NEXT : null, fallback)
+  const newEtcd = service.stagedEtcd === null ? null : etcdSwap(service.stagedEtcd)
+  await service.stopAndStart(files, service.hasStagedRelease ? TO_NEXT : newEtcd, fallback)
 }
 
 /** Waits as `Job.until` does for the sign that the program serves, and goes back if its start has failed. */

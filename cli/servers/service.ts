@@ -16,7 +16,7 @@ import { addressOf, certificatesOf, STATE } from '../init/settings.ts'
 import { shellWord } from '../output/escape.ts'
 import type { Swap } from './release-directories.ts'
 import { asUser, printing, type SshConnection } from './ssh.ts'
-import { installUnit } from './unit.ts'
+import { installUnit, isRunning, showState } from './unit.ts'
 
 const APPLIED = '.applied'
 /** An interrupted command of 0.5 leaves this file if the running program may not have read the others. */
@@ -79,6 +79,10 @@ export class Service implements Folder {
   wasUsed = false
   /** The next start switches to the release that is unpacked beside the node's own. */
   hasStagedRelease = false
+  /** For a member: its server has no program of that name. */
+  lacksEtcd = false
+  /** For a member: the path of the program that its next start switches to. */
+  stagedEtcd: string | null = null
   /** The operator has asked for a restart. */
   mustRestart = false
   readonly #directory: InitDirectory
@@ -112,7 +116,7 @@ export class Service implements Folder {
   }
 
   get needsRestart(): boolean {
-    if (this.mustRestart || this.#isMarkedForRestart || this.hasStagedRelease) return true
+    if (this.mustRestart || this.#isMarkedForRestart || this.hasStagedRelease || this.stagedEtcd !== null) return true
     return !this.staleNames.every((name) => this.isLive(name))
   }
 
@@ -159,7 +163,7 @@ export class Service implements Folder {
 
   /** Reads the server, and fails if it belongs to another node or cluster. */
   async inspect(): Promise<this> {
-    if (this.program === 'etcd') await this.run("command -v etcd || { echo 'etcd is not installed' >&2; exit 1; }")
+    if (this.program === 'etcd') this.lacksEtcd = (await this.run('command -v etcd || true')) === ''
     const found = await this.run(`if [ -d /etc/${this.#unit} ] && id ${this.#unit}; then echo found; fi`)
     if (found.includes('found')) await this.#readFiles()
     const paths = this.dataPaths.map(shellWord).join(' ')
@@ -167,11 +171,11 @@ export class Service implements Folder {
         grep -s '^node.id=' "$path/meta.properties" || ls "$path" 2>/dev/null | grep -m1 '[.]wal$' || true
       done
       if grep -qs ' /' ${this.#knownDirs}; then echo used; fi
-      systemctl is-active ${this.#unit} || true`)
+      ${showState(this.#unit)}`)
     const storedId = /^node\.id=(\d+)/m.exec(facts)?.[1]
     this.hasData = storedId !== undefined || /\.wal$/m.test(facts)
     this.wasUsed = this.hasData || /^used$/m.test(facts)
-    this.isRunning = this.#isActive(facts)
+    this.isRunning = isRunning(this.program, facts)
     this.#checkOwner(storedId)
     await this.#resumeFallback()
     return this
@@ -231,6 +235,7 @@ export class Service implements Folder {
     note()
     this.isRunning = true
     this.hasStagedRelease = false
+    this.stagedEtcd = null
     this.mustRestart = false
     this.#isMarkedForRestart = false
   }
@@ -242,7 +247,7 @@ export class Service implements Folder {
   }
 
   async checkRunning(): Promise<void> {
-    if (this.#isActive(await this.run(`systemctl is-active ${this.#unit} || true`))) return
+    if (isRunning(this.program, await this.run(showState(this.#unit)))) return
     const problem = `${this} has exited; correct that, and run the command again`
     throw new ProgramExit(problem, ExitCode.FAILED, await this.log())
   }
@@ -381,11 +386,6 @@ export class Service implements Folder {
     const first = unknown.filter((key) => key === keys[0])
     masterKeys.write(KEYS, [...first, ...masterKeys.current, ...unknown])
     return unknown.length > 0
-  }
-
-  /** etcd is activating until it has a quorum, but a node only between a failure and the next attempt. */
-  #isActive(printed: string): boolean {
-    return (this.program === 'etcd' ? /^activ(e|ating)$/m : /^active$/m).test(printed)
   }
 
   /** A command that prints the program's log since the unfinished restart, or else its end. */

@@ -74,7 +74,8 @@ async function checkMember(member: Service, settings: string[], command: string,
   const text = files.get(name) ?? ''
   const entries = entriesOf(name, text)
   const checked = new Map([...files, [name, merge(name, text, entries, { ...entries, ...ETCD_OVERRIDES }).text]])
-  const { output } = await runCheck(member, settings, [command, 'PrivateNetwork=yes'], checked)
+  const next = member.stagedEtcd ? command.replace(ETCD, `ExecStart=${member.stagedEtcd} `) : command
+  const { output } = await runCheck(member, settings, [next, 'PrivateNetwork=yes'], checked)
   if (!ETCD_PASSED.test(output)) throw refusal(member, output)
 }
 

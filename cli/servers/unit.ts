@@ -5,6 +5,7 @@
 
 import { readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
+import type { Program } from '../init/plan.ts'
 import { accessing } from '../init/private-files.ts'
 import { packageRoot } from '../version.ts'
 import { printing, type SshConnection } from './ssh.ts'
@@ -28,6 +29,29 @@ export async function installUnit(server: SshConnection, name: string): Promise<
   const unit = accessing(path, () => readFileSync(path, 'latin1'))
   await server.run(`if systemctl cat ${name} >/dev/null 2>&1; then exit; fi
     ${replacing(`${UNITS}/${name}.service`, unit)}; systemctl daemon-reload`)
+}
+
+/** A command whose output `isRunning` reads. */
+export const showState = (name: string): string => `systemctl show -p ActiveState -p SubState -p Result ${name} || true`
+
+/**
+ * A unit is activating between an exit and the next attempt. etcd also is until it has a quorum, and a start that has
+ * timed out meanwhile is not its fault.
+ */
+export function isRunning(program: Program, printed: string): boolean {
+  if (program === 'node' || !/^ActiveState=activating$/m.test(printed)) return /^ActiveState=active$/m.test(printed)
+  return !/^SubState=.*auto-restart/m.test(printed) || /^Result=timeout$/m.test(printed)
+}
+
+/**
+ * The units of release 0.6 and of Debian's package leave etcd stopped after a fatal error, such as a full disk. The
+ * drop-in takes effect without a restart, and the operator's own drop-ins override it.
+ */
+export async function keepRestartingEtcd(server: SshConnection): Promise<void> {
+  const text = '[Unit]\nStartLimitIntervalSec=0\n[Service]\nRestart=always\nRestartSec=5\nRestartPreventExitStatus=\n'
+  await server.run(`if systemctl show etcd | grep -qxE 'Restart=on-abnormal|RestartPreventExitStatus=1'; then
+      ${replacing(`${UNITS}/etcd.service.d/00-restart.conf`, text)}; systemctl daemon-reload
+    fi`)
 }
 
 /**

@@ -7,6 +7,7 @@ import { entriesOf } from '../../../cli/init/entries.ts'
 import { awaitStart } from '../../../cli/servers/restarts.ts'
 import { ProgramExit, Service } from '../../../cli/servers/service.ts'
 import { checkStart } from '../../../cli/servers/start-check.ts'
+import { isRunning } from '../../../cli/servers/unit.ts'
 
 const NOW_S = 1_000_000
 const NAME = 'server.properties'
@@ -73,4 +74,12 @@ t.test("the operator's own script is not run for a check", async (t) => {
   t.equal(await check('node', '/opt/milena/bin/milena serve'), null)
   t.equal(await check('etcd', '/usr/bin/etcd $DAEMON_ARGS'), null)
   t.equal(await check('etcd', 'etcd --config-file /etc/etcd/etcd.yaml'), null)
+})
+
+t.test('a member that waits for a quorum is running, but not one that waits for its next attempt', async (t) => {
+  const state = (sub, result) => `Result=${result}\nActiveState=activating\nSubState=${sub}\n`
+  t.equal(isRunning('etcd', state('start', 'success')), true)
+  t.equal(isRunning('etcd', state('auto-restart', 'timeout')), true)
+  t.equal(isRunning('etcd', state('auto-restart', 'exit-code')), false)
+  t.equal(isRunning('node', state('auto-restart', 'timeout')), false)
 })

@@ -2,7 +2,6 @@
 
 import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { useRelease } from '../../broker/controller/backends/etcd/releases.ts'
 import { run } from '../../clients/harness.ts'
 import { CURRENT } from '../../release/builds.ts'
 import type { Server } from './server.ts'
@@ -14,15 +13,7 @@ export async function download(folder: string, earlier: string | null): Promise<
   const [built, release] = [process.env['MILENA_TEST_RELEASE'], join(folder, 'release')]
   if (built !== undefined) cpSync(built, release, { recursive: true })
   else await run(process.execPath, [join(CURRENT, 'scripts/release.ts'), '--only', process.arch, release])
-  await packEtcd(folder)
   if (earlier !== null) await packRelease(earlier, join(folder, 'earlier'))
-}
-
-/** The program is built from etcd's source, and packed as in the archive of etcd's release. */
-async function packEtcd(folder: string): Promise<void> {
-  const name = `etcd-v${await useRelease('upstream')}-linux-amd64`
-  cpSync(await which('etcd'), join(folder, name, 'etcd'))
-  await run('tar', ['-I', 'gzip -1', '--remove-files', '-cf', `${name}.tar.gz`, name], { cwd: folder })
 }
 
 /** Unlike the real npm package, this one has the native packages too, because the servers reach no registry. */
@@ -46,6 +37,11 @@ export async function installNode(server: Server): Promise<void> {
   cpSync(dirname(dirname(await which('npm'))), join(prefix, 'lib/node_modules/npm'), { recursive: true })
   await server.run(`ln -s ../lib/node_modules/npm/bin/npm-cli.js /usr/local/bin/npm
     echo offline=true > /usr/local/etc/npmrc`)
+}
+
+/** The guide of 0.6 has the operator unpack etcd in /usr/local/bin. This takes the one on the PATH. */
+export async function installEtcd(server: Server): Promise<void> {
+  cpSync(await which('etcd'), join(server.root, 'usr/local/bin/etcd'))
 }
 
 /** Prepares a server as the guides of 0.5 and earlier do. */

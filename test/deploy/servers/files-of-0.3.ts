@@ -22,7 +22,6 @@ const { cwd, fleet, bash, asAdmin, follow, on, step } = site
 const metricsOf = async (host: string) => (await fetch(`http://${host}:9644/metrics`)).text()
 
 await step('the servers are installed with the files of 0.3', async () => {
-  await follow('deploy.md', stepTitle(1))
   await follow('deploy.md', stepTitle(2), (script) => `earlier-${script}`)
   await follow('deploy.md', stepTitle(3))
 })

@@ -1,5 +1,5 @@
-// A first installation by docs/guides/deploy.md, as a user with sudo on servers that have no Node, and then the
-// mistakes and faults of a first day. A client writes and reads all the time, and must lose nothing.
+// A first installation by docs/guides/deploy.md, as a user with sudo on servers that have no Node or etcd, and then
+// the mistakes and faults of a first day. A client writes and reads all the time, and must lose nothing.
 
 import assert from 'node:assert/strict'
 import { HOSTS, mq, stepTitle } from '../../clients/cluster/operator.ts'
@@ -10,6 +10,21 @@ import { ALLOW_LOAD, type Load, startLoad } from './load.ts'
 import { startSite } from './site.ts'
 
 const DENIED = 4
+const ODD_SSH_SETTINGS = `LogLevel QUIET
+LogVerbose *:*:*
+RequestTTY force
+RemoteCommand tmux
+SessionType none
+StdinNull yes
+ForkAfterAuthentication yes
+PermitLocalCommand yes
+LocalCommand cat
+LocalForward 127.0.0.1:8000 127.0.0.1:9644
+ExitOnForwardFailure yes
+ControlMaster auto
+ControlPath ~/.ssh/%r@%h
+ControlPersist 60
+SetEnv LC_ALL=de_DE.UTF-8`
 
 const site = await startSite('first-day', HOSTS)
 const { fleet, bash, follow, on, refused, invocations, step } = site
@@ -46,7 +61,6 @@ async function withRestarts(act: () => Promise<unknown>, unit = 'milena'): Promi
 }
 
 await step('the guide installs three servers, with one login for each', async () => {
-  await follow('deploy.md', stepTitle(1))
   await follow('deploy.md', stepTitle(2))
   await bash(ALLOW_LOAD)
   await withOneLogin(() => follow('deploy.md', stepTitle(3)))
@@ -66,6 +80,14 @@ await step("a refused login, a refusal of sudo and an unknown host key are repor
   await bash(`mv '${fleet.home}'/.ssh/known_hosts{.old,}`)
 })
 
+await step("SSH's configuration changes neither the session nor the report of a refusal", async () => {
+  const config = `'${fleet.home}'/.ssh/config`
+  await bash(`cp ${config} usual-config; echo '${ODD_SSH_SETTINGS}' | cat - usual-config > ${config}`)
+  refuse(await bash('milena servers status prod'), /debug\d/)
+  await refused('status prod --ssh-user root', /Permission denied \(publickey\)/, DENIED)
+  await bash(`cp usual-config ${config}`)
+})
+
 await step('writes go on through rolling restarts of the nodes and of etcd', async () => {
   const countBefore = load.acknowledgedCount()
   await withRestarts(() => withOneLogin(() => follow('deploy.md', 'Restarting')))
@@ -76,6 +98,37 @@ await step('writes go on through rolling restarts of the nodes and of etcd', asy
   assert.equal(events.join(' '), `serves serves serves${' Stopping serves'.repeat(3)}`)
   await withRestarts(() => bash('milena servers restart prod --etcd'), 'etcd')
   await checkServing()
+})
+
+await step('a member and a node return by themselves after their disks were full', async () => {
+  // Each has a disk of its own, because the node would release its reserve to etcd.
+  const forBoth = (script: string) => on(mq(3), `for name in milena etcd; do disk=/srv/$name; ${script}; done`)
+  await forBoth(`systemctl stop $name; mkdir $disk; mount -t tmpfs -o size=400m tmpfs $disk
+    cp -a /var/lib/$name $disk; mount --bind $disk/$name /var/lib/$name
+    cat /dev/zero > $disk/filler || systemctl start --no-block $name`)
+  // A start of etcd frees some space, and it notices a full disk only when its files have to grow.
+  await retried(async () => {
+    await on(mq(3), '! cat /dev/zero >> /srv/etcd/filler')
+    await bash('. prod/admin/etcdctl.env; seq 150000 | etcdctl put filler')
+    await refused('status prod', /etcd-3 .* stopped/)
+  })
+  await retried(() => on(mq(3), 'journalctl -o cat -u milena | grep -m1 ENOSPC'))
+  await forBoth('rm $disk/filler')
+  await checkServing()
+  await retried(() => on(mq(3), 'systemctl is-active etcd'))
+  await forBoth(`systemctl stop $name; umount /var/lib/$name; rm -r /var/lib/$name; cp -a $disk/$name /var/lib
+    umount $disk; systemctl start $name`)
+  await checkServing()
+})
+
+await step('an installation replaces an earlier build of etcd, and restarts only that member', async () => {
+  const [first, ...others] = await invocations('etcd')
+  await on(mq(1), "sed -i 's/go1[.]2/go1.1/g' /usr/local/bin/etcd")
+  expect(await follow('deploy.md', 'Upgrading'), /etcd-1 on \S+ gets the release's etcd/)
+  await on(mq(1), 'cmp /opt/milena/node/bin/etcd /proc/$(systemctl show --value -p MainPID etcd)/exe')
+  const [restarted, ...kept] = await invocations('etcd')
+  assert.notEqual(restarted, first)
+  assert.deepEqual(kept, others)
 })
 
 await step('a value that a node or etcd would refuse stops nothing', async () => {
@@ -144,7 +197,6 @@ await step('a server reboots, and all of them lose power', async () => {
 await step('a lost machine is replaced by one of the same name', async () => {
   await fleet.get(mq(2)).powerOff()
   await fleet.add(mq(2))
-  await site.prepare(mq(2))
   await bash('milena servers replace prod 2; milena servers status prod')
   await site.checkRelease(HOSTS, 'archive')
   await checkServing()

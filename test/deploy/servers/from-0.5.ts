@@ -45,6 +45,7 @@ await step('before the upgrade, the new command changes properties and refuses a
 await step('the servers upgrade to the archive, and then run without their own Node', async () => {
   await follow('deploy.md', 'Upgrading')
   await site.checkRelease(HOSTS, 'archive')
+  assert.equal(await on(mq(1), 'command -v etcd; systemctl show -p Restart etcd'), '/usr/bin/etcd\nRestart=always')
   await on(mq(1), 'mv /usr/local/bin/node /srv')
   await fleet.get(mq(1)).reboot()
   await bash('milena servers apply prod; milena servers status prod')
@@ -61,6 +62,8 @@ await step('going back stops nothing while a server lacks Node', async () => {
 await step("a lost machine is replaced, and its member joins Debian's etcd", async () => {
   await fleet.get(mq(2)).powerOff()
   await fleet.add(mq(2))
+  await fleet.allowRootLogin(fleet.get(mq(2)))
+  await site.refused('replace prod 2', /etcd is not installed, .* has 3\.4\./)
   await prepare(mq(2))
   await bash('milena servers replace prod 2')
   await site.checkRelease(HOSTS, 'archive')

@@ -15,7 +15,6 @@ const checkRecord = () => retried(async () => expect(await bash('milena consume 
 const GO_BACK = 'milena servers install prod earlier/milena-0.4.0.tgz'
 
 await site.step('a single node is installed, and 0.4 is refused for its properties', async () => {
-  await site.prepare(...HOSTS)
   for (const host of HOSTS) await installNode(fleet.get(host))
   await bash('milena init prod a.test; milena servers install prod release/milena-*.tar.gz')
   await retried(() => bash('milena topics create orders --config milena.encryption.enable=true'))
@@ -59,6 +58,7 @@ await site.step('a dead machine is removed', async () => {
 await site.step('a new etcd is founded, and 0.4 is refused until the recovery is confirmed', async () => {
   const onAll = (script: string) => Promise.all(HOSTS.slice(1).map((host) => on(host, script)))
   await onAll('systemctl stop etcd; mv /var/lib/etcd/milena /var/lib/etcd/lost')
+  await on('d.test', 'rm /usr/local/bin/etcd')
   expect(await bash('milena servers apply prod --wait 1s', 1), /until etcd has a quorum/)
   await bash('milena servers apply prod --new-etcd')
   const asNode = 'sudo -u milena /opt/milena/bin/milena'

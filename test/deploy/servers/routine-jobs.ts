@@ -1,11 +1,12 @@
 // Does the routine jobs of docs/guides/deploy.md and etcd.md in a row, as they are printed, on a cluster that release
 // 0.4 has set up by its own guide. A client writes and reads an encrypted topic all the time, and must lose nothing.
 // Each command of `milena servers` is killed after its first change to a program or a key, and is then run again.
-// With --debian-etcd, the servers have Debian's etcd instead of the one that the guide names.
+// With --debian-etcd, the servers have Debian's etcd instead of the archive's.
 
 import assert from 'node:assert/strict'
 import { copyFileSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { buildEtcd } from '../../../scripts/etcd.ts'
 import { HOSTS, mq, sectionsOf } from '../../clients/cluster/operator.ts'
 import { expect, refuse } from '../../clients/harness.ts'
 import { retried } from '../../harness/until.ts'
@@ -18,6 +19,7 @@ const ALL_HOSTS = [...HOSTS, mq(4), mq(5)]
 const MOVED = 'mq3.example.net'
 const LAST_HOSTS = [mq(5), MOVED, mq(4)]
 
+const etcd = buildEtcd().program
 const site = await startSite('routine-jobs', ALL_HOSTS, { earlier: 'fourth' })
 const { cwd, earlier, fleet, bash, asAdmin, follow, on, refused, step } = site
 const read = (path: string) => readFileSync(join(cwd, 'prod', path), 'utf8').trim()
@@ -37,9 +39,9 @@ async function job(title: string, page = 'deploy.md'): Promise<void> {
 }
 
 /** The guide of 0.4 expects the user and the unit that Debian's package would have created. */
-async function installEtcd(): Promise<void> {
-  await site.prepare(...ALL_HOSTS)
+async function setUpEtcd(): Promise<void> {
   for (const host of HOSTS) {
+    copyFileSync(etcd, join(fleet.get(host).root, 'usr/local/bin/etcd'))
     const unit = 'systemd/system/etcd.service'
     copyFileSync(join(CURRENT, 'deploy/systemd/etcd.service'), join(fleet.get(host).root, 'etc', unit))
     await on(host, 'useradd --system etcd; systemctl enable etcd')
@@ -48,7 +50,7 @@ async function installEtcd(): Promise<void> {
 
 await step('release 0.4 sets the cluster up, and the operator edits a server and a folder', async () => {
   if (process.argv.includes('--debian-etcd')) for (const host of ALL_HOSTS) await installDebianEtcd(fleet.get(host))
-  else await installEtcd()
+  else await setUpEtcd()
   for (const host of ALL_HOSTS) await installNode(fleet.get(host))
   for (const host of HOSTS) {
     await fleet.allowRootLogin(fleet.get(host))

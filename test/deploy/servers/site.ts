@@ -5,7 +5,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isInsidePrivateNetwork, rerunInPrivateNetwork } from '../../clients/cluster/network.ts'
-import { createOperator, stepTitle } from '../../clients/cluster/operator.ts'
+import { createOperator } from '../../clients/cluster/operator.ts'
 import { expect, Report } from '../../clients/harness.ts'
 import { buildRelease, CURRENT, commandOf } from '../../release/builds.ts'
 import { debianRoot } from './debian.ts'
@@ -50,13 +50,6 @@ export async function startSite(scenario: string, hosts: readonly string[], opti
 
   const on = (host: string, script: string) => fleet.get(host).run(script)
 
-  /** Follows the guide's first step for these servers instead of its three. */
-  async function prepare(...names: string[]): Promise<void> {
-    const edit = (script: string) =>
-      script.replace('for n in 1 2 3', `for host in ${names.join(' ')}`).replace('mq$n.example.com', '$host')
-    await operator.follow('deploy.md', stepTitle(1), edit)
-  }
-
   async function refused(words: string, reason: RegExp, exitCode = 1): Promise<void> {
     expect(await operator.bash(`milena servers ${words}`, exitCode), reason)
   }
@@ -93,5 +86,5 @@ export async function startSite(scenario: string, hosts: readonly string[], opti
     if (!(await report.check(name, async () => void (await body())))) await end()
   }
 
-  return { ...operator, earlier, fleet, report, on, prepare, refused, invocations, checkRelease, step, end }
+  return { ...operator, earlier, fleet, report, on, refused, invocations, checkRelease, step, end }
 }
