@@ -23,12 +23,12 @@ const KILL_AFTER_MS = 15_000
 
 export const root = mkdtempSync(join(tmpdir(), 'milena-kraft-'))
 const milena = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
-const [brokerPort, controllerPort] = [await reservePorts(8), await reservePorts(6)]
-const etcd = etcdMembers(root, [{ machine: loopback, clientPort: controllerPort + 4, peerPort: controllerPort + 5 }])
+const [brokerPort, controllerPort] = [await reservePorts(8), await reservePorts(8)]
+const etcd = etcdMembers(root, [{ machine: loopback, clientPort: controllerPort + 6, peerPort: controllerPort + 7 }])
 const running = new Map<number, Server>()
 const all = [...etcd.members]
 
-/** Node ids are 0 to 3, and 1 and 2 are brokers. */
+/** Node ids are 0 to 5. Nodes 1 and 2 are always brokers, and 4 and 5 never. */
 const plainAddress = (id: number) => `127.0.0.1:${brokerPort + id}`
 const loginAddress = (id: number) => `127.0.0.1:${brokerPort + 4 + id}`
 export const controllerAddress = (id: number) => `127.0.0.1:${controllerPort + id}`
@@ -71,8 +71,8 @@ async function start(id: number, words: readonly string[], readyLine: RegExp): P
   await server.start()
 }
 
-export const startMilena = (id: number, suffix = '') =>
-  start(id, [process.execPath, ...milena, 'serve', configOf(id) + suffix], READY_LINE)
+export const startMilena = (id: number, suffix = '', readyLine = READY_LINE) =>
+  start(id, [process.execPath, ...milena, 'serve', configOf(id) + suffix], readyLine)
 
 export function kafkaOf(classPath: string) {
   const jvm = [...toolJvm, '-Dlog4j2.level=INFO', '-cp', classPath]
@@ -205,10 +205,14 @@ export class Clients {
 }
 
 /** Runs the steps until one fails, and ends the process. */
-export async function runSteps(name: string, steps: Record<string, () => Promise<void>>): Promise<never> {
+export async function runSteps(
+  name: string,
+  steps: Record<string, () => Promise<void>>,
+  { needsEtcd = true } = {},
+): Promise<never> {
   const report = new Report(name)
   process.stdout.write(`files in ${root}\n`)
-  await etcd.members[0]!.start()
+  if (needsEtcd) await etcd.members[0]!.start()
   for (const [title, step] of Object.entries(steps)) if (!(await report.check(title, step))) break
   await Promise.all(all.map((server) => server.kill()))
   const ends = all.flatMap(({ unexpectedEnds }) => unexpectedEnds)

@@ -1,5 +1,6 @@
 // An ext4 file system that can lose power. Needs root, Python, and the mount namespace of network.ts.
 
+import { retried } from '../../harness/until.ts'
 import { run } from '../harness.ts'
 
 const SIZE = '4G'
@@ -14,10 +15,13 @@ export class PowerDisk {
     this.path = path
   }
 
+  /** Mounts an empty file system, in place of any earlier one. */
   async create(): Promise<void> {
+    await this.unmount()
     await run('truncate', ['-s', SIZE, `${this.path}.img`])
     await run('mkfs.ext4', ['-q', '-F', `${this.path}.img`])
     await this.#mount()
+    await run('chmod', ['700', this.path])
   }
 
   /** Drops all that is not fsynced. The processes that use the disk have to be suspended, and killed afterwards. */
@@ -32,7 +36,8 @@ export class PowerDisk {
   }
 
   async unmount(): Promise<void> {
-    if (this.#isMounted) await run('umount', [this.path])
+    // The children of a killed process keep their files open for a moment longer.
+    if (this.#isMounted) await retried(() => run('umount', [this.path]))
     this.#isMounted = false
   }
 

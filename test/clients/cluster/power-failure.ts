@@ -2,7 +2,11 @@
 // must serve every partition by themselves, with every acknowledged record. Each machine is the dead one once.
 //
 //   node --conditions=milena-source test/clients/cluster/power-failure.ts [--partitions 1000] [--dead 1,2,3]
-//     [--replicas 3] [--min-isr 2]
+//     [--replicas 3] [--min-isr 2] [--voters | --archives FOLDER] [--new-disks 1,2,3]
+//
+//   --voters      the nodes run the members themselves, as controller.quorum.voters
+//   --archives    the same with the secured cluster of archive-cluster.ts; FOLDER is that of `npm run release`
+//   --new-disks   afterwards each of these nodes in turn loses its disk under load, and starts on an empty one
 //
 // It prints how long after the start of the second node all partitions take writes. Needs root.
 
@@ -11,26 +15,25 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { Kafka, logLevel } from 'kafkajs'
 import '../../harness/kafkajs-warning.ts'
 import { eventually, until } from '../../harness/until.ts'
-import { milenaCommand } from '../built.ts'
-import { Report, refuse, run } from '../harness.ts'
+import { Report, refuse, sleep } from '../harness.ts'
 import { connected, consume, createTopic, produce, producerOf } from '../instances/kafka.ts'
+import { jars } from '../java/kafka.ts'
+import { kafkajs } from './access.ts'
+import { archiveCluster } from './archive-cluster.ts'
 import { assertNone } from './history.ts'
-import { isInsidePrivateNetwork, PrivateNetwork, rerunInPrivateNetwork } from './network.ts'
+import { isInsidePrivateNetwork, type Machine, PrivateNetwork, rerunInPrivateNetwork } from './network.ts'
+import { etcdCluster, voterCluster } from './power-clusters.ts'
 import { PowerDisk } from './power-disk.ts'
-import { etcdMembers, MilenaNode, untilInSync } from './servers.ts'
+import { type MonitoredNode, type Server, untilInSync, usePinnedEtcd } from './servers.ts'
 
 const TOPIC = 'orders'
 const IDS = [1, 2, 3]
 const WRITER_COUNT = 3
-/** The waits and the replication of `milena init`. */
-const PROPERTIES = [
-  'milena.replica.recovery.wait.ms=-1',
-  'milena.lone.start.wait=true',
-  'milena.auto.balance.enable=true',
-]
+/** Between two writes of a long load, so that its records stay few enough to be read back. */
+const PAUSE_MS = 200
+const REBUILD_PROPERTIES = ['enable=true', 'delay.ms=5000', 'max.moves=100'].map((one) => `milena.auto.balance.${one}`)
 
 const { values } = parseArgs({
   options: {
@@ -38,34 +41,37 @@ const { values } = parseArgs({
     dead: { type: 'string', default: IDS.join() },
     replicas: { type: 'string', default: '3' },
     'min-isr': { type: 'string', default: '2' },
+    voters: { type: 'boolean' },
+    archives: { type: 'string' },
+    'new-disks': { type: 'string' },
   },
 })
-if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
+if (!isInsidePrivateNetwork()) {
+  if (values.voters) usePinnedEtcd()
+  if (values.archives !== undefined) await jars('tools')
+  process.exit(await rerunInPrivateNetwork())
+}
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
 const partitionCount = Number(values.partitions)
 const report = new Report('power-failure')
 const root = mkdtempSync(join(tmpdir(), 'milena-power-'))
-const milena = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
 const network = await PrivateNetwork.create()
-const places = []
-for (const _ of IDS) places.push({ machine: await network.addMachine(), clientPort: 2379, peerPort: 2380 })
-const { members, endpoints } = etcdMembers(root, places)
-const properties = [`milena.etcd.endpoints=${endpoints}`, ...PROPERTIES]
+const machines: Machine[] = []
+for (const _ of IDS) machines.push(await network.addMachine())
 // Where a write needs every replica, the controller must first rebuild those of the dead node.
-if (values['min-isr'] === values.replicas)
-  properties.push('milena.auto.balance.delay.ms=5000', 'milena.auto.balance.max.moves=100')
-const nodes = places.map(
-  ({ machine }, index) =>
-    new MilenaNode({ milena, root, id: index + 1, machine, port: 9092, httpPort: 9644, properties }),
-)
+const site = { root, machines, properties: values['min-isr'] === values.replicas ? REBUILD_PROPERTIES : [] }
+const ofCheckout = values.voters ? voterCluster : etcdCluster
+const cluster = values.archives === undefined ? ofCheckout(site) : await archiveCluster(site, values.archives)
+const { nodes, members, credentials } = cluster
 const servers = [...nodes, ...members]
 const disks = servers.map(({ directory }) => new PowerDisk(directory))
+const diskOf = (server: Server) => disks[servers.indexOf(server)]!
 const acknowledged = new Set<string>()
 let writeCount = 0
 
-const kafkaAt = (some: readonly MilenaNode[], retries = 12) =>
-  new Kafka({ brokers: some.map(({ address }) => address), logLevel: logLevel.NOTHING, retry: { retries } })
+const kafkaAt = (some: readonly MonitoredNode[], retries = 12) =>
+  kafkajs({ addresses: some.map(({ address }) => address), credentials }, { retry: { retries } })
 
 async function writeToAll(producer): Promise<void> {
   const write = ++writeCount
@@ -76,25 +82,53 @@ async function writeToAll(producer): Promise<void> {
   for (const { value } of messages) acknowledged.add(value)
 }
 
-/** Resolves when the power has failed amid writes. */
-async function cutPowerUnderLoad(): Promise<void> {
+async function untilWritesProgress(): Promise<void> {
   const before = acknowledged.size
-  let hasPower = true
-  const writers = Array.from({ length: WRITER_COUNT }, () =>
-    connected(producerOf(kafkaAt(nodes, 0)), async (producer) => {
-      while (hasPower) await writeToAll(producer).catch((error) => void (hasPower && print(String(error))))
-    }),
-  )
   await until('some writes are acknowledged', () => acknowledged.size >= before + 10 * partitionCount)
-  for (const server of servers) server.suspend()
-  hasPower = false
-  for (const disk of disks) await disk.cutPower()
-  await Promise.all(servers.map((server) => server.kill()))
-  await Promise.all(writers)
-  for (const disk of disks) await disk.restorePower()
 }
 
-async function checkRecords(at: readonly MilenaNode[]): Promise<void> {
+/** Runs `work` amid writes. A writer that fails begins again with a new client. */
+async function underLoad(pauseMs: number, work: () => Promise<void>): Promise<void> {
+  let isWriting = true
+  const errors = new Set<string>()
+  const write = async (producer) => {
+    for (; isWriting; await sleep(pauseMs)) await writeToAll(producer)
+  }
+  const writers = Array.from({ length: WRITER_COUNT }, async (_, index) => {
+    // Without retries, KafkaJS tries only one of its addresses.
+    for (let turn = index; isWriting; turn++, await sleep(PAUSE_MS)) {
+      const producer = producerOf(kafkaAt([nodes[turn % nodes.length]!], 0))
+      await connected(producer, write).catch((error) => errors.add(String(error)))
+    }
+  })
+  try {
+    await untilWritesProgress()
+    await work()
+  } catch (error) {
+    print(['the writers have had these errors:', ...errors].join('\n'))
+    throw error
+  } finally {
+    isWriting = false
+    await Promise.all(writers)
+  }
+}
+
+/** All processes stand still before the first disk fails, so none of them can react. */
+async function cutPower(some: readonly Server[]): Promise<void> {
+  const pids = some.flatMap((server) => server.pids)
+  const descendants = pids.filter((pid) => !some.some((server) => server.pid === pid))
+  assert.ok(members.length > 0 || some.every((voter) => voter.pids.length > 1), 'each voter runs its member')
+  for (const pid of pids) process.kill(pid, 'SIGSTOP')
+  try {
+    for (const server of some) await diskOf(server).cutPower()
+  } finally {
+    // Children come first, because the kernel resumes a stopped process group that has lost its parent.
+    for (const pid of descendants.toReversed()) process.kill(pid, 'SIGKILL')
+    await Promise.all(some.map((server) => server.kill()))
+  }
+}
+
+async function checkRecords(at: readonly MonitoredNode[]): Promise<void> {
   const stored = new Set(await consume(kafkaAt(at), TOPIC))
   assertNone(
     'lost records',
@@ -103,12 +137,14 @@ async function checkRecords(at: readonly MilenaNode[]): Promise<void> {
 }
 
 async function surviveWithout(deadId: number): Promise<void> {
-  await cutPowerUnderLoad()
+  await underLoad(0, () => cutPower(servers))
+  for (const disk of disks) await disk.restorePower()
   const survivors = nodes.filter(({ id }) => id !== deadId)
   await Promise.all(members.filter((_, index) => index + 1 !== deadId).map((member) => member.start()))
-  await survivors[0]!.start()
+  // A voter has no quorum alone, so it starts together with the second one.
+  if (members.length > 0) await survivors[0]!.start()
   const startMs = performance.now()
-  await survivors[1]!.start()
+  await Promise.all(survivors.map((node) => node.start()))
   const writes = () => connected(producerOf(kafkaAt(survivors, 0)), writeToAll).then(() => true)
   await eventually('all partitions take writes', writes, { pollMs: 200 })
   print(`all ${partitionCount} partitions take writes after ${((performance.now() - startMs) / 1000).toFixed(1)} s`)
@@ -119,11 +155,24 @@ async function surviveWithout(deadId: number): Promise<void> {
   await untilInSync(nodes)
 }
 
+/** Kafka's operators format a new disk, which Milena does not need. The nodes take turns at the two ways. */
+function replaceDisk(node: MonitoredNode): Promise<void> {
+  return underLoad(PAUSE_MS, async () => {
+    await cutPower([node])
+    await diskOf(node).create()
+    if (node.id % 2 === 0) await cluster.format?.(node)
+    await node.start()
+    await untilWritesProgress()
+    await untilInSync(nodes)
+  })
+}
+
 try {
   for (const disk of disks) await disk.create()
-  await run('chmod', ['700', ...disks.map(({ path }) => path)])
+  await Promise.all(nodes.map((node) => cluster.format?.(node)))
   await Promise.all(servers.map((server) => server.start()))
   await untilInSync(nodes)
+  await cluster.checkBefore?.(report)
   await createTopic(kafkaAt(nodes), TOPIC, partitionCount, {
     replicationFactor: Number(values.replicas),
     configEntries: [{ name: 'min.insync.replicas', value: values['min-isr'] }],
@@ -132,7 +181,11 @@ try {
   for (const deadId of values.dead.split(',').map(Number)) {
     if (!(await report.check(`two nodes serve without node ${deadId}`, () => surviveWithout(deadId)))) break
   }
+  for (const id of values['new-disks']?.split(',').map(Number) ?? []) {
+    if (report.failed === 0) await report.check(`node ${id} fills a new disk`, () => replaceDisk(nodes[id - 1]!))
+  }
   await report.check('all records are there in the end', () => checkRecords(nodes))
+  await cluster.checkAfter?.(report)
 } finally {
   await Promise.all(servers.map((server) => server.kill()))
   for (const disk of disks) await disk.unmount()

@@ -1,8 +1,9 @@
 // The processes of a test cluster: Milena nodes and etcd members, each on its machine and through all its restarts.
 
-import { appendFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { appendFileSync, readFileSync } from 'node:fs'
+import { delimiter, dirname, join } from 'node:path'
 import { replicationDefaults } from '../../../broker/config/local-cluster.ts'
+import { buildEtcd } from '../../../scripts/etcd.ts'
 import { Child } from '../../harness/child.ts'
 import { READY_LINE } from '../../harness/milena-process.ts'
 import { eventually, until } from '../../harness/until.ts'
@@ -41,6 +42,11 @@ export class Server {
     return this.#child?.pid
   }
 
+  /** The ids of the process and of its descendants, such as a voter's etcd member. */
+  get pids(): number[] {
+    return this.#child?.running ? processTree(this.#child.pid!) : []
+  }
+
   /** Starts the process unless it runs, lets it continue if it is suspended, and resolves when it serves. */
   async start(): Promise<void> {
     const child = this.#child ?? this.#spawn()
@@ -76,6 +82,16 @@ export class Server {
     }
     return child
   }
+}
+
+function processTree(pid: number): number[] {
+  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? []
+  return [pid, ...children.map(Number).flatMap(processTree)]
+}
+
+/** Later child processes find the etcd of the archives first. Its first build needs the package registries. */
+export function usePinnedEtcd(): void {
+  process.env['PATH'] = dirname(buildEtcd().program) + delimiter + process.env['PATH']
 }
 
 export interface EtcdPlace {
@@ -135,17 +151,21 @@ export const TEST_PROPERTIES: readonly string[] = [
   'log.segment.bytes=1048576',
 ]
 
-export class MilenaNode extends Server {
+interface MonitoredOptions extends Pick<NodeOptions, 'root' | 'id' | 'machine' | 'port' | 'httpPort'> {
+  /** The words of `milena serve`, to which the HTTP listener is added. */
+  readonly command: readonly string[]
+}
+
+/** A node whose readiness and metrics a test can read. */
+export class MonitoredNode extends Server {
   readonly id: number
   readonly address: string
   readonly #httpUrl: string
 
-  constructor({ milena, root, id, machine, port, httpPort, protocol = 'PLAINTEXT', properties }: NodeOptions) {
-    const name = `node${id}`
+  constructor({ root, id, machine, port, httpPort, command }: MonitoredOptions) {
     const http = `http://${machine.address}:${httpPort}`
-    const own = [`listeners=${protocol}://${machine.address}:${port}`, `milena.http.listeners=${http}`]
-    const serve = ['serve', '--data', join(root, name), `node.id=${id}`, ...own, ...TEST_PROPERTIES, ...properties]
-    super({ name, root, machine, command: [process.execPath, ...milena, ...serve], readyLine: READY_LINE })
+    const words = [...command, `milena.http.listeners=${http}`]
+    super({ name: `node${id}`, root, machine, command: words, readyLine: READY_LINE })
     this.id = id
     this.address = `${machine.address}:${port}`
     this.#httpUrl = http
@@ -170,6 +190,16 @@ export class MilenaNode extends Server {
   }
 }
 
+/** A node of a checkout, with all its settings on the command line. */
+export class MilenaNode extends MonitoredNode {
+  constructor(options: NodeOptions) {
+    const { milena, root, id, machine, port, protocol = 'PLAINTEXT', properties } = options
+    const own = [`node.id=${id}`, `listeners=${protocol}://${machine.address}:${port}`]
+    const serve = ['serve', '--data', join(root, `node${id}`), ...own, ...TEST_PROPERTIES, ...properties]
+    super({ ...options, command: [process.execPath, ...milena, ...serve] })
+  }
+}
+
 export function activeController(nodes: readonly MilenaNode[]): Promise<MilenaNode> {
   return eventually('one node is the controller', async () => {
     const metrics = await Promise.all(nodes.map((node) => node.metrics()))
@@ -182,7 +212,7 @@ export function activeController(nodes: readonly MilenaNode[]): Promise<MilenaNo
  * Resolves when every node sees all nodes unfenced, and every partition with a leader that serves it and a full ISR.
  * Every node is asked, because only an elected replica's own node knows that it still compares its log after a crash.
  */
-export async function untilInSync(nodes: readonly MilenaNode[]): Promise<void> {
+export async function untilInSync(nodes: readonly MonitoredNode[]): Promise<void> {
   await eventually('every replica is in sync', async () => {
     for (const node of nodes) {
       const metrics = await node.metrics()

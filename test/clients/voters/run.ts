@@ -2,9 +2,8 @@
 //
 //   node --conditions=milena-source test/clients/voters/run.ts [--path] [SUITE…]
 
-import { dirname } from 'node:path'
 import { parseArgs } from 'node:util'
-import { buildEtcd } from '../../../scripts/etcd.ts'
+import { usePinnedEtcd } from '../cluster/servers.ts'
 import { Report } from '../harness.ts'
 import { cores, fullDisk, instances, restore } from './features.ts'
 import { lifeCycle } from './life-cycle.ts'
@@ -14,7 +13,7 @@ import { Site } from './site.ts'
 
 const SUITES = { lifeCycle, secured, oneController, growth, recovery, cores, instances, restore, fullDisk }
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { path: { type: 'boolean' } } })
-if (!values.path) process.env['PATH'] = `${dirname(buildEtcd().program)}:${process.env['PATH']}`
+if (!values.path) usePinnedEtcd()
 
 const report = new Report('voters')
 for (const name of positionals.length > 0 ? positionals : Object.keys(SUITES)) {

@@ -1,0 +1,123 @@
+// A Kafka cluster with three voters becomes a Milena cluster from its unchanged files, while Java clients run. A first
+// attempt is undone.
+//
+//   node --conditions=milena-source test/clients/cluster/kraft-to-voters.ts [--separate] [--lost]
+//
+//   --separate   three controllers and two brokers, instead of three nodes with both roles
+//   --lost       there is no first attempt, and one voter loses its directory before the move
+
+import assert from 'node:assert/strict'
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { expect, run } from '../harness.ts'
+import { jars } from '../java/kafka.ts'
+import * as site from './kraft-site.ts'
+import { usePinnedEtcd } from './servers.ts'
+
+const { separate, lost } = parseArgs({ options: { separate: { type: 'boolean' }, lost: { type: 'boolean' } } }).values
+const BROKERS = separate ? [1, 2] : [1, 2, 3]
+const VOTERS = separate ? [3, 4, 5] : BROKERS
+const NODES = [...new Set([...BROKERS, ...VOTERS])]
+/** A voter in both kinds of cluster, and no client's bootstrap server. */
+const LAST_VOTER = 3
+const OTHERS = NODES.filter((id) => id !== LAST_VOTER)
+
+usePinnedEtcd()
+const kafka = site.kafkaOf(`${await jars('broker')}/*`)
+let clients: site.Clients
+let before: unknown
+
+const onEach = (ids: readonly number[], work: (id: number) => Promise<unknown>) =>
+  Promise.all(ids.map((id) => work(id)))
+const directoryOf = (id: number) => join(site.root, `node${id}`)
+const move = (id: number, options: readonly string[], exitCode = 0) =>
+  site.command(['cluster', 'move-to-etcd', site.configOf(id), ...options], exitCode)
+
+async function startKafka(id: number): Promise<void> {
+  const listeners = {
+    ...(BROKERS.includes(id) && { broker: site.brokerListeners(id) }),
+    ...(VOTERS.includes(id) && { controller: `CONTROLLER://${site.controllerAddress(id)}` }),
+  }
+  site.configure(id, [
+    `process.roles=${Object.keys(listeners)}`,
+    `listeners=${Object.values(listeners)}`,
+    `controller.quorum.voters=${VOTERS.map((voter) => `${voter}@${site.controllerAddress(voter)}`)}`,
+    'metadata.log.max.record.bytes.between.snapshots=4000',
+    ...site.commonProperties(id, BROKERS.length),
+  ])
+  await kafka.format(id, '--cluster-id=MilenaPeerKafkaBrokerA')
+  await kafka.start(id)
+}
+
+/** A broker needs the controllers for a clean shutdown. */
+async function stopAll(): Promise<void> {
+  if (separate) await onEach(BROKERS, site.stop)
+  await onEach(VOTERS, site.stop)
+}
+
+async function checkState(): Promise<void> {
+  await site.untilInSync()
+  assert.deepEqual(await site.describeState(), before)
+}
+
+const firstAttempt = {
+  async "Milena refuses the directories of Kafka's voters, and changes nothing in them"() {
+    await stopAll()
+    await onEach(VOTERS, async (id) => {
+      const files = () => run('find', [directoryOf(id), '-printf', '%p %m %s %T@\\n'])
+      const untouched = await files()
+      expect(await site.command(['serve', site.configOf(id)], 2), /must move first.*milena cluster move-to-etcd/)
+      assert.equal(await files(), untouched)
+    })
+  },
+  async 'Kafka runs again after an undo, although Milena has started on all nodes but one voter'() {
+    await onEach(NODES, async (id) => expect(await move(id, ['--yes']), /is sealed/))
+    await kafka.assertSealedOut(LAST_VOTER)
+    await onEach(OTHERS, (id) => site.startMilena(id, '', /waiting (to join|for) the voters/))
+    await onEach(OTHERS, site.stop)
+    await onEach(NODES, async (id) => expect(await move(id, ['--undo']), /can start with its old settings/))
+    await onEach(NODES, kafka.start)
+    await checkState()
+  },
+}
+
+const steps = {
+  async 'Kafka has topics, offsets, a user and ACLs'() {
+    await onEach(NODES, startKafka)
+    await site.createState()
+    before = await site.describeState()
+  },
+  ...(!lost && firstAttempt),
+  async 'the metadata moves, and no client fails'() {
+    clients = await site.Clients.start()
+    await clients.measure(async () => {
+      if (lost) {
+        await site.stop(LAST_VOTER, 'SIGKILL')
+        rmSync(directoryOf(LAST_VOTER), { recursive: true })
+      }
+      await stopAll()
+      if (lost) await onEach(OTHERS, (id) => move(id, ['--yes', `--without=${LAST_VOTER}`]))
+      else await onEach(NODES, (id) => move(id, ['--yes']))
+      await onEach(NODES, site.startMilena)
+    })
+  },
+  async 'ids, offsets, users, ACLs, quotas, records and the open transaction have stayed'() {
+    await checkState()
+    await clients.verify()
+  },
+  async 'a voter cannot return to Kafka, and the others go on without it'() {
+    const id = VOTERS[1]!
+    await site.stop(id)
+    expect(await move(id, ['--undo'], 1), /cannot go back/)
+    await kafka.assertSealedOut(id)
+    await site.admin('topics create later --replicas 2')
+  },
+  async 'all nodes start again from the same files'() {
+    await stopAll()
+    await onEach(NODES, site.startMilena)
+    await checkState()
+  },
+}
+
+await site.runSteps('from kraft to voters', steps, { needsEtcd: false })

@@ -1,0 +1,65 @@
+// The clusters that power-failure.ts runs from this checkout.
+
+import { join } from 'node:path'
+import { milenaCommand } from '../built.ts'
+import type { Report } from '../harness.ts'
+import type { Credentials } from './access.ts'
+import type { Machine } from './network.ts'
+import { etcdMembers, MilenaNode, type MonitoredNode, type Server } from './servers.ts'
+
+export const PORTS = { port: 9092, controllerPort: 9093, httpPort: 9644 }
+/** The waits and the replication of `milena init`. */
+const INIT_PROPERTIES = [
+  'milena.replica.recovery.wait.ms=-1',
+  'milena.lone.start.wait=true',
+  'milena.auto.balance.enable=true',
+]
+
+export interface Site {
+  readonly root: string
+  /** Node 1 runs on the first one. */
+  readonly machines: readonly Machine[]
+  readonly properties: readonly string[]
+}
+
+export interface PowerCluster {
+  readonly nodes: readonly MonitoredNode[]
+  /** The members of a separate etcd. */
+  readonly members: readonly Server[]
+  readonly credentials?: Credentials
+  /** Prepares a node's empty disk. */
+  format?(node: MonitoredNode): Promise<void>
+  /** Further checks, before the first fault and after the last one. */
+  checkBefore?(report: Report): Promise<void>
+  checkAfter?(report: Report): Promise<void>
+}
+
+export function etcdCluster(site: Site): PowerCluster {
+  const places = site.machines.map((machine) => ({ machine, clientPort: 2379, peerPort: 2380 }))
+  const { members, endpoints } = etcdMembers(site.root, places)
+  return { members, nodes: nodesOf(site, () => [`milena.etcd.endpoints=${endpoints}`, ...INIT_PROPERTIES]) }
+}
+
+export function voterCluster(site: Site): PowerCluster {
+  return { members: [], nodes: nodesOf(site, (machine) => voterProperties(site, machine, 'PLAINTEXT')) }
+}
+
+/** Kafka's settings for a node that is both broker and controller. */
+export function voterProperties({ machines }: Site, { address }: Machine, protocol: string): string[] {
+  const voters = machines.map((machine, index) => `${index + 1}@${machine.address}:${PORTS.controllerPort}`)
+  return [
+    'process.roles=broker,controller',
+    `controller.quorum.voters=${voters}`,
+    'controller.listener.names=CONTROLLER',
+    `listeners=${protocol}://${address}:${PORTS.port},CONTROLLER://${address}:${PORTS.controllerPort}`,
+    `listener.security.protocol.map=${protocol}:${protocol},CONTROLLER:${protocol}`,
+  ]
+}
+
+function nodesOf(site: Site, propertiesOf: (machine: Machine) => readonly string[]): MilenaNode[] {
+  const milena = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
+  return site.machines.map((machine, index) => {
+    const properties = [...propertiesOf(machine), ...site.properties]
+    return new MilenaNode({ ...PORTS, milena, root: site.root, id: index + 1, machine, properties })
+  })
+}
