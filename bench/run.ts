@@ -20,6 +20,7 @@ npm run bench -- day [CASE …]        a bystander's latency beside everyday loa
 npm run bench -- compare …           one table beside Kafka: --cases GLOB,GLOB --rounds N --quick --continue --scale X
 npm run bench -- detail …            the detailed cases beside Kafka: --cases GLOB,GLOB --rounds N --quick --continue
 npm run bench -- cluster …           three nodes beside three of Kafka: --cases GLOB,GLOB --rounds N --quick
+npm run bench -- voters …            three voters beside Kafka and beside a separate etcd: --rounds N --seconds N
 npm run bench -- readers …           a producer beside readers and replicas: --cases A,B --rounds N --seconds N
                                      --against DIR: beside another checkout instead of buffered writes
 npm run bench -- starved …           false fencings of both clusters beside busy loops: --minutes N --loops N
@@ -140,6 +141,7 @@ async function main(words: readonly string[]): Promise<void> {
   else if (command === 'backup-stalls') await (await import('./tiering/backup-stalls.ts')).backupStalls()
   else if (command === 'mirror') await (await import('./mirror/run.ts')).mirror(args)
   else if (command === 'cluster') await (await import('./cluster/run.ts')).cluster(args)
+  else if (command === 'voters') await (await import('./cluster/voters.ts')).voters(args)
   else if (command === 'readers') await (await import('./readers.ts')).readers(args)
   else if (command === 'starved') await (await import('./cluster/starved.ts')).starved(args)
   else if (command === 'queues') await (await import('./queues/run.ts')).queues(args)

@@ -22,6 +22,9 @@ export interface Sizes {
 
 export type Case = (cluster: ThreeNodes, sizes: Sizes) => Promise<Figures>
 
+/** A node's role, or its id. */
+type Victim = 'broker' | 'controller' | number
+
 const SHORT_TIMEOUTS = [
   'request.timeout.ms',
   'socket.connection.setup.timeout.ms',
@@ -34,19 +37,28 @@ const POLL_MS = 50
 const FIRST_WARM_UP = { seconds: 300, maxBytes: 4e9 }
 const warmClusters = new WeakSet<ThreeNodes>()
 
-const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0)
+export const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0)
 const clusterCpuSeconds = ({ pids }: ThreeNodes) => sum(pids.map((pid) => cpuSeconds(pid)))
 
 /** As one producer would: a connection to each leader, five requests in flight, a 16 KiB batch for each partition. */
+export const FULL_LOAD = {
+  partitions: 12,
+  acks: -1,
+  recordSize: 1024,
+  batchSize: 16_384,
+  connections: 3,
+  inFlight: 5,
+  codec: 'none',
+  shape: 'each partition',
+} as const
+
 function throughput(isSynced: boolean): Case {
   return async (cluster, { seconds }) => {
     const topic = isSynced ? 'synced' : 'cached'
     const ofKafka: Record<string, string> = isSynced ? { 'flush.messages': '1' } : {}
     const ofMilena: Record<string, string> = isSynced ? {} : { 'milena.flush.on.acks.all': 'false' }
     await cluster.createTopic(topic, 12, cluster.kind === 'kafka' ? ofKafka : ofMilena)
-    const shape = { partitions: 12, acks: -1, recordSize: 1024, batchSize: 16_384, connections: 3, inFlight: 5 }
-    const load = (size = { seconds, maxBytes: 2e9 }) =>
-      produce(cluster.addresses, { ...shape, ...size, topic, codec: 'none', shape: 'each partition' })
+    const load = (size = { seconds, maxBytes: 2e9 }) => produce(cluster.addresses, { ...FULL_LOAD, ...size, topic })
     await load(warmClusters.has(cluster) ? undefined : FIRST_WARM_UP)
     warmClusters.add(cluster)
     await run('sync', ['--file-system', cluster.root])
@@ -65,8 +77,8 @@ function throughput(isSynced: boolean): Case {
 }
 
 /** The longest gap between two acknowledgements of one partition. Each node leads one, and follows the other two. */
-function gap(signal: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP', victim: 'broker' | 'controller'): Case {
-  return async (cluster) => {
+export function gap(signal: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP', victim: Victim) {
+  return async (cluster: ThreeNodes) => {
     const topic = `${signal}-${victim}-${randomUUID()}`
     await cluster.createTopic(topic, 3)
     const counts = [0, 0, 0]
@@ -123,7 +135,8 @@ async function producerProgram(directory: string): Promise<string[]> {
   return [...classPath, 'Acknowledgements']
 }
 
-async function chooseVictim(cluster: ThreeNodes, victim: 'broker' | 'controller'): Promise<number> {
+async function chooseVictim(cluster: ThreeNodes, victim: Victim): Promise<number> {
+  if (typeof victim === 'number') return victim
   const controllerId = await cluster.controllerId()
   return victim === 'controller' ? controllerId : (controllerId + 1) % 3
 }

@@ -1,5 +1,5 @@
 // A cluster that survives the loss of any node, with default properties: three combined Kafka nodes, or three Milenas
-// and three etcd members.
+// and three etcd members, which are separate or run by the nodes.
 
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
@@ -36,6 +36,8 @@ const KAFKA_LOGGING = [
 
 interface ClusterOptions extends Pick<BrokerOptions, 'settings' | 'checkout' | 'credentials'> {
   readonly logsController?: boolean
+  /** Milena's nodes get the same settings as Kafka's, and so need no separate etcd. */
+  readonly hasVoters?: boolean
 }
 
 export class ThreeNodes {
@@ -53,6 +55,7 @@ export class ThreeNodes {
     const cluster = new ThreeNodes(kind, await reservePorts(9), credentials && (await reservePorts(3)))
     const settings = [...(credentials ? keyStoreSettings(cluster.root, credentials) : []), ...(options.settings ?? [])]
     if (kind === 'kafka') await cluster.#createKafka(settings, logsController)
+    else if (options.hasVoters) cluster.#createVoters(settings, checkout)
     else cluster.#createMilena(settings, checkout)
     return cluster
   }
@@ -67,7 +70,7 @@ export class ThreeNodes {
 
   /** Of every process that the cluster needs. */
   get pids(): number[] {
-    return [...this.nodes, ...this.#etcd].flatMap(({ pid }) => pid ?? [])
+    return [...this.nodes, ...this.#etcd].flatMap(({ pids }) => pids)
   }
 
   /** Starts or resumes what is not running, and resolves when every node sees all three, and all replicas in sync. */
@@ -170,25 +173,36 @@ export class ThreeNodes {
     }
   }
 
+  #createVoters(settings: readonly string[], checkout: string): void {
+    const serve = [process.execPath, ...milenaCommand(checkout), 'serve']
+    for (const id of NODE_IDS) this.#addNode(id, [...serve, this.#writeVoterConfig(id, settings)])
+  }
+
+  /** Returns the path of the file. */
+  #writeVoterConfig(id: number, settings: readonly string[]): string {
+    const controllerOf = (id: number) => `127.0.0.1:${this.#port + 3 + id}`
+    const config = join(this.root, `node${id}.properties`)
+    const properties = [
+      `node.id=${id}`,
+      'process.roles=broker,controller',
+      `listeners=${this.#listeners(id)},CONTROLLER://${controllerOf(id)}`,
+      'controller.listener.names=CONTROLLER',
+      'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
+      `controller.quorum.voters=${NODE_IDS.map((other) => `${other}@${controllerOf(other)}`).join(',')}`,
+      `log.dirs=${join(this.root, `node${id}`)}`,
+      ...settings,
+    ]
+    writeFileSync(config, `${properties.join('\n')}\n`)
+    return config
+  }
+
   async #createKafka(settings: readonly string[], logsController: boolean): Promise<void> {
     const logging = join(this.root, 'log4j2.properties')
     writeFileSync(logging, `${KAFKA_LOGGING.join('\n')}\n`)
     const jvm = logsController ? [...kafkaJvm, `-Dlog4j2.configurationFile=${logging}`] : kafkaJvm
     const classPath = ['-cp', `${await jars('broker')}/*`]
-    const controllerOf = (id: number) => `127.0.0.1:${this.#port + 3 + id}`
     const create = async (id: number) => {
-      const config = join(this.root, `node${id}.properties`)
-      const properties = [
-        `node.id=${id}`,
-        'process.roles=broker,controller',
-        `listeners=${this.#listeners(id)},CONTROLLER://${controllerOf(id)}`,
-        'controller.listener.names=CONTROLLER',
-        'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
-        `controller.quorum.voters=${NODE_IDS.map((other) => `${other}@${controllerOf(other)}`).join(',')}`,
-        `log.dirs=${join(this.root, `node${id}`)}`,
-        ...settings,
-      ]
-      writeFileSync(config, `${properties.join('\n')}\n`)
+      const config = this.#writeVoterConfig(id, settings)
       const format = ['format', '--cluster-id', 'MilenaPeerKafkaBrokerA', '--config', config]
       await run('java', [...toolJvm, ...classPath, 'kafka.tools.StorageTool', ...format])
       this.#addNode(id, ['java', ...jvm, ...classPath, 'kafka.Kafka', config])

@@ -1,0 +1,163 @@
+// Three Milena voters beside Kafka with the same files, and beside Milena on a separate etcd:
+// npm run bench -- voters [options]
+//
+//   --rounds N    3 by default. A round starts fresh clusters, which take turns at being first
+//   --seconds N   8 by default: how long a cluster idles before its memory is read, and how long it is under load
+//
+// Needs Linux, Go, JDK 17 and Maven. A run without options replaces bench/results/voters.md.
+
+import { writeFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
+import { usePinnedEtcd } from '../../test/clients/cluster/servers.ts'
+import { run } from '../../test/clients/harness.ts'
+import { eventually } from '../../test/harness/until.ts'
+import type { Kind } from '../load/broker.ts'
+import { produce } from '../load/produce.ts'
+import { describe, machine } from '../machine.ts'
+import { resultFile } from '../result-file.ts'
+import { residentSize } from '../sampler.ts'
+import { median } from '../statistics.ts'
+import { format, markdown } from '../table.ts'
+import { FULL_LOAD, gap, sum } from './cases.ts'
+import { NODE_IDS, ThreeNodes } from './three-nodes.ts'
+
+const POLL = { pollMs: 20 }
+/** The disk's speed drifts, so two clusters take short turns under load. */
+const TURNS = 4
+const WARM_UP_TURNS = 2
+const MAX_BYTES_PER_TURN = 5e8
+
+/** A figure of the voters, and the same figure of the cluster with which they are compared. */
+type Pair = readonly [voters: number, other: number]
+
+interface Round {
+  readonly startSeconds: Pair
+  readonly idleMegabytes: Pair
+  readonly megabytesPerSecond: Pair
+  /** One for each killed node. */
+  readonly pauseSeconds: readonly number[]
+}
+
+const print = (line: string) => process.stdout.write(`${line}\n`)
+
+export async function voters(args: readonly string[]): Promise<void> {
+  const options = { rounds: { type: 'string', default: '3' }, seconds: { type: 'string', default: '8' } } as const
+  const { values } = parseArgs({ args: [...args], options })
+  const [roundCount, seconds] = [Number(values.rounds), Number(values.seconds)]
+  if (![roundCount, seconds].every((value) => Number.isInteger(value) && value > 0)) {
+    const code = 'ERR_PARSE_ARGS_INVALID_OPTION_VALUE'
+    throw Object.assign(new Error('--rounds and --seconds need a positive whole number'), { code })
+  }
+  usePinnedEtcd()
+  const rounds: Round[] = []
+  for (let index = 0; index < roundCount; index++) {
+    const round = await measureRound(index, seconds)
+    rounds.push(round)
+    for (const [name, figures] of Object.entries(round)) print(`round ${index + 1}, ${name}: ${listOf(figures)}`)
+  }
+  const head = `${describe(machine())}; Apache Kafka 4.4.0. ${roundCount} round(s), with ${seconds} s of load.`
+  const page = `# Voters\n\n${head}\n\n${summaryOf(rounds)}`
+  writeFileSync(resultFile('voters.md', { isPartial: args.length > 0 }), page)
+  print(`\n${page}`)
+}
+
+async function measureRound(index: number, seconds: number): Promise<Round> {
+  const [own, kafka] = await inTurn(index, ['milena', 'kafka'] as const, (kind) =>
+    withCluster(kind, true, (cluster) => startAndIdle(cluster, seconds)),
+  )
+  const megabytesPerSecond = await withCluster('milena', true, (withVoters) =>
+    withCluster('milena', false, (withEtcd) => throughputs(index, [withVoters, withEtcd], seconds)),
+  )
+  return {
+    startSeconds: [own.startSeconds, kafka.startSeconds],
+    idleMegabytes: [own.idleMegabytes, kafka.idleMegabytes],
+    megabytesPerSecond,
+    pauseSeconds: await withCluster('milena', true, pauses),
+  }
+}
+
+/** In an odd turn the second subject is measured first. The results are in the order of the subjects. */
+async function inTurn<Subject, Result>(
+  turn: number,
+  [first, second]: readonly [Subject, Subject],
+  measure: (subject: Subject) => Promise<Result>,
+): Promise<[Result, Result]> {
+  if (turn % 2 === 0) return [await measure(first), await measure(second)]
+  const ofSecond = await measure(second)
+  return [await measure(first), ofSecond]
+}
+
+async function withCluster<Result>(kind: Kind, hasVoters: boolean, work: (cluster: ThreeNodes) => Promise<Result>) {
+  const cluster = await ThreeNodes.create(kind, { hasVoters })
+  // The write-back of an earlier cluster's pages would slow this one's fsyncs.
+  await run('sync', ['--file-system', cluster.root])
+  return work(cluster).finally(() => cluster.dispose())
+}
+
+/** The first write goes to a new topic with three replicas. The time leaves out the formatting that Kafka needs. */
+async function startAndIdle(cluster: ThreeNodes, idleSeconds: number) {
+  const startedAt = performance.now()
+  await Promise.all(cluster.nodes.map((node) => node.start()))
+  const request = { topics: [], allowAutoTopicCreation: false }
+  const metadata = () => cluster.withAdmin(0, (admin) => admin.ask('Metadata', 5, request))
+  await eventually('there are three brokers', async () => (await metadata()).brokers.length === 3, POLL)
+  const oneBatch = { ...FULL_LOAD, topic: 'first', partitions: 1, connections: 1, seconds: 60, maxBytes: 1 }
+  const written = eventually('a write is acknowledged', () => produce(cluster.addresses, oneBatch), POLL)
+  const [writtenAt] = await Promise.all([written.then(() => performance.now()), cluster.createTopic(oneBatch.topic, 1)])
+  await sleep(idleSeconds * 1000)
+  return {
+    startSeconds: (writtenAt - startedAt) / 1000,
+    idleMegabytes: sum(cluster.pids.map((pid) => residentSize(pid))) / NODE_IDS.length / 1e6,
+  }
+}
+
+async function throughputs(round: number, clusters: readonly [ThreeNodes, ThreeNodes], seconds: number): Promise<Pair> {
+  const options = { ...FULL_LOAD, topic: 'load', seconds: seconds / TURNS, maxBytes: MAX_BYTES_PER_TURN }
+  const load = async ({ addresses, root }: ThreeNodes) => {
+    const { figures } = await produce(addresses, options)
+    await run('sync', ['--file-system', root])
+    return figures['MB/s']!
+  }
+  await inTurn(round, clusters, async (cluster) => {
+    await cluster.start()
+    await cluster.createTopic(options.topic, options.partitions)
+    for (let turn = 0; turn < WARM_UP_TURNS; turn++) await load(cluster)
+  })
+  const turns: Pair[] = []
+  for (let turn = 0; turn < TURNS; turn++) turns.push(await inTurn(round + turn, clusters, load))
+  return mediansOf(turns)
+}
+
+/** Each node is killed once, so the victims include the controller and the leader of the members. */
+async function pauses(cluster: ThreeNodes): Promise<number[]> {
+  const found: number[] = []
+  for (const id of NODE_IDS) {
+    await cluster.start()
+    found.push((await gap('SIGKILL', id)(cluster))['gap s'])
+  }
+  return found
+}
+
+const mediansOf = (pairs: readonly Pair[]): Pair => [
+  median(pairs.map(([own]) => own)),
+  median(pairs.map(([, other]) => other)),
+]
+const listOf = (values: readonly number[]) => values.map(format).join(', ')
+
+function summaryOf(rounds: readonly Round[]): string {
+  const row = (title: string, beside: string, name: Exclude<keyof Round, 'pauseSeconds'>) => {
+    const pairs = rounds.map((round) => round[name])
+    const ratios = pairs.map(([own, other]) => own / other)
+    return [title, beside, ...mediansOf(pairs), median(ratios), listOf(ratios)]
+  }
+  const rows = [
+    row('From three empty nodes to the first write, s', 'Kafka', 'startSeconds'),
+    row('Throughput, MB/s', 'separate etcd', 'megabytesPerSecond'),
+    row('Idle memory of a node with its member, MB', 'Kafka', 'idleMegabytes'),
+  ]
+  const columns = ['figure', 'other', 'of the voters', 'of the other', 'voters ÷ other', 'in each round']
+  const all = rounds.flatMap(({ pauseSeconds }) => pauseSeconds)
+  const longest = `The longest pause of writes after kill -9 of a voter is ${format(Math.max(...all))} s.`
+  return `${markdown({ title: 'Medians', columns, rows })}\n${longest}\nAll pauses, in seconds: ${listOf(all)}.\n`
+}
