@@ -28,6 +28,8 @@ export const SWAP_SUFFIX = '.swap'
 export const LEADER_EPOCH_CHECKPOINT = 'leader-epoch-checkpoint'
 /** A folder in a log directory while its journal is in use. Apache Kafka's refusal to start quotes the name. */
 export const JOURNAL_MARKER = 'milena-must-start-first'
+/** The folder in which a voter keeps the data of its etcd member. */
+export const QUORUM_DIRECTORY = 'milena-quorum'
 /** The subfolder of a -stray folder that holds records which were truncated (set-aside/description.ts). */
 export const RECORDS_FOLDER = 'records'
 export const PARTITION_METADATA = 'partition.metadata'

@@ -3,13 +3,14 @@
 
 import { type DirectoryEntry, DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
-import { JOURNAL_MARKER, join, parsePartitionDirectory } from '../file-names.ts'
+import { JOURNAL_MARKER, join, parsePartitionDirectory, QUORUM_DIRECTORY } from '../file-names.ts'
 
 /** The files beside the partitions that can hold secrets. Kafka's bootstrap.checkpoint has SCRAM credentials. */
 const SECRET_FILE = /^(\.?milena-|bootstrap\.checkpoint$)/
+const OWN_FOLDERS = [JOURNAL_MARKER, QUORUM_DIRECTORY]
 
 const isBrokers = ({ name, isDirectory }: DirectoryEntry): boolean =>
-  isDirectory ? name === JOURNAL_MARKER || parsePartitionDirectory(name) !== null : SECRET_FILE.test(name)
+  isDirectory ? OWN_FOLDERS.includes(name) || parsePartitionDirectory(name) !== null : SECRET_FILE.test(name)
 
 /**
  * Closes a directory that others can enter, and those of its entries that `isOwn` accepts. A directory that also has

@@ -3,12 +3,10 @@
 
 import { type Disk, DiskError } from '../../../host/disk.ts'
 import { replaceFile } from '../../../storage/checkpoint.ts'
+import { QUORUM_DIRECTORY } from '../../../storage/file-names.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { logDirPaths } from '../../config/log-dir-path.ts'
-
-/** A voter's folder (voters/directory.ts). */
-export const QUORUM_DIRECTORY = 'milena-quorum'
 
 const MARKERS = {
   voters: {

@@ -52,7 +52,7 @@ t.test('whatever a broker creates is for its owner only, under any umask', async
 
 t.test('an open directory is closed, and keeps its other bits', async (t) => {
   const path = openDirectory('open')
-  mkdirSync(join(path, 'lost+found'))
+  for (const name of ['lost+found', 'milena-quorum']) mkdirSync(join(path, name))
   chmodSync(path, 0o2775)
   t.strictSame(tighten(path), { modes: '2700 700 600 600 644', warnings: '' })
 })
