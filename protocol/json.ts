@@ -12,3 +12,11 @@ export function tryJson(...parameters: Parameters<typeof JSON.parse>) {
 
 export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null && !Array.isArray(value)
+
+/** A reviver after which `JSON.stringify` writes each number as it was read. */
+export function keepDigits(_name: string, value: unknown, context?: { source?: string }): unknown {
+  const { rawJSON } = JSON as JSON & { rawJSON(text: string): unknown }
+  return typeof value === 'number' && context?.source && context.source !== String(value)
+    ? rawJSON(context.source)
+    : value
+}

@@ -118,8 +118,8 @@ export interface ServicePort {
   readonly deduplication: Pick<Deduplication, 'sender'>
   /** Receives and acknowledges in share groups without a session, wherever the partitions are led. */
   readonly sessionless: SessionlessDelivery
-  /** Gives the settings that are in force for a share group. */
-  readonly shares: Pick<SharePartitions, 'settingsOf'>
+  /** Gives the settings that are in force for a share group, and appends a batch exactly once. */
+  readonly shares: Pick<SharePartitions, 'settingsOf' | 'copySender'>
   /** Reads a share group's stored progress in a partition. */
   readonly shareState: Pick<ShareStateClient, 'summarise'>
   /** Counts and discards the messages that are not due yet. */

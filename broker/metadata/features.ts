@@ -50,7 +50,7 @@ export const FEATURES: readonly Feature[] = [
 ]
 
 /** Listed in a broker's registration and never finalized: it tells Milena brokers from Kafka's in a mixed cluster. */
-export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 3 }
+export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 4 }
 
 /** Listed in the same way by a broker with remote.log.storage.system.enable. */
 export const TIERING_FEATURE: Feature = { name: 'milena.tiering', min: 0, max: 3 }
@@ -97,6 +97,7 @@ const CAPABILITIES = {
   refills: { release: '0.6', feature: MILENA_FEATURE, level: 3 },
   pipelinedFetches: { release: '0.6', feature: MILENA_FEATURE, level: 3 },
   fairQueues: { release: '0.6', feature: MILENA_FEATURE, level: 3 },
+  schedules: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
 } as const
 
 type Capability = keyof typeof CAPABILITIES

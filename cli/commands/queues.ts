@@ -10,6 +10,7 @@ import { registerGroups } from './queues/groups.ts'
 import { registerInspection } from './queues/inspect.ts'
 import { registerMaintenance } from './queues/maintenance.ts'
 import { registerReceive } from './queues/receive.ts'
+import { registerSchedules } from './queues/schedules.ts'
 import { registerSend } from './queues/send.ts'
 
 export function register(queues: Command, context: Context): void {
@@ -30,4 +31,5 @@ export function register(queues: Command, context: Context): void {
   registerDeadLetters(queues, context)
   registerMaintenance(queues, context)
   registerGroups(queues, context)
+  registerSchedules(queues, context)
 }

@@ -3,7 +3,7 @@
 import type { Agent, IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { tryJson } from '../../protocol/json.ts'
+import { keepDigits, tryJson } from '../../protocol/json.ts'
 import type { Settings } from '../connection/settings.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { readPemFile } from '../text-file.ts'
@@ -14,8 +14,6 @@ const CONNECT_TIMEOUT_MS = 10_000
 const RESPONSE_TIMEOUT_MS = 130_000
 /** The limit for the sum of the waits between the attempts of one call. */
 const MAX_TOTAL_DELAY_MS = 30_000
-
-const { rawJSON } = JSON as JSON & { rawJSON(text: string): unknown }
 
 export interface HttpCall {
   /** A successful response of this media type is returned as text. */
@@ -175,7 +173,5 @@ function hintFor(code: string): string {
 
 /** undefined if the text is not JSON. */
 function parseLosslessly(text: string) {
-  const keepDigits = (_name: string, value: unknown, context?: { source?: string }): unknown =>
-    typeof value === 'number' && context?.source && context.source !== String(value) ? rawJSON(context.source) : value
   return text === '' ? null : tryJson(text, keepDigits)
 }

@@ -60,6 +60,12 @@ export const OPERATIONS: Readonly<Record<string, Readonly<Record<string, string>
     listMoveTasks: `GET ${QUEUE}/move-tasks`,
     cancelMoveTask: `POST ${QUEUE}/move-tasks/{task_id}/cancel`,
   },
+  Schedules: {
+    setSchedule: `PUT ${QUEUE}/schedules/{schedule_name}`,
+    listSchedules: `GET ${QUEUE}/schedules`,
+    getSchedule: `GET ${QUEUE}/schedules/{schedule_name}`,
+    deleteSchedule: `DELETE ${QUEUE}/schedules/{schedule_name}`,
+  },
   Browsing: {
     searchMessages: `POST ${QUEUE}/messages/search`,
     exportMessages: `POST ${QUEUE}/messages/export`,

@@ -52,7 +52,7 @@ export class QueueAccess {
   }
 
   /** Without an audit record, for filtering lists. */
-  allows(caller: ProjectCaller, action: Action, queue: Queue, group?: Group): boolean {
+  allows(caller: Principal, action: Action, queue: Queue, group?: Group): boolean {
     return this.#denial(caller, action, queue, group) === null
   }
 

@@ -1,10 +1,11 @@
 // What the catalog's leader does for the queues. Any node can lead, also one without a service listener.
 
-import type { LocalClient, ServicePort } from '../../broker/api/service-port.ts'
+import { type LocalClient, loadOnDemand, type ServicePort } from '../../broker/api/service-port.ts'
 import { QueueAccess } from './access.ts'
 import type { QueueNode } from './context.ts'
 import { Reconciler } from './reconcile/reconciler.ts'
 import { serveQueueNames } from './resource-names.ts'
+import { SCHEDULES } from './schedules/entries.ts'
 import { QueueStore } from './store.ts'
 import { Transfers } from './transfer/transfers.ts'
 
@@ -12,9 +13,17 @@ export function startBackground(services: ServicePort, localClient: LocalClient)
   serveQueueNames(services)
   const store = new QueueStore(services)
   const node = { services, localClient, store, access: new QueueAccess(services, store) }
-  const parts = [new Reconciler(services, localClient), new Transfers(node)]
+  const scheduler = loadOnDemand(services, {
+    kinds: [SCHEDULES],
+    load: async () => {
+      const { Scheduler } = await import('./schedules/scheduler.ts')
+      return () => new Scheduler(node)
+    },
+    failure: 'queues: the scheduler cannot be loaded',
+  })
+  const parts = [new Reconciler(services, localClient), new Transfers(node), scheduler]
   const stop = (): void => {
-    for (const part of parts) part.stop()
+    for (const part of parts) void part.stop()
   }
   return { ...node, stop }
 }

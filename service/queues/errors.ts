@@ -14,6 +14,7 @@ type Reason =
   | 'dead-letter-queue'
   | 'attempts-range'
   | 'attempts-need-dead-letters'
+  | 'unknown-schedule'
   | 'unknown-tag'
   | 'tag-repeated'
   | 'tag-value-missing'

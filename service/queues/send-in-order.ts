@@ -3,19 +3,19 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { DELAY_HEADER, DELIVER_AT_HEADER, KEY_HEADER, ORDERED_HEADER } from '../../protocol/records/queue-headers.ts'
-import type { QueueContext } from './context.ts'
+import type { QueueNode } from './context.ts'
 import { kafkaFailure } from './errors.ts'
 import { lastValue, textHeader } from './message-format.ts'
-import type { Prepared, SendOutcome } from './outgoing.ts'
+import type { Prepared } from './outgoing.ts'
 
 /** `delayMs` is the queue's. */
-export async function sendInOrder(
-  { services }: QueueContext,
+export async function sendInOrder<Outcomes>(
+  { services }: QueueNode,
   topic: string,
   delayMs: number,
   messages: readonly Prepared[],
-  store: (messages: readonly Prepared[]) => Promise<SendOutcome[]>,
-): Promise<SendOutcome[]> {
+  store: (messages: readonly Prepared[]) => Promise<Outcomes>,
+): Promise<Outcomes> {
   const { order } = services.delay
   if (delayMs === 0 && order.hasLease(topic)) return store(messages)
   const keys = messages.map(({ record }) => lastValue(record.headers, KEY_HEADER) ?? null)

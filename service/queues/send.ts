@@ -98,7 +98,7 @@ function checkSizes(messages: readonly Outgoing[], maxMessageSize: number, maxSi
   }
 }
 
-function prepare(message: Outgoing, settings: QueueSettings): Prepared {
+export function prepare(message: Outgoing, settings: QueueSettings): Prepared {
   const { record, delayMs = settings.delayMs } = message
   const contentId = () => (settings.deduplicatesByContent ? hash('sha256', record.value ?? '') : undefined)
   const delayed = () => ({ ...record, headers: [...record.headers, textHeader(DELAY_HEADER, `${delayMs}`)] })

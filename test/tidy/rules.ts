@@ -98,6 +98,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   'playwright-core': ['test/console'],
   'axe-core': ['test/console'],
   commander: ['cli', 'scripts/doc-generators', 'test/release'],
+  croner: ['service/queues/schedules/due-times.ts'],
   'find-my-way': ['service'],
   typebox: ['service', 'test'],
   'typebox/schema': ['service', 'test'],

@@ -34,6 +34,10 @@ export class SharePartitions {
     options.onLeaderChange((topic, index, isLeader) => this.#onLeaderChange(topic, index, isLeader))
   }
 
+  get copySender(): SharePartitionsOptions['copySender'] {
+    return this.#options.copySender
+  }
+
   settingsOf(groupId: string): ShareGroupSettings {
     return this.#options.settingsOf(groupId)
   }

@@ -25,7 +25,7 @@ const UNRESTORED_KINDS = /^(instance-(broker|backup|last-written)|queue-move-tas
 /** A snapshot has the manifests as of its cut, and a restored cluster makes its own claim. */
 const BUCKET_KINDS = /^(tiered-bucket|tiered-partition|backup-copy|backup-check|restore-gaps)$/
 /** Without a master key only these are kept. They hold no secret but salted hashes of passwords. */
-const CLEAR_KINDS = /^(data-keys|project|project-name|user|user-name|queue|queue-status|schema-ids)$/
+const CLEAR_KINDS = /^(data-keys|project(-name)?|user(-name)?|queue(-status|-schedule|-schedule-progress)?|schema-ids)$/
 const RESTORED_RECORDS = /^(acl|scram|quota)\//
 
 export interface SavedTopic {

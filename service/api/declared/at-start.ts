@@ -122,9 +122,10 @@ async function makeChanges(plan: Plan, { host, config }: ServicePort, isDue: (pa
   }
 }
 
-/** Topics and users are independent of each other, but queues refer to queues, and a user must not lack its ACLs. */
+/** Topics and users are independent, but queues and schedules refer to queues, and a user must not lack its ACLs. */
 function isHeldUp([list, index]: Path, refusals: readonly Mistake[]): boolean {
   return refusals.some(({ path: [refusedList, refusedIndex = index] = [] }) => {
+    if (list === 'schedules' && refusedList === 'queues') return true
     if (list !== refusedList) return list === 'users' && refusedList === 'acls'
     return list === 'queues' || list === 'acls' || index === refusedIndex
   })

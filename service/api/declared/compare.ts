@@ -4,6 +4,7 @@ import { planAcls } from './acls.ts'
 import type { ResourceFile } from './file.ts'
 import { Plan, type Target } from './plan.ts'
 import { planQueues } from './queues.ts'
+import { planSchedules } from './schedules.ts'
 import { planTopics } from './topics.ts'
 import { planRestUsers, planScramUsers } from './users.ts'
 
@@ -13,6 +14,7 @@ export async function compare(file: ResourceFile, target: Target, { setsPassword
   const plan = new Plan(file)
   await plan.check(['topics'], () => planTopics(plan, target, topics))
   await plan.check(['queues'], () => planQueues(plan, target, queues))
+  await plan.check(['schedules'], () => planSchedules(plan, target, file.resources))
   // ACLs come before credentials, so that a new user is never without the entries that deny.
   await plan.check(['acls'], () => planAcls(plan, target, acls))
   await plan.check(['users'], () => planScramUsers(plan, target, users, setsPasswords))

@@ -140,7 +140,7 @@ function validate(mistakes: Mistakes, schema: TSchema, value: unknown, base: Pat
 }
 
 function findDuplicates(mistakes: Mistakes, resources: Resources, lineOf: (path: Path) => number): void {
-  const { topics = [], queues = [], users = [] } = resources
+  const { topics = [], queues = [], schedules = [], users = [] } = resources
   const firstPaths = new Map<string, Path>()
   const declare = (subject: string, path: Path) => {
     const first = firstPaths.get(subject)
@@ -152,6 +152,7 @@ function findDuplicates(mistakes: Mistakes, resources: Resources, lineOf: (path:
     declare(`queue ${name}`, ['queues', index])
     for (const [at, group] of groups.entries()) declare(`group ${name}/${group.name}`, ['queues', index, 'groups', at])
   }
+  for (const [index, { queue, name }] of schedules.entries()) declare(`schedule ${queue}/${name}`, ['schedules', index])
   for (const [index, { name, access_keys: keys = [] }] of users.entries()) {
     declare(`user ${name}`, ['users', index])
     for (const [at, key] of keys.entries()) declare(`access key ${key.access}`, ['users', index, 'access_keys', at])

@@ -3,6 +3,7 @@
 import { BROKER } from '../../../broker/api/service-port.ts'
 import { invalidArgument } from '../../../client/errors.ts'
 import type { HttpRequest } from '../../../host/http.ts'
+import { keepDigits } from '../../../protocol/json.ts'
 import type { Caller } from '../../caller.ts'
 import { type Protocol, RestDispatcher } from '../../http/dispatcher.ts'
 import { ApiFailure, type ErrorTable, failureResponse, unavailableFailure } from '../../http/failure.ts'
@@ -13,6 +14,7 @@ import { withAuditedNames } from '../dms/queues/audited-names.ts'
 import { queueErrors } from '../dms/queues/errors.ts'
 import { groupRoutes } from '../dms/queues/groups.ts'
 import { definitionRoutes } from '../dms/queues/queues.ts'
+import { scheduleRoutes } from '../dms/queues/schedules.ts'
 import { accessKeyRoutes } from '../keystone/access-keys.ts'
 import { Authenticator } from '../keystone/authenticator.ts'
 import { roleRoutes } from '../keystone/roles.ts'
@@ -45,7 +47,7 @@ export async function localRest(parts: RunningParts, signal: AbortSignal): Promi
     ...userRoutes(context),
     ...roleRoutes(context),
     ...accessKeyRoutes(context),
-    ...withAuditedNames(queues, [...definitionRoutes(queues), ...groupRoutes(queues)]),
+    ...withAuditedNames(queues, [...definitionRoutes(queues), ...groupRoutes(queues), ...scheduleRoutes(queues)]),
   ])
   const protocol: Protocol = {
     find: (request) => router.find(request),
@@ -59,7 +61,7 @@ export async function localRest(parts: RunningParts, signal: AbortSignal): Promi
     async call(method, target, body) {
       signal.throwIfAborted()
       const response = await dispatcher.handle(requestOf(method, target, body, signal))
-      const value = JSON.parse(Buffer.concat(response.body).toString() || 'null')
+      const value = JSON.parse(Buffer.concat(response.body).toString() || 'null', keepDigits)
       if (response.status >= 400) throw new ApiFailure(response.status, response.status, value.error_msg)
       return value
     },

@@ -29,7 +29,7 @@ export interface Difference {
 export interface Change {
   readonly path: Path
   readonly action: 'create' | 'update'
-  readonly type: 'topic' | 'queue' | 'group' | 'user' | 'scram-user' | 'role' | 'access-key' | 'acl'
+  readonly type: 'topic' | 'queue' | 'group' | 'schedule' | 'user' | 'scram-user' | 'role' | 'access-key' | 'acl'
   readonly name: string
   readonly differences: readonly Difference[]
   readonly losesRecords?: boolean

@@ -5,6 +5,7 @@ import { OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../../pro
 import { ROLES } from '../../caller.ts'
 import { oneOf } from '../../http/one-of.ts'
 import { NewQueue } from '../dms/queues/queues.ts'
+import { NewSchedule, ScheduleName } from '../dms/queues/schedules.ts'
 import { ChosenKey, MAX_KEYS_PER_USER } from '../keystone/access-keys.ts'
 import { Name, NewPassword } from '../keystone/common.ts'
 
@@ -38,6 +39,21 @@ const Queue = Type.Object({
 })
 export type DeclaredQueue = Type.Static<typeof Queue>
 
+const { message, ...timingFields } = NewSchedule.properties
+
+const Schedule = Type.Object({
+  name: ScheduleName,
+  queue: Type.String({ minLength: 1 }),
+  ...timingFields,
+  ...message.properties,
+  // The file's values have no types of their own, so a body is text, as on the command line.
+  body: Type.String(),
+  attributes: Type.Optional(
+    Type.Unsafe<Record<string, string>>({ type: 'object', additionalProperties: Type.String() }),
+  ),
+})
+export type DeclaredSchedule = Type.Static<typeof Schedule>
+
 const Key = Type.Object({ access: ChosenKey.access, secret: secret(ChosenKey.secret) })
 
 const User = Type.Object({
@@ -67,6 +83,7 @@ export const Resources = Type.Object({
   version: Type.Integer(),
   topics: listOf(Topic),
   queues: listOf(Queue),
+  schedules: listOf(Schedule),
   users: listOf(User),
   acls: listOf(Acl),
 })

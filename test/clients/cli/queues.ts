@@ -252,6 +252,20 @@ export const suite: CliSuite = async (cli, report) => {
     await queues('moves cli-failed --cancel none', { exitCode: 5 })
   })
 
+  await report.check('a schedule is set, sends its message, is applied from a file and is deleted', async () => {
+    await queues('create cli-timed')
+    const schedule = `{ name: tick, queue: cli-timed, cron: '* * * * * *', body: '${BODY}' }`
+    cli.writeFile('timed.yaml', `version: 1\nschedules: [${schedule}]\n`)
+    await queues(`schedules set cli-timed tick ${BODY} --cron @yearly --time-zone Asia/Tokyo`)
+    assert.match((await queues('schedules list cli-timed')).stdout, /tick +@yearly +Asia\/Tokyo .* admin +active/)
+    assert.ok((await queues('schedules describe cli-timed tick')).stdout.includes(BODY))
+    assert.match((await cli.run('apply timed.yaml')).stdout, /^update schedule cli-timed\/tick: cron .* -> UTC\n/)
+    assert.equal((await queues('receive cli-timed --wait 60s --max 1 --ack')).stdout, `${BODY}\n`)
+    await queues('schedules delete cli-timed tick')
+    await queues('schedules describe cli-timed tick', { exitCode: 5 })
+    await queues('delete cli-timed')
+  })
+
   await report.check('logout revokes the token, and an access key signs requests', async () => {
     const [{ token }] = JSON.parse(readFileSync(tokens, 'utf8'))
     await cli.run('logout')

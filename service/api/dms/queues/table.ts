@@ -9,6 +9,7 @@ import { inspectionRoutes } from './inspect.ts'
 import { maintenanceRoutes } from './maintenance.ts'
 import { policyRoutes } from './policies.ts'
 import { definitionRoutes } from './queues.ts'
+import { scheduleRoutes } from './schedules.ts'
 import { sendRoute } from './send.ts'
 import { tagRoutes } from './tags.ts'
 
@@ -22,4 +23,5 @@ export const queueRoutes = (context: QueueContext): Route[] => [
   ...maintenanceRoutes(context),
   ...tagRoutes(context),
   ...policyRoutes(context),
+  ...scheduleRoutes(context),
 ]

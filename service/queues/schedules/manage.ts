@@ -1,0 +1,158 @@
+// Sets, describes and deletes schedules, at any node.
+
+import { awaitsUpgrade, isSealed } from '../../../broker/api/service-port.ts'
+import { ABSENT, ANY_REVISION, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
+import { Semaphore } from '../../../host/scheduling/semaphore.ts'
+import { includesRole, type ProjectCaller } from '../../caller.ts'
+import { changeCatalog } from '../../catalog-changes.ts'
+import { CommonError, invalid, projectDeleted, unavailable } from '../../errors.ts'
+import { PROJECTS } from '../../identity/user-store.ts'
+import type { QueueNode } from '../context.ts'
+import { type Queue, topicOf } from '../definition.ts'
+import { QueueError } from '../errors.ts'
+import { ACTIONS, type Action } from '../policies.ts'
+import { cronMistake, dueTimes, isFrequent, timeZoneMistake } from './due-times.ts'
+import {
+  doneMsOf,
+  NO_PROGRESS,
+  PROGRESS,
+  SCHEDULES,
+  type Schedule,
+  type ScheduledMessage,
+  scheduleKey,
+  type Timing,
+} from './entries.ts'
+import { readMessage, recordOf, sizeRefusal, storeMessage } from './message.ts'
+import { ownerName, ownerRefusal } from './owner.ts'
+
+/** Both are for one project. Each due time costs two records in the catalog, which every node reads. */
+export const MAX_SCHEDULES = 1000
+export const MAX_FREQUENT_SCHEDULES = 20
+const CONFLICTS = { maxAttempts: 1000, problem: 'too many schedules are being changed at once' }
+
+export interface Found {
+  readonly queue: Queue
+  readonly key: string
+  readonly schedule: Schedule
+}
+
+export class Schedules {
+  readonly #node: QueueNode
+  /** Concurrent writes in a project conflict, so n of them would take n² attempts if they did not take turns. */
+  readonly #writes = new Semaphore(1)
+
+  constructor(node: QueueNode) {
+    this.#node = node
+  }
+
+  /** Creates or replaces a schedule. The caller becomes its owner, so nobody sends with another user's rights. */
+  async set(caller: ProjectCaller, queueId: string, name: string, timing: Timing, message: ScheduledMessage) {
+    const { services } = this.#node
+    const { catalog, host, metadata, encryption } = services
+    const queue = await this.#queue(caller, 'ProduceMessages', queueId)
+    const mistake = timeZoneMistake(timing.timeZone) ?? cronMistake(timing, host.clock.now())
+    if (mistake !== null) throw invalid(`The schedule is not valid: ${mistake}.`)
+    const tooLarge = sizeRefusal(queue, recordOf(message, name, 0, null))
+    if (tooLarge !== null) throw tooLarge
+    if (awaitsUpgrade(metadata.image.brokers, 'schedules')) {
+      throw unavailable('Schedules can be set once all nodes have been upgraded.')
+    }
+    const key = scheduleKey(queue.id, name)
+    const stored = await storeMessage(services, key, message)
+    if (!isSealed(stored) && encryption.isEncrypted(topicOf(queue))) {
+      throw unavailable('The queue is encrypted, but this node has no master key.')
+    }
+    const { projectId } = queue
+    const owner = { id: caller.user.id, name: caller.user.name, host: caller.clientHost }
+    const plan = () => {
+      const [project, old] = [catalog.get(PROJECTS, projectId), catalog.get(SCHEDULES, key)]
+      checkMayChange(caller.confirm(), old?.value)
+      if (project === undefined) throw projectDeleted()
+      this.#checkQuota(projectId, key, timing)
+      const keepsTiming = old?.value.cron === timing.cron && old.value.timeZone === timing.timeZone
+      const sinceMs = keepsTiming ? old.value.sinceMs : Math.floor(host.clock.now())
+      const schedule: Schedule = { format: 1, name, projectId, ...timing, message: stored, owner, sinceMs }
+      // Rewriting the project serializes the checks of its quota.
+      const changes = [
+        put(PROJECTS, projectId, project.value, project.revision),
+        put(SCHEDULES, key, schedule, old?.revision ?? ABSENT),
+      ]
+      return { queue, key, schedule, isNew: old === undefined, changes }
+    }
+    return await this.#writes.run(() => changeCatalog(catalog, plan, CONFLICTS))
+  }
+
+  /** A message that is on its way may still arrive. */
+  async delete(caller: ProjectCaller, queueId: string, name: string): Promise<void> {
+    const queue = await this.#queue(caller, 'ProduceMessages', queueId)
+    await changeCatalog(this.#node.services.catalog, () => {
+      const { key, value, revision } = this.#entry(queue, name)
+      checkMayChange(caller.confirm(), value)
+      return { changes: [remove(SCHEDULES, key, revision), remove(PROGRESS, key, ANY_REVISION)] }
+    })
+  }
+
+  async find(caller: ProjectCaller, queueId: string, name: string): Promise<Found> {
+    const queue = await this.#queue(caller, 'GetQueue', queueId)
+    const { key, value } = this.#entry(queue, name)
+    return { queue, key, schedule: value }
+  }
+
+  /** In the order of their names. */
+  async list(caller: ProjectCaller, queueId: string): Promise<Found[]> {
+    const queue = await this.#queue(caller, 'GetQueue', queueId)
+    const entries = this.#node.services.catalog.list(SCHEDULES, scheduleKey(queue.id, ''))
+    return entries.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ key, value }) => ({ queue, key, schedule: value }))
+  }
+
+  statusOf({ queue, key, schedule }: Found) {
+    const { catalog } = this.#node.services
+    const { value: progress = NO_PROGRESS, revision = ABSENT } = catalog.get(PROGRESS, key) ?? {}
+    // A failure from before the last change says nothing about the schedule as it is now.
+    const isCurrent = revision > (catalog.get(SCHEDULES, key)?.revision ?? ABSENT)
+    return {
+      owner: ownerName(this.#node, schedule),
+      nextDueMs: dueTimes(schedule)(doneMsOf(schedule, progress)),
+      sentMs: progress.sentMs,
+      refusal: ownerRefusal(this.#node, queue, schedule),
+      failure: isCurrent ? progress.failure : undefined,
+    }
+  }
+
+  /** null unless the caller owns the schedule, or could receive its message from the queue. */
+  async messageOf(caller: ProjectCaller, { queue, key, schedule }: Found): Promise<ScheduledMessage | null> {
+    const { services, access, store } = this.#node
+    const message = await readMessage(services, key, schedule.message)
+    const hasRole = includesRole(caller.confirm().role, ACTIONS.ConsumeMessages.role)
+    const mayReceive = access.allows(caller, 'ConsumeMessages', store.get(queue.id) ?? queue)
+    return hasRole && (mayReceive || schedule.owner.id === caller.user.id) ? message : null
+  }
+
+  async #queue(caller: ProjectCaller, action: Action, queueId: string): Promise<Queue> {
+    await this.#node.services.catalog.sync()
+    const queue = await this.#node.access.queue(caller, action, queueId)
+    if (queue.projectId === caller.project.id) return queue
+    throw new CommonError('denied', "Only the users of a queue's own project can use its schedules.")
+  }
+
+  #entry(queue: Queue, name: string): Entry<Schedule> {
+    const entry = this.#node.services.catalog.get(SCHEDULES, scheduleKey(queue.id, name))
+    if (entry === undefined) throw new QueueError('unknown-schedule', `The queue has no schedule ${name}.`)
+    return entry
+  }
+
+  #checkQuota(projectId: string, key: string, timing: Timing): void {
+    const all = this.#node.services.catalog.list(SCHEDULES)
+    const others = all.filter((entry) => entry.value.projectId === projectId && entry.key !== key)
+    const exceeded = (what: string) => new CommonError('quota-exceeded', `A project may have ${what}.`)
+    if (others.length >= MAX_SCHEDULES) throw exceeded(`${MAX_SCHEDULES} schedules`)
+    if (isFrequent(timing) && others.filter(({ value }) => isFrequent(value)).length >= MAX_FREQUENT_SCHEDULES) {
+      throw exceeded(`${MAX_FREQUENT_SCHEDULES} schedules that are due more than once in a minute`)
+    }
+  }
+}
+
+function checkMayChange({ user, role }: ProjectCaller, schedule: Schedule | undefined): void {
+  if (schedule === undefined || schedule.owner.id === user.id || includesRole(role, 'full')) return
+  throw new CommonError('denied', "Changing another user's schedule needs the role full.")
+}

@@ -1,0 +1,53 @@
+// The schedules of a resource file that a starting node applies.
+
+import t from 'tap'
+// A module that is loaded in real time would let virtual time race ahead.
+import '../../../../service/api/declared/at-start.ts'
+import { stateOf } from '../../../../broker/tiering/points/snapshot.ts'
+import { Nodes } from '../../../harness/nodes.ts'
+import { RestClient, SERVICE } from '../../rest-client.ts'
+
+const FILE = `version: 1
+queues:
+  - name: jobs
+schedules:
+  - name: tick
+    queue: jobs
+    cron: '* * * * * *'
+    time_zone: Asia/Kolkata
+    body: '{"n": 12345678901234567890}'
+    attributes: { source: file }
+`
+
+function start(nodes: Nodes, text: string): Promise<void> {
+  nodes.writeFile(1, '/resources.yaml', text)
+  return nodes.start(1, { ...SERVICE, 'milena.resources.file': '/resources.yaml' })
+}
+
+await t.test('a declared schedule sends, is in backups, and is set again only if it differs', async (t) => {
+  const nodes = new Nodes()
+  await start(nodes, FILE)
+  const admin = await RestClient.logIn(nodes)
+  const get = (path: string) => admin.expect(200, 'GET', `/v2/${admin.projectId}/queues${path}`)
+  const [{ id }] = (await get('')).body.queues
+  const [group] = (await get(`/${id}/groups`)).body.groups
+  const { text } = await get(`/${id}/groups/${group.id}/messages?time_wait=5`)
+  t.match(text, '"body":{"n":12345678901234567890},"attributes":{"source":"file","schedule":"tick"')
+  const { metadata, catalog } = nodes.services(1)
+  const saved = stateOf(metadata.image, catalog, false).entries.map(([kind]) => kind)
+  t.strictSame(
+    saved.filter((kind) => kind.includes('schedule')),
+    ['queue-schedule', 'queue-schedule-progress'],
+  )
+  await start(nodes, FILE)
+  t.notMatch(nodes.log(1), 'update schedule')
+  await start(nodes, FILE.replace('890', '891'))
+  t.match(nodes.log(1), 'update schedule jobs/tick: message replaced')
+  t.notMatch(nodes.log(1), '1234567890123')
+})
+
+await t.test('mistakes are reported with their lines', async (t) => {
+  const wrong = FILE.replace('queue: jobs', 'queue: job').replace('* * * * * *', '0 0 30 2 *')
+  await t.rejects(start(new Nodes(), wrong), /yaml:6: there is no queue job; .*yaml:7: .*never due/)
+  await t.rejects(start(new Nodes(), FILE + FILE.split('schedules:\n')[1]), /jobs\/tick is already declared on line 5/)
+})
