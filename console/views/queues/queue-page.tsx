@@ -22,6 +22,7 @@ import { Messages } from './messages.tsx'
 import { Policies } from './policies.tsx'
 import { isId, isKafkaMode, loadGroups, loadQueue, MODES, POLL_MS, type QueueProps, queueHref } from './queue.ts'
 import { type Held, Receive } from './receive.tsx'
+import { Schedules } from './schedules.tsx'
 import { QueueSendDialog } from './send-dialog.tsx'
 import { QueueSettings } from './settings.tsx'
 
@@ -62,6 +63,7 @@ export function QueuePage({ params }: ViewProps) {
     if (current === 'locks') return <Locks {...props} />
     if (current === 'delayed') return <Delayed {...props} version={sendCount} />
     if (current === 'settings') return <QueueSettings {...props} />
+    if (current === 'schedules') return <Schedules {...props} />
     if (current === 'connect') return <Connect {...props} />
     if (!['messages', 'receive', 'keys'].includes(current)) return <EmptyState icon="search" title="No such tab" />
     return <EmptyState icon="lock" title="Reading messages needs the role user" />
@@ -155,6 +157,7 @@ function Summary({ queue, groups, current }: QueueProps & { current: string }) {
           tab('locks', 'Locks'),
           canUse && queue.fair === true && tab('keys', 'Keys'),
           !isKafka && tab('delayed', 'Delayed', queue.delayed_messages),
+          tab('schedules', 'Schedules'),
           tab('settings', 'Settings'),
           tab('connect', 'Connect'),
         ]}

@@ -142,12 +142,12 @@ function attributesText(message: Message | undefined): string {
 
 const shownValue = (source: string): string => (source.startsWith('"') ? JSON.parse(source) : source)
 
-function pairsOf(text: string): readonly Pair[] {
+export function pairsOf(text: string): readonly Pair[] {
   return membersOf(text).map(({ name, source }) => ({ name, value: shownValue(source) }))
 }
 
 /** An unchanged value keeps its type and its digits. A repeated name stays repeated, and the broker refuses it. */
-function attributesJson(pairs: readonly Pair[], oldText: string): string {
+export function attributesJson(pairs: readonly Pair[], oldText: string): string {
   const old = membersOf(oldText)
   const sourceOf = ({ name, value }: Pair) =>
     old.find((one) => one.name === name && shownValue(one.source) === value)?.source ?? JSON.stringify(value)
