@@ -15,6 +15,11 @@ function inLetters(file: string, original: string, broken: string) {
   return { ...inQueue(file, original, broken), test: 'test/sim/queues/dead-letters.slow.ts' }
 }
 
+function inSchedules(broken: string) {
+  const mutation = inQueue('service/queues/schedules/sender.ts', 'keys, isStored)', broken)
+  return { ...mutation, test: 'test/service/queues/schedules.slow.ts' }
+}
+
 function inExpiry(file: string, original: string, broken: string) {
   return { ...inQueue(`broker/delivery/share/${file}`, original, broken), workloads: ['expiry'] }
 }
@@ -32,6 +37,8 @@ export const QUEUE_MUTATIONS = {
     'false',
   ),
   'expiry: a retry becomes a dead letter': inExpiry('in-flight-records.ts', 'makesLetters && run', 'false && run'),
+  'schedules: a message that may be stored is not sent again': inSchedules('keys, false)'),
+  'schedules: a message that may be lost is sent again': inSchedules('keys, true)'),
   'letters: a copy that may be stored is not repeated': {
     ...inQueue(OUTBOX, 'await this.#parts.copySender.close(ticket)', 'false'),
     workloads: ['share', 'queue'],

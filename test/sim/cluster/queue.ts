@@ -10,7 +10,8 @@ import '../../service/preload.ts'
 import { LOGIN, serviceProperties } from '../../clients/dms/session.ts'
 import { signedHeaders } from '../../service/api/sqs/sqs-client.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
-import { type QueueSetting, QueueWorkload } from '../queues/workload.ts'
+import { ScheduledJobs } from '../queues/schedules.ts'
+import { QueueWorkload } from '../queues/workload.ts'
 import { FREQUENT_SNAPSHOTS } from './share.ts'
 import type { Stage, StartWorkload, Workload } from './workload.ts'
 
@@ -58,6 +59,9 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
     },
   })
   await cluster.runUntilSettled(queue.start())
+  const scheduled = new ScheduledJobs({ call, random, pause: () => new Promise((resolve) => pace.later(resolve)) })
+  await cluster.runUntilSettled(scheduled.start())
+  cluster.watch(scheduled.watch())
   const check = () => assert.deepEqual(queue.history.faults, [], 'the queue keeps its promises')
   return {
     eventsPerOperation: 400,
@@ -66,16 +70,17 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
     keptOffset: (topic) => (topic.endsWith(inletName('')) ? Number.POSITIVE_INFINITY : 0),
     async drain() {
       let isDrained = false
-      cluster.watch(queue.drain().then(() => (isDrained = true)))
+      cluster.watch(Promise.all([queue.drain(), scheduled.drain()]).then(() => (isDrained = true)))
       await cluster
         .runUntil(() => isDrained, DRAIN_LIMIT_MS)
         .catch((cause: Error) => {
-          throw new Error(`the messages [${queue.history.open}] have not ended: ${cause.message}`, { cause })
+          const open = `the scheduled jobs or the messages [${queue.history.open}]`
+          throw new Error(`${open} have not ended: ${cause.message}`, { cause })
         })
     },
     verify() {
       check()
-      return queue.history.counts
+      return { ...queue.history.counts, scheduled: scheduled.verify() }
     },
   }
 }
@@ -90,8 +95,8 @@ export async function logIn(cluster: FaultyCluster, pickNode: () => number) {
   }
   const token = { 'X-Auth-Token': login.headers['X-Subject-Token']! }
   const projectId = parse(login).token.project.id
-  const call: QueueSetting['call'] = async (method, path, body) => {
-    const base = `/${method === 'PATCH' ? 'v2' : 'v1.0'}/${projectId}`
+  const call = async (method: string, path: string, body?: unknown) => {
+    const base = `/${method === 'PATCH' || path.includes('/schedules') ? 'v2' : 'v1.0'}/${projectId}`
     const response = await send(cluster, pickNode(), method, base + path, token, body)
     return response && { status: response.status, body: parse(response) }
   }
@@ -127,4 +132,4 @@ function send(cluster: FaultyCluster, id: number, method: string, target: string
   })
 }
 
-const parse = ({ body }: HttpResponse) => JSON.parse(Buffer.concat(body).toString())
+const parse = ({ body }: HttpResponse) => JSON.parse(Buffer.concat(body).toString() || 'null')
