@@ -55,12 +55,12 @@ export type FillNotes = Pick<Notes, 'fill' | 'refill'>
 
 /**
  * By topic id. A topic with `fill` is downloaded once the other nodes have joined. The first node needs the state
- * itself. With etcd, it expects a second node even if it downloads everything.
+ * itself. With etcd, it expects a second node even if it downloads everything, unless it is set up to be alone.
  */
 export function fillNotes(point: RestorePoint, snapshot: Snapshot, config: BrokerConfig): Map<string, FillNotes> {
   if (config.get('milena.remote.read.only')) return new Map()
   const nodeCount = config.get('milena.remote.restore.nodes')
-  const expectsNodes = nodeCount > 1 || config.isOnEtcd
+  const expectsNodes = nodeCount > 1 || (config.isOnEtcd && asksForReplicas(config))
   const acceptsGaps = config.get('milena.remote.restore.accept.gaps')
   const source = { point: point.id, ...(acceptsGaps && { acceptsGaps }) }
   const fill = nodeCount > 1 ? { ...source, nodeCount } : undefined
@@ -74,3 +74,7 @@ export function fillNotes(point: RestorePoint, snapshot: Snapshot, config: Broke
   }
   return new Map(snapshot.topics.map((topic) => [topic.id, notesOf(topic)]))
 }
+
+/** The factors for transactions and share groups do not count, because a single node that uses neither leaves them. */
+const asksForReplicas = (config: BrokerConfig): boolean =>
+  config.get('offsets.topic.replication.factor') > 1 || config.get('default.replication.factor') > 1

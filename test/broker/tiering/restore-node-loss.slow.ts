@@ -1,6 +1,7 @@
 // A restore on etcd loses a node or its disk. It ends without an operator, and with all that it has acknowledged.
 
 import t from 'tap'
+import { replicationDefaults } from '../../../broker/config/local-cluster.ts'
 import { callBackups, restoreTopic } from '../../../client/admin/backups.ts'
 import { groupOffsets, setGroupOffsets } from '../../../client/admin/group-offsets.ts'
 import { offsetRanges } from '../../../client/admin/offsets.ts'
@@ -281,6 +282,12 @@ t.test('the first node acknowledges nothing alone, until no other has joined for
   const { topics } = await ask(cluster, 'progress')
   t.match(topics.find(({ name }) => name === TOPIC).problem, /needs replicas on 2 nodes, but only 1/)
   await cluster.simulation.run(DELAY_MS + 1000)
+  t.equal(await write(cluster), ErrorCode.NONE)
+})
+
+t.test('a node whose settings ask for one replica waits for no other', async (t) => {
+  const cluster = beginRestore(1, 1, replicationDefaults(1))
+  await cluster.startAll([1])
   t.equal(await write(cluster), ErrorCode.NONE)
 })
 
