@@ -3,11 +3,12 @@
 
 import { awaitsUpgrade, type ServicePort } from '../../../broker/api/service-port.ts'
 import { ABSENT, check, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
-import { type Group, isKafkaMode, QUEUE_STATUSES, QUEUES, type Queue } from '../definition.ts'
+import { type Group, isKafkaMode, QUEUE_STATUSES, QUEUES, type Queue, topicOf } from '../definition.ts'
 import { keepReferences } from '../references.ts'
 import { groupPatterns, queuePatterns, wantedAcls } from './acls.ts'
 import { type Admin, AdminFailure, AdminRefusal } from './admin.ts'
 import { deadLetterTopics, shareGroupsOf, wantedTopics } from './resources.ts'
+import { mayEndStandstill } from './standstill.ts'
 
 export interface ApplyContext {
   readonly services: ServicePort
@@ -60,7 +61,8 @@ export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Pr
 async function createResources({ services, admin, started }: ApplyContext, queue: Queue, refusals: AdminRefusal[]) {
   const { brokers } = services.metadata.image
   const canBeTiered = !awaitsUpgrade(brokers, 'tieredQueues') && services.config.get('remote.log.storage.system.enable')
-  const topics = wantedTopics(queue, canBeTiered, !awaitsUpgrade(brokers, 'fairQueues'))
+  const canBeFair = !awaitsUpgrade(brokers, 'fairQueues')
+  const topics = wantedTopics(queue, canBeTiered, canBeFair, mayEndStandstill(services.metadata.image, topicOf(queue)))
   for (const topic of topics) {
     await admin.ensureTopic(topic).catch((error: unknown) => {
       if (!(error instanceof AdminRefusal && services.metadata.image.topics.byName(topic.name))) throw error

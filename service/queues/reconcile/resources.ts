@@ -40,14 +40,20 @@ function topicConfigs(retentionMs: number, maxBatchSize: number, isFsynced: bool
 
 /**
  * `canBeTiered`: the cluster has tiered storage, so messages may leave the disk before they expire. `canBeFair`: no
- * node runs a release that would refuse the config.
+ * node runs a release that would refuse the config. `mayEndStandstill`: see standstill.ts.
  */
-export function wantedTopics(queue: Queue, canBeTiered = false, canBeFair = true): WantedTopic[] {
+export function wantedTopics(
+  queue: Queue,
+  canBeTiered = false,
+  canBeFair = true,
+  mayEndStandstill = false,
+): WantedTopic[] {
   const isFair = canBeFair ? wantsFairness(queue) : null
   const maxBatchSize = hasLargeBatches(queue) ? MAX_LARGE_BATCH_SIZE : MAX_BATCH_SIZE
   const { retentionMs, deduplicationWindowMs } = settingsOf(queue)
   const configs = {
     ...topicConfigs(retentionMs, maxBatchSize, queue.mode !== 'KAFKA_HT'),
+    ...(queue.mode === 'KAFKA_HT' && mayEndStandstill && { 'unclean.leader.election.enable': 'true' }),
     // A new leader reads the de-duplication ids from its disk. An earlier release would refuse the name.
     'milena.retention.min.ms':
       canBeTiered || deduplicationWindowMs > retentionMs ? String(deduplicationWindowMs) : null,

@@ -1,0 +1,21 @@
+// Says when the topic of a KAFKA_HT queue allows unclean elections. Without fsyncs no replica is known to be complete
+// after a power failure, so the queue would wait for a dead node, although its users accept the loss of the newest
+// messages. They do not accept more. If the setting were always on, a node with an empty or outdated disk that starts
+// first would lead, and the other replicas would drop every message that it lacks.
+
+import type { MetadataImage, PartitionImage } from '../../../broker/metadata/image.ts'
+
+/** Whether some partitions may be waiting for a replica, and each of them would lose only what was not yet on disk. */
+export function mayEndStandstill({ topics, brokers }: MetadataImage, topic: string): boolean {
+  const hasSurvivors = ({ replicas, isr, eligibleLeaderReplicas, lastKnownElr }: PartitionImage): boolean => {
+    const running = replicas.filter((id) => brokers.get(id)?.fenced === false)
+    const wereInSync = [...isr, ...eligibleLeaderReplicas, ...lastKnownElr]
+    return running.length > replicas.length / 2 && running.some((id) => wereInSync.includes(id))
+  }
+  const waiting = topics.byName(topic)?.partitions.filter(mayBeWaiting) ?? []
+  return waiting.length > 0 && waiting.every(hasSurvivors)
+}
+
+/** An elected replica can wait too, to compare its log with that of an eligible one. */
+const mayBeWaiting = ({ leader, eligibleLeaderReplicas, lastKnownElr }: PartitionImage): boolean =>
+  leader < 0 || eligibleLeaderReplicas.length + lastKnownElr.length > 0
