@@ -86,8 +86,13 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
   respondEarly(peer: Peer): boolean {
     const session = this.#sessions.get(peer.connectionId)
     if (!session?.onDisconnect || session.inFlight === 0) return true
-    session.longPoll?.respondEarly()
-    return session.longPoll !== null
+    if (session.longPoll === null || session.longPoll.locksRecords) return false
+    session.longPoll.respondEarly()
+    return true
+  }
+
+  endWait(peer: Peer): void {
+    this.#sessions.get(peer.connectionId)?.longPoll?.respondEarly()
   }
 
   forget(peer: Peer): void {

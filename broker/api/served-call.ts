@@ -25,7 +25,7 @@ import { LARGE_REQUEST_SIZE } from '../network/large-requests.ts'
 import { type QuotaClient, quotaClient } from '../network/quotas/client-quota.ts'
 import type { Denial } from '../security/audit/audit.ts'
 import type { Authenticator } from '../security/sasl/authenticator.ts'
-import { NOT_THROTTLED, type RequestContext } from './handlers/handler.ts'
+import { type LongPoll, NOT_THROTTLED, type RequestContext } from './handlers/handler.ts'
 import { refusedParts } from './refused-parts.ts'
 import type { ControlServices } from './services.ts'
 
@@ -53,7 +53,7 @@ export interface ConnectionSession {
   readonly traffic: Traffic | null
   /** Set by the last request, the only one that can be parked, since later ones start after its response. */
   onDisconnect: (() => void) | null
-  longPoll: { respondEarly(): void } | null
+  longPoll: LongPoll | null
   /** Requests without a response. On a closed connection they may never get one. */
   inFlight: number
   /** A Fetch of this connection has been accepted as that of another node. */
@@ -157,7 +157,7 @@ export class ServedCall implements RequestContext {
     return this.#session.refusedPartitions
   }
 
-  onDisconnect(run: () => void, longPoll?: { respondEarly(): void }): void {
+  onDisconnect(run: () => void, longPoll?: LongPoll): void {
     this.#session.onDisconnect = run
     this.#session.longPoll = longPoll ?? null
   }

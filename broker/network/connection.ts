@@ -181,7 +181,13 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   drain(): void {
     this.#isDraining = true
     if (this.#paused) this.#connection.resume()
+    this.#options.dispatcher.endWait?.(this.peer)
     this.#closeIfDrained()
+  }
+
+  /** The peer has sent a Produce request at some time. */
+  get isProducer(): boolean {
+    return this.#isProducer
   }
 
   #closeIfDrained(): void {

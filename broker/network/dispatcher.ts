@@ -72,6 +72,8 @@ export interface RequestDispatcher {
   dispatch(frame: Uint8Array, peer: Peer, slot: ResponseSlot): void
   /** The peer may have left, so a long poll is to respond now. Returns false if it has to be cancelled instead. */
   respondEarly?(peer: Peer): boolean
+  /** The broker is stopping, so a long poll is to respond now. */
+  endWait?(peer: Peer): void
   /** The connection has closed. */
   forget(peer: Peer): void
 }

@@ -5,6 +5,7 @@ import type { Clock, FileDescriptors, Logger, Timer, Timers } from '../../host/h
 import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
 import type { SlabPool } from '../../host/memory/slab.ts'
 import type { Address, Connection, Listener, Network, NetworkError } from '../../host/network.ts'
+import { within } from '../../host/scheduling/sleep.ts'
 import { HANDSHAKE_FAILED, type TlsServerOptions } from '../../host/tls.ts'
 import type { ClientList } from './clients/client-list.ts'
 import { ClientConnection, type ConnectionOptions } from './connection.ts'
@@ -29,8 +30,10 @@ const SLOW_RESPONSE_UNDER_PRESSURE_MS = 30_000
 const MAX_PINNED_SIZE = 64 * 1024 * 1024
 /** How late a stalled frame or an idle connection may be noticed. */
 const SWEEP_MS = 1_000
-/** How long a shutdown waits for responses: usually enough for a consumer's long poll, but not for a rebalance. */
+/** How long a shutdown waits for responses. Long polls respond at once, and a rebalance would never end. */
 const STOP_MS = 1_000
+/** Replaces STOP_MS for a producer, which would resend a batch that is written but not acknowledged. */
+const PRODUCER_STOP_MS = 5_000
 
 /** Read at each use, because most of these can change while the broker runs. */
 export interface ServerLimits {
@@ -180,10 +183,7 @@ export class Server {
     for (const connection of this.#connections) connection.close(null)
   }
 
-  /**
-   * Stops accepting and reading, waits up to STOP_MS for the responses in flight, and closes every connection. The wait
-   * saves a producer from resending a batch that is written but not acknowledged.
-   */
+  /** Stops accepting and reading, waits a limited time for the responses in flight, and closes every connection. */
   async close(): Promise<void> {
     this.#isClosing = true
     this.#sweep?.cancel()
@@ -203,11 +203,12 @@ export class Server {
       this.#onEmpty = resolve
     })
     for (const connection of this.#connections) connection.drain()
-    const deadline = this.#options.timers.after(STOP_MS, () => {
-      for (const connection of this.#connections) connection.destroy()
-    })
+    const { timers } = this.#options
+    await within(timers, STOP_MS, empty, undefined)
+    for (const connection of this.#connections) if (!connection.isProducer) connection.destroy()
+    await within(timers, PRODUCER_STOP_MS - STOP_MS, empty, undefined)
+    for (const connection of this.#connections) connection.destroy()
     await empty
-    deadline.cancel()
   }
 
   #accept(accepted: AcceptedSocket): void {

@@ -34,7 +34,7 @@ export interface RequestContext {
    * Registers a callback for a connection that closes before the response, to cancel work that only waits. A half-close
    * cancels it too, unless `longPoll` can respond early.
    */
-  onDisconnect(run: () => void, longPoll?: { respondEarly(): void }): void
+  onDisconnect(run: () => void, longPoll?: LongPoll): void
 }
 
 /** A placeholder throttle time; served-call.ts raises it when a quota is exceeded. */
@@ -129,4 +129,12 @@ export function servedVersions(row: HandlerRow<never>, withOldVersions = false):
 /** What ApiVersions and the generated documentation list, by key. */
 export function servedApis(rows: readonly HandlerRow[], withOldVersions = false): ServedApi[] {
   return rows.map((row) => servedVersions(row, withOldVersions)).sort((a, b) => a.apiKey - b.apiKey)
+}
+
+/** A request that waits for records. */
+export interface LongPoll {
+  /** It is cancelled if its peer may have left, because a response that nobody reads would count as a delivery. */
+  readonly locksRecords?: boolean
+  /** As if the maximum wait were over. Does nothing once the request has its response. */
+  respondEarly(): void
 }

@@ -193,6 +193,13 @@ export class ShareFetch extends Deadline {
     this.tryAgain()
   }
 
+  /** As if the maximum wait were over. */
+  respondEarly(): void {
+    if (this.#isDone || this.#isTimeUp) return
+    this.#deadlines.remove(this)
+    this.onDue()
+  }
+
   /** The connection has closed, so there is no response. Acquired records are released with the session. */
   cancel(): void {
     if (this.#isDone) return

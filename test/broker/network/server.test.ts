@@ -263,6 +263,20 @@ t.test('a stop answers what is under way, and waits for nothing else', async (t)
   t.same(unanswered.received, [])
 })
 
+t.test('a stop waits longer for the response to a producer, but not for ever', async (t) => {
+  const held: ((response: Reply) => void)[] = []
+  const dispatch: typeof echo.dispatch = (_frame, _peer, slot) => held.push((response) => slot.reply(response))
+  const { simulation, server, connect } = await world(t, {}, { ...echo, mayOverlap: () => true, dispatch })
+  const client = await connect()
+  client.connection.write([prefixed(7), prefixed(8)])
+  await simulation.run(20)
+  const closed = server.close()
+  await simulation.run(3000)
+  held[0]!([prefixed(7)])
+  await simulation.complete(closed)
+  t.same(client.received, [0, 0, 0, 1, 7])
+})
+
 t.test('a half-closed connection waits only some seconds for a response', async (t) => {
   const { simulation, connect } = await world(t, {}, { ...echo, dispatch: () => {} })
   const client = await connect()

@@ -143,7 +143,7 @@ function serve(
     response()
   })
   reading = fetch
-  call.onDisconnect(() => fetch.cancel())
+  call.onDisconnect(() => fetch.cancel(), { locksRecords: true, respondEarly: () => fetch.respondEarly() })
   // The fsync of the acknowledgements starts at the end of this turn, and must not wait for this fetch's reads.
   if (acknowledged !== null) fetch.start()
   else host.timers.endOfTurn(() => fetch.start())
