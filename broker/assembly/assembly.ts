@@ -201,7 +201,7 @@ async function startParts(
   await clockWatch.check()
   const health = watchHealth(node, storage, control, services)
   await control.unfence()
-  handOverAtStop(node, control, replication, health)
+  handOverAtStop(node, control, services, health)
   if (isRestoring) {
     await restoreGroups(node, storage, control, { services, localClient }, turns.restored)
     serve(node, ports, control, services)

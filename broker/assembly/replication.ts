@@ -167,16 +167,18 @@ export async function startReplicas(
 /** Comes after the unfencing, so that its hook runs before the controlled shutdown, while heartbeats are still sent. */
 export function handOverAtStop(
   { hostOf, shutdownHooks }: NodeSetup,
-  { metadata, channel }: ControlPlane,
-  { replicas }: Replication,
+  control: ControlPlane,
+  { replicas, sessionless }: Services,
   health: Health,
 ): void {
+  const { metadata, channel } = control
   shutdownHooks.push(async () => {
     // The health check would drop a stalled follower from the ISR during the wait, and might leave no successor.
     health.stop()
     // Without a controller, as when a whole cluster stops, a follower that has ended stays in the ISR.
     const limitMs = () => (channel.controllerId < 0 ? URGENT_HAND_OVER_LIMIT_MS : HAND_OVER_LIMIT_MS)
     if (metadata.haltReason === null) await handOverToAny(hostOf('replicas'), [...replicas.partitions()], limitMs)
+    if (!control.isAlone) await sessionless.drain()
   })
 }
 

@@ -1,6 +1,7 @@
 // Acquires records at their leader for a consumer without a session, and copies them out of their batches.
 
 import { releaseAll } from '../../../host/memory/slab.ts'
+import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Headers } from '../../../protocol/records/headers.ts'
 import type { LogRecord } from '../../../protocol/records/log-record.ts'
@@ -9,7 +10,7 @@ import { ReadBatches } from '../share/read-batches.ts'
 import { ShareFetch, ShareFetchTarget } from '../share/share-fetch.ts'
 import type { SharePartition } from '../share/share-partition.ts'
 import { SourceRecords, walkReadable } from '../share/source-records.ts'
-import type { Acquired, AcquireRequest, ClaimRequest, LockedRecord } from './calls.ts'
+import type { Acquired, AcquireRequest, ClaimRequest, LockedRecord, Subscription } from './calls.ts'
 import { newMemberId } from './holders.ts'
 import type { LeaderContext } from './leader-context.ts'
 import { saveDeliveries } from './save-deliveries.ts'
@@ -17,9 +18,14 @@ import { saveDeliveries } from './save-deliveries.ts'
 const METADATA_TIMEOUT_MS = 2000
 /** The bytes of batches that one call reads. */
 const MAX_READ_SIZE = 4 * 1024 * 1024
+/** A leader that is cut off cannot reach its successor, and its caller must not wait long for that. */
+const GIVE_BACK_LIMIT_MS = 1000
+
+/** Releases records at their present leader. */
+type GiveBack = (of: Subscription, records: readonly LockedRecord[]) => Promise<void>
 
 /** Does not wait for records. With an error code in the result, some partition could not be looked at. */
-export async function acquire(context: LeaderContext, request: AcquireRequest): Promise<Acquired> {
+export async function acquire(context: LeaderContext, request: AcquireRequest, giveBack: GiveBack): Promise<Acquired> {
   const { host, metadata, replicas, responseMemory, partitions } = context
   const { maxRecords, maxPayloadSize, lockDurationMs } = request
   if (!(await metadata.whenApplied(request.metadataOffset, METADATA_TIMEOUT_MS))) {
@@ -57,6 +63,8 @@ export async function acquire(context: LeaderContext, request: AcquireRequest): 
     const errorCode = await saveDeliveries(host.timers, share, copies[at]!, lockDurationMs)
     if (errorCode === ErrorCode.NONE) return copies[at]!
     targets[at]!.errorCode = errorCode
+    // The locks may be stored all the same, and the next leader would keep them for a consumer that never got them.
+    if (share.records === null) await within(host.timers, GIVE_BACK_LIMIT_MS, giveBack(request, copies[at]!), undefined)
     return []
   })
   const records = (await Promise.all(saves)).flat()

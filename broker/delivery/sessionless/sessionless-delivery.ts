@@ -5,10 +5,11 @@
 // A call acquires at one leader at a time, because surplus locks would count as deliveries. A leader that has nothing
 // sends a notification when it has, so a waiting call holds no connection.
 
-import { sleep } from '../../../host/scheduling/sleep.ts'
+import { sleep, within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { REJECT } from '../../../protocol/share-record-state.ts'
 import type { TopicImage } from '../../metadata/image.ts'
+import { acrossLeaderChange } from '../../network/peers/leader-change.ts'
 import { type PrivateCalls, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import { type CopyResult, copyResult } from '../copy/calls.ts'
 import type { SharePartitions } from '../share/share-partitions.ts'
@@ -43,15 +44,20 @@ export interface SessionlessDeliveryOptions extends Omit<LeaderContext, 'partiti
 const RECHECK_MS = 5000
 const RETRY_MS = 100
 const CALL_TIMEOUT_MS = 15_000
+const DRAIN_MS = 2000
 const MAX_ROTATIONS = 10_000
 const NO_LEADER = -1
 const UNAVAILABLE: Acquired = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, records: [] }
+const UNKNOWN_TOPIC: Acquired = { errorCode: ErrorCode.UNKNOWN_TOPIC_ID, records: [] }
 /** Errors that waiting does not cure. */
 const FINAL: ReadonlySet<number> = new Set([ErrorCode.GROUP_MAX_SIZE_REACHED, ErrorCode.UNKNOWN_SERVER_ERROR])
 
 export class SessionlessDelivery {
   readonly #options: SessionlessDeliveryOptions
   readonly #settler: Settler
+  readonly #partitions: SessionlessPartitions
+  /** The calls in progress at this leader that change locks. */
+  readonly #changes = new Set<Promise<unknown>>()
   readonly #receivers = new Map<string, Receivers>()
   /** For each subscription, rotates the partition that is asked first, so that none starves. */
   readonly #rotations = new Map<string, number>()
@@ -66,12 +72,22 @@ export class SessionlessDelivery {
     const notify = (brokerId: number, of: Subscription) => {
       if (!this.#isClosed) void calls.toBroker(brokerId, call.RecordsAvailable, { ...of, brokerId: nodeId })
     }
-    const context = { ...options, partitions: new SessionlessPartitions({ ...options, notify }) }
-    calls.serve(call.AcquireRecords, async (request) => this.#forCaller(request, await acquire(context, request)))
-    calls.serve(call.ClaimRecords, async (request) => this.#forCaller(request, await claim(context, request)))
-    calls.serve(call.ChangeLocks, (request) => settle(context, request))
-    calls.serve(call.RejectRecords, (request) => settle(context, request, REJECT))
-    calls.serve(call.SettleRecords, (request) =>
+    this.#partitions = new SessionlessPartitions({ ...options, notify })
+    const context = { ...options, partitions: this.#partitions }
+    const serveChange: PrivateCalls['serve'] = (served, handle) =>
+      calls.serve(served, (request) => {
+        const change = Promise.resolve(handle(request))
+        this.#changes.add(change)
+        return change.finally(() => this.#changes.delete(change))
+      })
+    const giveBack = this.giveBack.bind(this)
+    serveChange(call.AcquireRecords, async (request) =>
+      this.#forCaller(request, await acquire(context, request, giveBack)),
+    )
+    serveChange(call.ClaimRecords, async (request) => this.#forCaller(request, await claim(context, request)))
+    serveChange(call.ChangeLocks, (request) => settle(context, request))
+    serveChange(call.RejectRecords, (request) => settle(context, request, REJECT))
+    serveChange(call.SettleRecords, (request) =>
       settle(context, {
         ...request,
         entries: request.entries.map(call.plainSettlement).map(changeOf),
@@ -123,14 +139,15 @@ export class SessionlessDelivery {
   }
 
   async #poll(of: Subscription, options: ReceiveOptions, receivers: Receivers): Promise<Acquired> {
-    const { clock, timers } = this.#options.host
+    const { host } = this.#options
+    const { clock, timers } = host
     const isOver = () => this.#isClosed || options.signal?.aborted === true
+    const mayRepeat = () => !isOver() && !this.#topic(of)?.partitions.some(({ leader }) => leader === NO_LEADER)
     const endMs = clock.monotonic() + options.waitMs
     for (let firstId = NO_LEADER; ; firstId = receivers.notifierId) {
       const { version } = receivers
-      const topic = this.#topic(of)
-      if (topic === undefined) return { errorCode: ErrorCode.UNKNOWN_TOPIC_ID, records: [] }
-      const acquired = await this.#acquireAnywhere(of, topic, options, firstId)
+      if (this.#topic(of) === undefined) return UNKNOWN_TOPIC
+      const acquired = await acrossLeaderChange(host, mayRepeat, () => this.#acquireAnywhere(of, options, firstId))
       const leftMs = endMs - clock.monotonic()
       if (acquired.records.length > 0 || FINAL.has(acquired.errorCode) || leftMs <= 0 || isOver()) return acquired
       const isHealthy = acquired.errorCode === ErrorCode.NONE
@@ -140,7 +157,9 @@ export class SessionlessDelivery {
     }
   }
 
-  async #acquireAnywhere(of: Subscription, topic: TopicImage, options: ReceiveOptions, firstId: number) {
+  async #acquireAnywhere(of: Subscription, options: ReceiveOptions, firstId: number): Promise<Acquired> {
+    const topic = this.#topic(of)
+    if (topic === undefined) return UNKNOWN_TOPIC
     const { calls, metadata, nodeId } = this.#options
     const { maxRecords, maxPayloadSize, lockDurationMs } = options
     const asked = {
@@ -219,23 +238,23 @@ export class SessionlessDelivery {
     return response === UNKNOWN_CALL ? ErrorCode.NONE : (response?.errorCode ?? ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
-  async count(of: Subscription, partition: number): Promise<InFlightCounts> {
-    const leaderId = this.#leaderOf(of, partition)
-    const response = await this.#options.calls.toBroker(leaderId, call.CountInFlight, { ...of, partition }, RECHECK_MS)
-    return response ?? countsError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  count(of: Subscription, partition: number): Promise<InFlightCounts> {
+    return this.#askLeader(of, partition, countsError, (leaderId) =>
+      this.#options.calls.toBroker(leaderId, call.CountInFlight, { ...of, partition }, RECHECK_MS),
+    )
   }
 
-  async describe(of: Subscription, partition: number): Promise<InFlight> {
-    const leaderId = this.#leaderOf(of, partition)
-    const response = await this.#options.calls.toBroker(leaderId, call.DescribeInFlight, { ...of, partition })
-    return response ?? inFlightError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  describe(of: Subscription, partition: number): Promise<InFlight> {
+    return this.#askLeader(of, partition, inFlightError, (leaderId) =>
+      this.#options.calls.toBroker(leaderId, call.DescribeInFlight, { ...of, partition }),
+    )
   }
 
   /** The keys with the largest backlog in one partition of a fair group. */
-  async keys(of: Subscription, partition: number): Promise<call.KeyBacklogs> {
-    const leaderId = this.#leaderOf(of, partition)
-    const response = await this.#options.calls.toBroker(leaderId, call.DescribeKeys, { ...of, partition }, RECHECK_MS)
-    return response ?? keysError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  keys(of: Subscription, partition: number): Promise<call.KeyBacklogs> {
+    return this.#askLeader(of, partition, keysError, (leaderId) =>
+      this.#options.calls.toBroker(leaderId, call.DescribeKeys, { ...of, partition }, RECHECK_MS),
+    )
   }
 
   /** The subscribers of a broadcast group that may hold locks in a partition; null if its leader does not respond. */
@@ -256,10 +275,30 @@ export class SessionlessDelivery {
     await Promise.all(brokerIds.map((id) => calls.toBroker(id, call.ReloadShareState, request, RECHECK_MS)))
   }
 
+  /**
+   * Finishes the calls in progress at this leader, and sends further ones to its successors. It must precede a
+   * controlled shutdown: other nodes drop the responses of a fenced broker, and records would stay locked for nobody.
+   */
+  async drain(): Promise<void> {
+    this.#partitions.isDraining = true
+    await within(this.#options.host.timers, DRAIN_MS, Promise.allSettled(this.#changes), [])
+  }
+
   /** Ends the calls that wait. */
   close(): void {
     this.#isClosed = true
     for (const receivers of this.#receivers.values()) receivers.wakeAll()
+  }
+
+  #askLeader<Result extends { readonly errorCode: number }>(
+    of: Subscription,
+    partition: number,
+    failure: (errorCode: number) => Result,
+    ask: (leaderId: number) => Promise<Result | null>,
+  ): Promise<Result> {
+    const leaderId = () => this.#leaderOf(of, partition)
+    const attempt = async () => (await ask(leaderId())) ?? failure(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    return acrossLeaderChange(this.#options.host, () => !this.#isClosed && leaderId() !== NO_LEADER, attempt)
   }
 
   #topic({ topicId }: Subscription): TopicImage | undefined {

@@ -22,6 +22,8 @@ export interface SessionlessPartitionsOptions {
 }
 
 export class SessionlessPartitions {
+  /** The broker is about to give up its leaderships, and responds as if it had. */
+  isDraining = false
   readonly #options: SessionlessPartitionsOptions
   readonly #partitions = new Map<SharePartition, SessionlessPartition>()
 
@@ -34,7 +36,7 @@ export class SessionlessPartitions {
     const { host, replicas, shares } = this.#options
     const partition = replicas.find('', topicId, index)
     if (typeof partition === 'number') return partition
-    if (!partition.isLeader) return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    if (!partition.isLeader || this.isDraining) return ErrorCode.NOT_LEADER_OR_FOLLOWER
     const share = shares.get(groupId, partition)
     share.retain(lockDurationMs + IDLE_MS)
     if (!this.#partitions.has(share)) {
