@@ -57,8 +57,11 @@ export interface HttpReply {
 
 export interface HttpListener {
   readonly address: Address
-  /** Stops accepting, and closes the open connections. */
-  close(): Promise<void>
+  /**
+   * Stops accepting, and closes the open connections. With `drainMs`, requests in progress first have that long to get
+   * their responses, and their `waitSignal` aborts.
+   */
+  close(drainMs?: number): Promise<void>
 }
 
 export interface HttpService {
@@ -113,6 +116,8 @@ export interface HttpRequest {
   readonly usesTls: boolean
   /** Aborts if the connection is lost before the response is sent. */
   readonly signal: AbortSignal
+  /** Aborts as `signal` does, and also when the listener drains. A long call then responds with what it has. */
+  readonly waitSignal: AbortSignal
   /**
    * At most once. A body that is not read is discarded. `onGrow` is called before the body's memory grows to `size`
    * bytes; if it throws, the result rejects with that error.

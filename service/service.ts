@@ -22,6 +22,8 @@ import { startQueues } from './queues/queues.ts'
 import { Shares } from './shares/shares.ts'
 
 export interface ServiceOptions extends Omit<ServiceParts, 'userStore' | 'shares' | 'signingKeys'> {
+  /** Gets the hook that drains the listeners. */
+  readonly drainHooks: ServiceParts['shutdownHooks']
   /** Where a generated password is written. */
   readonly logDir: string
   readonly isSingleNode: boolean
@@ -46,7 +48,7 @@ export async function openService(options: ServiceOptions): Promise<OpenService>
     throw new ListenerError('a broker in memory cannot write a password file: set milena.service.admin.password')
   }
   const listeners = new ServiceListeners(services)
-  shutdownHooks.push(() => listeners.close())
+  options.drainHooks.push(() => listeners.close())
   await listeners.open()
   if (listeners.urls.length === 0) return { urls: [], logins: null, parts: null }
 
@@ -82,8 +84,6 @@ export async function openService(options: ServiceOptions): Promise<OpenService>
     registry: async () =>
       (await import('./api/registry/table.ts')).createServiceMount(queues, identity, counts, REGISTRY_PREFIX),
   })
-  // Again, so that the listeners close before the parts that requests use.
-  shutdownHooks.push(() => listeners.close())
 
   for (const url of listeners.urls) host.logger.info('the console and the REST API are served', { at: url })
   warnOfExposure(services, listeners.urls)

@@ -7,6 +7,7 @@ import type { Services } from '../api/services.ts'
 import { ListenerError } from '../network/listeners.ts'
 import { SECURITY_PROTOCOLS } from '../network/security-protocol.ts'
 import type { NodeSetup } from './setup.ts'
+import { drain } from './shutdown.ts'
 
 /** Throws ListenerError before the node has joined its cluster, though the registry opens much later. */
 export function checkRegistrySettings(node: NodeSetup): void {
@@ -39,7 +40,8 @@ export async function openRegistry(
     sasl: saslListener === null ? null : node.sasl!.httpLogins(saslListener),
     serviceLogins,
   })
-  node.shutdownHooks.push(() => listeners.close())
+  node.drainHooks.push(() => listeners.close())
+  node.shutdownHooks.push(() => drain(node.drainHooks))
   return await listeners.open()
 }
 

@@ -22,6 +22,7 @@ import type { BoundPorts } from './control.ts'
 import type { Replication } from './replication.ts'
 import { warnOfIneffectiveSettings } from './setting-warnings.ts'
 import type { NodeSetup } from './setup.ts'
+import { drain, type ShutdownHook, shutDown } from './shutdown.ts'
 import type { LogStorage } from './storage.ts'
 
 const OTHER_BROKERS_GRACE_MS = 10_000
@@ -130,7 +131,7 @@ export function runInstances(
 
 /** After the Kafka listeners, whose start it must not delay. */
 export async function openRestService(
-  { config, hostOf, sasl, shutdownHooks }: NodeSetup,
+  { host, config, hostOf, sasl, shutdownHooks, drainHooks }: NodeSetup,
   { isAlone }: ControlPlane,
   { services, localClient, registry }: { services: Services; localClient: LocalClient; registry: RegistryOnDemand },
   logDir: string,
@@ -143,12 +144,17 @@ export async function openRestService(
     return { serviceUrls: [], serviceFamilies, serviceLogins: null, service: null }
   }
   const { openService } = await import('../../service/service.ts')
+  // An API adds hooks when its first request loads it. In the node's own list, those would run before the drain.
+  const serviceHooks: ShutdownHook[] = []
+  shutdownHooks.push(() => shutDown(host, serviceHooks))
+  shutdownHooks.push(() => drain(drainHooks))
   const { urls, logins, parts } = await openService({
     services: { ...services, host: hostOf('service') },
     localClient,
     registry,
     metrics: serviceFamilies,
-    shutdownHooks,
+    shutdownHooks: serviceHooks,
+    drainHooks,
     logDir,
     identityProviders: sasl?.identityProviders ?? new Map(),
     isSingleNode: isSingleNode({ config }, { isAlone }),
@@ -156,9 +162,9 @@ export async function openRestService(
   return { serviceUrls: urls, serviceFamilies, serviceLogins: logins, service: parts }
 }
 
-/** The checks run and /readyz reports ready from here on. Both end before any other part shuts down. */
+/** The checks run and /readyz reports ready from here on. A stop fails /readyz first, and then drains the APIs. */
 export function startReporting(
-  { budgets, shutdownHooks }: NodeSetup,
+  { budgets, shutdownHooks, drainHooks }: NodeSetup,
   http: OperatorHttp,
   parts: Omit<ProblemSources, 'budgets'> & Pick<Services, 'problems'>,
 ): void {
@@ -173,6 +179,7 @@ export function startReporting(
   const { problems } = parts
   problems.start(CHECKS, sources)
   shutdownHooks.push(() => problems.stop())
+  shutdownHooks.push(() => drain(drainHooks))
   http.serve({ ...sources, verdicts: verdictsOf(sources, problems) })
   shutdownHooks.push(() => http.stopping())
 }

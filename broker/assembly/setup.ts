@@ -23,10 +23,13 @@ import type { Sasl } from '../security/sasl/sasl.ts'
 import type { CertificateExpiries } from '../security/tls/expiries.ts'
 import type { NodeTls } from '../security/tls/node-tls.ts'
 import { openTls } from '../security/tls/open-tls.ts'
+import type { ShutdownHook } from './shutdown.ts'
 
 export interface NodeSetup extends NodeContext {
   readonly clock: ClusterClock
   readonly loggers: Loggers
+  /** One for each HTTP API. `drain` runs them. */
+  readonly drainHooks: ShutdownHook[]
   /** A batch counts as request memory until it is written, so storage charges that budget too. */
   readonly budgets: { readonly requests: MemoryBudget; readonly responses: MemoryBudget }
   readonly masterKey: MasterKey
@@ -81,6 +84,7 @@ export async function setUpNode(
   const peerSecurity = (name: string) => ({ tls: tls?.clientOptionsOf(name), sasl: sasl?.clientFor(name) })
   return {
     ...node,
+    drainHooks: [],
     starvation,
     budgets,
     startup,

@@ -5,6 +5,11 @@ import type { Host } from '../../host/host.ts'
 /** Stops one part of the broker. */
 export type ShutdownHook = () => void | Promise<void>
 
+/** Drains the listeners of all HTTP APIs at once, so that none accepts calls while another waits for its own. */
+export async function drain(drainHooks: ShutdownHook[]): Promise<void> {
+  await Promise.all(drainHooks.splice(0).map((hook) => hook()))
+}
+
 /** Runs every shutdown hook, even if one throws, and then throws the first error. */
 export async function shutDown(host: Host, shutdownHooks: ShutdownHook[]): Promise<void> {
   const faults: unknown[] = []

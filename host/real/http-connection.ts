@@ -10,10 +10,17 @@ import type { Address } from '../network.ts'
 import { hasProbeMark, markedReason } from '../probe-mark.ts'
 import { RealHttpRequest, type RequestOwner } from './http-request.ts'
 import { addressOf } from './socket-facts.ts'
-import { realClock, realTimers } from './time.ts'
+import { afterReading, realClock, realTimers } from './time.ts'
 
 /** Node parses pipelined requests without a limit while the first has no response. */
 const MAX_PIPELINED = 16
+/**
+ * A request can cross the closing of an idle connection, and its client cannot know that it was not handled. So a drain
+ * keeps a connection until it has been idle for this long, and a busy client is told in its next response instead.
+ */
+const DRAIN_IDLE_MS = 250
+/** How much longer a drain waits for the rest of a request's headers. */
+const DRAIN_HEADERS_MS = 2000
 const NOT_READ = 'the response was not read in time'
 
 export interface ConnectionOwner {
@@ -30,6 +37,8 @@ export class HttpConnection implements RequestOwner {
   readonly peer: Address
   readonly usesTls: boolean
   client: string
+  /** The next response is the last. */
+  isDraining = false
   readonly #socket: Socket
   readonly #owner: ConnectionOwner
   /** The first is being served. */
@@ -40,6 +49,9 @@ export class HttpConnection implements RequestOwner {
   #deadlineReason: string | null = null
   #timer: Timer | null = null
   #timerMs = Number.POSITIVE_INFINITY
+  /** When the wait for the next request began, and how many bytes had been read by then. */
+  #idleSinceMs = realClock.monotonic()
+  #idleReadSize = 0
   #isClosed = false
 
   /** `socket` is the TCP socket, also under TLS. */
@@ -71,6 +83,20 @@ export class HttpConnection implements RequestOwner {
     this.#setWaitsForClient(isWaiting)
   }
 
+  /** Closes after the next response, or soon if no request comes. */
+  drain(): void {
+    this.isDraining = true
+    this.#request?.endWait()
+    if (this.#exchanges.length > 0) return
+    afterReading(this.#idleSinceMs + DRAIN_IDLE_MS - realClock.monotonic(), () => this.#closeIfIdle())
+  }
+
+  #closeIfIdle(): void {
+    if (this.#isClosed || this.#exchanges.length > 0) return
+    if (this.#socket.bytesRead === this.#idleReadSize) this.close(null)
+    else this.#closeAfter(DRAIN_HEADERS_MS, null)
+  }
+
   /** Idempotent. A reason is reported to the service. */
   close(reason: string | null): void {
     if (this.#isClosed) return
@@ -92,15 +118,17 @@ export class HttpConnection implements RequestOwner {
     this.#request?.discardBody()
     if (this.#isClosed) return
     const size = bodySize(response)
+    const isLast = keepAlive === undefined || this.isDraining
     to.writeHead(response.status, {
       ...response.headers,
       ...(response.status !== 204 && response.status !== 304 && { 'Content-Length': size }),
-      ...(keepAlive === undefined && { Connection: 'close' }),
+      ...(isLast && { Connection: 'close' }),
     })
     // The body is in memory already and the socket queues it by reference, so waiting for 'drain' would save nothing.
     for (const chunk of response.body.slice(0, -1)) to.write(chunk)
     to.end(response.body.at(-1))
-    if (keepAlive === undefined) return
+    // Node closes the socket after such a response, so requests that are pipelined behind it must not be handled.
+    if (isLast) return
     to.on('finish', () => this.#onSent(keepAlive.idleTimeoutMs))
     if (to.writableLength === 0) return
     this.#closeAfter(keepAlive.transferTimeoutMs, NOT_READ)
@@ -125,8 +153,15 @@ export class HttpConnection implements RequestOwner {
     this.#exchanges.shift()
     const [next] = this.#exchanges
     this.#setWaitsForClient(true)
-    if (next === undefined) this.#closeAfter(idleTimeoutMs, null)
+    if (next === undefined) this.#awaitRequest(idleTimeoutMs)
     else void this.#serve(...next)
+  }
+
+  #awaitRequest(idleTimeoutMs: number): void {
+    this.#idleSinceMs = realClock.monotonic()
+    this.#idleReadSize = this.#socket.bytesRead
+    this.#closeAfter(idleTimeoutMs, null)
+    if (this.isDraining) this.drain()
   }
 
   #setWaitsForClient(isWaiting: boolean): void {

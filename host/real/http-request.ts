@@ -11,6 +11,7 @@ export interface RequestOwner {
   readonly usesTls: boolean
   /** Whom the connection counts for. */
   client: string
+  readonly isDraining: boolean
   /** Called with true when the wait for a body begins, and with false when that wait ends. */
   onBodyWait(isWaiting: boolean): void
 }
@@ -29,8 +30,9 @@ export class RealHttpRequest implements HttpRequest {
   readonly #response: ServerResponse
   readonly #owner: RequestOwner
   #state: 'open' | 'sent' | 'lost' = 'open'
-  // Most requests use neither, so both are created on demand.
+  // Most requests use none of these, so they are created on demand.
   #abort: AbortController | null = null
+  #waitAbort: AbortController | null = null
   #finished: PromiseWithResolvers<void> | null = null
   #endBodyWait: ((problem: BodyProblem) => void) | null = null
 
@@ -61,6 +63,16 @@ export class RealHttpRequest implements HttpRequest {
     this.#abort ??= new AbortController()
     if (this.#state === 'lost') this.#abort.abort()
     return this.#abort.signal
+  }
+
+  get waitSignal(): AbortSignal {
+    this.#waitAbort ??= new AbortController()
+    if (this.#state === 'lost' || this.#owner.isDraining) this.endWait()
+    return this.#waitAbort.signal
+  }
+
+  endWait(): void {
+    this.#waitAbort?.abort()
   }
 
   get finished(): Promise<void> {
@@ -118,7 +130,10 @@ export class RealHttpRequest implements HttpRequest {
   end(state: 'sent' | 'lost'): void {
     this.#state = state
     this.#endBodyWait?.('aborted')
-    if (state === 'lost') this.#abort?.abort()
+    if (state === 'lost') {
+      this.#abort?.abort()
+      this.endWait()
+    }
     this.#finished?.resolve()
   }
 

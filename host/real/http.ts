@@ -1,14 +1,21 @@
 // HTTP/1.1, through node:http. The first `listen` loads that module: a broker without HTTP listeners never pays for it.
 
 import type { IncomingMessage, Server, ServerOptions, ServerResponse } from 'node:http'
-import type { AddressInfo, Socket } from 'node:net'
+import { type AddressInfo, type Socket, Server as TcpServer } from 'node:net'
 import type { Http, HttpListener, HttpService } from '../http.ts'
 import { Holdings } from '../memory/holdings.ts'
 import { type Address, NetworkError } from '../network.ts'
+import { within } from '../scheduling/sleep.ts'
 import { descriptors } from './descriptors.ts'
 import { HttpClientConnection, sendHttp } from './http-client.ts'
 import { type ConnectionOwner, HttpConnection } from './http-connection.ts'
 import { hostToBind } from './network.ts'
+import { afterReading, realClock, realTimers } from './time.ts'
+
+/** A drain closes the port once no connection has come for this long. */
+const QUIET_MS = 250
+/** Enough for a load balancer that checks every second to notice the stop. */
+const QUIET_LIMIT_MS = 2000
 
 export const realHttp: Http = {
   async listen(address, service, tls) {
@@ -40,6 +47,7 @@ class RealHttpListener implements HttpListener, ConnectionOwner {
   readonly #replaceable = new Holdings<HttpConnection>()
   /** The sizes of the responses that wait for their clients. */
   readonly #unsent = new Holdings<HttpConnection>()
+  #acceptedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(address: Address, service: HttpService, server: Server, usesTls: boolean) {
     const { keepAlive } = service.limits
@@ -80,11 +88,42 @@ class RealHttpListener implements HttpListener, ConnectionOwner {
     })
   }
 
-  close(): Promise<void> {
+  async close(drainMs = 0): Promise<void> {
+    if (drainMs > 0) await this.#drain(drainMs)
     return new Promise((resolve) => {
       this.#server.close(() => resolve())
       for (const connection of this.#connections.values()) connection.close(null)
     })
+  }
+
+  async #drain(limitMs: number): Promise<void> {
+    // Probes, whose listener keeps no connection alive, would never cease.
+    if (this.service.limits.keepAlive !== undefined) await this.#awaitQuiet()
+    // The HTTP server's own `close` would destroy idle connections, and those whose response is not yet sent in full.
+    const closed = new Promise<void>((resolve) => TcpServer.prototype.close.call(this.#server, () => resolve()))
+    for (const connection of this.#connections.values()) connection.drain()
+    if (
+      await within(
+        realTimers,
+        limitMs,
+        closed.then(() => true),
+        false,
+      )
+    )
+      return
+    for (const connection of this.#connections.values()) connection.close('the call did not end in time for the stop')
+  }
+
+  /**
+   * Closing the port resets the connections that the kernel has completed and this process has yet to accept, and their
+   * clients may have sent a request. So the port stays open while new connections keep coming.
+   */
+  async #awaitQuiet(): Promise<void> {
+    const endMs = realClock.monotonic() + QUIET_LIMIT_MS
+    const leftMs = () => Math.min(this.#acceptedAtMs + QUIET_MS, endMs) - realClock.monotonic()
+    do {
+      await new Promise<void>((resolve) => afterReading(leftMs(), resolve))
+    } while (leftMs() > 0)
   }
 
   onReplaceable(connection: HttpConnection, isReplaceable: boolean): void {
@@ -108,6 +147,7 @@ class RealHttpListener implements HttpListener, ConnectionOwner {
     const { maxConnections, keepAlive } = this.service.limits
     const connection = new HttpConnection(socket, this)
     this.#connections.set(socket, connection)
+    this.#acceptedAtMs = realClock.monotonic()
     // Connections that stay open must not take the descriptors that are reserved for files.
     const use = keepAlive === undefined ? 'probe' : 'connection'
     descriptors.opened(use)

@@ -62,3 +62,8 @@ export const realTimers: Timers = {
   endOfTurn,
   scheduler: new Scheduler({ monotonic: realClock.monotonic, endOfTurn, afterMicrotasks }),
 }
+
+/** A timer that fires once the sockets have been read, so that a pause of this process does not look like silence. */
+export function afterReading(delayMs: number, run: () => void): void {
+  realTimers.after(delayMs, () => endOfTurn(run))
+}

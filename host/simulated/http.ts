@@ -1,8 +1,10 @@
 // HTTP between simulated machines, as calls rather than bytes: parsing and connection limits are the real host's job.
 
+import type { Timers } from '../host.ts'
 import { type Http, type HttpResponse, type HttpService, parseTarget } from '../http.ts'
 import { type Address, type Connection, type Network, NetworkError } from '../network.ts'
 import { HttpClientConnection } from '../real/http-client.ts'
+import { within } from '../scheduling/sleep.ts'
 import type { TlsServerOptions } from '../tls.ts'
 
 export interface SimulatedRequest {
@@ -17,12 +19,22 @@ export interface SimulatedRequest {
   readonly finished?: Promise<void>
 }
 
+interface Server {
+  readonly service: HttpService
+  readonly usesTls: boolean
+  readonly draining: AbortController
+  readonly closed: AbortController
+  readonly calls: Set<Promise<HttpResponse>>
+}
+
 /** The HTTP servers of one simulated process. */
 export class SimulatedHttp implements Http {
   readonly #network: Network
-  readonly #servers = new Map<number, { service: HttpService; usesTls: boolean; closed: AbortSignal }>()
+  readonly #timers: Timers
+  readonly #servers = new Map<number, Server>()
 
-  constructor(network: Network) {
+  constructor(network: Network, timers: Timers) {
+    this.#timers = timers
     this.#network = network
   }
 
@@ -30,13 +42,16 @@ export class SimulatedHttp implements Http {
     // Holds the port, so that it conflicts with other listeners as a real one would.
     const listener = await this.#network.listen(address, (connection) => connection.destroy())
     const { port } = listener.address
-    const closing = new AbortController()
-    this.#servers.set(port, { service, usesTls: tls !== undefined, closed: closing.signal })
+    const [draining, closed] = [new AbortController(), new AbortController()]
+    const calls = new Set<Promise<HttpResponse>>()
+    this.#servers.set(port, { service, usesTls: tls !== undefined, draining, closed, calls })
     return {
       address: listener.address,
-      close: () => {
+      close: async (drainMs = 0) => {
         this.#servers.delete(port)
-        closing.abort()
+        draining.abort()
+        if (drainMs > 0 && calls.size > 0) await within(this.#timers, drainMs, Promise.allSettled(calls), [])
+        closed.abort()
         return listener.close()
       },
     }
@@ -61,7 +76,8 @@ export class SimulatedHttp implements Http {
     if (server === undefined) throw new NetworkError('ECONNREFUSED', `no HTTP server on port ${port}`)
     const parsed = parseTarget(target)
     if (parsed === null) throw new Error(`${target} is not a request target`)
-    const response = await server.service.handle({
+    const ofClient = request.signal ? [request.signal] : []
+    const handled = server.service.handle({
       method,
       ...parsed,
       headers: Object.fromEntries(
@@ -70,7 +86,8 @@ export class SimulatedHttp implements Http {
       peer,
       local: { host: '127.0.0.1', port },
       usesTls: server.usesTls,
-      signal: AbortSignal.any([server.closed, ...(request.signal ? [request.signal] : [])]),
+      signal: AbortSignal.any([server.closed.signal, ...ofClient]),
+      waitSignal: AbortSignal.any([server.draining.signal, ...ofClient]),
       async readBody(maxSize, onGrow) {
         const { length } = await body
         if (length > maxSize) return 'too-large'
@@ -81,6 +98,9 @@ export class SimulatedHttp implements Http {
       protect() {},
       finished: request.finished ?? Promise.resolve(),
     })
+    server.calls.add(handled)
+    const response = await handled
+    server.calls.delete(handled)
     return method === 'HEAD' ? { ...response, body: [] } : response
   }
 }

@@ -146,15 +146,12 @@ function killableNetwork(real: Network, resources: Resources): Network {
 }
 
 async function listening<Address>(
-  opening: Promise<{ address: Address; close(): Promise<void> }>,
+  opening: Promise<{ address: Address; close(drainMs?: number): Promise<void> }>,
   resources: Resources,
 ) {
   const listener = await resources.settle(opening, (late) => void late.close())
   const forget = resources.add(() => listener.close())
-  const close = () => {
-    forget()
-    return resources.settle(listener.close())
-  }
+  const close = (drainMs?: number) => resources.settle(listener.close(drainMs).finally(forget))
   return { address: listener.address, close }
 }
 

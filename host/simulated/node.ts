@@ -189,7 +189,7 @@ export class SimulatedHost extends SimulatedLoop implements Host {
       ? windowsDisk(disk, this.timers, (durationMs) => this.block(durationMs))
       : disk
     this.network = network.session(this, node.name)
-    this.http = new SimulatedHttp(this.network)
+    this.http = new SimulatedHttp(this.network, this.timers)
     if (node.bucket !== undefined) this.bucket = node.bucket.session(this.timers)
   }
 

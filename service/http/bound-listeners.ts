@@ -16,6 +16,9 @@ export const HTTP_LIMITS = {
   keepAlive: { idleTimeoutMs: 75_000, transferTimeoutMs: 30_000, maxUnsentSize: 64 * 1024 * 1024 },
 }
 
+/** How long a stop waits for the calls in progress. */
+const DRAIN_MS = 10_000
+
 export class BoundListeners {
   /** With the ports that are bound. */
   readonly urls: string[] = []
@@ -50,7 +53,7 @@ export class BoundListeners {
 
   async close(): Promise<void> {
     this.#tls?.close()
-    await Promise.all(this.#listeners.splice(0).map((listener) => listener.close()))
+    await Promise.all(this.#listeners.splice(0).map((listener) => listener.close(DRAIN_MS)))
   }
 
   /** The users and keys of a node that has started alone may be as old as its ACLs. */

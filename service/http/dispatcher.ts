@@ -166,7 +166,7 @@ export class RestDispatcher {
     return result
   }
 
-  #failureOf(error: unknown, { method, path, signal }: HttpRequest): ApiFailure {
+  #failureOf(error: unknown, { method, path, signal, waitSignal }: HttpRequest): ApiFailure {
     if (error instanceof ApiFailure) return error
     for (const table of this.#errorTables) {
       const failure = table(error)
@@ -176,6 +176,9 @@ export class RestDispatcher {
     if (error instanceof ClientError) return clientFailure(error)
     if (error instanceof CatalogUnavailable) return unavailableFailure(`Try again: ${error.message}. ${NO_CATALOG}`)
     if (signal.aborted && error === signal.reason) return clientGone()
+    if (waitSignal.aborted && error === waitSignal.reason) {
+      return signal.aborted ? clientGone() : unavailableFailure('Try again: this node is stopping.')
+    }
     const { logger } = this.#services.host
     if (error instanceof KeyUnavailable || error instanceof DiskError) {
       // These messages name files and key services, which are the operator's business.

@@ -74,7 +74,7 @@ export interface Call<Who = ActiveCaller | null, Params = unknown, Query = unkno
   /** The body as it was written. */
   readonly source: JsonSource
   readonly rawBody: Uint8Array
-  /** Headers, the peer, and `signal`, which aborts when the client is gone or the node stops. */
+  /** Headers, the peer, and the signals. A route that waits for long uses `waitSignal`, which a stop aborts. */
   readonly request: HttpRequest
   /**
    * Checks the credentials and the role again, for a handler that has waited, and returns the caller with its present

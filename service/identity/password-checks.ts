@@ -61,7 +61,7 @@ export class PasswordChecks {
     try {
       const claim = this.#claimOf(networkOf(request.peer.host), attempt)
       const isDone = !this.#lines.has(keyOf(claim)) && (await this.#verifyIfAllowed(claim))
-      if (!isDone) await this.#verifyInLine(claim, request.signal)
+      if (!isDone) await this.#verifyInLine(claim, request.waitSignal)
     } catch (error) {
       if (error instanceof ServiceError || error instanceof ShareExceeded) {
         auditFailedLogin(this.#identity.services, request, 'password', attempt.userName, error)

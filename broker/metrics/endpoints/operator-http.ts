@@ -33,6 +33,8 @@ const LIMITS: HttpLimits = {
   // Well above the usual scrape timeouts, so that the scraper is the one who gives up.
   responseTimeoutMs: 120_000,
 }
+/** Only responses that are being sent are left by the end of a stop. */
+const DRAIN_MS = 2000
 const LISTENER = /^http:\/\/(\[[0-9a-fA-F:.]+\]|[^:/\s]*):(\d{1,5})\/?$/
 
 type Route = (request: HttpRequest) => HttpResponse | Promise<HttpResponse>
@@ -128,7 +130,7 @@ export class OperatorHttp implements HttpService {
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.#listeners.splice(0).map((listener) => listener.close()))
+    await Promise.all(this.#listeners.splice(0).map((listener) => listener.close(DRAIN_MS)))
     this.#log.flush()
   }
 

@@ -80,6 +80,7 @@ function requestOf(method: string, target: string, body: object | undefined, sig
     local: address,
     usesTls: false,
     signal,
+    waitSignal: signal,
     readBody: async () => Buffer.from(JSON.stringify(body) ?? ''),
     attribute: () => {},
     protect: () => {},

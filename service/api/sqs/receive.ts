@@ -53,7 +53,12 @@ export function receiveOperation(): Operation {
 async function receiveMessages(call: SqsCall, asked: Asked, attempts: ReceiveAttempts) {
   const { context, caller, request } = call
   const queue = await queueOfUrl(call, 'ConsumeMessages', asked.QueueUrl)
-  const poll = { ...pollOf(queue, asked), maxPayloadSize: MAX_RESPONSE_SIZE, signal: request.signal, mayOverrun: true }
+  const poll = {
+    ...pollOf(queue, asked),
+    maxPayloadSize: MAX_RESPONSE_SIZE,
+    signal: request.waitSignal,
+    mayOverrun: true,
+  }
   const group = groupOf(queue)
   const ids = { queueId: queue.id, groupId: group.id }
   const { clock } = context.services.host

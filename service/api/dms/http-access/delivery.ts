@@ -42,6 +42,7 @@ export interface Poll {
   readonly maxRecords: number
   readonly lockDurationMs: number
   readonly waitMs: number
+  /** Ends the wait, without records. */
   readonly signal: AbortSignal
 }
 
@@ -80,7 +81,12 @@ export class Delivery {
       if (result.records.length > 0 || leftMs <= 0 || !isRetriable(result.errorCode)) {
         return checked(result, subjectOf(source)).records
       }
-      await client.sleep(Math.ceil(Math.min(leftMs, intervalMs)), signal)
+      try {
+        await client.sleep(Math.ceil(Math.min(leftMs, intervalMs)), signal)
+      } catch (error) {
+        if (signal.aborted) return []
+        throw error
+      }
     }
   }
 

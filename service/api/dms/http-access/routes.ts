@@ -138,7 +138,11 @@ export function httpAccessRoutes(context: InstanceContext): Route[] {
           const { max_msgs: maxRecords, time_wait, ack_wait } = { ...DEFAULTS, ...call.query }
           const poll = { maxRecords, waitMs: time_wait * 1000, lockDurationMs: ack_wait * 1000 }
           const groupId = call.params.group
-          const records = await delivery.receive(session, { topic, groupId }, { ...poll, signal: call.request.signal })
+          const records = await delivery.receive(
+            session,
+            { topic, groupId },
+            { ...poll, signal: call.request.waitSignal },
+          )
           const received = records.map((record) => ({
             handler: encodeHandle(session.handleKey, { groupId, topicId: topic.id }, record),
             message: toContent(record),

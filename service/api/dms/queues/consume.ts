@@ -147,7 +147,7 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     audit: null,
     handle: async ({ caller, params, query, request }) => {
       const selection = { labelRule: labelRuleOf(query.tag ?? [], query.tag_type ?? 'or'), subscriber: query.client_id }
-      const messages = await receive(context, caller, groupIds(params), pollOf(query, request.signal), selection)
+      const messages = await receive(context, caller, groupIds(params), pollOf(query, request.waitSignal), selection)
       return jsonResponse(200, messages.map(consumed))
     },
   }),
@@ -163,7 +163,7 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     responses: { 200: Type.Array(DeadLetter) },
     audit: null,
     handle: async ({ caller, params, query, request }) => {
-      const received = await receiveDeadLetters(context, caller, groupIds(params), pollOf(query, request.signal))
+      const received = await receiveDeadLetters(context, caller, groupIds(params), pollOf(query, request.waitSignal))
       const letters = received.map((letter) => ({ ...consumed(letter), origin: originOf(letter.record) }))
       return jsonResponse(200, letters)
     },
@@ -179,7 +179,7 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     pool: 'dead_letter_changes',
     responses: { 200: Resent },
     audit: { name: 'resendDeadLetters', resources: auditedGroup },
-    handle: async ({ caller, params, body, request: { signal } }) => {
+    handle: async ({ caller, params, body, request: { waitSignal: signal } }) => {
       const options = { rate: body.rate ?? MAX_RATE, signal }
       const { tooLarge, ...outcome } = await resend(context, caller, groupIds(params), choiceOf(body), options)
       return jsonResponse(200, { ...outcome, ...(tooLarge.length > 0 && { too_large: tooLarge }) })
@@ -195,7 +195,7 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     pool: 'dead_letter_changes',
     responses: { 200: Discarded },
     audit: { name: 'discardDeadLetters', resources: auditedGroup },
-    handle: async ({ caller, params, body, request: { signal } }) => {
+    handle: async ({ caller, params, body, request: { waitSignal: signal } }) => {
       const choice = { ...choiceOf(body), isAll: body.all === true }
       return jsonResponse(200, await discard(context, caller, groupIds(params), choice, signal))
     },
