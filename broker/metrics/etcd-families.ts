@@ -1,4 +1,4 @@
-// The members of etcd, as this node last found them.
+// The voters, or the members of a separate etcd, as this node last found them.
 
 import { type Family, family } from '../../host/metrics/exposition.ts'
 import type { MemberState } from '../controller/backends/etcd/survey.ts'
@@ -8,10 +8,16 @@ export function etcdFamilies({ etcdMembers }: Pick<MetricSources, 'etcdMembers'>
   const perMember = (name: string, help: string, read: (member: MemberState) => number): Family =>
     family(name, 'gauge', help, () =>
       etcdMembers()
+        .filter(({ voterId }) => voterId === undefined)
         .map((member) => ({ labels: { member: member.address }, value: read(member) }))
         .filter(({ value }) => value >= 0),
     )
   return [
+    family('milena_voter_up', 'gauge', '1 while a voter serves reads to this node, else 0.', () =>
+      etcdMembers().flatMap(({ voterId, problem }) =>
+        voterId === undefined ? [] : { labels: { voter: String(voterId) }, value: Number(problem === null) },
+      ),
+    ),
     perMember('milena_etcd_member_up', '1 while a member of etcd serves reads to this node, else 0.', ({ problem }) =>
       Number(problem === null),
     ),

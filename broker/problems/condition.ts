@@ -51,7 +51,18 @@ export interface Topology {
 /** Names what a problem breaks or needs (resources.ts). */
 export type Resources = (problem: Problem, topology: Topology) => readonly string[]
 
-export const SUBJECT_TYPES = ['cluster', 'node', 'etcd', 'bucket', 'mirror', 'instance', 'topic', 'group'] as const
+export const SUBJECT_TYPES = [
+  'cluster',
+  'node',
+  'voter',
+  'quorum',
+  'etcd',
+  'bucket',
+  'mirror',
+  'instance',
+  'topic',
+  'group',
+] as const
 
 /**
  * A caller must be allowed to describe the topic or the group, to alter the cluster for a dedicated instance, and to
@@ -60,7 +71,7 @@ export const SUBJECT_TYPES = ['cluster', 'node', 'etcd', 'bucket', 'mirror', 'in
  */
 export interface Subject {
   readonly type: (typeof SUBJECT_TYPES)[number]
-  /** An id, an etcd member's address, or a name. It is empty for the cluster, the bucket and etcd as a whole. */
+  /** An id, an etcd member's address, or a name. It is empty for the cluster, the quorum, the bucket and etcd. */
   readonly id: string
 }
 

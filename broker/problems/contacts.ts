@@ -2,7 +2,7 @@
 // each service. If one has done so since another began to fail, the fault is on the side of the node that fails.
 
 import { type Condition, nodeSubject, type Problem, problemOf } from './condition.ts'
-import { etcdMemberAt, itsNetwork, itsService, SERVICES } from './resources.ts'
+import { etcdMemberAt, itsNetwork, itsService, SERVICES, voterService } from './resources.ts'
 import type { ProblemSources } from './sources.ts'
 
 /** After a failover the nodes find the new controller at slightly different times. */
@@ -27,12 +27,17 @@ export const OUT_OF_REACH = {
 
 export function contactsOf({ control, tiering }: ProblemSources): Contact[] {
   const { etcd, lifecycle } = control
-  const members = Array.from(etcd?.survey.servedAtMs ?? [], ([url, atMs]) => ({ service: etcdMemberAt(url), atMs }))
+  const serviceAt = (url: string) => {
+    const voterId = etcd?.survey.members.find(({ address }) => address === url)?.voterId
+    return voterId === undefined ? etcdMemberAt(url) : voterService(voterId)
+  }
+  const whole = etcd !== undefined && etcd.voters.length > 0 ? SERVICES.voters : SERVICES.etcd
+  const members = Array.from(etcd?.survey.servedAtMs ?? [], ([url, atMs]) => ({ service: serviceAt(url), atMs }))
   // A member also serves reads while etcd refuses writes.
   const usesEtcd = etcd?.problem() === null
   return [
     ...members,
-    { service: SERVICES.etcd, atMs: Math.max(0, ...members.map(({ atMs }) => (usesEtcd ? atMs : 0))) },
+    { service: whole, atMs: Math.max(0, ...members.map(({ atMs }) => (usesEtcd ? atMs : 0))) },
     { service: SERVICES.controller, atMs: lifecycle.heartbeatAtMs },
     { service: SERVICES.bucket, atMs: tiering?.reachability.respondedAtMs ?? 0 },
   ]

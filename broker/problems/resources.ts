@@ -6,8 +6,14 @@ import type { MetadataImage, TopicImage } from '../metadata/image.ts'
 import type { Problem, Resources } from './condition.ts'
 
 /** The services that all nodes use. Their names are shown, and are sent to other nodes (contacts.ts). */
-export const SERVICES = { etcd: 'etcd', controller: 'the controller', bucket: 'the bucket' } as const
+export const SERVICES = {
+  etcd: 'etcd',
+  voters: 'the voters',
+  controller: 'the controller',
+  bucket: 'the bucket',
+} as const
 export const etcdMemberAt = (address: string): string => `etcd at ${address}`
+export const voterService = (id: number | string): string => `voter ${id}`
 
 const on = (resource: string, brokerIds: readonly number[]) => brokerIds.map((id) => `${resource} ${nodeOf(id)}`)
 
@@ -33,9 +39,11 @@ export const itsSession = own('session')
 export const itsDirectory: Resources = (problem, topology) => own(`directory ${problem.part}`)(problem, topology)
 
 /** A service is a resource of each node that uses it, because it may work for some nodes only. */
-export const itsEtcd = own(SERVICES.etcd)
 export const itsController = own(SERVICES.controller)
 export const itsBucket = own(SERVICES.bucket)
+/** Whether it is separate or the voters run it. */
+export const itsEtcd: Resources = (problem, topology) =>
+  [SERVICES.etcd, SERVICES.voters].flatMap((service) => own(service)(problem, topology))
 
 /** For a problem whose part is a service. */
 export const itsService: Resources = (problem, topology) => own(problem.part)(problem, topology)
@@ -63,6 +71,11 @@ export const membersMachine: Resources = ({ subject }, { image }) => {
   const machines = [...new Set(on('machine', idsOf(image).filter(isThere)))]
   return machines.length === 1 ? machines : []
 }
+
+/** For a problem whose subject is a voter. */
+export const votersMachine: Resources = ({ subject }) => on('machine', [Number(subject.id)])
+export const votersDisks: Resources = ({ subject }) =>
+  ['disks', 'disk speed'].flatMap((resource) => on(resource, [Number(subject.id)]))
 
 const idsOf = (image: MetadataImage) => Array.from(image.brokers.values(), ({ id }) => id)
 const topicOf = ({ subject, topic }: Problem) => (subject.type === 'topic' ? subject.id : topic)

@@ -33,11 +33,13 @@ import { refusals } from './checks/refusals.ts'
 import { replication } from './checks/replication.ts'
 import { security } from './checks/security.ts'
 import { uncommitted } from './checks/uncommitted.ts'
+import { voters } from './checks/voters.ts'
 import { copies, holds, reassignments } from './checks/waits.ts'
 import type { Check } from './condition.ts'
 
 /** Problems of one severity are listed in this order, so the more basic ones come first. */
 export const CHECKS: readonly Check[] = [
+  voters,
   etcd,
   brokers,
   loneStart,

@@ -77,6 +77,14 @@ groups:
           summary: "{{ $labels.job }} has {{ $value }} active controllers."
           runbook_url: docs/guides/alerts.md#there-is-no-controller
 
+      - alert: MilenaVoterDown
+        expr: min by (namespace, job, voter) (milena_voter_up{job=~".*milena.*"}) == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Voter {{ $labels.voter }} is down, or a node cannot reach it."
+          runbook_url: docs/guides/alerts.md#voters-are-failing
+
       - alert: MilenaEtcdMemberDown
         expr: min by (namespace, job, member) (milena_etcd_member_up{job=~".*milena.*"}) == 0
         for: 2m

@@ -111,6 +111,10 @@ const CASES: Readonly<Record<string, Case>> = {
   MilenaNodeNotReady: lasting('milena_ready', 5, { good: 1, bad: 0 }),
   MilenaBrokerUnhealthy: lasting('milena_broker_unhealthy', 1, { labels: ',fault="disk"' }),
   MilenaNoSingleController: { ...between(4, controllers, '0x5', '1 1 0 0 1'), labels: CLUSTER, value: 0 },
+  MilenaVoterDown: {
+    ...lasting('milena_voter_up', 2, { good: 1, bad: 0, labels: ',voter="2"' }),
+    labels: `${CLUSTER},voter="2"`,
+  },
   MilenaEtcdMemberDown: {
     ...lasting('milena_etcd_member_up', 2, { good: 1, bad: 0, labels: `,${MEMBER}` }),
     labels: `${CLUSTER},${MEMBER}`,

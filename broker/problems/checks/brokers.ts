@@ -53,7 +53,7 @@ const conditions = {
   metadata_lost: {
     ...NOT_READY,
     title: 'Brokers do not accept the stored metadata',
-    meaning: 'The controller or etcd has lost metadata, or has some that they cannot use. Nothing fails over.',
+    meaning: 'It lacks changes that they have seen, or has some that they cannot use. Nothing fails over.',
     remedy: 'Restart no node yet. Bring the lost data back, or recover the metadata from the nodes.',
     manual: 'guides/recover-the-metadata.md',
     breaks: [itsController, itsSession],
@@ -64,8 +64,10 @@ const conditions = {
     alerts: ['MilenaCriticalProblem', 'MilenaNoSingleController'],
     title: 'Brokers reach no controller',
     meaning: 'Partitions are still served, but nothing fails over and no topic can be changed.',
-    remedy: "Check their network. If no broker reaches a controller, start its node, or a majority of etcd's members.",
-    manual: 'guides/etcd.md#faults',
+    remedy:
+      'Check their network. If no broker reaches a controller, start its node, or a majority of the voters ' +
+      "or of a separate etcd's members.",
+    manual: 'guides/cluster.md#faults',
     hasPlainDetail: true,
     service: () => SERVICES.controller,
     breaks: [itsController, itsSession],

@@ -1,7 +1,8 @@
-// Whether etcd serves this node, has room, and would survive the loss of a member.
+// Whether a separate etcd serves this node, has room, and would survive the loss of a member.
 
+import type { Host } from '../../../host/host.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
-import type { MemberState } from '../../controller/backends/etcd/survey.ts'
+import type { EtcdSurvey, MemberState } from '../../controller/backends/etcd/survey.ts'
 import { type Condition, check, type Finding, type Subject } from '../condition.ts'
 import { etcdMemberAt, itsEtcd, membersMachine, SERVICES } from '../resources.ts'
 
@@ -85,9 +86,9 @@ export const etcd = check({
   start:
     ({ host, metadata, control }) =>
     async () => {
-      if (control.etcd === undefined) return []
+      if (control.etcd === undefined || control.etcd.voters.length > 0) return []
       const { survey, problem } = control.etcd
-      await within(host.timers, SURVEY_WAIT_MS, survey.refresh(), undefined)
+      await refreshSurvey(host, survey)
       const found = survey.members.flatMap((member) => [...ofMember(member)])
       for (const id of survey.unreached) {
         found.push({ name: 'etcd_unchecked', subject: { type: 'etcd', id }, detail: 'no endpoint leads to it' })
@@ -106,8 +107,13 @@ function* ofMember({ address, problem, diskFault, alarms, size, quota }: MemberS
   for (const part of alarms) yield { name: 'etcd_alarm', subject: ETCD, part }
   if (problem !== null) yield { name: 'etcd_member_down', subject, detail: diskFault ?? problem }
   else if (Number.isNaN(size + quota)) yield { name: 'etcd_unchecked', subject, detail: 'it does not serve /metrics' }
-  // A negative quota turns the limit off.
-  else if (quota > 0 && size >= FULL_SHARE * quota) {
-    yield { name: 'etcd_nearly_full', subject, detail: `${Math.round(size / MIB)} of ${Math.round(quota / MIB)} MiB` }
-  }
+  const detail = fullness({ size, quota })
+  if (detail !== null) yield { name: 'etcd_nearly_full', subject, detail }
 }
+
+export const refreshSurvey = ({ timers }: Host, survey: EtcdSurvey): Promise<void> =>
+  within(timers, SURVEY_WAIT_MS, survey.refresh(), undefined)
+
+/** null unless the database is nearly full. A negative quota turns the limit off. */
+export const fullness = ({ size, quota }: Pick<MemberState, 'size' | 'quota'>): string | null =>
+  quota > 0 && size >= FULL_SHARE * quota ? `${Math.round(size / MIB)} of ${Math.round(quota / MIB)} MiB` : null

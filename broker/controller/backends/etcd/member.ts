@@ -190,7 +190,8 @@ export class Member {
   #error({ reason, message }: Failure): EtcdError {
     const isRetriable = reason === 'needsLogin' || reason === 'needsNoLogin'
     const isHealing = reason === 'full' && (this.endpoint.voterId ?? this.endpoint.socketPath) !== undefined
-    const text = isHealing ? 'its database is full, and is being shrunk' : message
+    const plain = this.endpoint.voterId === undefined ? message : message.replace(/^etcdserver: /, '')
+    const text = isHealing ? 'its database is full, and is being shrunk' : plain
     return new EtcdError(isRetriable ? 'unavailable' : reason, `${nameOf(this.endpoint)}: ${text}`)
   }
 }

@@ -27,6 +27,8 @@ const REDUNDANT_COUNT = 3
 export interface MemberState {
   /** Its URL in milena.etcd.endpoints, or behind a load balancer the one that it advertises. */
   readonly address: string
+  /** Of the voter that runs it. */
+  readonly voterId?: number
   /** Why it does not serve; null if it does. */
   readonly problem: string | null
   /** Set if its disk seems to be why it does not serve. */
@@ -80,6 +82,7 @@ export class EtcdSurvey {
     const probes = Promise.all(
       client.endpoints.map(async (endpoint) => {
         const probed = await this.#probe(endpoint)
+        if (endpoint.voterId !== undefined) return { ...probed, voterId: endpoint.voterId }
         return endpoint.isTls ? { ...probed, expiresAtMs: this.#certificates.get(endpoint)?.expiresAtMs } : probed
       }),
     )

@@ -48,5 +48,6 @@ function listOf({ problems, subjects, seesCluster }: ProblemView): ProblemList {
 
 function subjectOf(subjects: Subjects, type: string, id: string): Subject {
   if (type === 'topic' || type === 'group' || type === 'node') return subjects[type](id)
-  return { type, id, name: id || (type === 'cluster' ? 'The cluster' : type) }
+  if (type === 'voter') return { type, id, name: `Voter ${id}` }
+  return { type, id, name: id || (type === 'cluster' || type === 'quorum' ? `The ${type}` : type) }
 }

@@ -6,7 +6,8 @@ import { Subject as OverviewSubject } from '../overview/schemas.ts'
 const Subject = Type.Object({
   ...OverviewSubject.properties,
   type: Type.String({
-    description: 'cluster, broker, etcd, bucket, mirror, instance, topic, group or queue; more may follow',
+    description:
+      'cluster, broker, voter, quorum, etcd, bucket, mirror, instance, topic, group or queue; more may follow',
   }),
 })
 export type Subject = Static<typeof Subject>

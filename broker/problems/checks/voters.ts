@@ -1,0 +1,92 @@
+// Whether the voters serve this node, have room, and would survive the loss of one. They maintain their etcd members
+// themselves, so no text here mentions etcd.
+
+import { type Condition, check, type Finding, type Subject } from '../condition.ts'
+import { itsEtcd, SERVICES, voterService, votersDisks, votersMachine } from '../resources.ts'
+import { fullness, refreshSurvey } from './etcd.ts'
+
+const QUORUM: Subject = { type: 'quorum', id: '' }
+const COMMON = {
+  section: 'Voters are failing',
+  manual: 'guides/from-kafkas-files.md#routine-changes-and-faults',
+  hasPlainDetail: true,
+}
+
+const conditions = {
+  quorum_unavailable: {
+    ...COMMON,
+    severity: 'critical',
+    title: "The voters' quorum cannot be used",
+    meaning: 'It has no majority, is out of reach, or refuses requests. Without it no leader can fail over.',
+    remedy: 'Start a majority of the voters, or correct what the error names. Restart no running node meanwhile.',
+    unit: 'broker',
+    afterMs: 5000,
+    isObservation: true,
+    service: () => SERVICES.voters,
+    breaks: [itsEtcd],
+    needs: [itsEtcd],
+  },
+  quorum_read_only: {
+    ...COMMON,
+    severity: 'critical',
+    title: 'The voters refuse changes',
+    meaning: "A voter's database is full or damaged, so the metadata cannot change and no leader can fail over.",
+    remedy: 'The voters shrink a full database by themselves. If this stays, check their free disk space and logs.',
+    isSeenByAll: true,
+    breaks: [itsEtcd],
+  },
+  voter_down: {
+    ...COMMON,
+    alerts: ['MilenaVoterDown'],
+    severity: 'warning',
+    title: 'Voters do not serve',
+    meaning: 'If the voters lose their majority, the next failure of a node stops writes.',
+    remedy:
+      'Read their logs, and start them, or repair their disks or the way to their controller listeners. A voter ' +
+      'whose metadata is lost or damaged copies it from the others by itself. Stop no other voter until then.',
+    afterMs: 5000,
+    isSeenByAll: true,
+    isObservation: true,
+    service: ({ subject }) => voterService(subject.id),
+    needs: [votersMachine, votersDisks, itsEtcd],
+  },
+  voter_nearly_full: {
+    ...COMMON,
+    severity: 'warning',
+    title: "A voter's database has reached 80 % of its limit",
+    meaning: 'The voter has not been able to shrink it. At the limit the metadata cannot change.',
+    remedy: "Read the voter's log. Shrinking needs free disk space for a copy of the database.",
+    afterMs: 120_000,
+    isSeenByAll: true,
+  },
+} satisfies Record<string, Condition>
+
+export const voters = check({
+  what: 'the voters',
+  conditions,
+  start:
+    ({ host, metadata, control }) =>
+    async () => {
+      if (control.etcd === undefined || control.etcd.voters.length === 0) return []
+      const { survey, problem } = control.etcd
+      await refreshSurvey(host, survey)
+      const found: Finding<keyof typeof conditions>[] = []
+      const disks: string[] = []
+      for (const member of survey.members) {
+        const { voterId, diskFault } = member
+        if (voterId === undefined) continue
+        const subject: Subject = { type: 'voter', id: String(voterId) }
+        for (const alarm of member.alarms) {
+          found.push({ name: 'quorum_read_only', subject: QUORUM, part: alarm === 'NOSPACE' ? 'full' : 'damaged' })
+        }
+        if (member.problem !== null) found.push({ name: 'voter_down', subject, detail: diskFault ?? member.problem })
+        if (diskFault !== undefined) disks.push(`voter ${voterId}: ${diskFault}`)
+        const detail = fullness(member)
+        if (detail !== null) found.push({ name: 'voter_nearly_full', subject, detail })
+      }
+      // A node that has refused the metadata no longer polls the quorum, and is listed for that.
+      const error = metadata.haltReason === null ? problem() : null
+      if (error === null) return found
+      return [...found, { name: 'quorum_unavailable', subject: QUORUM, count: 1, detail: [error, ...disks].join('; ') }]
+    },
+})
