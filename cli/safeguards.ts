@@ -39,7 +39,7 @@ export const SAFEGUARDS: readonly Safeguard[] = [
     value: '3600',
     scope: 'service',
     comment: ['No project can fill etcd or the audit log with its changes.'],
-    risk: 'a project can fill etcd or the audit log with its changes',
+    risk: 'a project can fill the metadata store or the audit log with its changes',
     isOff: (text) => text('milena.service.max.changes.per.hour') === '0',
   },
   {

@@ -5,6 +5,7 @@ import { describeCluster, unregisterBroker } from '../../client/admin/cluster.ts
 import { describeLogDirs, type LogDir } from '../../client/admin/log-dirs.ts'
 import { knownProblems } from '../../client/admin/problems.ts'
 import { isOffline, isUnderReplicated, listTopics, type PartitionDescription } from '../../client/admin/topics.ts'
+import { knownVoters, withListedFaults } from '../../client/admin/voters.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { formatAddress } from '../../host/network.ts'
@@ -26,7 +27,7 @@ import { reportErrors } from './partial-failure.ts'
 
 const LOCAL_CLUSTER_HELP = `
 Without a verb, milena cluster runs several brokers on this machine:
-  milena cluster [--nodes N] [--listen HOST:PORT] [--data DIR] [--metadata etcd|controller] [FILE] [key=value ...]
+  milena cluster [--nodes N] [--listen HOST:PORT] [--data DIR] [--metadata KIND] [FILE] [key=value ...]
 milena --help describes these options.`
 
 export function register(cluster: Command, context: Context): void {
@@ -66,6 +67,9 @@ async function describe(context: Context): Promise<void> {
     describeLogDirs(client),
     knownProblems(client, liveIds),
   ])
+  const listed = problems instanceof ClientError ? [] : problems
+  const quorum = listed.some(({ name }) => name === 'no_controller') ? [] : await knownVoters(client)
+  const voters = quorum instanceof ClientError || quorum.length < 2 ? null : withListedFaults(quorum, listed)
   const partitions = topics.flatMap((topic) => topic.partitions)
   // Kafka before 4.0 does not list the brokers that are down, but their replicas name them.
   const ids = new Set([...registered.map(({ id }) => id), ...partitions.flatMap(({ replicas }) => replicas)])
@@ -100,7 +104,7 @@ async function describe(context: Context): Promise<void> {
   }
   const freeOf = (dir: (typeof brokers)[number]['logDirs'][number]) =>
     dir.offline ? 'offline' : dir.usableBytes === null ? '-' : sizeText(dir.usableBytes)
-  output.result(snakeCase({ clusterId, ...counts, brokers }), () => {
+  output.result(snakeCase({ clusterId, ...counts, brokers, ...(voters && { voters }) }), () => {
     output.fields([
       ['Cluster', clusterId],
       ['Topics', `${counts.topics}, and ${counts.internalTopics} internal`],
@@ -119,6 +123,10 @@ async function describe(context: Context): Promise<void> {
       ['SIZE', (row) => (row.sizeBytes === null ? null : sizeText(row.sizeBytes)), 'right'],
       ['FREE', (row) => row.logDirs.map(freeOf), 'right'],
     ])
+    if (voters !== null) {
+      output.line()
+      output.line(`Voters: ${voters.map(({ id, state }) => `${id} (${state})`).join(', ')}`)
+    }
     const unhealthy = brokers.filter(({ faults }) => faults.length > 0)
     if (unhealthy.length > 0) output.line()
     for (const { id, faults } of unhealthy) output.line(`Broker ${id} is unhealthy: ${faults.join('; ')}.`)

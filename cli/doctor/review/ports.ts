@@ -1,9 +1,10 @@
-// Reviews the ports of the brokers and of etcd: whether a stranger gets in, and when their certificates expire.
+// Reviews the ports of the brokers, the controllers and etcd: whether a stranger gets in, and when certificates expire.
 //
 // A broker does not report the properties of a single listener, so each port with TLS is asked itself, without any
 // credentials. Only addresses that the cluster's own properties name are connected to.
 
 import { request } from 'node:https'
+import { controllersOf } from '../../../broker/config/controllers.ts'
 import { parsePairs } from '../../../broker/network/listeners.ts'
 import { expiryOf } from '../../../host/certificate-chain.ts'
 import { isLoopback } from '../../../host/ip-address.ts'
@@ -19,6 +20,7 @@ const DAY_MS = 86_400_000
 const MIN_DAYS = 7
 const AMPLE_DAYS = 30
 const MAX_CHAIN_LENGTH = 10
+const CONTROLLER_LISTS = ['controller.quorum.voters', 'controller.quorum.bootstrap.servers']
 const FROM_INSIDE = "Run the review on a node's machine, or on one that reaches this port."
 
 interface Endpoint extends Address {
@@ -80,6 +82,7 @@ export async function reviewListeners(broker: ConfiguredBroker, examiner: Examin
     // A controller's listener that the map omits is PLAINTEXT.
     const protocol = protocols.get(name) ?? name
     if (!protocol.endsWith('SSL')) {
+      if (name === controllerListenerOf(broker)) return [openController(subject, listener, protocol)]
       const message = protocol === 'SASL_PLAINTEXT' ? 'it is not encrypted' : 'it has neither a login nor encryption'
       const cure =
         `Map ${name} to SASL_SSL in listener.security.protocol.map; milena init writes a complete example. ` +
@@ -118,6 +121,38 @@ function reviewLogin(listener: Endpoint, protocol: string, found: Probe): Findin
   if (found.protocol !== 'kafka') return unknown(subject, 'it does not respond as a Kafka listener', FROM_INSIDE)
   const cure = `Set listener.name.${listener.name.toLowerCase()}.ssl.client.auth=required, or use SASL_SSL.`
   return exposed(listener)(subject, 'open-listener', 'it serves clients without a login or a certificate', cure)
+}
+
+const controllerListenerOf = (broker: ConfiguredBroker): string =>
+  listOf(broker, 'controller.listener.names')[0]?.toUpperCase() ?? 'CONTROLLER'
+
+function openController(subject: string, listener: Endpoint, protocol: string): Finding {
+  const open = 'it has neither a login nor encryption, and all metadata passes through it'
+  const cure =
+    `Map ${listener.name} to SASL_SSL, or to SSL with client certificates, in listener.security.protocol.map. ` +
+    'That locks out the nodes with the old setting, so restart all nodes together.'
+  return exposed(listener)(subject, 'open-listener', protocol === 'SASL_PLAINTEXT' ? 'it is not encrypted' : open, cure)
+}
+
+/** Of the controllers that are none of the brokers. They are judged by the protocol with which brokers call them. */
+export async function reviewControllers(brokers: readonly ConfiguredBroker[], examiner: Examiner): Promise<Finding[]> {
+  const hasCombinedNode = brokers.some((broker) => textOf(broker, 'process.roles').trim() !== 'broker')
+  const named = brokers.flatMap((broker) =>
+    controllersOf(Object.fromEntries(CONTROLLER_LISTS.map((name) => [name, textOf(broker, name)])))
+      .filter(({ nodeId }) => (nodeId === undefined ? !hasCombinedNode : brokers.every(({ id }) => id !== nodeId)))
+      .map((address) => [formatAddress(address), { address, broker }] as const),
+  )
+  const reviewed = Array.from(new Map(named), async ([where, { address, broker }]): Promise<Finding[]> => {
+    const subject = `controller at ${where}`
+    const name = controllerListenerOf(broker)
+    const protocol = parsePairs(textOf(broker, 'listener.security.protocol.map').toUpperCase()).get(name) ?? name
+    const listener = { ...address, name }
+    if (!protocol.endsWith('SSL')) return [openController(subject, listener, protocol)]
+    const found = await knock(address, broker, examiner)
+    if (found === null) return [unreachable(subject, address)]
+    return [{ ...reviewLogin(listener, protocol, found), subject }, reviewCertificate(subject, found, examiner)]
+  })
+  return (await Promise.all(reviewed)).flat()
 }
 
 /** Of the members that any of the brokers names. */

@@ -6,7 +6,8 @@ import { describeConfigs, describeTopicConfigs } from '../../../client/admin/con
 import { describeLogDirs } from '../../../client/admin/log-dirs.ts'
 import { knownProblems } from '../../../client/admin/problems.ts'
 import { listTopics } from '../../../client/admin/topics.ts'
-import { ClientError, checked } from '../../../client/errors.ts'
+import { describeVoters } from '../../../client/admin/voters.ts'
+import { ClientError } from '../../../client/errors.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Address } from '../../../host/network.ts'
 import { countNodesOf } from '../../../protocol/broker-ids.ts'
@@ -16,7 +17,7 @@ import { doctorClient, type Examiner } from '../endpoint.ts'
 import type { Finding } from '../finding.ts'
 import { reviewBackups } from './backups.ts'
 import { reviewBrokers, reviewDisk, reviewTopics, TOPIC_CONFIGS } from './placement.ts'
-import { reviewEtcd, reviewListeners } from './ports.ts'
+import { reviewControllers, reviewEtcd, reviewListeners } from './ports.ts'
 import { type ConfiguredBroker, listOf, reviewSettings } from './settings.ts'
 import { AS_ADMINISTRATOR, attempt, ok, onEach, problem, someOf, unanswered, unknown, warning } from './verdicts.ts'
 
@@ -55,6 +56,7 @@ async function reviewCluster(client: KafkaClient, examiner: Examiner): Promise<F
     onEach(configured, (broker) => reviewSettings(broker, nodeCount)),
     onEach(configured, (broker) => reviewListeners(broker, examiner)),
     reviewBackups(client, configured),
+    reviewControllers(configured, examiner),
     reviewEtcd(configured, examiner),
   ])
   return parts.flat()
@@ -76,12 +78,14 @@ async function reviewMetadata(client: KafkaClient, configured: readonly Configur
       warning(subject, 'single-controller', `a broker knows only ${countOf(memberCount, 'member')} of etcd`, cure),
     ]
   }
-  const request = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] }
-  const { topics } = checked(await client.send('DescribeQuorum', request), 'the controllers')
-  const { length } = checked(topics[0]?.partitions[0], 'the controllers').currentVoters
-  if (length >= SAFE_VOTERS) return [ok(subject, `${length} controllers keep it`)]
-  const message = `with ${countOf(length, 'controller')}, nothing fails over once one is lost`
-  return [problem(subject, 'single-controller', message, 'Move the metadata to three members of etcd.')]
+  const { length } = await describeVoters(client)
+  if (length >= SAFE_VOTERS) return [ok(subject, `${length} voters keep it`)]
+  const message = `with ${countOf(length, length === 1 ? 'controller' : 'voter')}, nothing fails over once one is lost`
+  const cure =
+    length === 1
+      ? 'Name three voters in controller.quorum.voters, as docs/guides/from-kafkas-files.md says.'
+      : 'A majority of two is both of them. The list of voters is static, so create a cluster with three.'
+  return [problem(subject, 'single-controller', message, cure)]
 }
 
 async function reviewData(
