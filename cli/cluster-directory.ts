@@ -1,11 +1,12 @@
 // The directory of `milena cluster`. It remembers where the metadata is kept, because the nodes' data is useless with
 // any other metadata.
 //
-//   cluster.properties    metadata=etcd or metadata=controller
-//   etcd/                 etcd's data
+//   cluster.properties    metadata=voters, metadata=etcd or metadata=controller; after release 0.6 also version=2
+//   etcd/                 the data of a separate etcd
+//   voters-login          under an authorizer, the JAAS entry of the running nodes
 //   node1/, node2/, …     each node's log directory
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import type { Disk, DiskLock } from '../host/disk.ts'
 import type { Host } from '../host/host.ts'
@@ -54,15 +55,32 @@ export class ClusterDirectory {
     const file = join(this.path, FILE)
     const kind = existsSync(file) ? /^metadata=(\w+)\s*$/m.exec(readFileSync(file, 'utf8'))?.[1] : undefined
     if (!isMetadataKind(kind)) {
-      throw new UsageError(`${file} is missing or damaged: it needs the line metadata=etcd or metadata=controller`)
+      throw new UsageError(
+        `${file} is missing or damaged: it needs the line metadata=voters, metadata=etcd or metadata=controller`,
+      )
     }
+    // Voters replace a lost directory by themselves, and say what they lack.
+    if (kind === 'voters') return kind
     const needed = kind === 'etcd' ? join(this.etcdPath, 'member') : join(this.nodePath(1), 'meta.properties')
     if (existsSync(needed)) return kind
     throw new UsageError(`${needed} is missing, and with it the cluster's metadata: restore it from a backup`)
   }
 
   writeMetadataKind(kind: MetadataKind): void {
-    replaceFile(this.#disk, this.path, FILE, `metadata=${kind}\n`)
+    replaceFile(this.#disk, this.path, FILE, `version=2\nmetadata=${kind}\n`)
+  }
+
+  /** Whether a release without an etcd of its own has created the cluster. Call it only for an existing one. */
+  predatesBundledEtcd(): boolean {
+    return !/^version=/m.test(readFileSync(join(this.path, FILE), 'utf8'))
+  }
+
+  get loginPath(): string {
+    return join(this.path, 'voters-login')
+  }
+
+  writeLogin(entry: string): void {
+    writeFileSync(this.loginPath, entry, { mode: 0o600 })
   }
 
   release(): void {

@@ -1,22 +1,32 @@
-// `milena cluster`: several `milena serve` processes on this machine, and their etcd, until a signal.
+// `milena cluster`: several `milena serve` processes on this machine, until a signal.
 //
 // A node that dies is reported and stays down, so that a failover can be watched.
 
 import { DEFAULT_NODE_COUNT, replicationDefaults, reservedProperties } from '../broker/config/local-cluster.ts'
 import { type Properties, printable } from '../broker/config/properties.ts'
 import { DiskError } from '../host/disk.ts'
+import { findOnPath, findProgram } from '../host/real/etcd-process.ts'
 import { realHost } from '../host/real/host.ts'
-import { type ClusterCommand, UsageError } from './arguments.ts'
+import { type ClusterCommand, type MetadataKind, UsageError } from './arguments.ts'
 import { ClusterDirectory } from './cluster-directory.ts'
 import { addressProperties, checkPorts, freePorts } from './cluster-nodes.ts'
+import { obstacleToVoters, VOTER_COUNT, VOTERS_LOGIN, withVoters } from './cluster-voters.ts'
 import { loadConfiguration } from './configuration.ts'
-import { findEtcd, LocalEtcd } from './local-etcd.ts'
+import { LocalEtcd } from './local-etcd.ts'
+import { shellWord } from './output/escape.ts'
 import { hideSecretArguments, splitSecrets } from './secret-arguments.ts'
 import { onStopSignals } from './signals.ts'
 import { Supervised } from './supervised.ts'
 import { version } from './version.ts'
 
 const READY_LINE = /^milena \S+ serves ([^ ,]+) .*, cluster (\S+), ready in /
+
+interface MetadataChoice {
+  readonly kind: MetadataKind
+  readonly description: string
+  /** Resolves to each node's addresses together with the properties that say where the metadata is. */
+  prepare(addresses: readonly Properties[]): Promise<Properties[]>
+}
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
 const printError = (line: string) => process.stderr.write(`${line}\n`)
@@ -45,6 +55,7 @@ class LocalCluster {
   readonly #directory: ClusterDirectory
   readonly #nodes: Supervised[] = []
   #etcd: LocalEtcd | null = null
+  #hasVoters = false
   #isStopping = false
 
   constructor(command: ClusterCommand, properties: Properties, directory: ClusterDirectory) {
@@ -77,12 +88,14 @@ class LocalCluster {
   }
 
   async #start(): Promise<void> {
-    const nodeCount = this.#nodeCount()
+    const recorded = this.#directory.readMetadataKind()
+    const nodeCount = this.#nodeCount(recorded)
     const addresses = Array.from({ length: nodeCount }, (_, index) => addressProperties(this.#properties, index))
-    const choice = this.#chooseMetadata()
+    const choice = await this.#chooseMetadata(recorded, nodeCount)
     await checkPorts(addresses)
-    this.#directory.writeMetadataKind(choice.kind)
-    const roles = choice.kind === 'etcd' ? await this.#startEtcd(addresses) : await this.#withController(addresses)
+    if (this.#isStopping) return
+    if (recorded === null) this.#directory.writeMetadataKind(choice.kind)
+    const roles = await choice.prepare(addresses)
     if (this.#isStopping) return
     const defaults = Object.entries(replicationDefaults(nodeCount)).filter(([name]) => !(name in this.#properties))
     const started = await Promise.all(
@@ -95,35 +108,54 @@ class LocalCluster {
     print(`milena ${version()} serves ${nodes}, ${where}, ready in ${Math.round(performance.now())} ms`)
   }
 
-  #nodeCount(): number {
-    const { nodeCount: existing, path } = this.#directory
+  #nodeCount(recorded: MetadataKind | null): number {
+    const { nodeCount, path } = this.#directory
+    const existing = Math.max(nodeCount, recorded === 'voters' ? VOTER_COUNT : 0)
     const wanted = this.#command.nodeCount ?? (existing || DEFAULT_NODE_COUNT)
     if (wanted >= existing) return wanted
     const advice = `write --nodes ${existing}, or choose another directory with --data DIR`
     throw new UsageError(`${path} holds a cluster of ${existing} nodes: ${advice}`)
   }
 
-  #chooseMetadata() {
+  async #chooseMetadata(recorded: MetadataKind | null, nodeCount: number): Promise<MetadataChoice> {
     const { path } = this.#directory
-    const recorded = this.#directory.readMetadataKind()
     const wanted = this.#command.metadata ?? recorded
     if (recorded !== null && wanted !== recorded) {
       throw new UsageError(`${path} was created with --metadata ${recorded}: leave --metadata out`)
     }
-    const controller = (reason: string) => {
+    const controller = (reason: string): MetadataChoice => {
       const description = `one controller, in node 1 (${reason}); nothing fails over while node 1 is down`
-      return { kind: 'controller', description } as const
+      return { kind: 'controller', description, prepare: (addresses) => this.#withController(addresses) }
     }
     if (wanted === 'controller') return controller(recorded === null ? 'as asked' : 'as this directory was created')
-    const etcd = findEtcd()
-    if ('version' in etcd) return { kind: 'etcd', description: `etcd ${etcd.version}` } as const
-    if (wanted === null) return controller(etcd.problem)
-    const need = recorded === null ? '--metadata etcd was given' : `${path} keeps its metadata in etcd`
-    throw new UsageError(`${need}, but ${etcd.problem}: install it (on Debian, etcd-server), or add it to the PATH`)
+    // etcd cannot skip a minor version, so data that the etcd on the PATH has written stays with that one.
+    const etcd = await (recorded === 'etcd' && this.#directory.predatesBundledEtcd() ? findOnPath() : findProgram())
+    const place = wanted === 'voters' ? 'with voters' : 'in etcd'
+    const need = recorded === null ? `--metadata ${wanted} was given` : `${path} keeps its metadata ${place}`
+    if ('problem' in etcd) {
+      if (wanted === null) return controller(etcd.problem)
+      throw new UsageError(`${need}, but ${etcd.problem}: install it (on Debian, etcd-server), or add it to the PATH`)
+    }
+    const obstacle = obstacleToVoters(this.#properties, nodeCount)
+    if (wanted === 'voters' && obstacle !== null) throw new UsageError(`${need}, but ${obstacle}`)
+    if (wanted === 'etcd' || obstacle !== null) {
+      const description = `etcd ${etcd.version}`
+      return { kind: 'etcd', description, prepare: (addresses) => this.#startEtcd(etcd.path, addresses) }
+    }
+    const description = `nodes 1 to ${VOTER_COUNT} are the voters`
+    return { kind: 'voters', description, prepare: (addresses) => this.#withVoters(addresses) }
   }
 
-  async #startEtcd(addresses: readonly Properties[]): Promise<Properties[]> {
-    const etcd = await LocalEtcd.spawn(this.#directory.etcdPath)
+  async #withVoters(addresses: readonly Properties[]): Promise<Properties[]> {
+    this.#hasVoters = true
+    const roles = await withVoters(this.#properties, addresses)
+    const login = roles[0]![VOTERS_LOGIN]
+    if (login !== undefined) this.#directory.writeLogin(login)
+    return roles
+  }
+
+  async #startEtcd(program: string, addresses: readonly Properties[]): Promise<Properties[]> {
+    const etcd = await LocalEtcd.spawn(this.#directory.etcdPath, program)
     this.#etcd = etcd
     if (this.#isStopping) await etcd.process.stop()
     await etcd.ready()
@@ -171,7 +203,11 @@ class LocalCluster {
         if (this.#isStopping) return
         // The user's values may be secrets.
         const masked = Object.fromEntries(Object.keys(given).map((name) => [name, '…']))
-        const again = serve({ ...masked, ...own }).join(' ')
+        const login = VOTERS_LOGIN in role && {
+          [VOTERS_LOGIN]: `"$(cat ${shellWord(this.#directory.loginPath)})"`,
+          'super.users': shellWord(role['super.users']!),
+        }
+        const again = serve({ ...masked, ...own, ...login }).join(' ')
         printError(`milena: node ${nodeId} has ended (${describe(status)}); to start it again: milena ${again}`)
       })
     })
@@ -189,18 +225,24 @@ class LocalCluster {
     return 'every node has ended'
   }
 
-  /** Node 1 and etcd stop last, because a node needs the controller to stop cleanly. Resolves to whether all did. */
+  /**
+   * Whatever keeps the metadata stops last, because a node needs the controller to stop cleanly. The voters stop
+   * together, or the last one would have no quorum. Resolves to whether all have stopped cleanly.
+   */
   async #stop(): Promise<boolean> {
     this.#isStopping = true
     let isClean = true
-    for (const [index, node] of [...this.#nodes.entries()].reverse()) {
-      if (!node.isRunning) continue
+    const stop = async (node: Supervised) => {
+      if (!node.isRunning) return
       const status = await node.stop()
       // A node that is still loading its modules has no signal handler yet, and has written nothing.
-      if (status === 0 || status === 'SIGTERM') continue
-      printError(`milena: node ${index + 1} did not stop cleanly (${describe(status)})`)
+      if (status === 0 || status === 'SIGTERM') return
+      printError(`milena: node ${this.#nodes.indexOf(node) + 1} did not stop cleanly (${describe(status)})`)
       isClean = false
     }
+    const voterCount = this.#hasVoters ? VOTER_COUNT : 0
+    for (const node of this.#nodes.slice(voterCount).reverse()) await stop(node)
+    await Promise.all(this.#nodes.slice(0, voterCount).map(stop))
     await this.#etcd?.process.stop()
     return isClean
   }

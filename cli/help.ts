@@ -42,7 +42,8 @@ milena serve runs a broker:
 milena cluster without a verb starts brokers on this machine, on consecutive ports from that of --listen:
   --nodes N              Number of brokers. Default: 3, or as many as the directory has
   --data DIR             Holds a directory for each broker. Default: ./cluster-data
-  --metadata KIND        etcd, or controller (one, in node 1). Default: etcd if it is installed
+  --metadata KIND        voters (nodes 1 to 3), etcd (a separate one), or controller (one, in node 1).
+                         Default: the first of these that is possible
 
 Environment:
   KAFKA_*, KAFKA_CFG_*   Broker properties, as in Kafka's container images:

@@ -1,39 +1,27 @@
-// The etcd of `milena cluster`: one member, on loopback ports that are chosen anew at each start.
+// The separate etcd of `milena cluster`: one member, on loopback ports that are chosen anew at each start.
 
-import { spawnSync } from 'node:child_process'
 import { get } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { etcdEnvironment } from '../host/real/etcd-process.ts'
 import { UsageError } from './arguments.ts'
 import { freePorts } from './cluster-nodes.ts'
 import { Supervised } from './supervised.ts'
 
-/** Some earlier releases cannot return more than 4 MiB through their JSON gateway. */
-const MIN_VERSION = '3.4.23'
 const START_TIMEOUT_MS = 60_000
 const POLL_MS = 20
 const KEPT_LINES = 5
-
-/** The version of the `etcd` on the PATH, or why it cannot be used. */
-export function findEtcd(): { readonly version: string } | { readonly problem: string } {
-  const { error, stdout } = spawnSync('etcd', ['--version'], { env: environment(), encoding: 'utf8', timeout: 30_000 })
-  if (error !== undefined && 'code' in error && error.code === 'ENOENT') return { problem: 'etcd is not installed' }
-  const version = /^etcd Version: (\d+\.\d+\.\d+)/m.exec(stdout ?? '')?.[1]
-  if (version === undefined) return { problem: `etcd --version failed${error ? ` (${error.message})` : ''}` }
-  const isOld = version.localeCompare(MIN_VERSION, 'en', { numeric: true }) < 0
-  return isOld ? { problem: `etcd ${version} is older than ${MIN_VERSION}` } : { version }
-}
 
 export class LocalEtcd {
   readonly url: string
   readonly process: Supervised
   #lastLines: string[] = []
 
-  static async spawn(path: string): Promise<LocalEtcd> {
+  static async spawn(path: string, program = 'etcd'): Promise<LocalEtcd> {
     const [clientPort, peerPort] = await freePorts(2)
-    return new LocalEtcd(path, `http://127.0.0.1:${clientPort}`, `http://127.0.0.1:${peerPort}`)
+    return new LocalEtcd(program, path, `http://127.0.0.1:${clientPort}`, `http://127.0.0.1:${peerPort}`)
   }
 
-  private constructor(path: string, url: string, peerUrl: string) {
+  private constructor(program: string, path: string, url: string, peerUrl: string) {
     this.url = url
     const flags = {
       name: 'milena',
@@ -56,7 +44,7 @@ export class LocalEtcd {
       this.#lastLines = [...this.#lastLines, line].slice(-KEPT_LINES)
     }
     const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`)
-    this.process = new Supervised('etcd', args, { env: environment(), onOutput: keep, onErrorOutput: keep })
+    this.process = new Supervised(program, args, { env: etcdEnvironment(), onOutput: keep, onErrorOutput: keep })
   }
 
   /** The end of etcd's log, for an error message. */
@@ -83,10 +71,4 @@ function isHealthy(url: string): Promise<boolean> {
     })
     request.on('error', () => resolve(false))
   })
-}
-
-/** ETCD_* variables are meant for another etcd, and conflict with the flags. */
-function environment(): NodeJS.ProcessEnv {
-  const isKept = ([name]: [string, unknown]) => !name.startsWith('ETCD_') || name === 'ETCD_UNSUPPORTED_ARCH'
-  return Object.fromEntries(Object.entries(process.env).filter(isKept))
 }

@@ -23,8 +23,10 @@ wait $member; code=$?
 kill -9 $watcher; wait; exit $code`
 
 /** The archive and the image have their etcd beside Node. */
-export const findProgram: LocalEtcd['findProgram'] = async () => {
-  const directories = [dirname(process.execPath), ...(process.env['PATH'] ?? '').split(delimiter).filter(isAbsolute)]
+export const findProgram: LocalEtcd['findProgram'] = () => findOnPath(dirname(process.execPath))
+
+export async function findOnPath(...preferredDirectories: string[]): ReturnType<LocalEtcd['findProgram']> {
+  const directories = [...preferredDirectories, ...(process.env['PATH'] ?? '').split(delimiter).filter(isAbsolute)]
   const path = directories.map((one) => join(one, process.platform === 'win32' ? 'etcd.exe' : 'etcd')).find(existsSync)
   if (path === undefined) return { problem: 'etcd is not installed' }
   try {

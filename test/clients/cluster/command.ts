@@ -1,4 +1,4 @@
-// `milena cluster` as an operator runs it, with etcd and with one controller. Needs etcd on the PATH.
+// `milena cluster` as an operator runs it, with voters, etcd or one controller. Needs etcd on the PATH.
 //
 //   node --conditions=milena-source test/clients/cluster/command.ts
 
@@ -8,11 +8,12 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
+import { STANDARD_AUTHORIZER } from '../../../broker/config/authorizer-settings.ts'
 import { MilenaProcess } from '../../harness/milena-process.ts'
-import { until } from '../../harness/until.ts'
+import { retried, until } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
-import { expect, Report } from '../harness.ts'
+import { expect, Report, refuse } from '../harness.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'milena-command-'))
 const milena = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
@@ -84,7 +85,7 @@ await report.check('a directory keeps its choice and its topics, and takes a fur
 })
 
 await report.check('with etcd it outlives a node, and kill -9 leaves no process behind', async () => {
-  const cluster = await start(true, '--data', 'replicated', 'num.partitions=2')
+  const cluster = await start(true, '--data', 'replicated', '--metadata', 'etcd', 'num.partitions=2')
   expect(cluster.output(), /^metadata: etcd \d/m)
   assert.equal(cluster.pids.length, 4)
   assert.deepEqual(await replicaCounts('kept'), [3, 3])
@@ -95,8 +96,34 @@ await report.check('with etcd it outlives a node, and kill -9 leaves no process 
   await until('every process has ended', () => !cluster.pids.some(isAlive))
 })
 
-await report.check('it starts again on etcd with its topics', async () => {
+await report.check('it starts again on etcd with its topics, also with the file of release 0.6', async () => {
+  writeFileSync(join(root, 'replicated', 'cluster.properties'), 'metadata=etcd\n')
   const cluster = await start(true, '--data', 'replicated')
+  assert.deepEqual(await replicaCounts('kept'), [3, 3])
+  await cluster.stop()
+})
+
+await report.check('a new cluster has voters, and lists a dead node as one problem', async () => {
+  const cluster = await start(true, '--data', 'voting', 'num.partitions=2')
+  expect(cluster.output(), /^metadata: nodes 1 to 3 are the voters$/m)
+  assert.deepEqual(await replicaCounts('kept'), [3, 3])
+  process.kill(Number(/^node 1: .*\(pid (\d+)\)/m.exec(cluster.output())![1]), 'SIGKILL')
+  await retried(async () => {
+    const listing = new MilenaProcess(['problems', '--json', '-b', `127.0.0.1:${port + 2}`], { command: milena })
+    await listing.exited()
+    const text = listing.lines.join('\n')
+    refuse(text, /etcd/)
+    const down = JSON.parse(text).problems.find(({ name }: { name: string }) => name === 'voter_down')
+    assert.equal(down?.findings[0].cause, 'broker_down', text)
+  })
+  await cluster.stop()
+})
+
+await report.check('voters replace a lost directory, and take a further node and an authorizer', async () => {
+  rmSync(join(root, 'voting', 'node1'), { recursive: true })
+  const secured = [`authorizer.class.name=${STANDARD_AUTHORIZER}`, 'super.users=User:ANONYMOUS']
+  const cluster = await start(true, '--data', 'voting', '--nodes', '4', ...secured)
+  expect(cluster.output(), /^metadata: nodes 1 to 3 are the voters$/m, /\(4 nodes\)/)
   assert.deepEqual(await replicaCounts('kept'), [3, 3])
   await cluster.stop()
 })
@@ -108,6 +135,8 @@ await report.check('mistakes get one line and exit code 2', async () => {
   await refused(true, [...listen, '--data', 'plain', '--nodes', '3'], /holds a cluster of 4 nodes/)
   await refused(true, [...listen, '--data', 'plain', '--metadata', 'etcd'], /created with --metadata controller/)
   await refused(false, [...listen, '--data', 'replicated'], /keeps its metadata in etcd, but etcd is not installed/)
+  await refused(false, [...listen, '--data', 'voting'], /keeps its metadata with voters, but etcd is not installed/)
+  await refused(true, [...listen, '--metadata', 'voters', '--nodes', '2'], /voters need at least 3 nodes/)
   rmSync(join(root, 'replicated', 'etcd'), { recursive: true })
   await refused(true, [...listen, '--data', 'replicated'], /is missing, and with it the cluster's metadata/)
   await refused(true, [...listen, 'node.id=7'], /sets node\.id for each node/)
