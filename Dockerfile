@@ -39,7 +39,7 @@ RUN echo 'milena:x:1000:1000::/var/lib/milena:/bin/sh' >>/etc/passwd \
 # The programs that health checks call in Kafka's images, at the paths of Confluent's, Apache's and Bitnami's.
 RUN mkdir -p /opt/kafka/bin /opt/bitnami/kafka/bin \
   && ln -s /usr/local/bin/milena-stand-in /usr/bin/nc \
-  && for tool in kafka-topics kafka-broker-api-versions kafka-cluster; do \
+  && for tool in kafka-topics kafka-broker-api-versions kafka-cluster kafka-metadata-quorum; do \
     for path in /usr/bin/$tool /usr/bin/$tool.sh /opt/kafka/bin/$tool.sh /opt/bitnami/kafka/bin/$tool.sh; do \
       ln -s /usr/local/bin/milena-stand-in $path || exit; \
     done; \

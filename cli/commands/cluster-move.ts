@@ -48,7 +48,7 @@ async function move(context: Context, settings: readonly string[], options: Opti
       context.host(),
     ])
   secrets.hideSecretArguments()
-  const { properties, warnings } = loadConfiguration(parseServe({}, settings), process.env)
+  const { properties, warnings } = loadConfiguration(secrets.withSecrets(parseServe({}, settings)), process.env)
   for (const warning of warnings) output.warn(warning)
   const isToVoters = !usesEtcd(properties)
   const lastChance = isToVoters ? 'Milena has started on all voters' : 'the command has run on the last node'

@@ -57,7 +57,7 @@ async function recover(context: Context, settings: readonly string[], options: O
     context.host(),
   ])
   secrets.hideSecretArguments()
-  const { properties, warnings } = loadConfiguration(parseServe({}, settings), process.env)
+  const { properties, warnings } = loadConfiguration(secrets.withSecrets(parseServe({}, settings)), process.env)
   for (const warning of warnings) output.warn(warning)
   const print = (logs: readonly RecoveryReport[], lines: Iterable<string>) =>
     output.result(snakeCase({ logs, dryRun: isDryRun }), () => {

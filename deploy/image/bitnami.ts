@@ -2,9 +2,10 @@
 // That image's default password is public, so no user is ever created with it.
 
 import { randomUUID } from 'node:crypto'
+import { isBrokerOnly, isControllerOnly, isVoter } from '../../broker/config/controllers.ts'
 import { UsageError } from '../../cli/arguments.ts'
 import type { ContainerFiles } from './container-files.ts'
-import { type Listener, listenersOf } from './listeners.ts'
+import { controllerListenerOf, type Listener, listenersOf } from './listeners.ts'
 import { readFor, type Settings } from './settings.ts'
 
 const CONFIG_DIRECTORIES = ['/bitnami/kafka/config', '/opt/bitnami/kafka/config']
@@ -52,6 +53,10 @@ function checkPlaintext(settings: Settings): boolean {
   )
 }
 
+/** Those that the node opens, and the one that it only connects to. */
+const usedListeners = (settings: Settings): Listener[] =>
+  listenersOf(settings).concat(isBrokerOnly(settings.unresolved) ? controllerListenerOf(settings) : [])
+
 function addCertificates(settings: Settings, files: ContainerFiles, take: Take, find: Find): void {
   const type = (take('KAFKA_TLS_TYPE') ?? take('KAFKA_CFG_TLS_TYPE') ?? 'JKS').toUpperCase()
   if (type !== 'JKS' && type !== 'PEM') throw new UsageError(`KAFKA_TLS_TYPE is ${type}; write JKS or PEM`)
@@ -60,7 +65,7 @@ function addCertificates(settings: Settings, files: ContainerFiles, take: Take, 
   const trustStore = take('KAFKA_TLS_TRUSTSTORE_FILE') ?? find(`certs/kafka.truststore.${type.toLowerCase()}`)
   // With mounted certificates, Bitnami's image requires a certificate of every client by default.
   const clientAuth = take('KAFKA_TLS_CLIENT_AUTH') ?? take('KAFKA_CFG_TLS_CLIENT_AUTH') ?? (keyStore && 'required')
-  const listeners = listenersOf(settings).filter(({ protocol }) => protocol.endsWith('SSL'))
+  const listeners = usedListeners(settings).filter(({ protocol }) => protocol.endsWith('SSL'))
   if (listeners.length === 0) {
     if (password ?? clientAuth) settings.warn('the settings for TLS have no effect, because no listener uses TLS')
     return
@@ -89,8 +94,9 @@ function addLogins(settings: Settings, take: Take, isPlaintextAllowed: boolean):
   const clients = usersOf(take, 'KAFKA_CLIENT_USERS', 'KAFKA_CLIENT_PASSWORDS', 'user')
   const [broker] = usersOf(take, 'KAFKA_INTER_BROKER_USER', 'KAFKA_INTER_BROKER_PASSWORD', 'user')
   const [controller] = usersOf(take, 'KAFKA_CONTROLLER_USER', 'KAFKA_CONTROLLER_PASSWORD', 'controller_user')
-  const listeners = listenersOf(settings).filter(({ protocol }) => protocol.startsWith('SASL_'))
-  if (clients.length > 0 && listeners.every(({ isController }) => isController)) {
+  const listeners = usedListeners(settings).filter(({ protocol }) => protocol.startsWith('SASL_'))
+  const servesClients = !isControllerOnly(settings.unresolved)
+  if (servesClients && clients.length > 0 && listeners.every(({ isController }) => isController)) {
     const fault = 'KAFKA_CLIENT_USERS has no effect, because no listener asks for a login'
     const cure = 'give one the protocol SASL_PLAINTEXT or SASL_SSL, or set ALLOW_PLAINTEXT_LISTENER=yes'
     if (!isPlaintextAllowed) throw new UsageError(`${fault}; ${cure}`)
@@ -100,12 +106,18 @@ function addLogins(settings: Settings, take: Take, isPlaintextAllowed: boolean):
   if (listeners.length > 0) settings.fill('sasl.enabled.mechanisms', MECHANISMS)
 
   const scramUsers = new Map<string, string>()
+  const addScramUsers = (mechanism: string, users: readonly User[]): void => {
+    for (const { name, password } of mechanism.startsWith('SCRAM-') ? users : []) {
+      scramUsers.set(`${mechanism} ${name}`, `${mechanism}=[name="${name}",password="${password}"]`)
+    }
+  }
+  // The controller that begins the cluster creates the SCRAM users of the brokers' listeners.
+  for (const mechanism of servesClients ? [] : MECHANISMS.split(','))
+    addScramUsers(mechanism, clients.concat(broker ?? []))
   const admit = (listener: Listener, mechanism: string, users: readonly User[], own?: User): void => {
     const isScram = mechanism.startsWith('SCRAM-')
     if (!isScram && mechanism !== 'PLAIN') return
-    for (const { name, password } of isScram ? users : []) {
-      scramUsers.set(`${mechanism} ${name}`, `${mechanism}=[name="${name}",password="${password}"]`)
-    }
+    addScramUsers(mechanism, users)
     // A JAAS file of the user's stays in charge.
     if (settings.has('milena.sasl.jaas.file')) return
     const key = `listener.name.${listener.name.toLowerCase()}.${mechanism.toLowerCase()}.sasl.jaas.config`
@@ -119,6 +131,8 @@ function addLogins(settings: Settings, take: Take, isPlaintextAllowed: boolean):
   }
   for (const listener of listeners.filter(({ isController }) => isController)) {
     const mechanism = settings.get('sasl.mechanism.controller.protocol') ?? 'PLAIN'
+    // The nodes of a cluster need the same login. The broker reports it if no property has one either.
+    if (controller === undefined && [isVoter, isBrokerOnly].some((holds) => holds(settings.unresolved))) continue
     if (controller === undefined) settings.warn('KAFKA_CONTROLLER_PASSWORD is not set, so no other node can join')
     const own = controller ?? { name: 'controller_user', password: randomUUID() }
     settings.fill(`listener.name.${listener.name.toLowerCase()}.sasl.enabled.mechanisms`, mechanism)

@@ -60,7 +60,7 @@ for (const path of ['package.json', 'LICENSE', 'dist/cli', 'dist/chunks']) copy(
 copyPackages()
 copyPrograms()
 await build({
-  entryPoints: ['start.ts', 'health.ts', 'kafka-topics.ts'].map((name) => join(here, name)),
+  entryPoints: ['start.ts', 'health.ts', 'kafka-topics.ts', 'node-command.ts'].map((name) => join(here, name)),
   outdir: join(milena, 'dist/image'),
   bundle: true,
   packages: 'external',

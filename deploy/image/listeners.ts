@@ -1,7 +1,8 @@
 // The listeners that a container gets if the user names none. The broker's own default is loopback, which no published
 // port reaches.
 
-import { isBrokerOnly } from '../../broker/config/controllers.ts'
+import { isBrokerOnly, isControllerOnly, isVoter, votersOf } from '../../broker/config/controllers.ts'
+import { usesEtcd } from '../../broker/config/etcd.ts'
 import { actsOfListener, saslRowOfListener } from '../../broker/config/listener-configs.ts'
 import { parsePairs } from '../../broker/network/listeners.ts'
 import { DEFAULT_HTTP_LISTENER } from './health-address.ts'
@@ -30,12 +31,36 @@ export function listenersOf(settings: Settings): Listener[] {
     .map((name) => ({ name, protocol: protocols.get(name) ?? name, isController: controllers.includes(name) }))
 }
 
+/** The listener at which the controllers are reached. A node that is only a broker does not open it. */
+export function controllerListenerOf(settings: Settings): Listener {
+  const name = settings.list('controller.listener.names')[0]?.toUpperCase() ?? 'CONTROLLER'
+  const protocol = parsePairs(settings.get(PROTOCOL_MAP)?.toUpperCase() ?? '').get(name) ?? name
+  return { name, protocol, isController: true }
+}
+
+/** Whether other nodes have to reach this one. */
+export const isInCluster = ({ unresolved }: Settings): boolean =>
+  [usesEtcd, isBrokerOnly, isControllerOnly, isVoter].some((holds) => holds(unresolved))
+
 export function addListeners(settings: Settings): void {
   if (!settings.has('listeners')) addKafkaListeners(settings)
   repairListenerVariables(settings)
 }
 
 export function addKafkaListeners(settings: Settings): void {
+  const { unresolved } = settings
+  if (!isControllerOnly(unresolved)) addClientListeners(settings)
+  if (!isControllerOnly(unresolved) && !isVoter(unresolved)) return
+  if (listenersOf(settings).some(({ isController }) => isController)) return
+  const ownId = Number(settings.get('node.id') ?? settings.get('broker.id') ?? 1)
+  const port = votersOf(unresolved).find(({ nodeId }) => nodeId === ownId)?.port ?? 9093
+  settings.added['listeners'] = [
+    ...settings.list('listeners'),
+    `${controllerListenerOf(settings).name}://:${port}`,
+  ].join()
+}
+
+function addClientListeners(settings: Settings): void {
   const advertised = settings.list(ADVERTISED)
   if (advertised.length > 1 || (advertised.length === 1 && listensAsAdvertised(settings, advertised[0]!))) {
     settings.fill('listeners', advertised.map((one) => one.replace(/:\/\/.*:/, '://:')).join(','))
@@ -57,7 +82,7 @@ function listensAsAdvertised(settings: Settings, listener: string): boolean {
 function mayAdvertiseLocalhost(settings: Settings): boolean {
   const isPlanned = [ADVERTISED, PROTOCOL_MAP, 'milena.etcd.endpoints'].some((name) => settings.has(name))
   const isOtherImage = settings.variablesLike(/^(KAFKA_CFG_|KAFKA_ZOOKEEPER_|ALLOW_PLAINTEXT_LISTENER$)/).length > 0
-  return !isPlanned && !isOtherImage && !settings.hasFile && !isBrokerOnly(settings.unresolved)
+  return !isPlanned && !isOtherImage && !settings.hasFile && !isInCluster(settings)
 }
 
 /**
@@ -83,7 +108,8 @@ export function addWebListeners(settings: Settings): void {
   // A broker that the user has secured or configured in a file gets no second way in that nobody has asked for.
   const isOpen = listenersOf(settings).every(({ protocol, isController }) => isController || protocol === 'PLAINTEXT')
   const isSecured = !isOpen || Boolean(settings.get('authorizer.class.name'))
-  if (isSecured || settings.hasFile || isBrokerOnly(settings.unresolved)) return
+  if (isSecured || settings.hasFile || isBrokerOnly(settings.unresolved) || isControllerOnly(settings.unresolved))
+    return
   for (const [property, url] of Object.entries(WEB_LISTENERS)) {
     if (settings.has(property)) continue
     settings.fill(property, url)

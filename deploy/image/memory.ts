@@ -3,6 +3,7 @@
 
 import { availableParallelism } from 'node:os'
 import { dirname } from 'node:path'
+import { isVoter } from '../../broker/config/controllers.ts'
 import { CORES_DIRECTORY, coreCount, coresFault, MAX_CORES } from '../../broker/config/cores.ts'
 import { UsageError } from '../../cli/arguments.ts'
 import type { ContainerFiles } from './container-files.ts'
@@ -22,6 +23,8 @@ const BUDGETS = {
 }
 /** At FULL_SIZE this leaves 1,280 MiB for the buffers and for Node itself. */
 const HEAP_SHARE = 3 / 8
+/** For a voter's etcd member, which takes about 35 MB while it is idle. */
+const MEMBER_SIZE = 64 * MIB
 const MIN_SIZE = 128 * MIB
 /** cgroup v1 shows a number near 2^63 if there is no limit. */
 const NO_LIMIT = 2 ** 60
@@ -37,11 +40,12 @@ export function fitMemory(settings: Settings, files: ContainerFiles): string[] {
   if (limit < ADVISED_SIZE)
     settings.warn(`${described} is enough only for light loads; allow ${ADVISED_SIZE / MIB} MiB`)
   const cores = fitCores(settings, files, limit)
-  if (limit < FULL_SIZE) {
-    for (const [name, size] of Object.entries(BUDGETS)) settings.fill(name, Math.floor(size * (limit / FULL_SIZE)))
+  const usable = limit - (isVoter(settings.unresolved) ? MEMBER_SIZE : 0)
+  if (usable < FULL_SIZE) {
+    for (const [name, size] of Object.entries(BUDGETS)) settings.fill(name, Math.floor(size * (usable / FULL_SIZE)))
   }
   if (/--max[-_]old[-_]space[-_]size/.test(settings.variable('NODE_OPTIONS') ?? '')) return []
-  const heapMb = Math.floor((limit * HEAP_SHARE) / cores / MIB)
+  const heapMb = Math.floor((usable * HEAP_SHARE) / cores / MIB)
   settings.info(`${described} allows a heap of ${heapMb} MiB${cores > 1 ? ` for each of ${cores} cores` : ''}`)
   return [`--max-old-space-size=${heapMb}`]
 }

@@ -21,6 +21,8 @@ export class Settings {
   /** The arguments of `milena serve`, without the added properties. */
   readonly words: readonly string[]
   readonly hasFile: boolean
+  /** The properties file that the image has found by itself. */
+  readonly mountedFile: string | null
   readonly environment: Environment
   /** The variables that name a broker property. */
   readonly variables: readonly Variable[]
@@ -39,6 +41,7 @@ export class Settings {
     const path = mounted === undefined ? command.configFile : files.resolve(mounted)
     const isReplaced = (name: string) => command.outdated.includes(name) || Object.hasOwn(command.properties, name)
     this.words = mounted === undefined ? words : [`--config=${path}`, ...words]
+    this.mountedFile = mounted === undefined ? null : path
     this.hasFile = path !== null
     this.environment = environment
     this.variables = readEnvironment(environment).variables.filter(({ property }) => !isReplaced(property))

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { UsageError } from '../../cli/arguments.ts'
 import { splitSecrets } from '../../cli/secret-arguments.ts'
 import { realHost } from '../../host/real/host.ts'
+import { ContainerFiles } from './container-files.ts'
 import { saveHttpListeners } from './health-address.ts'
 import { planStart } from './plan.ts'
 
@@ -32,6 +33,8 @@ function start(words: readonly string[]): never {
   }
   const { shown, env } = splitSecrets(settings.added)
   for (const variable of settings.hiddenVariables) delete env[variable]
+  // Voters need a directory for their Unix sockets, also if the root is read-only.
+  if (new ContainerFiles().writeFault('/tmp') !== null) env['TMPDIR'] ??= '/dev/shm'
   serve(nodeOptions, [...Object.entries(shown).map((entry) => entry.join('=')), ...settings.words], env)
 }
 

@@ -1,6 +1,7 @@
 // Puts the data on the user's volume, wherever a Compose file for one of Kafka's images mounts it.
 
 import { resolve } from 'node:path'
+import { isControllerOnly } from '../../broker/config/controllers.ts'
 import { UsageError } from '../../cli/arguments.ts'
 import type { ContainerFiles, Mount } from './container-files.ts'
 import type { Settings } from './settings.ts'
@@ -25,7 +26,9 @@ export function placeData(settings: Settings, files: ContainerFiles): void {
   if (!settings.has('log.dirs')) settings.fill('log.dirs', choose(offered, files))
 
   const logDirs = settings.list(settings.get('log.dirs') === undefined ? 'log.dir' : 'log.dirs')
-  const directories = [...logDirs, ...settings.list('metadata.log.dir')].map((path) => resolve(path))
+  const metadataDirs = settings.list('metadata.log.dir')
+  const usesLogDirs = metadataDirs.length === 0 || !isControllerOnly(settings.unresolved)
+  const directories = [...(usesLogDirs ? logDirs : []), ...metadataDirs].map((path) => resolve(path))
   for (const directory of directories) {
     if (!isOnVolume(directory) && offered.length > 0) {
       throw new UsageError(

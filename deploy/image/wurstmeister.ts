@@ -1,12 +1,10 @@
 // The variables of the image wurstmeister/kafka, which many older Compose files use. Release 0.5 ignored them, so a
 // value that cannot be used gets a warning, and never stops the start.
 
-import { isBrokerOnly } from '../../broker/config/controllers.ts'
-import { usesEtcd } from '../../broker/config/etcd.ts'
 import { printable } from '../../broker/config/properties.ts'
 import { isWildcard } from '../../broker/network/listeners.ts'
 import { shortIpv6 } from '../../host/network.ts'
-import { addKafkaListeners } from './listeners.ts'
+import { addKafkaListeners, isInCluster } from './listeners.ts'
 import type { Settings } from './settings.ts'
 
 const CREATE_TOPICS = 'KAFKA_CREATE_TOPICS'
@@ -24,12 +22,12 @@ export function advertiseHostName(settings: Settings): void {
   if (host === undefined || settings.has('advertised.listeners')) return
   if (!settings.has('listeners')) addKafkaListeners(settings)
   const [, boundPort, ownListener = ''] = LONE_LISTENER.exec(settings.get('listeners') ?? '') ?? []
-  // The brokers of a cluster would use the name too, and it is often localhost.
-  const isInCluster = usesEtcd(settings.unresolved) || isBrokerOnly(settings.unresolved)
   const address = addressOf(host, settings.take('KAFKA_ADVERTISED_PORT')?.trim() ?? boundPort)
   settings.take(HOST_NAME)
   const ignore = (reason: string) => settings.warn(`${HOST_NAME} is ignored: ${reason}; set KAFKA_ADVERTISED_LISTENERS`)
-  if (boundPort === undefined || isInCluster) ignore('it is only for a single broker with a lone PLAINTEXT listener')
+  // The brokers of a cluster would use the name too, and it is often localhost.
+  const isUsable = boundPort !== undefined && !isInCluster(settings)
+  if (!isUsable) ignore('it is only for a single broker with a lone PLAINTEXT listener')
   else if (address === null) ignore('with KAFKA_ADVERTISED_PORT, it is no address to which clients can connect')
   else settings.added['advertised.listeners'] = `PLAINTEXT://${address}${ownListener}`
 }

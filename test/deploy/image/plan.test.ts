@@ -277,3 +277,19 @@ t.test('the users of kafka-storage format are created once, and never dropped fo
   t.equal(start({}, { files }).properties['milena.scram.bootstrap.users'], `${ada},${bob}`)
   t.throws(() => start({ KAFKA_MILENA_SCRAM_BOOTSTRAP_USERS: ada }, { files }), refusal(/use only one/))
 })
+
+t.test('a voter gets a controller listener and room for its member, and never advertises localhost', async (t) => {
+  const voter = { KAFKA_NODE_ID: '2', KAFKA_CONTROLLER_QUORUM_VOTERS: '1@a:9093,2@b:29093,3@c:9093' }
+  const { properties, nodeOptions } = start({
+    ...voter,
+    KAFKA_ADVERTISED_HOST_NAME: 'localhost',
+    MILENA_MEMORY_LIMIT: '1g',
+  })
+  t.equal(properties.listeners, 'PLAINTEXT://:9092,CONTROLLER://:29093')
+  t.equal(properties['advertised.listeners'], undefined)
+  t.strictSame(nodeOptions, ['--max-old-space-size=360'])
+
+  const directories = { KAFKA_METADATA_LOG_DIR: '/var/lib/milena/metadata', KAFKA_LOG_DIRS: '/unused' }
+  const controller = start({ ...voter, ...directories, KAFKA_PROCESS_ROLES: 'controller' }).properties
+  t.strictSame([controller.listeners, controller['milena.service.listeners']], ['CONTROLLER://:29093', undefined])
+})
