@@ -19,9 +19,11 @@ export interface Service {
   readonly command?: readonly string[] | null
   readonly environment?: Readonly<Record<string, string | null>>
   readonly user?: string
+  /** Unlike with Docker, the root is read-only unless this is false. */
+  readonly read_only?: boolean
   readonly ports?: readonly { readonly host_ip?: string; readonly published: string; readonly target: number }[]
   readonly volumes?: readonly { type: string; source: string; target: string; read_only?: boolean }[]
-  readonly networks?: Readonly<Record<string, null>>
+  readonly networks?: Readonly<Record<string, { readonly aliases?: readonly string[] } | null>>
   readonly mem_limit?: string
   readonly healthcheck?: { readonly test: readonly string[] }
 }
@@ -71,7 +73,11 @@ export class Project {
       for (const port of ports) project.#forwarders.push(await forward(Number(port.published), machine, port.target))
     }
     mkdirSync(directory)
-    const names = [...project.#machines].map(([name, { address }]) => `${address} ${name}\n`)
+    const aliasesOf = (name: string) =>
+      Object.values(services[name]!.networks ?? {}).flatMap((one) => one?.aliases ?? [])
+    const names = [...project.#machines].map(
+      ([name, { address }]) => `${[address, name, ...aliasesOf(name)].join(' ')}\n`,
+    )
     writeFileSync(join(directory, 'hosts'), `127.0.0.1 localhost\n${names.join('')}`)
     return project
   }
@@ -87,9 +93,8 @@ export class Project {
     return this.#containers.get(name)!
   }
 
-  /** Starts a new container for the service, with the volumes of any earlier one. */
-  async start(name: string): Promise<Container> {
-    const service = this.#services[name]!
+  /** Starts a new container for the service, with the volumes of any earlier one. `service` is another definition. */
+  async start(name: string, service = this.#services[name]!): Promise<Container> {
     const image = this.#imageOf(service)
     const mounts: Mount[] = []
     for (const { type, source, target, read_only } of service.volumes ?? []) {
@@ -105,6 +110,7 @@ export class Project {
       args: service.command?.map((word) => word.replaceAll('$$', '$')),
       env: Object.fromEntries(variables.map(([variable, value]) => [variable, value!.replaceAll('$$', '$')])),
       user: service.user,
+      isWritable: service.read_only === false,
       mounts,
       memoryLimit: service.mem_limit === undefined ? undefined : Number(service.mem_limit),
     })

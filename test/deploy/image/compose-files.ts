@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { expect, refuse } from '../../clients/harness.ts'
 import { retried, until } from '../../harness/until.ts'
+import { buildRelease } from '../../release/builds.ts'
 import { type Project, readCompose, type Services, shell } from '../compose.ts'
 import { repository } from '../image.ts'
 import { type Context, expectRecords, kcat, logIn, produce } from './suite.ts'
@@ -24,13 +25,19 @@ const withApplication = (services: Services): Services => ({
 const inApplication = (project: Project, command: string) => shell(project.container('application'), command)
 
 export async function single({ report, createProject }: Context): Promise<void> {
-  await report.check('the Compose files publish ports on loopback only, and keep etcd to the nodes', async () => {
-    const services = { ...(await read('single.yaml')), ...(await read('cluster.yaml')) }
-    const hosts = Object.values(services).flatMap(({ ports = [] }) => ports.map((port) => port.host_ip))
-    assert.deepEqual([...new Set(hosts)], ['127.0.0.1'])
-    for (const name of MEMBERS)
-      assert.deepEqual([services[name]!.networks, services[name]!.ports], [{ metadata: null }, undefined])
-  })
+  await report.check(
+    'the Compose files publish ports on loopback only, and hide the controller listeners',
+    async () => {
+      const services = { ...(await read('single.yaml')), ...(await read('cluster.yaml')) }
+      const hosts = Object.values(services).flatMap(({ ports = [] }) => ports.map((port) => port.host_ip))
+      assert.deepEqual([...new Set(hosts)], ['127.0.0.1'])
+      for (const name of NODES) {
+        const { environment, networks } = services[name]!
+        const [, host] = /CONTROLLER:\/\/(\w+):/.exec(environment!['KAFKA_LISTENERS']!) ?? []
+        assert.deepEqual([networks!['metadata']?.aliases, networks!['default']?.aliases], [[host], undefined])
+      }
+    },
+  )
   const project = await createProject(withApplication(await read('single.yaml')))
   if (!(await report.check('single.yaml becomes healthy', () => project.up('milena', 'application')))) return
   const milena = project.container('milena')
@@ -58,10 +65,7 @@ export async function cluster({ report, createProject }: Context): Promise<void>
   const services = await read('cluster.yaml', `KAFKA_MILENA_SERVICE_ADMIN_PASSWORD=${PASSWORD}`)
   const project = await createProject(withApplication(services))
   const host = 'localhost:9092,localhost:9093,localhost:9094'
-  const up = async () => {
-    await project.up(...MEMBERS)
-    await project.up(...NODES)
-  }
+  const up = () => project.up(...NODES)
   if (!(await report.check('cluster.yaml becomes healthy', up))) return
   await report.check('it serves the host and other containers, with three replicas', async () => {
     await project.up('application')
@@ -75,19 +79,54 @@ export async function cluster({ report, createProject }: Context): Promise<void>
   await report.check('every node has the console, with the chosen password', async () => {
     for (const port of [9292, 9293, 9294]) await retried(async () => assert.equal(await logIn(port, PASSWORD), 201))
   })
-  await report.check("it takes records after the loss of a partition's leader and of an etcd member", async () => {
+  await report.check("it takes records after the loss of a partition's leader", async () => {
     const [, leader] = /leader (\d)/.exec(await kcat(host, [], ['-L', '-t', 'letters'])) ?? []
-    for (const name of [`milena${leader}`, 'etcd1']) await project.container(name).kill()
+    await project.container(`milena${leader}`).kill()
     await produce(host, 'after the loss')
-    await project.up('etcd1', `milena${leader}`)
+    await project.up(`milena${leader}`)
   })
   await report.check('all of it stops cleanly, and new containers have every record', async () => {
     const nodes = NODES.map((name) => project.container(name))
     await until('every start is complete', () => nodes.every(({ output }) => output.includes(' ready in ')))
     assert.deepEqual(await Promise.all(nodes.map((node) => node.stop())), [0, 0, 0])
     for (const { output } of nodes) refuse(output, /lost with this container/)
-    await Promise.all(MEMBERS.map((name) => project.container(name).stop()))
     await up()
     await expectRecords(host, ['from the host', 'from a container', 'after the loss'])
+  })
+}
+
+export async function earlierVolumes({ report, createProject }: Context): Promise<void> {
+  const release = await buildRelease('latest')
+  const password = `KAFKA_MILENA_SERVICE_ADMIN_PASSWORD=${PASSWORD}`
+  const earlier = await readCompose(join(release, 'deploy/compose/cluster.yaml'), password)
+  const project = await createProject({ ...earlier, ...(await read('cluster.yaml')) })
+  const host = 'localhost:9092,localhost:9093,localhost:9094'
+  const inNode = (command: string) => shell(project.container('milena2'), command)
+  const stop = (names: string[]) => Promise.all(names.map((name) => project.container(name).stop()))
+  await report.check('cluster.yaml takes over the volumes of release 0.6, with an instance', async () => {
+    const code = ['dist/cli', 'dist/chunks'].map((path) => ({
+      type: 'bind',
+      source: join(release, path),
+      target: `/opt/milena/${path}`,
+      read_only: true,
+    }))
+    await project.up(...MEMBERS)
+    for (const name of NODES)
+      await project.start(name, { ...earlier[name], volumes: [...earlier[name]!.volumes!, ...code] })
+    for (const name of NODES) await project.healthy(name)
+    await produce(host, 'before')
+    await retried(() => inNode(`echo ${PASSWORD} | milena login`))
+    const created = await inNode('milena instances create shop --storage 3 --brokers 3 --auto-create-topics')
+    const [instance] = /milena\d:\d+/.exec(created) ?? assert.fail(created)
+    await inNode(`echo kept | milena produce letters -b ${instance}`)
+    await stop(NODES)
+    await stop(MEMBERS)
+
+    await project.up(...NODES)
+    await produce(host, 'after')
+    await expectRecords(host, ['before', 'after'])
+    await retried(async () => assert.equal(await logIn(9293, PASSWORD), 201))
+    await retried(async () => expect(await inNode(`milena consume letters --until end -b ${instance}`), /kept/))
+    await inNode('milena metadata confirm --yes -b milena2:19092')
   })
 }

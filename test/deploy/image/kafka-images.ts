@@ -21,7 +21,7 @@ interface Case {
   readonly clusterId?: string
 }
 
-function writeFiles(directory: string): void {
+export function writeFiles(directory: string): void {
   const authority = new Authority()
   const [broker, client] = [authority.issue('CN=broker'), authority.issue('CN=client')]
   const files = {

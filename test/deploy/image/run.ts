@@ -5,7 +5,7 @@
 //   node --conditions=milena-source test/deploy/image/run.ts [--assemble] [SUITE…]
 //
 // --assemble puts the same files together without buildah, which saves a minute. Without names, all suites run except
-// `cluster`.
+// those of clusters.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -14,16 +14,19 @@ import { parseArgs } from 'node:util'
 import { isInsidePrivateNetwork, PrivateNetwork, rerunInPrivateNetwork } from '../../clients/cluster/network.ts'
 import { Report } from '../../clients/harness.ts'
 import { jars } from '../../clients/java/kafka.ts'
+import { buildRelease } from '../../release/builds.ts'
 import { installCompose, Project } from '../compose.ts'
 import { assembleImage, buildImage, programImage } from '../image.ts'
 import { alone } from './alone.ts'
-import { cluster, single } from './compose-files.ts'
+import { cluster, earlierVolumes, single } from './compose-files.ts'
+import { kafkaClusters } from './kafka-clusters.ts'
 import { kafkaImages } from './kafka-images.ts'
 import { kafkaTopics } from './kafka-topics.ts'
 import { launchers } from './launchers.ts'
 import type { Context } from './suite.ts'
 import { systemd } from './systemd.ts'
 
+const CLUSTERS = { cluster, earlierVolumes, kafkaClusters }
 const SUITES: Record<string, (context: Context) => Promise<void>> = {
   alone,
   single,
@@ -31,12 +34,12 @@ const SUITES: Record<string, (context: Context) => Promise<void>> = {
   kafkaTopics,
   launchers,
   systemd,
-  cluster,
+  ...CLUSTERS,
 }
 const DIRECTORY = 'MILENA_TEST_IMAGE_DIRECTORY'
 
 const { values, positionals } = parseArgs({ options: { assemble: { type: 'boolean' } }, allowPositionals: true })
-const names = positionals.length > 0 ? positionals : Object.keys(SUITES).filter((name) => name !== 'cluster')
+const names = positionals.length > 0 ? positionals : Object.keys(SUITES).filter((name) => !(name in CLUSTERS))
 const unknown = names.find((name) => !Object.hasOwn(SUITES, name))
 if (unknown !== undefined) throw new Error(`there is no suite ${unknown}; there are ${Object.keys(SUITES).join(', ')}`)
 
@@ -48,6 +51,7 @@ const [image, etcd] = await Promise.all([
   programImage(join(directory, 'etcd'), ['etcd', 'etcdctl']),
   installCompose(),
   names.includes('kafkaTopics') && jars('tools'),
+  names.includes('earlierVolumes') && buildRelease('latest'),
 ])
 if (!isInside) {
   process.env[DIRECTORY] = directory
