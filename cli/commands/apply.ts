@@ -72,9 +72,7 @@ function targetOf(context: Context): Target {
     const client = await restClient(context)
     return {
       projectId: (await client.projectPath()).split('/').at(-1)!,
-      // The default parser keeps some numbers as text, and the plan compares them with the file's.
-      call: (method, path, body) =>
-        client.call(method, path, { ...(body && { body }), revive: (_body, text) => JSON.parse(text || 'null') }),
+      call: (method, path, body) => client.call(method, path, { ...(body && { body }) }),
     }
   }
   let rest: Promise<RestApi> | undefined
