@@ -2,7 +2,8 @@
 // messages of 100 bytes through Milena's SQS API, its REST API, and ElasticMQ. Milena fsyncs; ElasticMQ has only
 // memory. All run in a network namespace with loopback alone, which needs root.
 //
-// With --against DIR, the two APIs of another checkout take the place of ElasticMQ.
+// With --against DIR, the two APIs of another checkout take the place of ElasticMQ, and this checkout's REST API also
+// runs with 100 messages in a call.
 
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -21,6 +22,7 @@ import { HttpConnection } from './http-connection.ts'
 import { Service } from './service.ts'
 import { type AccessKey, BATCH_LENGTH, SqsQueue } from './sqs-queue.ts'
 
+const LARGE_BATCH_LENGTH = 100
 const BODY = 'x'.repeat(100)
 /** A runtime needs about this many rounds to compile the hot code. */
 const WARM_UP_ROUNDS = { jvm: 4, node: 2 }
@@ -57,10 +59,18 @@ export async function sqs(args: readonly string[]): Promise<void> {
 
 async function besideCheckout(checkout: string, shape: Shape): Promise<string> {
   const [own, other] = [await milenaSubjects(), await milenaSubjects(resolve(checkout))]
-  const subjects = { SQS: own.SQS, 'other SQS': other.SQS, REST: own.REST, 'other REST': other.REST }
+  const large = await restSubject(await startService(), LARGE_BATCH_LENGTH)
+  const subjects = {
+    SQS: own.SQS,
+    'other SQS': other.SQS,
+    REST: own.REST,
+    'other REST': other.REST,
+    'REST of 100': large,
+  }
   return report(await alternate(subjects, shape, WARM_UP_ROUNDS.node), [
     ['SQS', 'other SQS'],
     ['REST', 'other REST'],
+    ['REST of 100', 'other REST'],
   ])
 }
 
@@ -86,9 +96,11 @@ async function besideElasticMq(shape: Shape): Promise<string> {
   }
 }
 
+/** By default a queue of REST has three partitions, and one of SQS has one. */
+const startService = (checkout?: string) => Service.start(['milena.queues.partitions=1'], checkout)
+
 async function milenaSubjects(checkout?: string) {
-  // By default a queue of REST has three partitions, and one of SQS has one.
-  const service = await Service.start(['milena.queues.partitions=1'], checkout)
+  const service = await startService(checkout)
   return {
     SQS: await sqsSubject(service.address, service.broker.pid, await service.session.createAccessKey()),
     REST: await restSubject(service),
@@ -163,13 +175,13 @@ async function sqsSubject(address: string, pid: number, key: AccessKey): Promise
   return { address, pid, cycle }
 }
 
-async function restSubject(service: Service): Promise<Subject> {
+async function restSubject(service: Service, length = BATCH_LENGTH): Promise<Subject> {
   const { path, groupPath } = await service.createQueue('rest')
-  const messages = Array.from({ length: BATCH_LENGTH }, () => ({ body: BODY }))
+  const messages = Array.from({ length }, () => ({ body: BODY }))
   const cycle = async (connection: HttpConnection) => {
     const sent = await connection.send(service.request('POST', `${path}/messages`, { messages }))
     if (sent.includes('"state":1')) throw new Error(`a message is refused: ${sent}`)
-    const receiving = service.request('GET', `${groupPath}/messages?time_wait=1`)
+    const receiving = service.request('GET', `${groupPath}/messages?time_wait=1&max_msgs=${length}`)
     const received: { handler: string }[] = JSON.parse(await connection.send(receiving))
     if (received.length === 0) return 0
     const message = received.map(({ handler }) => ({ handler, status: 'success' }))

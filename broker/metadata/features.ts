@@ -98,6 +98,7 @@ const CAPABILITIES = {
   pipelinedFetches: { release: '0.6', feature: MILENA_FEATURE, level: 3 },
   fairQueues: { release: '0.6', feature: MILENA_FEATURE, level: 3 },
   schedules: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
+  sharingHandles: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
 } as const
 
 type Capability = keyof typeof CAPABILITIES

@@ -20,6 +20,7 @@ import { Admission, guestHolder, holderOf } from './admission.ts'
 import type { CallCounts } from './call-counts.ts'
 import { clientFailure } from './client-failure.ts'
 import { ApiFailure, commonErrors, DMS_ERROR, type ErrorTable, shareFailure, unavailableFailure } from './failure.ts'
+import { isProjectId, namesProject } from './project-names.ts'
 import { countRefusal } from './refusals.ts'
 import {
   type Call,
@@ -43,7 +44,7 @@ const NO_CATALOG =
 
 export interface Authentication {
   /**
-   * `projectId` is that of the path. If the caller that this node knows is not `isSufficient`, the node catches up
+   * `projectId` is the path's id or name. If the caller that this node knows is not `isSufficient`, the node catches up
    * with the others first. Rejects with ServiceError. The result returns the caller as it is at the time of its call,
    * and throws ServiceError once the credentials have ended.
    */
@@ -126,6 +127,8 @@ export class RestDispatcher {
       const rawBody = await readOnce()
       const { route } = match
       await admission.turn(route)
+      const ids = sender && route.resolveNames?.(sender, match.params)
+      if (ids) match = { ...match, params: ids instanceof Promise ? await ids : ids }
       const call = validCall(match, request, guest, rawBody, confirm)
       input = call.body
       admission.start(route.pool)
@@ -229,10 +232,14 @@ const clientGone = () => new ApiFailure(400, DMS_ERROR.requestFormat, 'The conne
 
 function denialOf({ project, role, domainRole }: Caller, { route: { access }, params }: Match): ApiFailure | null {
   const projectId = params['project_id']
-  if (projectId !== undefined && projectId !== project?.id) {
-    return /^[0-9a-f]{32}$/.test(projectId)
+  if (projectId !== undefined && !namesProject(projectId, project)) {
+    return isProjectId(projectId)
       ? new ApiFailure(401, DMS_ERROR.otherProject, 'The credentials are not for the project in the URL.')
-      : new ApiFailure(400, DMS_ERROR.invalidProjectId, 'A project id consists of 32 hexadecimal digits.')
+      : new ApiFailure(
+          400,
+          DMS_ERROR.invalidProjectId,
+          "The URL has neither a project id nor the name of the caller's project.",
+        )
   }
   if (access === 'public' || access === 'authenticated') return null
   if (access === 'admin') return roleDenial(role, access, '')

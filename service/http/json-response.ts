@@ -52,16 +52,31 @@ function writeJson(writer: TextWriter, value: unknown): void {
     }
     writer.write(']')
   } else {
-    let separator = ''
-    writer.write('{')
-    for (const [name, member] of Object.entries(value)) {
+    let isEmpty = true
+    for (const name in value) {
+      const member: unknown = value[name as keyof typeof value]
       if (member === undefined) continue
-      writer.write(`${separator}${quoted(name)}:`)
+      writer.write(prefixesOf(name)[isEmpty ? 0 : 1])
       writeJson(writer, member)
-      separator = ','
+      isEmpty = false
     }
-    writer.write('}')
+    writer.write(isEmpty ? '{}' : '}')
   }
+}
+
+/** Users choose some names, such as those of attributes, so the cache bounds their number and their length. */
+const MAX_CACHED_NAMES = 4096
+const MAX_CACHED_NAME_LENGTH = 64
+const prefixes = new Map<string, readonly [first: string, later: string]>()
+
+/** What precedes the value of a member. A response repeats the same few names for each of its messages. */
+function prefixesOf(name: string): readonly [first: string, later: string] {
+  let found = prefixes.get(name)
+  if (found !== undefined) return found
+  found = [`{${quoted(name)}:`, `,${quoted(name)}:`]
+  if (prefixes.size >= MAX_CACHED_NAMES) prefixes.clear()
+  if (name.length <= MAX_CACHED_NAME_LENGTH) prefixes.set(name, found)
+  return found
 }
 
 /** Names and ids need no escapes, and a call of JSON.stringify costs several times as much as this test. */

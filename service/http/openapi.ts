@@ -55,6 +55,7 @@ const ErrorBody = Type.Object({
 const COMPONENTS = {
   securitySchemes: {
     token: { type: 'apiKey', in: 'header', name: 'X-Auth-Token', description: 'From POST /v3/auth/tokens' },
+    accessKey: { type: 'http', scheme: 'basic', description: "An access key's id and secret" },
     signature: {
       type: 'apiKey',
       in: 'header',
@@ -184,7 +185,7 @@ function describe({ row, path, name, aliases }: Operation, schemas: NamedSchemas
 
 /** A public route that authenticates by itself takes the signature of an instance's user. */
 function securityOf({ access, authenticate }: Route): object[] {
-  if (access !== 'public') return [{ token: [] }, { signature: [] }]
+  if (access !== 'public') return [{ token: [] }, { signature: [] }, { accessKey: [] }]
   return authenticate === undefined ? [] : [{ signature: [] }]
 }
 

@@ -15,7 +15,7 @@ import type { Static, TObject, TSchema } from 'typebox'
 import type { AuditedResource } from '../../broker/api/service-port.ts'
 import type { JsonSource } from '../../client/records/json-source.ts'
 import type { HttpRequest, HttpResponse } from '../../host/http.ts'
-import type { ActiveCaller, ProjectCaller, Role } from '../caller.ts'
+import type { ActiveCaller, Caller, ProjectCaller, Role } from '../caller.ts'
 import type { PoolName } from '../shares/shares.ts'
 
 /**
@@ -91,6 +91,8 @@ interface RouteOf<Access, Params, Query, Body, Visitor, TypedCall> {
   readonly access: Access
   /** For a public route with credentials of its own. Nothing has been validated yet. Rejects with ServiceError. */
   authenticate?(request: HttpRequest, params: RawParams, readBody: ReadBody): Promise<Visitor>
+  /** Replaces names in the path with ids, once the caller has the route's role. Rejects with ServiceError. */
+  resolveNames?(caller: Caller, params: RawParams): RawParams | Promise<RawParams>
   /** All strings. Without a schema the parameters are not validated, and have no type. */
   readonly params?: Params
   /** Strings, numbers, booleans in any letter case, and arrays for repeated names. An empty value counts as absent. */

@@ -12,7 +12,7 @@ import { judgeLateDeletions } from './dead-letter-search.ts'
 import type { Queue } from './definition.ts'
 import { checkDuration, deadLettersOf, messagesOf } from './delivery.ts'
 import { QueueError } from './errors.ts'
-import { decodeHandle, HANDLE_KEY, type Handle } from './handles.ts'
+import { decodeHandles, HANDLE_KEY, type Handle } from './handles.ts'
 import { settingsOf } from './settings.ts'
 
 /** In bytes. A longer reason is cut, because refusing it would lose the failure. */
@@ -159,9 +159,10 @@ export async function acknowledgeEach(
 }
 
 function handlesOf({ signingKeys }: QueueContext, entries: readonly Acknowledgement[]): (Handle | null)[] {
-  const keys = signingKeys.accepted(HANDLE_KEY)
-  return entries.map(({ handle }) =>
-    keys.reduce<Handle | null>((found, { key }) => found ?? decodeHandle(key, handle), null),
+  const keys = signingKeys.accepted(HANDLE_KEY).map(({ key }) => key)
+  return decodeHandles(
+    keys,
+    entries.map(({ handle }) => handle),
   )
 }
 
@@ -185,8 +186,11 @@ function isOf(expected: Subscription, { subscription }: Handle): boolean {
 function settlementOf(queue: Queue, { lock, lockDurationMs }: Handle, entry: Acknowledgement): Settlement {
   const followsRecord = entry.followsMessage
   switch (entry.status) {
-    case 'success':
-      return { ...lock, followsRecord, status: 'success' }
+    case 'success': {
+      // Spreading the lock would cost several times as much, for each message.
+      const { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs } = lock
+      return { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs, followsRecord, status: 'success' }
+    }
     case 'renew': {
       const renewalMs = entry.lockDurationMs ?? lockDurationMs ?? settingsOf(queue).lockDurationMs
       checkDuration('A lock', renewalMs, MAX_LOCK_DURATION_MS)

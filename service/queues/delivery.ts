@@ -1,5 +1,6 @@
 // Receives from a share group. A queue's messages and a group's dead letters differ only in their subscription.
 
+import { awaitsUpgrade } from '../../broker/api/service-port.ts'
 import type { LockedRecord, ReceiveOptions, Subscription } from '../../broker/delivery/sessionless/calls.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { MAX_LOCK_DURATION_MS } from '../../protocol/share-record-state.ts'
@@ -10,12 +11,15 @@ import type { GroupIds, QueueGroup } from './access.ts'
 import { type QueueContext, topicImage } from './context.ts'
 import { type Group, type LabelRule, type Queue, topicOf } from './definition.ts'
 import { kafkaFailure, QueueError } from './errors.ts'
-import { encodeHandle, HANDLE_KEY } from './handles.ts'
+import { encodeHandle, encodeSharingHandles, HANDLE_KEY } from './handles.ts'
 import { useLabelRule } from './labels.ts'
 import { settingsOf } from './settings.ts'
 
 /** Of the messages in one request, and in one response. */
 export const MAX_PAYLOAD_SIZE = 512 * 1024
+
+/** Up to this many, as in every response of SQS, each message has a MAC of its own. */
+const MAX_SINGLE_HANDLES = 10
 
 export function messagesOf(context: QueueContext, { queue, group }: QueueGroup): Subscription {
   return { groupId: group.id, topicId: topicImage(context, topicOf(queue)).id }
@@ -93,7 +97,7 @@ function receiverId({ id, isBroadcast }: Group, subscriber: string | undefined):
 
 /** The caller is confirmed after the wait, because the group may have been deleted or the right or token revoked. */
 async function lock(
-  { services: { sessionless }, signingKeys }: QueueContext,
+  { services: { sessionless, metadata }, signingKeys }: QueueContext,
   caller: ProjectCaller,
   subscription: Subscription,
   poll: ReceiveOptions,
@@ -108,10 +112,11 @@ async function lock(
   }
   if (records.length > 0 || errorCode === ErrorCode.NONE) {
     const key = signingKeys.signing(HANDLE_KEY)
-    return records.map((record) => ({
-      record,
-      handle: encodeHandle(key, subscription, record, poll.lockDurationMs),
-    }))
+    const handles =
+      records.length > MAX_SINGLE_HANDLES && !awaitsUpgrade(metadata.image.brokers, 'sharingHandles')
+        ? encodeSharingHandles(key, subscription, records, poll.lockDurationMs)
+        : records.map((record) => encodeHandle(key, subscription, record, poll.lockDurationMs))
+    return records.map((record, at) => ({ record, handle: handles[at]! }))
   }
   if (errorCode === ErrorCode.GROUP_MAX_SIZE_REACHED) throw new QueueError('too-many-subscribers')
   throw kafkaFailure('Messages cannot be read', errorCode)

@@ -2,6 +2,9 @@
 // them, because a new leader trusts a lock that it has never seen.
 //
 //   base64url( MAC, 16 bytes │ JSON array of the fields )
+//
+// In a large response, consecutive messages with the same lock share one MAC. Their fields end with their number, and
+// each handle has a suffix with its place among them: a dot and three digits.
 
 import { createHmac, createSecretKey, type KeyObject, timingSafeEqual } from 'node:crypto'
 import type { MessageLock, Subscription } from '../../broker/delivery/sessionless/calls.ts'
@@ -12,8 +15,12 @@ const MAC_SIZE = 16
 const ROOM_FOR_MAC = ' '.repeat(MAC_SIZE)
 const expectedMac = Buffer.alloc(MAC_SIZE)
 
-/** Release 0.2 neither writes nor reads the last field. */
-type Fields = [string, string, number, number, string, number, number, number, (number | undefined)?]
+const PLACE = /^\.\d{3}$/
+const PLACE_LENGTH = 4
+const MAX_SHARING = 1000
+
+/** Release 0.2 neither writes nor reads the optional fields. */
+type Fields = [string, string, number, number, string, number, number, number, (number | undefined)?, number?]
 
 export interface Handle {
   readonly subscription: Subscription
@@ -34,6 +41,7 @@ export function encodeHandle(
   { groupId, topicId }: Subscription,
   lock: MessageLock,
   lockDurationMs?: number,
+  count = 1,
 ): string {
   const { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs } = lock
   const fields: Fields = [
@@ -47,6 +55,7 @@ export function encodeHandle(
     expiresAtMs,
     lockDurationMs,
   ]
+  if (count > 1) fields.push(count)
   const bytes = Buffer.from(ROOM_FOR_MAC + JSON.stringify(fields))
   writeMac(key, bytes.subarray(MAC_SIZE), bytes)
   const text = bytes.toString('base64url')
@@ -54,14 +63,61 @@ export function encodeHandle(
   return text
 }
 
+/** One handle for each lock. Only a node of release 0.7 or later reads those that share a MAC. */
+export function encodeSharingHandles(
+  key: Uint8Array,
+  subscription: Subscription,
+  locks: readonly MessageLock[],
+  lockDurationMs?: number,
+): string[] {
+  const handles: string[] = []
+  while (handles.length < locks.length) {
+    const start = handles.length
+    let count = 1
+    while (count < MAX_SHARING && isFollowedBy(locks[start + count - 1]!, locks[start + count])) count++
+    const shared = encodeHandle(key, subscription, locks[start]!, lockDurationMs, count)
+    for (let place = 0; place < count; place++) handles.push(`${shared}.${String(place).padStart(3, '0')}`)
+  }
+  return handles
+}
+
+const isFollowedBy = (lock: MessageLock, next: MessageLock | undefined): boolean =>
+  next?.offset === lock.offset + 1 &&
+  next.partition === lock.partition &&
+  next.memberId === lock.memberId &&
+  next.stateEpoch === lock.stateEpoch &&
+  next.leaderEpoch === lock.leaderEpoch &&
+  next.expiresAtMs === lock.expiresAtMs
+
 /** null unless this cluster has issued the handle. */
-export function decodeHandle(key: Uint8Array, text: string): Handle | null {
-  const fields = takeRecent(key, text) ?? verifiedFields(key, text)
-  if (fields === null) return null
+export const decodeHandle = (key: Uint8Array, text: string): Handle | null => decodeHandles([key], [text])[0]!
+
+/** As `decodeHandle`, with any of the keys. A MAC that neighbouring handles share is checked once. */
+export function decodeHandles(keys: readonly Uint8Array[], texts: readonly string[]): (Handle | null)[] {
+  let signed: string | null = null
+  let fields: Fields | null = null
+  return texts.map((text) => {
+    const hasPlace = PLACE.test(text.slice(-PLACE_LENGTH))
+    const own = hasPlace ? text.slice(0, -PLACE_LENGTH) : text
+    if (own !== signed) {
+      fields = keys.reduce<Fields | null>(
+        (found, key) => found ?? takeRecent(key, own) ?? verifiedFields(key, own),
+        null,
+      )
+      signed = own
+    }
+    const count = fields?.[9] ?? 1
+    const place = hasPlace ? Number(text.slice(1 - PLACE_LENGTH)) : 0
+    // A handle that has lost its suffix must not stand for the first message.
+    return fields !== null && place < count && (hasPlace || count === 1) ? handleOf(fields, place) : null
+  })
+}
+
+function handleOf(fields: Fields, place: number): Handle {
   const [groupId, topicId, partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs, lockDurationMs] = fields
   return {
     subscription: { groupId, topicId },
-    lock: { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs },
+    lock: { partition, offset: offset + place, memberId, stateEpoch, leaderEpoch, expiresAtMs },
     // JSON has null in place of a field that was left out.
     lockDurationMs: lockDurationMs ?? undefined,
   }

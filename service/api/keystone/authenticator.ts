@@ -1,12 +1,14 @@
-// Decides who has sent a request, by its token or its signature. Roles are looked up for each request, so a change
-// takes effect at once.
+// Decides who has sent a request, by its token, its access key or its signature. Roles are looked up for each request,
+// so a change takes effect at once.
 
 import type { Entry } from '../../../broker/coordinator/catalog/entries.ts'
+import { isSameSecret } from '../../../client/connection/sasl/scram-keys.ts'
 import type { HttpRequest } from '../../../host/http.ts'
 import type { Caller, Named, Role } from '../../caller.ts'
 import { LISTENER_NAME } from '../../caller.ts'
 import type { Authentication } from '../../http/dispatcher.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
+import { isProjectId, namesProject } from '../../http/project-names.ts'
 import type { ReadBody } from '../../http/route.ts'
 import { secretOf } from '../../identity/access-keys.ts'
 import type { Identity } from '../../identity/identity.ts'
@@ -49,6 +51,9 @@ export interface SignedRequest {
 const invalid = (message: string) => new ApiFailure(401, DMS_ERROR.invalidToken, message)
 const wrongSignature = () => invalid('The access key is unknown or disabled, or the signature does not match.')
 
+const wrongKey = () => invalid('The access key is unknown or disabled, or its secret does not match.')
+const NO_BODY = new Uint8Array(0)
+
 export class Authenticator implements Authentication {
   readonly tokens: Tokens
   readonly #identity: Identity
@@ -69,14 +74,34 @@ export class Authenticator implements Authentication {
       const message = 'The request has no X-Auth-Token and no signature; POST /v3/auth/tokens gives a token.'
       throw new ApiFailure(401, DMS_ERROR.missingToken, message)
     }
+    const scope = () => (projectId === undefined ? request.headers['x-project-id'] || DOMAIN.id : this.#idOf(projectId))
+    const isAuditedIn = (project: Named) => projectId !== undefined && namesProject(projectId, project)
+    const plain = token ? null : parsePlainKey(authorization!)
+    if (plain !== null) {
+      const check = (secret: string): void => {
+        if (!isSameSecret(secret, plain.secret)) throw wrongKey()
+      }
+      const claim = { accessKey: plain.id, unknownKey: wrongKey, check, scopeOf: scope }
+      const { catalog } = this.#identity.services
+      return this.accept(request, isSufficient, {
+        mechanism: 'access key',
+        // Any other text may be a secret in the wrong place, which must not reach the audit log.
+        get accessKey() {
+          return catalog.get(ACCESS_KEYS, plain.id) === undefined ? null : plain.id
+        },
+        // The secret does not cover the body, which is therefore read only once the caller is known.
+        verify: () => this.byAccessKey(claim, async () => NO_BODY),
+        ended: wrongKey,
+        isAuditedIn,
+      })
+    }
     const signature = token ? null : parseAuthorization(authorization ?? '')
-    const scope = projectId ?? (request.headers['x-project-id'] || DOMAIN.id)
     return this.accept(request, isSufficient, {
       mechanism: token ? 'token' : 'signature',
       accessKey: signature?.accessKey ?? null,
       verify: () => (token ? this.#byToken(token) : this.#bySignature(signature, request, scope, readBody)),
       ended: () => (token ? invalid('The token is no longer valid.') : wrongSignature()),
-      isAuditedIn: (project) => project.id === projectId,
+      isAuditedIn,
     })
   }
 
@@ -168,6 +193,10 @@ export class Authenticator implements Authentication {
     return { user, project: project && role ? { id: project.key, name: project.value.name } : null, role }
   }
 
+  #idOf(project: string): string | null {
+    return isProjectId(project) ? project : (this.#identity.userStore.projectNamed(project)?.key ?? null)
+  }
+
   #hasExpired({ expiresAtMs }: Claims): boolean {
     return this.#identity.services.host.clock.now() >= expiresAtMs
   }
@@ -187,11 +216,12 @@ export class Authenticator implements Authentication {
   async #bySignature(
     signature: Signature | null,
     request: HttpRequest,
-    scope: string,
+    scope: () => string | null,
     readBody: ReadBody,
   ): Promise<() => ScopedUser | null> {
     const { services } = this.#identity
-    if (signature === null) throw invalid('The Authorization header is not an SDK-HMAC-SHA256 signature.')
+    if (signature === null)
+      throw invalid('The Authorization header is not an SDK-HMAC-SHA256 signature, nor an access key as ID:SECRET.')
     const skewMs = Math.abs(services.host.clock.now() - signingTimeMs(request))
     if (Number.isNaN(skewMs)) throw invalid('A signed request needs X-Sdk-Date, as yyyyMMddTHHmmssZ.')
     if (skewMs > MAX_CLOCK_SKEW_MS) {
@@ -201,8 +231,16 @@ export class Authenticator implements Authentication {
       if (!isSignedBy(secret, signature, request, body)) throw wrongSignature()
     }
     const { accessKey } = signature
-    return this.byAccessKey({ accessKey, unknownKey: wrongSignature, check, scopeOf: () => scope }, readBody)
+    return this.byAccessKey({ accessKey, unknownKey: wrongSignature, check, scopeOf: scope }, readBody)
   }
+}
+
+/** `Basic`, as `curl -u ID:SECRET` sends it, or `Bearer ID:SECRET`. No 401 asks for it, so no browser stores it. */
+function parsePlainKey(authorization: string): { id: string; secret: string } | null {
+  const [, scheme = '', value = ''] = /^(basic|bearer) +(\S+)$/i.exec(authorization) ?? []
+  const text = scheme.toLowerCase() === 'basic' ? Buffer.from(value, 'base64').toString() : value
+  const colon = text.indexOf(':')
+  return colon < 0 ? null : { id: text.slice(0, colon), secret: text.slice(colon + 1) }
 }
 
 function callerOf(session: ScopedUser | null, { peer }: HttpRequest, credentials: Credentials): Caller | null {

@@ -142,7 +142,7 @@ await t.test('one node', async (t) => {
       [10540010, 'POST', `${queue}/messages`, sending({ body: undefined })],
       [10540011, 'POST', `${queue}/messages`, sending({ body: 'x'.repeat(524_286) })],
       [10540001, 'POST', `${queue}/messages`, '{"messages":[{"body":1,"attributes":{"a":1,"a":2}}]}'],
-      [10240014, 'GET', `${group}/messages?max_msgs=11`],
+      [10240014, 'GET', `${group}/messages?max_msgs=501`],
       [10240021, 'GET', `${group}/messages?time_wait=61`],
       [10542206, 'GET', `${group}/messages?ack_wait=14`],
       [10550035, 'GET', `${group}/messages?tag=a&tag_type=xor`],

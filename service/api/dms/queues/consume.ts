@@ -5,7 +5,7 @@ import { MAX_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
 import { MAX_LOCK_DURATION_MS } from '../../../../protocol/share-record-state.ts'
 import { CommonError } from '../../../errors.ts'
 import { DMS_ERROR } from '../../../http/failure.ts'
-import { jsonResponse } from '../../../http/json-response.ts'
+import { jsonResponse, RawJson } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import { type Acknowledgement, acknowledge } from '../../../queues/acknowledge.ts'
@@ -24,6 +24,7 @@ import {
   groupIds,
   LabelMatch,
   Labels,
+  MAX_MESSAGES,
   Offset,
   Origin,
   ownPaths,
@@ -32,10 +33,8 @@ import {
 } from './schemas.ts'
 
 const DEFAULT_MAX_MESSAGES = 10
-/** The handles of ten responses. */
-const MAX_ACKNOWLEDGEMENTS = 100
 /** The handle of a subscriber with a long name has about 700 bytes, and a failure may have a reason. */
-const MAX_ACK_REQUEST_SIZE = MAX_ACKNOWLEDGEMENTS * 2048
+const MAX_ACK_REQUEST_SIZE = MAX_MESSAGES * 2048
 const MAX_CHOSEN_LETTERS = 1000
 const MAX_RATE = 100_000
 
@@ -45,7 +44,7 @@ const bounded = (minimum: number, maximum: number, code: number) =>
 const LockSeconds = bounded(0, MAX_LOCK_DURATION_MS / 1000, QUEUE_ERROR.ackWait)
 
 const PollQuery = Type.Object({
-  max_msgs: bounded(1, 10, QUEUE_ERROR.maxMessages),
+  max_msgs: bounded(1, MAX_MESSAGES, QUEUE_ERROR.maxMessages),
   time_wait: bounded(1, 60, QUEUE_ERROR.timeWait),
   ack_wait: bounded(15, 300, QUEUE_ERROR.ackWait),
   lock_seconds: LockSeconds,
@@ -84,7 +83,7 @@ const AckEntry = Type.Object({
 const AckRequest = Type.Object({
   message: Type.Array(AckEntry, {
     minItems: 1,
-    maxItems: MAX_ACKNOWLEDGEMENTS,
+    maxItems: MAX_MESSAGES,
     ...failsWith(DMS_ERROR.requestFormat),
   }),
 })
@@ -260,7 +259,8 @@ const toMilliseconds = (seconds: number | undefined) => (seconds === undefined ?
 function consumed({ record, handle }: Received) {
   const { deliveryCount, firstDeliveredAtMs } = record
   return Object.assign(toStoredMessage(record), {
-    handler: handle,
+    // A handle is long, and has no character that JSON escapes.
+    handler: new RawJson(`"${handle}"`),
     delivery_count: deliveryCount,
     first_delivered_at: firstDeliveredAtMs > 0 ? firstDeliveredAtMs : undefined,
   })

@@ -67,6 +67,7 @@ function showSource(record: MessageRecord & { readonly timestamp: number | bigin
 
 /** A record without dms.attributes has its other headers as attributes: text as it is, and other bytes in base64. */
 function attributesOf(headers: readonly Header[]): unknown {
+  if (headers.length === 0) return {}
   const bytes = lastValue(headers, ATTRIBUTES_HEADER)
   const sent = bytes?.[0] === OPEN_OBJECT ? jsonOf(bytes) : null
   if (sent !== null) return sent

@@ -11,19 +11,22 @@ export const paths = (path: string): string[] => [`/v1.0/{project_id}${path}`, `
 /** For routes that DMS does not have. */
 export const ownPaths = (path: string): string[] => [`/v2/{project_id}${path}`]
 
+/** In one send, receive or acknowledgement. */
+export const MAX_MESSAGES = 500
+
 export const QUEUE = '/queues/{queue_id}'
 export const GROUP = `${QUEUE}/groups/{group_id}`
 
-const UUID = '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}'
 const NAME_CHARACTERS = '^[A-Za-z0-9_-]*$'
 
+/** A handler always gets ids (path-names.ts). */
 export const QueueParams = Type.Object({
-  queue_id: Type.String({ pattern: `^${UUID}$`, ...failsWith(QUEUE_ERROR.queueIdFormat) }),
+  queue_id: Type.String({ description: "The queue's id or name" }),
 })
 
 export const GroupParams = Type.Object({
   ...QueueParams.properties,
-  group_id: Type.String({ pattern: `^g-${UUID}$`, ...failsWith(QUEUE_ERROR.groupIdFormat) }),
+  group_id: Type.String({ description: "The group's id or name" }),
 })
 
 export const groupIds = (params: Static<typeof GroupParams>): GroupIds => ({

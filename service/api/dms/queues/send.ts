@@ -15,9 +15,8 @@ import { MAX_MESSAGE_SIZE } from '../../../queues/settings.ts'
 import { newUuid } from '../../../uuid.ts'
 import { givenDelayMs } from '../../given-delay.ts'
 import { queueErrors } from './errors.ts'
-import { Labels, paths, QUEUE, QueueParams } from './schemas.ts'
+import { Labels, MAX_MESSAGES, paths, QUEUE, QueueParams } from './schemas.ts'
 
-const MAX_MESSAGES = 10
 /** The payload and the JSON around it. */
 const MAX_REQUEST_SIZE = MAX_MESSAGE_SIZE + 64 * 1024
 
