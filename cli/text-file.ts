@@ -30,6 +30,18 @@ export function readSmallFile(path: string): Buffer {
   return bytes.subarray(0, size)
 }
 
+/** Standard input, which may be a socket that no path opens. Throws UsageError. */
+export async function readSmallInput(): Promise<Buffer> {
+  const chunks: Buffer[] = []
+  let size = 0
+  for await (const chunk of process.stdin) {
+    size += chunk.length
+    if (size > MAX_FILE_SIZE) throw new UsageError(`the input is larger than the limit of ${MAX_FILE_SIZE} bytes`)
+    chunks.push(chunk)
+  }
+  return Buffer.concat(chunks)
+}
+
 /** `encoding` applies unless the file begins with the byte order mark of UTF-16. Throws UsageError. */
 export function decodeText(path: string, bytes: Buffer, encoding: 'latin1' | 'utf8'): string {
   const text = decodeBytes(bytes, encoding)

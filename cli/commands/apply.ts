@@ -6,17 +6,21 @@ import { compare } from '../../service/api/declared/compare.ts'
 import { readResourceFile } from '../../service/api/declared/file.ts'
 import { ResourceFileError } from '../../service/api/declared/mistakes.ts'
 import { type Change, describeChange, type RestApi, type Target } from '../../service/api/declared/plan.ts'
+import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { kafkaFailure } from '../kafka-failure.ts'
-import { examples } from '../options.ts'
+import { examples, once } from '../options.ts'
 import { escapeControls } from '../output/escape.ts'
 import { countOf } from '../output/units.ts'
 import { restClient } from '../rest/rest-client.ts'
-import { readSmallFile } from '../text-file.ts'
+import { readSmallFile, readSmallInput } from '../text-file.ts'
 import { withDryRun } from './dry-run.ts'
 
+const STDIN = '<stdin>'
+
 interface ApplyOptions {
+  readonly file?: string
   readonly allowDataLoss?: boolean
   readonly setPasswords?: boolean
 }
@@ -24,17 +28,24 @@ interface ApplyOptions {
 export function register(command: Command, context: Context): void {
   examples(withDryRun(command), 'milena apply resources.yaml --dry-run', 'milena apply resources.yaml')
     .description('Create and change the resources that a YAML file declares. Nothing is deleted')
-    .argument('<file>')
+    .argument('[file]', 'The file, or - for standard input')
+    .option('-f, --file <file>', 'The same as the argument', once(String))
     .option('--allow-data-loss', 'Also make changes after which records are deleted sooner')
     .option('--set-passwords', 'Also set the passwords of users that exist')
-    .action((path: string, options: ApplyOptions) => apply(context, path, options))
+    .action((argument: string | undefined, options: ApplyOptions) => {
+      const [path, second] = [argument, options.file].filter((one) => one !== undefined)
+      if (path === undefined || second !== undefined) throw new UsageError('give one file, or - for standard input')
+      return apply(context, path === '-' ? STDIN : path, options)
+    })
 }
 
 async function apply(context: Context, path: string, options: ApplyOptions): Promise<void> {
   const { output, isDryRun } = context
   const made: Change[] = []
   try {
-    const file = readResourceFile(path, { environment: process.env, readFile: readSmallFile })
+    const input = path === STDIN ? await readSmallInput() : readSmallFile(path)
+    const readFile = (name: string) => (name === path ? input : readSmallFile(name))
+    const file = readResourceFile(path, { environment: process.env, readFile })
     const plan = await compare(file, targetOf(context), { setsPasswords: options.setPasswords === true })
     for (const change of plan.changes.filter(({ losesRecords }) => losesRecords && !options.allowDataLoss)) {
       plan.mistakes.add(change.path, `${describeChange(change)} would lose records; --allow-data-loss allows it`)

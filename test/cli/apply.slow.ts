@@ -4,13 +4,15 @@ import { execFile } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import t from 'tap'
 import { Broker, Cluster } from '../../broker/index.ts'
 import { sourceCommand } from '../clients/built.ts'
 import { signedHeaders } from '../service/api/sqs/sqs-client.ts'
 
 const root = join(import.meta.dirname, '../..')
-const GUIDE = /```yaml\n([^`]+)/.exec(readFileSync(join(root, 'docs/guides/declare.md'), 'utf8'))![1]!
+const [EXAMPLE, ...MORE] = readFileSync(join(root, 'docs/guides/declare.md'), 'utf8').match(/(?<=```yaml\n)[^`]+/g)!
+const GUIDE = EXAMPLE + MORE.find((text) => text.startsWith('acls:'))
 const PASSWORD = 'password of the admin'
 const SECRET = 'secret of the shop'
 const PROPERTIES = {
@@ -57,7 +59,7 @@ t.test('milena apply shows and makes the difference, and refuses before it chang
   t.match(preview, { code: 0, stdout: /^create topic orders: partitions 6/, stderr: 'Would make 11 changes.' })
   t.match(await sqs(service, 'ListQueues', {}), { status: 403 })
 
-  const wrong = GUIDE.replace('604800000', 'a week')
+  const wrong = GUIDE.replace('7d', 'a week')
     .replace('queue: failed-jobs', 'queue: x')
     .replace('write', 'alter-configs, cluster-action')
   const refused = await apply(wrong)
@@ -71,7 +73,7 @@ t.test('milena apply shows and makes the difference, and refuses before it chang
   t.equal(await sendAndReceive(service), 'paid')
 
   const changed = GUIDE.replace(
-    '604800000',
+    '7d',
     '1000\n      cleanup.policy: compact, delete\n      min.cleanable.dirty.ratio: 0.50',
   )
     .replace('partitions: 6', 'partitions: 7')
@@ -93,6 +95,17 @@ t.test('milena apply shows and makes the difference, and refuses before it chang
     ],
   )
   t.strictSame(JSON.parse((await apply(changed, '--json')).stdout), { changes: [], notes: [], dry_run: false })
+
+  const piped = promisify(execFile)(
+    process.execPath,
+    command.flatMap((word) => (word === path ? ['-f', '-'] : word)),
+    { env },
+  )
+  piped.child.stdin!.end(`version: 1
+queues:
+- { name: jobs, backoff: { initial_delay: 2s } }
+- { name: ${'n'.repeat(80)}, defaults: sqs }`)
+  t.match((await piped).stdout, /"initial_delay":2000,[^}]*"jitter":0.1.*\ncreate queue n{80}: .*fair true, groups sqs/)
 })
 
 t.test('an embedded broker and an embedded cluster have the queues and the key when they have started', async (t) => {

@@ -6,8 +6,11 @@ import type { TSchema } from 'typebox'
 import { Compile } from 'typebox/schema'
 import { decodeBytes } from '../../../host/config-file.ts'
 import { isObject } from '../../../protocol/json.ts'
+import type { NumericSetting } from '../../../protocol/queue-settings.ts'
+import { UNIT } from '../dms/queues/settings.ts'
 import { Mistakes, type Path } from './mistakes.ts'
-import { type DeclaredUser, FORMAT_VERSION, IS_SECRET, Resources, RestUser } from './schema.ts'
+import { booleanOf, configText, numberOf, quantityOf } from './scalars.ts'
+import { type DeclaredUser, FORMAT_VERSION, IS_CONFIG, IS_SECRET, Resources, RestUser } from './schema.ts'
 import { parseYaml } from './yaml.ts'
 
 export interface Surroundings {
@@ -30,6 +33,10 @@ interface Field {
   readonly properties?: Readonly<Record<string, Field>>
   readonly additionalProperties?: Field
   readonly items?: Field
+  readonly minimum?: number
+  readonly maximum?: number
+  readonly [UNIT]?: NumericSetting['unit']
+  readonly [IS_CONFIG]?: true
   readonly [IS_SECRET]?: true
 }
 
@@ -69,6 +76,12 @@ const fieldName = (path: Path): string =>
 function read(reading: Reading, field: Field, value: unknown, path: Path): unknown {
   const { items, properties = {}, additionalProperties } = field
   if (field[IS_SECRET]) return readSecret(reading, value, path)
+  if (field[IS_CONFIG]) return readConfig(fieldName(path), value)
+  if (field[UNIT] !== undefined) {
+    const quantity = quantityOf(field[UNIT], field.minimum!, field.maximum!, typeof value === 'string' ? value : '')
+    if (typeof quantity === 'string') reading.mistakes.add(path, `${fieldName(path)} must be ${quantity}`)
+    return quantity
+  }
   if (items !== undefined && Array.isArray(value)) {
     return value.map((item, index) => read(reading, items, item, [...path, index]))
   }
@@ -76,6 +89,8 @@ function read(reading: Reading, field: Field, value: unknown, path: Path): unkno
   const members = Object.entries(value).flatMap(([key, member]) => {
     const inner = Object.hasOwn(properties, key) ? properties[key] : additionalProperties
     if (inner === undefined) {
+      // As in Compose files, such a key is a place for anchors and for the notes of other tools.
+      if (key.startsWith('x-')) return []
       reading.mistakes.add([...path, key], `unknown field ${key}; there are ${Object.keys(properties).join(', ')}`)
       return []
     }
@@ -89,9 +104,13 @@ function read(reading: Reading, field: Field, value: unknown, path: Path): unkno
 function fromText({ type, enum: choices }: Field, text: string): unknown {
   const plain = (word: string) => word.replace(/[-_ ]/g, '').toLowerCase()
   if (choices !== undefined) return choices.find((choice) => plain(choice) === plain(text)) ?? text
-  if ((type === 'integer' || type === 'number') && /^-?\d+(\.\d+)?$/.test(text.trim())) return Number(text)
-  if (type === 'boolean' && /^(true|yes|on|false|no|off)$/i.test(text)) return /^(true|yes|on)$/i.test(text)
-  return text
+  if (type === 'integer' || type === 'number') return numberOf(text) ?? text
+  return type === 'boolean' ? (booleanOf(text) ?? text) : text
+}
+
+function readConfig(name: string, value: unknown): unknown {
+  if (Array.isArray(value) && value.every((item) => typeof item === 'string')) return value.join()
+  return typeof value === 'string' ? configText(name, value) : value
 }
 
 function readSecret({ environment, readFile, directory, mistakes }: Reading, value: unknown, path: Path): string {

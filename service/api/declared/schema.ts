@@ -13,6 +13,8 @@ export const FORMAT_VERSION = 1
 
 /** Marks a string that the file gives as `{ env: NAME }` or `{ file: PATH }`. */
 export const IS_SECRET = 'x-secret'
+/** Marks the value of a topic config. */
+export const IS_CONFIG = 'x-config'
 
 const secret = (schema: Type.TString) => Type.Unsafe<string>({ ...schema, [IS_SECRET]: true })
 const keyOf = <Table extends object>(table: Table) => oneOf(Object.keys(table) as (keyof Table & string)[])
@@ -23,7 +25,9 @@ const Topic = Type.Object({
   name: Type.String({ minLength: 1 }),
   partitions: count(2 ** 31 - 1),
   replication_factor: count(2 ** 15 - 1),
-  configs: Type.Optional(Type.Unsafe<Record<string, string>>({ type: 'object', additionalProperties: Type.String() })),
+  configs: Type.Optional(
+    Type.Unsafe<Record<string, string>>({ type: 'object', additionalProperties: Type.String({ [IS_CONFIG]: true }) }),
+  ),
   create_only: Type.Optional(Type.Boolean()),
 })
 export type DeclaredTopic = Type.Static<typeof Topic>

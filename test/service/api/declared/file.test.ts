@@ -57,6 +57,8 @@ t.test('a file and its secrets are read alike however they were saved', async (t
     'a tab for four spaces': TEXT.replaceAll('    ', '\t'),
     'tabs after colons': TEXT.replaceAll(': ', ':\t'),
     'no-break spaces': TEXT.replace(/^[ -]+|: /gm, (one) => one.replaceAll(' ', '\u00a0')),
+    'directives and empty documents': `%YAML 1.1\n---\n${TEXT}...\n---\n# Source: empty.yaml\n`,
+    tags: TEXT.replace('partitions: 3', '!!merge <<: !!map { partitions: !!int "3" }').replace('007', '!!str 007'),
     quotes: TEXT.replace(/: (\w+)$/gm, ': "$1"'),
   }
   for (const [name, text] of Object.entries(spellings)) t.strictSame(read(text), RESOURCES, name)
@@ -66,7 +68,16 @@ t.test('anchors and merges work, within a limit', async (t) => {
   const { topics } = read('version: 1\ntopics:\n- &a { name: a, partitions: 2 }\n- { <<: *a, name: b }')
   t.strictSame(topics?.[1], { name: 'b', partitions: 2 })
   const levels = [1, 2, 3, 4, 5, 6].map((level) => `a${level}: &a${level} [${`*a${level - 1},`.repeat(9)}]`)
-  t.match(mistakesOf(['version: 1', 'a0: &a0 [x]', ...levels].join('\n')), [/Excessive alias count/])
+  t.match(mistakesOf(['version: 1', 'a0: &a0 [x]', ...levels].join('\n')), [/^8: .*larger than 16 MiB/])
+  const many = Array.from({ length: 3000 }, (_, at) => `- { name: t${at}, configs: *b }`)
+  const text = [
+    'version: 1',
+    'x-a: &a { a: 1, b: 1 }',
+    'x-b: &b { b: 2, <<: *a, <<: [{ a: 3, c: 3 }] }',
+    'topics:',
+    ...many,
+  ]
+  t.strictSame(read(text.join('\n')).topics?.[2999].configs, { a: '1', b: '2', c: '3' })
 })
 
 t.test('every mistake has its line, and none shows a secret', async (t) => {
@@ -90,7 +101,7 @@ users:
     '4: unknown field partition; there are name, partitions, replication_factor, configs, create_only',
     '5: an entry of topics lacks name',
     '5: partitions must be a whole number',
-    '8: ack_wait must be <= 43200',
+    '8: ack_wait must be a duration from 0 to 12h, with its unit or as a whole number of seconds',
     '9: queue_mode must be NORMAL or FIFO or KAFKA_HA or KAFKA_HT',
     '12: kafka_password: give a secret as { env: VARIABLE } or { file: PATH }',
     '13: password must not have fewer than 8 characters',
@@ -114,4 +125,29 @@ t.test('duplicates, other versions and invalid text are refused', async (t) => {
     [/^2: the text is neither/],
   )
   for (const text of ['', 'topics:', 'version: 2\nother: 1']) t.match(mistakesOf(text), [/^1: .*version: 1/])
+})
+
+t.test('durations, sizes and numbers are read as people and tools write them', async (t) => {
+  const { topics, queues } = read(`version: 1
+topics:
+  - name: a
+    partitions: 1_000
+    configs: { retention.ms: 1w, segment.ms: 6.048e+08, segment.bytes: 1GiB, cleanup.policy: [compact, delete] }
+queues:
+  - { name: b, ack_wait: 1h30m, time_wait: 5, max_msg_size_byte: 256 KiB, backoff: { initial_delay: 5s, jitter: .5 } }`)
+  t.equal(topics?.[0].partitions, 1000)
+  t.strictSame(Object.values(topics?.[0].configs), ['604800000', '604800000', '1073741824', 'compact,delete'])
+  const backoff = { initial_delay: 5000, jitter: 0.5 }
+  t.strictSame(queues, [{ name: 'b', ack_wait: 5400, time_wait: 5, max_msg_size_byte: 262_144, backoff }])
+})
+
+t.test('what YAML allows and the file cannot mean is refused in plain words, with its line', async (t) => {
+  const refusals = {
+    '{{ .Values.topics }}': /^2: a key must be text/,
+    '{ <<: text }': /^2: << takes a mapping/,
+    '&a [*a]': /^2: this alias has no anchor/,
+    '!include topics.yaml': /^2: this tag is not supported/,
+    [`${'['.repeat(70)}${']'.repeat(70)}`]: /^2: .*64 levels/,
+  }
+  for (const [text, mistake] of Object.entries(refusals)) t.match(mistakesOf(`version: 1\ntopics: ${text}`), [mistake])
 })
