@@ -5,7 +5,8 @@ const DURATION_PART = /(\d+(?:\.\d+)?) ?(ms|[smhdw]) ?/gy
 const SIZE = /^(\d+(?:\.\d+)?) ?(?:([kmgt])(i)?)?b?$/i
 
 /** `0`, `500ms`, `30s` or `1h30m`, in milliseconds; NaN for other text. */
-export function parseDuration(text: string): number {
+export function parseDuration(typed: string): number {
+  const text = typed.trim()
   if (text === '0') return 0
   if (text === '' || text.replace(DURATION_PART, '') !== '') return Number.NaN
   const parts = [...text.matchAll(DURATION_PART)]

@@ -1,6 +1,7 @@
 // Receives messages by hand, as a worker would, and acknowledges them, fails them or renews their locks.
 
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { parseDuration } from '../../../protocol/quantities.ts'
 import type { Consumed } from '../../../service/api/dms/queues/consume.ts'
 import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
@@ -14,7 +15,7 @@ import { Card, Columns, Disclosure, Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, ErrorNotice, Loaded, Notice } from '../../ui/states.tsx'
 import { Labels } from '../messages/message-panel.tsx'
 import { PayloadBlock } from '../messages/payload-view.tsx'
-import { DurationField, type DurationRange, durationFault, parseDuration } from './duration-field.tsx'
+import { DurationField, type DurationRange, durationFault } from './duration-field.tsx'
 import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
 import { type Group, groupUrl, type Queue, type QueueProps, queueHref, queueUrl } from './queue.ts'
 

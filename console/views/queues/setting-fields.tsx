@@ -1,104 +1,89 @@
 // The settings that a queue is created with and that can be changed later.
 
+import {
+  ATTEMPTS,
+  BACKOFF,
+  type DefaultSet,
+  fromFields,
+  NUMBERS,
+  parseField,
+  REFERENCES,
+  rangeText,
+  SWITCHES,
+  sqsDefaults,
+  UNITS,
+} from '../../../protocol/queue-settings.ts'
 import { useResource } from '../../core/resource.ts'
 import { Checkbox, SelectField, TextField } from '../../ui/fields.tsx'
 import { Columns, Disclosure } from '../../ui/layout.tsx'
 import { ErrorNotice } from '../../ui/states.tsx'
-import { DurationField, type DurationRange, durationFault, durationInput, parseDuration } from './duration-field.tsx'
-import { isKafkaMode, listQueues, type Mode, type Queue } from './queue.ts'
+import { type Group, isKafkaMode, listQueues, type Mode, type Queue } from './queue.ts'
 
-const KIB = 1024
+const TYPED = { ...NUMBERS, ...BACKOFF, attempts: ATTEMPTS }
+type TypedName = keyof typeof TYPED
+const namesOf = (rows: Partial<typeof TYPED>) => Object.keys(rows) as TypedName[]
 
-export const NEW_SETTINGS = {
-  description: '',
-  hasDeadLetters: true,
-  attempts: '3',
+/** The form's state. Numbers are kept as they are typed. */
+export interface Settings extends Record<TypedName, string>, Record<keyof typeof SWITCHES, boolean> {
+  description: string
+  hasDeadLetters: boolean
   /** Empty: each group keeps its dead letters. */
-  deadLetterQueueId: '',
-  retention: '3d',
-  lock: '30s',
-  wait: '3s',
-  delay: '0',
-  maxSizeKib: '512',
-  backoff: '0',
-  backoffMax: '1h',
-  backoffFactor: '2',
-  backoffJitter: '0',
-  deduplicationWindow: '5m',
-  deduplicatesByContent: false,
-  isFair: false,
+  deadLetterQueueId: string
+  sqsGroup: string
 }
-export type Settings = Readonly<typeof NEW_SETTINGS>
 
-const RANGES = {
-  retention: ['1m', '14d'],
-  lock: ['0', '12h'],
-  wait: ['0', '60s'],
-  delay: ['0', '7d'],
-  backoff: ['0', '12h'],
-  backoffMax: ['1ms', '12h'],
-  deduplicationWindow: ['1s', '1h'],
-} satisfies Record<string, DurationRange>
-type DurationName = keyof typeof RANGES
-
-export const areValid = (settings: Settings): boolean =>
-  Object.entries(RANGES).every(([name, range]) => durationFault(settings[name as DurationName], range) === null)
-
-export function settingsOf(queue: Queue): Settings {
-  const { max_consume_count: attempts, backoff } = queue
+function formOf(values: Partial<Record<TypedName, number> & Record<keyof typeof SWITCHES, boolean>>): Settings {
+  const textOf = (name: TypedName) => UNITS[TYPED[name].unit].format(values[name] ?? TYPED[name].default)
   return {
-    ...NEW_SETTINGS,
-    description: queue.description,
-    hasDeadLetters: attempts !== undefined,
-    attempts: String(attempts ?? NEW_SETTINGS.attempts),
-    deadLetterQueueId: queue.dead_letter_queue_id ?? '',
-    retention: durationInput(queue.retention_seconds * 1000),
-    lock: durationInput(queue.ack_wait * 1000),
-    wait: durationInput(queue.time_wait * 1000),
-    delay: durationInput(queue.delay_time),
-    maxSizeKib: String(queue.max_msg_size_byte / KIB),
-    ...(backoff && {
-      backoff: durationInput(backoff.initial_delay),
-      backoffMax: durationInput(backoff.max_delay),
-      backoffFactor: String(backoff.factor),
-      backoffJitter: String(backoff.jitter),
-    }),
-    deduplicationWindow: durationInput(queue.deduplication_window * 1000),
-    deduplicatesByContent: queue.deduplicate_by_content,
-    isFair: queue.fair ?? false,
+    ...(Object.fromEntries(namesOf(TYPED).map((name) => [name, textOf(name)])) as Record<TypedName, string>),
+    deduplicatesByContent: values.deduplicatesByContent ?? SWITCHES.deduplicatesByContent.default,
+    isFair: values.isFair ?? SWITCHES.isFair.default,
+    description: '',
+    hasDeadLetters: values.attempts !== undefined,
+    deadLetterQueueId: '',
+    sqsGroup: '',
   }
 }
 
+/** What a new queue has unless its request says otherwise. */
+export const defaultSettings = (defaults: DefaultSet): Settings =>
+  formOf(defaults === 'sqs' ? sqsDefaults('NORMAL') : {})
+
+export const areValid = (settings: Settings): boolean =>
+  namesOf(TYPED).every(
+    (name) => (name === 'attempts' && !settings.hasDeadLetters) || parseField(TYPED[name], settings[name]) !== null,
+  )
+
+export const settingsOf = (queue: Queue): Settings => ({
+  ...formOf(fromFields({ ...TYPED, ...SWITCHES }, { ...queue, ...queue.backoff })),
+  description: queue.description,
+  deadLetterQueueId: queue.dead_letter_queue_id ?? '',
+  sqsGroup: queue.sqs_group ?? '',
+})
+
 function fieldsOf(mode: Mode, settings: Settings): Record<string, unknown> {
-  const seconds = (name: DurationName) => Math.ceil(parseDuration(settings[name]) / 1000)
+  const parsed = (rows: Partial<typeof TYPED>) =>
+    Object.fromEntries(namesOf(rows).map((name) => [TYPED[name].field, parseField(TYPED[name], settings[name])]))
   const isKafka = isKafkaMode(mode)
   return {
     description: settings.description,
     ...(!isKafka &&
       settings.hasDeadLetters && {
         redrive_policy: 'enable',
-        max_attempts: Number(settings.attempts),
-        dead_letter_queue_id: settings.deadLetterQueueId || undefined,
+        ...parsed({ attempts: ATTEMPTS }),
+        [REFERENCES.deadLetterQueueId.field]: settings.deadLetterQueueId || undefined,
       }),
-    retention_seconds: seconds('retention'),
-    ack_wait: seconds('lock'),
-    time_wait: seconds('wait'),
-    delay_time: isKafka ? 0 : parseDuration(settings.delay),
-    max_msg_size_byte: Math.round(Number(settings.maxSizeKib) * KIB),
-    backoff: {
-      initial_delay: parseDuration(settings.backoff),
-      max_delay: parseDuration(settings.backoffMax),
-      factor: Number(settings.backoffFactor),
-      jitter: Number(settings.backoffJitter),
-    },
-    deduplication_window: seconds('deduplicationWindow'),
-    deduplicate_by_content: settings.deduplicatesByContent,
-    fair: mode !== 'FIFO' && settings.isFair,
+    ...parsed(NUMBERS),
+    ...(isKafka && { [NUMBERS.delayMs.field]: 0 }),
+    backoff: parsed(BACKOFF),
+    [SWITCHES.deduplicatesByContent.field]: settings.deduplicatesByContent,
+    [SWITCHES.isFair.field]: mode !== 'FIFO' && settings.isFair,
+    [REFERENCES.sqsGroup.field]: settings.sqsGroup,
   }
 }
 
 /** Only what differs from `before`, so that a change which somebody else has made meanwhile stays. */
-export function settingsBody(mode: Mode, settings: Settings, before = { ...NEW_SETTINGS, hasDeadLetters: false }) {
+export function settingsBody(mode: Mode, settings: Settings, before: Settings) {
   const old = fieldsOf(mode, before)
   const changed = Object.entries(fieldsOf(mode, settings)).filter(
     ([name, value]) => JSON.stringify(value) !== JSON.stringify(old[name]),
@@ -109,18 +94,27 @@ export function settingsBody(mode: Mode, settings: Settings, before = { ...NEW_S
 export interface SettingFieldsProps {
   mode: Mode
   value: Settings
-  onChange(value: Settings): void
+  onChange(change: Partial<Settings>): void
   /** The queue that is being edited. */
   queue?: Queue
+  groups?: readonly Group[]
 }
 
-export function SettingFields({ mode, value, onChange, queue }: SettingFieldsProps) {
+export function SettingFields({ mode, value, onChange, queue, groups = [] }: SettingFieldsProps) {
   const field = <Name extends keyof Settings>(name: Name) => ({
     value: value[name],
-    onChange: (changed: Settings[Name]) => onChange({ ...value, [name]: changed }),
+    onChange: (changed: Settings[Name]) => onChange({ [name]: changed }),
   })
-  const duration = (name: DurationName) => ({ ...field(name), range: RANGES[name] })
-  const number = { type: 'number', required: true, step: 'any' } as const
+  const typed = (name: TypedName) => {
+    const row = TYPED[name]
+    const units = UNITS[row.unit].kind === 'duration' ? ', with ms, s, m, h or d' : ''
+    const error = parseField(row, value[name]) === null && `From ${rangeText(row)}${units}`
+    return <TextField label={row.label} hint={`${row.doc}: ${rangeText(row)}`} error={error} {...field(name)} />
+  }
+  const checkbox = (name: keyof typeof SWITCHES) => (
+    <Checkbox label={SWITCHES[name].label} hint={`${SWITCHES[name].doc}.`} {...field(name)} />
+  )
+  const shared = groups.filter((group) => group.mode === 'shared').map(({ name }) => name)
   const isKafka = isKafkaMode(mode)
   return (
     <>
@@ -131,22 +125,14 @@ export function SettingFields({ mode, value, onChange, queue }: SettingFieldsPro
           {...field('hasDeadLetters')}
         />
       )}
-      {!isKafka && value.hasDeadLetters && (
-        <TextField
-          label="Attempts"
-          type="number"
-          required
-          min={1}
-          max={1000}
-          hint="A message that fails or times out this often becomes a dead letter."
-          {...field('attempts')}
-        />
-      )}
-      {mode !== 'FIFO' && (
-        <Checkbox
-          label="Fair between keys"
-          hint="A key with few messages in flight is served before one with many."
-          {...field('isFair')}
+      {!isKafka && value.hasDeadLetters && typed('attempts')}
+      {mode !== 'FIFO' && checkbox('isFair')}
+      {shared.length > 1 && (
+        <SelectField
+          label={REFERENCES.sqsGroup.label}
+          hint={REFERENCES.sqsGroup.doc}
+          options={queue?.sqs_group === undefined ? [{ value: '', label: 'None' }, ...shared] : shared}
+          {...field('sqsGroup')}
         />
       )}
       <TextField
@@ -157,51 +143,29 @@ export function SettingFields({ mode, value, onChange, queue }: SettingFieldsPro
       />
       <Disclosure summary="Locks and retries">
         <Columns>
-          <DurationField label="Lock" hint="Unless a receive names one; up to 12h" {...duration('lock')} />
-          <DurationField label="Wait" hint="How long a receive waits; up to 60s" {...duration('wait')} />
+          {typed('lockDurationMs')}
+          {typed('waitMs')}
         </Columns>
         <Columns>
-          <DurationField label="First back-off" hint="The wait after a failure; 0 for none" {...duration('backoff')} />
-          <DurationField label="Longest back-off" hint="Up to 12h" {...duration('backoffMax')} />
+          {typed('initialDelayMs')}
+          {typed('maxDelayMs')}
         </Columns>
         <Columns>
-          <TextField
-            label="Factor"
-            hint="Each wait is this many times the last"
-            {...number}
-            min={1}
-            max={100}
-            {...field('backoffFactor')}
-          />
-          <TextField
-            label="Jitter"
-            hint="The random share of a wait: 0 to 1"
-            {...number}
-            min={0}
-            max={1}
-            {...field('backoffJitter')}
-          />
+          {typed('factor')}
+          {typed('jitter')}
         </Columns>
         {!isKafka && value.hasDeadLetters && <TargetField {...{ mode, queue }} {...field('deadLetterQueueId')} />}
       </Disclosure>
       <Disclosure summary="Messages and de-duplication">
         <Columns>
-          <DurationField label="Retention" hint="Such as 90m or 4d; up to 14d" {...duration('retention')} />
-          <TextField label="Largest message in KiB" {...number} min={1} max={KIB} {...field('maxSizeKib')} />
+          {typed('retentionMs')}
+          {typed('maxMessageSize')}
         </Columns>
         <Columns>
-          <DurationField
-            label="De-duplication window"
-            hint="How long an id is remembered"
-            {...duration('deduplicationWindow')}
-          />
-          {!isKafka && <DurationField label="Delay" hint="Unless a send names one; up to 7d" {...duration('delay')} />}
+          {typed('deduplicationWindowMs')}
+          {!isKafka && typed('delayMs')}
         </Columns>
-        <Checkbox
-          label="De-duplicate by content"
-          hint="A message without a de-duplication id gets the hash of its body as one."
-          {...field('deduplicatesByContent')}
-        />
+        {checkbox('deduplicatesByContent')}
       </Disclosure>
     </>
   )
@@ -220,7 +184,11 @@ function TargetField(
   ]
   return (
     <>
-      <SelectField label="Dead letter queue" hint="A queue of the same type" {...{ options, value, onChange }} />
+      <SelectField
+        label={REFERENCES.deadLetterQueueId.label}
+        hint="A queue of the same type"
+        {...{ options, value, onChange }}
+      />
       <ErrorNotice error={queues.error} />
     </>
   )

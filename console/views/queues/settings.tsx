@@ -1,6 +1,7 @@
 // A queue's definition, its tags, policies and move tasks, and its purge and deletion.
 
 import { useState } from 'preact/hooks'
+import { REFERENCES } from '../../../protocol/queue-settings.ts'
 import { api } from '../../core/api.ts'
 import { formatBytes, formatCount, formatDuration } from '../../core/format.ts'
 import { href, navigate, queryParam, setQuery } from '../../core/location.ts'
@@ -64,6 +65,7 @@ export function QueueSettings(props: QueueProps) {
             queue.queue_mode !== 'FIFO' && ['Fair between keys', queue.fair ? 'Yes' : 'No'],
             ['Largest message', formatBytes(queue.max_msg_size_byte)],
             ['Retention', formatDuration(queue.retention_seconds * 1000)],
+            [REFERENCES.sqsGroup.label, queue.sqs_group ?? 'None'],
             ['Partitions', queue.partition_count],
             ['Created', <Time value={queue.created} />],
             ['Id', <span class="mono">{queue.id}</span>],
@@ -109,7 +111,7 @@ function backoffText({ backoff }: Queue): string {
 const deduplicationText = (queue: Queue): string =>
   `For ${formatDuration(queue.deduplication_window * 1000)}, by id${queue.deduplicate_by_content ? ' or content' : ''}`
 
-function EditDialog({ queue, reload }: QueueProps) {
+function EditDialog({ queue, groups, reload }: QueueProps) {
   const [before] = useState(settingsOf(queue))
   const [settings, setSettings] = useState(before)
   const save = async () => {
@@ -125,7 +127,13 @@ function EditDialog({ queue, reload }: QueueProps) {
       onSubmit={save}
       onClose={() => setQuery({ edit: null })}
     >
-      <SettingFields mode={queue.queue_mode} queue={queue} value={settings} onChange={setSettings} />
+      <SettingFields
+        mode={queue.queue_mode}
+        queue={queue}
+        groups={groups}
+        value={settings}
+        onChange={(change) => setSettings({ ...settings, ...change })}
+      />
     </FormDialog>
   )
 }

@@ -168,6 +168,18 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await admin.inspect('connect')
   })
 
+  await step("creates a FIFO queue by its name, with SQS's defaults", async () => {
+    await admin.open('/queues?create=1')
+    await dialog.getByLabel('Name', { exact: true }).fill('payments.fifo')
+    await dialog.getByLabel('Use the defaults of SQS').check()
+    await inspectBothWidths('create-fifo')
+    await submit('Create')
+    const [queue] = (await broker.rest('GET', '/v2/{project}/queues?name=payments.fifo')).queues
+    assert.deepEqual([queue.queue_mode, queue.time_wait, queue.sqs_group], ['FIFO', 0, 'sqs'])
+    await admin.open('/queues')
+    await broker.rest('DELETE', `/v2/{project}/queues/${queue.id}`)
+  })
+
   await step('edits the settings for jobs, and refuses a duration that is out of range', async () => {
     const { id } = await broker.rest('POST', '/v2/{project}/queues', { name: JOBS, queue_mode: 'FIFO' })
     await broker.rest('POST', `/v2/{project}/queues/${id}/groups`, { groups: [{ name: 'workers' }] })
