@@ -2,8 +2,9 @@
 
 import type { HttpRequest } from '../../../host/http.ts'
 
-/** The endpoint itself, or the URL of a queue. */
-const SQS_PATH = /^\/($|(\d{12}|[\da-f]{32})\/)/
+const QUEUE_PATH = /^\/(\d{12}|[\da-f]{32})\/./
+
+export const isAtQueueUrl = ({ path }: HttpRequest): boolean => QUEUE_PATH.test(path)
 
 export const isJsonProtocol = ({ headers }: HttpRequest): boolean => headers['x-amz-target'] !== undefined
 
@@ -14,6 +15,7 @@ export function isAwsRequest(request: HttpRequest): boolean {
     isJsonProtocol(request) ||
     headers['authorization']?.startsWith('AWS4-') === true ||
     query.has('Action') ||
-    (request.method === 'POST' && SQS_PATH.test(path) && /x-www-form-urlencoded/.test(headers['content-type'] ?? ''))
+    isAtQueueUrl(request) ||
+    (request.method === 'POST' && path === '/' && /x-www-form-urlencoded/.test(headers['content-type'] ?? ''))
   )
 }

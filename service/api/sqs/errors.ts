@@ -42,6 +42,7 @@ const ERRORS = {
   ServiceUnavailable: [503],
   SignatureDoesNotMatch: [401],
   TooManyEntriesInBatchRequest: [400, `${LEGACY}TooManyEntriesInBatchRequest`],
+  UnknownOperationException: [404],
   UnsupportedOperation: [400, `${LEGACY}UnsupportedOperation`],
 } as const satisfies Record<string, readonly [status: number, queryCode?: string]>
 

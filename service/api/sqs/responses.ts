@@ -62,6 +62,10 @@ export function errorResponse(random: Random, cause: ApiFailure, request: HttpRe
     const response = { Error: { Code: queryCode, Message: text, Type: fault }, RequestId: id }
     return jsonResponse(status, response, { ...headers, 'x-amzn-RequestId': id })
   }
+  // AWS sends this error without the usual document around it.
+  if (type === 'UnknownOperationException') {
+    return { status, headers: { ...headers, ...xmlHeaders(id) }, body: [Buffer.from(`<${type}/>`)] }
+  }
   const members = `<Type>${fault}</Type><Code>${queryCode}</Code><Message>${escapeXml(text)}</Message>`
   const error = `<Error>${members}<Detail/></Error>`
   const body = xmlDocument(request, 'ErrorResponse', error, `<RequestId>${id}</RequestId>`)

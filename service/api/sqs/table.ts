@@ -11,7 +11,7 @@ import type { QueueContext } from '../../queues/context.ts'
 import { acknowledgeOperations } from './acknowledge.ts'
 import { serviceOf, signatureV4 } from './authentication.ts'
 import { getCallerIdentity } from './caller-identity.ts'
-import { isJsonProtocol } from './detect.ts'
+import { isAtQueueUrl, isJsonProtocol } from './detect.ts'
 import { quoted, SqsFailure, sqsErrors } from './errors.ts'
 import { moveTaskOperations } from './move-tasks.ts'
 import { actionOf, readInput } from './query/form.ts'
@@ -22,6 +22,9 @@ import { MAX_REQUEST_SIZE, sendOperations } from './send.ts'
 import { tagOperations } from './tags.ts'
 
 type Matches = ReadonlyMap<string, Match>
+
+/** The query protocol takes these only at the endpoint itself. */
+const WITHOUT_QUEUE = new Set(['CreateQueue', 'ListQueues'])
 
 const missingAction = () => new SqsFailure('MissingAction', 'The request must contain the parameter Action.')
 const invalidAction = (what: string) => new SqsFailure('InvalidAction', `${what} is not valid for this endpoint.`)
@@ -111,9 +114,11 @@ function findQuery(byService: ReadonlyMap<string, Matches>, request: HttpRequest
   const named = (action: string): Match => {
     if (action === '') throw missingAction()
     const match = matches.get(action)
-    if (match === undefined) throw invalidAction(`The action ${quoted(action)}`)
+    const isMisplaced = WITHOUT_QUEUE.has(action) && isAtQueueUrl(request)
+    if (match === undefined || isMisplaced) throw invalidAction(`The action ${quoted(action)}`)
     return match
   }
   const action = query.get('Action')
+  if (action === null && method === 'GET') throw new SqsFailure('UnknownOperationException', 'The URL has no Action.')
   return action === null ? { ...UNREAD_FORM, forBody: (body) => named(actionOf(body)) } : named(action)
 }

@@ -33,6 +33,12 @@ await t.test("a GET at the queue's URL works, and a single item needs no number"
   t.equal(shown.headers['Cache-Control'], 'no-store')
 })
 
+await t.test("a GET of the queue's URL without an action gets AWS's error, signed or not", async (t) => {
+  for (const response of [await get(''), await admin.call('GET', pathname)]) {
+    t.has(response, { status: 404, text: '<UnknownOperationException/>' })
+  }
+})
+
 await t.test('entries are in the order of their numbers, wherever their parameters are', async (t) => {
   const entry = (at: number) => ['Id', 'MessageBody'].map((name) => `SendMessageBatchRequestEntry.${at}.${name}=${at}`)
   await call([...[10, 2, 1].flatMap(entry), 'Action=SendMessageBatch'].join('&'))
@@ -40,7 +46,9 @@ await t.test('entries are in the order of their numbers, wherever their paramete
 })
 
 await t.test('a request that accepts JSON gets its result or its error in JSON', async (t) => {
-  const json = async (body: string) => JSON.parse((await call(body, { added: { accept: 'application/json' } })).text)
+  const targetOf = (body: string) => (body === 'Action=ListQueues' ? '/' : pathname)
+  const json = async (body: string) =>
+    JSON.parse((await call(body, { target: targetOf(body), added: { accept: 'application/json' } })).text)
   const result = async (action: string, more = '') =>
     (await json(`Action=${action}${more}`))[`${action}Response`][`${action}Result`]
   t.strictSame(await result('ReceiveMessage'), { messages: null })
@@ -64,7 +72,13 @@ await t.test('a bad form gets an error in well-formed XML', async (t) => {
   const send = 'Action=SendMessage&MessageBody='
   const refusals = {
     MissingAction: ['', 'NoAction=ListQueues'],
-    InvalidAction: ['Action=<\0>', 'Action=constructor', 'Action=GetCallerIdentity'],
+    InvalidAction: [
+      'Action=<\0>',
+      'Action=constructor',
+      'Action=GetCallerIdentity',
+      'Action=ListQueues',
+      'Action=CreateQueue',
+    ],
     MalformedQueryString: [
       '%',
       '%4',
@@ -78,7 +92,7 @@ await t.test('a bad form gets an error in well-formed XML', async (t) => {
     InvalidParameterValue: [
       `${send}a&DelaySeconds=1.5`,
       `${send}a&MessageAttribute.1.Name=a`,
-      'Action=ListQueues&a='.padEnd(65_537, 'a'),
+      'Action=ListQueueTags&a='.padEnd(65_537, 'a'),
     ],
     MissingParameter: [send, 'Action=TagQueue&Tag.1.Value=a'],
     InvalidAttributeName: ['Action=SetQueueAttributes&Attribute.1.Name=__proto__&Attribute.1.Value=a'],
@@ -97,7 +111,7 @@ await t.test('the signature covers the operation, whose role is needed, also aft
   const headers = { 'content-type': 'application/x-www-form-urlencoded' }
   t.equal(errorOf(await admin.call('POST', '/', 'Action=ListQueues', { headers })), '403 MissingAuthenticationToken')
   const { key } = await SqsClient.of(cluster, await admin.addUser('worker', 'user'))
-  t.equal(errorOf(await call('Action=CreateQueue&QueueName=new', { key })), '403 AccessDenied')
+  t.equal(errorOf(await call('Action=CreateQueue&QueueName=new', { key, target: '/' })), '403 AccessDenied')
   const identity = await call('Action=GetCallerIdentity', { key, service: 'sts' })
   t.equal(read(identity, 'GetCallerIdentityResult', 'Arn'), `arn:aws:iam::${admin.projectId}:user/worker`)
   const poll = begin('Action=ReceiveMessage&WaitTimeSeconds=20', { key })
