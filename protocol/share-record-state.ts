@@ -46,13 +46,18 @@ export interface Attempt {
   /** When the holder's lock ends or, without a holder, the retry is due. On the wall clock; 0: the records are free. */
   readonly untilMs: number
   readonly firstDeliveredAtMs: number
-  /** Describes the failure that makes the records dead letters. */
+  /** The last reason that a holder gave for a failure. */
   readonly reason: string
   /** The records may have been copied with this ticket (broker/delivery/share/outbox.ts). Any group stores one. */
   readonly ticket?: string
-  /** Why the records become dead letters although they have attempts left. */
-  readonly ending?: 'rejected' | 'expired'
+  /** Why the records become dead letters. Without it, a reason means that their last attempt has failed. */
+  readonly ending?: StoredEnding
 }
+
+type StoredEnding = 'rejected' | 'expired' | 'timeout'
+
+export const isStoredEnding = (ending: string): ending is StoredEnding =>
+  ending === 'rejected' || ending === 'expired' || ending === 'timeout'
 
 export const NO_TICKET = ''
 

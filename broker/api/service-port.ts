@@ -119,7 +119,7 @@ export interface ServicePort {
   /** Receives and acknowledges in share groups without a session, wherever the partitions are led. */
   readonly sessionless: SessionlessDelivery
   /** Gives the settings that are in force for a share group, and appends a batch exactly once. */
-  readonly shares: Pick<SharePartitions, 'settingsOf' | 'copySender'>
+  readonly shares: Pick<SharePartitions, 'settingsOf' | 'setQueueLock' | 'copySender'>
   /** Reads a share group's stored progress in a partition. */
   readonly shareState: Pick<ShareStateClient, 'summarise'>
   /** Counts and discards the messages that are not due yet. */

@@ -42,7 +42,7 @@ export const groupConfigs = {
     'Time without a heartbeat after which a member is removed.',
   ),
   'errors.deadletterqueue.copy.record.enable': boolean(false, {
-    doc: 'Whether dead letters have the key and the value of the record.',
+    doc: 'Whether dead letters have the key, the value and the headers of the record.',
   }),
   'errors.deadletterqueue.topic.name': string('', {
     doc: 'Dead-letter topic for records that are rejected or exceed the delivery limit; empty disables it.',
@@ -174,7 +174,7 @@ export function hasQueueSettings(own: ReadonlyMap<string, string>): boolean {
   )
 }
 
-/** Whether a share group's dead letters have the key and the value of their records. */
+/** Whether a share group's dead letters have the key, the value and the headers of their records. */
 export function copiesDeadLetters(own: ReadonlyMap<string, string>): boolean {
   return groupText(own, 'errors.deadletterqueue.copy.record.enable') === 'true' || hasQueueSettings(own)
 }

@@ -1,4 +1,4 @@
-// What the catalog's leader does for the queues. Any node can lead, also one without a service listener.
+// What a node does for the queues, mostly as the catalog's leader. It also runs on nodes without a service listener.
 
 import { type LocalClient, loadOnDemand, type ServicePort } from '../../broker/api/service-port.ts'
 import { QueueAccess } from './access.ts'
@@ -6,6 +6,7 @@ import type { QueueNode } from './context.ts'
 import { Reconciler } from './reconcile/reconciler.ts'
 import { serveQueueNames } from './resource-names.ts'
 import { SCHEDULES } from './schedules/entries.ts'
+import { followLockDurations } from './share-locks.ts'
 import { QueueStore } from './store.ts'
 import { Transfers } from './transfer/transfers.ts'
 
@@ -21,7 +22,7 @@ export function startBackground(services: ServicePort, localClient: LocalClient)
     },
     failure: 'queues: the scheduler cannot be loaded',
   })
-  const parts = [new Reconciler(services, localClient), new Transfers(node), scheduler]
+  const parts = [new Reconciler(services, localClient), new Transfers(node), scheduler, followLockDurations(services)]
   const stop = (): void => {
     for (const part of parts) void part.stop()
   }

@@ -8,7 +8,7 @@
 import { MalformedRequest } from '../../../protocol/errors.ts'
 import type { UnknownTaggedField } from '../../../protocol/field.ts'
 import { float64, header, int8, int32, string, versions } from '../../../protocol/schema.ts'
-import type { Attempt, StateBatch } from '../../../protocol/share-record-state.ts'
+import { type Attempt, isStoredEnding, type StateBatch } from '../../../protocol/share-record-state.ts'
 
 /** Far above the tags that Kafka assigns. */
 const ATTEMPT_TAG = 10_000
@@ -69,7 +69,7 @@ function decodeAttempt(bytes: Uint8Array | undefined): Attempt | null {
     )
     if (!Number.isSafeInteger(untilMs)) return null
     const attempt = { revision, holderId, untilMs, firstDeliveredAtMs, reason, ...(ticket && { ticket }) }
-    return ending === 'rejected' || ending === 'expired' ? { ...attempt, ending } : attempt
+    return isStoredEnding(ending) ? { ...attempt, ending } : attempt
   } catch (error) {
     if (error instanceof MalformedRequest) return null
     throw error

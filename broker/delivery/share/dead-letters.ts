@@ -1,6 +1,6 @@
 // Dead letters (KIP-1191): records that were rejected, or delivered too often, are written to the topic that the group
-// names, with headers that say where they come from and why; with their keys and values when the group wants that. The
-// topic must allow it, and is created when the cluster allows that.
+// names, with headers that say where they come from and why; with their keys, values and headers when the group
+// wants that. The topic must allow it, and is created when the cluster allows that.
 //
 // Unlike in Kafka, which gives up after five attempts, a dead letter is never dropped. The write is retried until it
 // succeeds or the group no longer names a dead letter topic; meanwhile its record holds back the group's start offset
@@ -47,7 +47,8 @@ export interface DeadLetterSettings {
   /** The group's dead letter topic. */
   readonly topic: string
   readonly copiesRecords: boolean
-  readonly copiesHeaders: boolean
+  /** A queue group's letters also say their cause and the time of the original. */
+  readonly isQueue: boolean
   /** The prefix that the cluster requires of dead letter topics. */
   readonly prefix: string
   readonly createsTopics: boolean
@@ -179,7 +180,7 @@ export class DeadLetters {
     from: Position,
     sources: SourceRecords | null,
     target: Target,
-    { copiesHeaders }: DeadLetterSettings,
+    { isQueue }: DeadLetterSettings,
   ): Promise<Built> {
     const timestamp = this.#dependencies.host.clock.now()
     const builder = new BatchBuilder({ timestamp })
@@ -195,7 +196,7 @@ export class DeadLetters {
       const source = sources?.get(offset)
       const letter = letters[next.letter]!
       const isLost = sources !== null && source === undefined
-      const whole = recordOf(letter, offset, source, { isLost, copiesHeaders })
+      const whole = recordOf(letter, offset, source, { isLost, isQueue })
       if (builder.size + builder.sizeOf(whole) <= maxSize) builder.append(whole)
       else if (builder.count > 0) break
       else {
@@ -277,13 +278,13 @@ function recordOf(
   letter: DeadLetter,
   offset: number,
   source: ReturnType<SourceRecords['get']>,
-  { isLost, copiesHeaders }: { readonly isLost: boolean; readonly copiesHeaders: boolean },
+  { isLost, isQueue }: { readonly isLost: boolean; readonly isQueue: boolean },
 ) {
   const headers = headersOf(letter, offset)
   if (isLost) headers.push({ key: CONTENT_LOST_HEADER, value: encoder.encode('true') })
-  if (copiesHeaders) headers.push({ key: CAUSE_HEADER, value: encoder.encode(letter.ending) })
-  if (copiesHeaders && source) headers.push({ key: TIMESTAMP_HEADER, value: encoder.encode(`${source.timestamp}`) })
-  const copied = copiesHeaders && source ? (source.encodedHeaders ?? encodeHeaders(source.headers)) : null
+  if (isQueue) headers.push({ key: CAUSE_HEADER, value: encoder.encode(letter.ending) })
+  if (isQueue && source) headers.push({ key: TIMESTAMP_HEADER, value: encoder.encode(`${source.timestamp}`) })
+  const copied = source ? (source.encodedHeaders ?? encodeHeaders(source.headers)) : null
   const encodedHeaders = copied && editHeaders(copied, DEAD_LETTER_HEADERS, headers)
   return { key: source?.key ?? null, value: source?.value ?? null, headers, encodedHeaders }
 }

@@ -33,6 +33,10 @@ import { type RetryPolicy, retryDelayMs } from './retry-delay.ts'
 import { stateBatches } from './stored-runs.ts'
 
 /** The group settings that affect delivery. */
+/** Once the reasons of a partition's open records have this many characters, further ones are cut short. */
+const MAX_REASONS_LENGTH = 1_000_000
+const SHORT_REASON_LENGTH = 50
+
 export interface DeliverySettings {
   readonly maxDeliveryCount: number
   readonly maxRecordLocks: number
@@ -317,7 +321,7 @@ export class InFlightRecords {
       kind: 'deliver',
       holderId: ask.memberId,
       untilMs: ask.nowMs + lockDurationMs,
-      isLockKept: outlivesLeader(ask.memberId) || lockDurationMs > MAX_VOLATILE_LOCK_MS,
+      isLockKept: outlivesLeader(ask.memberId) || (ask.lockDurationMs ?? 0) > MAX_VOLATILE_LOCK_MS,
       atMs: settings.isQueue ? this.#host.clock.now() : 0,
     })
   }
@@ -404,11 +408,18 @@ export class InFlightRecords {
         kind: 'acknowledge',
         state: next,
         ending: type === state.REJECT ? 'rejected' : 'failed',
-        reason: next === state.ARCHIVING && this.#settings().isQueue ? (failure.reason ?? '') : '',
+        reason: this.#reasonAfter(run, next, failure.reason),
         dueAtMs: delayMs > 0 ? nowMs + delayMs : null,
       })
       changed.push(run)
     }
+  }
+
+  /** A record keeps the last reason that was given, for the dead letter that it may become. */
+  #reasonAfter(run: InFlightRun, next: state.RecordState, given: string | undefined): string {
+    if (!given || !this.#settings().isQueue) return run.reason
+    const hasRoom = next === state.ARCHIVING || this.#runs.reasonsLength + given.length <= MAX_REASONS_LENGTH
+    return hasRoom ? given : [...given].slice(0, SHORT_REASON_LENGTH).join('')
   }
 
   #retryDelayMs({ deliveryCount }: InFlightRun, askedMs: number | undefined): number {
@@ -460,7 +471,10 @@ export class InFlightRecords {
 
   /** Sets the end of a held record's lock. */
   renew(offset: number, untilMs: number): void {
-    this.#runs.move(this.#single(offset), { kind: 'renew', untilMs, isLockKept: true })
+    const run = this.#single(offset)
+    // The holders that may overrun are SQS's workers, whose only way to fail a message is to shorten its lock.
+    const isGivenUp = mayOverrun(run.holderId) && untilMs < run.lockedUntilMs
+    this.#runs.move(run, { kind: 'renew', untilMs, isLockKept: true, isGivenUp })
   }
 
   /** Undoes the delivery of a held record. Returns whether that delivery was persisted, so that this must be too. */
@@ -507,7 +521,7 @@ export class InFlightRecords {
     for (const run of this.#runs.runs) {
       if (run.state !== state.ACQUIRED || run.holderId !== memberId) continue
       const next = this.#releasedState(run)
-      this.#runs.move(run, { kind: 'acknowledge', state: next, ending: run.ending, reason: '', dueAtMs: null })
+      this.#runs.move(run, { kind: 'acknowledge', state: next, ending: run.ending, reason: run.reason, dueAtMs: null })
       changed.push(run)
     }
   }

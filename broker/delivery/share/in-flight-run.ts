@@ -56,6 +56,8 @@ export class InFlightRun {
   readonly ticket: string = NO_TICKET
   /** The run is ARCHIVING for a move to a queue. Unlike a dead letter, it can be delivered again if that fails. */
   readonly isMoving: boolean = false
+  /** The holder has shortened its lock, so the lock's end is a failure and no time-out. */
+  readonly isGivenUp: boolean = false
 
   // Only queue groups use the following fields, and persist them (stored-runs.ts).
 
@@ -70,7 +72,7 @@ export class InFlightRun {
   readonly storedUntilMs: number = 0
   /** On the wall clock; 0 if no delivery is known. */
   readonly firstDeliveredAtMs: number = 0
-  /** What the holder said about the failure of the last delivery. */
+  /** The last reason that a holder gave for a failure. */
   readonly reason: string = ''
   /** Counts the writes of the run, so that the coordinator can ignore one that was overtaken. */
   revision = 0
@@ -81,6 +83,7 @@ export class InFlightRun {
   indexedKind: RunKind | null = null
   indexedCount = 0
   indexedDeliveryCount = 0
+  indexedReasonLength = 0
   deadlineMs = 0
   heapIndex = -1
 
@@ -113,6 +116,7 @@ export class InFlightRun {
   splitAt(offset: number): InFlightRun {
     const rest: WritableRun = new InFlightRun(offset, this.last, this.state, this.deliveryCount)
     rest.ending = this.ending
+    rest.isGivenUp = this.isGivenUp
     rest.reason = this.reason
     rest.lockedUntilMs = this.lockedUntilMs
     rest.batchFirst = this.batchFirst

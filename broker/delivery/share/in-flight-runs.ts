@@ -24,6 +24,8 @@ export class InFlightRuns {
     completed: 0,
     other: 0,
   }
+  /** Of the runs that are not completed, together. */
+  reasonsLength = 0
   /** Locked runs whose delivery no write has taken yet. */
   readonly unsaved = new Set<InFlightRun>()
   /** The runs in the state ARCHIVING. */
@@ -178,6 +180,9 @@ export class InFlightRuns {
     }
     if (kind === 'other' && run.state === ARCHIVING) this.leaving.add(run)
     else if (before === 'other') this.leaving.delete(run)
+    const reasonLength = kind === null || kind === 'completed' ? 0 : run.reason.length
+    this.reasonsLength += reasonLength - run.indexedReasonLength
+    run.indexedReasonLength = reasonLength
     run.indexedKind = kind
     run.indexedCount = run.count
     run.indexedDeliveryCount = run.deliveryCount

@@ -25,7 +25,7 @@ import { type Ending, type InFlightRun, NOBODY, type WritableRun } from './in-fl
 export type Transition = Readonly<
   /** `atMs` is on the wall clock, and 0 in a group that does not persist its deliveries. */
   | { kind: 'deliver'; holderId: string; untilMs: number; isLockKept: boolean; atMs: number }
-  | { kind: 'renew'; untilMs: number; isLockKept: boolean }
+  | { kind: 'renew'; untilMs: number; isLockKept: boolean; isGivenUp?: boolean }
   /** With `dueAtMs`, the run waits for its retry once it is committed. */
   | { kind: 'acknowledge'; state: RecordState; ending: Ending; reason: string; dueAtMs: number | null }
   | { kind: 'time-out' | 'expire'; state: RecordState }
@@ -89,6 +89,7 @@ export function applyTransition(run: WritableRun, to: Transition): void {
       break
     case 'renew':
       lock(run, to.untilMs, to.isLockKept)
+      run.isGivenUp = to.isGivenUp === true
       break
     case 'give-back':
       run.state = AVAILABLE
@@ -104,7 +105,7 @@ export function applyTransition(run: WritableRun, to: Transition): void {
       break
     case 'time-out':
       run.state = to.state
-      run.ending = 'timeout'
+      run.ending = run.isGivenUp ? 'failed' : 'timeout'
       break
     case 'expire':
       run.state = to.state
@@ -119,7 +120,6 @@ export function applyTransition(run: WritableRun, to: Transition): void {
       run.isPending = false
       run.state = ACQUIRED
       run.isWaiting = false
-      run.reason = ''
       break
     case 'due':
       run.isWaiting = false
@@ -149,6 +149,7 @@ function lock(run: WritableRun, untilMs: number, isKept: boolean): void {
   run.state = ACQUIRED
   run.lockedUntilMs = untilMs
   run.isLockKept = isKept
+  run.isGivenUp = false
   run.storedUntilMs = 0
 }
 
@@ -169,7 +170,7 @@ function restore(run: WritableRun, attempt: Attempt, untilMs: number | null): vo
   run.holderId = attempt.holderId
   run.firstDeliveredAtMs = attempt.firstDeliveredAtMs
   run.reason = attempt.reason
-  run.ending = attempt.ending ?? (attempt.reason === '' ? 'unknown' : 'failed')
+  run.ending = attempt.ending ?? (attempt.reason !== '' && run.state === ARCHIVING ? 'failed' : 'unknown')
   if (attempt.ticket) leave(run, attempt.ticket)
   if (untilMs === null) return
   if (attempt.holderId === NOBODY) wait(run, untilMs)

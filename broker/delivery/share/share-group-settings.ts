@@ -30,6 +30,7 @@ export function shareGroupSettings(
   own: ReadonlyMap<string, string>,
   hasDeadLetters: boolean,
   groupId: string,
+  queueLockMs?: number,
 ): ShareGroupSettings {
   const text = (name: Name): string => groupText(own, name)
   // An override outside the broker's bounds is clamped to them.
@@ -76,7 +77,7 @@ export function shareGroupSettings(
     ),
     lockDurationMs: bounded(
       'share.record.lock.duration.ms',
-      config.get('group.share.record.lock.duration.ms'),
+      queueLockMs ?? config.get('group.share.record.lock.duration.ms'),
       config.get('group.share.min.record.lock.duration.ms'),
       config.get('group.share.max.record.lock.duration.ms'),
     ),

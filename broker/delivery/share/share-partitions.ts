@@ -12,6 +12,7 @@ import { type ShareSession, ShareSessions } from './share-sessions.ts'
 export interface SharePartitionsOptions
   extends Pick<SharePartitionOptions, 'host' | 'persister' | 'deadLetters' | 'copySender' | 'snapshotRoom'> {
   readonly settingsOf: (groupId: string) => ShareGroupSettings
+  readonly setQueueLock: (groupId: string, durationMs: number | null) => void
   readonly maxSessions: () => number
   readonly onLeaderChange: (
     listener: (topic: string, index: number, isLeader: boolean, leaderEpoch: number) => void,
@@ -40,6 +41,11 @@ export class SharePartitions {
 
   settingsOf(groupId: string): ShareGroupSettings {
     return this.#options.settingsOf(groupId)
+  }
+
+  /** Replaces the broker's default lock duration for a group of a queue. null restores it. */
+  setQueueLock(groupId: string, durationMs: number | null): void {
+    this.#options.setQueueLock(groupId, durationMs)
   }
 
   /** The id under which a client's deliveries are kept: its own in a broadcast group, otherwise the group's. */

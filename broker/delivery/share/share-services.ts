@@ -40,6 +40,7 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     features: metadata.image.features,
     byGroup: new Map<string, ShareGroupSettings>(),
   }
+  const queueLocks = new Map<string, number>()
   const settingsOf = (groupOrSubscriber: string): ShareGroupSettings => {
     const groupId = owningGroup(groupOrSubscriber)
     const { configs, features } = metadata.image
@@ -48,7 +49,7 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     if (settings === undefined) {
       // The cache is bounded, because a client can name any group.
       if (known.byGroup.size >= MAX_KNOWN_GROUPS) known.byGroup.clear()
-      settings = shareGroupSettings(config, ownValues(groupId), hasDeadLetters(), groupId)
+      settings = shareGroupSettings(config, ownValues(groupId), hasDeadLetters(), groupId, queueLocks.get(groupId))
       known.byGroup.set(groupId, settings)
     }
     return settings
@@ -67,7 +68,7 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
       return {
         topic: deadLetterTopic,
         copiesRecords: copiesDeadLetters,
-        copiesHeaders: isQueue,
+        isQueue,
         prefix: config.get('errors.deadletterqueue.topic.name.prefix') ?? '',
         createsTopics: config.get('errors.deadletterqueue.auto.create.topics.enable'),
         isAllowedByTopic: isAllowedByTopic(deadLetterTopic),
@@ -87,6 +88,11 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     copySender: new CopySender(dependencies),
     snapshotRoom: new SnapshotRoom(host, raiseLimits),
     settingsOf,
+    setQueueLock: (groupId, durationMs) => {
+      if (durationMs === null) queueLocks.delete(groupId)
+      else queueLocks.set(groupId, durationMs)
+      known.byGroup.delete(groupId)
+    },
     maxSessions: () => config.get('group.share.max.share.sessions'),
     onLeaderChange: (listener) => replicas.onLeaderChange(listener),
   })

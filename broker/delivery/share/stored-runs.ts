@@ -31,9 +31,9 @@ export function queueStateBatches(runs: readonly InFlightRun[], clock: Clock, ma
       holderId: run.isPending ? NOBODY : run.holderId.slice(0, MAX_HOLDER_ID_LENGTH),
       untilMs: keepsLock || run.isWaiting ? Math.ceil((keepsLock ? run.lockedUntilMs : run.dueAtMs) + toWallClock) : 0,
       firstDeliveredAtMs: run.firstDeliveredAtMs,
-      reason: isLetter ? run.reason : '',
+      reason: run.reason,
       ...(run.ticket && { ticket: run.ticket }),
-      ...(isLetter && (run.ending === 'rejected' || run.ending === 'expired') && { ending: run.ending }),
+      ...(isLetter && state.isStoredEnding(run.ending) && { ending: run.ending }),
     }
     return { ...plainBatch(run), deliveryState: isLocked || run.isMoving ? state.AVAILABLE : run.state, attempt }
   })

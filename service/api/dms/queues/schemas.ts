@@ -55,7 +55,7 @@ export const Counter = Type.Optional(Type.Integer())
 
 export const Origin = Type.Object({
   cause: Type.String(),
-  reason: Type.Optional(Type.String({ description: 'What the worker said of the last failure' })),
+  reason: Type.Optional(Type.String({ description: 'The last reason that a worker gave' })),
   delivery_count: Type.Integer(),
   partition: Type.Integer(),
   message_offset: Type.Integer(),

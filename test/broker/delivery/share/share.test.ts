@@ -408,7 +408,9 @@ t.test('records that are rejected or fail too often are dead letters, with where
     },
     { 'errors.deadletterqueue.auto.create.topics.enable': 'true' },
   )
-  await client.produce('q', batchOf(values(0, 3)))
+  const own = ['trace', '__dlq.errors.topic'].map((key) => ({ key, value: Buffer.from('7') }))
+  const records = values(0, 3).map((value) => ({ key: null, value: Buffer.from(value), headers: own }))
+  await client.produce('q', batchOf([], { records }))
   const member = await joined(world, client, 'g', 'a', ['q'])
   await fetch(world, member)
   t.equal(
@@ -421,9 +423,9 @@ t.test('records that are rejected or fail too often are dead letters, with where
   const { read } = await client.fetch('dlq.q', 0)
   const letters = read.map(({ value, headers }) => [
     String(value && Buffer.from(value)),
-    ...headers.map((header) => `${header.key.slice('__dlq.errors.'.length)}=${Buffer.from(header.value!)}`),
+    ...headers.map((header) => `${header.key.replace('__dlq.errors.', '')}=${Buffer.from(header.value!)}`),
   ])
-  const from = (offset: number) => ['topic=q', 'partition=0', `offset=${offset}`, 'group=g']
+  const from = (offset: number) => ['trace=7', 'topic=q', 'partition=0', `offset=${offset}`, 'group=g']
   t.same(letters.sort(), [
     ['v0', ...from(0), 'delivery.count=1', 'message=Offset rejected by client.'],
     ['v1', ...from(1), 'delivery.count=2', 'message=Offset delivery count exceeded the threshold.'],

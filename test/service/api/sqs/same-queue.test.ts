@@ -4,6 +4,7 @@ import t from 'tap'
 import { ANY_REVISION, put } from '../../../../broker/coordinator/catalog/entries.ts'
 import { QUEUES } from '../../../../service/queues/definition.ts'
 import { wantsFairness } from '../../../../service/queues/fairness.ts'
+import { joined } from '../../../broker/delivery/share/harness.ts'
 import { QueueCluster } from '../../queues/queue-cluster.ts'
 import { SqsClient } from './sqs-client.ts'
 
@@ -90,5 +91,49 @@ await t.test('a field that cannot take effect is refused', async (t) => {
   }
   for (const body of [{ partition_count: 4 }, { dead_letter_queue: 'fixed' }]) {
     t.equal(await statusOf('POST', '/queues', { name: 'refused', ...body }), 400, JSON.stringify(body))
+  }
+})
+
+await t.test("Kafka's share consumers hold a record for the queue's lock, also after a restart", async (t) => {
+  const { queue, group, groupId, topic } = await cluster.createQueue({ queue_mode: 'FIFO', ack_wait: 2 })
+  await cluster.send(queue, ['job'])
+  const member = await joined(cluster.nodes, await cluster.nodes.connect(1), groupId, 'm', [topic])
+  t.equal((await cluster.complete(member.fetch({}))).records.length, 1)
+  t.has(await cluster.receive(group, 'time_wait=5'), [{ delivery_count: 2 }])
+  await cluster.ok('PATCH', queue, { ack_wait: 600 })
+  await cluster.startNode(1)
+  await cluster.ok('GET', queue)
+  t.equal(cluster.nodes.services(1).shares.settingsOf(groupId).lockDurationMs, 600_000)
+})
+
+await t.test('a dead letter has the last reason through a restart, however the message ends', async (t) => {
+  const endings = {
+    expired: () => cluster.nodes.simulation.run(61_000),
+    timeout: (group: string) => cluster.receive(group, 'lock_seconds=1'),
+    failed: async (group: string) => cluster.ack(group, await cluster.receive(group), ['fail']),
+  }
+  for (const [cause, end] of Object.entries(endings)) {
+    const { queue, group } = await cluster.createQueue({ max_attempts: 2, retention_seconds: 60 })
+    await cluster.send(queue, ['job'])
+    const [{ handler }] = await cluster.receive(group)
+    await cluster.ok('POST', `${group}/ack`, { message: [{ handler, status: 'fail', reason: 'down' }] })
+    await cluster.startNode(1)
+    await end(group)
+    t.has(await cluster.ok('GET', `${group}/deadletters?time_wait=30`), [{ origin: { cause, reason: 'down' } }])
+  }
+})
+
+await t.test('an SQS worker that shortens its lock has failed, and one that extends it has timed out', async (t) => {
+  for (const [cause, VisibilityTimeout] of Object.entries({ failed: 1, timeout: 6 })) {
+    const { group } = await cluster.createQueue({ name: cause, max_attempts: 1, ack_wait: 5 })
+    const queue = sqs.queue(cause)
+    await queue.send('job')
+    await queue.ok('ChangeMessageVisibility', {
+      ReceiptHandle: (await queue.receive())[0].ReceiptHandle,
+      VisibilityTimeout,
+    })
+    await cluster.nodes.simulation.run(7000)
+    await queue.receive()
+    t.has(await cluster.ok('GET', `${group}/deadletters`), [{ origin: { cause } }])
   }
 })
