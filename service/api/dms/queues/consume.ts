@@ -68,6 +68,8 @@ const DeadLetter = Type.Object({ ...Consumed.properties, origin: Origin })
 
 const AckEntry = Type.Object({
   handler: Type.String(),
+  ack_wait: LockSeconds,
+  delay_ms: Type.Optional(Type.Integer({ minimum: 0, maximum: MAX_DELAY_MS, description: 'The same as delay_time' })),
   status: {
     ...oneOf(['success', 'fail', 'renew', 'reject', 'release'], QUEUE_ERROR.ackStatus),
     description:
@@ -217,7 +219,7 @@ function ackRoute(context: QueueContext, path: string, action: 'AckMessages' | '
     responses: { 200: AckResponse },
     audit: null,
     handle: async ({ caller, params, body }) => {
-      const entries = body.message.map(acknowledgementOf)
+      const entries = body.message.map((entry) => acknowledgementOf(withSynonyms(entry)))
       const { confirmedCount, unconfirmed } = await acknowledge(context, caller, groupIds(params), action, entries)
       const counts = { success: confirmedCount, fail: entries.length - confirmedCount }
       if (unconfirmed.length === 0) return jsonResponse(200, counts)
@@ -252,6 +254,14 @@ function pollOf(query: Static<typeof PollQuery>, signal: AbortSignal): Poll {
     lockDurationMs: toMilliseconds(query.lock_seconds ?? query.ack_wait),
     signal,
   }
+}
+
+/** A receive calls the lock `ack_wait` too, and a send calls the delay `delay_ms` too. */
+function withSynonyms(entry: Static<typeof AckEntry>): Static<typeof AckEntry> {
+  const { status, ack_wait, delay_ms } = entry
+  if (status === 'renew' && ack_wait !== undefined) return { lock_seconds: ack_wait, ...entry }
+  if ((status === 'fail' || status === 'release') && delay_ms !== undefined) return { delay_time: delay_ms, ...entry }
+  return entry
 }
 
 const toMilliseconds = (seconds: number | undefined) => (seconds === undefined ? undefined : seconds * 1000)

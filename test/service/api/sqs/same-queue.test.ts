@@ -137,3 +137,14 @@ await t.test('an SQS worker that shortens its lock has failed, and one that exte
     t.has(await cluster.ok('GET', `${group}/deadletters`), [{ origin: { cause } }])
   }
 })
+
+await t.test('an acknowledgement takes the names that a receive and a send have for a lock and a delay', async (t) => {
+  for (const entry of [{ status: 'renew', ack_wait: 5 }, { status: 'fail', delay_ms: 5000 }]) {
+    const { queue, group } = await cluster.createQueue({})
+    await cluster.send(queue, ['job'])
+    const [{ handler }] = await cluster.receive(group)
+    await cluster.ok('POST', `${group}/ack`, { message: [{ handler, ...entry }] })
+    const count = async () => (await cluster.receive(group, 'time_wait=4')).length
+    t.strictSame([await count(), await count()], [0, 1], entry.status)
+  }
+})
