@@ -1,4 +1,4 @@
-// Commands that use this queue from the command line, over REST, and with Kafka's tools.
+// Commands that use this queue from the command line, over REST, and with the tools of Kafka and AWS.
 
 import { queryString } from '../../core/http.ts'
 import { currentSession } from '../../core/session.ts'
@@ -20,6 +20,17 @@ export function loginCommands(): string[] {
   return [
     ...(serviceUrl() === DEFAULT_SERVICE ? [] : [`export MILENA_SERVICE=${quoted(serviceUrl())}`]),
     `milena login --user ${quoted(user.name)} --project ${quoted(project?.name ?? '')}`,
+  ]
+}
+
+function sqsCommands({ name }: QueueProps['queue']): string[] {
+  const aws = 'aws --endpoint-url "$AWS_ENDPOINT_URL_SQS" sqs'
+  const order = name.endsWith('.fifo') ? ' --message-group-id a --message-deduplication-id 1' : ''
+  return [
+    'eval "$(milena sqs-env)"',
+    `QUEUE=${quoted(`${serviceUrl()}/${currentSession().project?.id}/${name}`)}`,
+    `${aws} send-message --queue-url $QUEUE \\\n  --message-body '{"order": 1}'${order}`,
+    `${aws} receive-message --queue-url $QUEUE`,
   ]
 }
 
@@ -68,6 +79,11 @@ export function Connect({ queue, groups }: QueueProps) {
       <Card title="Kafka clients" description="The queue is a topic, and its groups are share groups.">
         <CodeBlock label="the Kafka commands" text={kafka.join('\n')} />
       </Card>
+      {queue.sqs_group !== undefined && (
+        <Card title="Amazon SQS" description={`Log in as above. SQS receives from the group ${queue.sqs_group}.`}>
+          <CodeBlock label="the aws commands" text={sqsCommands(queue).join('\n')} />
+        </Card>
+      )}
     </>
   )
 }
