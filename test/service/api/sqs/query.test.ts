@@ -34,7 +34,10 @@ await t.test("a GET at the queue's URL works, and a single item needs no number"
 })
 
 await t.test("a GET of the queue's URL without an action gets AWS's error, signed or not", async (t) => {
-  for (const response of [await get(''), await admin.call('GET', pathname)]) {
+  for (const response of [
+    await get(''),
+    await admin.call('GET', pathname, undefined, { headers: { accept: '*/*' } }),
+  ]) {
     t.has(response, { status: 404, text: '<UnknownOperationException/>' })
   }
 })

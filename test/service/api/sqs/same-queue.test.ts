@@ -139,7 +139,10 @@ await t.test('an SQS worker that shortens its lock has failed, and one that exte
 })
 
 await t.test('an acknowledgement takes the names that a receive and a send have for a lock and a delay', async (t) => {
-  for (const entry of [{ status: 'renew', ack_wait: 5 }, { status: 'fail', delay_ms: 5000 }]) {
+  for (const entry of [
+    { status: 'renew', ack_wait: 5 },
+    { status: 'fail', delay_ms: 5000 },
+  ]) {
     const { queue, group } = await cluster.createQueue({})
     await cluster.send(queue, ['job'])
     const [{ handler }] = await cluster.receive(group)
