@@ -17,7 +17,7 @@ import { QUEUE_ERROR } from './errors.ts'
 import { NamedGroup, NewGroups, newGroupsOf } from './groups.ts'
 import { refuseFixedFields, refuseForeignFields } from './ignored-fields.ts'
 import { auditedQueue, Counter, name, ownPaths, paths, QUEUE, QueueParams } from './schemas.ts'
-import { changeOf, OwnSettings, Settings, type ShownBackoff, showSettings } from './settings.ts'
+import { changeOf, OwnSettings, Settings, ShownBackoff, showSettings } from './settings.ts'
 
 const MAX_QUEUES = 5000
 const MAX_INSTANCES = 500
@@ -61,12 +61,13 @@ const ShownQueue = Type.Object({
   retention_hours: Type.Optional(Type.Integer()),
   ...OwnSettings.properties,
   max_msg_size_byte: Type.Integer(),
+  backoff: Type.Optional(ShownBackoff),
   partition_count: Type.Integer(),
   available_messages: Type.Optional(Type.Integer({ description: 'Of the shared group that has the most' })),
   available_deadletters: Type.Optional(Type.Integer({ description: 'Of all groups together' })),
   expired_messages: Type.Optional(Type.Integer({ description: 'Of all groups together' })),
 })
-export type ShownQueue = Static<typeof ShownQueue> & { backoff?: ShownBackoff }
+export type ShownQueue = Static<typeof ShownQueue>
 
 const Quota = Type.Object({
   type: Type.String(),

@@ -52,7 +52,8 @@ const schemasOf = <Rows extends Table>(rows: Rows) =>
 
 const BackoffFields = Type.Object(schemasOf(BACKOFF))
 /** A response has all fields. */
-export type ShownBackoff = Required<Static<typeof BackoffFields>>
+export const ShownBackoff = Type.Required(BackoffFields)
+export type ShownBackoff = Static<typeof ShownBackoff>
 
 const { deadLetterQueueId: TARGET, allowedSourceIds: SOURCES, sqsGroup: SQS_GROUP } = REFERENCES
 
