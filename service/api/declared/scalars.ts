@@ -21,7 +21,7 @@ export function quantityOf(unit: keyof typeof UNITS, minimum: number, maximum: n
   return `a ${kind} from ${rangeText(range)}, with its unit or as a whole number of ${unit}`
 }
 
-/** A topic config as Kafka spells it. The end of its name tells its unit. Other text is left for the broker to judge. */
+/** A topic config as Kafka spells it. The end of its name tells its unit. The broker judges other text. */
 export function configText(name: string, text: string): string {
   const ending = name.slice(name.lastIndexOf('.') + 1)
   if (['enable', 'disable', 'preallocate'].includes(ending)) return String(booleanOf(text) ?? text)

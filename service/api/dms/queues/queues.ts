@@ -36,7 +36,7 @@ export const NewQueue = Type.Object({
   queue_mode: Type.Optional(oneOf(QUEUE_MODES)),
   defaults: Type.Optional({
     ...oneOf(DEFAULT_SETS),
-    description: `sqs gives what SQS's CreateQueue gives. Without this field, a name has at most ${MAX_DMS_NAME_LENGTH} characters`,
+    description: `sqs: as from SQS's CreateQueue. If absent, a name has at most ${MAX_DMS_NAME_LENGTH} characters`,
   }),
   partition_count: Type.Optional(Type.Integer({ minimum: 1, description: 'At most milena.queues.partitions' })),
   ...Settings.properties,
