@@ -40,6 +40,8 @@ export function parseYaml(fileName: string, bytes: Buffer): ParsedYaml {
     asWritten.errors.length > 0 ? (withoutTabs(text) ?? asWritten) : asWritten
   const [error] = errors
   if (error !== undefined) {
+    const fence = text.split('\n').findIndex((line) => line.startsWith('```'))
+    if (fence >= 0) throw refusal(fence + 1, 'remove the lines with ```, which belong to Markdown')
     const reason = error.code === 'RESOURCE_EXHAUSTION' ? 'it is nested too deeply' : error.message
     // After an empty value, the library places a repeated key at the end of the line before it.
     const skipped = error.code === 'DUPLICATE_KEY' ? source.slice(error.pos[0]).search(/\S|$/) : 0

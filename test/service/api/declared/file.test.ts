@@ -145,6 +145,7 @@ t.test('what YAML allows and the file cannot mean is refused in plain words, wit
   const refusals = {
     '{{ .Values.topics }}': /^2: a key must be text/,
     '{ <<: text }': /^2: << takes a mapping/,
+    '\n```': /^3: .*Markdown/,
     '&a [*a]': /^2: this alias has no anchor/,
     '!include topics.yaml': /^2: this tag is not supported/,
     [`${'['.repeat(70)}${']'.repeat(70)}`]: /^2: .*64 levels/,
