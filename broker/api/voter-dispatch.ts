@@ -38,10 +38,13 @@ export interface VoterDispatchOptions {
   readonly servedApis: readonly ServedApi[]
   /** The authorizer in force, which also decides whether a tunnel may stay open. */
   readonly access: () => AccessServices
+  /** For a login from before the metadata is loaded, which holds only until then. */
+  readonly early: () => { readonly isRevoked: boolean }
 }
 
 interface Session extends Authenticated {
   authenticator: Authenticator | null
+  readonly early: { readonly isRevoked: boolean } | null
 }
 
 export class VoterDispatch implements RequestDispatcher {
@@ -97,7 +100,8 @@ export class VoterDispatch implements RequestDispatcher {
   #assign(frame: Uint8Array, peer: Peer): void {
     if (RequestHeader.decode(new Reader(frame), COMMON_HEADER_VERSION).clientId === VOTER_CLIENT_ID) {
       const principal = peer.certificatePrincipal ?? ANONYMOUS
-      const session: Session = { principal, isTokenAuthenticated: false, authenticator: null }
+      const early = this.ordinary === null ? this.#options.early() : null
+      const session: Session = { principal, isTokenAuthenticated: false, authenticator: null, early }
       session.authenticator = this.#options.sasl?.authenticator(peer, session) ?? null
       this.#sessions.set(peer.connectionId, session)
     } else if (this.ordinary !== null) this.#delegated.set(peer.connectionId, this.ordinary)
@@ -126,7 +130,7 @@ export class VoterDispatch implements RequestDispatcher {
   async #call(
     request: MilenaCallRequest,
     peer: Peer,
-    { principal, authenticator }: Session,
+    { principal, authenticator, early }: Session,
     slot: ResponseSlot,
     encode: (reply: Reply) => ReturnType<typeof encodeResponse>,
   ): Promise<void> {
@@ -134,7 +138,9 @@ export class VoterDispatch implements RequestDispatcher {
     const { host: clientHost, port: clientPort, listener } = peer
     const caller = { principal, clientHost, clientPort, listener, clientId: VOTER_CLIENT_ID }
     const isAllowed = () =>
-      authenticator?.isLoggedIn !== false && new Access(access(), caller, 'MilenaCall').checkCluster('clusterAction')
+      !early?.isRevoked &&
+      authenticator?.isLoggedIn !== false &&
+      new Access(access(), caller, 'MilenaCall').checkCluster('clusterAction')
     if (!isAllowed()) {
       this.#warn('a call to this voter is denied, because its caller lacks ClusterAction', caller)
       return slot.reply(encode(refusal(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)))

@@ -55,6 +55,7 @@ import { type SetupOptions, setUpNode } from './setup.ts'
 import { type ShutdownHook, shutDown } from './shutdown.ts'
 import {
   expireSetAside,
+  leaveRoomForVoter,
   openAudit,
   openEvents,
   openStorage,
@@ -147,7 +148,7 @@ async function startParts(
   // Directories that have an id are opened without the controllers, so that their errors are reported at once.
   const isFormatted = backend.asksOthersForClusterId && hasClusterId(machine.disk, node.config)
   const storage = openStorage(node, backend, isFormatted ? null : await backend.clusterIdForNewDirectories())
-  voter?.protect(node, storage)
+  leaveRoomForVoter(node, storage)
   resumeClock(node, storage)
   const events = openEvents(node, storage)
   const audit = await openAudit(node, storage)

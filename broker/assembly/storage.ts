@@ -1,11 +1,13 @@
 // Opens the log directories, and starts the background work on them.
 
 import { within } from '../../host/scheduling/sleep.ts'
+import { nodeOf } from '../../protocol/broker-ids.ts'
 import { LogCleaner } from '../../storage/cleaner/log-cleaner.ts'
 import { LogTrimmer } from '../../storage/cleaner/log-trimmer.ts'
 import { createStorageEnvironment } from '../../storage/environment.ts'
 import { Scrubber } from '../../storage/scrub/scrubber.ts'
 import { cleanerSettings } from '../config/cleaner-settings.ts'
+import { isVoter, votersOf } from '../config/controllers.ts'
 import { scrubSettings } from '../config/scrub-settings.ts'
 import type { MetadataBackend, NodeStorage } from '../controller/backends/backend.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
@@ -19,6 +21,8 @@ import type { NodeSetup } from './setup.ts'
 
 /** A disk that hangs must not keep the other directories from being closed. */
 const EVENTS_STOP_MS = 2000
+/** A voter's etcd ends when a write fails, and takes 64 MB at a time for its log. */
+const VOTER_HEADROOM_SIZE = 256 * 1024 * 1024
 
 export interface LogStorage extends NodeStorage {
   readonly offlineReasons: ReadonlyMap<string, string>
@@ -62,6 +66,14 @@ export function openStorage(
   shutdownHooks.push(() => metadata?.lock?.release())
   rememberDirs(disk, config, metadata === null ? online : [...online, metadata])
   return { environment, directories: online, offlineReasons, first, metadata, clusterId: first.clusterId, life }
+}
+
+/** Stops the logs of all cores before they fill a voter's disk. Without a quorum, no topic could be deleted. */
+export function leaveRoomForVoter({ properties, config, nodeId }: NodeSetup, storage: LogStorage): void {
+  const isCoreOfVoter =
+    config.get('milena.core.role') !== null && votersOf(properties).some((voter) => voter.nodeId === nodeOf(nodeId))
+  if (!isVoter(properties) && !isCoreOfVoter) return
+  for (const { path } of storage.directories) storage.environment.space.reserveOf(path)?.leaveFree(VOTER_HEADROOM_SIZE)
 }
 
 /** Before the controller or a log acts on the time. */

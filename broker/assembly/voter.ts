@@ -1,7 +1,6 @@
 // The steps of a start that concern a voter. Its member outlasts the node's other parts, which a restore stops and
 // starts again, because the quorum has to go on meanwhile.
 
-import { dirname } from 'node:path'
 import type { Host } from '../../host/host.ts'
 import { NetworkError } from '../../host/network.ts'
 import { refuseOtherNode } from '../../storage/directory/meta-properties.ts'
@@ -10,7 +9,7 @@ import { controllerHandlersOf } from '../api/handlers/table.ts'
 import { VoterDispatch } from '../api/voter-dispatch.ts'
 import { votersOf } from '../config/controllers.ts'
 import { logDirPaths } from '../config/log-dir-path.ts'
-import { findQuorumDirectory } from '../controller/backends/marker.ts'
+import { imageOf, readBrokerFiles } from '../controller/backends/metadata-copy.ts'
 import type { VoterAccess } from '../controller/backends/voters/access.ts'
 import { readRecord, VoterDirectory } from '../controller/backends/voters/directory.ts'
 import { hasMetadata, refuseSharedLog } from '../controller/backends/voters/holdings.ts'
@@ -27,11 +26,7 @@ import { findEtcd } from './find-etcd.ts'
 import { ConfigError } from './options.ts'
 import type { NodeSetup } from './setup.ts'
 import { type ShutdownHook, shutDown } from './shutdown.ts'
-import type { LogStorage } from './storage.ts'
 import { until } from './until.ts'
-
-/** etcd ends when a write fails, and takes 64 MB at a time for its log. */
-const MEMBER_HEADROOM_SIZE = 256 * 1024 * 1024
 
 /** Writes nothing. Resolves to what runs the member. Rejects with ConfigError or StorageFault. */
 export async function checkVoter({ host, config, properties, nodeId }: NodeSetup) {
@@ -54,6 +49,8 @@ export class VoterRole {
   #voter: Voter | null = null
   #dispatch: VoterDispatch | null = null
   #access: AccessServices | null = null
+  /** Shared by the logins from before the metadata is loaded. */
+  #early = { isRevoked: false }
 
   /** Binds all ports, serves the other voters, and resolves when this one belongs to their quorum. */
   async join(node: NodeSetup): Promise<{ ports: BoundPorts; voters: VoterAccess }> {
@@ -65,9 +62,20 @@ export class VoterRole {
     const isNew = voter.access === null
     const metadata = { image: MetadataImage.empty }
     this.#access = { authorizer: new Authorizer(config, metadata), audit: NO_AUDIT, metadata }
+    if (sasl !== null) {
+      const { copy } = readBrokerFiles(host, logDirPaths(config.get('log.dirs')), null)
+      if (copy !== null) sasl.useCopy(imageOf(copy))
+    }
     const apis = servedApis(controllerHandlersOf(properties))
     const access = () => this.#access!
-    this.#dispatch = new VoterDispatch({ host: node.hostOf('network'), voter, sasl, servedApis: apis, access })
+    this.#dispatch = new VoterDispatch({
+      host: node.hostOf('network'),
+      voter,
+      sasl,
+      servedApis: apis,
+      access,
+      early: () => this.#early,
+    })
     voter.others.connectAs(node)
     ports.controller!.serve(this.#dispatch)
     if (checked !== null) await voter.start()
@@ -81,14 +89,20 @@ export class VoterRole {
     return { ports, voters }
   }
 
-  /** Stops the logs before they fill the member's disk. Without a quorum, no topic could be deleted to make room. */
-  protect({ host, config }: NodeSetup, { environment }: LogStorage): void {
-    environment.space.reserveOf(dirname(findQuorumDirectory(host.disk, config)!))?.leaveFree(MEMBER_HEADROOM_SIZE)
-  }
-
   /** Once the metadata is loaded: the listener takes the requests to a controller, and the ACLs apply. */
-  serve({ shutdownHooks }: NodeSetup, ports: BoundPorts, ordinary: RequestDispatcher, access: AccessServices): void {
+  serve(
+    { shutdownHooks, listeners }: NodeSetup,
+    ports: BoundPorts,
+    ordinary: RequestDispatcher,
+    access: AccessServices,
+  ): void {
     const dispatch = this.#dispatch!
+    // The metadata may have withdrawn a user or an authority that was accepted until now. The members connect again.
+    this.#early.isRevoked = listeners.controller!.protocol !== 'PLAINTEXT'
+    if (this.#early.isRevoked) ports.controller!.disconnectAll()
+    this.#early = { isRevoked: false }
+    // A cluster with topics is never restored, and the node's further cores must not wait for that.
+    if (access.metadata.image.topics.size > 0) this.#voter!.beginsRestore = false
     dispatch.ordinary = ordinary
     this.#access = access
     shutdownHooks.push(() => {

@@ -2,6 +2,7 @@
 // and calls no broker.
 
 import { type Command, Option } from 'commander'
+import { isBrokerOnly } from '../../broker/config/controllers.ts'
 import { usesEtcd } from '../../broker/config/etcd.ts'
 import { missingText } from '../../broker/controller/backends/move/move-record.ts'
 import { parseServe, UsageError } from '../arguments.ts'
@@ -78,6 +79,9 @@ async function move(context: Context, settings: readonly string[], options: Opti
   }[state]
   for (const setting of result.endingSettings) {
     output.warn(`this controller's ${setting} applies after the move only if every broker has it`)
+  }
+  if (isToVoters && !undo && isBrokerOnly(properties) && properties['authorizer.class.name']?.trim()) {
+    output.warn("during the move the voters know no ACLs, so this broker's principal must be in their super.users")
   }
   for (const change of result.changedSettings) output.warn(changeText(change))
   if (!isDryRun && missingIds.some((id) => without.includes(id))) {

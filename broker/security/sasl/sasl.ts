@@ -74,6 +74,11 @@ export class Sasl {
     this.#findAccount = scramAccounts(options.host, () => this.#image, tokenSecretOf(options.config))
   }
 
+  /** Until a voter has the metadata, it takes the users from its node's copy. */
+  useCopy(image: MetadataImage): void {
+    this.#image = image
+  }
+
   apply(image: MetadataImage, { changedConfigs }: MetadataDelta): void {
     // Closing a connection calls parts of the broker that may not have this image yet.
     if (image.keyedRecords !== this.#image.keyedRecords) queueMicrotask(() => this.#sessions.check())
@@ -231,7 +236,7 @@ export class Sasl {
     const isOfNodes = (user: string) => (isOnlyForNodes || names.includes(user)) && hasPeers()
     const stored = scramAccounts(host, () => this.#image, tokenSecretOf(config), isOfNodes)
     if (listener !== listeners.toControllers) return stored
-    // The voters need each other in order to read the users. Until then, each knows the login in its own settings.
+    // A voter without the metadata or a copy of it has to admit the others, and knows only its own login.
     const configured = configuredAccounts(host, entries)
     return (...wanted) => (this.#image.offset < 0 ? configured : stored)(...wanted)
   }

@@ -60,6 +60,10 @@ export const restore = (site: Site) => ({
     await site.command([...at(site, 2), 'backups', 'progress', '--wait'])
     expect(await site.command([...at(site, 3), 'consume', 'saved', '--until', 'end']), /^saved$/m)
     await site.write('later')
+    await site.stop('SIGKILL', 1, 2, 3)
+    // The files still ask for the restore, for which further cores must not wait.
+    for (const id of site.voterIds) site.launch(id, { 'milena.cores': '2', 'milena.cores.port.step': '4' })
+    await site.ready(1, 2, 3)
     await site.checkWhole()
   },
 })

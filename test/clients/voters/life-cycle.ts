@@ -1,7 +1,7 @@
 // Three nodes that are brokers and voters, through lost processes, lost disks and changed settings.
 
 import assert from 'node:assert/strict'
-import { existsSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, renameSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../../harness/until.ts'
 import { refuse, run } from '../harness.ts'
@@ -106,6 +106,8 @@ export const lifeCycle = (site: Site) => {
     },
     'a member with a damaged database is replaced': () =>
       returnsAsNewMember(() => damage(member('snap', 'db'), 0, 8192)),
+    'a member with a truncated database is replaced': () =>
+      returnsAsNewMember(() => truncateSync(member('snap', 'db'), 8192)),
     "a second machine with a voter's id does not displace that voter": async () => {
       const before = await site.memberId(3)
       const listeners = `INSIDE://127.0.0.1:${sparePort(4)},CONTROLLER://127.0.0.1:${sparePort(5)}`

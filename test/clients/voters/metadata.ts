@@ -20,10 +20,15 @@ export const growth = (site: Site) => {
       for (const id of [2, 3]) site.launch(id)
       await site.launch(1).printed(/voter 3 at .* belongs to cluster .*must be of one cluster/)
     },
-    'a single node keeps its id and data when two empty voters join it': async () => {
-      await site.stop('SIGTERM', 2)
+    'empty voters wait for a node whose metadata log is not where its settings say': async () => {
+      await site.stop('SIGTERM', 2, 3)
       site.wipe(2)
       site.launch(2)
+      await site.refuses(3, { 'metadata.log.dir': site.path(9) }, /is not in the metadata log directory/)
+      await site.nodes.get(1)!.printed(/has yet to come from node 3/)
+    },
+    'a single node keeps its id and data when two empty voters join it': async () => {
+      site.launch(3)
       await site.ready(1, 2, 3)
       assert.equal(await clusterId(site), ownId)
       await site.write('together')

@@ -127,6 +127,28 @@ export const secured = (site: Site) => {
       await site.stop('SIGKILL', Number(await eventually('a controller', leader, WAIT)))
       await site.write('second')
     },
+    'a voter that starts alone does not admit a deleted user, even if its own file names that user': async () => {
+      await site.stop('SIGTERM', ...site.voterIds.filter((id) => site.nodes.get(id)!.running))
+      await site.start(...site.voterIds)
+      await site.stop('SIGTERM', ...site.voterIds)
+      site.launch(1, { 'listener.name.controller.scram-sha-256.sasl.jaas.config': JAAS.replaceAll('"node', '"app') })
+      await retried(foundingId, WAIT)
+      await assert.rejects(as(sasl('app')).describe(), /login failed/)
+      await site.stop('SIGTERM', 1)
+    },
+    'a tunnel from before the metadata was loaded ends then': async () => {
+      site.launch(1)
+      const tunnel = await retried(async () => as(sasl('node')).openTunnel(1, await foundingId(), true), WAIT)
+      const member = host.http.clientOn(tunnel)
+      const isServed = () =>
+        member.post('/version', { Host: 'localhost' }, '', 10_000).then(
+          () => true,
+          () => false,
+        )
+      assert.ok(await isServed())
+      const closed = eventually('the tunnel closes', async () => !(await isServed()), WAIT)
+      await Promise.all([closed, site.start(2, 3)])
+    },
     'a broker hands its partitions over': () => checkHandOver(site),
   }
 }

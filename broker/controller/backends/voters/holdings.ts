@@ -1,9 +1,11 @@
 // What the directories of a node hold before it joins voters. Nothing here writes, so Kafka can still open directories
 // that are refused.
 
-import type { Disk } from '../../../../host/disk.ts'
+import { type Disk, DiskError } from '../../../../host/disk.ts'
+import { META_PROPERTIES, METADATA_LOG, parsePartitionDirectory } from '../../../../storage/file-names.ts'
 import { StorageFault } from '../../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
+import { logDirPaths } from '../../../config/log-dir-path.ts'
 import { isKafka } from '../../../metadata/features.ts'
 import { hasMetadataLog } from '../../log-check.ts'
 import { readStoredLog } from '../../stored-log.ts'
@@ -17,7 +19,22 @@ export const MOVE_TO_VOTERS =
 /** Whether the directories have been those of a cluster. Those that Kafka's tool has only formatted have not. */
 export function hasMetadata(disk: Disk, config: BrokerConfig): boolean {
   const seal = new Seal(disk, config)
-  return seal.exists || findMarker(disk, config) !== null || hasMetadataLog(disk, seal.logPath)
+  if (seal.exists || findMarker(disk, config) !== null || hasMetadataLog(disk, seal.logPath)) return true
+  // The metadata log may be on a disk that is not mounted, or that the settings no longer name.
+  return logDirPaths(config.get('log.dirs')).some((path) => hasLogs(disk, path))
+}
+
+function hasLogs(disk: Disk, path: string): boolean {
+  const isLog = (name: string) =>
+    name === METADATA_LOG ? hasMetadataLog(disk, `${path}/${name}`) : Boolean(parsePartitionDirectory(name))
+  try {
+    const isFormatted = disk.exists(`${path}/${META_PROPERTIES}`)
+    return isFormatted && disk.list(path).some(({ name, isDirectory }) => isDirectory && isLog(name))
+  } catch (error) {
+    // Opening the directory fails as well, and reports it.
+    if (error instanceof DiskError) return false
+    throw error
+  }
 }
 
 /**

@@ -19,9 +19,10 @@ const MAX_REASON_LENGTH = 400
 const MAX_RESPONSE_SIZE = 4096
 
 /** The last words of a member that another start cannot help, as etcd 3.4 to 3.7 have them. */
-const UNUSABLE = /permanently removed|crc mismatch|corrupt|checksum|invalid database|\b(wal|walpb|snap|proto):|panic/i
+const UNUSABLE = /permanently removed|crc|corrupt|checksum|database|snap|\bwal|proto:|panic|fatal error: fault/i
 /** A new member would meet these too. */
-const OF_MACHINE = /no space|quota|too many open|permission|read-only|input\/output|out of memory|version|downgrade/i
+const OF_MACHINE =
+  /no space|quota|too many open|permission|read-only|input\/output|out of memory|version|downgrade|flag|locked/i
 
 /** etcd 3.4 takes only URLs with a port, which becomes a part of the socket's name. */
 export const peerSocket = (nodeId: number): string => `voter-${nodeId}:0`
@@ -64,7 +65,8 @@ export class MemberProcess {
     this.ended = this.#child.ended.then((exit) => {
       this.isRunning = false
       const reason = this.#fatal ?? exit
-      return { reason, isUnusable: UNUSABLE.test(reason) && !OF_MACHINE.test(reason) }
+      const words = reason.replaceAll(options.dataPath, '')
+      return { reason, isUnusable: UNUSABLE.test(words) && !OF_MACHINE.test(words) }
     })
   }
 

@@ -12,8 +12,8 @@ import { DescribeVoter, type Description, OpenTunnel, VerifyVoter, VOTER_CLIENT_
 
 const TIMEOUT_MS = 3000
 const DENIED =
-  "it denies ClusterAction to this node; a voter's principal must be in super.users on all voters, " +
-  'because they have no ACLs until a majority of them runs'
+  "it denies ClusterAction to this node; put the node's principal in super.users on all voters, " +
+  'because they know no ACLs until they have the metadata'
 
 /** The code of the error for a controller that responds, but is not one of several Milena voters. */
 export const NO_VOTER = 'no voter'
