@@ -75,7 +75,7 @@ t.test("only an administrator chooses a key, and never another user's", async (t
   await shop.expect(403, 'POST', KEYS, { credential: { access: 'mine', secret: 'x' } })
   await admin.expect(409, 'POST', KEYS, { credential: { access: 'test', secret: 'x' } })
   await admin.expect(400, 'POST', KEYS, { credential: { access: 'other' } })
-  await admin.expect(400, 'POST', `/v2/${admin.projectId}/queues`, { name: 'normal.fifo' })
+  await admin.expect(400, 'POST', `/v2/${admin.projectId}/queues`, { name: 'normal.fifo', queue_mode: 'NORMAL' })
   nodes.writeFile(1, '/resources.yaml', fileWith(1).replace('name: shop', 'name: eve'))
   await nodes.start(1, PROPERTIES)
   t.match(nodes.log(1), /resources.yaml:13: the access key test is another user's/)
