@@ -7,15 +7,16 @@ import type { MetadataImage, PartitionImage } from '../../../broker/metadata/ima
 
 /** Whether some partitions may be waiting for a replica, and each of them would lose only what was not yet on disk. */
 export function mayEndStandstill({ topics, brokers }: MetadataImage, topic: string): boolean {
+  const isRunning = (id: number) => brokers.get(id)?.fenced === false
+  // After a crash, an elected replica can wait too, to compare its log with that of an absent one. Followers that only
+  // lag must not count, because the setting would then be on when the power fails.
+  const mayBeWaiting = ({ leader, eligibleLeaderReplicas, lastKnownElr }: PartitionImage): boolean =>
+    leader < 0 || (lastKnownElr.length > 0 && ![...eligibleLeaderReplicas, ...lastKnownElr].every(isRunning))
   const hasSurvivors = ({ replicas, isr, eligibleLeaderReplicas, lastKnownElr }: PartitionImage): boolean => {
-    const running = replicas.filter((id) => brokers.get(id)?.fenced === false)
+    const running = replicas.filter(isRunning)
     const wereInSync = [...isr, ...eligibleLeaderReplicas, ...lastKnownElr]
     return running.length > replicas.length / 2 && running.some((id) => wereInSync.includes(id))
   }
   const waiting = topics.byName(topic)?.partitions.filter(mayBeWaiting) ?? []
   return waiting.length > 0 && waiting.every(hasSurvivors)
 }
-
-/** An elected replica can wait too, to compare its log with that of an eligible one. */
-const mayBeWaiting = ({ leader, eligibleLeaderReplicas, lastKnownElr }: PartitionImage): boolean =>
-  leader < 0 || eligibleLeaderReplicas.length + lastKnownElr.length > 0

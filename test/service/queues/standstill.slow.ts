@@ -37,3 +37,11 @@ await t.test('the queue waits until most replicas run, and one of them was in sy
   t.equal(mayEnd([1, 2], [3]), false)
   t.equal(mayEnd([1, 2], [3, 2], [3]), false, 'the setting would apply to the other partition too')
 })
+
+await t.test('a leader whose followers lag or have stopped allows no unclean election', async (t) => {
+  const partitions = [{ leader: 1, replicas: [1, 2, 3], isr: [1], eligibleLeaderReplicas: [2], lastKnownElr: [] }]
+  for (const fencedId of [null, 2]) {
+    const brokers = new Map([1, 2, 3].map((id) => [id, { fenced: id === fencedId }]))
+    t.equal(mayEndStandstill({ brokers, topics: { byName: () => ({ partitions }) } } as never, 'queue'), false)
+  }
+})
