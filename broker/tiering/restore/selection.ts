@@ -77,4 +77,6 @@ export function fillNotes(point: RestorePoint, snapshot: Snapshot, config: Broke
 
 /** The factors for transactions and share groups do not count, because a single node that uses neither leaves them. */
 const asksForReplicas = (config: BrokerConfig): boolean =>
-  config.get('offsets.topic.replication.factor') > 1 || config.get('default.replication.factor') > 1
+  (config.get('controller.quorum.voters') ?? []).length > 1 ||
+  config.get('offsets.topic.replication.factor') > 1 ||
+  config.get('default.replication.factor') > 1
