@@ -35,15 +35,15 @@ export async function withVoters(properties: Properties, addresses: readonly Pro
   )
 }
 
-/** Under an authorizer the nodes need ClusterAction before any ACL can be read, so they log in as a super user. */
+/** In a secured cluster the nodes log in, as a super user, because they need ClusterAction before any ACL is read. */
 function listenerSecurity(properties: Properties): Properties {
   const map = (protocol: string) => {
     const pairs = new Map(parsePairs((properties[PROTOCOL_MAP] ?? DEFAULT_MAP).toUpperCase()))
     return { [PROTOCOL_MAP]: Array.from(pairs.set('CONTROLLER', protocol), (pair) => pair.join(':')).join() }
   }
-  if (!properties['authorizer.class.name']?.trim()) {
-    return PROTOCOL_MAP in properties || /SSL|SASL/i.test(properties['listeners'] ?? '') ? map('PLAINTEXT') : {}
-  }
+  const hasAuthorizer = Boolean(properties['authorizer.class.name']?.trim())
+  const isSecured = hasAuthorizer || /SSL|SASL/i.test([properties['listeners'], properties[PROTOCOL_MAP]].join())
+  if (!isSecured) return PROTOCOL_MAP in properties ? map('PLAINTEXT') : {}
   // The name is random too, because a client's user with the same name would be a super user.
   const [user, password] = [`node-${randomUUID()}`, randomUUID()]
   return {
@@ -51,6 +51,6 @@ function listenerSecurity(properties: Properties): Properties {
     'sasl.mechanism.controller.protocol': 'PLAIN',
     'listener.name.controller.sasl.enabled.mechanisms': 'PLAIN',
     [VOTERS_LOGIN]: `${PLAIN_MODULE} required username="${user}" password="${password}" "user_${user}"="${password}";`,
-    'super.users': [properties['super.users'], `User:${user}`].filter(Boolean).join(';'),
+    ...(hasAuthorizer && { 'super.users': [properties['super.users'], `User:${user}`].filter(Boolean).join(';') }),
   }
 }
