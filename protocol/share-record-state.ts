@@ -61,6 +61,9 @@ export const isStoredEnding = (ending: string): ending is StoredEnding =>
 
 export const NO_TICKET = ''
 
+/** The group id under which a partition's cancelled offsets are stored. No group may have it. */
+export const CANCELLATIONS_ID = '#cancelled'
+
 /** A stretch of offsets in one state, as it is kept in `__share_group_state`. */
 export interface StateBatch {
   readonly firstOffset: number

@@ -16,6 +16,7 @@ import { Child } from '../../test/harness/child.ts'
 import { until } from '../../test/harness/until.ts'
 import { type Load, mainThreadSeconds, measured, residentSize } from '../sampler.ts'
 import { type Figures, Latencies, median } from '../statistics.ts'
+import { cancelled } from './cancelled.ts'
 import { large, locks } from './capacity.ts'
 import { fairMemory, quiet } from './fair.ts'
 import { HttpConnection } from './http-connection.ts'
@@ -49,6 +50,7 @@ export const CASES: Readonly<Record<string, (service: Service, scale: number) =>
   keys,
   fair,
   quiet,
+  cancelled,
   'fair-memory': fairMemory,
   locks,
   large,

@@ -13,6 +13,7 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Catalog } from '../coordinator/catalog/catalog.ts'
 import type { ShareStateClient } from '../coordinator/share/share-state-client.ts'
 import type { BrokerProducer } from '../data/produce/broker-producer.ts'
+import type { Cancellation } from '../delivery/cancel/cancellation.ts'
 import type { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import type { Delay } from '../delivery/delay/delay.ts'
 import type { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
@@ -118,6 +119,8 @@ export interface ServicePort {
   readonly deduplication: Pick<Deduplication, 'sender'>
   /** Receives and acknowledges in share groups without a session, wherever the partitions are led. */
   readonly sessionless: SessionlessDelivery
+  /** Cancels messages by their ids, and lists the cancelled offsets. */
+  readonly cancellation: Cancellation
   /** Gives the settings that are in force for a share group, and appends a batch exactly once. */
   readonly shares: Pick<SharePartitions, 'settingsOf' | 'setQueueLock' | 'copySender'>
   /** Reads a share group's stored progress in a partition. */

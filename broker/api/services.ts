@@ -25,6 +25,7 @@ import type { BrokerProducer } from '../data/produce/broker-producer.ts'
 import type { TopicQuota } from '../data/produce/produce.ts'
 import type { StorageLimit } from '../data/produce/storage-limit.ts'
 import type { ValidationQueue } from '../data/produce/validation-queue.ts'
+import type { Cancellation } from '../delivery/cancel/cancellation.ts'
 import type { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import type { Delay } from '../delivery/delay/delay.ts'
 import type { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
@@ -132,6 +133,7 @@ export interface Services extends ControlServices {
   readonly shares: SharePartitions
   /** Receives and acknowledges in share groups without a session, wherever the partitions are led. */
   readonly sessionless: SessionlessDelivery
+  readonly cancellation: Cancellation
   /** Writes records that did not come in a Produce request. */
   readonly producer: BrokerProducer
   readonly deduplication: Deduplication

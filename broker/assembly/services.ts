@@ -13,6 +13,7 @@ import { OldFormats } from '../data/old-formats/old-formats.ts'
 import { BrokerProducer } from '../data/produce/broker-producer.ts'
 import { StorageLimit } from '../data/produce/storage-limit.ts'
 import { ValidationQueue } from '../data/produce/validation-queue.ts'
+import { Cancellation } from '../delivery/cancel/cancellation.ts'
 import { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import { Delay } from '../delivery/delay/delay.ts'
 import { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
@@ -75,7 +76,7 @@ export function createServices(
   shutdownHooks.push(() => producer.close())
   const deduplication = new Deduplication({ host, config, metadata, replicas, calls, queueStorage })
   shutdownHooks.push(() => deduplication.close())
-  const delay = new Delay({ host, config, metadata, replicas, calls, producerIds, encryption, moves, moved })
+  const delay = new Delay({ host, config, metadata, replicas, calls, producerIds, encryption, moves, moved, shares })
   shutdownHooks.push(() => delay.close())
   const storageLimit = new StorageLimit({ host: hostOf('storage'), config, metadata, replicas, calls })
   shutdownHooks.push(() => storageLimit.stop())
@@ -110,6 +111,15 @@ export function createServices(
     producer,
     deduplication,
     delay,
+    cancellation: new Cancellation({
+      host,
+      metadata,
+      replicas,
+      calls,
+      shares,
+      delay,
+      partitions: sessionless.partitions,
+    }),
     mirrors: new MirrorsOnDemand(),
     problems: new Problems({ host, nodeId, metadata, privateCalls: calls }),
     storageLimit,

@@ -68,6 +68,7 @@ export const groupConfigs = {
     values: ['and', 'or'],
     doc: 'Whether a record needs all of `milena.labels` or any of them.',
   }),
+  'milena.pause.enable': boolean(false, { doc: 'The share group gets no records. Its members can still acknowledge.' }),
   'milena.retry.delay.ms': int(0, {
     min: 0,
     max: MAX_DELAY_MS,

@@ -50,6 +50,9 @@ export const topicConfigs = {
   'message.timestamp.type': inherited('log.message.timestamp.type'),
   'milena.annotations': annotations,
   'milena.backup.enable': inherited('milena.backup.enable'),
+  'milena.cancel.enable': boolean(false, {
+    doc: "Share groups and the inlet leave out cancelled messages. A queue's first cancellation sets it.",
+  }),
   'milena.delay.enable': boolean(false, {
     doc: 'Whether records can be delayed by producing them to the inlet TOPIC.delayed, which this creates.',
   }),

@@ -99,6 +99,7 @@ const CAPABILITIES = {
   fairQueues: { release: '0.6', feature: MILENA_FEATURE, level: 3 },
   schedules: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
   sharingHandles: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
+  jobControl: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
 } as const
 
 type Capability = keyof typeof CAPABILITIES

@@ -39,7 +39,7 @@ export async function groupRanges(sources: GroupSources): Promise<LogRanges> {
     for (const index of indexesOf(sources, topic)) partitions.push({ topic, index })
   })
   for (const machine of machinesOf(sources.shareCoordinator)) {
-    await budget.forEach(machine.states.values(), ({ key }) => {
+    await budget.forEach(machine.groupStates(), ({ key }) => {
       const topic = sources.metadata.image.topics.byId(key.topicId)?.name
       if (topic !== undefined) partitions.push({ topic, index: key.partition })
     })
@@ -87,7 +87,7 @@ export function* groupGaps(sources: GroupSources, { endOffsetOf }: LogRanges): G
   }
   const shared = new Map<string, Gap>()
   for (const machine of machinesOf(sources.shareCoordinator)) {
-    for (const { key } of machine.states.values()) {
+    for (const { key } of machine.groupStates()) {
       yield null
       const topic = sources.metadata.image.topics.byId(key.topicId)?.name
       if (topic === undefined || endOffsetOf(topic, key.partition) !== undefined) continue
@@ -145,7 +145,7 @@ function* shared(
   { startOffsetOf, endOffsetOf }: LogRanges,
 ): Generator<Position> {
   for (const machine of machinesOf(shareCoordinator)) {
-    for (const { key, state } of machine.states.values()) {
+    for (const { key, state } of machine.groupStates()) {
       const topic = metadata.image.topics.byId(key.topicId)?.name
       const endOffset = topic === undefined ? undefined : endOffsetOf(topic, key.partition)
       if (topic === undefined || endOffset === undefined || state.startOffset < 0) continue

@@ -4,6 +4,7 @@ import type { Command } from 'commander'
 import type { Context } from '../context.ts'
 import { examples } from '../options.ts'
 import { registerAck } from './queues/ack.ts'
+import { registerControl } from './queues/control.ts'
 import { registerDeadLetters } from './queues/dead-letters.ts'
 import { registerDefinitions } from './queues/definitions.ts'
 import { registerGroups } from './queues/groups.ts'
@@ -27,6 +28,7 @@ export function register(queues: Command, context: Context): void {
   registerSend(queues, context)
   registerReceive(queues, context)
   registerAck(queues, context)
+  registerControl(queues, context)
   registerInspection(queues, context)
   registerDeadLetters(queues, context)
   registerMaintenance(queues, context)

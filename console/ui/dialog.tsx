@@ -77,13 +77,23 @@ export function Dialog(props: DialogProps & { onSubmit?: () => unknown }) {
 
 export interface FormDialogProps extends Omit<DialogProps, 'footer'> {
   submitLabel: string
+  /** For a dialog in which "Cancel" could be taken for its action. */
+  closeLabel?: string
   /** The dialog shows a rejection, and closes on success unless the result is `'keep-open'`. */
   onSubmit(): unknown
   canSubmit?: boolean
   danger?: boolean
 }
 
-export function FormDialog({ submitLabel, onSubmit, canSubmit = true, danger, children, ...dialog }: FormDialogProps) {
+export function FormDialog({
+  submitLabel,
+  closeLabel = 'Cancel',
+  onSubmit,
+  canSubmit = true,
+  danger,
+  children,
+  ...dialog
+}: FormDialogProps) {
   const isOpen = useRef(true)
   useLayoutEffect(
     () => () => {
@@ -103,7 +113,7 @@ export function FormDialog({ submitLabel, onSubmit, canSubmit = true, danger, ch
   const footer = (
     <>
       <ErrorNotice error={action.error} />
-      <Button onClick={dialog.onClose}>Cancel</Button>
+      <Button onClick={dialog.onClose}>{closeLabel}</Button>
       <Button type="submit" kind={danger ? 'danger' : 'primary'} busy={action.isBusy} disabled={!canSubmit}>
         {submitLabel}
       </Button>

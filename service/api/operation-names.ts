@@ -20,6 +20,7 @@ export const OPERATIONS: Readonly<Record<string, Readonly<Record<string, string>
     sendMessages: `POST ${QUEUE}/messages`,
     receiveMessages: `GET ${GROUP}/messages`,
     acknowledgeMessages: `POST ${GROUP}/ack`,
+    cancelMessages: `POST ${QUEUE}/messages/cancel`,
   },
   Queues: {
     createQueue: `POST ${V2}/queues`,
@@ -41,6 +42,8 @@ export const OPERATIONS: Readonly<Record<string, Readonly<Record<string, string>
     createGroups: `POST ${QUEUE}/groups`,
     listGroups: `GET ${QUEUE}/groups`,
     deleteGroup: `DELETE ${GROUP}`,
+    pauseGroup: `POST ${GROUP}/pause`,
+    resumeGroup: `POST ${GROUP}/resume`,
     resetGroup: `POST ${GROUP}/reset-message-offset`,
     previewGroupReset: `POST ${GROUP}/reset-message-offset/preview`,
     listGroupKeys: `GET ${GROUP}/keys`,

@@ -7,7 +7,7 @@ import { owningGroup } from '../../protocol/subscribers.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { invalid, unavailable } from '../errors.ts'
 import type { GroupIds } from './access.ts'
-import type { QueueContext } from './context.ts'
+import { type QueueContext, requireJobControl } from './context.ts'
 import { judgeLateDeletions } from './dead-letter-search.ts'
 import type { Queue } from './definition.ts'
 import { checkDuration, deadLettersOf, messagesOf } from './delivery.ts'
@@ -30,8 +30,8 @@ export type Acknowledgement = {
   | { readonly status: 'renew'; readonly lockDurationMs?: number | undefined }
   /** The message becomes a dead letter, whatever attempts it has left. */
   | { readonly status: 'reject'; readonly reason?: string | undefined }
-  /** The message is available again at once, and has not used an attempt. */
-  | { readonly status: 'release' }
+  /** The message is available again, at once or after `delayMs`, and has not used an attempt. */
+  | { readonly status: 'release'; readonly delayMs?: number | undefined }
 )
 
 /**
@@ -68,6 +68,9 @@ export async function acknowledge(
   const found = await context.access.readyGroup(caller, action, ids)
   caller.confirm()
   const expected = action === 'AckMessages' ? messagesOf(context, found) : deadLettersOf(context, found)
+  if (entries.some((entry) => entry.status === 'release' && entry.delayMs)) {
+    requireJobControl(context, 'A message can be postponed')
+  }
   if (entries.some(({ status }) => status === 'reject')) {
     if (action === 'AckDeadLetters') throw invalid('A dead letter cannot be rejected.')
     if (found.queue.maxConsumeCount === null) throw new QueueError('dead-letters-disabled')
@@ -197,7 +200,8 @@ function settlementOf(queue: Queue, { lock, lockDurationMs }: Handle, entry: Ack
       return { ...lock, followsRecord, status: 'renew', renewalMs }
     }
     case 'release':
-      return { ...lock, followsRecord, status: 'release' }
+      checkDuration('A postponement', entry.delayMs, MAX_DELAY_MS)
+      return { ...lock, followsRecord, status: 'release', delayMs: entry.delayMs }
     case 'reject':
       return { ...lock, followsRecord, status: 'reject', reason: cutReason(entry.reason ?? '') }
     case 'fail':

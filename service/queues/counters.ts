@@ -9,12 +9,13 @@ import { shareLag } from '../../protocol/share-record-state.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { ServiceError } from '../errors.ts'
 import type { QueueGroup } from './access.ts'
+import { cancelledCount } from './cancel.ts'
 import { committedOffsets } from './consumer-groups.ts'
 import { type QueueContext, topicImage } from './context.ts'
 import { deadLetterQueueOf } from './dead-letter-queues.ts'
 import { forwardsDeadLetters, type Group, type Queue, topicOf } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
-import { isUnused } from './inspect/delivery-state.ts'
+import { barePosition, isUnused } from './inspect/delivery-state.ts'
 import { END, type Extent, extentOf, offsetsAt, unexpiredExtentOf } from './offsets.ts'
 
 const TIME_LIMIT_MS = 5000
@@ -26,6 +27,7 @@ export interface QueueCounters {
   readonly produced: number
   /** undefined while a leader of the delayed messages does not respond. */
   readonly delayed: number | undefined
+  readonly cancelled: number | undefined
 }
 
 export interface GroupCounters {
@@ -52,11 +54,12 @@ const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) 
 export function queueCounters(context: QueueContext, queue: Queue): Promise<QueueCounters | null> {
   return ifAvailable(context, async () => {
     const topic = topicImage(context, topicOf(queue))
-    const [ends, waiting] = await Promise.all([
+    const [ends, waiting, cancelled] = await Promise.all([
       offsetsAt(context, topic, END),
       context.services.delay.countWaiting(topic.name),
+      cancelledCount(context, queue),
     ])
-    return { produced: sum(ends), delayed: waiting.isAnswered ? waiting.count : undefined }
+    return { produced: sum(ends), delayed: waiting.isAnswered ? waiting.count : undefined, cancelled }
   })
 }
 
@@ -84,6 +87,25 @@ export function groupCounters(context: QueueContext, queue: Queue, group: Group)
       expiredDeadLetters,
     }
   })
+}
+
+/**
+ * The age in seconds of the oldest message that waits for a worker. undefined for a broadcast group, for one without
+ * delivery state, and if a leader cannot say. A leader is asked only if there is a backlog, as that loads the group.
+ */
+export async function oldestWaitingSeconds(context: QueueContext, { queue, group }: QueueGroup, backlog: number) {
+  if (group.isBroadcast) return undefined
+  if (backlog === 0) return 0
+  const ask = async () => {
+    if ((await barePosition(context, { queue, group }, 0)) !== null) return null
+    const { id: topicId, partitions } = topicImage(context, topicOf(queue))
+    const of = { groupId: group.id, topicId }
+    const ages = await Promise.all(
+      partitions.map((_state, index) => context.services.sessionless.oldestAgeMs(of, index)),
+    )
+    return ages.every((age) => age !== null) ? Math.round(Math.max(...ages)) / 1000 : null
+  }
+  return (await ifAvailable(context, ask, EXPIRED_LIMIT_MS)) ?? undefined
 }
 
 /** null while a counter is unavailable. Counts only the groups that the caller may see. */

@@ -24,6 +24,7 @@ export interface Group {
   readonly id: string
   readonly name: string
   readonly isBroadcast: boolean
+  readonly isPaused?: boolean
   /** null until the first receive over REST, unless it was given at the creation. */
   readonly labelRule: LabelRule | null
   /** The name of the topic, and of the share group that reads it. null: the queue has no dead letters. */
@@ -53,6 +54,8 @@ export interface Queue extends StoredSettings {
   readonly changedAtMs?: number
   /** A de-duplication id counts only until the next purge. Absent until the first. */
   readonly purgeCount?: number
+  /** Absent until the first request to cancel messages. */
+  readonly hasCancellations?: true
   /**
    * Ids that had expired when the window was last changed stay expired. Otherwise a longer window would make leaders
    * load more ids than they have ever admitted.

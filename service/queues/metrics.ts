@@ -5,7 +5,13 @@ import { type Family, family, type Labels } from '../../host/metrics/exposition.
 import { mapInWindows } from '../../host/scheduling/in-windows.ts'
 import { nodeOf } from '../../protocol/broker-ids.ts'
 import type { QueueContext } from './context.ts'
-import { type GroupCounters, groupCounters, type QueueCounters, queueCounters } from './counters.ts'
+import {
+  type GroupCounters,
+  groupCounters,
+  oldestWaitingSeconds,
+  type QueueCounters,
+  queueCounters,
+} from './counters.ts'
 import { deadLetterTargets } from './dead-letter-targets.ts'
 import { type Group, type Queue, topicOf } from './definition.ts'
 
@@ -13,9 +19,11 @@ const CONCURRENT_QUEUES = 32
 /** Queues that have not been counted by then are left out, so that an outage does not fail the whole scrape. */
 const TIME_LIMIT_MS = 4000
 
+type GroupValues = GroupCounters & { readonly oldestSeconds: number | undefined; readonly paused: number }
+
 export interface Counted {
   readonly queues: readonly { readonly labels: Labels; readonly counters: QueueCounters }[]
-  readonly groups: readonly { readonly labels: Labels; readonly counters: GroupCounters }[]
+  readonly groups: readonly { readonly labels: Labels; readonly counters: GroupValues }[]
   readonly projects: readonly { readonly labels: Labels; readonly value: number }[]
 }
 
@@ -29,8 +37,11 @@ export async function countQueues(context: QueueContext): Promise<Counted> {
   const own = all.filter((queue) => nodeOf(router.leaderOf(topicOf(queue), 0)) === nodeId)
   const targets = deadLetterTargets(services.catalog)
   const countGroup = async (queue: Queue, group: Group) => {
-    const counters = await groupCounters(context, queue, group)
-    if (counters === null || group.isBroadcast || !targets.has(topicOf(queue))) return counters
+    const counted = await groupCounters(context, queue, group)
+    if (counted === null) return null
+    const oldestSeconds = await oldestWaitingSeconds(context, { queue, group }, counted.available)
+    const counters = { ...counted, oldestSeconds, paused: group.isPaused ? 1 : 0 }
+    if (group.isBroadcast || !targets.has(topicOf(queue))) return counters
     return { ...counters, availableDeadLetters: counters.availableDeadLetters + counters.available }
   }
   const count = async (queue: Queue) => {
@@ -59,7 +70,7 @@ export async function countQueues(context: QueueContext): Promise<Counted> {
 export function queueFamilies({ queues, groups, projects }: Counted): Family[] {
   const ofQueues = (name: keyof QueueCounters) => () =>
     queues.flatMap(({ labels, counters: { [name]: value } }) => (value === undefined ? [] : { labels, value }))
-  const ofGroups = (name: keyof GroupCounters) => () =>
+  const ofGroups = (name: keyof GroupValues) => () =>
     groups.flatMap(({ labels, counters: { [name]: value } }) => (value === undefined ? [] : { labels, value }))
   return [
     family('milena_project_queues', 'gauge', 'Queues of a project; the same at every node.', () => projects),
@@ -100,6 +111,14 @@ export function queueFamilies({ queues, groups, projects }: Counted): Family[] {
       'gauge',
       'Dead letters of a group that are neither acknowledged nor resent; in a dead letter queue, all its messages.',
       ofGroups('availableDeadLetters'),
+    ),
+    family('milena_queue_cancelled_messages_total', 'counter', 'Messages that were cancelled.', ofQueues('cancelled')),
+    family('milena_queue_paused', 'gauge', '1 while a group is paused.', ofGroups('paused')),
+    family(
+      'milena_queue_oldest_waiting_seconds',
+      'gauge',
+      "Age of a group's oldest message that waits for a worker; 0 if there is none.",
+      ofGroups('oldestSeconds'),
     ),
   ]
 }

@@ -8,6 +8,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { SHARE_TOPIC } from '../../../protocol/internal-topics.ts'
 import type { ShareRecordInput } from '../../../protocol/messages/share-state/share-records.ts'
 import type { Codec } from '../../../protocol/records/layout.ts'
+import { CANCELLATIONS_ID } from '../../../protocol/share-record-state.ts'
 import { owningGroup } from '../../../protocol/subscribers.ts'
 import { coordinatorApiError, coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
 import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
@@ -129,6 +130,7 @@ export class ShareCoordinator extends CoordinatorRuntime<ShareMachine, ShareReco
   }
 
   async initialize(key: ShareKey, { stateEpoch, startOffset }: InitialState): Promise<StateResponse> {
+    if (key.groupId === CANCELLATIONS_ID) return stateError(ErrorCode.INVALID_GROUP_ID)
     const { hasPartition, epochs, firstUnexpired } = this.#options
     const exemptOffset = await firstUnexpired(key)
     const offsetsEpoch = startOffset > 0 ? await epochs.current(key) : UNKNOWN_EPOCH
@@ -158,6 +160,8 @@ export class ShareCoordinator extends CoordinatorRuntime<ShareMachine, ShareReco
   }
 
   delete(key: ShareKey, lastEpoch: number): Promise<StateResponse> {
+    // A group that was given this id has no state of its own to delete.
+    if (key.groupId === CANCELLATIONS_ID) return Promise.resolve({ errorCode: ErrorCode.NONE, errorMessage: null })
     const { hasPartition } = this.#options
     const event: Event<StateResponse> = (machine, reply) => deleteState(machine, key, lastEpoch, hasPartition, reply)
     return this.#run(key, event, stateError)

@@ -5,6 +5,7 @@
 import type { Host } from '../../../host/host.ts'
 import { type ShareRecordInput, shareRecords } from '../../../protocol/messages/share-state/share-records.ts'
 import { Reader } from '../../../protocol/reader.ts'
+import { CANCELLATIONS_ID } from '../../../protocol/share-record-state.ts'
 import { type Removals, type Tagged, taggedRemovals, unknownBelow } from '../../../protocol/share-removals.ts'
 import { isSubscriber, owningGroup, SUBSCRIBER_IDLE_MS } from '../../../protocol/subscribers.ts'
 import type { ShardTimers } from '../runtime/shard.ts'
@@ -72,6 +73,11 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
 
   get(key: ShareKey): ShareState | undefined {
     return this.states.get(keyText(key))?.state
+  }
+
+  /** The states that are a group's position, which a partition's cancellations are not. */
+  *groupStates() {
+    for (const entry of this.states.values()) if (entry.key.groupId !== CANCELLATIONS_ID) yield entry
   }
 
   /** The subscribers of a broadcast group in one partition. */

@@ -3,6 +3,7 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { StateBatch } from '../../../protocol/share-record-state.ts'
+import { CANCELLATIONS_ID } from '../../../protocol/share-record-state.ts'
 import type { Removals } from '../../../protocol/share-removals.ts'
 import { isSubscriber, MAX_SUBSCRIBERS, owningGroup } from '../../../protocol/subscribers.ts'
 import type { Reply } from '../runtime/reply.ts'
@@ -113,22 +114,26 @@ export function initializeState(
   if (fault !== null) return reply.only(fault)
   // A request that was sent again can arrive after its repetition, and must not undo what was acknowledged since.
   if (state?.stateEpoch === stateEpoch && startOffset <= state.startOffset) return reply.only(DONE)
-  const now = machine.host.clock.now()
-  const made: ShareState = {
+  const removals = exemptOffset === undefined ? state?.removals : afterReset(state, startOffset, exemptOffset)
+  const made = { ...newState(machine, startOffset), stateEpoch, offsetsEpoch, removals }
+  return write(reply, [...snapshotRecords(key, made), ...machine.subscribersOf(key).map(deletionRecord)], DONE)
+}
+
+function newState({ host }: ShareMachine, startOffset: number): ShareState {
+  const now = host.clock.now()
+  return {
     snapshotEpoch: 0,
-    stateEpoch,
+    stateEpoch: 0,
     leaderEpoch: 0,
-    offsetsEpoch,
+    offsetsEpoch: UNKNOWN_EPOCH,
     startOffset,
     deliveryCompleteCount: startOffset === UNINITIALISED ? UNINITIALISED : 0,
     createTimestamp: now,
     writeTimestamp: now,
     batches: [],
-    removals: exemptOffset === undefined ? state?.removals : afterReset(state, startOffset, exemptOffset),
     updateCount: 0,
     snapshotOffset: -1,
   }
-  return write(reply, [...snapshotRecords(key, made), ...machine.subscribersOf(key).map(deletionRecord)], DONE)
 }
 
 /** A new subscriber begins with a copy of its group's state. */
@@ -171,7 +176,9 @@ export function readState(
 ): ShareOutcome {
   const groupKey = { ...key, groupId: owningGroup(key.groupId) }
   const isNewSubscriber = isSubscriber(key.groupId) && machine.get(key) === undefined
-  const state = machine.get(isNewSubscriber ? groupKey : key)
+  // No group coordinator initializes a partition's cancellations, so their first read does.
+  const isCreated = key.groupId === CANCELLATIONS_ID && machine.get(key) === undefined
+  const state = isCreated ? newState(machine, 0) : machine.get(isNewSubscriber ? groupKey : key)
   const fault =
     key.partition < 0
       ? NEGATIVE_PARTITION
@@ -189,7 +196,7 @@ export function readState(
   const removals = isSubscriber(key.groupId) ? ofSubscriber(machine.get(key), machine.get(groupKey)) : state.removals
   // The batches are copied, because later updates change them in place.
   const response = { ...DONE, stateEpoch, startOffset, batches: [...batches], ...(removals && { removals }) }
-  if (isNewSubscriber) {
+  if (isNewSubscriber || isCreated) {
     if (machine.subscribersOf(groupKey).length >= MAX_SUBSCRIBERS) return reply.only(readFailed(TOO_MANY_SUBSCRIBERS))
     const copy = nextSnapshot({ ...state, removals, leaderEpoch, offsetsEpoch: leaderEpoch }, machine.host.clock.now())
     return writeParts(reply, snapshotRecords(key, copy), response)

@@ -11,6 +11,7 @@ import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { join } from '../../../storage/file-names.ts'
 import type { Cursor } from '../../coordinator/moves/progress.ts'
 import type { Partition } from '../../replication/partition.ts'
+import type { CancelledRecords } from '../cancel/cancelled-records.ts'
 import { type DueEntry, DueHeap, isBefore } from './due-heap.ts'
 import { DamagedRun, RunReader, writeRun } from './run-file.ts'
 
@@ -20,18 +21,21 @@ export const RUN_ENTRIES = 32_768
 const RUN_NAME = /^due-(\d+)\.run$/
 
 export class DueIndex {
+  /** Neither count includes the cancelled entries, which stay in the index until they are due. */
   count = 0
   /** By due time, in minutes since the Unix epoch. */
   readonly countsByMinute = new Map<number, number>()
   readonly #host: Host
   readonly #partition: Partition
+  readonly #cancelled: CancelledRecords
   readonly #heap = new DueHeap()
   #runs: RunReader[] = []
   #heapStart = 0
 
-  constructor(host: Host, partition: Partition) {
+  constructor(host: Host, partition: Partition, cancelled: CancelledRecords) {
     this.#host = host
     this.#partition = partition
+    this.#cancelled = cancelled
   }
 
   /** Keeps the sound runs that cover the offsets from the cursor's floor on, and resolves to where they end. */
@@ -54,9 +58,17 @@ export class DueIndex {
     return this.#heap.count >= RUN_ENTRIES
   }
 
+  get isEmpty(): boolean {
+    return this.#heap.count === 0 && this.#runs.every(({ first }) => first === null)
+  }
+
+  onCancelled(due: number): void {
+    this.#tally(due, -1)
+  }
+
   add(due: number, offset: number, size: number): void {
     this.#heap.push(due, offset, size)
-    this.#tally(due, 1)
+    if (!this.#cancelled.has(offset)) this.#tally(due, 1)
   }
 
   /** Removes the entries that `accept` takes, earliest first. Returns the first one that is left. */
@@ -71,7 +83,7 @@ export class DueIndex {
       }
       if (first === null || !accept(first)) return first
       source.removeFirst()
-      this.#tally(first.due, -1)
+      if (!this.#cancelled.has(first.offset)) this.#tally(first.due, -1)
     }
   }
 
@@ -102,14 +114,14 @@ export class DueIndex {
       // Another epoch means that the log was truncated after an unclean election.
       const isCurrent = endOffset > cursor.floor && this.#partition.log.epochForOffset(endOffset - 1) === run.epoch
       if (!isCurrent || endOffset > cursor.seen) return false
-      const dueTimes: number[] = []
+      const waiting: Pick<DueEntry, 'due' | 'offset'>[] = []
       for (const all = new RunReader(disk, path); all.first !== null; all.removeFirst()) {
-        if (isWaiting(all.first)) dueTimes.push(all.first.due)
+        if (isWaiting(all.first)) waiting.push({ ...all.first })
         // After the cursor's pair was reset, released entries can lie behind waiting ones.
-        else if (dueTimes.length > 0) return false
+        else if (waiting.length > 0) return false
       }
       while (run.first !== null && !isWaiting(run.first)) run.removeFirst()
-      for (const due of dueTimes) this.#tally(due, 1)
+      for (const { due, offset } of waiting) if (!this.#cancelled.has(offset)) this.#tally(due, 1)
       this.#runs.push(run)
       this.#heapStart = endOffset
       return true

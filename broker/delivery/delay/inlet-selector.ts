@@ -7,7 +7,8 @@ import type { RecordInput } from '../../../protocol/records/builder.ts'
 import { storedDueTime, withoutDelayHeaders } from '../../../protocol/records/delay-headers.ts'
 import { type Cursor, NO_PROGRESS } from '../../coordinator/moves/progress.ts'
 import type { Partition } from '../../replication/partition.ts'
-import { isBefore } from './due-heap.ts'
+import type { CancelledRecords } from '../cancel/cancelled-records.ts'
+import { type DueEntry, isBefore } from './due-heap.ts'
 import { DueIndex } from './due-index.ts'
 import type { Selector, Step } from './selector.ts'
 import { type SourceRecord, scan, stableEnd } from './source-log.ts'
@@ -17,13 +18,15 @@ export class InletSelector implements Selector {
   cursor = NO_PROGRESS.cursor
   readonly #host: Host
   readonly #partition: Partition
+  readonly #cancelled: CancelledRecords
   /** Below the cursor's `seen` while the index is being built again. -1 before `open`. */
   #indexedEnd = -1
 
-  constructor(host: Host, partition: Partition) {
+  constructor(host: Host, partition: Partition, cancelled: CancelledRecords) {
     this.#host = host
     this.#partition = partition
-    this.index = new DueIndex(host, partition)
+    this.#cancelled = cancelled
+    this.index = new DueIndex(host, partition, cancelled)
   }
 
   get hasIndexedAll(): boolean {
@@ -43,7 +46,7 @@ export class InletSelector implements Selector {
   async select(step: Step): Promise<void> {
     const { index } = this
     if (index.isFull) index.spill(this.#indexedEnd)
-    if (index.count === 0 && this.#isRebuilt) {
+    if (index.isEmpty && this.#isRebuilt) {
       // A pair from a clock that was ahead would otherwise stay in the future.
       const { seen } = this.cursor
       this.cursor = { ...NO_PROGRESS.cursor, floor: seen, seen }
@@ -53,8 +56,7 @@ export class InletSelector implements Selector {
     const now = earliestTime(this.#host.clock)
     let last: Pick<Cursor, 'due' | 'offset'> = this.cursor
     const next = index.takeWhile((entry) => {
-      if (entry.due > now || !step.add(entry.offset, entry.size)) return false
-      step.dueTimes.push(entry.due)
+      if (entry.due > now || !this.#release(step, entry)) return false
       last = entry
       return true
     })
@@ -66,15 +68,23 @@ export class InletSelector implements Selector {
     this.cursor = { ...this.cursor, floor: Math.min(this.index.lowestOffset, this.#indexedEnd) }
   }
 
-  trim(): void {
+  trim(keptOffset: number): void {
     const { floor } = this.cursor
-    const offset = Math.min(floor, this.#partition.highWatermark)
+    const offset = Math.min(floor, keptOffset, this.#partition.highWatermark)
     if (offset > this.#partition.log.logStartOffset) this.#partition.deleteRecordsBefore(offset)
     this.index.dropRunsBelow(floor)
   }
 
   convert({ key, value, encodedHeaders }: SourceRecord): RecordInput {
     return { key, value, encodedHeaders: withoutDelayHeaders(encodedHeaders) }
+  }
+
+  /** False if the step is full. */
+  #release(step: Step, { due, offset, size }: DueEntry): boolean {
+    if (this.#cancelled.has(offset)) step.hasDropped = true
+    else if (step.add(offset, size)) step.dueTimes.push(due)
+    else return false
+    return true
   }
 
   get #isRebuilt(): boolean {
@@ -95,8 +105,7 @@ export class InletSelector implements Selector {
       } else if (offset >= cursor.seen) {
         // The pair was reached by a clock that was ahead of this one, and the record must not be early.
         if (due > now) blockedUntil = due
-        if (due > now || !step.add(offset, size)) return false
-        step.dueTimes.push(due)
+        if (due > now || !this.#release(step, { due, offset, size })) return false
       }
       return true
     })

@@ -31,6 +31,8 @@ import {
 import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { PartitionWatcher } from '../../replication/watchers.ts'
+import type { CancelledRecords } from '../cancel/cancelled-records.ts'
+import { stampRetentionMs } from '../cancel/configs.ts'
 import { SEARCH_ENDED } from '../copy/calls.ts'
 import { MAX_SPAN } from '../copy/target.ts'
 import {
@@ -41,6 +43,8 @@ import {
   type WaitingKeysResult,
   waitingKeysResult,
 } from './calls.ts'
+import { type DueEntry, isMoved } from './due-heap.ts'
+import { InletSelector } from './inlet-selector.ts'
 import type { DelayParts } from './parts.ts'
 import { type Selector, Step } from './selector.ts'
 import { recordsAt } from './source-log.ts'
@@ -82,6 +86,7 @@ export class Mover implements PartitionWatcher {
   readonly #key: string
   readonly #warnings: LogRateLimiter
   readonly #keys: WaitingKeys
+  readonly #cancelled: CancelledRecords
   #progress = NO_PROGRESS
   /** The latest progress that is known to be committed. */
   #committed = NO_PROGRESS
@@ -92,6 +97,8 @@ export class Mover implements PartitionWatcher {
   #isSyncAwaited = false
   /** The records below this offset are to be dropped. */
   #discardEnd = 0
+  /** The records below `agedEnd` have left the de-duplication window. Those below `end` were there at `atMs`. */
+  #ages = { agedEnd: 0, end: 0, atMs: Number.NEGATIVE_INFINITY }
 
   constructor(parts: DelayParts, move: Move) {
     const { source, target } = move
@@ -102,6 +109,7 @@ export class Mover implements PartitionWatcher {
     this.#key = moveKey(source.topicId, source.index, target.id)
     this.#warnings = new LogRateLimiter(parts.host.clock)
     this.#keys = new WaitingKeys(parts, source)
+    this.#cancelled = parts.shares.cancelledIn(source)
     source.watch(this)
     void this.#run()
   }
@@ -123,6 +131,21 @@ export class Mover implements PartitionWatcher {
     this.#discardEnd = Math.max(this.#discardEnd, Math.min(endOffset, this.move.source.committedOffset))
     this.onProgress()
     return false
+  }
+
+  /**
+   * Cancels those of an inlet's records that wait. Returns true if all others are in the target, and false if the
+   * caller has to ask again, because some are on their way or not indexed yet.
+   */
+  cancel(records: readonly Pick<DueEntry, 'due' | 'offset'>[]): boolean {
+    const { selector } = this
+    if (this.#isStopped || !(selector instanceof InletSelector)) return false
+    const { cursor, index } = selector
+    const isIndexed = (offset: number) => offset < cursor.seen && selector.hasIndexed(offset + 1)
+    const waiting = records.filter((record) => isIndexed(record.offset) && !isMoved(cursor, record))
+    this.#cancelled.add(waiting.map(({ offset }) => offset))
+    for (const { due } of waiting) index.onCancelled(due)
+    return records.every((record) => this.#cancelled.has(record.offset) || isMoved(this.#keys.moved, record))
   }
 
   findWaiting(keyHashes: readonly number[], wantsLease: boolean): Promise<WaitingKeysResult> {
@@ -162,6 +185,9 @@ export class Mover implements PartitionWatcher {
 
   async #resume(): Promise<void> {
     const { host, calls, metadata, moves } = this.#parts
+    if (this.#cancelled.needsLoad) {
+      await this.#untilDone('reading the cancellations', async () => ({ errorCode: await this.#cancelled.load() }))
+    }
     const request = { key: this.#key, leaderEpoch: this.leaderEpoch, owner: randomUuid(host.random) }
     const { progress } = await this.#untilDone(`claiming its entry in ${MOVES_TOPIC}`, () => {
       if (metadata.image.topics.byName(MOVES_TOPIC) === undefined) void moves.topic.create()
@@ -213,7 +239,7 @@ export class Mover implements PartitionWatcher {
         this.move.onMoved(step)
         hasMoved = true
       }
-      hasMoved ||= this.selector.cursor.seen > this.#progress.cursor.seen
+      hasMoved ||= step.hasDropped || this.selector.cursor.seen > this.#progress.cursor.seen
       if (hasMoved && host.clock.monotonic() >= checkpointAt) {
         await this.#checkpoint()
         checkpointAt = host.clock.monotonic() + CHECKPOINT_MS
@@ -238,7 +264,18 @@ export class Mover implements PartitionWatcher {
     this.selector.raiseFloor()
     await this.#store(null)
     this.#checkRunning()
-    this.selector.trim()
+    this.selector.trim(this.#firstNeededStamp())
+  }
+
+  /** The first cancelled record whose de-duplication id may still count; Infinity if there is none. */
+  #firstNeededStamp(): number {
+    const { host, metadata } = this.#parts
+    const { topic, log } = this.move.source
+    const atMs = host.clock.monotonic()
+    if (this.#cancelled.offsets.length > 0 && atMs - this.#ages.atMs >= stampRetentionMs(metadata.image, topic)) {
+      this.#ages = { agedEnd: this.#ages.end, end: log.logEndOffset, atMs }
+    }
+    return this.#cancelled.firstFrom(Math.max(this.#ages.agedEnd, this.#discardEnd, log.logStartOffset))
   }
 
   async #store(intent: Intent | null, cursor = this.selector.cursor): Promise<void> {
@@ -246,6 +283,8 @@ export class Mover implements PartitionWatcher {
     if (cursor.seen < this.#progress.cursor.seen) throw new Error(`assertion: the cursor of ${this.#key} moves back`)
     const progress = { ...this.#progress, step: this.#progress.step + 1, cursorEpoch: this.leaderEpoch, cursor, intent }
     this.#progress = progress
+    const { whenSaved } = this.#cancelled
+    if (whenSaved !== null && !(await whenSaved)) throw new Error('this node no longer leads the source')
     const request = { key: this.#key, progress: encodeProgress(progress) }
     await this.#untilDone(`writing to ${MOVES_TOPIC}`, () =>
       this.#parts.calls.toLeader(MOVES_TOPIC, 0, WriteMove, request, CALL_TIMEOUT_MS),

@@ -154,7 +154,7 @@ export class Movers implements DelayReport {
     return {
       source,
       target: { name, id, index: source.index },
-      newSelector: () => new InletSelector(host, source),
+      newSelector: () => new InletSelector(host, source, this.#parts.shares.cancelledIn(source)),
       onMoved: ({ dueTimes }) => {
         const [now, monotonic] = [host.clock.now(), host.clock.monotonic()]
         for (const due of dueTimes) this.lateness.record(Math.max(0, now - due), monotonic)

@@ -15,6 +15,8 @@ export class Step {
   readonly dueTimes: number[] = []
   /** If the step is empty: the wall-clock time at which there is more to do without new records. */
   nextAt = Infinity
+  /** The cursor has passed cancelled records. */
+  hasDropped = false
   #sizeLeft: number
 
   constructor(maxSize: number) {
@@ -39,8 +41,8 @@ export interface Selector {
   select(step: Step): Promise<void>
   /** Raises the cursor's floor to the first record that has not been moved. */
   raiseFloor(): void
-  /** The cursor is stored without an intent, so nothing below its floor is needed any more. */
-  trim(): void
+  /** The cursor is stored without an intent, so nothing below both its floor and `keptOffset` is needed any more. */
+  trim(keptOffset: number): void
   /** The record as the target gets it. */
   convert(record: SourceRecord): RecordInput
 }

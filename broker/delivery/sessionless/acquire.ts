@@ -10,7 +10,7 @@ import { ReadBatches } from '../share/read-batches.ts'
 import { ShareFetch, ShareFetchTarget } from '../share/share-fetch.ts'
 import type { SharePartition } from '../share/share-partition.ts'
 import { SourceRecords, walkReadable } from '../share/source-records.ts'
-import type { Acquired, AcquireRequest, ClaimRequest, LockedRecord, Subscription } from './calls.ts'
+import type { Acquired, AcquireRequest, ClaimRequest, ConfirmRequest, LockedRecord, Subscription } from './calls.ts'
 import { newMemberId } from './holders.ts'
 import type { LeaderContext } from './leader-context.ts'
 import { saveDeliveries } from './save-deliveries.ts'
@@ -42,6 +42,7 @@ export async function acquire(context: LeaderContext, request: AcquireRequest, g
     maxRecords,
     batchSize: maxRecords,
     isRecordLimit: true,
+    ignoresPause: request.ignoresPause,
     sessionless: { lockDurationMs, maxPayloadSize },
   }
   const now = () => host.clock.monotonic()
@@ -105,6 +106,13 @@ export async function claim(context: LeaderContext, request: ClaimRequest): Prom
   })
   share.watchLocks()
   return { errorCode: ErrorCode.NONE, records: claimed }
+}
+
+/** The write fences an earlier leader, which may have older metadata, and waits for the end of its lease. */
+export async function confirmSettings({ metadata, partitions }: LeaderContext, request: ConfirmRequest) {
+  if (!(await metadata.whenApplied(request.metadataOffset, METADATA_TIMEOUT_MS))) return ErrorCode.REQUEST_TIMED_OUT
+  const share = await partitions.open(request, request.partition)
+  return typeof share === 'number' ? share : await share.saveEnded([])
 }
 
 type Lock = Pick<LockedRecord, 'memberId' | 'expiresAtMs'>

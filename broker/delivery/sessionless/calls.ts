@@ -60,6 +60,7 @@ const acquireRequest = {
   holder: string(),
   ...caller,
   mayOverrun: bool({ tag: 1 }),
+  ignoresPause: bool({ tag: 2 }),
 }
 export type AcquireRequest = Body<typeof acquireRequest>
 export const AcquireRecords = privateCall('AcquireRecords', V0, acquireRequest, acquired)
@@ -107,8 +108,8 @@ export type Settlement = MessageLock & {
     | { readonly status: 'renew'; readonly renewalMs: number }
     /** The record becomes a dead letter. This and `release` are only for `acknowledgeEach`. */
     | { readonly status: 'reject'; readonly reason?: string | undefined }
-    /** The record is available again, and its delivery is not counted. */
-    | { readonly status: 'release' }
+    /** The record is available again, at once or after `delayMs`, and its delivery is not counted. */
+    | { readonly status: 'release'; readonly delayMs?: number | undefined }
   )
 
 /** A Settlement on the wire, with NOT_GIVEN for a duration that it lacks. Read its status with `statusOf`. */
@@ -199,6 +200,18 @@ const counts = {
 export type InFlightCounts = Body<typeof counts>
 export const CountInFlight = privateCall('CountInFlight', V0, { ...subscription, partition: int32() }, counts)
 
+export const ReadOldestWaiting = privateCall(
+  'ReadOldestWaiting',
+  V0,
+  { ...subscription, partition: int32() },
+  { errorCode: int16(), ageMs: float64() },
+)
+
+const confirmRequest = { ...subscription, partition: int32(), metadataOffset: float64() }
+export type ConfirmRequest = Body<typeof confirmRequest>
+/** Succeeds once no broker can deliver from the partition under group configs that are older than this metadata. */
+export const ConfirmSettings = privateCall('ConfirmSettings', V0, confirmRequest, { errorCode: int16() })
+
 export const MAX_LISTED_KEYS = 20
 
 const keyBacklogs = {
@@ -246,6 +259,8 @@ export interface ReceiveOptions {
   readonly holder?: string
   /** A last attempt that outlasts its lock ends only at the group's next receive, and can succeed until then. */
   readonly mayOverrun?: boolean
+  /** For the broker's own work, such as moving the messages of a paused group. */
+  readonly ignoresPause?: boolean
   /** Records that are acquired after the abort are given back. */
   readonly signal?: AbortSignal | undefined
 }

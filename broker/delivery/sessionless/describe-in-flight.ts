@@ -44,7 +44,7 @@ export async function countInFlight(context: LeaderContext, of: Subscription, in
   // A lock of no duration has ended before its timer fires.
   if (records.firstLockEndMs() <= context.host.clock.monotonic()) share.expireLocks()
   const { available, locked, finishing, other, waiting, overrun } = records.counts
-  const unread = Math.max(0, readableEnd - records.nextOffset)
+  const unread = Math.max(0, readableEnd - records.nextOffset - records.cancelledAhead)
   return {
     errorCode: ErrorCode.NONE,
     available: available + overrun + unread,

@@ -13,7 +13,7 @@ import { acrossLeaderChange } from '../../network/peers/leader-change.ts'
 import { type PrivateCalls, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import { type CopyResult, copyResult } from '../copy/calls.ts'
 import type { SharePartitions } from '../share/share-partitions.ts'
-import { acquire, claim } from './acquire.ts'
+import { acquire, claim, confirmSettings } from './acquire.ts'
 import type {
   Acquired,
   InFlight,
@@ -29,6 +29,7 @@ import { describeKeys, keysError } from './describe-keys.ts'
 import { exempt } from './exempt.ts'
 import type { LeaderContext } from './leader-context.ts'
 import { move } from './move.ts'
+import { oldestWaiting } from './oldest-waiting.ts'
 import { Receivers } from './receivers.ts'
 import { SessionlessPartitions } from './sessionless-partitions.ts'
 import { settle } from './settle.ts'
@@ -53,9 +54,9 @@ const UNKNOWN_TOPIC: Acquired = { errorCode: ErrorCode.UNKNOWN_TOPIC_ID, records
 const FINAL: ReadonlySet<number> = new Set([ErrorCode.GROUP_MAX_SIZE_REACHED, ErrorCode.UNKNOWN_SERVER_ERROR])
 
 export class SessionlessDelivery {
+  readonly partitions: SessionlessPartitions
   readonly #options: SessionlessDeliveryOptions
   readonly #settler: Settler
-  readonly #partitions: SessionlessPartitions
   /** The calls in progress at this leader that change locks. */
   readonly #changes = new Set<Promise<unknown>>()
   readonly #receivers = new Map<string, Receivers>()
@@ -72,8 +73,8 @@ export class SessionlessDelivery {
     const notify = (brokerId: number, of: Subscription) => {
       if (!this.#isClosed) void calls.toBroker(brokerId, call.RecordsAvailable, { ...of, brokerId: nodeId })
     }
-    this.#partitions = new SessionlessPartitions({ ...options, notify })
-    const context = { ...options, partitions: this.#partitions }
+    this.partitions = new SessionlessPartitions({ ...options, notify })
+    const context = { ...options, partitions: this.partitions }
     const serveChange: PrivateCalls['serve'] = (served, handle) =>
       calls.serve(served, (request) => {
         const change = Promise.resolve(handle(request))
@@ -98,6 +99,8 @@ export class SessionlessDelivery {
     calls.serve(call.ExemptRecords, async (request) => ({ errorCode: await exempt(context, shares, request) }))
     calls.serve(call.CountInFlight, (request) => countInFlight(context, request, request.partition))
     calls.serve(call.DescribeInFlight, (request) => describeInFlight(context, request, request.partition))
+    calls.serve(call.ReadOldestWaiting, (request) => oldestWaiting(context, request, request.partition))
+    calls.serve(call.ConfirmSettings, async (request) => ({ errorCode: await confirmSettings(context, request) }))
     calls.serve(call.DescribeKeys, (request) => describeKeys(context, request, request.partition))
     calls.serve(call.ListSubscribers, ({ groupId }) => ({ ids: shares.loadedSubscribers(groupId) }))
     calls.serve(call.RecordsAvailable, (request) => {
@@ -170,6 +173,7 @@ export class SessionlessDelivery {
       watcherId: nodeId,
       holder: options.holder ?? '',
       mayOverrun: options.mayOverrun ?? false,
+      ignoresPause: options.ignoresPause ?? false,
       readsEncodedHeaders: true,
     }
     let errorCode: number = ErrorCode.NONE
@@ -244,6 +248,20 @@ export class SessionlessDelivery {
     )
   }
 
+  /** The age of the oldest available record; null if the leader cannot say. */
+  async oldestAgeMs(of: Subscription, partition: number): Promise<number | null> {
+    const [leaderId, request] = [this.#leaderOf(of, partition), { ...of, partition }]
+    const response = await this.#options.calls.toBroker(leaderId, call.ReadOldestWaiting, request, RECHECK_MS)
+    return response?.errorCode === ErrorCode.NONE ? response.ageMs : null
+  }
+
+  /** Succeeds once the partition follows the group configs that this broker has. */
+  async confirmSettings(of: Subscription, partition: number): Promise<{ errorCode: number }> {
+    const { calls, metadata } = this.#options
+    const request = { ...of, partition, metadataOffset: metadata.image.offset }
+    return (await calls.toBroker(this.#leaderOf(of, partition), call.ConfirmSettings, request)) ?? UNAVAILABLE
+  }
+
   describe(of: Subscription, partition: number): Promise<InFlight> {
     return this.#askLeader(of, partition, inFlightError, (leaderId) =>
       this.#options.calls.toBroker(leaderId, call.DescribeInFlight, { ...of, partition }),
@@ -280,7 +298,7 @@ export class SessionlessDelivery {
    * controlled shutdown: other nodes drop the responses of a fenced broker, and records would stay locked for nobody.
    */
   async drain(): Promise<void> {
-    this.#partitions.isDraining = true
+    this.partitions.isDraining = true
     await within(this.#options.host.timers, DRAIN_MS, Promise.allSettled(this.#changes), [])
   }
 

@@ -100,7 +100,7 @@ class SessionlessPartition implements PartitionWatcher, ShareWaiter {
   #hasRecords(): boolean {
     const share = this.#share
     const { records, readableEnd } = share
-    if (records === null || share.isReading) return false
+    if (records === null || share.isReading || share.settings.isPaused) return false
     // A receive that is still waiting asks again, and that ends the overruns.
     if (readableEnd === UNREADABLE || records.counts.overrun > 0) return true
     share.followLogStart()

@@ -20,7 +20,7 @@ interface Applied {
 interface Changes {
   /** The successes and failures, by member. */
   readonly acknowledged: Map<string, Applied[]>
-  /** Renewals, and persisted deliveries that were given back. */
+  /** Renewals, postponements, and persisted deliveries that were given back. */
   readonly relocked: Applied[]
   /** Deletions of records that had ended already, perhaps only in this broker's memory. */
   readonly gone: Applied[]
@@ -72,7 +72,10 @@ export async function settle(
     }
     ended[place]!.add(offset)
     if (status === 'success' && isStopped) {
-      if (share.records.giveBack(offset)) relocked.push({ at, entry })
+      const dueAtMs = entry.delayMs > 0 ? context.host.clock.monotonic() + entry.delayMs : null
+      // Independent entries are stopped only to release them at their worker's request.
+      const needsWrite = isIndependent ? share.records.postpone(offset, dueAtMs) : share.records.giveBack(offset)
+      if (needsWrite) relocked.push({ at, entry })
       return OUTCOME.RELEASED
     }
     if (!acknowledged.has(memberId)) acknowledged.set(memberId, [])

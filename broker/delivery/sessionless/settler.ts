@@ -145,7 +145,7 @@ export function changeOf(entry: Settlement): LockChange {
     expiresAtMs,
     isSuccess: failure === null,
     renewalMs: entry.status === 'renew' ? entry.renewalMs : NOT_GIVEN,
-    delayMs: entry.status === 'fail' ? (entry.delayMs ?? NOT_GIVEN) : NOT_GIVEN,
+    delayMs: entry.status === 'fail' || entry.status === 'release' ? (entry.delayMs ?? NOT_GIVEN) : NOT_GIVEN,
     reason: failure?.reason ?? '',
     followsRecord,
   }

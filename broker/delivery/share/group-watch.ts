@@ -82,7 +82,7 @@ export class GroupWatch {
   localStates(indexes: readonly number[]) {
     const { shareCoordinator } = this.#parts
     return {
-      states: indexes.flatMap((index) => [...(shareCoordinator.machineOf(index)?.states.values() ?? [])]),
+      states: indexes.flatMap((index) => [...(shareCoordinator.machineOf(index)?.groupStates() ?? [])]),
       unknown: indexes.filter((index) => shareCoordinator.machineOf(index) === undefined),
     }
   }

@@ -22,14 +22,17 @@ import type { ApiError } from '../../../protocol/api-error.ts'
 import { type OffsetRange, subtractRanges } from '../../../protocol/offset-ranges.ts'
 import type { StateBatch } from '../../../protocol/share-record-state.ts'
 import * as state from '../../../protocol/share-record-state.ts'
+import type { CancelledRecords } from '../cancel/cancelled-records.ts'
 import { mayOverrun, outlivesLeader } from '../sessionless/holders.ts'
 import { type Acknowledgement, acknowledgementFault } from './acknowledgement.ts'
 import type { AcquiredRecords, Acquisition, FetchedBatches, Lock, Selection } from './acquisition.ts'
 import { acquireAgain, acquiredRanges, newRuns, type Span } from './batch-acquisition.ts'
 import { type InFlightRun, isAvailable, isCompleted, NOBODY, InFlightRun as Run } from './in-flight-run.ts'
-import { InFlightRuns, MAX_LISTED_DELIVERIES } from './in-flight-runs.ts'
+import { InFlightRuns, listedCount, MAX_LISTED_DELIVERIES } from './in-flight-runs.ts'
 import { RestoredAttempts } from './restored-attempts.ts'
 import { type RetryPolicy, retryDelayMs } from './retry-delay.ts'
+import { isLegal } from './run-transitions.ts'
+import type { SelectionFilter } from './selection.ts'
 import { stateBatches } from './stored-runs.ts'
 
 /** The group settings that affect delivery. */
@@ -62,6 +65,8 @@ export class InFlightRecords {
   readonly #host: Pick<Host, 'clock' | 'random'>
   /** null unless the loaded state had attempts. */
   #restored: RestoredAttempts | null = null
+  /** A cancelled record gets a run only when the next offset reaches it, so those ahead cost a receive nothing. */
+  #cancelled: CancelledRecords | null = null
   #acquisitions = 0
   /** The suspects below this offset have been delivered in the current round. */
   #roundOffset = 0
@@ -144,7 +149,7 @@ export class InFlightRecords {
   #firstAvailable(isSuspect: boolean, from: number): number {
     let first = this.#nextOffset
     for (let deliveryCount = 0; deliveryCount <= MAX_LISTED_DELIVERIES; deliveryCount++) {
-      if (this.isSuspect({ deliveryCount }) !== isSuspect) continue
+      if (this.isSuspect({ deliveryCount, releaseCount: 0 }) !== isSuspect) continue
       first = Math.min(first, this.#runs.firstAvailable(deliveryCount, from))
     }
     return first
@@ -177,8 +182,9 @@ export class InFlightRecords {
     this.#isSuspectsTurn ||= !this.canAcquire() || this.nextFetchOffset() >= readableEnd
   }
 
-  /** A record is a suspect after two deliveries, and in any case before its last one. */
-  isSuspect({ deliveryCount }: Pick<InFlightRun, 'deliveryCount'>): boolean {
+  /** A record is a suspect after two deliveries or two releases, and in any case before its last delivery. */
+  isSuspect(run: Pick<InFlightRun, 'deliveryCount' | 'releaseCount'>): boolean {
+    const deliveryCount = listedCount(run)
     if (deliveryCount === 0) return false
     return deliveryCount >= Math.min(MAX_LISTED_DELIVERIES, this.#settings().maxDeliveryCount - 1)
   }
@@ -186,7 +192,49 @@ export class InFlightRecords {
   /** The completed records above the start offset (KIP-1226), which do not count towards the lag. */
   deliveryCompleteCount(): number {
     // A gap in the log counts too, and may exceed the 32 bits of the stored field.
-    return Math.min(this.counts.finishing + this.counts.completed, 2 ** 31 - 1)
+    return Math.min(this.counts.finishing + this.counts.completed + this.cancelledAhead, 2 ** 31 - 1)
+  }
+
+  /** The first offset from `offset` on that is available, or that was never fetched and is not cancelled. */
+  availableFrom(offset: number): number {
+    const first = Math.max(offset, Math.min(this.#firstAvailable(false, offset), this.#firstAvailable(true, offset)))
+    return this.#cancelled?.endFrom(first) ?? first
+  }
+
+  // Cancelling
+
+  /** The cancelled records from the next offset on. */
+  get cancelledAhead(): number {
+    return this.#cancelled?.countFrom(this.#nextOffset) ?? 0
+  }
+
+  /** Whether the record waits for a worker or for its retry. */
+  isWaiting(offset: number): boolean {
+    const kind = this.#runs.at(offset)?.indexedKind
+    return offset >= this.#nextOffset || kind === 'available' || kind === 'waiting'
+  }
+
+  /** The stored state may be older than the cancellations. */
+  followCancelled(cancelled: CancelledRecords): void {
+    this.#cancelled = cancelled
+    if (cancelled.offsets.length > 0) this.dropCancelled(cancelled.offsets)
+  }
+
+  dropCancelled(offsets: readonly number[]): void {
+    for (const offset of offsets) this.#archive(offset, offset, (run) => isLegal(run, 'skip'))
+    this.#advance()
+  }
+
+  /** Narrows a filter, so that cancelled records take no room in a response. */
+  withoutCancelled(filter: SelectionFilter): SelectionFilter {
+    const cancelled = this.#cancelled
+    if (cancelled === null || cancelled.countFrom(this.#startOffset) === 0) return filter
+    return { accepts: (headers, offset) => !cancelled.has(offset) && filter.accepts(headers, offset) }
+  }
+
+  #passCancelled(): void {
+    const end = this.#cancelled?.endFrom(this.#nextOffset) ?? 0
+    if (end > this.#nextOffset) this.#add(new Run(this.#nextOffset, end - 1, state.ARCHIVED, 0))
   }
 
   // Acquiring
@@ -283,10 +331,13 @@ export class InFlightRecords {
     return this.claim(offset, { memberId, nowMs, lockDurationMs: run === null ? 0 : run.dueAtMs - nowMs }) > 0
   }
 
-  /** Adds the offsets that were never fetched as available records. */
+  /** Adds the offsets that were never fetched: as available records, unless they are cancelled. */
   #extendTo(lastOffset: number): void {
-    if (lastOffset < this.#nextOffset) return
-    this.#add(new Run(this.#nextOffset, lastOffset, state.AVAILABLE, 0))
+    while (this.#nextOffset <= lastOffset) {
+      const last = Math.min(lastOffset, (this.#cancelled?.firstFrom(this.#nextOffset) ?? Infinity) - 1)
+      if (last >= this.#nextOffset) this.#add(new Run(this.#nextOffset, last, state.AVAILABLE, 0))
+      this.#passCancelled()
+    }
   }
 
   /** Acquires a part of the run at `index`, and returns the index of that part. */
@@ -484,6 +535,13 @@ export class InFlightRecords {
     return run.revision > 0
   }
 
+  /** As `giveBack`, at a worker's request. With `dueAtMs` the record waits until then, which has to be persisted. */
+  postpone(offset: number, dueAtMs: number | null): boolean {
+    const run = this.#single(offset)
+    this.#runs.move(run, { kind: 'release', dueAtMs })
+    return run.revision > 0 || run.isWaiting
+  }
+
   /** Makes the offset, which is in a run, a run of its own. */
   #single(offset: number): InFlightRun {
     return this.#runs.runs[this.#runs.isolate(this.#runs.indexFrom(offset), offset, offset)]!
@@ -509,7 +567,9 @@ export class InFlightRecords {
     const { unsaved } = this.#runs
     const runs = [...(offsets === undefined ? unsaved : this.#runsAt(offsets))]
     for (const run of runs) unsaved.delete(run)
-    return runs.filter((run) => run.state === state.ACQUIRED || isAvailable(run)).sort(byOffset)
+    return runs
+      .filter((run) => run.state === state.ACQUIRED || (run.state === state.AVAILABLE && !run.isPending))
+      .sort(byOffset)
   }
 
   #runsAt(offsets: readonly number[]): Set<InFlightRun> {
@@ -686,6 +746,7 @@ export class InFlightRecords {
   }
 
   #advance(): void {
+    this.#passCancelled()
     const { runs } = this.#runs
     if (this.#settings().isQueue) this.#runs.mergeCompleted()
     else this.#runs.keepCompleted()

@@ -52,6 +52,8 @@ export class InFlightRun {
   isWhole = true
   /** The number of the acquire call that gave the run to its member. */
   acquisition = 0
+  /** How often workers have released or postponed the run without using an attempt. It is not persisted. */
+  readonly releaseCount: number = 0
   /** The run is ARCHIVING, and may have been copied with this ticket (outbox.ts). */
   readonly ticket: string = NO_TICKET
   /** The run is ARCHIVING for a move to a queue. Unlike a dead letter, it can be delivered again if that fails. */
@@ -117,6 +119,7 @@ export class InFlightRun {
     const rest: WritableRun = new InFlightRun(offset, this.last, this.state, this.deliveryCount)
     rest.ending = this.ending
     rest.isGivenUp = this.isGivenUp
+    rest.releaseCount = this.releaseCount
     rest.reason = this.reason
     rest.lockedUntilMs = this.lockedUntilMs
     rest.batchFirst = this.batchFirst

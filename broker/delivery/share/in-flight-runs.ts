@@ -11,6 +11,10 @@ export const MAX_LISTED_DELIVERIES = 2
 /** Merging at one run shifts the array, so for more runs than this one pass over all of them is cheaper. */
 const MAX_SINGLE_MERGES = 64
 
+/** A run that was released again and again is listed with those that have failed as often, and so takes turns. */
+export const listedCount = (run: Pick<InFlightRun, 'deliveryCount' | 'releaseCount'>): number =>
+  run.releaseCount >= MAX_LISTED_DELIVERIES ? MAX_LISTED_DELIVERIES : run.deliveryCount
+
 /** Ascending, and without overlap; between two runs there may be offsets that the log has no records for. */
 export class InFlightRuns {
   readonly runs: InFlightRun[] = []
@@ -168,7 +172,7 @@ export class InFlightRuns {
     if (before !== null) this.counts[before] -= run.indexedCount
     if (kind !== null) this.counts[kind] += run.count
     const oldList = before === 'available' ? this.#listOf(run.indexedDeliveryCount) : null
-    const newList = kind === 'available' ? this.#listOf(run.deliveryCount) : null
+    const newList = kind === 'available' ? this.#listOf(listedCount(run)) : null
     if (oldList !== newList) {
       oldList?.splice(indexFrom(oldList, run.first), 1)
       newList?.splice(indexFrom(newList, run.first), 0, run)
@@ -185,7 +189,7 @@ export class InFlightRuns {
     run.indexedReasonLength = reasonLength
     run.indexedKind = kind
     run.indexedCount = run.count
-    run.indexedDeliveryCount = run.deliveryCount
+    run.indexedDeliveryCount = listedCount(run)
     if (kind === before) return
     if (before === 'overrun') this.overruns.delete(run)
     if (kind === 'overrun') this.overruns.add(run)

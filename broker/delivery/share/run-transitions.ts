@@ -8,6 +8,7 @@
 //   waiting                          └── time-out of the last attempt ──▶ archiving ── archive ──▶ completed
 //
 // `expire` makes an available or waiting run completed or archiving.
+// `release` is a worker's give-back, after which the run may wait.
 // `leave` gives a run a ticket for its copy, and makes a locked one archiving. `stay` undoes both.
 
 import type { Attempt, RecordState } from '../../../protocol/share-record-state.ts'
@@ -33,6 +34,7 @@ export type Transition = Readonly<
   | { kind: 'restore'; attempt: Attempt; untilMs: number | null }
   /** Ends a lock or a retry delay sooner. */
   | { kind: 'shorten'; untilMs: number }
+  | { kind: 'release'; dueAtMs: number | null }
   | { kind: 'leave'; ticket: string }
   | { kind: 'stay' | 'reclaim' | 'overrun' | 'give-back' | 'commit' | 'roll-back' | 'due' | 'skip' | 'archive' }
 >
@@ -45,6 +47,7 @@ const LEGAL_IN: Record<Transition['kind'], readonly Phase[]> = {
   overrun: ['locked'],
   renew: ['locked'],
   'give-back': ['locked'],
+  release: ['locked'],
   acknowledge: ['locked'],
   'time-out': ['locked'],
   commit: ['pending'],
@@ -52,7 +55,7 @@ const LEGAL_IN: Record<Transition['kind'], readonly Phase[]> = {
   due: ['waiting'],
   expire: ['available', 'waiting'],
   // A plain group acquires whole batches, and then skips those of aborted transactions.
-  skip: ['available', 'locked'],
+  skip: ['available', 'waiting', 'locked'],
   leave: ['locked', 'archiving'],
   stay: ['archiving'],
   archive: ['archiving'],
@@ -92,9 +95,12 @@ export function applyTransition(run: WritableRun, to: Transition): void {
       run.isGivenUp = to.isGivenUp === true
       break
     case 'give-back':
-      run.state = AVAILABLE
-      run.holderId = NOBODY
-      if (--run.deliveryCount === 0) run.firstDeliveredAtMs = 0
+      giveBack(run)
+      break
+    case 'release':
+      giveBack(run)
+      run.releaseCount++
+      if (to.dueAtMs !== null) wait(run, to.dueAtMs)
       break
     case 'acknowledge':
       run.isPending = true
@@ -127,6 +133,7 @@ export function applyTransition(run: WritableRun, to: Transition): void {
     case 'skip':
     case 'archive':
       run.state = run.isMoving ? ACKNOWLEDGED : ARCHIVED
+      run.isWaiting = false
       break
     case 'leave':
       leave(run, to.ticket)
@@ -151,6 +158,12 @@ function lock(run: WritableRun, untilMs: number, isKept: boolean): void {
   run.isLockKept = isKept
   run.isGivenUp = false
   run.storedUntilMs = 0
+}
+
+function giveBack(run: WritableRun): void {
+  run.state = AVAILABLE
+  run.holderId = NOBODY
+  if (--run.deliveryCount === 0) run.firstDeliveredAtMs = 0
 }
 
 function leave(run: WritableRun, ticket: string): void {

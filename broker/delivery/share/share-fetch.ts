@@ -42,6 +42,7 @@ export interface ShareFetchLimits {
   readonly maxRecords: number
   readonly batchSize: number
   readonly isRecordLimit: boolean
+  readonly ignoresPause?: boolean
   /** Set for a consumer without a session, which gets single records and chooses the duration of their locks. */
   readonly sessionless?: { readonly lockDurationMs: number; readonly maxPayloadSize: number }
 }
@@ -54,7 +55,7 @@ export interface FetchedShare
       'isReading' | 'recordSize' | 'requestFlush' | 'watchLocks' | 'wake' | 'addWaiter' | 'removeWaiter' | 'onSkipped'
     >,
     Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership' | 'keyOrder' | 'lookAhead' | 'endOverruns' | 'rules'> {
-  readonly settings: Pick<ShareGroupSettings, 'readCommitted' | 'isQueue' | 'filter'>
+  readonly settings: Pick<ShareGroupSettings, 'readCommitted' | 'isQueue' | 'isPaused' | 'filter'>
   readonly partition: Pick<Partition, 'index' | 'watch' | 'unwatch'> & {
     readonly log: Pick<Partition['log'], 'read' | 'isLoaded' | 'abortedTransactions' | 'segments' | 'config'>
   }
@@ -257,6 +258,7 @@ export class ShareFetch extends Deadline {
     const { records } = share
     const { maxRecords, maxSize } = this.#limits
     if (records === null || share.isReading) return DONE
+    if (share.settings.isPaused && !this.#limits.ignoresPause) return DONE
     if (this.#acquiredCount >= maxRecords || (this.#size > 0 && this.#size >= maxSize)) return DONE
     share.followLogStart()
     share.endOverruns()
@@ -398,7 +400,7 @@ export class ShareFetch extends Deadline {
   ): AcquiredRecords[] {
     const { fetchOffset, isRecordLimit, maxRecords } = ask
     const { keyOrder, settings } = share
-    const { filter } = settings
+    const filter = records.withoutCancelled(settings.filter)
     const maxPayloadSize = (this.#limits.sessionless?.maxPayloadSize ?? Number.POSITIVE_INFINITY) - this.#payloadSize
     const needsOne = this.#acquiredCount === 0
     if (keyOrder instanceof FairOrder ? keyOrder.hasPlan : keyOrder) {

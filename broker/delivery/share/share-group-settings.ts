@@ -17,6 +17,7 @@ export interface ShareGroupSettings extends DeliverySettings {
   /** key-order.ts chooses the records to acquire. */
   readonly isFifo: boolean
   readonly isBroadcast: boolean
+  readonly isPaused: boolean
   readonly filter: RecordFilter
 }
 
@@ -60,6 +61,7 @@ export function shareGroupSettings(
     retryPolicy: hasBackoff ? retryPolicy : null,
     isFifo,
     isBroadcast,
+    isPaused: text('milena.pause.enable') === 'true',
     filter: new RecordFilter(groupId, labels, text('milena.labels.match') === 'and'),
     maxDeliveryCount:
       queueLimit ??

@@ -10,13 +10,15 @@ import { DiskError } from '../../../host/disk.ts'
 import type { Host, Timer } from '../../../host/host.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
-import { ARCHIVED, RENEW, type StateBatch } from '../../../protocol/share-record-state.ts'
+import { ARCHIVED, CANCELLATIONS_ID, RENEW, type StateBatch } from '../../../protocol/share-record-state.ts'
 import type { Removals } from '../../../protocol/share-removals.ts'
-import { isSubscriber, SUBSCRIBER_IDLE_MS } from '../../../protocol/subscribers.ts'
+import { isSubscriber, owningGroup, SUBSCRIBER_IDLE_MS } from '../../../protocol/subscribers.ts'
 import type { ShareKey } from '../../coordinator/share/share-machine.ts'
 import type { ReadResponse, StateResponse, StateWrite } from '../../coordinator/share/share-state-events.ts'
+import { readFailed } from '../../coordinator/share/share-state-events.ts'
 import { hasExpiringRecords } from '../../metadata/derived-topics.ts'
 import type { Partition } from '../../replication/partition.ts'
+import type { CancelledRecords } from '../cancel/cancelled-records.ts'
 import type { CopySender } from '../copy/copy-sender.ts'
 import type { Acknowledgement } from './acknowledgement.ts'
 import type { DeadLetters } from './dead-letters.ts'
@@ -55,6 +57,8 @@ export interface SharePartitionOptions {
   readonly deadLetters: DeadLetters
   readonly copySender: CopySender
   readonly snapshotRoom: SnapshotRoom
+  /** Only queue groups leave out cancelled records. */
+  readonly cancelled: CancelledRecords
   readonly settings: () => ShareGroupSettings
   /** Called when the share partition is fenced. */
   readonly onFenced: (partition: SharePartition) => void
@@ -244,11 +248,8 @@ export class SharePartition {
   }
 
   async #load(): Promise<void> {
-    const { persister, settings } = this.#options
-    const { errorCode, errorMessage, startOffset, stateEpoch, batches, removals } = await persister.read(
-      this.key,
-      this.leaderEpoch,
-    )
+    const { settings, cancelled } = this.#options
+    const { errorCode, errorMessage, startOffset, stateEpoch, batches, removals } = await this.#read()
     if (this.#errorCode !== ErrorCode.NONE) return
     if (errorCode !== ErrorCode.NONE) {
       this.#log('cannot read the delivery state', errorCode, errorMessage)
@@ -268,17 +269,32 @@ export class SharePartition {
     }
     const records = new InFlightRecords(start, batches, settings, this.#options.host)
     this.#tracker = this.#newTracker(records, removals)
+    if (this.settings.isQueue) records.followCancelled(cancelled)
     if (this.#expiry !== null) await this.#expiry.follow()
     if (this.#errorCode !== ErrorCode.NONE) return
+    // More may have been cancelled meanwhile.
+    if (this.settings.isQueue) records.followCancelled(cancelled)
     this.#records = records
     this.#persistDeliveries(this.#records)
     // Choosing again at the next load would skip records appended meanwhile, except with `earliest`.
     if (startOffset < 0 && this.settings.autoOffsetReset !== EARLIEST) this.#write(this.#records, [], () => {})
-    if (!this.#tracker.isSaved) this.#saveRemovals()
+    // The stored lag of a new or reset group still counts the cancelled records.
+    if (!this.#tracker.isSaved || cancelled.countFrom(start) > 0) this.#saveRemovals()
     if (!this.isUnattended) this.#keepAlive()
     this.outbox = this.#newOutbox(this.#records)
     this.outbox.writeLetters()
     this.expireLocks()
+  }
+
+  #read(): Promise<ReadResponse> {
+    const { persister, cancelled } = this.#options
+    const failure = (errorCode: number) => readFailed({ errorCode, errorMessage: null })
+    // A client that named this group could cancel messages for all others.
+    if (owningGroup(this.key.groupId) === CANCELLATIONS_ID)
+      return Promise.resolve(failure(ErrorCode.GROUP_ID_NOT_FOUND))
+    const read = () => persister.read(this.key, this.leaderEpoch)
+    if (!this.settings.isQueue || !cancelled.needsLoad) return read()
+    return cancelled.load().then((errorCode) => (errorCode === ErrorCode.NONE ? read() : failure(errorCode)))
   }
 
   #persistDeliveries(records: InFlightRecords): void {
@@ -510,7 +526,10 @@ export class SharePartition {
   }
 
   #persist(write: StateWrite): Promise<StateResponse> {
-    const response = this.#options.persister.write(this.key, write)
+    const { persister, cancelled } = this.#options
+    const send = () => persister.write(this.key, write)
+    const fenced = { errorCode: ErrorCode.FENCED_LEADER_EPOCH, errorMessage: null }
+    const response = cancelled.whenSaved?.then((isSaved) => (isSaved ? send() : fenced)) ?? send()
     this.rules?.onWrite(write, response)
     return response
   }

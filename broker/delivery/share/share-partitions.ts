@@ -5,12 +5,14 @@ import { getOrCreate } from '../../../host/memory/maps.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MAX_SUBSCRIBER_NAME_LENGTH, owningGroup, subscriberId } from '../../../protocol/subscribers.ts'
 import type { Partition } from '../../replication/partition.ts'
+import { type CancelledParts, CancelledRecords } from '../cancel/cancelled-records.ts'
 import type { ShareGroupSettings } from './share-group-settings.ts'
 import { SharePartition, type SharePartitionOptions } from './share-partition.ts'
 import { type ShareSession, ShareSessions } from './share-sessions.ts'
 
 export interface SharePartitionsOptions
-  extends Pick<SharePartitionOptions, 'host' | 'persister' | 'deadLetters' | 'copySender' | 'snapshotRoom'> {
+  extends CancelledParts,
+    Pick<SharePartitionOptions, 'deadLetters' | 'copySender'> {
   readonly settingsOf: (groupId: string) => ShareGroupSettings
   readonly setQueueLock: (groupId: string, durationMs: number | null) => void
   readonly maxSessions: () => number
@@ -25,6 +27,7 @@ export class SharePartitions {
   /** By group, then by `topicId:index`. */
   readonly #byGroup = new Map<string, Map<string, SharePartition>>()
   readonly #byPartition = new Map<Partition, Set<SharePartition>>()
+  readonly #cancelled = new WeakMap<Partition, CancelledRecords>()
 
   constructor(options: SharePartitionsOptions) {
     this.#options = options
@@ -64,6 +67,26 @@ export class SharePartitions {
     return [...this.#byGroup.keys()].filter((id) => id !== groupId && owningGroup(id) === groupId)
   }
 
+  loadedIn(partition: Partition): SharePartition[] {
+    return [...(this.#byPartition.get(partition) ?? [])].filter(({ records }) => records !== null)
+  }
+
+  /** The same object for as long as the partition has this leader epoch. */
+  cancelledIn(partition: Partition): CancelledRecords {
+    if (this.#cancelled.get(partition)?.leaderEpoch !== partition.leaderEpoch) {
+      this.#cancelled.set(partition, new CancelledRecords(this.#options, partition))
+    }
+    return this.#cancelled.get(partition)!
+  }
+
+  /** The group may have been resumed, so the fetches that wait look again. */
+  onSettingsChanged(groupId: string): void {
+    const ids = this.settingsOf(groupId).isBroadcast ? this.loadedSubscribers(groupId) : [groupId]
+    for (const share of ids.flatMap((id) => [...(this.#byGroup.get(id)?.values() ?? [])])) {
+      if (share.records !== null) share.wake()
+    }
+  }
+
   /** The persisted state was reset or deleted, so the next fetch must load it again. */
   onStateReplaced(groupId: string, topicId: string, index: number): void {
     const ids = this.settingsOf(groupId).isBroadcast ? [...this.#byGroup.keys()] : [groupId]
@@ -87,6 +110,7 @@ export class SharePartitions {
         deadLetters,
         copySender,
         snapshotRoom,
+        cancelled: this.cancelledIn(partition),
         settings: () => settingsOf(groupId),
         onFenced: (fenced) => this.#drop(fenced),
       })

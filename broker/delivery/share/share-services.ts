@@ -7,9 +7,11 @@ import type { ShareStateClient } from '../../coordinator/share/share-state-clien
 import { type NeededSizes, raiseSizeLimits } from '../../data/produce/size-limits.ts'
 import type { ControllerChannel } from '../../metadata/controller-channel.ts'
 import { RESOURCE } from '../../metadata/image.ts'
+import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { Authorizer } from '../../security/acl/authorizer.ts'
 import { deadLetterDenial } from '../../security/acl/dead-letter-access.ts'
 import type { Encryption } from '../../security/encryption/encryption.ts'
+import { allowsCancelling } from '../cancel/configs.ts'
 import { CopySender } from '../copy/copy-sender.ts'
 import type { CopyParts } from '../copy/target.ts'
 import { DeadLetters } from './dead-letters.ts'
@@ -19,6 +21,7 @@ import { SnapshotRoom } from './snapshot-room.ts'
 
 export interface ShareDependencies extends CopyParts {
   readonly config: BrokerConfig
+  readonly metadata: MetadataLoader
   readonly controller: ControllerChannel
   readonly shareState: ShareStateClient
   readonly authorizer: Authorizer
@@ -81,7 +84,7 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     inheritEncryption: (source, topic, index) => dependencies.encryption.inherit(source, topic, index),
     createTopics,
   })
-  return new SharePartitions({
+  const shares = new SharePartitions({
     host,
     persister: shareState,
     deadLetters,
@@ -93,7 +96,12 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
       else queueLocks.set(groupId, durationMs)
       known.byGroup.delete(groupId)
     },
+    allowsCancelling: (topic) => allowsCancelling(metadata.image, topic),
     maxSessions: () => config.get('group.share.max.share.sessions'),
     onLeaderChange: (listener) => replicas.onLeaderChange(listener),
   })
+  metadata.subscribe((_image, { changedConfigs }) => {
+    for (const { type, name } of changedConfigs) if (type === RESOURCE.group) shares.onSettingsChanged(name)
+  })
+  return shares
 }

@@ -16,7 +16,7 @@ import { partitionKey } from '../../../storage/remote/manifest.ts'
 import type { Suspect } from '../check/backup-check.ts'
 import { STATE } from '../check/newest-point.ts'
 import { checkPart, DEPTHS, type Fault, type Parts, partsOf } from '../check/point-parts.ts'
-import { downloadSizeOf, figuresOf, type SavedTopic, type Snapshot } from '../points/snapshot.ts'
+import { downloadSizeOf, figuresOf, isPosition, type SavedTopic, type Snapshot } from '../points/snapshot.ts'
 import type { RestorePoint, SnapshotStore } from '../points/snapshot-store.ts'
 import { findPoint } from '../restore/selection.ts'
 import { pointBudget } from '../state/tables.ts'
@@ -77,7 +77,10 @@ export class PointBrowser {
     const topics = snapshot.topics
       .map((topic) => describeTopic(snapshot, topic))
       .filter(({ name, partitions }) => partitions.length > 0 || !isInternalTopic(name))
-    const groupIds = new Set([...snapshot.groups.map(({ id }) => id), ...snapshot.shares.map(({ groupId }) => groupId)])
+    const groupIds = new Set([
+      ...snapshot.groups.map(({ id }) => id),
+      ...snapshot.shares.filter(isPosition).map(({ groupId }) => groupId),
+    ])
     const summary = summaryOf({ ...point, ...figuresOf(snapshot) })
     return {
       description: { ...summary, topics, groupCount: groupIds.size, isBackup: point.isBackup },

@@ -20,7 +20,7 @@ import { fillOf } from '../../metadata/restore-progress.ts'
 import type { ClusterCut } from './cluster-cut.ts'
 import { mergedPositions, type Positions, settledPositions } from './positions.ts'
 import { asTexts, offsetsIn, type SavedGroup } from './saved-groups.ts'
-import { type SavedPartition, type Snapshot, tierAlone } from './snapshot.ts'
+import { isPosition, type SavedPartition, type Snapshot, tierAlone } from './snapshot.ts'
 import { longestKeeping, type TopicDefaults } from './topic-defaults.ts'
 
 const BEING_RESTORED = 'it is still being restored'
@@ -224,7 +224,9 @@ function* unreadTest({ previous, expires }: Known) {
     }
     yield
   }
-  const shares = Map.groupBy(previous?.shares ?? [], ({ topicId, partition }) => partitionKey(topicId, partition))
+  const shares = Map.groupBy(previous?.shares.filter(isPosition) ?? [], ({ topicId, partition }) =>
+    partitionKey(topicId, partition),
+  )
   return ({ topic, index, key }: Part, before: SavedPartition, next: SavedPartition): boolean => {
     const [from, to] = [(before.tier ?? before).startOffset, (next.tier ?? next).startOffset]
     if (to <= from) return false

@@ -3,6 +3,7 @@
 
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { NOTES } from '../../../protocol/controller-notes.ts'
+import { CANCELLATIONS_ID } from '../../../protocol/share-record-state.ts'
 import { type BackupCopy, copyPrefixOf } from '../../../storage/remote/backup-copy.ts'
 import { type Manifest, prefixOf } from '../../../storage/remote/manifest.ts'
 import { packKey, type Tail, tailSize } from '../../../storage/remote/packs.ts'
@@ -38,6 +39,9 @@ export interface SavedTopic {
 }
 
 export type SavedShare = ShareKey & ShareProgress
+
+/** False for the cancellations of a partition, which are saved in the same form. */
+export const isPosition = ({ groupId }: ShareKey): boolean => groupId !== CANCELLATIONS_ID
 
 export const shareKeyOf = ({ topicId, partition, groupId }: ShareKey): string => `${topicId}/${partition}/${groupId}`
 

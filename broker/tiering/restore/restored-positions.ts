@@ -27,6 +27,7 @@ import { RestoreError } from '../../metadata/restore-progress.ts'
 import { mergedPositions } from '../points/positions.ts'
 import { offsetsIn, type SavedGroup } from '../points/saved-groups.ts'
 import type { SavedShare, Snapshot } from '../points/snapshot.ts'
+import { isPosition } from '../points/snapshot.ts'
 
 /** The offsets of one request become one batch, of at most 1 MiB by default. Each record repeats the group's id. */
 const MAX_COMMIT_SIZE = 256 * 1024
@@ -51,10 +52,14 @@ export interface PositionsOptions {
 export async function writePositions(options: PositionsOptions): Promise<void> {
   const { image, snapshot } = options
   const consumerIds = new Set(snapshot.groups.filter(({ type }) => type !== 'share').map(({ id }) => id))
-  const shares = snapshot.shares.filter(
+  const saved = snapshot.shares.filter(
     ({ groupId, topicId, partition }) =>
       image.topics.byId(topicId)?.partitions[partition] && !consumerIds.has(owningGroup(groupId)),
   )
+  // A group that is loaded reads the cancellations once, so they come first.
+  const cancellations = saved.filter((share) => !isPosition(share))
+  await mapInWindows(cancellations, (share) => withRetries(options, () => writeShare(options, share)))
+  const shares = saved.filter(isPosition)
   // A subscriber begins with a copy of its group's state, and a start offset can only rise. So a group begins at the
   // lowest start offset of its subscribers, and gets its own state after them.
   const starts = shares

@@ -1,4 +1,4 @@
-// milena queues ack | renew | reject | release
+// milena queues ack | renew | reject | release | postpone
 
 import { text } from 'node:stream/consumers'
 import type { Command } from 'commander'
@@ -91,6 +91,15 @@ export function registerAck(queues: Command, context: Context): void {
       const { target, handles } = await find(queue, given, group, true)
       await confirmEach(target, handles, { status: 'release' }, 'released')
       report('Released', handles.length)
+    })
+
+  examples(command('postpone'), 'milena queues postpone orders HANDLE --delay 30s')
+    .description('Give received messages back for later, without using an attempt')
+    .requiredOption('--delay <duration>', 'Deliver again after this time, at most 7d', milliseconds('0', '7d'))
+    .action(async (queue: string, given: string[], { group, delay }: { group?: string; delay: number }) => {
+      const { target, handles } = await find(queue, given, group, true)
+      await confirmEach(target, handles, { status: 'release', delay_time: delay }, 'postponed')
+      report('Postponed', handles.length)
     })
 }
 

@@ -50,7 +50,7 @@ export async function findQueue(context: Context, name: string): Promise<QueueRe
 }
 
 export async function listGroups({ rest, path }: QueueRef, withCounters: boolean): Promise<Group[]> {
-  const query = { include_deadletter: withCounters, include_messages_num: withCounters }
+  const query = { include_deadletter: withCounters, include_messages_num: withCounters, include_oldest: withCounters }
   return (await rest.call<{ groups: Group[] }>('GET', `${path}/groups`, { query })).groups
 }
 

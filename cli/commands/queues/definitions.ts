@@ -178,6 +178,7 @@ async function queuePrinter({ output }: Context, found: QueueRef, queue: Queue):
       ['Partitions', queue.partition_count],
       ['Produced', queue.produced_messages],
       ['Delayed', queue.delayed_messages],
+      ['Cancelled', queue.cancelled_messages],
       ['Created', timeText(queue.created)],
       ['Kafka topic', queue.kafka_topic],
       [REFERENCES.sqsGroup.label, queue.sqs_group],

@@ -121,6 +121,8 @@ export function printGroups({ output }: Context, queue: string, groups: readonly
       ['DEAD-LETTERS', (group) => group.available_deadletters],
       ['EXPIRED', (group) => group.expired_messages],
       ['ID', (group) => group.id],
+      ['STATE', (group) => (group.paused ? 'paused' : 'active')],
+      ['OLDEST', ({ oldest_waiting_seconds: age }) => (age ? `${Math.ceil(age)}s` : null)],
     ],
     `The queue has no group. Create one with: milena queues groups create ${queue} NAME`,
   )

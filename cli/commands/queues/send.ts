@@ -27,6 +27,7 @@ interface SendOptions {
   readonly delay?: number
   readonly key?: string
   readonly deduplicationId?: string
+  readonly ids?: boolean
   readonly text?: boolean
   readonly raw?: boolean
   readonly whole?: boolean
@@ -59,6 +60,7 @@ export function registerSend(queues: Command, context: Context): void {
     .option('--delay <duration>', 'Deliver after this time, at most 7d (default: that of the queue)', duration)
     .option('--key <key>', 'A key for every message; a FIFO queue keeps the order within each key', shortName)
     .option('--deduplication-id <id>', 'Store the one message only if no recent one had this id', shortName)
+    .option('--ids', 'Give the messages ids, by which they can be cancelled, and print those')
     .action(async (name: string, bodies: string[], options: SendOptions) => {
       if (bodies.length > 0 && options.file !== undefined) throw new UsageError('give bodies or --file, not both')
       if (bodies.length > 0 && options.whole) throw new UsageError('--whole reads the standard input or --file FILE')
@@ -69,7 +71,9 @@ export function registerSend(queues: Command, context: Context): void {
       if (bodies.some((body) => body.includes('\ufffd'))) {
         context.output.warn('a body has U+FFFD, which replaces the bytes of an argument that are not UTF-8')
       }
-      const sender = new Sender(await findQueue(context, name), options)
+      const ids: string[] = []
+      const onId = (id: string) => (context.output.isJson ? ids.push(id) : context.output.line(id))
+      const sender = new Sender(await findQueue(context, name), options, options.ids ? onId : null)
       const given = [bodies.map((text, index) => ({ place: `message ${index + 1}`, text }))]
       try {
         for await (const inputs of bodies.length > 0 ? given : inputsOf(context, options)) {
@@ -87,7 +91,8 @@ export function registerSend(queues: Command, context: Context): void {
       const { count: sent, duplicateCount: duplicates } = sender
       const dropped = `${countOf(duplicates, 'duplicate was', 'duplicates were')} not stored again`
       const text = `Sent ${countOf(sent, 'message')} to ${name}${duplicates > 0 ? `; ${dropped}` : ''}.`
-      context.output.result({ queue: name, sent, ...(duplicates > 0 && { duplicates }) }, text)
+      const result = { queue: name, sent, ...(duplicates > 0 && { duplicates }), ...(options.ids && { ids }) }
+      context.output.result(result, options.ids ? () => context.output.note(text) : text)
     })
 }
 
@@ -128,13 +133,20 @@ class Sender {
   duplicateCount = 0
   readonly #queue: QueueRef
   readonly #isText: boolean
+  /** null: the messages get no ids. */
+  readonly #onId: ((id: string) => void) | null
   /** The JSON members that follow each body, with the closing brace. */
   readonly #rest: string
   #batch: { readonly place: string; readonly json: string }[] = []
   #size = 0
 
-  constructor(queue: QueueRef, { label = [], attribute, delay, key, deduplicationId, text = false }: SendOptions) {
+  constructor(
+    queue: QueueRef,
+    { label = [], attribute, delay, key, deduplicationId, text = false }: SendOptions,
+    onId: ((id: string) => void) | null,
+  ) {
     this.#queue = queue
+    this.#onId = onId
     this.#isText = text
     // Written as text, so that the names keep their order, and the service sees one that is repeated.
     const pairs = attribute?.map((pair) => pair.map((part) => JSON.stringify(part)).join(':'))
@@ -162,7 +174,7 @@ class Sender {
     if (batch.length === 0) return
     this.#batch = []
     this.#size = 0
-    const body = `{"messages":[${batch.map(({ json }) => json).join()}]}`
+    const body = `{"return_id":${this.#onId !== null},"messages":[${batch.map(({ json }) => json).join()}]}`
     let results: readonly SendResult[]
     try {
       const { rest, path } = this.#queue
@@ -172,6 +184,7 @@ class Sender {
       const places = batch.length === 1 ? batch[0]!.place : `${batch[0]!.place} to ${batch.at(-1)!.place}`
       throw new CommandFailure(`${places}: ${error.message}`, error.exitCode, error.hint)
     }
+    for (const { id } of results) if (id !== undefined) this.#onId?.(id)
     const failed = batch.filter((_, at) => results[at]!.state !== 0)
     this.count += batch.length - failed.length
     this.duplicateCount += results.filter(({ duplicate }) => duplicate).length

@@ -12,6 +12,7 @@ import { Card } from '../../ui/layout.tsx'
 import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
 import type { Column } from '../../ui/table.tsx'
 import { MessageBrowser } from '../messages/browser.tsx'
+import { CancelButton } from './cancel.tsx'
 import { POLL_MS, type QueueProps, queueUrl } from './queue.ts'
 
 const MINUTE_MS = 60_000
@@ -45,6 +46,7 @@ export function Delayed({ queue, version }: QueueProps & { version: number }) {
               partitionCount={queue.partition_count}
               {...{ version, empty }}
               columns={COLUMNS}
+              extra={(message) => <CancelButton {...{ queue, message }} />}
             />
           )}
         </>

@@ -13,9 +13,11 @@ import { Badge, Time } from '../../ui/display.tsx'
 import { Checkbox, SelectField, TextField } from '../../ui/fields.tsx'
 import { Columns, Toolbar } from '../../ui/layout.tsx'
 import { Menu } from '../../ui/menu.tsx'
+import { ErrorNotice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { NoGroups } from './group-choice.tsx'
+import { usePauseToggle } from './pause.tsx'
 import {
   type Group,
   groupUrl,
@@ -41,6 +43,7 @@ export function Groups(props: QueueProps) {
   const { queue, groups, reload } = props
   const [dialog, setDialog] = useState<{ kind: 'reset' | 'delete'; group: Group } | null>(null)
   const [canUse, canChange] = [canInProject('user'), canInProject('full')]
+  const toggle = usePauseToggle(props)
   const close = () => setDialog(null)
   const remove = async (group: Group) => {
     await api('DELETE', groupUrl(queue, group))
@@ -54,6 +57,11 @@ export function Groups(props: QueueProps) {
       items={[
         canUse && { label: 'Receive', icon: 'download', onSelect: () => navigate(tabOf('receive', group)) },
         { label: 'Show locks', icon: 'lock', onSelect: () => navigate(tabOf('locks', group)) },
+        canUse && {
+          label: group.paused ? 'Resume' : 'Pause',
+          icon: group.paused ? 'play' : 'pause',
+          onSelect: () => toggle.run(group),
+        },
         canUse && { label: 'Reset position', icon: 'undo', onSelect: () => setDialog({ kind: 'reset', group }) },
         canChange && {
           label: 'Delete',
@@ -80,11 +88,12 @@ export function Groups(props: QueueProps) {
       {groups.length > 0 && (
         <Toolbar end={canChange && create}>
           <p class="muted">
-            Every group gets each message. Consumed includes the expired ones. A broadcast group's backlog is what a new
-            subscriber would get.
+            Every group gets each message. Consumed includes the expired and cancelled ones. A broadcast group's backlog
+            is what a new subscriber would get.
           </p>
         </Toolbar>
       )}
+      <ErrorNotice error={toggle.error} />
       <Table
         label="Groups"
         rows={groups}

@@ -88,7 +88,7 @@ function LockTables({ queue, group }: { queue: Queue; group: Group }) {
                 columns={[
                   ...places,
                   { title: 'Offsets', kind: 'number', cell: offsets },
-                  { title: 'Failed attempt', kind: 'number', cell: (retry) => retry.delivery_count + limit },
+                  { title: 'Attempts used', kind: 'number', cell: (retry) => retry.delivery_count + limit },
                   { title: 'Retry', kind: 'fill', cell: (retry) => <Time value={retry.due} relative /> },
                 ]}
               />

@@ -10,6 +10,7 @@ import { EmptyState } from '../../ui/states.tsx'
 import type { Column } from '../../ui/table.tsx'
 import { MessageBrowser } from '../messages/browser.tsx'
 import { ImportDialog } from '../messages/import-dialog.tsx'
+import { CancelButton } from './cancel.tsx'
 import { Fate, type State, StateBadge } from './fate.tsx'
 import { groupUrl, type QueueProps, queueUrl } from './queue.ts'
 
@@ -77,7 +78,12 @@ export function Messages(props: QueueProps & { version: number; onSend(original?
         partitionCount={queue.partition_count}
         version={`${version}:${refreshCount}`}
         columns={group ? GROUP_COLUMNS : []}
-        extra={({ partition, offset }) => <Fate {...{ queue, partition, offset }} />}
+        extra={(message) => (
+          <>
+            <Fate queue={queue} partition={message.partition} offset={message.offset} />
+            <CancelButton {...{ queue, message }} />
+          </>
+        )}
         onResend={onSend}
         empty={empty}
       />

@@ -23,7 +23,7 @@ const ACTIONS: Readonly<Record<string, string>> = {
   'DMS:ProduceMessages': 'Send',
   'DMS:ConsumeMessages': 'Read and receive',
   'DMS:AckMessages': 'Acknowledge',
-  'DMS:ResetOffsets': 'Reset groups',
+  'DMS:ResetOffsets': 'Reset and pause groups',
   'DMS:CreateGroup': 'Create groups',
   'DMS:DeleteGroup': 'Delete groups',
   'DMS:ConsumeDeadLetters': 'Read dead letters',

@@ -5,13 +5,14 @@ import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import type { ViewProps } from '../../core/area.ts'
 import { formatCount, formatNumber } from '../../core/format.ts'
 import { ApiError } from '../../core/http.ts'
-import { href, queryParam } from '../../core/location.ts'
+import { href, queryParam, setQuery } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
 import { canInProject } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
 import { Badge, Stat, Stats } from '../../ui/display.tsx'
 import { Page, Tabs } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
+import { CancelDialog } from './cancel.tsx'
 import { Connect } from './connect.tsx'
 import { DeadLetters } from './dead-letters.tsx'
 import { Delayed } from './delayed.tsx'
@@ -19,6 +20,7 @@ import { Groups } from './groups.tsx'
 import { Keys } from './keys.tsx'
 import { Locks } from './locks.tsx'
 import { Messages } from './messages.tsx'
+import { PausedGroups } from './pause.tsx'
 import { Policies } from './policies.tsx'
 import { isId, isKafkaMode, loadGroups, loadQueue, MODES, POLL_MS, type QueueProps, queueHref } from './queue.ts'
 import { type Held, Receive } from './receive.tsx'
@@ -40,6 +42,7 @@ export function QueuePage({ params }: ViewProps) {
   )
   /** null: the dialog is closed. */
   const [sending, setSending] = useState<{ original?: Message } | null>(null)
+  const [isCancelling, setCancelling] = useState(false)
   const [sendCount, setSendCount] = useState(0)
   // Kept here, so that the messages stay in hand while the user looks at other tabs.
   const [held, setHeld] = useState<readonly Held[]>([])
@@ -52,6 +55,10 @@ export function QueuePage({ params }: ViewProps) {
   const onSent = () => {
     setSendCount(sendCount + 1)
     resource.reload()
+  }
+  const endCancelling = () => {
+    setCancelling(false)
+    setQuery({ cancel: null })
   }
 
   const content = (props: QueueProps, current: string) => {
@@ -69,10 +76,13 @@ export function QueuePage({ params }: ViewProps) {
     return <EmptyState icon="lock" title="Reading messages needs the role user" />
   }
   const current = tab || (canUse ? 'messages' : 'groups')
-  const send = queue && canUse && (
-    <Button kind="primary" icon="send" onClick={() => onSend()}>
-      Send message
-    </Button>
+  const actions = queue && canUse && (
+    <>
+      {!isKafkaMode(queue.queue_mode) && <Button onClick={() => setCancelling(true)}>Cancel a message</Button>}
+      <Button kind="primary" icon="send" onClick={() => onSend()}>
+        Send message
+      </Button>
+    </>
   )
   return (
     <Page
@@ -80,13 +90,14 @@ export function QueuePage({ params }: ViewProps) {
       crumbs={CRUMBS}
       description={queue?.description}
       badges={queue && <Badge>{MODES[queue.queue_mode].label}</Badge>}
-      actions={send}
+      actions={actions}
     >
       <Loaded resource={resource}>
         {(data) => {
           const props = { ...data, reload: resource.reload }
           return (
             <>
+              <PausedGroups {...props} />
               <Summary {...props} current={current} />
               {content(props, current)}
             </>
@@ -96,6 +107,9 @@ export function QueuePage({ params }: ViewProps) {
       {isLockedOut && <Policies queue={{ id: idOrName }} onChange={resource.reload} />}
       {queue && sending && (
         <QueueSendDialog queue={queue} original={sending.original} onSent={onSent} onClose={() => setSending(null)} />
+      )}
+      {queue && canUse && (isCancelling || queryParam('cancel') !== '') && (
+        <CancelDialog queue={queue} id={queryParam('cancel')} onDone={onSent} onClose={endCancelling} />
       )}
     </Page>
   )
@@ -145,6 +159,9 @@ function Summary({ queue, groups, current }: QueueProps & { current: string }) {
             tone="warning"
             hint={expiredLetters > 0 ? `and ${formatCount(expiredLetters, 'dead letter')}` : 'never acknowledged'}
           />
+        )}
+        {Boolean(queue.cancelled_messages) && (
+          <Stat label="Cancelled" value={formatNumber(queue.cancelled_messages)} hint="since its creation" />
         )}
       </Stats>
       <Tabs

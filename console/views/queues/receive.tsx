@@ -37,7 +37,7 @@ export interface Held extends Consumed {
 }
 
 /** `later` is a failure after which the message waits. */
-type Settlement = 'success' | 'fail' | 'later' | 'reject' | 'release'
+type Settlement = 'success' | 'fail' | 'later' | 'reject' | 'release' | 'postponed'
 
 type Outcome = { readonly kind: 'empty' } | { readonly kind: Settlement; readonly message: Held }
 
@@ -129,11 +129,13 @@ const attemptText = ({ max_consume_count: limit }: Queue, { delivery_count: atte
 
 function OutcomeNotice({ queue, outcome }: { queue: Queue; outcome: Outcome }) {
   if (outcome.kind === 'empty') {
-    return <Notice>No message is available. The backlog may be empty, or locked by other workers.</Notice>
+    return <Notice>No message is available. The backlog may be empty or locked, or the group paused.</Notice>
   }
   const { kind, message } = outcome
   if (kind === 'success') return <Notice tone="success">The message is acknowledged.</Notice>
   if (kind === 'release') return <Notice>The message is available again, and has not used an attempt.</Notice>
+  if (kind === 'postponed')
+    return <Notice>The message comes again after its delay, and has not used an attempt.</Notice>
   const failed = `${attemptText(queue, message)} ${kind === 'reject' ? 'was rejected' : 'failed'}.`
   if (kind !== 'reject' && message.delivery_count < (queue.max_consume_count ?? Infinity)) {
     return (
@@ -166,15 +168,17 @@ function HeldMessage({ queue, message, onSettled, onRenewed }: HeldMessageProps)
   // The body in the response to a receive has been through JSON.parse, which rounds large numbers.
   const url = queueUrl(queue, path`/messages/${partition}/${offset}`)
   const content = useResource((signal) => api<Message>('GET', url, { signal }), [url])
-  const settle = useAction(async (status: Exclude<Settlement, 'later'> | 'renew') => {
+  const settle = useAction(async (status: Exclude<Settlement, 'later' | 'postponed'> | 'renew') => {
     const delayMs = delay === '' ? undefined : parseDuration(delay)
-    const failure = status === 'fail' && { delay_time: delayMs }
-    const entry = { handler, status, reason: reason || undefined, ...failure }
+    const isFailure = status === 'fail'
+    const timing = (isFailure || status === 'release') && { delay_time: delayMs }
+    const entry = { handler, status, reason: reason || undefined, ...timing }
     await api('POST', groupUrl(queue, group, '/ack'), { body: { message: [entry] } })
     if (status === 'renew') onRenewed()
-    else onSettled(failure && (delayMs ?? queue.backoff?.initial_delay ?? 0) > 0 ? 'later' : status)
+    else if (status === 'release' && delayMs) onSettled('postponed')
+    else onSettled(isFailure && (delayMs ?? queue.backoff?.initial_delay ?? 0) > 0 ? 'later' : status)
   })
-  const canFail = delay === '' || durationFault(delay, RETRY_DELAYS) === null
+  const isDelayValid = delay === '' || durationFault(delay, RETRY_DELAYS) === null
   const isExpired = useNow() >= untilMs
   const actions = isExpired ? (
     <>
@@ -188,17 +192,17 @@ function HeldMessage({ queue, message, onSettled, onRenewed }: HeldMessageProps)
       </Button>
       <Button
         title="Gives it back without using an attempt"
-        disabled={settle.isBusy}
+        disabled={settle.isBusy || !isDelayValid}
         onClick={() => settle.run('release')}
       >
-        Release
+        {delay === '' ? 'Release' : 'Postpone'}
       </Button>
       {queue.max_consume_count !== undefined && (
         <Button title="Makes it a dead letter at once" disabled={settle.isBusy} onClick={() => settle.run('reject')}>
           Reject
         </Button>
       )}
-      <Button icon="close" disabled={settle.isBusy || !canFail} onClick={() => settle.run('fail')}>
+      <Button icon="close" disabled={settle.isBusy || !isDelayValid} onClick={() => settle.run('fail')}>
         Fail
       </Button>
       <Button icon="check" disabled={settle.isBusy} onClick={() => settle.run('success')}>
@@ -227,12 +231,12 @@ function HeldMessage({ queue, message, onSettled, onRenewed }: HeldMessageProps)
         )}
       </Loaded>
       {!isExpired && (
-        <Disclosure summary="Delay and reason of a failure">
+        <Disclosure summary="Delay and reason">
           <Columns>
             <DurationField
               label="Retry after"
               range={RETRY_DELAYS}
-              hint="Such as 30s or 5m; up to 7d"
+              hint="Such as 30s or 5m, up to 7d; for Fail or Postpone"
               placeholder={queue.backoff === undefined ? 'At once' : "The queue's back-off"}
               value={delay}
               onChange={setDelay}

@@ -49,7 +49,7 @@ export function QueueSendDialog({ queue, original, onSent, onClose }: QueueSendD
       `"key":${JSON.stringify(key || null)}`,
       `"deduplication_id":${JSON.stringify(deduplicationId || null)}`,
     ]
-    const rawBody = `{"messages":[{${members.join()}}]}`
+    const rawBody = `{"return_id":true,"messages":[{${members.join()}}]}`
     const { messages } = await api<{ messages: SendResult[] }>('POST', queueUrl(queue, '/messages'), {
       rawBody,
     })

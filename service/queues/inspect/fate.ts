@@ -6,6 +6,7 @@ import type { ConsumedRecord } from '../../../client/records/record.ts'
 import { decodeRemovals, type RemovalCause } from '../../../protocol/share-removals.ts'
 import { ServiceError } from '../../errors.ts'
 import type { QueueGroup } from '../access.ts'
+import { cancelledTest } from '../cancel.ts'
 import type { QueueContext } from '../context.ts'
 import { findDeadLetters } from '../dead-letter-search.ts'
 import { deadLettersOf } from '../delivery.ts'
@@ -60,6 +61,8 @@ export async function fateOf(
 async function findFate(context: QueueContext, target: QueueGroup, record: ConsumedRecord, maySeeLetters: boolean) {
   const { queue, group } = target
   const offset = Number(record.offset)
+  const isCancelled = await cancelledTest(context, queue)
+  if (isCancelled(record)) return fate('skipped', 'It was cancelled.')
   const deliveries = await groupState(context, target, record.partition)
   const { state, run } = deliveryOf(deliveries, offset)
   const count = run?.deliveryCount ?? 0

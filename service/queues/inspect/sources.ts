@@ -11,6 +11,7 @@ import { formatCursor } from '../../messages/cursor.ts'
 import type { ScanRequest } from '../../messages/request.ts'
 import { scan } from '../../messages/scan.ts'
 import type { QueueGroup } from '../access.ts'
+import { cancelledTest } from '../cancel.ts'
 import { type QueueContext, topicImage } from '../context.ts'
 import { isKafkaMode, type Queue, topicOf } from '../definition.ts'
 import { deadLettersOf } from '../delivery.ts'
@@ -41,7 +42,11 @@ export async function backlog(context: QueueContext, target: QueueGroup): Promis
   const topic = topicImage(context, topicOf(target.queue))
   const states = await Promise.all(topic.partitions.map((_state, index) => groupState(context, target, index)))
   const open = openMessages(topic, states)
-  return { ...open, accepts: (record) => open.accepts(record) && skipReason(target.group, record) === null }
+  const isCancelled = await cancelledTest(context, target.queue)
+  return {
+    ...open,
+    accepts: (record) => open.accepts(record) && !isCancelled(record) && skipReason(target.group, record) === null,
+  }
 }
 
 export async function deadLetters(context: QueueContext, target: QueueGroup, cause?: Cause): Promise<MessageSource> {
@@ -56,12 +61,14 @@ export async function deadLetters(context: QueueContext, target: QueueGroup, cau
   }
 }
 
-export function delayedMessages({ services }: QueueContext, queue: Queue): MessageSource {
+export async function delayedMessages(context: QueueContext, queue: Queue): Promise<MessageSource> {
   if (isKafkaMode(queue.mode)) throw invalid('Only NORMAL and FIFO queues delay messages.')
-  const nowMs = services.host.clock.now()
+  const topic = inletName(topicOf(queue))
+  const isCancelled = await cancelledTest(context, queue, topic)
+  const nowMs = context.services.host.clock.now()
   return {
-    topic: inletName(topicOf(queue)),
-    accepts: (record) => dueTimeOf(record) > nowMs,
+    topic,
+    accepts: (record) => dueTimeOf(record) > nowMs && !isCancelled(record),
     describe: (record) => ({ due: dueTimeOf(record) }),
   }
 }

@@ -56,9 +56,12 @@ export function wantedTopics(
     ...(queue.mode === 'KAFKA_HT' && mayEndStandstill && { 'unclean.leader.election.enable': 'true' }),
     // A new leader reads the de-duplication ids from its disk. An earlier release would refuse the name.
     'milena.retention.min.ms':
-      canBeTiered || deduplicationWindowMs > retentionMs ? String(deduplicationWindowMs) : null,
+      canBeTiered || queue.hasCancellations || deduplicationWindowMs > retentionMs
+        ? String(deduplicationWindowMs)
+        : null,
     ...(!isKafkaMode(queue.mode) && { 'milena.delay.enable': 'true' }),
     ...(settingsOf(queue).isEncrypted && { 'milena.encryption.enable': 'true' }),
+    ...(queue.hasCancellations && { 'milena.cancel.enable': 'true' }),
     ...(isFair !== null && { 'milena.fair.enable': isFair ? 'true' : null }),
   }
   return [
@@ -100,6 +103,7 @@ export function shareGroupsOf(queue: Queue, group: Group): WantedShareGroup[] {
     'milena.delivery.limit': String(queue.maxConsumeCount ?? NO_LIMIT),
     ...retryConfigs(queue),
     'milena.broadcast.enable': String(isBroadcast),
+    'milena.pause.enable': group.isPaused ? 'true' : null,
     ...(labelRule !== null && { 'milena.labels': labelRule.labels.join(), 'milena.labels.match': labelRule.match }),
     ...(deadLetters !== null && { 'errors.deadletterqueue.topic.name': deadLetters }),
   }

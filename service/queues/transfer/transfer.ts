@@ -51,7 +51,7 @@ export async function lockRecords(
   poll: { readonly maxRecords: number; readonly waitMs: number; readonly signal?: AbortSignal },
 ): Promise<LockedRecord[]> {
   const options = { ...poll, maxPayloadSize: MAX_STEP_SIZE, lockDurationMs: LOCK_DURATION_MS }
-  const { errorCode, records } = await services.sessionless.receive(from, options)
+  const { errorCode, records } = await services.sessionless.receive(from, { ...options, ignoresPause: true })
   if (errorCode !== ErrorCode.NONE) throw kafkaFailure('The messages cannot be read', errorCode)
   return records
 }

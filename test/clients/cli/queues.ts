@@ -229,6 +229,17 @@ export const suite: CliSuite = async (cli, report) => {
     await queues('release cli-rejects', { ...again, exitCode: 1 })
     await deadLetters('cli-rejects', 1)
     assert.match((await queues('dead-letters cli-rejects')).stdout, /rejected .* invalid /)
+
+    const { stdout: ids } = await queues('send cli-rejects later --ids')
+    await queues('pause cli-rejects')
+    assert.match((await queues('groups list cli-rejects')).stdout, / paused +\d/)
+    await queues('resume cli-rejects')
+    const held = await receive()
+    assert.match((await queues('cancel cli-rejects', { input: ids, exitCode: 1 })).stdout, /too_late/)
+    assert.deepEqual(await cli.json('queues postpone cli-rejects --delay 1h', held), { postponed: 1 })
+    assert.deepEqual(await cli.json(`queues cancel cli-rejects ${ids.trim()}`), [
+      { id: ids.trim(), result: 'cancelled' },
+    ])
   })
 
   await report.check('a dead letter shows its reason, and is moved back from a dead letter queue', async () => {

@@ -266,6 +266,9 @@ await t.test('one node', async (t) => {
         'milena_queue_expired_dead_letters_total 0',
         'milena_queue_dead_letters_total 4',
         'milena_queue_available_dead_letters 0',
+        'milena_queue_cancelled_messages_total 0',
+        'milena_queue_paused 0',
+        'milena_queue_oldest_waiting_seconds 0',
       ],
     )
   })

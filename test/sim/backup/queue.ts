@@ -1,7 +1,7 @@
 // A queue of jobs over REST, half of them delayed. A worker writes each job's result to a topic and then acknowledges
 // the job, or fails it, which makes it a dead letter. In every restore point, each job that was sent before the last
 // complete cut has a result, is delivered, or is a dead letter. A complete point delivers none twice, and none that
-// was acknowledged before it.
+// was acknowledged or cancelled before it.
 
 import { strict as assert } from 'node:assert'
 import { batchOf } from '../../harness/broker.ts'
@@ -14,6 +14,7 @@ import { type BackupStage, type BackupWorkload, inspect, type Restored, readAll 
 const RESULTS = 'results'
 const MAX_DELAY_MS = 2000
 const POISON_INTERVAL = 4
+const CANCEL_INTERVAL = 5
 /** A lock that the point has may have to expire first. */
 const MAX_DRAIN_MS = 45_000
 
@@ -65,6 +66,8 @@ class Jobs implements BackupWorkload {
   /** When the response came, by job. */
   readonly #sentMs = new Map<number, number>()
   readonly #acknowledgedMs = new Map<number, number>()
+  /** The jobs that may have been cancelled. */
+  readonly #cancelling = new Set<number>()
   #count = 0
   #running = new AbortController()
 
@@ -98,7 +101,10 @@ class Jobs implements BackupWorkload {
     const { call } = await logIn(cluster, () => 1)
     await cluster.simulation.run(MAX_DELAY_MS)
     const delivered: number[] = []
-    const lost = () => before(this.#sentMs).filter((job) => !results.includes(job) && !delivered.includes(job))
+    const lost = () =>
+      before(this.#sentMs).filter(
+        (job) => !this.#cancelling.has(job) && !results.includes(job) && !delivered.includes(job),
+      )
     for (const endMs = cluster.simulation.nowMs + MAX_DRAIN_MS; ; await cluster.simulation.run(10)) {
       const taken = await cluster.runUntilSettled(this.#take(call))
       delivered.push(...taken)
@@ -127,10 +133,18 @@ class Jobs implements BackupWorkload {
       const delayTime = random.pick([0, 0, 20, random.between(1, MAX_DELAY_MS)])
       return { body: this.#count++, delayTime }
     })
-    const results = (await call('POST', `${this.#jobs.queue}/messages`, { messages }))?.body.messages ?? []
+    const results =
+      (await call('POST', `${this.#jobs.queue}/messages`, { messages, return_id: true }))?.body.messages ?? []
     for (const [at, { body }] of messages.entries()) {
       if (results[at]?.state === 0) this.#sentMs.set(body, clientHost.clock.now())
     }
+    const { body: job } = messages[0]!
+    if (results[0]?.state !== 0 || job % CANCEL_INTERVAL !== 0) return
+    this.#cancelling.add(job)
+    const reply = await call('POST', `${this.#jobs.queue}/messages/cancel`, { ids: [results[0].id] })
+    if (reply?.status !== 200) return
+    if (reply.body.messages[0].result === 'cancelled') this.#acknowledgedMs.set(job, clientHost.clock.now())
+    else this.#cancelling.delete(job)
   }
 
   async #work(call: Call, signal: AbortSignal): Promise<void> {

@@ -84,6 +84,17 @@ export const QUEUE_MUTATIONS = {
     'untilMs, isLockKept: true',
     'untilMs, isLockKept: false',
   ),
+  'queue: a paused group gets nothing': inQueue(
+    'broker/delivery/share/share-fetch.ts',
+    'share.settings.isPaused &&',
+    'false &&',
+  ),
+  'queue: a postponed message waits': inQueue('broker/delivery/sessionless/settle.ts', 'entry.delayMs > 0', 'false'),
+  'queue: a cancellation survives its leader': inQueue(
+    'broker/delivery/cancel/cancelled-records.ts',
+    'batchesOf(offsets)',
+    '[]',
+  ),
   'queue: a retry delay survives its leader': inQueue(RESTORED, 'isLocked || endMs > nowMs', 'isLocked'),
   'queue: a short lock survives its leader': inQueue(IN_FLIGHT, 'outlivesLeader(ask.memberId) || ', ''),
   'queue: a FIFO lock is stored before its delivery': {

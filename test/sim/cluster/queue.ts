@@ -96,7 +96,7 @@ export async function logIn(cluster: FaultyCluster, pickNode: () => number) {
   const token = { 'X-Auth-Token': login.headers['X-Subject-Token']! }
   const projectId = parse(login).token.project.id
   const call = async (method: string, path: string, body?: unknown) => {
-    const base = `/${method === 'PATCH' || path.includes('/schedules') ? 'v2' : 'v1.0'}/${projectId}`
+    const base = `/${method === 'PATCH' || /\/(schedules|pause|resume|cancel)/.test(path) ? 'v2' : 'v1.0'}/${projectId}`
     const response = await send(cluster, pickNode(), method, base + path, token, body)
     return response && { status: response.status, body: parse(response) }
   }
@@ -132,4 +132,4 @@ function send(cluster: FaultyCluster, id: number, method: string, target: string
   })
 }
 
-const parse = ({ body }: HttpResponse) => JSON.parse(Buffer.concat(body).toString() || 'null')
+const parse = ({ body }: HttpResponse) => JSON.parse(Buffer.concat(body).toString() || '{}')

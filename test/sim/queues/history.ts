@@ -17,6 +17,9 @@ interface Message {
   confirmedAt: number
   /** When a rejection was confirmed. */
   rejectedAt: number
+  /** When a cancellation that may have been applied was submitted, and when one was confirmed. */
+  cancellingAt: number
+  cancelledAt: number
 }
 
 export interface Delivered {
@@ -34,7 +37,7 @@ interface Delivery {
 
 /** A confirmed promise that a message is not delivered for some time. */
 export interface Hold {
-  readonly kind: 'lock' | 'retry delay'
+  readonly kind: 'lock' | 'retry delay' | 'postponement'
   readonly number: number
   readonly confirmedAt: number
   /** The holder of a lock moves this back when it begins to acknowledge. */
@@ -58,6 +61,9 @@ export class QueueHistory {
   readonly #letterPositions = new Map<number, string>()
   #duplicateCount = 0
   #releaseCount = 0
+  #pauseCount = 0
+  /** When the current pause was confirmed. */
+  #pausedAt = NEVER
   #events = 0
 
   constructor(isFifo: boolean) {
@@ -72,7 +78,7 @@ export class QueueHistory {
   /** Returns the number of a message that is about to be sent. */
   add(key: string | undefined, nowMs: number, delayMs: number): number {
     const times = { failedAt: [], succeededAt: NEVER, confirmedAt: NEVER, rejectedAt: NEVER }
-    const unsent = { isSent: false, position: null, ...times }
+    const unsent = { isSent: false, position: null, cancellingAt: NEVER, cancelledAt: NEVER, ...times }
     return this.#messages.push({ key, notBeforeMs: nowMs + delayMs, isDelayed: delayMs > 0, ...unsent }) - 1
   }
 
@@ -93,6 +99,8 @@ export class QueueHistory {
       if (key !== message.key) this.faults.push(`${number} has the key ${key} in place of ${message.key}`)
       if (confirmedAt < requestedAt) this.faults.push(`${number} is delivered after its success was confirmed`)
       if (message.rejectedAt < requestedAt) this.faults.push(`${number} is delivered after its rejection`)
+      if (message.cancelledAt < requestedAt) this.faults.push(`${number} is delivered after its cancellation`)
+      if (this.#pausedAt < requestedAt) this.faults.push(`${number} is delivered during a pause`)
       if (nowMs < notBeforeMs) this.faults.push(`${number} is delivered ${notBeforeMs - nowMs} ms early`)
       const failureCount = failedAt.filter((at) => at < requestedAt).length
       if (deliveryCount <= failureCount || deliveryCount > MAX_ATTEMPTS) {
@@ -133,6 +141,28 @@ export class QueueHistory {
     this.#releaseCount++
   }
 
+  onPaused(): void {
+    this.#pauseCount++
+    this.#pausedAt = this.tick()
+  }
+
+  onResuming(): void {
+    this.#pausedAt = NEVER
+  }
+
+  /** Not for a cancellation that was refused, after which the message must end like any other. */
+  onCancelled(number: number, submittedAt: number, isConfirmed: boolean): void {
+    const message = this.#messages[number]!
+    message.cancellingAt = Math.min(message.cancellingAt, submittedAt)
+    if (isConfirmed) message.cancelledAt = Math.min(message.cancelledAt, this.tick())
+  }
+
+  onCancelledCounted(count: number): void {
+    const least = this.counts.cancellations
+    const most = this.#messages.filter(({ cancellingAt }) => cancellingAt !== NEVER).length
+    if (count < least || count > most) this.faults.push(`${count} are counted as cancelled, of ${least} to ${most}`)
+  }
+
   onSuccess(number: number, submittedAt = this.tick()): void {
     const message = this.#messages[number]!
     message.succeededAt = Math.min(message.succeededAt, submittedAt)
@@ -164,17 +194,20 @@ export class QueueHistory {
       deadLetters: this.#deadLetters.size,
       rejections: this.#messages.filter(({ rejectedAt }) => rejectedAt !== NEVER).length,
       releases: this.#releaseCount,
+      pauses: this.#pauseCount,
+      postponements: this.#holds.filter(({ kind }) => kind === 'postponement').length,
+      cancellations: this.#messages.filter(({ cancelledAt }) => cancelledAt !== NEVER).length,
       droppedDuplicates: this.#duplicateCount,
       keptLocks: this.#holds.filter(({ kind }) => kind === 'lock').length,
       retryDelays: this.#holds.filter(({ kind }) => kind === 'retry delay').length,
     }
   }
 
-  /** The messages that the queue has accepted, and that have neither succeeded nor become dead letters. */
+  /** The messages that the queue has accepted, and that have not succeeded, been cancelled or become dead letters. */
   get open(): number[] {
-    return this.#messages.flatMap(({ isSent, succeededAt, rejectedAt }, number) => {
-      const mayHaveSucceeded = succeededAt !== NEVER && rejectedAt === NEVER
-      return isSent && !mayHaveSucceeded && !this.#deadLetters.has(number) ? [number] : []
+    return this.#messages.flatMap(({ isSent, succeededAt, rejectedAt, cancellingAt }, number) => {
+      const mayHaveEnded = Math.min(succeededAt, cancellingAt) !== NEVER && rejectedAt === NEVER
+      return isSent && !mayHaveEnded && !this.#deadLetters.has(number) ? [number] : []
     })
   }
 
@@ -183,6 +216,9 @@ export class QueueHistory {
     for (const number of this.open) this.faults.push(`${number} is lost`)
     for (const number of this.#deadLetters) {
       if (this.#messages[number]!.confirmedAt !== NEVER) this.faults.push(`${number} is confirmed and a dead letter`)
+    }
+    for (const number of [...this.#deadLetters, ...this.#acknowledged]) {
+      if (this.#messages[number]!.cancelledAt !== NEVER) this.faults.push(`${number} has ended, and is cancelled too`)
     }
     if (this.#isFifo) for (const key of new Set(this.#messages.map(({ key }) => key))) this.#verifyKey(key)
   }
@@ -212,7 +248,8 @@ export class QueueHistory {
     const last = numbers.at(-1)!
     const isPassed = (number: number) => number < last && !numbers.includes(number)
     for (const number of sent.filter(isPassed)) {
-      const hasEnded = this.#messages[number]!.succeededAt < receivedAt || this.#deadLetters.has(number)
+      const { succeededAt, cancellingAt } = this.#messages[number]!
+      const hasEnded = Math.min(succeededAt, cancellingAt) < receivedAt || this.#deadLetters.has(number)
       if (!hasEnded) this.faults.push(`${last} overtakes ${number}`)
     }
     for (const later of deliveries) {

@@ -1,7 +1,8 @@
 // A sender, workers and a reader of dead letters on one queue, over REST at any node, while nodes fail. The sender
 // repeats messages under their de-duplication ids. Workers succeed, fail with and without a delay, renew locks, and
-// reject, release and drop messages at random. Some messages always fail. The nodes are simulated (../cluster/queue.ts)
-// or real (test/clients/cluster/queues.ts); history.ts has the checks.
+// reject, release, postpone and drop messages at random. Some messages always fail. An operator cancels messages and
+// pauses the group. The nodes are simulated (../cluster/queue.ts) or real (test/clients/cluster/queues.ts); history.ts
+// has the checks.
 
 import type { SeededRandom } from '../../../host/simulated/random.ts'
 import { type Delivered, type Hold, MAX_ATTEMPTS, QueueHistory } from './history.ts'
@@ -95,6 +96,11 @@ export class QueueWorkload {
   readonly #longJobs: { readonly job: Job; readonly hold: Hold }[] = []
   /** The messages for which a deletion was sent. Unless the queue is FIFO, that ends the lock of any holder. */
   readonly #deleting = new Set<number>()
+  readonly #ids = new Map<number, string>()
+  /** A pause or a resume without a response can take effect at any later time. */
+  #mayPauseLate = false
+  #mayResumeLate = false
+  #operator: Promise<void> = Promise.resolve()
   #isSending = true
   #isOver = false
   #sender: Promise<void> = Promise.resolve()
@@ -128,6 +134,11 @@ export class QueueWorkload {
       () => this.#isSending,
       () => this.#send(),
     )
+    if (jobs)
+      this.#operator = this.#repeat(
+        () => this.#isSending,
+        () => this.#intervene(),
+      )
     const isOn = () => !this.#isOver
     this.#consumers = Array.from({ length: WORKERS }, () => this.#repeat(isOn, () => this.#work()))
     if (jobs) this.#consumers.push(this.#repeat(isOn, () => this.#workAndRenew()))
@@ -145,10 +156,18 @@ export class QueueWorkload {
     await until(() => history.counts.sent > sent)
     this.#isSending = false
     await this.#sender
+    await this.#operator
+    this.#consumers.push(
+      this.#repeat(
+        () => this.#mayPauseLate && !this.#isOver,
+        () => this.#endLatePause(),
+      ),
+    )
     for (const { job, hold } of this.#longJobs) await this.#finish(job, hold)
     for (const queue of [this.#queue, this.#deadLetterQueue?.queue]) {
       if (queue !== undefined) await until(async () => history.open.length === 0 && (await this.#isEmpty(queue)))
     }
+    if (this.#setting.jobs) await until(() => this.#countCancelled())
     this.#isOver = true
     await Promise.all(this.#consumers)
     history.verify()
@@ -207,15 +226,59 @@ export class QueueWorkload {
       messages.splice(random.between(0, count), 0, random.pick(this.#repeatable))
     }
     while (messages.length > 0) {
-      const results = (await this.#call('POST', `${this.#queue}/messages`, { messages }))?.messages ?? []
+      const request = { messages, ...(jobs && { return_id: true }) }
+      const results = (await this.#call('POST', `${this.#queue}/messages`, request))?.messages ?? []
       for (const [index, message] of messages.entries()) {
         if (results[index]?.state !== 0) continue
         history.onSent(message.body, results[index].duplicate === true)
+        this.#ids.set(message.body, results[index].id)
         if (hasIds && !this.#repeatable.includes(message)) this.#repeatable.push(message)
       }
       messages = messages.filter((_, index) => hasIds && results[index]?.state !== 0)
       if (messages.length > 0) await pause()
     }
+  }
+
+  async #intervene(): Promise<void> {
+    const { random } = this.#setting
+    await this.#endLatePause()
+    if (random.chance(0.2)) await this.#cancel()
+    else if (!this.#mayResumeLate && random.chance(0.05)) await this.#pauseGroup()
+  }
+
+  async #cancel(): Promise<void> {
+    const { history } = this
+    const open = history.open.filter((number) => this.#ids.has(number))
+    if (open.length === 0) return
+    const number = this.#setting.random.pick(open)
+    for (const submittedAt = history.tick(); ; await this.#setting.pause()) {
+      const response = await this.#call('POST', `${this.#queue}/messages/cancel`, { ids: [this.#ids.get(number)] })
+      const isConfirmed = response?.messages[0].result === 'cancelled'
+      if (response === null || isConfirmed) history.onCancelled(number, submittedAt, isConfirmed)
+      if (response !== null) return
+    }
+  }
+
+  async #countCancelled(): Promise<boolean> {
+    const count = (await this.#call('GET', this.#queue))?.cancelled_messages
+    if (count !== undefined) this.history.onCancelledCounted(count)
+    return count !== undefined
+  }
+
+  async #pauseGroup(): Promise<void> {
+    const { random, pause } = this.#setting
+    if ((await this.#call('POST', `${this.#group}/pause`)) !== null) this.history.onPaused()
+    else this.#mayPauseLate = true
+    for (let left = random.between(2, MAX_HOLDING_PAUSES); left > 0; left--) await pause()
+    this.history.onResuming()
+    for (; (await this.#call('POST', `${this.#group}/resume`)) === null; await pause()) this.#mayResumeLate = true
+  }
+
+  async #endLatePause(): Promise<void> {
+    if (!this.#mayPauseLate) return
+    const listed = await this.#call('GET', `${this.#queue}/groups?include_messages_num=false`)
+    if (listed?.groups[0].paused && (await this.#call('POST', `${this.#group}/resume`)) === null)
+      this.#mayResumeLate = true
   }
 
   /** In a FIFO queue, every lock has to hold through every fault. */
@@ -242,13 +305,18 @@ export class QueueWorkload {
     else await this.#acknowledge(jobs, this.#outcomesOf(jobs))
   }
 
-  /** Rejects or releases the first message, and releases the others. */
+  /** Rejects, releases or postpones the first message, and releases the others. */
   async #giveUp(jobs: readonly Job[], status: 'reject' | 'release'): Promise<void> {
-    const message = jobs.map(({ handler }, index) => ({ handler, status: index === 0 ? status : 'release' }))
+    const delayMs = status === 'release' ? this.#setting.random.pick(RETRY_DELAYS_MS) : undefined
+    const sentAtMs = this.#setting.now()
+    const message = jobs.map(({ handler }, index) =>
+      index === 0 ? { handler, status, delay_time: delayMs } : { handler, status: 'release' },
+    )
     for (const { hold } of jobs) if (hold !== null) hold.untilMs = Math.min(hold.untilMs, this.#setting.now())
     const response = await this.#call('POST', `${this.#group}/ack`, { message })
     if (response === null || response.unconfirmed?.[0].index === 0) return
     if (status === 'reject') this.history.onRejected(jobs[0]!.number)
+    else if (delayMs) this.history.onHeld('postponement', jobs[0]!.number, sentAtMs + delayMs)
     else this.history.onReleased()
   }
 

@@ -77,7 +77,11 @@ const AckEntry = Type.Object({
   },
   lock_seconds: LockSeconds,
   delay_time: Type.Optional(
-    Type.Integer({ minimum: 0, maximum: MAX_DELAY_MS, description: 'With fail: milliseconds until the retry' }),
+    Type.Integer({
+      minimum: 0,
+      maximum: MAX_DELAY_MS,
+      description: 'With fail or release: milliseconds until the next delivery',
+    }),
   ),
   reason: Type.Optional(Type.String({ description: 'With fail or reject: shown on the dead letter' })),
 })
@@ -236,10 +240,15 @@ function ackRoute(context: QueueContext, path: string, action: 'AckMessages' | '
 
 function acknowledgementOf(entry: Static<typeof AckEntry>): Acknowledgement {
   const { handler: handle, status, delay_time: delayMs, reason } = entry
-  if ((status !== 'renew' && entry.lock_seconds !== undefined) || (status !== 'fail' && delayMs !== undefined)) {
-    throw new CommonError('invalid', 'Only the status renew takes lock_seconds, and only fail takes delay_time.')
+  const takesDelay = status === 'fail' || status === 'release'
+  if ((status !== 'renew' && entry.lock_seconds !== undefined) || (!takesDelay && delayMs !== undefined)) {
+    throw new CommonError(
+      'invalid',
+      'Only the status renew takes lock_seconds, and only fail and release take delay_time.',
+    )
   }
   if (status === 'renew') return { handle, status, lockDurationMs: toMilliseconds(entry.lock_seconds) }
+  if (status === 'release') return { handle, status, delayMs }
   if (status === 'reject') return { handle, status, reason }
   return status === 'fail' ? { handle, status, delayMs, reason } : { handle, status }
 }

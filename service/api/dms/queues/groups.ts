@@ -7,7 +7,7 @@ import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
-import { groupCounters } from '../../../queues/counters.ts'
+import { groupCounters, oldestWaitingSeconds } from '../../../queues/counters.ts'
 import { type Group, labelRuleOf, type Queue } from '../../../queues/definition.ts'
 import { createGroups, deleteGroup } from '../../../queues/manage-groups.ts'
 import { previewReset, type ResetTarget, reset } from '../../../queues/reset.ts'
@@ -63,6 +63,8 @@ const ShownGroup = Type.Object({
   tags_fixed: Type.Optional(
     Type.Boolean({ description: "false until the group's creation or first receive sets them" }),
   ),
+  paused: Type.Optional(Type.Boolean({ description: 'Present while the group is paused' })),
+  oldest_waiting_seconds: Type.Optional(Type.Number({ description: 'With include_oldest' })),
   produced_messages: Counter,
   consumed_messages: Counter,
   available_messages: Counter,
@@ -77,6 +79,7 @@ export type ShownGroup = Static<typeof ShownGroup>
 const ListQuery = Type.Object({
   include_deadletter: Type.Optional(Type.Boolean()),
   include_messages_num: Type.Optional(Type.Boolean()),
+  include_oldest: Type.Optional(Type.Boolean({ description: 'Adds the age of the oldest waiting message' })),
   page_size: Type.Optional(Type.String({ description: 'Pages only if this and current_page are positive integers' })),
   current_page: Type.Optional(Type.String()),
 })
@@ -220,6 +223,11 @@ async function show(context: QueueContext, queue: Queue, group: Group, query: St
     mode: isBroadcast ? 'broadcast' : 'shared',
     ...(labelRule !== null && labelRule.labels.length > 0 && { tags: labelRule.labels, tag_type: labelRule.match }),
     tags_fixed: labelRule !== null,
+    paused: group.isPaused || undefined,
+    oldest_waiting_seconds:
+      query.include_oldest && counters
+        ? await oldestWaitingSeconds(context, { queue, group }, counters.available)
+        : undefined,
     produced_messages: counters?.produced,
     consumed_messages: counters?.consumed,
     available_messages: counters?.available,

@@ -4,6 +4,7 @@ import type { Route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { browseRoutes } from './browse.ts'
 import { consumeRoutes } from './consume.ts'
+import { controlRoutes } from './control.ts'
 import { groupRoutes } from './groups.ts'
 import { inspectionRoutes } from './inspect.ts'
 import { maintenanceRoutes } from './maintenance.ts'
@@ -18,6 +19,7 @@ export const queueRoutes = (context: QueueContext): Route[] => [
   ...groupRoutes(context),
   sendRoute(context),
   ...consumeRoutes(context),
+  ...controlRoutes(context),
   ...browseRoutes(context),
   ...inspectionRoutes(context),
   ...maintenanceRoutes(context),

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import type { StateResponse } from '../../../../broker/coordinator/share/share-state-events.ts'
+import { CancelledRecords } from '../../../../broker/delivery/cancel/cancelled-records.ts'
 import type { DeadLetter, DeadLetters, LetterSource } from '../../../../broker/delivery/share/dead-letters.ts'
 import { SharePartition } from '../../../../broker/delivery/share/share-partition.ts'
 import type { Partition } from '../../../../broker/replication/partition.ts'
@@ -43,6 +44,7 @@ async function begin(settings: Partial<typeof SETTINGS> = {}) {
       write: () => new Promise((resolve) => writes.push(resolve)),
     },
     deadLetters,
+    cancelled: new CancelledRecords({ allowsCancelling: () => false } as never, partition),
     settings: () => ({ ...SETTINGS, ...settings }) as never,
     onFenced: () => {},
   })

@@ -1,0 +1,169 @@
+// The cancelled offsets of a queue's partition or inlet, at its leader. They belong to no group, so they also hold for
+// a group that is reset or created later. They are stored as the share state of CANCELLATIONS_ID, which is replicated,
+// fenced by the leader epoch and backed up like any other.
+//
+// A cancellation takes effect in memory at once. A group or a mover that has passed such a record must not store its
+// progress before `whenSaved`, or a crash could leave the record neither cancelled nor delivered.
+
+import type { Host } from '../../../host/host.ts'
+import { Backoff } from '../../../host/scheduling/backoff.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
+import { lastPassing } from '../../../protocol/binary-search.ts'
+import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
+import { ARCHIVED, CANCELLATIONS_ID, joined } from '../../../protocol/share-record-state.ts'
+import type { ShareStateClient } from '../../coordinator/share/share-state-client.ts'
+import type { Partition } from '../../replication/partition.ts'
+import type { SnapshotRoom } from '../share/snapshot-room.ts'
+
+/** Per partition, among the records that its log still has. */
+export const MAX_CANCELLED = 250_000
+/** A coordinator on another broker refuses more than 20,000 batches. */
+const MAX_WRITE_OFFSETS = 5000
+/** The stored count has 32 bits, and then begins again. */
+const COUNT_MODULUS = 2 ** 31
+const RETRY = { firstMs: 50, maxMs: 1000 }
+
+export interface CancelledParts {
+  readonly host: Host
+  readonly persister: Pick<ShareStateClient, 'read' | 'write' | 'summarise'>
+  readonly snapshotRoom: SnapshotRoom
+  /** Whether the topic has milena.cancel.enable, or is the inlet of one that has. */
+  readonly allowsCancelling: (topic: string) => boolean
+}
+
+export class CancelledRecords {
+  readonly leaderEpoch: number
+  /** Ascending. */
+  #offsets: number[] = []
+  readonly #parts: CancelledParts
+  readonly #partition: Partition
+  readonly #unsaved: number[] = []
+  #savedCount = 0
+  /** As loaded. The coordinator would ignore the count of a write with a lower one. */
+  #startOffset = 0
+  #isLoaded = false
+  #loading: Promise<number> | null = null
+  #saving: Promise<boolean> | null = null
+
+  constructor(parts: CancelledParts, partition: Partition) {
+    this.#parts = parts
+    this.#partition = partition
+    this.leaderEpoch = partition.leaderEpoch
+  }
+
+  get offsets(): readonly number[] {
+    return this.#offsets
+  }
+
+  /** Every successor of a leader that has cancelled a record has the config too, so other topics need no read. */
+  get needsLoad(): boolean {
+    return !this.#isLoaded && this.#parts.allowsCancelling(this.#partition.topic)
+  }
+
+  /** How many more records may be cancelled. */
+  get room(): number {
+    return MAX_CANCELLED - this.countFrom(this.#partition.log.earliestOffset)
+  }
+
+  /** null if all is saved. Resolves to false if this broker was replaced as the leader first. */
+  get whenSaved(): Promise<boolean> | null {
+    return this.#saving
+  }
+
+  has(offset: number): boolean {
+    return this.firstFrom(offset) === offset
+  }
+
+  /** Infinity if there is none. */
+  firstFrom(offset: number): number {
+    return this.#offsets[this.#indexFrom(offset)] ?? Number.POSITIVE_INFINITY
+  }
+
+  /** The first offset from `offset` on that is not cancelled. */
+  endFrom(offset: number): number {
+    const begin = this.#indexFrom(offset)
+    return offset + 1 + lastPassing(this.#offsets.length - begin, (at) => this.#offsets[begin + at] === offset + at)
+  }
+
+  countFrom(offset: number): number {
+    return this.#offsets.length - this.#indexFrom(offset)
+  }
+
+  /** Resolves to an error code. The read fences the earlier leader. */
+  load(): Promise<number> {
+    this.#loading ??= this.#read().finally(() => {
+      if (!this.#isLoaded) this.#loading = null
+    })
+    return this.#loading
+  }
+
+  /** The offsets must be committed, and not cancelled yet. */
+  add(offsets: readonly number[]): void {
+    if (!this.#isLoaded) throw new Error(`assertion: ${offsets} are cancelled before the load`)
+    if (offsets.length === 0) return
+    this.#offsets.splice(0, this.#indexFrom(this.#partition.log.earliestOffset))
+    for (const offset of offsets) {
+      this.#offsets.splice(this.#indexFrom(offset), 0, offset)
+      this.#unsaved.push(offset)
+    }
+    const saving = (this.#saving ?? Promise.resolve(true)).then(async (isLeader) => {
+      const isSaved = isLeader && (await this.#save())
+      if (isSaved && this.#saving === saving) this.#saving = null
+      return isSaved
+    })
+    this.#saving = saving
+  }
+
+  #indexFrom(offset: number): number {
+    const offsets = this.#offsets
+    if (offsets.length === 0 || offsets[offsets.length - 1]! < offset) return offsets.length
+    return lastPassing(offsets.length, (index) => offsets[index]! < offset) + 1
+  }
+
+  get #key() {
+    return { groupId: CANCELLATIONS_ID, topicId: this.#partition.topicId, partition: this.#partition.index }
+  }
+
+  async #read(): Promise<number> {
+    const { persister } = this.#parts
+    const { errorCode, batches } = await persister.read(this.#key, this.leaderEpoch)
+    if (errorCode !== ErrorCode.NONE) return errorCode
+    const summary = await persister.summarise(this.#key)
+    if (summary.errorCode !== ErrorCode.NONE) return summary.errorCode
+    this.#offsets = batches.flatMap(({ firstOffset, lastOffset }) =>
+      Array.from({ length: lastOffset - firstOffset + 1 }, (_, at) => firstOffset + at),
+    )
+    this.#savedCount = Math.max(0, summary.deliveryCompleteCount)
+    this.#startOffset = summary.startOffset
+    this.#isLoaded = true
+    return ErrorCode.NONE
+  }
+
+  /** A write that has failed may have taken effect, so it is repeated for as long as this broker leads. */
+  async #save(): Promise<boolean> {
+    const { host, persister, snapshotRoom } = this.#parts
+    const [partition, { leaderEpoch }] = [this.#partition, this]
+    const backoff = new Backoff(RETRY)
+    for (let left = this.#unsaved.length; left > 0; ) {
+      if (!partition.isLeader || partition.isClosed || partition.leaderEpoch !== leaderEpoch) return false
+      const offsets = this.#unsaved.slice(0, MAX_WRITE_OFFSETS).sort((a, b) => a - b)
+      const deliveryCompleteCount = (this.#savedCount + offsets.length) % COUNT_MODULUS
+      const startOffset = Math.max(this.#startOffset, partition.log.earliestOffset)
+      const write = { stateEpoch: 0, leaderEpoch, startOffset, deliveryCompleteCount, batches: batchesOf(offsets) }
+      snapshotRoom.reserve(this.#offsets.length)
+      const { errorCode } = await persister.write(this.#key, write)
+      if (errorCode === ErrorCode.FENCED_LEADER_EPOCH) return false
+      if (errorCode === ErrorCode.NONE) {
+        this.#savedCount = deliveryCompleteCount
+        left -= this.#unsaved.splice(0, offsets.length).length
+      } else {
+        host.failures?.repeated('storing deliveries', `cancellations: ${errorName(errorCode)}`, 0, partition.topic)
+        await sleep(host.timers, backoff.next())
+      }
+    }
+    return true
+  }
+}
+
+const batchesOf = (offsets: readonly number[]) =>
+  joined(offsets.map((at) => ({ firstOffset: at, lastOffset: at, deliveryState: ARCHIVED, deliveryCount: 0 })))

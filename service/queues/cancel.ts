@@ -1,0 +1,69 @@
+// Cancels messages by the ids that their sends have returned, through broker/delivery/cancel.
+
+import { inletName } from '../../broker/metadata/derived-topics.ts'
+import type { ConsumedRecord } from '../../client/records/record.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { CANCELLATIONS_ID } from '../../protocol/share-record-state.ts'
+import type { ProjectCaller } from '../caller.ts'
+import { invalid } from '../errors.ts'
+import { applied, type QueueContext, requireJobControl, topicImage } from './context.ts'
+import { isKafkaMode, type Queue, topicOf } from './definition.ts'
+import { kafkaFailure } from './errors.ts'
+import { atEachLeader } from './leaders.ts'
+
+export const CANCEL_RESULTS = ['cancelled', 'too_late', 'not_found'] as const
+
+/** Resolves to a result for each id. After a failure some messages may be cancelled, and the call can be repeated. */
+export async function cancelMessages(
+  context: QueueContext,
+  caller: ProjectCaller,
+  queueId: string,
+  ids: string[],
+): Promise<(typeof CANCEL_RESULTS)[number][]> {
+  const { services, store, access } = context
+  let queue = await access.queue(caller, 'ProduceMessages', queueId)
+  if (isKafkaMode(queue.mode)) throw invalid('Only NORMAL and FIFO queues cancel messages.')
+  requireJobControl(context, 'Messages can be cancelled')
+  // This also reads the latest definition, so that a group which another node has just created has a say.
+  queue = await store.update(caller, queue.id, (next) =>
+    next.hasCancellations ? null : { ...next, hasCancellations: true },
+  )
+  await applied(context, queue)
+  const groupIds = queue.groups.map(({ id }) => id)
+  const results = new Map<string, 'cancelled' | 'too_late'>()
+  // The topics are asked in the order in which messages pass through them, so that none slips from one into the next.
+  for (const name of [inletName(topicOf(queue)), topicOf(queue)]) {
+    const left = ids.filter((id) => !results.has(id))
+    if (left.length === 0) break
+    const found = await atEachLeader(context, caller, name, 'The messages may not be cancelled', (topic, index) =>
+      services.cancellation.cancel(topic, index, groupIds, left),
+    )
+    for (const id of found.flatMap(({ cancelled }) => cancelled)) results.set(id, 'cancelled')
+    for (const id of found.flatMap(({ tooLate }) => tooLate)) results.set(id, 'too_late')
+  }
+  return ids.map((id) => results.get(id) ?? 'not_found')
+}
+
+/** Resolves to a test for the records of the queue's topic or inlet. Throws ServiceError. */
+export async function cancelledTest(context: QueueContext, queue: Queue, name = topicOf(queue)) {
+  const topic = queue.hasCancellations ? topicImage(context, name) : null
+  const lists = topic?.partitions.map(async (_state, index) => {
+    const offsets = await context.services.cancellation.list(topic, index)
+    if (typeof offsets === 'number') throw kafkaFailure('The cancelled messages cannot be read', offsets)
+    return offsets
+  })
+  const byPartition = await Promise.all(lists ?? [])
+  return ({ partition, offset }: ConsumedRecord): boolean => byPartition[partition]?.has(Number(offset)) === true
+}
+
+/** Since the queue's creation; undefined while a coordinator does not respond. */
+export async function cancelledCount(context: QueueContext, queue: Queue): Promise<number | undefined> {
+  if (!queue.hasCancellations) return 0
+  const keys = [topicOf(queue), inletName(topicOf(queue))].flatMap((name) => {
+    const { id: topicId, partitions } = topicImage(context, name)
+    return partitions.map((_state, partition) => ({ groupId: CANCELLATIONS_ID, topicId, partition }))
+  })
+  const summaries = await Promise.all(keys.map((key) => context.services.shareState.summarise(key)))
+  if (summaries.some(({ errorCode }) => errorCode !== ErrorCode.NONE)) return undefined
+  return summaries.reduce((sum, { deliveryCompleteCount }) => sum + Math.max(0, deliveryCompleteCount), 0)
+}

@@ -1,0 +1,57 @@
+// The tools for an incident in a queue: pausing a group, postponing a message, and cancelling.
+
+import assert from 'node:assert/strict'
+import type { Flow } from '../flow.ts'
+
+export const flow: Flow = async ({ broker, visit, step }) => {
+  const { id } = await broker.rest('POST', '/v2/{project}/queues', { name: 'jobs-mail', groups: [{ name: 'workers' }] })
+  const url = `/v2/{project}/queues/${id}`
+  const messages = [{ body: 'welcome' }, { body: 'reminder', delay_time: 3_600_000 }]
+  const sent = await broker.rest('POST', `${url}/messages`, { messages, return_id: true })
+  const admin = await visit('admin', `/queues/${id}/groups`)
+  const { page } = admin
+  const click = (name: string) => page.getByRole('button', { name, exact: true }).click()
+  const tab = (name: string) => page.getByLabel('Views of the queue').getByRole('link', { name }).click()
+
+  await step('pauses a group, says so on every tab, and resumes it', async () => {
+    await click('Actions for workers')
+    await page.getByRole('menuitem', { name: 'Pause' }).click()
+    await admin.sees('The group workers is paused')
+    assert.equal((await broker.rest('GET', `${url}/groups`)).groups[0].paused, true)
+    await admin.inspect('paused')
+    await tab('Receive')
+    await click('Resume')
+    await admin.sees('Resumed the group workers')
+  })
+
+  await step('postpones a message', async () => {
+    await click('Receive')
+    await page.getByText('Delay and reason').click()
+    await page.getByLabel('Retry after').fill('1h')
+    await admin.inspect('postpone')
+    await click('Postpone')
+    await admin.sees('The message comes again after its delay')
+  })
+
+  await step('cancels one message by its id, and a delayed one from its panel', async () => {
+    await click('Cancel a message')
+    await page.getByLabel('Message id').fill('unknown')
+    await click('Never deliver it')
+    await admin.sees('No waiting or recent message has this id')
+    await admin.inspect('cancel')
+    await page.getByLabel('Message id').fill(sent.messages[0].id)
+    await click('Never deliver it')
+    await admin.sees('Cancelled the message')
+    await tab('Delayed')
+    await page.getByText('"reminder"').click()
+    await admin.sees('Cancel this message')
+    await admin.inspect('delayed')
+    await click('Cancel this message')
+    await click('Never deliver it')
+    await page.getByRole('dialog').waitFor({ state: 'detached' })
+    const queue = await broker.rest('GET', url)
+    assert.deepEqual([queue.cancelled_messages, queue.delayed_messages], [2, 0])
+    await page.close()
+    await broker.rest('DELETE', url)
+  })
+}
