@@ -20,6 +20,7 @@ import { cancelled } from './cancelled.ts'
 import { large, locks } from './capacity.ts'
 import { fairMemory, quiet } from './fair.ts'
 import { HttpConnection } from './http-connection.ts'
+import { schedules } from './schedules.ts'
 import type { Queue, Service } from './service.ts'
 import { consumeShared } from './share-consumer.ts'
 
@@ -54,6 +55,7 @@ export const CASES: Readonly<Record<string, (service: Service, scale: number) =>
   'fair-memory': fairMemory,
   locks,
   large,
+  schedules,
 }
 
 async function send(service: Service, scale: number): Promise<Figures> {
