@@ -182,7 +182,7 @@ export class InFlightRecords {
     this.#isSuspectsTurn ||= !this.canAcquire() || this.nextFetchOffset() >= readableEnd
   }
 
-  /** A record is a suspect after two deliveries or two releases, and in any case before its last delivery. */
+  /** A record is a suspect after two deliveries or three releases, and in any case before its last delivery. */
   isSuspect(run: Pick<InFlightRun, 'deliveryCount' | 'releaseCount'>): boolean {
     const deliveryCount = listedCount(run)
     if (deliveryCount === 0) return false

@@ -8,12 +8,14 @@ import { applyTransition, type Transition } from './run-transitions.ts'
 
 /** Available runs are listed by their delivery count, up to this one, which stands for all higher ones too. */
 export const MAX_LISTED_DELIVERIES = 2
+/** A rolling deployment of the workers can release a record more than once. */
+const MAX_ORDINARY_RELEASES = 2
 /** Merging at one run shifts the array, so for more runs than this one pass over all of them is cheaper. */
 const MAX_SINGLE_MERGES = 64
 
 /** A run that was released again and again is listed with those that have failed as often, and so takes turns. */
 export const listedCount = (run: Pick<InFlightRun, 'deliveryCount' | 'releaseCount'>): number =>
-  run.releaseCount >= MAX_LISTED_DELIVERIES ? MAX_LISTED_DELIVERIES : run.deliveryCount
+  run.releaseCount > MAX_ORDINARY_RELEASES ? MAX_LISTED_DELIVERIES : run.deliveryCount
 
 /** Ascending, and without overlap; between two runs there may be offsets that the log has no records for. */
 export class InFlightRuns {
