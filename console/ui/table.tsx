@@ -17,8 +17,10 @@ export interface Column<Row> {
   /**
    * number: right-aligned, and sorted from the largest. actions: at the right, with a hidden title. fill: takes the
    * remaining width and cuts its text to one line, or on a phone to three. narrow: as small as its content.
+   * shrinks: has room for `length` monospace characters, but cuts its text if the column that fills needs the space.
    */
-  readonly kind?: 'number' | 'actions' | 'fill' | 'narrow'
+  readonly kind?: 'number' | 'actions' | 'fill' | 'narrow' | 'shrinks'
+  readonly length?: number
   /** For a first column whose values say nothing without the title, such as the numbers of partitions. */
   readonly needsTitle?: boolean
 }
@@ -38,6 +40,8 @@ export interface TableProps<Row> {
   selection?: { readonly keys: ReadonlySet<string>; onChange(keys: Set<string>): void }
   /** Lets each row open, to show this below it. */
   details?(row: Row): ComponentChildren
+  /** Called for a click on a row. The row must also have a link that does the same, for the keyboard. */
+  onOpen?(row: Row): void
   /** Such as a "Load more" button. */
   footer?: ComponentChildren
 }
@@ -67,7 +71,7 @@ function Cell<Row>({ column, row, isFirst }: { column: Column<Row>; row: Row; is
 }
 
 export function Table<Row>(props: TableProps<Row>) {
-  const { label, rows, list, total, selection, details, footer } = props
+  const { label, rows, list, total, selection, details, onOpen, footer } = props
   const columns = props.columns.filter((column) => column !== false)
   const keys = rows.map((row) => String(props.rowKey(row)))
   const [opened, setOpened] = useState<ReadonlySet<string>>(new Set())
@@ -84,9 +88,10 @@ export function Table<Row>(props: TableProps<Row>) {
     return <input type="checkbox" aria-label={name} checked={isChecked} onChange={change} />
   }
   const toggle = (key: string) => setOpened(withKeys(opened, [key], !opened.has(key)))
-  const onRowClick = (key: string) => (event: MouseEvent) => {
+  const open = details ? (row: Row) => toggle(String(props.rowKey(row))) : onOpen
+  const onRowClick = (row: Row) => (event: MouseEvent) => {
     const isControl = (event.target as Element).closest('a, button, input, select, label, dialog, [popover]') !== null
-    if (!isControl && getSelection()?.isCollapsed) toggle(key)
+    if (!isControl && getSelection()?.isCollapsed) open?.(row)
   }
 
   const table = (
@@ -108,7 +113,7 @@ export function Table<Row>(props: TableProps<Row>) {
             const isOpen = details !== undefined && opened.has(key)
             return (
               <Fragment key={key}>
-                <tr class={details && (isOpen ? 'opens open' : 'opens')} onClick={details && onRowClick(key)}>
+                <tr class={open && (isOpen ? 'opens open' : 'opens')} onClick={open && onRowClick(row)}>
                   {selection && <td class="control">{checkbox(`Select ${key}`, [key])}</td>}
                   {details && (
                     <td class="control">
@@ -156,10 +161,16 @@ function NoRows({ list, empty }: { list: List | undefined; empty: ComponentChild
   return <EmptyState icon="search" title={`Nothing matches “${list.search}”`} action={clear} />
 }
 
-function Heading<Row>({ column: { title, sort, kind }, list }: { column: Column<Row>; list: List | undefined }) {
+function Heading<Row>({
+  column: { title, sort, kind, length },
+  list,
+}: {
+  column: Column<Row>
+  list: List | undefined
+}) {
   if (sort === undefined || list === undefined) {
     return (
-      <th scope="col" class={kind}>
+      <th scope="col" class={kind} style={{ '--length': length }}>
         <span class={kind === 'actions' ? 'visually-hidden' : undefined}>{title}</span>
       </th>
     )

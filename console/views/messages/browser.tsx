@@ -5,7 +5,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { DecodedMessage, Message } from '../../../service/api/milena/messages/schemas.ts'
 import { formatBytes } from '../../core/format.ts'
 import { messageOf } from '../../core/http.ts'
-import { here, href, queryParam, setQuery } from '../../core/location.ts'
+import { here, href, navigate, queryParam, setQuery } from '../../core/location.ts'
 import { Button } from '../../ui/button.tsx'
 import { Time } from '../../ui/display.tsx'
 import { Toolbar } from '../../ui/layout.tsx'
@@ -102,11 +102,12 @@ export function MessageBrowser<Shown extends DecodedMessage = DecodedMessage>(pr
         {!state.error && <ScanStatus scanner={scanner} isSearch={Object.keys(request.filter).length > 0} />}
       </Toolbar>
       {formats && <FormatNotices {...choice} rows={state.rows} />}
-      <Table
+      <Table<Shown>
         label="Messages"
         rows={state.rows}
         rowKey={messageId}
         selection={props.selection}
+        onOpen={(message) => navigate(linkTo(message))}
         columns={columnsOf(state.rows, partitionCount, props.columns ?? [])}
         empty={<NoMessages state={state} isNarrowed={isNarrowed(selection)} empty={props.empty} />}
         footer={state.hasMore && state.rows.length > 0 && !isLive && <MoreButton scanner={scanner} />}
@@ -126,13 +127,16 @@ export function MessageBrowser<Shown extends DecodedMessage = DecodedMessage>(pr
   )
 }
 
+function linkTo(message: Message): string {
+  const { path, query } = here.value
+  return href(path, { ...Object.fromEntries(query), message: messageId(message) })
+}
+
 function columnsOf<Shown extends DecodedMessage>(
   rows: readonly Shown[],
   partitionCount: number,
   more: readonly Column<Shown>[],
 ): (Column<Shown> | false)[] {
-  const { path, query } = here.value
-  const linkTo = (message: Message) => href(path, { ...Object.fromEntries(query), message: messageId(message) })
   const keys = shortKeys(rows.flatMap(({ key, key_decoded }) => (key ? lineOf(key, key_decoded, KEY_LENGTH).text : [])))
   return [
     {
@@ -145,7 +149,8 @@ function columnsOf<Shown extends DecodedMessage>(
     { title: 'Size', kind: 'number', cell: ({ value }) => formatBytes(value?.size) },
     rows.some(({ key }) => key !== null) && {
       title: 'Key',
-      kind: 'narrow',
+      kind: 'shrinks',
+      length: Math.max(0, ...Array.from(keys.values(), (key) => key.length)) + 'hex '.length,
       cell: ({ key, key_decoded }) => (
         <PayloadLine payload={key} decoded={key_decoded} length={KEY_LENGTH} shorten={(line) => keys.get(line)} />
       ),

@@ -1,11 +1,11 @@
 // Commands that use this queue from the command line, over REST, and with the tools of Kafka and AWS.
 
-import { queryString } from '../../core/http.ts'
+import { path, queryString } from '../../core/http.ts'
 import { currentSession } from '../../core/session.ts'
 import { CodeBlock } from '../../ui/display.tsx'
 import { Card, Toolbar } from '../../ui/layout.tsx'
 import { chosenGroup, GroupSelect } from './group-choice.tsx'
-import { type QueueProps, queueUrl } from './queue.ts'
+import type { QueueProps } from './queue.ts'
 
 const DEFAULT_SERVICE = 'http://127.0.0.1:9292'
 
@@ -35,7 +35,7 @@ function sqsCommands({ name }: QueueProps['queue']): string[] {
 }
 
 export function Connect({ queue, groups }: QueueProps) {
-  const { user, project } = currentSession()
+  const { project } = currentSession()
   const group = chosenGroup(groups)
   const [groupName, groupId] = [group?.name ?? 'GROUP', group?.id ?? 'GROUP_ID']
   const isBroadcast = group?.mode === 'broadcast'
@@ -45,18 +45,17 @@ export function Connect({ queue, groups }: QueueProps) {
     `milena queues send ${queue.name} '{"order": 1}'`,
     `milena queues receive ${queue.name} --group ${groupName}${isBroadcast ? ' --subscriber me' : ''} --ack`,
   ]
-  const identity = { methods: ['password'], password: { user: { name: user.name, password: 'PASSWORD' } } }
-  const login = JSON.stringify({ auth: { identity, scope: { project: { id: project?.id } } } })
   const rule = queryString({ tag: group?.tags, tag_type: group?.tag_type, client_id: isBroadcast ? 'me' : null })
+  // A name is looked up in the caller's project, so another project's shared queue needs its id.
+  const nameOrId = queue.kafka_topic.includes(`-${project?.id}-`) ? queue.name : queue.id
   const rest = [
-    `URL=${quoted(service)}`,
-    `TOKEN=$(curl -s -o /dev/null -w '%header{x-subject-token}' $URL/v3/auth/tokens \\\n  -d ${quoted(login)})`,
-    `QUEUE=$URL${queueUrl(queue)}`,
-    `GROUP=$QUEUE/groups/${groupId}`,
+    'KEY=ID:SECRET',
+    `QUEUE=${quoted(service + path`/v2/${project?.name ?? ''}/queues/${nameOrId}`)}`,
+    `GROUP=$QUEUE/groups/${groupName}`,
     '',
-    `curl -H "X-Auth-Token: $TOKEN" $QUEUE/messages -d '{"messages": [{"body": {"order": 1}}]}'`,
-    `curl -H "X-Auth-Token: $TOKEN" "$GROUP/messages${rule}"`,
-    `curl -H "X-Auth-Token: $TOKEN" $GROUP/ack -d '{"message": [{"handler": "HANDLER", "status": "success"}]}'`,
+    `curl -u $KEY $QUEUE/messages -d '{"messages": [{"body": {"order": 1}}]}'`,
+    `curl -u $KEY "$GROUP/messages${rule}"`,
+    `curl -u $KEY $GROUP/ack -d '{"message": [{"handler": "HANDLE", "status": "success"}]}'`,
   ]
   const kafka = [
     `TOPIC=${queue.kafka_topic}`,
@@ -73,7 +72,10 @@ export function Connect({ queue, groups }: QueueProps) {
       <Card title="Command line">
         <CodeBlock label="the milena commands" text={commandLine.join('\n')} />
       </Card>
-      <Card title="REST" description="Fill in your password, and the handler that the receive returns.">
+      <Card
+        title="REST"
+        description="Fill in an access key from milena sqs-env, and the handle that the receive returns."
+      >
         <CodeBlock label="the curl commands" text={rest.join('\n')} />
       </Card>
       <Card title="Kafka clients" description="The queue is a topic, and its groups are share groups.">

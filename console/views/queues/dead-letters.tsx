@@ -23,6 +23,9 @@ import { messageId } from '../messages/message.ts'
 import { PayloadLine } from '../messages/payload-view.tsx'
 import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
 import { type Group, groupUrl, type Queue, type QueueProps, queueHref } from './queue.ts'
+import { ReceivedLetters } from './received-letters.tsx'
+
+const REASON_LENGTH = 24
 
 const CAUSES: Readonly<Record<string, { label: string; title: string }>> = {
   failed: { label: 'Failed', title: 'A worker reported a failure on the last attempt' },
@@ -39,6 +42,8 @@ type DeadLettersProps = QueueProps & { onSend(original: Message): void }
 export function DeadLetters(props: DeadLettersProps) {
   const { queue, groups } = props
   const group = chosenGroup(groups, (one) => Boolean(one.available_deadletters))
+  const hasOwn = groups.some((one) => one.available_deadletters)
+  if (queue.is_dead_letter_queue && (!hasOwn || queryParam('received') !== '')) return <ReceivedLetters {...props} />
   if (queue.max_consume_count === undefined) {
     const enable = canInProject('full') && (
       <LinkButton href={queueHref(queue, 'settings', { edit: 1 })}>Turn them on</LinkButton>
@@ -153,12 +158,23 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
       {queue.dead_letter_queue_id !== undefined && (
         <Notice
           action={
-            <LinkButton small href={queueHref({ id: queue.dead_letter_queue_id })}>
+            <LinkButton small href={queueHref({ id: queue.dead_letter_queue_id }, 'dead-letters', { received: 1 })}>
               Open it
             </LinkButton>
           }
         >
           Dead letters go on to this queue's dead letter queue.
+        </Notice>
+      )}
+      {queue.is_dead_letter_queue && (
+        <Notice
+          action={
+            <Button small onClick={() => setQuery({ received: 1 })}>
+              Show them
+            </Button>
+          }
+        >
+          This queue also receives the dead letters of other queues.
         </Notice>
       )}
       <ErrorNotice error={redrive.error ?? causes.error} />
@@ -237,7 +253,12 @@ function causeOptions(total: number, chosen: string, data: Causes | undefined) {
 /** The opened letter has the whole reason among its headers. */
 const Reason = ({ text }: { text: string }) =>
   text === '' ? null : (
-    <PayloadLine payload={{ data: text, encoding: 'utf8', size: text.length, truncated: false }} length={24} />
+    <span title={text}>
+      <PayloadLine
+        payload={{ data: text, encoding: 'utf8', size: text.length, truncated: false }}
+        length={REASON_LENGTH}
+      />
+    </span>
   )
 
 function columnsOf(queue: Queue): Column<Letter>[] {
@@ -255,7 +276,12 @@ function columnsOf(queue: Queue): Column<Letter>[] {
         </>
       ),
     },
-    { title: 'Reason', kind: 'narrow', cell: ({ origin }) => <Reason text={origin.reason ?? ''} /> },
+    {
+      title: 'Reason',
+      kind: 'shrinks',
+      length: REASON_LENGTH,
+      cell: ({ origin }) => <Reason text={origin.reason ?? ''} />,
+    },
     { title: 'Attempts', kind: 'number', cell: ({ origin }) => origin.delivery_count },
     {
       title: 'Original',

@@ -71,12 +71,12 @@ export function MoveTasks({ queue, groups }: QueueProps) {
           />
         )}
       </Loaded>
-      {isStarting && <StartDialog {...{ queue, groups }} reload={listed.reload} onClose={() => setStarting(false)} />}
+      {isStarting && <MoveDialog {...{ queue, groups }} reload={listed.reload} onClose={() => setStarting(false)} />}
     </Card>
   )
 }
 
-function StartDialog({ queue, groups, reload, onClose }: QueueProps & { onClose(): void }) {
+export function MoveDialog({ queue, groups, reload, onClose }: QueueProps & { onClose(): void }) {
   const [groupId, setGroupId] = useState(groups[0]!.id)
   const [targetId, setTargetId] = useState('')
   const [rate, setRate] = useState('')

@@ -123,7 +123,10 @@ function Summary({ queue, groups, current }: QueueProps & { current: string }) {
   // A broadcast group's own position does not move when its subscribers acknowledge.
   const shared = groups.filter(({ mode }) => mode === 'shared')
   const backlog = isCounted && shared.length > 0 ? Math.max(...shared.map((one) => one.available_messages ?? 0)) : null
-  const dead = groups.reduce((sum, group) => sum + (group.available_deadletters ?? 0), 0)
+  const isTarget = queue.is_dead_letter_queue
+  const received = isTarget ? (backlog ?? 0) : 0
+  const dead = groups.reduce((sum, group) => sum + (group.available_deadletters ?? 0), received)
+  const limit = attempts === undefined ? 'unlimited attempts' : `after ${formatCount(attempts, 'attempt')}`
   const expired = groups.reduce((sum, group) => sum + (group.expired_messages ?? 0), 0)
   const expiredLetters = groups.reduce((sum, group) => sum + (group.expired_deadletters ?? 0), 0)
   const tab = (name: string, label: string, count?: number) => ({
@@ -147,9 +150,9 @@ function Summary({ queue, groups, current }: QueueProps & { current: string }) {
         {!isKafka && (
           <Stat
             label="Dead letters"
-            value={attempts === undefined ? 'Off' : formatNumber(isCounted ? dead : undefined)}
+            value={attempts === undefined && !isTarget ? 'Off' : formatNumber(isCounted ? dead : undefined)}
             tone={dead > 0 ? 'danger' : 'neutral'}
-            hint={attempts === undefined ? 'unlimited attempts' : `after ${formatCount(attempts, 'attempt')}`}
+            hint={isTarget && dead === received ? 'from other queues' : limit}
           />
         )}
         {expired + expiredLetters > 0 && (

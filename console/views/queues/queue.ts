@@ -53,7 +53,7 @@ export async function loadQueue(idOrName: string, signal: AbortSignal): Promise<
   if (isId(idOrName)) return api<Queue>('GET', queueUrl({ id: idOrName }), { signal })
   const [queue] = await listQueues({ name: idOrName }, signal)
   if (queue === undefined) throw new ApiError(404, 0, `This project has no queue named ${idOrName}.`)
-  return queue
+  return api<Queue>('GET', queueUrl(queue), { signal })
 }
 
 export async function loadGroups(queue: Queue, signal: AbortSignal): Promise<Group[]> {

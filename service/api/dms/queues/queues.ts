@@ -10,6 +10,7 @@ import { type Route, route } from '../../../http/route.ts'
 import { InstanceStore } from '../../../instances/store.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { backlogOf, queueCounters } from '../../../queues/counters.ts'
+import { deadLetterTargets } from '../../../queues/dead-letter-targets.ts'
 import { changedAtMsOf, QUEUE_MODES, type Queue, topicOf } from '../../../queues/definition.ts'
 import { changeQueue, createQueue, deleteQueue, listQueues } from '../../../queues/manage-queues.ts'
 import { STORAGE_QUOTA } from '../../../queues/storage-quota.ts'
@@ -67,6 +68,9 @@ const ShownQueue = Type.Object({
   available_messages: Type.Optional(Type.Integer({ description: 'Of the shared group that has the most' })),
   available_deadletters: Type.Optional(Type.Integer({ description: 'Of all groups together' })),
   expired_messages: Type.Optional(Type.Integer({ description: 'Of all groups together' })),
+  is_dead_letter_queue: Type.Optional(
+    Type.Boolean({ description: 'True if another queue sends its dead letters here. Only in the GET of one queue' }),
+  ),
 })
 export type ShownQueue = Static<typeof ShownQueue>
 
@@ -141,7 +145,9 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     audit: null,
     handle: async ({ caller, params }) => {
       await context.services.catalog.sync()
-      return jsonResponse(200, await show(context, await context.access.queue(caller, 'GetQueue', params.queue_id)))
+      const queue = await context.access.queue(caller, 'GetQueue', params.queue_id)
+      const isTarget = deadLetterTargets(context.services.catalog).has(topicOf(queue))
+      return jsonResponse(200, { ...(await show(context, queue)), is_dead_letter_queue: isTarget || undefined })
     },
   }),
   route({
