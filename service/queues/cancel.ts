@@ -22,6 +22,8 @@ export async function cancelMessages(
 ): Promise<(typeof CANCEL_RESULTS)[number][]> {
   const { services, store, access } = context
   let queue = await access.queue(caller, 'ProduceMessages', queueId)
+  // Ids can be guessed, so another project that may only send must not remove the messages of other senders.
+  if (queue.projectId !== caller.project.id) await access.queue(caller, 'AckMessages', queueId)
   if (isKafkaMode(queue.mode)) throw invalid('Only NORMAL and FIFO queues cancel messages.')
   requireJobControl(context, 'Messages can be cancelled')
   // This also reads the latest definition, so that a group which another node has just created has a say.
@@ -33,13 +35,12 @@ export async function cancelMessages(
   const results = new Map<string, 'cancelled' | 'too_late'>()
   // The topics are asked in the order in which messages pass through them, so that none slips from one into the next.
   for (const name of [inletName(topicOf(queue)), topicOf(queue)]) {
-    const left = ids.filter((id) => !results.has(id))
-    if (left.length === 0) break
     const found = await atEachLeader(context, caller, name, 'The messages may not be cancelled', (topic, index) =>
-      services.cancellation.cancel(topic, index, groupIds, left),
+      services.cancellation.cancel(topic, index, groupIds, ids),
     )
     for (const id of found.flatMap(({ cancelled }) => cancelled)) results.set(id, 'cancelled')
-    for (const id of found.flatMap(({ tooLate }) => tooLate)) results.set(id, 'too_late')
+    // A message that a move task has brought back has the same id as its ended original.
+    for (const id of found.flatMap(({ tooLate }) => tooLate)) if (!results.has(id)) results.set(id, 'too_late')
   }
   return ids.map((id) => results.get(id) ?? 'not_found')
 }

@@ -19,6 +19,7 @@ import type { SessionlessPartitions } from '../sessionless/sessionless-partition
 import { RecordFilter } from '../share/selection.ts'
 import type { SharePartitions } from '../share/share-partitions.ts'
 import { type CancelledRecords, MAX_CANCELLED } from './cancelled-records.ts'
+import { allowsCancelling } from './configs.ts'
 import { IdSearch, SEARCH_LIMIT_MS } from './id-search.ts'
 
 const WAIT_MS = 2000
@@ -49,6 +50,7 @@ const failed = (errorCode: number, errorMessage = ''): CancelResult => ({
 })
 const NOT_LEADER = failed(ErrorCode.NOT_LEADER_OR_FOLLOWER)
 const TIMED_OUT = failed(ErrorCode.REQUEST_TIMED_OUT)
+const NOT_ENABLED = failed(ErrorCode.INVALID_CONFIG, 'the topic lacks the config milena.cancel.enable')
 const FULL = failed(ErrorCode.POLICY_VIOLATION, `a partition holds at most ${MAX_CANCELLED} cancelled messages`)
 
 export interface CancellationParts {
@@ -123,6 +125,8 @@ export class Cancellation {
     const opened = await this.#open(asked)
     if (typeof opened === 'number') return failed(opened)
     const { partition, cancelled } = opened
+    // Without the config, the next leader would not load the cancellations.
+    if (!allowsCancelling(metadata.image, partition.topic)) return NOT_ENABLED
     const errorCode = await whenAllCommitted(partition)
     if (errorCode !== ErrorCode.NONE) return failed(errorCode)
     const isInlet = metadata.image.configs.of(RESOURCE.topic, partition.topic).has(DELAY_TARGET_ID)

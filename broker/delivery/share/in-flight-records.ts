@@ -35,11 +35,11 @@ import { isLegal } from './run-transitions.ts'
 import type { SelectionFilter } from './selection.ts'
 import { stateBatches } from './stored-runs.ts'
 
-/** The group settings that affect delivery. */
 /** Once the reasons of a partition's open records have this many characters, further ones are cut short. */
 const MAX_REASONS_LENGTH = 1_000_000
 const SHORT_REASON_LENGTH = 50
 
+/** The group settings that affect delivery. */
 export interface DeliverySettings {
   readonly maxDeliveryCount: number
   readonly maxRecordLocks: number

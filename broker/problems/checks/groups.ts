@@ -73,7 +73,7 @@ const conditions = {
     severity: 'warning',
     title: 'Messages are waiting for a group',
     meaning: 'The group has read none of its waiting messages for a minute. Locked messages do not count.',
-    remedy: 'Start or repair its consumers. Delete the group if it is no longer used.',
+    remedy: 'Start or repair its consumers, or resume a paused group. Delete the group if it is no longer used.',
     unit: 'message',
     needs: [itsReads, writesTo(GROUP_TOPIC), itsMembers],
   },

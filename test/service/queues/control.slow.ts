@@ -190,6 +190,29 @@ await t.test("a move task takes a paused group's messages", async (t) => {
   t.strictSame(await drain(target.group), [1])
 })
 
+await t.test('a message that was moved away and back is cancelled, although its original has ended', async (t) => {
+  const [home, away] = [await cluster.createQueue({}), await cluster.createQueue({})]
+  const ids = await send(home.queue, { body: 1 }, { body: 2 })
+  await cluster.ok('POST', `${home.queue}/move-tasks`, { target_queue_id: away.id })
+  await wait(10_000)
+  await cluster.ok('POST', `${away.queue}/move-tasks`, { target_queue_id: home.id })
+  await wait(10_000)
+  t.strictSame(await cancel(home.queue, [ids[0]]), ['cancelled'])
+  t.strictSame(await drain(home.group), [2])
+})
+
+await t.test('another project that may only send cannot cancel', async (t) => {
+  const { queue } = await cluster.createQueue({})
+  const ids = await send(queue, { body: 1 })
+  const as = await cluster.admin.addUser('partner', 'full', 'other')
+  const statusWith = async (...actions: string[]) => {
+    await cluster.ok('PUT', `${queue}/policies`, { policies: [{ effect: 'Allow', users: ['partner'], actions }] })
+    return (await cluster.call('POST', `${queue}/messages/cancel`, { ids }, { as })).status
+  }
+  t.equal(await statusWith('DMS:ProduceMessages'), 403)
+  t.equal(await statusWith('DMS:ProduceMessages', 'DMS:AckMessages'), 200)
+})
+
 await t.test('the age is that of the oldest message that waits for a worker', async (t) => {
   const { queue, group } = await cluster.createQueue({ name: 'aged', ...KINDS.FIFO }, [{ name: 'a', tags: ['x'] }])
   const minutes = async () => {
