@@ -121,7 +121,7 @@ async function withService(root: string, data: string): Promise<void> {
   }
   const written = await withBroker(CURRENT, data, 'SIGTERM', fill, settings)
   const point = newestPoint()
-  written.forget('sqs_group')
+  for (const field of ['sqs_group', 'cancelled_messages', 'paused', 'is_dead_letter_queue']) written.forget(field)
   if (isFourth || isFifth)
     for (const field of ['fair', 'expired_messages', 'expired_deadletters']) written.forget(field)
   if (isFourth) written.forget('tags_fixed')
