@@ -71,6 +71,9 @@ function optimise(isOn) {
 function begin() {
   optimise(false)
   for (const flag of setsFlags ? ONE_THREAD_COLLECTS : []) setFlagsFromString(flag)
+  // The objects of a request survive scavenges while it waits for an fsync, so V8 would allocate their kind in the old
+  // generation from then on. That triples the full collections, and adds a quarter to the CPU time of a queue's job.
+  if (setsFlags) setFlagsFromString('--no-allocation-site-pretenuring')
   // `serve --check` promises to write nothing.
   if (!process.argv.includes('--check')) module.enableCompileCache()
   if (!isBroker) return
