@@ -77,6 +77,8 @@ export const isJson = (text: string, maxDepth: number): boolean =>
   !isNestedDeeperThan(text, maxDepth) && faultPosition(text) === null
 
 const NUMBER_OR_WORD = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y
+/** Characters that stand for themselves in a string: all from the space on, except the quote and the backslash. */
+const PLAIN = /[ !#-[\]-\uffff]+/y
 const ESCAPE = /\\(?:["\\/bfnrt]|u[\da-fA-F]{4})/y
 const [TAB, LINE_FEED, RETURN, SPACE] = [0x09, 0x0a, 0x0d, 0x20]
 const [QUOTE, COMMA, COLON, BACKSLASH, OPEN_ARRAY, OPEN_OBJECT] = [0x22, 0x2c, 0x3a, 0x5c, 0x5b, 0x7b]
@@ -132,8 +134,8 @@ function stringEnd(text: string, start: number): number {
   for (let at = start + 1; at < text.length; ) {
     const code = text.charCodeAt(at)
     if (code === QUOTE) return at + 1
-    const next = code === BACKSLASH ? matchEnd(ESCAPE, text, at) : at + 1
-    if (code < SPACE || next === at) break
+    const next = matchEnd(code === BACKSLASH ? ESCAPE : PLAIN, text, at)
+    if (next === at) break
     at = next
   }
   return start

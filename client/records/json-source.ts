@@ -79,6 +79,7 @@ export function countValues(text: string, maxCount: number): number {
 
 /** Whether arrays and objects are nested more than `maxDepth` deep. The text need not be valid JSON. */
 export function isNestedDeeperThan(text: string, maxDepth: number): boolean {
+  if (text.length <= maxDepth) return false
   let depth = 0
   for (let at = 0; at < text.length; at++) {
     const code = text.charCodeAt(at)

@@ -18,9 +18,6 @@ import { settingsOf } from './settings.ts'
 /** Of the messages in one request, and in one response. */
 export const MAX_PAYLOAD_SIZE = 512 * 1024
 
-/** Up to this many, as in every response of SQS, each message has a MAC of its own. */
-const MAX_SINGLE_HANDLES = 10
-
 export function messagesOf(context: QueueContext, { queue, group }: QueueGroup): Subscription {
   return { groupId: group.id, topicId: topicImage(context, topicOf(queue)).id }
 }
@@ -113,7 +110,7 @@ async function lock(
   if (records.length > 0 || errorCode === ErrorCode.NONE) {
     const key = signingKeys.signing(HANDLE_KEY)
     const handles =
-      records.length > MAX_SINGLE_HANDLES && !awaitsUpgrade(metadata.image.brokers, 'sharingHandles')
+      records.length > 1 && !awaitsUpgrade(metadata.image.brokers, 'sharingHandles')
         ? encodeSharingHandles(key, subscription, records, poll.lockDurationMs)
         : records.map((record) => encodeHandle(key, subscription, record, poll.lockDurationMs))
     return records.map((record, at) => ({ record, handle: handles[at]! }))

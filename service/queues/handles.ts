@@ -3,8 +3,9 @@
 //
 //   base64url( MAC, 16 bytes │ JSON array of the fields )
 //
-// In a large response, consecutive messages with the same lock share one MAC. Their fields end with their number, and
-// each handle has a suffix with its place among them: a dot and three digits.
+// In a response, consecutive messages with the same lock share one MAC. Their fields end with their number, and each
+// handle has a suffix with its place among them: a dot and three digits, which are written twice, so that a damaged
+// handle does not stand for its neighbour.
 
 import { createHmac, createSecretKey, type KeyObject, timingSafeEqual } from 'node:crypto'
 import type { MessageLock, Subscription } from '../../broker/delivery/sessionless/calls.ts'
@@ -15,9 +16,10 @@ const MAC_SIZE = 16
 const ROOM_FOR_MAC = ' '.repeat(MAC_SIZE)
 const expectedMac = Buffer.alloc(MAC_SIZE)
 
-const PLACE = /^\.\d{3}$/
-const PLACE_LENGTH = 4
-const MAX_SHARING = 1000
+const MAX_SHARING = 500
+const SUFFIXES = Array.from({ length: MAX_SHARING }, (_, place) => `.${String(place).padStart(3, '0').repeat(2)}`)
+const PLACES = new Map(SUFFIXES.map((suffix, place) => [suffix, place]))
+const SUFFIX_LENGTH = SUFFIXES[0]!.length
 
 /** Release 0.2 neither writes nor reads the optional fields. */
 type Fields = [string, string, number, number, string, number, number, number, (number | undefined)?, number?]
@@ -76,7 +78,7 @@ export function encodeSharingHandles(
     let count = 1
     while (count < MAX_SHARING && isFollowedBy(locks[start + count - 1]!, locks[start + count])) count++
     const shared = encodeHandle(key, subscription, locks[start]!, lockDurationMs, count)
-    for (let place = 0; place < count; place++) handles.push(`${shared}.${String(place).padStart(3, '0')}`)
+    for (let place = 0; place < count; place++) handles.push(count === 1 ? shared : shared + SUFFIXES[place])
   }
   return handles
 }
@@ -97,8 +99,8 @@ export function decodeHandles(keys: readonly Uint8Array[], texts: readonly strin
   let signed: string | null = null
   let fields: Fields | null = null
   return texts.map((text) => {
-    const hasPlace = PLACE.test(text.slice(-PLACE_LENGTH))
-    const own = hasPlace ? text.slice(0, -PLACE_LENGTH) : text
+    const place = PLACES.get(text.slice(-SUFFIX_LENGTH))
+    const own = place === undefined ? text : text.slice(0, -SUFFIX_LENGTH)
     if (own !== signed) {
       fields = keys.reduce<Fields | null>(
         (found, key) => found ?? takeRecent(key, own) ?? verifiedFields(key, own),
@@ -107,9 +109,9 @@ export function decodeHandles(keys: readonly Uint8Array[], texts: readonly strin
       signed = own
     }
     const count = fields?.[9] ?? 1
-    const place = hasPlace ? Number(text.slice(1 - PLACE_LENGTH)) : 0
     // A handle that has lost its suffix must not stand for the first message.
-    return fields !== null && place < count && (hasPlace || count === 1) ? handleOf(fields, place) : null
+    const isWhole = place === undefined ? count === 1 : place < count
+    return fields !== null && isWhole ? handleOf(fields, place ?? 0) : null
   })
 }
 

@@ -71,8 +71,10 @@ export function originOf({ headers }: MessageRecord) {
   }
 }
 
-export const lastValue = (headers: readonly Header[], name: string) =>
-  headers.findLast(({ key }) => key === name)?.value
+export function lastValue(headers: readonly Header[], name: string): Uint8Array | null | undefined {
+  for (let at = headers.length - 1; at >= 0; at--) if (headers[at]!.key === name) return headers[at]!.value
+  return undefined
+}
 
 /** The first KiB of a header's value. */
 export const shortText = (value: Uint8Array): string => bufferOf(beginningOf(value, MAX_HEADER_TEXT_SIZE)).toString()

@@ -75,8 +75,8 @@ t.test('handles that share a MAC stand only for their own locks', async (t) => {
       how,
     )
   }
-  const shared = handles[0]!.slice(0, -4)
-  const changed = [`${shared}.003`, `${shared}.-01`, `${shared}.00`, shared, `x${handles[0]}`, '.000', '']
+  const shared = handles[0]!.slice(0, -7)
+  const changed = [`${shared}.003003`, `${shared}.000001`, `${shared}.00`, shared, `x${handles[0]}`, '.000000', '']
   t.strictSame(decodeHandles([key], changed), Array(changed.length).fill(null))
   t.strictSame(decodeHandles([otherKey], handles), Array(handles.length).fill(null))
 })

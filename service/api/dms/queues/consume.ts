@@ -277,12 +277,20 @@ const toMilliseconds = (seconds: number | undefined) => (seconds === undefined ?
 
 function consumed({ record, handle }: Received) {
   const { deliveryCount, firstDeliveredAtMs } = record
-  return Object.assign(toStoredMessage(record), {
+  // Spreading would take several times as long as naming the members.
+  const { message, message_id, partition, message_offset, timestamp, source } = toStoredMessage(record)
+  return {
+    message,
+    message_id,
+    partition,
+    message_offset,
+    timestamp,
+    source,
     // A handle is long, and has no character that JSON escapes.
     handler: new RawJson(`"${handle}"`),
     delivery_count: deliveryCount,
     first_delivered_at: firstDeliveredAtMs > 0 ? firstDeliveredAtMs : undefined,
-  })
+  }
 }
 
 function choiceOf({ messages, cause, before_offset: endOffset }: Static<typeof LetterChoice>): Choice {

@@ -40,7 +40,9 @@ export function toMessage(record: MessageRecord) {
     body: json ?? (value && jsonString(value, encoding)),
     body_encoding: encoding === 'base64' ? encoding : undefined,
     attributes: attributesOf(headers),
-    tags: headers.flatMap(({ key, value }) => (key === LABEL_HEADER && value ? jsonString(value, 'utf8') : [])),
+    tags: headers
+      .filter(({ key, value }) => key === LABEL_HEADER && value)
+      .map(({ value }) => jsonString(value!, 'utf8')),
     key: keyOf({ headers }),
     deduplication_id: headerText(headers, DEDUPLICATION_ID_HEADER),
     truncated: isTooLarge || headerCountOf(record) > headers.length || undefined,
