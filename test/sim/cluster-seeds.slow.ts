@@ -11,6 +11,6 @@ await t.test('a shutdown while a key is being loaded logs no error', async (t) =
   await t.resolves(runCampaign(450804284))
 })
 
-await t.test('a damaged batch is repaired during the first fsync after a start', async (t) => {
-  t.ok((await runCampaign(450804370)).repairs > 0)
+await t.test('a damaged batch is repaired from another replica', async (t) => {
+  t.ok((await runCampaign(450804372)).repairs > 0)
 })
