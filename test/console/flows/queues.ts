@@ -176,8 +176,6 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await submit('Create')
     const [queue] = (await broker.rest('GET', '/v2/{project}/queues?name=payments.fifo')).queues
     assert.deepEqual([queue.queue_mode, queue.time_wait, queue.sqs_group], ['FIFO', 0, 'sqs'])
-    await admin.open('/queues')
-    await broker.rest('DELETE', `/v2/{project}/queues/${queue.id}`)
   })
 
   await step('edits the settings for jobs, and refuses a duration that is out of range', async () => {
@@ -269,7 +267,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await inspectBothWidths('job-definition')
     await admin.open(`/queues/${url.split('/').at(-1)}/connect`)
     await admin.sees(`milena queues send ${NAME}`)
-    for (const name of [JOBS, `${JOBS}-target`]) {
+    for (const name of [JOBS, `${JOBS}-target`, 'payments.fifo']) {
       const [{ id }] = (await broker.rest('GET', `/v2/{project}/queues?name=${name}`)).queues
       await broker.rest('DELETE', `/v2/{project}/queues/${id}`)
     }

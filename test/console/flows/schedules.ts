@@ -54,6 +54,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await dialog.getByLabel('Type sales to confirm').fill('sales')
     await submit('Delete schedule')
     await admin.sees('The queue has no schedules')
+    await admin.page.close()
     await broker.rest('DELETE', `${queues}/${id}`)
   })
 }
