@@ -63,6 +63,7 @@ await build({
   entryPoints: ['start.ts', 'health.ts', 'kafka-topics.ts', 'node-command.ts'].map((name) => join(here, name)),
   outdir: join(milena, 'dist/image'),
   bundle: true,
+  splitting: true,
   packages: 'external',
   platform: 'node',
   format: 'esm',
