@@ -57,8 +57,9 @@ export class SessionlessDelivery {
   readonly partitions: SessionlessPartitions
   readonly #options: SessionlessDeliveryOptions
   readonly #settler: Settler
-  /** The calls in progress at this leader that change locks. */
-  readonly #changes = new Set<Promise<unknown>>()
+  /** The calls in progress here that change locks. A Set of them would keep their results until a full collection. */
+  #changeCount = 0
+  #drained: PromiseWithResolvers<void> | null = null
   readonly #receivers = new Map<string, Receivers>()
   /** For each subscription, rotates the partition that is asked first, so that none starves. */
   readonly #rotations = new Map<string, number>()
@@ -78,8 +79,10 @@ export class SessionlessDelivery {
     const serveChange: PrivateCalls['serve'] = (served, handle) =>
       calls.serve(served, (request) => {
         const change = Promise.resolve(handle(request))
-        this.#changes.add(change)
-        return change.finally(() => this.#changes.delete(change))
+        this.#changeCount++
+        return change.finally(() => {
+          if (--this.#changeCount === 0) this.#drained?.resolve()
+        })
       })
     const giveBack = this.giveBack.bind(this)
     serveChange(call.AcquireRecords, async (request) =>
@@ -299,7 +302,8 @@ export class SessionlessDelivery {
    */
   async drain(): Promise<void> {
     this.partitions.isDraining = true
-    await within(this.#options.host.timers, DRAIN_MS, Promise.allSettled(this.#changes), [])
+    this.#drained ??= Promise.withResolvers()
+    if (this.#changeCount > 0) await within(this.#options.host.timers, DRAIN_MS, this.#drained.promise, undefined)
   }
 
   /** Ends the calls that wait. */
