@@ -2,7 +2,7 @@
 // npm run bench -- voters [options]
 //
 //   --rounds N    3 by default. A round starts fresh clusters, which take turns at being first
-//   --seconds N   8 by default: how long a cluster idles before its memory is read, and how long it is under load
+//   --seconds N   8 by default: how long a cluster idles before its memory is read; its load lasts three times as long
 //
 // Needs Linux, Go, JDK 17 and Maven. A run without options replaces bench/results/voters.md.
 
@@ -24,8 +24,9 @@ import { NODE_IDS, ThreeNodes } from './three-nodes.ts'
 
 const POLL = { pollMs: 20 }
 /** The disk's speed drifts, so two clusters take short turns under load. */
-const TURNS = 4
-const WARM_UP_TURNS = 2
+const TURNS = 12
+const WARM_UP_TURNS = 3
+const LOAD_FACTOR = 3
 const MAX_BYTES_PER_TURN = 5e8
 
 /** A figure of the voters, and the same figure of the cluster with which they are compared. */
@@ -56,7 +57,7 @@ export async function voters(args: readonly string[]): Promise<void> {
     rounds.push(round)
     for (const [name, figures] of Object.entries(round)) print(`round ${index + 1}, ${name}: ${listOf(figures)}`)
   }
-  const head = `${describe(machine())}; Apache Kafka 4.4.0. ${roundCount} round(s), with ${seconds} s of load.`
+  const head = `${describe(machine())}; Apache Kafka 4.4.0. ${roundCount} round(s), with ${LOAD_FACTOR * seconds} s of load.`
   const page = `# Voters\n\n${head}\n\n${summaryOf(rounds)}`
   writeFileSync(resultFile('voters.md', { isPartial: args.length > 0 }), page)
   print(`\n${page}`)
@@ -113,7 +114,12 @@ async function startAndIdle(cluster: ThreeNodes, idleSeconds: number) {
 }
 
 async function throughputs(round: number, clusters: readonly [ThreeNodes, ThreeNodes], seconds: number): Promise<Pair> {
-  const options = { ...FULL_LOAD, topic: 'load', seconds: seconds / TURNS, maxBytes: MAX_BYTES_PER_TURN }
+  const options = {
+    ...FULL_LOAD,
+    topic: 'load',
+    seconds: (LOAD_FACTOR * seconds) / TURNS,
+    maxBytes: MAX_BYTES_PER_TURN,
+  }
   const load = async ({ addresses, root }: ThreeNodes) => {
     const { figures } = await produce(addresses, options)
     await run('sync', ['--file-system', root])

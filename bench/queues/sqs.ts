@@ -59,7 +59,10 @@ export async function sqs(args: readonly string[]): Promise<void> {
 
 async function besideCheckout(checkout: string, shape: Shape): Promise<string> {
   const [own, other] = [await milenaSubjects(), await milenaSubjects(resolve(checkout))]
-  const large = await restSubject(await startService(), LARGE_BATCH_LENGTH)
+  const service = await startService()
+  // The code that runs once for each call gets hot only after many calls, of which large batches make few.
+  await load(await restSubject(service), { ...shape, seconds: 2 * WARM_UP_ROUNDS.node * shape.seconds })
+  const large = await restSubject(service, LARGE_BATCH_LENGTH)
   const subjects = {
     SQS: own.SQS,
     'other SQS': other.SQS,
@@ -176,7 +179,7 @@ async function sqsSubject(address: string, pid: number, key: AccessKey): Promise
 }
 
 async function restSubject(service: Service, length = BATCH_LENGTH): Promise<Subject> {
-  const { path, groupPath } = await service.createQueue('rest')
+  const { path, groupPath } = await service.createQueue(`rest-${length}`)
   const messages = Array.from({ length }, () => ({ body: BODY }))
   const cycle = async (connection: HttpConnection) => {
     const sent = await connection.send(service.request('POST', `${path}/messages`, { messages }))
