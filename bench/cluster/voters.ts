@@ -2,7 +2,7 @@
 // npm run bench -- voters [options]
 //
 //   --rounds N    3 by default. A round starts fresh clusters, which take turns at being first
-//   --seconds N   8 by default: how long a cluster idles before its memory is read; its load lasts three times as long
+//   --seconds N   8 by default: the idle time before the memory is read, and a third of the time under load
 //
 // Needs Linux, Go, JDK 17 and Maven. A run without options replaces bench/results/voters.md.
 
