@@ -57,7 +57,8 @@ export async function voters(args: readonly string[]): Promise<void> {
     rounds.push(round)
     for (const [name, figures] of Object.entries(round)) print(`round ${index + 1}, ${name}: ${listOf(figures)}`)
   }
-  const head = `${describe(machine())}; Apache Kafka 4.4.0. ${roundCount} round(s), with ${LOAD_FACTOR * seconds} s of load.`
+  const loadSeconds = LOAD_FACTOR * seconds
+  const head = `${describe(machine())}; Apache Kafka 4.4.0. ${roundCount} round(s), with ${loadSeconds} s of load.`
   const page = `# Voters\n\n${head}\n\n${summaryOf(rounds)}`
   writeFileSync(resultFile('voters.md', { isPartial: args.length > 0 }), page)
   print(`\n${page}`)
