@@ -186,7 +186,7 @@ export function readState(
         ? NEGATIVE_LEADER_EPOCH
         : state === undefined
           ? UNINITIALISED_READ
-          : Math.max(state.leaderEpoch, state.offsetsEpoch) > leaderEpoch
+          : Math.max(fencingEpoch(machine, key, state), state.offsetsEpoch) > leaderEpoch
             ? FENCED_LEADER
             : !hasPartition(key.topicId, key.partition)
               ? UNKNOWN_PARTITION
@@ -213,7 +213,7 @@ export function writeState(
   reply: Reply<StateResponse>,
 ): ShareOutcome {
   const state = machine.get(key)
-  const fault = writeFault(key, asked, state, hasPartition)
+  const fault = writeFault(machine, key, asked, state, hasPartition)
   if (fault !== null || state === undefined) return reply.only(fault ?? UNINITIALISED_WRITE)
   const startOffset = Math.max(asked.startOffset, state.startOffset)
   const deliveryCompleteCount =
@@ -227,7 +227,14 @@ export function writeState(
   return writeParts(reply, changeRecords(machine, key, state, next, asked.batches), DONE)
 }
 
+/** A new leader loads only the subscribers that poll it, so the leader epoch of their group fences them too. */
+function fencingEpoch(machine: ShareMachine, key: ShareKey, state: ShareState): number {
+  const ofGroup = isSubscriber(key.groupId) ? machine.get({ ...key, groupId: owningGroup(key.groupId) }) : undefined
+  return Math.max(state.leaderEpoch, (ofGroup ?? state).leaderEpoch)
+}
+
 function writeFault(
+  machine: ShareMachine,
   key: ShareKey,
   { leaderEpoch, stateEpoch }: StateWrite,
   state: ShareState | undefined,
@@ -237,7 +244,7 @@ function writeFault(
   if (leaderEpoch < 0) return NEGATIVE_LEADER_EPOCH
   if (stateEpoch < 0) return NEGATIVE_STATE_EPOCH
   if (state === undefined) return UNINITIALISED_WRITE
-  if (state.leaderEpoch > leaderEpoch) return FENCED_LEADER
+  if (fencingEpoch(machine, key, state) > leaderEpoch) return FENCED_LEADER
   if (state.stateEpoch > stateEpoch) return FENCED_STATE
   return hasPartition(key.topicId, key.partition) ? null : UNKNOWN_PARTITION
 }

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CANCELLATIONS_ID } from '../../../protocol/share-record-state.ts'
+import { subscriberId } from '../../../protocol/subscribers.ts'
 import { ShareMember } from '../../broker/delivery/share/harness.ts'
 import { SqsClient } from '../api/sqs/sqs-client.ts'
 import { bodies, QueueCluster, type Received } from './queue-cluster.ts'
@@ -199,6 +200,23 @@ await t.test('a message that was moved away and back is cancelled, although its 
   await wait(10_000)
   t.strictSame(await cancel(home.queue, [ids[0]]), ['cancelled'])
   t.strictSame(await drain(home.group), [2])
+})
+
+await t.test('a new leader of a broadcast group fences its predecessor for every subscriber', async (t) => {
+  const { queue, groupId, topic } = await cluster.createQueue({}, [{ name: 'a', mode: 'broadcast' }])
+  const { shareCoordinator, metadata } = nodes.services(1)
+  const group = { groupId, topicId: metadata.image.topics.byName(topic).id, partition: 0 }
+  const subscriber = { ...group, groupId: subscriberId(groupId, 'c') }
+  const { stateEpoch } = await cluster.complete(shareCoordinator.read(subscriber, 0))
+  const write = { leaderEpoch: 0, stateEpoch, startOffset: 0, deliveryCompleteCount: 0, batches: [] }
+  const codes = async () => [
+    (await cluster.complete(shareCoordinator.write(subscriber, write))).errorCode,
+    (await cluster.complete(shareCoordinator.read(subscriber, 0))).errorCode,
+  ]
+  t.strictSame(await codes(), [ErrorCode.NONE, ErrorCode.NONE])
+  t.has(await cluster.complete(shareCoordinator.read(group, 1)), { errorCode: ErrorCode.NONE })
+  t.strictSame(await codes(), [ErrorCode.FENCED_LEADER_EPOCH, ErrorCode.FENCED_LEADER_EPOCH])
+  await cluster.ok('DELETE', queue)
 })
 
 await t.test('another project that may only send cannot cancel', async (t) => {
