@@ -71,7 +71,7 @@ export { type Body, type PrivateCall, privateCall } from '../network/peers/priva
 export type { Problem } from '../problems/condition.ts'
 export { kindsOf } from '../problems/kinds.ts'
 export { visibleTo } from '../problems/visible.ts'
-export { fetchEpochEnd } from '../replication/epoch-end.ts'
+export { fetchEpochEnd } from '../replication/offsets/epoch-end.ts'
 export { Access } from '../security/acl/access.ts'
 export type { AccessDecision, AclSource } from '../security/acl/authorizer.ts'
 export type { AuditedResource, Denial, Outcome, Requester } from '../security/audit/audit.ts'

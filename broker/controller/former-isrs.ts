@@ -1,5 +1,5 @@
 // Remembers which replicas were out of sync when a restore emptied their partition's ISR. Such a replica may end with
-// uncommitted records of a higher leader epoch than the committed ones (replication/log-comparison.ts has an example).
+// uncommitted records of a higher leader epoch than the committed ones (log-comparison.ts has an example).
 // The note is removed when the logs have been compared.
 
 import { FORMER_ISRS } from '../metadata/history.ts'

@@ -1,5 +1,5 @@
 // Holds back every decision that takes a partition from a running leader, until that leader confirms that its
-// successor has all acknowledged records (replication/hand-over.ts). Being in the ISR does not show that for acks=1.
+// successor has all acknowledged records (leader/hand-over.ts). Being in the ISR does not show that for acks=1.
 //
 //   decide ──▶ does it move a leadership that is not confirmed? ── no, or the limit is reached ──▶ append
 //     ▲                    │ yes

@@ -14,11 +14,11 @@
 //
 // `lastKnownElr` lists the last known leader first, if there is no leader, and then the replicas that would be in the
 // ELR but for a crash. If the last known leader returns without its disk, the next of them takes its place. A replica
-// that has crashed compares its log with the others before it leads (replication/leader-recovery.ts).
+// that has crashed compares its log with the others before it leads (replication/elections/leader-recovery.ts).
 //
 // With min.insync.replicas=1, the last member of the ISR could commit alone. But after a power failure that member may
 // be the node that stays dead. So the replicas that the controller has removed stay listed until the leader has
-// reported that it is alone, and the leader commits nothing before that (replication/isr.ts).
+// reported that it is alone, and the leader commits nothing before that (replication/leader/isr.ts).
 
 import { countCopies, countNodes } from '../../protocol/broker-ids.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'

@@ -3,7 +3,7 @@
 import { keyPart } from '../../host/memory/text-key.ts'
 import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { isSubscriber } from '../../protocol/subscribers.ts'
-import { type EndOffsetOf, fetchEndOffsets, type TopicPartition } from '../replication/end-offsets.ts'
+import { type EndOffsetOf, fetchEndOffsets, type TopicPartition } from '../replication/offsets/end-offsets.ts'
 import type { Position } from './position.ts'
 import type { MetricSources } from './sources.ts'
 

@@ -3,8 +3,8 @@
 import { type Family, family, single } from '../../host/metrics/exposition.ts'
 import { FAULT_NAMES, hasFault } from '../metadata/broker-health.ts'
 import type { PartitionImage } from '../metadata/image.ts'
-import { isBelowMinimum } from '../replication/isr.ts'
-import type { Leader } from '../replication/leader.ts'
+import { isBelowMinimum } from '../replication/leader/isr.ts'
+import type { Leader } from '../replication/leader/leader.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { MetricSources } from './sources.ts'
 

@@ -2,7 +2,7 @@
 // it waits for the disk or for a follower, and returns with its next change, or when a follower's session falls silent.
 
 import type { Host } from '../../host/host.ts'
-import type { LiveSession } from './isr.ts'
+import type { LiveSession } from './leader/isr.ts'
 import type { Partition } from './partition.ts'
 
 export class ActivePartitions {

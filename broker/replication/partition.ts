@@ -14,13 +14,13 @@ import type { LogConfig } from '../../storage/log/log-config.ts'
 import type { LogListener } from '../../storage/log/log-options.ts'
 import type { RemoteTier } from '../../storage/log/remote-tier.ts'
 import type { PartitionImage } from '../metadata/image.ts'
-import { Follower } from './follower.ts'
-import type { Assignment } from './isr.ts'
-import { ACKS_ALL, Leader, type OffsetWaiter } from './leader.ts'
+import { Follower } from './follower/follower.ts'
+import type { Assignment } from './leader/isr.ts'
+import { ACKS_ALL, Leader, type OffsetWaiter } from './leader/leader.ts'
 import type { AppendPause } from './log-dirs/replica-move.ts'
-import { OffsetQueue } from './offset-queue.ts'
 import type { DescribeLeader, Replica, ReplicaContext } from './role.ts'
-import { type PartitionWatcher, Watchers } from './watchers.ts'
+import { OffsetQueue } from './waiting/offset-queue.ts'
+import { type PartitionWatcher, Watchers } from './waiting/watchers.ts'
 
 /** In a request: the client does not know the leader epoch. */
 export const NO_LEADER_EPOCH = -1

@@ -3,13 +3,13 @@
 import type { Clock, Logger } from '../../host/host.ts'
 import type { EpochEntry } from '../../storage/log/leader-epoch-cache.ts'
 import type { Log } from '../../storage/log/log.ts'
-import type { EarlierProducersAt } from './earlier-producers.ts'
-import type { EpochEnd } from './epoch-history.ts'
-import type { Assignment, IsrProposal } from './isr.ts'
-import type { LogCopies } from './log-copy.ts'
+import type { EarlierProducersAt } from './follower/earlier-producers.ts'
+import type { IsUploaded } from './follower/uploaded-records.ts'
+import type { Assignment, IsrProposal } from './leader/isr.ts'
 import type { AppendPause } from './log-dirs/replica-move.ts'
-import type { IsUploaded } from './uploaded-records.ts'
-import type { Watchers } from './watchers.ts'
+import type { EpochEnd } from './offsets/epoch-history.ts'
+import type { LogCopies } from './repair/log-copy.ts'
+import type { Watchers } from './waiting/watchers.ts'
 
 /** One replica's log, as only its current role may use it. */
 export interface Replica {

@@ -13,7 +13,7 @@ import { catalogKind } from '../coordinator/catalog/entries.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import type { LogPlacement } from '../replication/log-dirs/log-placement.ts'
-import type { ReplicaRepairs } from '../replication/replica-repairs.ts'
+import type { ReplicaRepairs } from '../replication/repair/replica-repairs.ts'
 import type { Ownership } from './ownership.ts'
 
 /** By `partitionKey`. An entry is written before its partition's first upload, and is removed only with its topic. */

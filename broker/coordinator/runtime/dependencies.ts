@@ -5,7 +5,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { MetadataDelta } from '../../metadata/delta.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { PeerRouter } from '../../network/peers/router.ts'
-import type { LeadershipCheck } from '../../replication/leadership-check.ts'
+import type { LeadershipCheck } from '../../replication/leader/leadership-check.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { CreateTopics } from './internal-topic.ts'
 

@@ -6,7 +6,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { UNDECIDED } from '../../../protocol/share-removals.ts'
 import { KeyUnavailable } from '../../../storage/log-cipher.ts'
 import { hasExpiringRecords } from '../../metadata/derived-topics.ts'
-import { fetchEndOffsets } from '../../replication/end-offsets.ts'
+import { fetchEndOffsets } from '../../replication/offsets/end-offsets.ts'
 import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
 import type { ShareKey } from './share-machine.ts'
 

@@ -4,7 +4,7 @@
 //   log     ├── epoch 3 ──────┼── epoch 4 ──────▶
 //   state   ├── written in epoch 3 ─────┤           the part beyond the start of epoch 4 is discarded
 
-import { fetchEpochEnd } from '../../replication/epoch-end.ts'
+import { fetchEpochEnd } from '../../replication/offsets/epoch-end.ts'
 import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
 import type { ShareKey } from './share-machine.ts'
 import { UNKNOWN_EPOCH } from './share-state.ts'

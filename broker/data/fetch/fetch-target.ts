@@ -4,7 +4,7 @@
 import { type Chunk, dropChunks } from '../../../host/file-part.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Partition } from '../../replication/partition.ts'
-import type { PartitionWatcher } from '../../replication/watchers.ts'
+import type { PartitionWatcher } from '../../replication/waiting/watchers.ts'
 
 /** As in the protocol: by name (topicId is zero) or, from Fetch v13, by topicId (topic is empty). */
 export interface AskedTopic {

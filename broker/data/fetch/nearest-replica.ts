@@ -2,7 +2,7 @@
 // ReplicaManager.findPreferredReadReplica.
 
 import type { BrokersImage } from '../../metadata/image.ts'
-import type { FollowerProgress } from '../../replication/isr.ts'
+import type { FollowerProgress } from '../../replication/leader/isr.ts'
 import type { FetchTarget } from './fetch-target.ts'
 
 export interface ConsumerLocation {

@@ -8,7 +8,7 @@
 // and each request of a follower counts as a fetch from the end of its log (isr.ts).
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import type { LiveSession } from '../../replication/isr.ts'
+import type { LiveSession } from '../../replication/leader/isr.ts'
 import type { DelayedFetch } from './delayed-fetch.ts'
 import { progressOf } from './fetch-read.ts'
 import { type AskedTopic, FetchTarget } from './fetch-target.ts'

@@ -1,8 +1,8 @@
 // Remembers ranges of offsets in which a consumer gets nothing: fillers, and for the old formats all control batches
 // and empty batches. The consumer keeps asking for the first offset, so each fetch must go on where the last one ended.
 
-import type { Follower } from '../../replication/follower.ts'
-import type { Leader } from '../../replication/leader.ts'
+import type { Follower } from '../../replication/follower/follower.ts'
+import type { Leader } from '../../replication/leader/leader.ts'
 
 /** For each partition. Consumers that have caught up share one range. */
 const MAX_RANGES = 64

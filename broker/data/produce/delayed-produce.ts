@@ -11,9 +11,9 @@
 // partition.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { Deadline, type Deadlines } from '../../replication/deadlines.ts'
-import { ACKS_ALL, type OffsetWaiter } from '../../replication/leader.ts'
+import { ACKS_ALL, type OffsetWaiter } from '../../replication/leader/leader.ts'
 import type { Partition } from '../../replication/partition.ts'
+import { Deadline, type Deadlines } from '../../replication/waiting/deadlines.ts'
 
 const NONE: readonly never[] = []
 /** The shortest timeout. Kafka never waits with one replica, so clients may send 0; Milena waits for the disk. */

@@ -7,7 +7,7 @@ import { bytes, int16, int32, uuid, versions } from '../../../protocol/schema.ts
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { type LogConfig, UNLIMITED } from '../../../storage/log/log-config.ts'
 import { type PrivateCalls, privateCall, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
-import { ACKS_ALL } from '../../replication/leader.ts'
+import { ACKS_ALL } from '../../replication/leader/leader.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { LocalProduce, PRODUCE_TIMEOUT_MS, type ProduceRoute } from './produce-to-leader.ts'
 

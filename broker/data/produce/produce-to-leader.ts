@@ -7,7 +7,7 @@ import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { brokerProof } from '../../metadata/broker-proof.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { PeerRouter } from '../../network/peers/router.ts'
-import { ACKS_ALL } from '../../replication/leader.ts'
+import { ACKS_ALL } from '../../replication/leader/leader.ts'
 import { Produce, type ProduceContext } from './produce.ts'
 import { confirmGaps } from './sequence-gaps.ts'
 

@@ -2,7 +2,7 @@
 // sequence. Most producers cannot recover from that error, so only a confirmed leader returns it.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import type { UnconfirmedResult } from '../../replication/leadership-check.ts'
+import type { UnconfirmedResult } from '../../replication/leader/leadership-check.ts'
 import type { ProducedTopic } from './delayed-produce.ts'
 import type { ProduceContext } from './produce.ts'
 

@@ -30,7 +30,7 @@ import {
 } from '../../coordinator/moves/progress.ts'
 import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
-import type { PartitionWatcher } from '../../replication/watchers.ts'
+import type { PartitionWatcher } from '../../replication/waiting/watchers.ts'
 import type { CancelledRecords } from '../cancel/cancelled-records.ts'
 import { stampRetentionMs } from '../cancel/configs.ts'
 import { SEARCH_ENDED } from '../copy/calls.ts'

@@ -1,5 +1,5 @@
 // The call by which an elected replica, or the controller, learns where the logs of a partition's replicas end.
-// replication/log-ends.ts serves it.
+// replication/elections/log-ends.ts serves it.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { NO_LEADER_EPOCH } from '../../../protocol/records/layout.ts'

@@ -4,7 +4,7 @@
 
 import { isHealthy, LINK_BITS, SLOW_BIT } from '../../metadata/broker-health.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import type { Leader } from '../leader.ts'
+import type { Leader } from '../leader/leader.ts'
 import type { Partition } from '../partition.ts'
 import type { BusyFollowers } from './busy-followers.ts'
 import type { StallTimer } from './stall-timer.ts'

@@ -18,7 +18,7 @@ import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import { isDiskFailure } from '../../../storage/limits/disk-space.ts'
 import type { Hold } from '../../../storage/log/holds.ts'
 import type { Log } from '../../../storage/log/log.ts'
-import { LogFiller } from '../log-filler.ts'
+import { LogFiller } from '../repair/log-filler.ts'
 import type { MovedLogs } from './moved-logs.ts'
 
 /** The pause between two chunks, which lets waiting requests run. */

@@ -10,7 +10,7 @@ import type { ReadDone } from '../../../storage/log/log-reader.ts'
 import { readOnce } from '../../../storage/log/read-once.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { type PrivateCalls, privateCall } from '../../network/peers/private-calls.ts'
-import { ReadLeaderEpoch } from '../../replication/leadership-check.ts'
+import { ReadLeaderEpoch } from '../../replication/leader/leadership-check.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
 
 const FindSealed = privateCall('FindSealed', versions(0, 0, { flexible: 0 }), { topicId: uuid() }, { isFound: bool() })

@@ -9,7 +9,7 @@
 
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { type Piece, packKey, type Tail } from '../../../storage/remote/packs.ts'
-import type { Leader } from '../../replication/leader.ts'
+import type { Leader } from '../../replication/leader/leader.ts'
 import type { Partition } from '../../replication/partition.ts'
 
 /** Simulations lower these. */

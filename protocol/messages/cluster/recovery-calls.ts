@@ -10,7 +10,7 @@ export const DescribeWaits = call(
   'DescribeWaits',
   {},
   {
-    /** As in broker/replication/leader-recovery.ts. `leftMs` is Infinity if no timer ends the wait. */
+    /** As in broker/replication/elections/leader-recovery.ts. `leftMs` is Infinity if no timer ends the wait. */
     waits: array({
       ...partition,
       awaited: array(int32()),

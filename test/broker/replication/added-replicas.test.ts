@@ -1,5 +1,5 @@
 import t from 'tap'
-import { FollowerSession } from '../../../broker/replication/follower-session.ts'
+import { FollowerSession } from '../../../broker/replication/follower/follower-session.ts'
 import { Balanced } from '../controller/balance/balanced.ts'
 
 t.test("a reassignment's new replica joins a large fetch session without a full fetch", async (t) => {

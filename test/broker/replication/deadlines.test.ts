@@ -1,5 +1,5 @@
 import t from 'tap'
-import { Deadline, Deadlines } from '../../../broker/replication/deadlines.ts'
+import { Deadline, Deadlines } from '../../../broker/replication/waiting/deadlines.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { seed } from '../../host/implementations.ts'
 

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { epochOnWire } from '../../../broker/network/peers/log-ends.ts'
-import { fetchEpochHistory, sharedEndOffset } from '../../../broker/replication/epoch-history.ts'
+import { fetchEpochHistory, sharedEndOffset } from '../../../broker/replication/offsets/epoch-history.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { LeaderEpochCache } from '../../../storage/log/leader-epoch-cache.ts'
 

@@ -1,8 +1,8 @@
 // What a leader may conclude from each way in which its proposal to the controller can end.
 
 import t from 'tap'
-import { Isr } from '../../../broker/replication/isr.ts'
-import { IsrChanges } from '../../../broker/replication/isr-changes.ts'
+import { Isr } from '../../../broker/replication/leader/isr.ts'
+import { IsrChanges } from '../../../broker/replication/leader/isr-changes.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { Isr } from '../../../broker/replication/isr.ts'
+import { Isr } from '../../../broker/replication/leader/isr.ts'
 
 const EPOCH = 7n
 const eligible = () => EPOCH

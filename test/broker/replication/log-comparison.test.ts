@@ -1,7 +1,7 @@
 // Replica 1 has been elected. Replica 2 was eligible until it crashed, and replica 3 was not.
 
 import t from 'tap'
-import { decide } from '../../../broker/replication/log-comparison.ts'
+import { decide } from '../../../broker/replication/elections/log-comparison.ts'
 
 const state = { replicas: [1, 2, 3], isr: [1], eligibleLeaderReplicas: [], lastKnownElr: [2] }
 const own = { lastEpoch: 1, endOffset: 10 }

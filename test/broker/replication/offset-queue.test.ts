@@ -1,5 +1,5 @@
 import t from 'tap'
-import { OffsetQueue } from '../../../broker/replication/offset-queue.ts'
+import { OffsetQueue } from '../../../broker/replication/waiting/offset-queue.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { seed } from '../../host/implementations.ts'
 

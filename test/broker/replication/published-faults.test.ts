@@ -1,7 +1,7 @@
 // Replication faults that Kafka and other brokers have published. test/known-traps.md lists those tested elsewhere.
 
 import t from 'tap'
-import { Isr } from '../../../broker/replication/isr.ts'
+import { Isr } from '../../../broker/replication/leader/isr.ts'
 import { Partition } from '../../../broker/replication/partition.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'

@@ -1,7 +1,7 @@
 // A repair may use its copy only if the source has kept its tombstones all the time.
 
 import t from 'tap'
-import { PurgeHolds } from '../../../broker/replication/purge-holds.ts'
+import { PurgeHolds } from '../../../broker/replication/repair/purge-holds.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 

@@ -8,7 +8,7 @@ const backup = (workloads: string[], faults: string[]) => ({
 
 export const BACKUP_MUTATIONS = {
   'backup: a restored partition commits only on enough disks': {
-    file: 'broker/replication/leader.ts',
+    file: 'broker/replication/leader/leader.ts',
     original: 'return broker.awaitsRestoredReplicas(',
     broken: 'return false && broker.awaitsRestoredReplicas(',
     ...backup(['atLeastOnce'], ['preferredElection']),

@@ -8,7 +8,7 @@ const by = (test: string) => ({ test, workloads: [], faults: [] })
 
 export const CLOCK_MUTATIONS = {
   'a follower deletes only below the log start offset of its leader': {
-    file: 'broker/replication/follower.ts',
+    file: 'broker/replication/follower/follower.ts',
     original: 'const start = Math.min(logStartOffset, log.highWatermark)',
     broken: 'const start = log.highWatermark',
     workloads: ['records'],
@@ -40,13 +40,13 @@ export const CLOCK_MUTATIONS = {
     ...by(CLOCKS),
   },
   'only a leader applies retention': {
-    file: 'broker/replication/retention-role.ts',
+    file: 'broker/replication/retention/retention-role.ts',
     original: 'partition.leader === null) return false',
     broken: 'partition.leader === null) return true',
     ...by(RETENTION),
   },
   'a leader that may have been replaced applies no retention': {
-    file: 'broker/replication/retention-role.ts',
+    file: 'broker/replication/retention/retention-role.ts',
     original: 'return !mayBeReplaced ||',
     broken: 'return true ||',
     ...by(RETENTION),

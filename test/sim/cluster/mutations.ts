@@ -34,14 +34,14 @@ export interface Mutation {
 
 export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   'a leader acknowledges only what it has fsynced': {
-    file: 'broker/replication/leader.ts',
+    file: 'broker/replication/leader/leader.ts',
     original: 'requiredAcks === ACKS_ALL && log.config.flushOnAcksAll) log.requestSync()',
     broken: 'requiredAcks === ACKS_ALL) log.config = { ...log.config, flushOnAcksAll: false }',
     workloads: ['records'],
     faults: ['blackout'],
   },
   'a follower that fetches during an fsync acknowledges only what is durable': {
-    file: 'broker/replication/follower.ts',
+    file: 'broker/replication/follower/follower.ts',
     original: 'return Math.min(this.#settledEndOffset, this.fetchOffset)',
     broken: 'return this.fetchOffset',
     workloads: ['records'],
@@ -112,35 +112,35 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     faults: ['outage', 'blackout'],
   },
   'a follower acknowledges only what it has fsynced': {
-    file: 'broker/replication/follower.ts',
+    file: 'broker/replication/follower/follower.ts',
     original: 'log.config.flushOnAcksAll || this.isCopying ? log.durableEndOffset : log.undeferredEndOffset',
     broken: 'log.writtenEndOffset',
     workloads: ['records'],
     faults: ['blackout', 'wipe'],
   },
   'the high watermark stands still below min.insync.replicas': {
-    file: 'broker/replication/isr.ts',
+    file: 'broker/replication/leader/isr.ts',
     original: 'if (this.isBelowMinimum(minInsyncReplicas) || this.isAloneUnreported) return UNKNOWN_OFFSET',
     broken: '',
     workloads: ['records'],
     faults: ['outage', 'partition'],
   },
   'a follower is waited for until the controller has accepted its removal': {
-    file: 'broker/replication/isr.ts',
+    file: 'broker/replication/leader/isr.ts',
     original: 'isr.length > this.members.length ? isr : this.members',
     broken: 'isr',
     workloads: ['records'],
     faults: ['partition'],
   },
   'a follower joins the ISR only with all committed records': {
-    file: 'broker/replication/isr.ts',
+    file: 'broker/replication/leader/isr.ts',
     original: 'fetchOffset < highWatermark || fetchOffset < this.#epochStartOffset || ',
     broken: '',
     workloads: ['records'],
     faults: ['outage'],
   },
   'a proposal without a response stays in doubt': {
-    file: 'broker/replication/isr-changes.ts',
+    file: 'broker/replication/leader/isr-changes.ts',
     original: 'else proposer.onProposalNoResponse',
     broken: 'else if (decision !== undefined) proposer.onProposalNoResponse',
     workloads: [],
@@ -148,7 +148,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     test: 'test/broker/replication/isr-changes.test.ts',
   },
   'a hold on tombstones that has ended is not granted again': {
-    file: 'broker/replication/purge-holds.ts',
+    file: 'broker/replication/repair/purge-holds.ts',
     original: 'if (isFirst && ',
     broken: 'if (',
     workloads: [],
@@ -156,7 +156,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     test: 'test/broker/replication/purge-holds.test.ts',
   },
   'an elected replica waits for a source whose copy has failed': {
-    file: 'broker/replication/election.ts',
+    file: 'broker/replication/elections/election.ts',
     original: 'this.#logOf(id) === null || this.#failures.has(id)',
     broken: 'this.#logOf(id) === null',
     workloads: [],
@@ -231,7 +231,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     faults: ['outage', 'partition'],
   },
   'a replica that may have missed tombstones copies the log anew': {
-    file: 'broker/replication/follower.ts',
+    file: 'broker/replication/follower/follower.ts',
     original: 'followed.purgedOffset <= shared',
     broken: 'true',
     workloads: ['compacted'],

@@ -44,7 +44,7 @@ export const SCRUB_MUTATIONS = {
     ...CLUSTER_TEST,
   },
   'a repair does not mix two replicas of a compacted log': {
-    file: 'broker/replication/replica-repairs.ts',
+    file: 'broker/replication/repair/replica-repairs.ts',
     original: 'this.#rebuild(repair, sourceId, isCompacted)',
     broken: 'this.#rebuild(repair, sourceId, false)',
     ...CLUSTER_TEST,

@@ -1,7 +1,7 @@
 // A consumer's fetch session at the ends of one node's replicas. It stays open through the faults, so that the node has
 // idle partitions of a consumer to compare with a full scan (Host.verify).
 
-import { FollowerSession } from '../../../broker/replication/follower-session.ts'
+import { FollowerSession } from '../../../broker/replication/follower/follower-session.ts'
 import type { Requester } from '../routing-client.ts'
 
 interface Position {

@@ -42,7 +42,7 @@ export const WAKE_UP_MUTATIONS = {
     ...BY_TEST,
   },
   "a leader's response wakes an idle partition": {
-    file: 'broker/replication/replica-fetcher.ts',
+    file: 'broker/replication/follower/replica-fetcher.ts',
     original: 'continue\n          this.#wake(fetched)',
     broken: 'continue',
     ...IN_CAMPAIGN,
@@ -55,7 +55,7 @@ export const WAKE_UP_MUTATIONS = {
     test: 'test/broker/mirror/fetcher.test.ts',
   },
   "a follower's late fetch wakes an idle partition": {
-    file: 'broker/replication/leader.ts',
+    file: 'broker/replication/leader/leader.ts',
     original: '?.hasSession) this.#replica.wake()',
     broken: '?.hasSession) this.#replica.activate()',
     ...BY_TEST,

@@ -2,8 +2,8 @@
 // and the timers of election.ts and catch-up.ts.
 
 import { recoveryWaitMs } from '../../../broker/controller/absent-replicas.ts'
-import { decide, type Inquiry } from '../../../broker/replication/log-comparison.ts'
-import { MISSING } from '../../../broker/replication/log-ends.ts'
+import { decide, type Inquiry } from '../../../broker/replication/elections/log-comparison.ts'
+import { MISSING } from '../../../broker/replication/elections/log-ends.ts'
 import { NODE_IDS } from './layout.ts'
 import { config, LONG_WAIT_MS } from './metadata.ts'
 import { copyFrom, isSettled } from './replication-steps.ts'

@@ -3,7 +3,7 @@
 //
 // Events lie so far apart in time that no back-off is ever running. The exploration decides when a follower lags.
 
-import { Isr, UNKNOWN_BROKER_EPOCH } from '../../../broker/replication/isr.ts'
+import { Isr, UNKNOWN_BROKER_EPOCH } from '../../../broker/replication/leader/isr.ts'
 import { MIN_ISR, NODE_IDS } from './layout.ts'
 import type { Decided, IsrRequest, Metadata } from './metadata.ts'
 

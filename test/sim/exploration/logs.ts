@@ -1,8 +1,8 @@
 // A log as the list of its records' leader epochs. Equal logs are one object. The product's own code says where two
 // logs diverge, where a follower truncates, and what it acknowledges.
 
-import { Follower } from '../../../broker/replication/follower.ts'
-import { divergence, endOf } from '../../../broker/replication/log-ends.ts'
+import { divergence, endOf } from '../../../broker/replication/elections/log-ends.ts'
+import { Follower } from '../../../broker/replication/follower/follower.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { LeaderEpochCache } from '../../../storage/log/leader-epoch-cache.ts'
 

@@ -13,7 +13,7 @@ import {
   quorumSize,
 } from '../../../broker/controller/partition-change.ts'
 import type { MetadataImage, PartitionImage } from '../../../broker/metadata/image.ts'
-import { UNKNOWN_BROKER_EPOCH } from '../../../broker/replication/isr.ts'
+import { UNKNOWN_BROKER_EPOCH } from '../../../broker/replication/leader/isr.ts'
 import { ControllerModel } from '../../broker/controller/model.ts'
 import { MIN_ISR, NODE_IDS } from './layout.ts'
 

@@ -3,7 +3,7 @@
 // A fetch is two independent steps: the follower copies a record, and it acknowledges an offset. It may do both during
 // an fsync, which includes the orders of a follower that waits for each one. A report is a further acknowledgement.
 
-import { REFUSED } from '../../../broker/replication/isr-changes.ts'
+import { REFUSED } from '../../../broker/replication/leader/isr-changes.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MIN_ISR, NODE_IDS } from './layout.ts'
 import type { Decided, IsrRequest } from './metadata.ts'

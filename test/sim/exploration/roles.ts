@@ -2,7 +2,7 @@
 // replica-manager.ts, `LeaderRecovery.admits` and `Partition.apply`.
 
 import { NO_LEADER } from '../../../broker/controller/partition-change.ts'
-import { hasJoinedIsr } from '../../../broker/replication/leader-recovery.ts'
+import { hasJoinedIsr } from '../../../broker/replication/elections/leader-recovery.ts'
 import { Leadership } from './leadership.ts'
 import type { Decided } from './metadata.ts'
 import type { Backlog, Election, Node, World } from './world.ts'

@@ -9,8 +9,8 @@ export interface WeakenedRule {
   readonly violation: RegExp
 }
 
-const ISR = 'broker/replication/isr.ts'
-const COMPARISON = 'broker/replication/log-comparison.ts'
+const ISR = 'broker/replication/leader/isr.ts'
+const COMPARISON = 'broker/replication/elections/log-comparison.ts'
 const PARTITION_CHANGE = 'broker/controller/partition-change.ts'
 const ALTER_PARTITION = 'broker/controller/alter-partition.ts'
 
@@ -30,7 +30,7 @@ const SHARED_RECORD = [
 
 export const WEAKENED_RULES: Readonly<Record<string, WeakenedRule>> = {
   'a follower acknowledges before its fsync': {
-    patches: patch('broker/replication/follower.ts', '? log.durableEndOffset :', '? log.logEndOffset :'),
+    patches: patch('broker/replication/follower/follower.ts', '? log.durableEndOffset :', '? log.logEndOffset :'),
     bounds: { records: 1, faults: 0, kinds: [] },
     violation: LOSS,
   },

@@ -1,6 +1,6 @@
 // One state of the exploration: the replicas, the controller, and the messages that have been held up.
 
-import type { Doubt } from '../../../broker/replication/log-comparison.ts'
+import type { Doubt } from '../../../broker/replication/elections/log-comparison.ts'
 import { NODE_IDS } from './layout.ts'
 import { type Acknowledgement, Leadership } from './leadership.ts'
 import { Log } from './logs.ts'

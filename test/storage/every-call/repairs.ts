@@ -16,7 +16,7 @@ export class Replica {
     this.#bytes = Buffer.concat(log.segments.map((segment) => node.disk.bytes(segment.path('.log'))))
   }
 
-  /** Repairs what is known to be damaged, as broker/replication/replica-repairs.ts does. */
+  /** Repairs what is known to be damaged, as broker/replication/repair/replica-repairs.ts does. */
   async repair({ simulation, log, pace }: StoredLog, way: 'patch' | 'rewrite'): Promise<void> {
     const batches = (fromOffset: number, toOffset: number) => this.#batches(fromOffset, toOffset)
     async function* source(fromOffset: number, toOffset: number) {

@@ -3,7 +3,7 @@
 // before a batch of an earlier epoch makes followers truncate and fetch that batch for ever.
 
 import t from 'tap'
-import { LogFiller } from '../../../broker/replication/log-filler.ts'
+import { LogFiller } from '../../../broker/replication/repair/log-filler.ts'
 import type { SimulatedNode } from '../../../host/simulated/node.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'

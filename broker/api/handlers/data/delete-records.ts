@@ -7,8 +7,8 @@ import { mapInWindows } from '../../../../host/scheduling/in-windows.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../../../protocol/internal-topics.ts'
 import { delayTargetOf } from '../../../metadata/derived-topics.ts'
-import { awaitFollowerDeletion } from '../../../replication/follower-deletion.ts'
 import type { Partition } from '../../../replication/partition.ts'
+import { awaitFollowerDeletion } from '../../../replication/retention/follower-deletion.ts'
 import { handler } from '../handler.ts'
 
 const HIGH_WATERMARK = -1

@@ -16,7 +16,7 @@ import { dropRecords, type FetchTarget } from '../../../data/fetch/fetch-target.
 import { chooseNearestReplicas } from '../../../data/fetch/nearest-replica.ts'
 import type { FollowerIdentity } from '../../../data/fetch/session-reader.ts'
 import type { SessionTargets } from '../../../data/fetch/session-targets.ts'
-import { REPAIRING_REPLICA } from '../../../replication/read-replica.ts'
+import { REPAIRING_REPLICA } from '../../../replication/repair/read-replica.ts'
 import type { Services } from '../../services.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { currentLeader, leaderEndpoints } from './current-leader.ts'

@@ -5,7 +5,7 @@ import { DiskError } from '../../../../host/disk.ts'
 import { isInternalTopic } from '../../../../protocol/internal-topics.ts'
 import { DescribeReplicas, DescribeWaits, EndWaits } from '../../../../protocol/messages/cluster/recovery-calls.ts'
 import { delayTargetOf } from '../../../metadata/derived-topics.ts'
-import { endOf } from '../../../replication/log-ends.ts'
+import { endOf } from '../../../replication/elections/log-ends.ts'
 import { requireOnCluster, served } from './call.ts'
 
 export const describeWaits = served(DescribeWaits, async ({ services: { replicas, config }, access }) => {

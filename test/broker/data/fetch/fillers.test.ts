@@ -3,7 +3,7 @@
 import t from 'tap'
 import { DelayedFetch } from '../../../../broker/data/fetch/delayed-fetch.ts'
 import { FetchTarget } from '../../../../broker/data/fetch/fetch-target.ts'
-import { Deadlines } from '../../../../broker/replication/deadlines.ts'
+import { Deadlines } from '../../../../broker/replication/waiting/deadlines.ts'
 import { areInMemory, dropChunks } from '../../../../host/file-part.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'

@@ -1,7 +1,7 @@
 // One broker with two log directories and the partition `t-0`, and a model of what it has acknowledged there.
 
 import { strict as assert } from 'node:assert'
-import { rebuildLog } from '../../../../broker/replication/log-rebuild.ts'
+import { rebuildLog } from '../../../../broker/replication/repair/log-rebuild.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
 import { Pace } from '../../../../storage/cleaner/pace.ts'

@@ -1,7 +1,7 @@
 // Where a log has old messages, replicas find their common part by comparing records.
 
 import t, { type Test } from 'tap'
-import { Leader } from '../../../../broker/replication/leader.ts'
+import { Leader } from '../../../../broker/replication/leader/leader.ts'
 import { StoppedDisk } from '../../../sim/stopped-disk.ts'
 import { countLines, REPLACED } from '../compacted.ts'
 import type { Replicated } from '../replicated.ts'
