@@ -38,9 +38,9 @@ export function readEnvironment(environment: Environment) {
     const property = propertyOf(variable)
     // The broker does not use ZooKeeper, but must know of it to notice settings that describe a cluster.
     if (isBrokerProperty(property) || property === ZOOKEEPER_CONNECT) {
-      const { value, doubt } = readVariableValue(property, written)
+      const { value, warning } = readVariableValue(property, written)
       variables.push({ variable, property, value })
-      if (doubt !== undefined) warnings.push(`Environment variable ${printable(variable)} ${doubt}`)
+      if (warning !== undefined) warnings.push(`Environment variable ${printable(variable)} ${warning}`)
       continue
     }
     const advice = adviceFor(property) ?? (isBitnami(variable) ? `${property} is not a broker property` : null)

@@ -8,7 +8,7 @@ import { parseEntries } from '../storage/java-properties.ts'
 export interface VariableValue {
   readonly value: string
   /** Present if the other reading may have been meant. It quotes nothing, because the value may be a secret. */
-  readonly doubt?: string
+  readonly warning?: string
 }
 
 const ESCAPE = /\\(?:u[\da-fA-F]{4}|.?)/gs
@@ -30,13 +30,13 @@ export function readVariableValue(property: string, written: string): VariableVa
     const advice = 'write it twice to get it there too, or leave it out'
     return {
       value: joined,
-      doubt: `has a single backslash, which is kept; Kafka's images would not keep it, so ${advice}`,
+      warning: `has a single backslash, which is kept; Kafka's images would not keep it, so ${advice}`,
     }
   }
   const value = joined.replace(ESCAPE, (one) => parseEntries(`key=${one}`)[0]!.value)
   if (value.includes('-----BEGIN ')) return { value }
   return {
     value,
-    doubt: "has backslashes, which are read as escapes, as in Kafka's images: \\\\ stands for one backslash",
+    warning: "has backslashes, which are read as escapes, as in Kafka's images: \\\\ stands for one backslash",
   }
 }

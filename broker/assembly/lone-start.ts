@@ -61,7 +61,7 @@ export function holdWhileAlone(node: NodeSetup, control: ControlPlane, calls: Pr
   const currentState = (): StartState => {
     const { brokers } = metadata.image
     const { controllerId } = channel
-    isRefused ||= control.doubt !== null
+    isRefused ||= control.staleReason !== null
     if (channel.isKafka === true) return 'confirmed'
     if (hasTimeLimit && !isRefused && host.clock.monotonic() - startedMs >= MAX_HOLD_MS) return 'confirmed'
     const members = [...brokers.values()].filter((one) => !isKafka(one))

@@ -110,7 +110,7 @@ export async function register(storage: LogStorage, control: ControlPlane, { rep
     throw new DiskError('failed', storage.directories.map(({ path }) => path).join(','), 'no log directory is online')
   })
   // Read at the stop, because the broker may have registered again by then.
-  storage.life.brokerEpoch = () => (replicas.isInDoubt ? -1 : Number(lifecycle.brokerEpoch))
+  storage.life.brokerEpoch = () => (replicas.mayLackRecords ? -1 : Number(lifecycle.brokerEpoch))
 }
 
 /** The catalog and the keys in it, both idle until their first use. Needs a current image; logs need the ciphers. */

@@ -30,7 +30,7 @@ export type Subject =
   /** An instance's broker on a node that is down, or its own hold. Either may protect newer metadata. */
   | 'safeguards of instances'
 
-export type Doubt = 'restore' | 'alone'
+export type HoldReason = 'restore' | 'alone'
 
 /** assembly/lone-start.ts explains the states. */
 export type StartState = 'alone' | 'incomplete' | 'confirmed'
@@ -53,11 +53,11 @@ export class Confirmation {
 
   /** `topic` is needed for the subjects that are records of a topic. */
   mayDelete(subject: Subject, topic = ''): boolean {
-    return this.doubtAbout(subject, topic) === null
+    return this.holdReason(subject, topic) === null
   }
 
   /** Why `mayDelete` is false, or null. */
-  doubtAbout(subject: Subject, topic = ''): Doubt | null {
+  holdReason(subject: Subject, topic = ''): HoldReason | null {
     if (this.#isHeldByRestore(subject, topic)) return 'restore'
     return this.#isHeldAlone(subject, topic) ? 'alone' : null
   }
@@ -96,15 +96,15 @@ export class Confirmation {
   /** A topic's settings, with all that has to wait turned off. */
   restrict(config: LogConfig, topic: string): LogConfig {
     const compaction = this.mayDelete('compacted records', topic) ? undefined : 0
-    const doubt = this.doubtAbout('records', topic)
-    if (doubt === null) return config
-    if (doubt === 'restore') {
-      const held = withHold(config, { reason: doubt, compaction })
+    const reason = this.holdReason('records', topic)
+    if (reason === null) return config
+    if (reason === 'restore') {
+      const held = withHold(config, { reason, compaction })
       // No ISR of metadata that was set back can be trusted.
       return this.isSetBack ? { ...held, uncleanLeaderElectionEnable: false } : held
     }
     const [isTimeNew, isSizeNew] = ['retention.ms', 'retention.bytes'].map((key) => this.#wasSetSinceStart(topic, key))
-    const hold = { reason: doubt, compaction, ...(!isTimeNew && !isSizeNew && { retention: 0 }) }
+    const hold = { reason, compaction, ...(!isTimeNew && !isSizeNew && { retention: 0 }) }
     return {
       ...config,
       holds: [...config.holds, hold],

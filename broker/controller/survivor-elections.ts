@@ -120,12 +120,12 @@ function withoutForked(ends: readonly ReplicaEnd[]): readonly ReplicaEnd[] {
 /** Leaves out the logs that only seem to be later than one which was in sync. The latest of `ends` comes first. */
 function withoutMisleading(ends: readonly ReplicaEnd[], { leaderEpoch, outOfSyncIds }: FormerIsr) {
   const wasInSync = ({ brokerId }: ReplicaEnd) => !outOfSyncIds.includes(brokerId)
-  const witness = ends.find((end) => wasInSync(end) && isIntact(end) && end.endOffset > 0)
-  if (witness === undefined) return ends
+  const complete = ends.find((end) => wasInSync(end) && isIntact(end) && end.endOffset > 0)
+  if (complete === undefined) return ends
   const endsUncommitted = ({ lastEpoch, endOffset, highWatermark }: ReplicaEnd) =>
-    witness.lastEpoch < lastEpoch &&
+    complete.lastEpoch < lastEpoch &&
     lastEpoch < leaderEpoch &&
-    highWatermark <= Math.min(witness.endOffset, endOffset - 1)
+    highWatermark <= Math.min(complete.endOffset, endOffset - 1)
   return ends.filter((end) => wasInSync(end) || !endsUncommitted(end))
 }
 

@@ -59,11 +59,11 @@ export function* crossChecked(
   for (const problem of all) {
     const { subject, observers, sinceMs, severity, detail, condition } = problem
     const service = serviceOf(problem)
-    const isWitness = (id: number, theirs: readonly Contact[]) =>
+    const hasReachedSince = (id: number, theirs: readonly Contact[]) =>
       theirs.some((one) => one.service === service && one.atMs > sinceMs) &&
       !byService.get(service)!.some((one) => one.observers.includes(id))
     const isDisproved =
-      service !== undefined && nowMs - sinceMs >= MIN_AGE_MS && [...contacts].some((entry) => isWitness(...entry))
+      service !== undefined && nowMs - sinceMs >= MIN_AGE_MS && [...contacts].some((entry) => hasReachedSince(...entry))
     if (!isDisproved || subject.type === 'node') yield problem
     for (const id of isDisproved ? observers : []) {
       const finding = { name: 'out_of_reach', subject: nodeSubject(id), part: service!, detail }

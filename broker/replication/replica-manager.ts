@@ -134,8 +134,8 @@ export class ReplicaManager {
   }
 
   /** Some replica that may be elected could lack records. A clean stop would make the next process trust it. */
-  get isInDoubt(): boolean {
-    return this.recovery.hasDoubts || !(this.#isStarted || this.recovery.wasCleanRestart)
+  get mayLackRecords(): boolean {
+    return this.recovery.hasUnverifiedLogs || !(this.#isStarted || this.recovery.wasCleanRestart)
   }
 
   partition(topic: string, index: number): Partition | undefined {

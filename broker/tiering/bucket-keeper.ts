@@ -296,7 +296,7 @@ export class BucketKeeper {
     const writer = await PointWriter.open(this.#context, this.#snapshots)
     this.deletions.sweepAgain()
     const { host, config } = this.#context
-    if (config.confirmation.doubtAbout('bucket objects') === 'restore') this.#restoringAtMs = host.clock.now()
+    if (config.confirmation.holdReason('bucket objects') === 'restore') this.#restoringAtMs = host.clock.now()
     if (writer.isAdopted) await this.#collector.abandonCopies()
     const references = new References(writer, this.#snapshots, pointBudget(host), () => this.#keepAlive())
     this.#term = { writer, references, packs: new KeptPacks(), lastReports: new Map() }

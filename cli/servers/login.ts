@@ -61,8 +61,8 @@ function loginFailure(login: string, reply: Reply, hasLoggedIn: boolean, { proxy
   const isUnknown = stderr.includes('Host key verification failed')
   const hint = isUnknown ? `Run ssh ${login}, and check the server's host key.` : undefined
   // The overrides do not reach a proxy's own ssh, which may therefore fail without a word.
-  const doubt = proxy === undefined ? '' : `; the cause may be its ${proxy}, so try ssh -v ${login}`
-  return new CommandFailure(`${login}: ${reason}${doubt}`, ExitCode.UNREACHABLE, hint)
+  const proxyAdvice = proxy === undefined ? '' : `; the cause may be its ${proxy}, so try ssh -v ${login}`
+  return new CommandFailure(`${login}: ${reason}${proxyAdvice}`, ExitCode.UNREACHABLE, hint)
 }
 
 export function lastLines(text: string): string {

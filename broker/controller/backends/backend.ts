@@ -82,7 +82,7 @@ export interface MetadataBackend {
 export interface OpenBackend {
   readonly seen: SeenMetadata
   /** Why this node may be serving the wrong metadata; null if no other node has said so. */
-  readonly doubt?: () => string | null
+  readonly staleReason?: () => string | null
   readonly channel: ControllerChannel
   /** The controller in this process, while this node has that role. Looked up for each request of another broker. */
   readonly activeController: () => Controller | null

@@ -116,8 +116,8 @@ export class ControlPlane {
     return this.#backend.seen
   }
 
-  get doubt(): string | null {
-    return this.#backend.doubt?.() ?? null
+  get staleReason(): string | null {
+    return this.#backend.staleReason?.() ?? null
   }
 
   /** Undefined unless the metadata is in etcd. */

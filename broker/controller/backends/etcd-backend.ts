@@ -133,7 +133,7 @@ function open(
   shutdownHooks.push(() => close('the broker is stopping'))
   return {
     seen,
-    doubt: () => objections.doubt,
+    staleReason: () => objections.staleReason,
     channel,
     activeController: () => election.controller,
     errorOf: (kind, reason) => new RegistrationError(kind === 'unserved' ? `the cluster ${reason}` : reason),

@@ -116,7 +116,7 @@ async function open(node: NodeContext, storage: NodeStorage, endpoints: NodeEndp
     listener && new Probation({ host: hostOf('controller'), controller, clusterId, directory, listener })
   shutdownHooks.push(() => probation?.close())
   return {
-    ...(probation && { probation, doubt: () => probation.doubt }),
+    ...(probation && { probation, staleReason: () => probation.staleReason }),
     seen,
     channel: new LocalChannel(host, controller),
     activeController: () => controller,

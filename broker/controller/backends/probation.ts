@@ -67,7 +67,7 @@ export class Probation {
   readonly held: Promise<void>
   readonly failure: Promise<Error>
   /** For /readyz: an objection that could not be verified. It stands until a broker follows, or until a restart. */
-  doubt: string | null = null
+  staleReason: string | null = null
   readonly #options: ProbationOptions
   readonly #hold = Promise.withResolvers<void>()
   readonly #failure = Promise.withResolvers<Error>()
@@ -129,7 +129,7 @@ export class Probation {
     } else if (offset === quorum.highWatermark && position.lastFetchedEpoch === quorum.leaderEpoch) {
       // A broker names no high watermark while it is still comparing this log with the one that it knows.
       if (position.highWatermark < 0n) return
-      this.doubt = null
+      this.staleReason = null
       this.#end()
       this.#endNewLog()
       this.#hold.resolve()
@@ -143,7 +143,7 @@ export class Probation {
     }
     const message = 'a caller says that this controller has lost its metadata'
     const advice = `if the caller is right, stop this node, and mount its disk or ${RECOVER}`
-    this.doubt = `${message}: ${advice}`
+    this.staleReason = `${message}: ${advice}`
     if (this.#errors.take()) this.#options.host.logger.error(message, { caller, advice })
   }
 

@@ -136,7 +136,8 @@ export function* findUnready(sources: ProblemSources): Generator<Finding<Name> &
   const { host, environment, metadata, nodeId, replicas, health, control } = sources
   const found = (name: Name, detail: string, part = '') => ({ name, subject: nodeSubject(nodeId), detail, part })
   if (metadata.image.brokers.get(nodeId)?.fenced !== false) yield found('broker_down', 'fenced')
-  for (const reason of [metadata.refusal, control.doubt]) if (reason !== null) yield found('metadata_lost', reason)
+  for (const reason of [metadata.refusal, control.staleReason])
+    if (reason !== null) yield found('metadata_lost', reason)
   if (!sources.config.admitsClients) yield found('lone_node_refuses_clients', LONE_START)
   if (replicas.directories.every(({ isOffline }) => isOffline)) {
     yield found('disk_unwritable', 'no log directory is online')

@@ -15,7 +15,7 @@ import type { LogPlacement } from '../log-dirs/log-placement.ts'
 import type { Partition } from '../partition.ts'
 import { nameOf } from '../role.ts'
 import { type CopyFailure, catchUp } from './catch-up.ts'
-import { type Doubt, decide, FOR_EVER, type Inquiry, type OtherLog } from './log-comparison.ts'
+import { decide, FOR_EVER, type Inquiry, type LossReason, type OtherLog } from './log-comparison.ts'
 import { endOf } from './log-ends.ts'
 
 const COPY_RETRY_MS = 500
@@ -35,8 +35,8 @@ export interface ElectionContext {
 }
 
 /** What a replica knows of its own log. It outlasts an election. */
-export interface Doubted {
-  readonly doubt: Doubt
+export interface UnverifiedLog {
+  readonly lossReason: LossReason
   /** As last applied. */
   state: PartitionImage
   knownEndOffset: number
@@ -71,7 +71,7 @@ export class Election {
    */
   responses = new Map<number, OtherLog | 'silent' | 'unsupported'>()
   readonly #context: ElectionContext
-  readonly #doubted: Doubted
+  readonly #unverified: UnverifiedLog
   /** The replicas from which a copy has begun and not succeeded. */
   readonly #sources = new Set<number>()
   /** The sources that count as silent until the next attempt. */
@@ -85,11 +85,11 @@ export class Election {
   #limitMs = FOR_EVER
   #hasEnded = false
 
-  constructor(context: ElectionContext, partition: Partition, doubted: Doubted, isUnclean: boolean) {
+  constructor(context: ElectionContext, partition: Partition, unverified: UnverifiedLog, isUnclean: boolean) {
     this.#context = context
     this.partition = partition
-    this.#doubted = doubted
-    this.leaderEpoch = doubted.state.leaderEpoch
+    this.#unverified = unverified
+    this.leaderEpoch = unverified.state.leaderEpoch
     this.#acceptedBy = isUnclean ? 'no replica that is known to be complete could be elected' : null
     this.#sinceMs = context.host.clock.monotonic()
   }
@@ -113,7 +113,7 @@ export class Election {
       reason: isCopying ? 'copying' : isRunning ? 'unreadable' : 'absent',
       waitedMs: this.#context.host.clock.monotonic() - this.#sinceMs,
       limitMs: this.#limitMs,
-      knownEndOffset: this.#doubted.knownEndOffset,
+      knownEndOffset: this.#unverified.knownEndOffset,
     }
   }
 
@@ -153,7 +153,7 @@ export class Election {
   /** Kafka's brokers and the first releases cannot be asked. A broker that is not registered is gone for good. */
   get #others(): number[] {
     const { nodeId, metadata } = this.#context
-    return this.#doubted.state.replicas.filter((id) => {
+    return this.#unverified.state.replicas.filter((id) => {
       const broker = metadata.image.brokers.get(id)
       return id !== nodeId && broker !== undefined && isMilena(broker) && this.responses.get(id) !== 'unsupported'
     })
@@ -172,10 +172,10 @@ export class Election {
     const { metadata, isControllerKafka } = this.#context
     const { config } = this.partition.log
     return {
-      ...this.#doubted,
+      ...this.#unverified,
       // Kafka's controllers report the elections of eligible replicas and of others alike.
-      isFsyncEvidence: !isControllerKafka() && isFsyncEvidence(metadata.image, this.#doubted.state, config),
-      quorumSize: quorumSize(metadata.image, this.#doubted.state, config),
+      isFsyncEvidence: !isControllerKafka() && isFsyncEvidence(metadata.image, this.#unverified.state, config),
+      quorumSize: quorumSize(metadata.image, this.#unverified.state, config),
       own: { ...endOf(this.partition.log), highWatermark: this.partition.log.highWatermark },
       responses: this.#others.flatMap((id) => (this.#failures.has(id) ? [] : (this.#logOf(id) ?? []))),
       silent: this.#silent,
@@ -195,9 +195,9 @@ export class Election {
     const { brokerId: sourceId, endOffset } = source
     const fields = { partition: nameOf(partition), sourceId, fromOffset: partition.log.logEndOffset, endOffset }
     this.#sourceId = sourceId
-    const knownEndOffset = Math.max(this.#doubted.knownEndOffset, Math.min(source.highWatermark, endOffset))
+    const knownEndOffset = Math.max(this.#unverified.knownEndOffset, Math.min(source.highWatermark, endOffset))
     const lacksCommitted = () => partition.log.logEndOffset < knownEndOffset
-    this.#doubted.knownEndOffset = knownEndOffset
+    this.#unverified.knownEndOffset = knownEndOffset
     if (lacksCommitted()) {
       placement.directoryHolding(partition.log)?.noteLostRecords(partition.topic, partition.index, knownEndOffset)
     }

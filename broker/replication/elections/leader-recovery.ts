@@ -1,11 +1,11 @@
 // Keeps a restarted replica from leading while another replica has records that it lacks. A broker cannot know that by
 // itself: damage in the last records looks like a torn write, and a directory from a backup like one after a crash.
 //
-//   start ──▶ in doubt ── joins the ISR of another leader ──────────────────────────▶ trusted
+//   start ──▶ unverified ── joins the ISR of another leader ────────────────────────▶ trusted
 //                └─ elected ──▶ ask the others where their logs end ──▶ copy ──▶ lead ──▶
 //
-// An unclean election puts a replica in doubt too. Until it leads, the replica responds like one that has not learnt of
-// its election yet. The controller takes no part, so this works under Kafka's controllers too.
+// An unclean election makes a replica unverified too. Until it leads, the replica responds like one that has not learnt
+// of its election yet. The controller takes no part, so this works under Kafka's controllers too.
 
 import { DiskError } from '../../../host/disk.ts'
 import type { Timer } from '../../../host/host.ts'
@@ -17,8 +17,8 @@ import type { PartitionImage } from '../../metadata/image.ts'
 import { describeLogEnds } from '../../network/peers/log-ends.ts'
 import type { Partition } from '../partition.ts'
 import { nameOf } from '../role.ts'
-import { type Doubted, Election, type ElectionContext, type Wait } from './election.ts'
-import type { Doubt } from './log-comparison.ts'
+import { Election, type ElectionContext, type UnverifiedLog, type Wait } from './election.ts'
+import type { LossReason } from './log-comparison.ts'
 import { endOf, MISSING, serveLogEnds } from './log-ends.ts'
 
 const POLL_MS = 50
@@ -39,7 +39,7 @@ export class LeaderRecovery {
   /** Called when a replica may take its role as the leader. */
   onRecovered: (partition: Partition, state: PartitionImage) => void = () => {}
   readonly #context: ElectionContext & LeaderRecoveryOptions
-  readonly #doubted = new Map<Partition, Doubted>()
+  readonly #unverified = new Map<Partition, UnverifiedLog>()
   readonly #elections = new Map<Partition, Election>()
   /** The brokers to which a question is in flight. */
   readonly #asked = new Set<number>()
@@ -50,8 +50,11 @@ export class LeaderRecovery {
     const { host, calls, find, placement } = options
     this.#context = { ...options, warnings: new LogRateLimiter(host.clock), catchUps: new Semaphore(MAX_CATCH_UPS) }
     const hasLoss = (partition: Partition): boolean => {
-      const doubted = this.#doubted.get(partition)
-      return doubted !== undefined && (doubted.doubt === 'lost' || partition.log.logEndOffset < doubted.knownEndOffset)
+      const unverified = this.#unverified.get(partition)
+      return (
+        unverified !== undefined &&
+        (unverified.lossReason === 'lost' || partition.log.logEndOffset < unverified.knownEndOffset)
+      )
     }
     serveLogEnds(
       calls,
@@ -61,9 +64,9 @@ export class LeaderRecovery {
     )
   }
 
-  /** Some replica that may be elected is in doubt. */
-  get hasDoubts(): boolean {
-    return [...this.#doubted.values()].some(({ state }) => isEligible(state, this.#context.nodeId))
+  /** Some replica that may be elected is unverified. */
+  get hasUnverifiedLogs(): boolean {
+    return [...this.#unverified.values()].some(({ state }) => isEligible(state, this.#context.nodeId))
   }
 
   waits(): Wait[] {
@@ -78,14 +81,14 @@ export class LeaderRecovery {
 
   /** To be called for each replica that the broker had before this start. */
   onOpened(partition: Partition, state: PartitionImage): void {
-    const doubt = state.replicas.length > 1 ? this.#doubtAbout(partition, state) : null
-    if (doubt === null) return
-    this.#doubted.set(partition, { doubt, state, knownEndOffset: 0 })
+    const lossReason = state.replicas.length > 1 ? this.#lossReasonOf(partition, state) : null
+    if (lossReason === null) return
+    this.#unverified.set(partition, { lossReason, state, knownEndOffset: 0 })
     const { topic, index, log } = partition
-    if (doubt === 'damaged') this.#context.placement.directoryHolding(log)?.setDamaged(topic, index, true)
+    if (lossReason === 'damaged') this.#context.placement.directoryHolding(log)?.setDamaged(topic, index, true)
   }
 
-  #doubtAbout({ topic, index, log }: Partition, state: PartitionImage): Doubt | null {
+  #lossReasonOf({ topic, index, log }: Partition, state: PartitionImage): LossReason | null {
     const { nodeId, placement } = this.#context
     const directory = placement.directoryHolding(log)
     const recorded = isEligible(state, nodeId) ? directoryOf(state, nodeId) : null
@@ -108,30 +111,30 @@ export class LeaderRecovery {
     const { leader, leaderEpoch, leaderRecoveryState, replicas } = state
     const isElected = leader === nodeId && leaderEpoch !== partition.leaderEpoch && !partition.isLeader
     // Kafka's controllers call the election of the last known leader unclean too, which has always restarted.
-    const isUnclean = leaderRecoveryState === RECOVERING && !(isControllerKafka() && this.#doubted.has(partition))
-    let doubted = this.#doubted.get(partition)
+    const isUnclean = leaderRecoveryState === RECOVERING && !(isControllerKafka() && this.#unverified.has(partition))
+    let unverified = this.#unverified.get(partition)
     // An unclean election empties both ELRs, unless it has chosen a replica that was eligible (absent-replicas.ts).
-    const wasEligible = doubted !== undefined && state.eligibleLeaderReplicas.length + state.lastKnownElr.length > 0
+    const wasEligible = unverified !== undefined && state.eligibleLeaderReplicas.length + state.lastKnownElr.length > 0
     if (isElected && isUnclean && !wasEligible) {
-      doubted = { doubt: 'lost', state, knownEndOffset: 0 }
-      this.#doubted.set(partition, doubted)
+      unverified = { lossReason: 'lost', state, knownEndOffset: 0 }
+      this.#unverified.set(partition, unverified)
     }
-    if (doubted === undefined) return true
-    if (replicas.length === 1 || hasJoinedIsr(nodeId, doubted.state, state)) {
+    if (unverified === undefined) return true
+    if (replicas.length === 1 || hasJoinedIsr(nodeId, unverified.state, state)) {
       this.#trust(partition)
       return true
     }
-    doubted.state = state
+    unverified.state = state
     if (this.#elections.get(partition)?.leaderEpoch === leaderEpoch) return false
     this.#endElection(partition)
     if (leader !== nodeId) return true
-    this.#elections.set(partition, new Election(this.#context, partition, doubted, isUnclean))
+    this.#elections.set(partition, new Election(this.#context, partition, unverified, isUnclean))
     this.#schedule(0)
     return false
   }
 
   forget(partition: Partition): void {
-    this.#doubted.delete(partition)
+    this.#unverified.delete(partition)
     this.#endElection(partition)
   }
 
@@ -206,7 +209,7 @@ export class LeaderRecovery {
     } else if (outcome.isByQuorum) {
       logger.info('a restarted replica leads, because a quorum has compared logs', { ...fields, without })
     }
-    const { state } = this.#doubted.get(partition)!
+    const { state } = this.#unverified.get(partition)!
     this.#trust(partition)
     this.onRecovered(partition, state)
   }

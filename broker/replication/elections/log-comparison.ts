@@ -2,7 +2,7 @@
 // every limit on the wait. election.ts collects the facts, and applies the verdict.
 //
 // A replica is *eligible* if the metadata lists it in the ISR, the ELR or the last known ELR: it had every committed
-// record when it was listed. A *witness* is an eligible replica that knows of no loss of its own. The log with the
+// record when it was listed. A *complete replica* is an eligible one that knows of no loss of its own. The log with the
 // highest leader epoch is not always the right one, because a leader also commits records of earlier epochs:
 //
 //   epoch 1   A appends a         A  [ … a ]       a is committed in epoch 3, and only B is not eligible
@@ -10,7 +10,8 @@
 //   epoch 3   C copies a from A   C  [ … a ]
 //
 // An eligible replica has fsynced every acknowledged record, so its log is complete unless recovery has found a sign of
-// a loss. It then leads once a quorum of the replicas has compared logs. Any other replica needs a witness.
+// a loss. It then leads once a quorum of the replicas has compared logs. Any other replica needs the response of a
+// complete one.
 
 import { countNodes } from '../../../protocol/broker-ids.ts'
 import { isEligible } from '../../controller/partition-change.ts'
@@ -38,7 +39,7 @@ export interface OtherLog extends LogEnd {
  *   damaged    recovery has found damage, or the log's files are not those that the broker has left
  *   lost       the checkpoints prove a loss, or the replica was not eligible when it was elected
  */
-export type Doubt = 'crashed' | 'torn' | 'damaged' | 'lost'
+export type LossReason = 'crashed' | 'torn' | 'damaged' | 'lost'
 
 export interface Inquiry {
   readonly state: PartitionImage
@@ -47,7 +48,7 @@ export interface Inquiry {
   readonly isFsyncEvidence: boolean
   /** How many nodes must compare their logs, including this one. */
   readonly quorumSize: number
-  readonly doubt: Doubt
+  readonly lossReason: LossReason
   /** The logs that can be copied. */
   readonly responses: readonly OtherLog[]
   /** The replicas that are down, have not responded, or could not be read. */
@@ -101,9 +102,9 @@ function mayCopy({ own, copied, knownEndOffset }: Inquiry, source: OtherLog): bo
 }
 
 /** Whether the own log shows no sign of a loss, and has been compared with those of a quorum. */
-function isVouchedFor({ state, doubt, responses, isFsyncEvidence, quorumSize }: Inquiry): boolean {
+function isVouchedFor({ state, lossReason, responses, isFsyncEvidence, quorumSize }: Inquiry): boolean {
   const compared = responses.filter(({ hasLoss }) => !hasLoss).map(({ brokerId }) => brokerId)
-  const isIntact = doubt === 'crashed' || doubt === 'torn'
+  const isIntact = lossReason === 'crashed' || lossReason === 'torn'
   return isFsyncEvidence && isIntact && countNodes([state.leader, ...compared]) >= quorumSize
 }
 
@@ -120,29 +121,29 @@ function limitOf(inquiry: Inquiry, risk: Risk, isComplete: boolean): number {
 }
 
 function riskOf(inquiry: Inquiry, ahead: readonly OtherLog[]): Risk | null {
-  const { state, own, doubt, responses, silent, sources } = inquiry
+  const { state, own, lossReason, responses, silent, sources } = inquiry
   if ([own, ...ahead].every(({ endOffset }) => endOffset < inquiry.knownEndOffset)) return 'certain'
   // It would take two damaged replicas to hide a committed record.
-  if (responses.some((other) => isWitness(state, other))) return null
-  if (doubt === 'lost') return 'certain'
+  if (responses.some((other) => isCompleteReplica(state, other))) return null
+  if (lossReason === 'lost') return 'certain'
   if (silent.some((id) => isEligible(state, id) || sources.has(id))) return 'likely'
-  return inquiry.isControllerKafka || doubt !== 'crashed' ? 'possible' : 'unlikely'
+  return inquiry.isControllerKafka || lossReason !== 'crashed' ? 'possible' : 'unlikely'
 }
 
 /** The best comes first. */
-function logsAhead({ state, own, doubt, responses }: Inquiry): OtherLog[] {
-  const isAnyComplete = doubt !== 'lost' || responses.some((other) => isWitness(state, other))
+function logsAhead({ state, own, lossReason, responses }: Inquiry): OtherLog[] {
+  const isAnyComplete = lossReason !== 'lost' || responses.some((other) => isCompleteReplica(state, other))
   const isAhead = (other: OtherLog): boolean => {
     // Only their records show whether two ends in the old formats differ, and the shorter may be the committed one.
     if (endsBeforeEpochs(own) && endsBeforeEpochs(other) && other.highWatermark > own.highWatermark) return true
     if (compareEnds(other, own) <= 0) return false
     const hasCommittedMore = other.highWatermark > Math.min(own.endOffset, other.endOffset - 1)
-    return other.isSuperset || hasCommittedMore || isWitness(state, other) || !isAnyComplete
+    return other.isSuperset || hasCommittedMore || isCompleteReplica(state, other) || !isAnyComplete
   }
-  const rank = (other: OtherLog) => Number(isWitness(state, other))
+  const rank = (other: OtherLog) => Number(isCompleteReplica(state, other))
   return responses.filter(isAhead).sort((left, right) => rank(right) - rank(left) || compareEnds(right, left))
 }
 
-function isWitness(state: PartitionImage, other: OtherLog): boolean {
+function isCompleteReplica(state: PartitionImage, other: OtherLog): boolean {
   return isEligible(state, other.brokerId) && !other.hasLoss
 }

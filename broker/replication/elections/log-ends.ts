@@ -29,7 +29,7 @@ export const MISSING = {
   isDistrusted: false,
 }
 
-type DoubtsAbout = (partition: Partition) => { hasLoss: boolean; isDistrusted: boolean }
+type LossesOf = (partition: Partition) => { hasLoss: boolean; isDistrusted: boolean }
 type Position = Body<typeof LOG_POSITION>
 
 const read = {
@@ -58,18 +58,18 @@ export function endOf(log: ReadableLog): LogEnd {
 export function serveLogEnds(
   calls: PrivateCalls,
   find: (topicId: string, index: number) => Partition | undefined,
-  doubtsAbout: DoubtsAbout,
+  lossesOf: LossesOf,
   isMissing: (topicId: string, index: number) => boolean,
 ): void {
   calls.serve(DescribeLogEnds, ({ logs }) => ({
     logs: logs.map((asked) =>
-      isMissing(asked.topicId, asked.index) ? MISSING : describe(find(asked.topicId, asked.index), asked, doubtsAbout),
+      isMissing(asked.topicId, asked.index) ? MISSING : describe(find(asked.topicId, asked.index), asked, lossesOf),
     ),
   }))
   calls.serve(ReadLogEnd, (asked) => readFrom(find(asked.topicId, asked.index)?.log, asked))
 }
 
-function describe(partition: Partition | undefined, asked: Position, doubtsAbout: DoubtsAbout) {
+function describe(partition: Partition | undefined, asked: Position, lossesOf: LossesOf) {
   const blank = {
     lastEpoch: NONE,
     endOffset: NONE,
@@ -82,7 +82,7 @@ function describe(partition: Partition | undefined, asked: Position, doubtsAbout
   const { log, highWatermark } = partition
   try {
     const isSuperset = divergence(log, asked) === null
-    return { errorCode: ErrorCode.NONE, ...endOf(log), highWatermark, isSuperset, ...doubtsAbout(partition) }
+    return { errorCode: ErrorCode.NONE, ...endOf(log), highWatermark, isSuperset, ...lossesOf(partition) }
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
     return { ...blank, errorCode: ErrorCode.KAFKA_STORAGE_ERROR }

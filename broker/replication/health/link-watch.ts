@@ -42,7 +42,7 @@ interface Silence {
 export class LinkWatch {
   readonly #options: LinkWatchOptions
   #silences = new Map<number, Silence>()
-  #witnessTurn = 0
+  #roundRobin = 0
 
   constructor(options: LinkWatchOptions) {
     this.#options = options
@@ -88,8 +88,8 @@ export class LinkWatch {
       // The callers would otherwise wait for their timeouts, long after the leaderships have moved.
       if (hasFault(metadata.image.brokers.get(brokerId))) router.abort(brokerId)
       silence.failedMs ??= host.clock.monotonic()
-      const witnessId = silence.isAlive ? undefined : this.#nextWitness(brokerId)
-      if (witnessId !== undefined) silence.isAlive = (await paths.reaches(witnessId, brokerId)) === true
+      const thirdId = silence.isAlive ? undefined : this.#nextThirdBroker(brokerId)
+      if (thirdId !== undefined) silence.isAlive = (await paths.reaches(thirdId, brokerId)) === true
       else if (countNodes([...this.#silences.keys()]) > 1) {
         silence.isAlive ||= this.#hasFetchedSince(brokerId, silence.failedMs)
       }
@@ -105,14 +105,14 @@ export class LinkWatch {
   }
 
   /** The candidates take turns, because some of them may be on this broker's side of the cut. */
-  #nextWitness(brokerId: number): number | undefined {
+  #nextThirdBroker(brokerId: number): number | undefined {
     const { metadata, router } = this.#options
     const ends = [nodeOf(router.nodeId), nodeOf(brokerId)]
     const candidates = [...metadata.image.brokers.values()].filter((broker) => {
       const isSilent = (this.#silences.get(broker.id)?.rounds ?? 0) > ROUNDS_BEFORE_PROBE
       return !broker.fenced && recordedBits(broker) !== undefined && !isSilent && !ends.includes(nodeOf(broker.id))
     })
-    return candidates[this.#witnessTurn++ % candidates.length]?.id
+    return candidates[this.#roundRobin++ % candidates.length]?.id
   }
 }
 

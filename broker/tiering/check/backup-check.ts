@@ -48,8 +48,8 @@ export function checkStatus(context: TieringContext): Pick<BackupStatus, 'damage
   const checkedMs = progressOf(context, 'sizes').endedMs ?? undefined
   const unreadable = knownUnreadable(context)
   if (unreadable) return { damage: `the backup cannot be read (${unreadable.message})`, isUnreadable: true, checkedMs }
-  const doubt = isInDoubt(context) ? 'the bucket has lost an object, and the others are being checked' : undefined
-  return { damage: describeLosses(context) ?? doubt, checkedMs }
+  const pending = isInDoubt(context) ? 'the bucket has lost an object, and the others are being checked' : undefined
+  return { damage: describeLosses(context) ?? pending, checkedMs }
 }
 
 export class BackupCheck {

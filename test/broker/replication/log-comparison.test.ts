@@ -14,7 +14,7 @@ const NEVER = Number.POSITIVE_INFINITY
 const RISKS_BY_LIMIT = { 2000: 'unlikely', 12000: 'possible', 300000: 'likely', [NEVER]: 'certain' }
 
 function decideOn(facts) {
-  const known = { doubt: 'crashed', knownEndOffset: 0, isControllerKafka: false }
+  const known = { lossReason: 'crashed', knownEndOffset: 0, isControllerKafka: false }
   const others = { responses: [], silent: [], sources: new Set(), damaged: [], copied: new Set() }
   return decide({ state, own, ...known, ...others, isLossAccepted: false, waitedMs: 0, maxWaitMs: 300_000, ...facts })
 }
@@ -36,7 +36,11 @@ await t.test('the log to copy', async (t) => {
   t.equal(verdictOn([log(3, 2, 8, { highWatermark: 8 })]), 3, 'any replica that has committed in a later epoch')
   t.equal(verdictOn([log(3, -1, 20, { highWatermark: 20 })]), 3, 'a replica whose later records are all deleted')
   t.equal(verdictOn([log(3, 2, 20, { isSuperset: true }), log(2, 1, 11)]), 2, 'an eligible replica first')
-  t.equal(verdictOn([log(3, 2, 20)], [], { doubt: 'lost' }), 3, 'the latest log if no replica is known to be complete')
+  t.equal(
+    verdictOn([log(3, 2, 20)], [], { lossReason: 'lost' }),
+    3,
+    'the latest log if no replica is known to be complete',
+  )
 })
 
 await t.test('the wait for replicas that do not respond', async (t) => {
@@ -46,26 +50,26 @@ await t.test('the wait for replicas that do not respond', async (t) => {
   t.equal(verdictOn([equal], [4]), 'unlikely', 'even if no silent replica is eligible')
   t.equal(verdictOn([log(3, 1, 12, { isSuperset: true })], [4]), 'unlikely', 'nor if it has more than the own log')
   t.equal(verdictOn([], [3]), 'unlikely', 'a replica that was not eligible may still have more')
-  t.equal(verdictOn([], [3], { doubt: 'damaged' }), 'possible', 'all the more if the own log is damaged')
+  t.equal(verdictOn([], [3], { lossReason: 'damaged' }), 'possible', 'all the more if the own log is damaged')
   t.equal(verdictOn([], [3], { isControllerKafka: true }), 'possible', "or under Kafka's controllers")
   t.equal(verdictOn([], [3], { sources: new Set([3]) }), 'likely', 'a source is awaited like an eligible replica')
-  t.equal(verdictOn([], [3], { doubt: 'lost' }), 'certain', 'the checkpoints prove a loss')
+  t.equal(verdictOn([], [3], { lossReason: 'lost' }), 'certain', 'the checkpoints prove a loss')
   const known = { knownEndOffset: 20 }
   t.equal(verdictOn([log(2, 1, 15)], [3], known), 'certain', 'a source has had more committed records')
   t.equal(verdictOn([log(2, 1, 15), log(4, 1, 20, { isSuperset: true })], [3], known), 2, 'which another one has too')
 })
 
 await t.test('nobody waits once every replica has responded', async (t) => {
-  t.equal(verdictOn([log(2, 1, 5), log(3, 1, 5)], [], { doubt: 'lost', knownEndOffset: 20 }), 'lead')
+  t.equal(verdictOn([log(2, 1, 5), log(3, 1, 5)], [], { lossReason: 'lost', knownEndOffset: 20 }), 'lead')
 })
 
 const MAX_WAITS_MS = [0, 1000, 5000, 300_000, NEVER]
-const lost = { silent: [2, 3], doubt: 'lost' }
+const lost = { silent: [2, 3], lossReason: 'lost' }
 const accepted = { ...lost, isLossAccepted: true }
 /** Each row has a limit for each of MAX_WAITS_MS. */
 const LIMITS = [
   ['a loss is unlikely', { silent: [3] }, [0, 1000, 2000, 2000, NEVER]],
-  ['a loss is possible', { silent: [3], doubt: 'damaged' }, [0, 1000, 5000, 12_000, NEVER]],
+  ['a loss is possible', { silent: [3], lossReason: 'damaged' }, [0, 1000, 5000, 12_000, NEVER]],
   ['a loss is likely', { silent: [2] }, [0, 1000, 5000, 300_000, NEVER]],
   ['a loss is certain', lost, [NEVER, NEVER, NEVER, NEVER, NEVER]],
   ['a loss is accepted', accepted, [0, 0, 0, 0, 0]],

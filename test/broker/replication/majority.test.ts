@@ -6,7 +6,7 @@ import { countLines, put, putUnsynced, read, setAsideKeys, stop, UNCLEAN } from 
 import { KEYS, powerFailure, SEGMENT, servingAfterStart, threeReplicas } from './majority.ts'
 
 /** Only nodes 2 and 3 have the last record. Node 2 stays dead, so everything depends on node 3. */
-async function withOneWitness(configs = {}) {
+async function withOneCompleteReplica(configs = {}) {
   const cluster = await threeReplicas(configs)
   await stop(cluster, 4)
   await put(cluster, 'late', 'value')
@@ -16,7 +16,7 @@ async function withOneWitness(configs = {}) {
 
 for (const minimum of ['1', '2']) {
   await t.test(`with min.insync.replicas=${minimum}, a torn write does not keep a replica from leading`, async (t) => {
-    const { cluster, disk } = await withOneWitness({ 'min.insync.replicas': minimum })
+    const { cluster, disk } = await withOneCompleteReplica({ 'min.insync.replicas': minimum })
     const bytes = disk.read(SEGMENT)
     disk.write(SEGMENT, Buffer.concat([bytes, bytes.subarray(0, 40)]))
     t.equal(await servingAfterStart(cluster, [3, 4]), 3)
@@ -39,7 +39,7 @@ await t.test('a leader that loses unsynced records with acks=1 has lost nothing 
 })
 
 await t.test('a replica with a damaged batch waits for the absent one, also after another restart', async (t) => {
-  const { cluster, disk } = await withOneWitness()
+  const { cluster, disk } = await withOneCompleteReplica()
   cluster.node(3).disk.flipBit(SEGMENT, Buffer.from(disk.read(SEGMENT)).indexOf('late'), 0)
   t.equal(await servingAfterStart(cluster, [3, 4]), null)
   await stop(cluster, 3)

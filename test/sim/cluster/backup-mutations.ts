@@ -81,7 +81,7 @@ export const BACKUP_MUTATIONS = {
   },
   'backup: retention waits for the confirmation': {
     file: 'broker/config/confirmation.ts',
-    original: 'withHold(config, { reason: doubt, compaction })',
+    original: 'withHold(config, { reason, compaction })',
     broken: 'config',
     ...backup(['atLeastOnce'], ['preferredElection']),
   },

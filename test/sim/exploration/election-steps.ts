@@ -21,11 +21,14 @@ function withResponse(responses: Election['responses'], id: number, response: De
   return [0, ...NODE_IDS].map((other) => (other === id ? response : responses[other]))
 }
 
-function describe({ log, highWatermark, doubt, knownEndOffset, ...other }: Node, asking: Node): Description | 'silent' {
+function describe(
+  { log, highWatermark, lossReason, knownEndOffset, ...other }: Node,
+  asking: Node,
+): Description | 'silent' {
   if (!other.isRunning) return 'silent'
   if (other.isLogMissing) return { log, highWatermark, isSuperset: MISSING.isSuperset, hasLoss: MISSING.hasLoss }
   const isSuperset = log.divergenceOf(asking.log, other.leadership === null ? -1 : other.leaderEpoch) === null
-  return { log, highWatermark, isSuperset, hasLoss: doubt === 'lost' || log.endOffset < knownEndOffset }
+  return { log, highWatermark, isSuperset, hasLoss: lossReason === 'lost' || log.endOffset < knownEndOffset }
 }
 
 function isUnheard({ id, election, metadata }: Node, otherId: number): boolean {
@@ -33,7 +36,7 @@ function isUnheard({ id, election, metadata }: Node, otherId: number): boolean {
   return !metadata.isFenced(otherId) && typeof election.responses[otherId] !== 'object'
 }
 
-function inquiryOf({ id, log, highWatermark, doubt, knownEndOffset, metadata, election }: Node): Inquiry {
+function inquiryOf({ id, log, highWatermark, lossReason, knownEndOffset, metadata, election }: Node): Inquiry {
   const { responses, sources, failures, copied } = election!
   const others = NODE_IDS.filter((other) => other !== id)
   const silent = others.filter((other) => typeof responses[other] !== 'object' || has(failures, other))
@@ -47,7 +50,7 @@ function inquiryOf({ id, log, highWatermark, doubt, knownEndOffset, metadata, el
     own: { ...log.end, highWatermark },
     isFsyncEvidence: metadata.isFsyncEvidence,
     quorumSize: metadata.quorumSize,
-    doubt: doubt!,
+    lossReason: lossReason!,
     responses: others.filter((other) => !silent.includes(other)).map(described),
     silent,
     sources: new Set(others.filter((other) => has(sources, other))),

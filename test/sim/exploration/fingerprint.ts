@@ -5,7 +5,7 @@ import type { Log } from './logs.ts'
 import { keyOfRequest } from './metadata.ts'
 import type { Backlog, Election, Node, World } from './world.ts'
 
-const DOUBTS = [null, 'crashed', 'torn', 'damaged', 'lost']
+const LOSS_REASONS = [null, 'crashed', 'torn', 'damaged', 'lost']
 /** Sets of epochs are the bits of an integer. */
 const MAX_EPOCH = 30
 
@@ -69,7 +69,7 @@ function addNode(node: Node): void {
   add(node.isRunning ? node.metadata.id : -1 - Number(node.hasStoppedCleanly))
   if (!node.isRunning) return
   add(rankOf(node.leaderEpoch))
-  add((DOUBTS.indexOf(node.doubt) << 2) | (Number(node.isLate) << 1) | Number(node.isLogMissing))
+  add((LOSS_REASONS.indexOf(node.lossReason) << 2) | (Number(node.isLate) << 1) | Number(node.isLogMissing))
   add(node.leadership?.id ?? -1)
   if (node.backlog === null) add(-1)
   else addBacklog(node.backlog, node.metadata.partition.leader === node.id)

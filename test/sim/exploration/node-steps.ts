@@ -122,7 +122,7 @@ const FAILURES: Step[] = [
   ...atEachNode(
     'clean stop',
     '# stops cleanly',
-    ({ isRunning, doubt }) => isRunning && doubt === null,
+    ({ isRunning, lossReason }) => isRunning && lossReason === null,
     (node) => {
       crash(node)
       node.durableEndOffset = node.log.endOffset
@@ -171,8 +171,8 @@ export const NODE_STEPS = [...PROGRESS, ...FAILURES]
 export function forgetRepairedLoss(world: World): void {
   const { lossId, metadata } = world
   if (lossId === 0 || !metadata.partition.isr.includes(lossId)) return
-  const { isRunning, doubt } = world.node(lossId)
-  if (!isRunning || doubt !== null) return
+  const { isRunning, lossReason } = world.node(lossId)
+  if (!isRunning || lossReason !== null) return
   world.lossId = 0
   world.isLossSilent = false
 }

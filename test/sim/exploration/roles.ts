@@ -58,11 +58,11 @@ function apply(world: World, node: Node, change: Decided | Backlog): void {
   node.leaderEpoch = world.leaderEpoch
   if (node.isLogMissing) openLog(node)
   if (node.isLogMissing || change.newPartitionEpochs === 0) return
-  if (node.doubt !== null && hasJoinedIsr(node.id, before, partition)) trust(node)
+  if (node.lossReason !== null && hasJoinedIsr(node.id, before, partition)) trust(node)
   if (partition.leader !== node.id) {
     node.election = null
     node.leadership = null
-  } else if (node.doubt !== null) {
+  } else if (node.lossReason !== null) {
     if (change.newLeaderEpochs > 0) node.election = NEW_ELECTION
   } else if (node.leadership === null) lead(world, node)
   else setLeadership(world, node, node.leadership.update(world.metadata, change, node.log.endOffset))
@@ -73,12 +73,12 @@ export function openLog(node: Node): void {
   const { id, metadata, log } = node
   const isOnNewDisk = !metadata.hasRecordedDisk(id)
   node.isLogMissing = isOnNewDisk && log.endOffset === 0 && metadata.partition.leader === NO_LEADER
-  if (isOnNewDisk && metadata.isEligible(id)) node.doubt = 'lost'
-  else node.doubt = log.endOffset === 0 ? 'torn' : 'crashed'
+  if (isOnNewDisk && metadata.isEligible(id)) node.lossReason = 'lost'
+  else node.lossReason = log.endOffset === 0 ? 'torn' : 'crashed'
 }
 
 function trust(node: Node): void {
-  node.doubt = null
+  node.lossReason = null
   node.knownEndOffset = 0
   node.election = null
 }

@@ -110,7 +110,7 @@ export const WEAKENED_RULES: Readonly<Record<string, WeakenedRule>> = {
     bounds: { records: 1, faults: 1, kinds: ['power failure'] },
     violation: STANDSTILL,
   },
-  'a crashed replica needs an eligible witness': {
+  'a crashed replica needs a complete replica': {
     patches: patch(COMPARISON, HAS_COMPARED, 'false'),
     bounds: { records: 1, faults: 1, kinds: ['power failure'] },
     violation: STANDSTILL,

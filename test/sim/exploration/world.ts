@@ -1,6 +1,6 @@
 // One state of the exploration: the replicas, the controller, and the messages that have been held up.
 
-import type { Doubt } from '../../../broker/replication/elections/log-comparison.ts'
+import type { LossReason } from '../../../broker/replication/elections/log-comparison.ts'
 import { NODE_IDS } from './layout.ts'
 import { type Acknowledgement, Leadership } from './leadership.ts'
 import { Log } from './logs.ts'
@@ -57,7 +57,7 @@ export function newNode(id: number, log: Log, durableEndOffset: number, highWate
     backlog: null as Backlog | null,
     /** The node has a new disk, and does not begin an empty log until another replica is elected. */
     isLogMissing: false,
-    doubt: null as Doubt | null,
+    lossReason: null as LossReason | null,
     knownEndOffset: 0,
     election: null as Election | null,
     leadership: null as Leadership | null,
@@ -131,7 +131,7 @@ function describe({ id, log, durableEndOffset, highWatermark, isRunning, ...node
     durableEndOffset < log.endOffset && `durable ${durableEndOffset}`,
     highWatermark > 0 && `high watermark ${highWatermark}`,
     !isRunning && 'down',
-    node.isLogMissing ? 'missing' : node.doubt,
+    node.isLogMissing ? 'missing' : node.lossReason,
     node.election && 'elected',
     node.leadership && `leads in epoch ${node.leaderEpoch}`,
     proposal && `proposes [${proposal.members.map(({ brokerId }) => brokerId)}]`,

@@ -82,7 +82,7 @@ async function overLimits(services: Services, held: readonly TopicImage[], bucke
 /** Nobody can have checked a topic that is not served yet, so an unfinished one needs a later confirmation. */
 function heldTopics({ config, metadata: { image } }: Services): TopicImage[] {
   const isHeld = (topic: TopicImage) =>
-    config.confirmation.doubtAbout('records', topic.name) === 'restore' &&
+    config.confirmation.holdReason('records', topic.name) === 'restore' &&
     !topicNotes(image.configs, topic.name).fill &&
     !holdsConfirmation({ image, config }, topic)
   return [...image.topics.values()].filter(isHeld)

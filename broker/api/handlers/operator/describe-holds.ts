@@ -15,7 +15,7 @@ export const describeHolds = served(DescribeHolds, async ({ services, access }, 
   return {
     holds: logs.flatMap((log) => described(log, replicas.partition(topic, log.partition)?.isLeader ?? false)),
     suspendedBy:
-      (known ? suspension(config.logConfigFor(topic)) : config.confirmation.doubtAbout('bucket objects')) ?? '',
+      (known ? suspension(config.logConfigFor(topic)) : config.confirmation.holdReason('bucket objects')) ?? '',
   }
 })
 

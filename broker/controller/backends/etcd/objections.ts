@@ -24,7 +24,7 @@ interface OwnNode {
 
 export class Objections {
   /** For /readyz. */
-  doubt: string | null = null
+  staleReason: string | null = null
   readonly #own: OwnNode
 
   constructor(own: OwnNode) {
@@ -33,14 +33,14 @@ export class Objections {
 
   /** To be called with the key's value at each poll of etcd. */
   review(objection: string | null, brokers: BrokersImage): void {
-    if (objection === null && this.doubt === null) return
+    if (objection === null && this.staleReason === null) return
     const { nodeId, clusterId, wasEmpty } = this.#own
     const [, objectorId, theirClusterId] = /^(\d+) (.+)$/.exec(objection ?? '') ?? []
     // A node with a wrong address must not harm a cluster that has been in use.
     const isCredible = objectorId !== undefined && (wasEmpty || theirClusterId === clusterId)
     if (isCredible && nodeOf(Number(objectorId)) !== nodeId) {
-      this.doubt = `broker ${objectorId} says that etcd has lost metadata: stop this node, and ${RECOVER}`
+      this.staleReason = `broker ${objectorId} says that etcd has lost metadata: stop this node, and ${RECOVER}`
     }
-    if (countNodes([...brokers.values()].flatMap(({ id, fenced }) => (fenced ? [] : id))) > 1) this.doubt = null
+    if (countNodes([...brokers.values()].flatMap(({ id, fenced }) => (fenced ? [] : id))) > 1) this.staleReason = null
   }
 }

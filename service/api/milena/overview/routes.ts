@@ -86,7 +86,7 @@ function clusterOverview(
   const groups = [...latest.groups.values()].filter(({ id }) => visibility.shows('group', id))
   const settings = [...latest.reports].flatMap(([id, report]) => (report ? { id, isOn: report.backsUp } : []))
   const risks = [...backupRisks(backup && redacted(backup, isVisible), settings)]
-  if (backup === null && services.config.confirmation.doubtAbout('state of unknown topics') === 'restore')
+  if (backup === null && services.config.confirmation.holdReason('state of unknown topics') === 'restore')
     risks.unshift(UNCONFIRMED_RESTORE)
   return {
     cluster_id: services.clusterId,

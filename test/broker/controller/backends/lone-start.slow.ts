@@ -136,12 +136,12 @@ t.test('a node with a new disk votes once its metadata has been confirmed', asyn
 t.test('a node that has heard another refuse the metadata does not vote for it', async (t) => {
   const cluster = await SimulatedCluster.start(3, WAITS)
   await killAll(cluster)
-  let doubt: string | null = 'refused'
-  const original = Object.getOwnPropertyDescriptor(ControlPlane.prototype, 'doubt')
-  Object.defineProperty(ControlPlane.prototype, 'doubt', { get: () => doubt })
-  t.teardown(() => Object.defineProperty(ControlPlane.prototype, 'doubt', original))
+  let staleReason: string | null = 'refused'
+  const original = Object.getOwnPropertyDescriptor(ControlPlane.prototype, 'staleReason')
+  Object.defineProperty(ControlPlane.prototype, 'staleReason', { get: () => staleReason })
+  t.teardown(() => Object.defineProperty(ControlPlane.prototype, 'staleReason', original))
   await restartFirst(cluster)
-  doubt = null
+  staleReason = null
   await cluster.start(2)
   await cluster.simulation.run(10_000)
   t.equal(awaitsNodes(cluster), true)
