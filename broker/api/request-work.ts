@@ -10,10 +10,10 @@ export const REPLICA_FETCH: Work = { priority: 'cluster', name: 'Fetch of a foll
 export const UNKNOWN_REQUEST: Work = { priority: 'bulk', name: 'unknown request' }
 
 /** Tools and monitors send these, and a few bytes can ask about everything. Consumers wait for ListOffsets. */
-const SURVEY = /Describe|^List(?!Offsets)/
+const INSPECTION = /Describe|^List(?!Offsets)/
 
 export function requestWork({ name, isExemptFromQuotas }: HandlerRow<never>): { small: Work; large: Work } {
-  const ofClient = name.endsWith('Heartbeat') ? 'cluster' : SURVEY.test(name) ? 'bulk' : 'request'
+  const ofClient = name.endsWith('Heartbeat') ? 'cluster' : INSPECTION.test(name) ? 'bulk' : 'request'
   // Producers are slowed where their sockets are read. Records that have been read are best appended at once, while
   // they are in the CPU's cache.
   const ifLarge = name === 'Produce' ? 'request' : 'bulk'

@@ -240,7 +240,7 @@ async function startParts(
     trimmer,
     expiryWatch: replication.expiryWatch,
     clockWatch,
-    etcdMembers: () => control.etcd?.survey.members ?? [],
+    etcdMembers: () => control.etcd?.statusPoll.members ?? [],
     scrubber,
     health,
     settingProblems,

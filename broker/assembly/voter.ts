@@ -143,7 +143,7 @@ export class VoterRole {
  * one that has been asked to restore, also while it is down after a failed attempt.
  */
 async function awaitRestorer(node: NodeSetup, voter: Voter): Promise<void> {
-  const responses = [voter.describe(), ...(await voter.others.survey()).values()]
+  const responses = [voter.describe(), ...(await voter.others.pollStatus()).values()]
   const ids = responses.flatMap((found) => (typeof found !== 'string' && found.beginsRestore ? found.nodeId : []))
   const restorerId = Math.min(...ids)
   if (ids.length === 0 || restorerId === node.nodeId) return

@@ -31,30 +31,30 @@ export const SURVIVOR_INTERVAL_MS = 500
 
 type ReplicaEnd = Exclude<Described, string>
 
-interface Survey {
+interface Poll {
   /** The metadata when the replicas were asked. */
   readonly image: MetadataImage
   readonly ends: ReadonlyMap<PartitionRef, Map<number, ReplicaEnd>>
 }
 
 export class SurvivorElections {
-  #survey: Survey | 'asking' | null = null
+  #poll: Poll | 'asking' | null = null
   /** The metadata in which no partition was due. It need not be searched again. */
   #idleImage: MetadataImage | null = null
-  /** Since when each survey has found a partition that is due, on the monotonic clock. */
+  /** Since when each poll has found a partition that is due, on the monotonic clock. */
   #dueSinceMs: number | null = null
 
   /** Acts on the responses to the last call's questions, or asks. The response is false: no work is left. */
   elect(state: ClusterState, calls: PrivateCalls | null, nowMs: number): Decision<boolean> {
-    const survey = this.#survey
-    if (survey === null && calls !== null && state.image !== this.#idleImage) void this.#ask(state, calls)
-    if (survey === null || survey === 'asking') return { records: [], response: false, isRoutine: true }
-    this.#survey = null
+    const poll = this.#poll
+    if (poll === null && calls !== null && state.image !== this.#idleImage) void this.#ask(state, calls)
+    if (poll === null || poll === 'asking') return { records: [], response: false, isRoutine: true }
+    this.#poll = null
     this.#dueSinceMs ??= nowMs
     const hasWaited = nowMs - this.#dueSinceMs >= recoveryWaitMs(state.config)
-    const records = [...survey.ends].flatMap(([ref, ends]) => {
+    const records = [...poll.ends].flatMap(([ref, ends]) => {
       const { topic, index, partition } = ref
-      const isUnchanged = (id: number) => state.image.brokers.get(id)?.epoch === survey.image.brokers.get(id)?.epoch
+      const isUnchanged = (id: number) => state.image.brokers.get(id)?.epoch === poll.image.brokers.get(id)?.epoch
       if (state.image.topics.byId(topic.id)?.partitions[index] !== partition) return []
       if (!isDue(state, ref) || !partition.replicas.every(isUnchanged)) return []
       const survivor = survivorOf(state.image, ref, ends)
@@ -79,7 +79,7 @@ export class SurvivorElections {
       this.#dueSinceMs = null
       return
     }
-    this.#survey = 'asking'
+    this.#poll = 'asking'
     const ends = new Map(due.map((ref) => [ref, new Map<number, ReplicaEnd>()]))
     const askBroker = async (brokerId: number): Promise<void> => {
       const refs = due.filter(({ partition }) => partition.replicas.includes(brokerId))
@@ -89,7 +89,7 @@ export class SurvivorElections {
       }
     }
     await Promise.all([...image.brokers.values()].filter(isActive).map(({ id }) => askBroker(id)))
-    this.#survey = { image, ends }
+    this.#poll = { image, ends }
   }
 }
 

@@ -1,7 +1,7 @@
 // The voters, or the members of a separate etcd, as this node last found them.
 
 import { type Family, family } from '../../host/metrics/exposition.ts'
-import type { MemberState } from '../controller/backends/etcd/survey.ts'
+import type { MemberState } from '../controller/backends/etcd/status-poll.ts'
 import type { MetricSources } from './sources.ts'
 
 export function etcdFamilies({ etcdMembers }: Pick<MetricSources, 'etcdMembers'>): Family[] {

@@ -28,11 +28,11 @@ export const OUT_OF_REACH = {
 export function contactsOf({ control, tiering }: ProblemSources): Contact[] {
   const { etcd, lifecycle } = control
   const serviceAt = (url: string) => {
-    const voterId = etcd?.survey.members.find(({ address }) => address === url)?.voterId
+    const voterId = etcd?.statusPoll.members.find(({ address }) => address === url)?.voterId
     return voterId === undefined ? etcdMemberAt(url) : voterService(voterId)
   }
   const whole = etcd !== undefined && etcd.voters.length > 0 ? SERVICES.voters : SERVICES.etcd
-  const members = Array.from(etcd?.survey.servedAtMs ?? [], ([url, atMs]) => ({ service: serviceAt(url), atMs }))
+  const members = Array.from(etcd?.statusPoll.servedAtMs ?? [], ([url, atMs]) => ({ service: serviceAt(url), atMs }))
   // A member also serves reads while etcd refuses writes.
   const usesEtcd = etcd?.problem() === null
   return [

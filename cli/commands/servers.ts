@@ -9,7 +9,7 @@ import { InitDirectory } from '../init/directory.ts'
 import { RETIRED_KEYS } from '../init/master-keys.ts'
 import { etcdMembers, nameOf, nodeNamed, parsePlace } from '../init/plan.ts'
 import { duration, examples, integer } from '../options.ts'
-import { apply, foundNewEtcd, survey } from '../servers/apply.ts'
+import { apply, foundNewEtcd, readServers } from '../servers/apply.ts'
 import { Job } from '../servers/job.ts'
 import { moveNode, removeNode, replaceMachine } from '../servers/machines.ts'
 import { readRelease } from '../servers/release-file.ts'
@@ -170,7 +170,7 @@ async function withJob(context: Context, root: string, options: Options, act: (j
 
 async function status(job: Job): Promise<void> {
   const { context, directory } = job
-  const services = await survey(job)
+  const services = await readServers(job)
   const isMixed = await areReleasesMixed(services.filter(({ program }) => program === 'node'))
   const rows = services.map((service) => ({
     folder: nameOf(service),

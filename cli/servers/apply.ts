@@ -29,7 +29,7 @@ export interface ApplyOptions {
 }
 
 export async function apply(job: Job, { release, restarted = [], lostId }: ApplyOptions = {}): Promise<void> {
-  const services = await survey(job)
+  const services = await readServers(job)
   const nodes = services.filter(({ program }) => program === 'node')
   const members = services.filter(({ program }) => program === 'etcd')
   for (const service of services) service.mustRestart = restarted.includes(service.program)
@@ -68,7 +68,7 @@ export async function apply(job: Job, { release, restarted = [], lostId }: Apply
 export async function foundNewEtcd(job: Job): Promise<void> {
   const { directory } = job
   directory.plan = { ...directory.plan, etcdPeers: undefined }
-  const services = await survey(job)
+  const services = await readServers(job)
   const members = services.filter(({ program }) => program === 'etcd')
   if (etcdMembers(directory.plan).length === 0) throw new CommandFailure('a single node has no etcd')
   const used = members.find(({ hasData }) => hasData)
@@ -86,7 +86,7 @@ export async function foundNewEtcd(job: Job): Promise<void> {
 }
 
 /** Reads all servers, and brings the folders up to date in memory. If it fails, nothing has changed. */
-export async function survey(job: Job): Promise<Service[]> {
+export async function readServers(job: Job): Promise<Service[]> {
   const { directory, absentIds } = job
   await directory.render()
   const folders = foldersOf(directory.plan).filter(({ node }) => !absentIds.includes(node.id))

@@ -2,7 +2,7 @@
 
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { nodeNamed, type Place, withLeaving, withPlace } from '../init/plan.ts'
-import { apply, survey } from './apply.ts'
+import { apply, readServers } from './apply.ts'
 import type { Job } from './job.ts'
 import { drain, servicesOn, warnOfSetAside } from './removal.ts'
 import { Service } from './service.ts'
@@ -24,7 +24,7 @@ export async function replaceMachine(job: Job, id: number, place?: Place): Promi
   }
   for (const service of givenUp) service.takeEdits()
   directory.plan = plan
-  const services = await survey(job)
+  const services = await readServers(job)
   if (host !== old.host && services.some(({ node, hasData }) => node.id === id && hasData)) {
     throw new CommandFailure(`${host} has data of node ${id}; for a new address, use milena servers move`)
   }
@@ -53,7 +53,7 @@ export async function removeNode(job: Job, id: number, throttle?: number): Promi
   if (!hasBegun) {
     directory.plan = withLeaving(directory.plan, id)
     await servicesOn(job, directory.plan.leaving!)
-    await survey(job)
+    await readServers(job)
     await warnOfSetAside(job, id)
     await context.confirm(`Move all replicas off node ${id}, and remove it from the cluster?`)
     // The plan is saved only after the drain, so that a node which cannot be drained stays.

@@ -1,7 +1,7 @@
 // The background scrub: reads every segment of every log at a limited rate, so that damage is found and repaired while
 // other replicas still have the records.
 //
-//   start ──▶ wait ──▶ survey ──▶ pass ──▶ rest ──┐      survey   the sizes of all logs, and after a start the end of
+//   start ──▶ wait ──▶ sizing ──▶ pass ──▶ rest ──┐      sizing   the sizes of all logs, and after a start the end of
 //                        ▲────────────────────────┘               each segment, which shows the missing ones
 //                                                        pass     all batches and indexes (log/segment-check.ts)
 //
@@ -51,7 +51,7 @@ export class Scrubber {
   readonly #settings: () => ScrubSettings
   #progress: ScrubProgress | null = null
   #savedMs = 0
-  /** What a pass costs, in bytes, as of the last survey. */
+  /** What a pass costs, in bytes, as of the last sizing. */
   #passSize = 0
   #areEndsChecked = false
   #rest = { wantedMs: START_DELAY_MS, passMs: 0, restedMs: 0 }
@@ -116,7 +116,7 @@ export class Scrubber {
     try {
       pace.check()
       const resumed = this.#begin()
-      await this.#survey(pace)
+      await this.#measureSizes(pace)
       const { failures } = this.totals
       for (const [name, log] of this.#logs()) {
         if (name >= resumed.log) await this.#scrubLog(name, log, name === resumed.log ? resumed.offset : 0, pace)
@@ -151,7 +151,7 @@ export class Scrubber {
     return this.#directories.filter(({ isOffline, isClosed }) => !isOffline && !isClosed)
   }
 
-  async #survey(pace: Pace): Promise<void> {
+  async #measureSizes(pace: Pace): Promise<void> {
     let size = 0
     for (const [, log] of this.#logs()) {
       for (const segment of [...log.segments]) {

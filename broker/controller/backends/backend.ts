@@ -19,7 +19,7 @@ import type { ListenerSetup } from '../../network/listener-setup.ts'
 import type { ListenerAddress } from '../../network/listeners.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { Controller } from '../controller.ts'
-import type { EtcdSurvey } from './etcd/survey.ts'
+import type { EtcdStatusPoll } from './etcd/status-poll.ts'
 import type { Probation } from './probation.ts'
 import type { SeenMetadata } from './seen-metadata.ts'
 import type { Startup } from './startup.ts'
@@ -113,7 +113,7 @@ export interface ElectedBackend extends MetadataCopy {
   readonly voters: readonly VoterEntry[]
   /** Present if they do; see voters/access.ts. */
   readonly shareVoters: (() => Promise<string>) | undefined
-  readonly survey: EtcdSurvey
+  readonly statusPoll: EtcdStatusPoll
   /** Why this node cannot use the store; null if it can. */
   readonly problem: () => string | null
   /** To be called once the listener serves. */

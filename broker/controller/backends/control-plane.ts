@@ -126,7 +126,7 @@ export class ControlPlane {
   }
 
   /** Undefined unless the metadata is in etcd. */
-  get etcd(): Pick<ElectedBackend, 'survey' | 'problem' | 'voters' | 'shareVoters'> | undefined {
+  get etcd(): Pick<ElectedBackend, 'statusPoll' | 'problem' | 'voters' | 'shareVoters'> | undefined {
     return this.#backend.elected
   }
 

@@ -15,8 +15,8 @@ import { Election } from './etcd/election.ts'
 import { EtcdSlowdown } from './etcd/etcd-slowdown.ts'
 import { endOf, Keys } from './etcd/layout.ts'
 import { Objections } from './etcd/objections.ts'
+import { EtcdStatusPoll } from './etcd/status-poll.ts'
 import { LogStore } from './etcd/store.ts'
-import { EtcdSurvey } from './etcd/survey.ts'
 import { Survivor } from './etcd/survivors.ts'
 import { EtcdJoin, hasOwnMetadata, lossIn, restoreAdvice } from './etcd-join.ts'
 import { MoveStore } from './move/move-store.ts'
@@ -147,7 +147,7 @@ function open(
       listenerName: endpoint?.name ?? null,
       voters: voters?.voters ?? [],
       shareVoters: voters === null ? undefined : shareVoters(node, voters),
-      survey: new EtcdSurvey(host.clock, client, store.keys.objection),
+      statusPoll: new EtcdStatusPoll(host.clock, client, store.keys.objection),
       problem: () => election.problem,
       lossAdvice: () => restoreAdvice(seen),
       start(loader) {

@@ -14,7 +14,7 @@ import { planCores } from './core-plans.ts'
 import { type MoveEvent, reviewMoves, startMoves } from './moves.ts'
 import { NodeWatch } from './node-watch.ts'
 import { type Planning, planBalance, planRepairs, planRestore } from './plans.ts'
-import { type Peers, SpaceSurvey } from './space.ts'
+import { type Peers, SpacePoll } from './space.ts'
 
 /** A node must be fit for this long before a repair uses it, so that nodes started together are seen together. */
 const REPAIR_SETTLE_MS = 5000
@@ -23,7 +23,7 @@ const SETTLE_MS = 30_000
 
 export class Balancer {
   readonly #host: Host
-  readonly #space: SpaceSurvey
+  readonly #space: SpacePoll
   readonly #nodes = new NodeWatch()
   readonly #restores = new Backlog()
   readonly #repairs = new Backlog()
@@ -34,7 +34,7 @@ export class Balancer {
 
   constructor(host: Host, peers: Peers) {
     this.#host = host
-    this.#space = new SpaceSurvey(host, peers)
+    this.#space = new SpacePoll(host, peers)
   }
 
   get unplacedCount(): number {

@@ -20,7 +20,7 @@ import { canLead } from '../decision.ts'
 import { type ClusterState, isFsyncEvidence, NO_LEADER, partitionsOf } from '../partition-change.ts'
 import { failedDirectoryOf, finalReplicas, isReassigning, sameMembers } from './assignments.ts'
 import { shortTopics } from './growth.ts'
-import type { SpaceBudget, SpaceSurvey } from './space.ts'
+import type { SpaceBudget, SpacePoll } from './space.ts'
 
 export interface PlannedMove extends Move {
   readonly reason: MoveReason
@@ -92,12 +92,7 @@ export function isVacated({ configs }: MetadataImage, topic: string, brokerId: n
   return topicNotes(configs, topic).vacated?.includes(brokerId) ?? false
 }
 
-export function* planRepairs(
-  state: ClusterState,
-  targets: readonly number[],
-  gone: Gone,
-  space: SpaceSurvey,
-): Planning {
+export function* planRepairs(state: ClusterState, targets: readonly number[], gone: Gone, space: SpacePoll): Planning {
   const rebuild = yield* planRebuild(state, targets, gone, space)
   if (rebuild === null || rebuild.moves.length > 0) return rebuild
   const growth = yield* planGrowth(state, targets, space, shortTopics(state, targets))
@@ -105,7 +100,7 @@ export function* planRepairs(
 }
 
 /** The growth of the topics that are being restored. */
-export function* planRestore(state: ClusterState, targets: readonly number[], space: SpaceSurvey): Planning {
+export function* planRestore(state: ClusterState, targets: readonly number[], space: SpacePoll): Planning {
   const { configs } = state.image
   if (!isUnconfirmed(configs)) return NO_PLAN
   const factors = new Map([...shortTopics(state, targets)].filter(([topic]) => isBeingRestored(configs, topic)))
@@ -139,7 +134,7 @@ class Repairs extends Draft {
 }
 
 /** Replaces the replicas that are gone where a target is free. Partitions with the fewest copies come first. */
-function* planRebuild(state: ClusterState, targets: readonly number[], gone: Gone, space: SpaceSurvey): Planning {
+function* planRebuild(state: ClusterState, targets: readonly number[], gone: Gone, space: SpacePoll): Planning {
   const { image } = state
   if (gone.nodes.length === 0 && gone.directories.length === 0) return NO_PLAN
   const isGone = (partition: PartitionImage, id: number) =>
@@ -175,7 +170,7 @@ function* planRebuild(state: ClusterState, targets: readonly number[], gone: Gon
 function* planGrowth(
   state: ClusterState,
   targets: readonly number[],
-  space: SpaceSurvey,
+  space: SpacePoll,
   factors: ReadonlyMap<string, number>,
 ): Planning {
   if (factors.size === 0) return NO_PLAN
@@ -195,7 +190,7 @@ function* planGrowth(
 }
 
 /** Returns inlets to their topics, or else evens out replicas and preferred leaders if they are out of tolerance. */
-export function* planBalance(state: ClusterState, targets: readonly number[], space: SpaceSurvey): Planning {
+export function* planBalance(state: ClusterState, targets: readonly number[], space: SpacePoll): Planning {
   const { image } = state
   if (automaticMoves(image.configs).size > 0) return NO_PLAN
   const layout = yield* layoutOf(state, targets)

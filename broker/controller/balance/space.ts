@@ -25,12 +25,12 @@ interface Report {
 /** Null until the node can call other brokers. */
 export type Peers = () => PrivateCalls | null
 
-export class SpaceSurvey {
+export class SpacePoll {
   readonly #host: Host
   readonly #peers: Peers
   /** By broker id. */
   readonly #reports = new Map<number, Report>()
-  /** The brokers at the last survey. One that has joined since must be asked too. */
+  /** The brokers at the last poll. One that has joined since must be asked too. */
   #brokers: MetadataImage['brokers'] | null = null
   #validUntilMs = 0
   #isAsking = false

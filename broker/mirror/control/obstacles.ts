@@ -6,7 +6,7 @@ import type { MirrorContext } from '../context.ts'
 import { type Definition, notesKey, PARTITION_NOTES } from '../entries.ts'
 import { isUnpromoted, type LinkedTopic } from '../links.ts'
 import { isSelected, matches } from '../settings.ts'
-import type { RangeOf, ReportOf } from './survey.ts'
+import type { RangeOf, ReportOf } from './positions.ts'
 
 export const MISSED_TOMBSTONES =
   'the copy was more than delete.retention.ms behind, so it may hold deleted keys and aborted records'
@@ -30,24 +30,24 @@ const GROUP_TROUBLE = {
 export const groupObstacles = (kind: keyof typeof GROUP_TROUBLE, ids: readonly string[]): MirrorObstacle[] =>
   ids.map((name) => ({ type: 'group', name, message: GROUP_TROUBLE[kind], mayPass: kind === 'active' }))
 
-interface Survey {
+interface Positions {
   readonly definition: Definition
   readonly reportOf: ReportOf
   readonly rangeOf: RangeOf
 }
 
-export function topicObstacles(context: MirrorContext, survey: Survey, topic: LinkedTopic): MirrorObstacle[] {
+export function topicObstacles(context: MirrorContext, positions: Positions, topic: LinkedTopic): MirrorObstacle[] {
   const isPurged = (index: number) =>
-    context.catalog.get(PARTITION_NOTES, notesKey(survey.definition.name, topic.id, index))?.value.purgedOffset !==
+    context.catalog.get(PARTITION_NOTES, notesKey(positions.definition.name, topic.id, index))?.value.purgedOffset !==
     undefined
   if (!topic.partitions.some((_, index) => isPurged(index))) return []
-  const message = `${MISSED_TOMBSTONES}: ${tombstoneRemedy(context, survey, topic)}`
+  const message = `${MISSED_TOMBSTONES}: ${tombstoneRemedy(context, positions, topic)}`
   return [{ type: 'topic', name: topic.name, message, mayPass: false }]
 }
 
 /** A deletion is advised only while the source is seen to hold every partition, and the mirror would copy it again. */
-export function tombstoneRemedy({ config }: MirrorContext, survey: Survey, topic: LinkedTopic): string {
-  const { definition, reportOf, rangeOf } = survey
+export function tombstoneRemedy({ config }: MirrorContext, positions: Positions, topic: LinkedTopic): string {
+  const { definition, reportOf, rangeOf } = positions
   const { name, link, partitions } = topic
   if (!isUnpromoted(topic) || link.state === 'stopped' || definition.promotion === 'forced') {
     return "compare its keys with the source's, and write the missing tombstones here"

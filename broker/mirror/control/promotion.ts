@@ -20,7 +20,7 @@ import { changeLinks, isUnpromoted, type LinkedTopic, linkedTopics } from '../li
 import { problemOf } from '../problems.ts'
 import type { Source } from '../source.ts'
 import { topicObstacles, unaccepted } from './obstacles.ts'
-import { type ReportOf, readReports, readSourceRanges, type SourceRange } from './survey.ts'
+import { type ReportOf, readReports, readSourceRanges, type SourceRange } from './positions.ts'
 
 /** Nothing fences the source. Its ends have to stand still for this long, which shows most producers that still run. */
 const QUIET_MS = 500
@@ -104,12 +104,12 @@ export class Promotion {
   /** Resolves to null when the promotion has ended. */
   async #promote(id: string | null, requested: readonly LinkedTopic[]): Promise<Delay | null> {
     const draining = await this.#enter('draining', requested)
-    const before = await this.#survey(draining)
+    const before = await this.#readPositions(draining)
     // A leader stores its notes before it appends, and the steps below end the round if it appends any more.
     await this.#context.catalog.sync()
-    const survey = { ...before, definition: this.#source.definition }
-    const ofTopics = draining.flatMap((topic) => topicObstacles(this.#context, survey, topic))
-    if (unaccepted(survey.definition, id, ofTopics).length > 0) return ofTopics
+    const positions = { ...before, definition: this.#source.definition }
+    const ofTopics = draining.flatMap((topic) => topicObstacles(this.#context, positions, topic))
+    if (unaccepted(positions.definition, id, ofTopics).length > 0) return ofTopics
     if (before.reason !== null) return before.reason
     await sleep(this.#context.host.timers, QUIET_MS)
     const hasGrown = (now: ReportOf) => (topic: LinkedTopic, index: number) =>
@@ -120,7 +120,7 @@ export class Promotion {
     if (unaccepted(this.#source.definition, id, lastCopy.obstacles).length > 0) return lastCopy.obstacles
     const stopped = await this.#enter('stopped', draining)
     await lastCopy.end(stopped)
-    const after = await this.#survey(stopped)
+    const after = await this.#readPositions(stopped)
     const reason = after.reason ?? firstReason(stopped, hasGrown(after.reportOf))
     if (reason !== null) return reason
     if (shapeOf(this.#requests().get(id) ?? []) !== shapeOf(stopped)) return 'the topics have changed'
@@ -128,7 +128,7 @@ export class Promotion {
     return null
   }
 
-  async #survey(topics: readonly LinkedTopic[]) {
+  async #readPositions(topics: readonly LinkedTopic[]) {
     const rangeOf = await readSourceRanges(this.#source, topics)
     const reportOf = await this.#currentReports(topics)
     const reason = firstReason(topics, (topic, index) => {

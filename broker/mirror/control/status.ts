@@ -20,8 +20,8 @@ import {
 import { isUnpromoted, type LinkedTopic, linkedTopics } from '../links.ts'
 import { DEFAULT_SETTINGS } from '../settings.ts'
 import { MISSED_TOMBSTONES, tombstoneRemedy } from './obstacles.ts'
+import type { RangeOf, ReportOf } from './positions.ts'
 import { FORCED, requestOf } from './promotion.ts'
-import type { RangeOf, ReportOf } from './survey.ts'
 
 /** The time left follows from how the lag has changed within about this time. */
 const TREND_MS = 30_000

@@ -16,7 +16,7 @@ import { type Definition, PROMOTIONS, promotionKey } from '../entries.ts'
 import { currentImage, isUnpromoted, type LinkedTopic, linkedTopics } from '../links.ts'
 import { isSelected } from '../settings.ts'
 import { isRecreated, type Source, type SourceTopic } from '../source.ts'
-import { readReports } from './survey.ts'
+import { readReports } from './positions.ts'
 import { configCopier, followsSource, readConfigs } from './topic-configs.ts'
 
 /** Clients ignore a leader whose epoch is below one that they have seen, and the source's epochs keep growing. */

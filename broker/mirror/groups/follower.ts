@@ -13,7 +13,7 @@ import { MirrorError, type MirrorFinding, type MirrorObstacle, type MirrorSettin
 import { type CopiedGroup, CopyOffsets, type CopyResult } from '../calls.ts'
 import type { MirrorContext } from '../context.ts'
 import { groupObstacles } from '../control/obstacles.ts'
-import { type RangeOf, type ReportOf, readReports, readSourceRanges } from '../control/survey.ts'
+import { type RangeOf, type ReportOf, readReports, readSourceRanges } from '../control/positions.ts'
 import { isUnpromoted, type LinkedTopic, linkedTopics } from '../links.ts'
 import { findingAbout } from '../problems.ts'
 import { isRecreated, type Source } from '../source.ts'

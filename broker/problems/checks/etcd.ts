@@ -2,13 +2,13 @@
 
 import type { Host } from '../../../host/host.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
-import type { EtcdSurvey, MemberState } from '../../controller/backends/etcd/survey.ts'
+import type { EtcdStatusPoll, MemberState } from '../../controller/backends/etcd/status-poll.ts'
 import { type Condition, check, type Finding, type Subject } from '../condition.ts'
 import { etcdMemberAt, itsEtcd, membersMachine, SERVICES } from '../resources.ts'
 
 const FULL_SHARE = 0.8
-/** The result of a slower survey is used by the next check. */
-const SURVEY_WAIT_MS = 500
+/** The result of a slower status poll is used by the next check. */
+const POLL_WAIT_MS = 500
 const MIB = 1024 * 1024
 const ETCD: Subject = { type: 'etcd', id: '' }
 const ETCDCTL = 'After `milena init`, source `admin/etcdctl.env` to give `etcdctl` its certificates.'
@@ -87,16 +87,18 @@ export const etcd = check({
     ({ host, metadata, control }) =>
     async () => {
       if (control.etcd === undefined || control.etcd.voters.length > 0) return []
-      const { survey, problem } = control.etcd
-      await refreshSurvey(host, survey)
-      const found = survey.members.flatMap((member) => [...ofMember(member)])
-      for (const id of survey.unreached) {
+      const { statusPoll, problem } = control.etcd
+      await refreshPoll(host, statusPoll)
+      const found = statusPoll.members.flatMap((member) => [...ofMember(member)])
+      for (const id of statusPoll.unreached) {
         found.push({ name: 'etcd_unchecked', subject: { type: 'etcd', id }, detail: 'no endpoint leads to it' })
       }
       // A node that has refused the metadata no longer polls etcd, and is listed for that.
       const error = metadata.haltReason === null ? problem() : null
       if (error === null) return found
-      const disks = survey.members.flatMap(({ address, diskFault }) => (diskFault ? `${address}: ${diskFault}` : []))
+      const disks = statusPoll.members.flatMap(({ address, diskFault }) =>
+        diskFault ? `${address}: ${diskFault}` : [],
+      )
       found.push({ name: 'etcd_unavailable', subject: ETCD, count: 1, detail: [error, ...disks].join('; ') })
       return found
     },
@@ -111,8 +113,8 @@ function* ofMember({ address, problem, diskFault, alarms, size, quota }: MemberS
   if (detail !== null) yield { name: 'etcd_nearly_full', subject, detail }
 }
 
-export const refreshSurvey = ({ timers }: Host, survey: EtcdSurvey): Promise<void> =>
-  within(timers, SURVEY_WAIT_MS, survey.refresh(), undefined)
+export const refreshPoll = ({ timers }: Host, statusPoll: EtcdStatusPoll): Promise<void> =>
+  within(timers, POLL_WAIT_MS, statusPoll.refresh(), undefined)
 
 /** null unless the database is nearly full. A negative quota turns the limit off. */
 export const fullness = ({ size, quota }: Pick<MemberState, 'size' | 'quota'>): string | null =>

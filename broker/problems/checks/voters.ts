@@ -3,7 +3,7 @@
 
 import { type Condition, check, type Finding, type Subject } from '../condition.ts'
 import { itsEtcd, SERVICES, voterService, votersDisks, votersMachine } from '../resources.ts'
-import { fullness, refreshSurvey } from './etcd.ts'
+import { fullness, refreshPoll } from './etcd.ts'
 
 const QUORUM: Subject = { type: 'quorum', id: '' }
 const COMMON = {
@@ -68,11 +68,11 @@ export const voters = check({
     ({ host, metadata, control }) =>
     async () => {
       if (control.etcd === undefined || control.etcd.voters.length === 0) return []
-      const { survey, problem } = control.etcd
-      await refreshSurvey(host, survey)
+      const { statusPoll, problem } = control.etcd
+      await refreshPoll(host, statusPoll)
       const found: Finding<keyof typeof conditions>[] = []
       const disks: string[] = []
-      for (const member of survey.members) {
+      for (const member of statusPoll.members) {
         const { voterId, diskFault } = member
         if (voterId === undefined) continue
         const subject: Subject = { type: 'voter', id: String(voterId) }

@@ -22,7 +22,7 @@ import { CHANGE_FILL, epochSumOf, type FillChange, isUnfinished } from '../../me
 import { messageOf, type TieringContext } from '../context.ts'
 import { type Placement, placeFills } from './fill-placement.ts'
 import type { FillSources } from './fill-sources.ts'
-import { awaitedNodes, holderOf, progressOf, type Survey, type SurveyedTopic, sum, surveyFills } from './fill-survey.ts'
+import { awaitedNodes, type FillStatus, holderOf, pollFills, progressOf, sum, type TopicStatus } from './fill-status.ts'
 import { forgetGapsOfDeleted, listGaps } from './gaps.ts'
 import { awaitsSecondNode, refillChanges, topicsWithRefill } from './refills.ts'
 import { shortageOfNodes, topicsAwaitingReplicas } from './replica-progress.ts'
@@ -81,10 +81,10 @@ export class FillCoordinator {
     const { catalog, config, metadata } = this.#context
     await this.#catchUp()
     if (only !== null && !metadata.image.topics.byName(only)) throw new BackupError(`the topic ${only} does not exist`)
-    const survey = await surveyFills(this.#context, this.#sources)
-    const { topics, leftMs } = progressOf(survey, (await this.#place(survey, () => false)).unplaced)
+    const status = await pollFills(this.#context, this.#sources)
+    const { topics, leftMs } = progressOf(status, (await this.#place(status, () => false)).unplaced)
     if (catalog.exists) await catalog.sync()
-    const state = { image: survey.image, config }
+    const state = { image: status.image, config }
     const downloading = topics.filter(({ name }) => name === (only ?? name))
     const copying = topicsAwaitingReplicas(state, only)
     const shortage = shortageOfNodes(state, only)
@@ -98,49 +98,49 @@ export class FillCoordinator {
 
   async #step(): Promise<number | null> {
     await forgetGapsOfDeleted(this.#context)
-    const survey = await surveyFills(this.#context, this.#sources)
-    const isStranded = ({ leader }: PartitionImage) => !survey.brokers.has(leader)
-    const overdue = this.#overdue(survey, isStranded)
+    const status = await pollFills(this.#context, this.#sources)
+    const isStranded = ({ leader }: PartitionImage) => !status.brokers.has(leader)
+    const overdue = this.#overdue(status, isStranded)
     // A running broker that is not elected has lost the partition's disk, so there is nothing to wait for.
-    const lacksDisk = (one: PartitionImage) => one.leader === NO_LEADER && survey.brokers.has(holderOf(one))
+    const lacksDisk = (one: PartitionImage) => one.leader === NO_LEADER && status.brokers.has(holderOf(one))
     const isAbandoned = (one: PartitionImage) => lacksDisk(one) || (isStranded(one) && overdue.has(holderOf(one)))
-    const { moves, unplaced } = await this.#place(survey, isAbandoned)
-    const progress = progressOf(survey, unplaced)
+    const { moves, unplaced } = await this.#place(status, isAbandoned)
+    const progress = progressOf(status, unplaced)
     this.#downloading = progress.topics
     this.#log(progress)
-    if (survey.topics.length === 0 && topicsWithRefill(survey.image).length === 0) return null
+    if (status.topics.length === 0 && topicsWithRefill(status.image).length === 0) return null
     const movesOf = Map.groupBy(moves, ({ topic }) => topic)
-    const isDue = ({ topic, fill, isFilled }: SurveyedTopic): boolean => {
+    const isDue = ({ topic, fill, isFilled }: TopicStatus): boolean => {
       if (fill.isPlaced) return isFilled || movesOf.has(topic)
-      const hasNodes = awaitedNodes(survey, fill) === null || overdue.has(EXPECTED_NODES)
+      const hasNodes = awaitedNodes(status, fill) === null || overdue.has(EXPECTED_NODES)
       return hasNodes && movesOf.has(topic) && !unplaced.has(topic.id)
     }
-    const due = survey.topics.filter(isDue)
+    const due = status.topics.filter(isDue)
     await mapInWindows(due, (one) => this.#advance(one, movesOf.get(one.topic) ?? []), OUTER_WINDOW_SIZE)
-    const changes = refillChanges({ image: survey.image, config: this.#context.config }, overdue.has(EXPECTED_NODES))
+    const changes = refillChanges({ image: status.image, config: this.#context.config }, overdue.has(EXPECTED_NODES))
     await mapInWindows(changes, ({ topic, change }) => this.#send(topic, change), OUTER_WINDOW_SIZE)
     if (due.length + changes.length > 0) await this.#catchUp()
     return POLL_MS
   }
 
-  #place(survey: Survey, isAbandoned: (partition: PartitionImage) => boolean): Promise<Placement> {
-    return new TimeBudget(this.#context.host, 'background', 'restore placement').run(placeFills(survey, isAbandoned))
+  #place(status: FillStatus, isAbandoned: (partition: PartitionImage) => boolean): Promise<Placement> {
+    return new TimeBudget(this.#context.host, 'background', 'restore placement').run(placeFills(status, isAbandoned))
   }
 
   /** The brokers without which the restore goes on. */
-  #overdue(survey: Survey, isStranded: (partition: PartitionImage) => boolean): Set<number> {
+  #overdue(status: FillStatus, isStranded: (partition: PartitionImage) => boolean): Set<number> {
     const { host, config } = this.#context
     const nowMs = host.clock.monotonic()
-    const awaited = survey.topics.flatMap(({ topic, fill }) =>
-      awaitedNodes(survey, fill) ? EXPECTED_NODES : topic.partitions.filter(isStranded).map(holderOf),
+    const awaited = status.topics.flatMap(({ topic, fill }) =>
+      awaitedNodes(status, fill) ? EXPECTED_NODES : topic.partitions.filter(isStranded).map(holderOf),
     )
-    if (awaitsSecondNode(survey.image)) awaited.push(EXPECTED_NODES)
+    if (awaitsSecondNode(status.image)) awaited.push(EXPECTED_NODES)
     this.#waits = new Map(awaited.map((id) => [id, this.#waits.get(id) ?? nowMs]))
     const latestMs = nowMs - config.get('milena.auto.balance.delay.ms')
     return new Set(awaited.filter((id) => this.#waits.get(id)! <= latestMs))
   }
 
-  async #advance({ topic, isFilled }: SurveyedTopic, moves: Placement['moves']): Promise<void> {
+  async #advance({ topic, isFilled }: TopicStatus, moves: Placement['moves']): Promise<void> {
     if (isFilled) return await this.#send(topic, { filledAt: epochSumOf(topic) })
     const left = moves.map(({ index, brokerId }) => [index, brokerId] as const)
     while (left.length > 0 && this.#task.isActive) {

@@ -6,7 +6,7 @@ import { finalReplicas } from '../../controller/balance/assignments.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/image.ts'
 import { isInFill } from '../../metadata/restore-progress.ts'
-import { holderOf, type Survey, sum } from './fill-survey.ts'
+import { type FillStatus, holderOf, sum } from './fill-status.ts'
 
 export interface Slot {
   readonly topic: TopicImage
@@ -23,10 +23,13 @@ export interface Placement {
 }
 
 /** Places the topics that are not placed yet, and the partitions of the others for which `isAbandoned` holds. */
-export function* placeFills(survey: Survey, isAbandoned: (partition: PartitionImage) => boolean): Coroutine<Placement> {
+export function* placeFills(
+  status: FillStatus,
+  isAbandoned: (partition: PartitionImage) => boolean,
+): Coroutine<Placement> {
   const moves: Placement['moves'][number][] = []
   const slots: Slot[] = []
-  for (const { topic, fill, sizes } of survey.topics) {
+  for (const { topic, fill, sizes } of status.topics) {
     yield
     for (const [index, size] of sizes?.entries() ?? []) {
       if (!isInFill(fill, index)) continue
@@ -34,14 +37,14 @@ export function* placeFills(survey: Survey, isAbandoned: (partition: PartitionIm
       // A reassignment has no leader to copy from, so the broker that the operator has chosen downloads instead.
       // Where a partition has been served, the reassignment is the balancer's, and its holder may be restarting.
       const brokerId = finalReplicas(partition)[0]!
-      const isChosen = !fill.indexes && partition.addingReplicas.includes(brokerId) && survey.brokers.has(brokerId)
+      const isChosen = !fill.indexes && partition.addingReplicas.includes(brokerId) && status.brokers.has(brokerId)
       if (isChosen) moves.push({ topic, index, size, brokerId })
       else if (!fill.isPlaced) slots.push({ topic, index, size })
       else if (isAbandoned(partition)) slots.push({ topic, index, size, avoidedId: holderOf(partition) })
     }
   }
-  const nodes = nodesOf(survey)
-  const units = withInlets(survey, slots).sort((a, b) => b.size - a.size)
+  const nodes = nodesOf(status)
+  const units = withInlets(status, slots).sort((a, b) => b.size - a.size)
   // A leadership weighs as much as the bytes of an average partition.
   const leaderWeight = 1 + sum(units.map(({ size }) => size)) / units.length
   const unplaced = new Set<string>()
@@ -62,7 +65,7 @@ export function* placeFills(survey: Survey, isAbandoned: (partition: PartitionIm
 }
 
 /** The cores of a node share its disks. Among equals, the node with the most free space comes first. */
-function nodesOf({ targets, brokers }: Survey) {
+function nodesOf({ targets, brokers }: FillStatus) {
   const nodes = Array.from(Map.groupBy(targets, nodeOf).values(), (ids) => {
     const load = sum(ids.map((id) => brokers.get(id)!.leftSize))
     return { ids, load, room: Math.min(Number.MAX_SAFE_INTEGER, brokers.get(ids[0]!)!.freeSize) - load, count: 0 }
@@ -71,7 +74,7 @@ function nodesOf({ targets, brokers }: Survey) {
 }
 
 /** An inlet lies on the same broker as its topic. */
-function withInlets({ image }: Survey, slots: readonly Slot[]) {
+function withInlets({ image }: FillStatus, slots: readonly Slot[]) {
   const keyOf = ({ topic: { name }, index }: Slot) => `${delayTargetOf(image.configs, name) ?? name}/${index}`
   return Array.from(Map.groupBy(slots, keyOf).values(), (together) => ({
     together,

@@ -13,7 +13,7 @@ import {
 } from '../../controller/balance/restored-replicas.ts'
 import { type ClusterState, NO_LEADER } from '../../controller/partition-change.ts'
 import { topicNotes } from '../../metadata/controller-notes.ts'
-import { holderOf } from './fill-survey.ts'
+import { holderOf } from './fill-status.ts'
 import { awaitsSecondNode } from './refills.ts'
 
 export function topicsAwaitingReplicas(state: ClusterState, only: string | null = null): RestoreProgress['topics'] {

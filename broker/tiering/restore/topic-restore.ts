@@ -18,7 +18,7 @@ import { savedPartitionsOf, summaryOf } from '../operations/point-browser.ts'
 import type { SavedTopic, Snapshot } from '../points/snapshot.ts'
 import type { KeyWrapper, SnapshotStore } from '../points/snapshot-store.ts'
 import { differingDefaults } from '../points/topic-defaults.ts'
-import { sum } from './fill-survey.ts'
+import { sum } from './fill-status.ts'
 import { savedKeysOf, unwrapSavedKeys } from './renewed-batches.ts'
 import { findPoint } from './selection.ts'
 

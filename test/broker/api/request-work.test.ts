@@ -2,7 +2,7 @@ import t from 'tap'
 import { controllerHandlers, handlers, privateHandlers } from '../../../broker/api/handlers/table.ts'
 import { requestWork } from '../../../broker/api/request-work.ts'
 
-t.test('heartbeats and requests between nodes come first, and surveys and large requests last', async (t) => {
+t.test('heartbeats and requests between nodes come first, and inspections and large requests last', async (t) => {
   const expected = {
     BrokerHeartbeat: 'cluster cluster',
     AlterPartition: 'cluster cluster',

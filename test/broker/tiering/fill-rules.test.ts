@@ -3,7 +3,7 @@
 import t from 'tap'
 import { MetadataImage } from '../../../broker/metadata/image.ts'
 import { placeFills } from '../../../broker/tiering/restore/fill-placement.ts'
-import { progressOf } from '../../../broker/tiering/restore/fill-survey.ts'
+import { progressOf } from '../../../broker/tiering/restore/fill-status.ts'
 import { isCommittedInTier, savedRecords } from '../../../broker/tiering/restore/saved-records.ts'
 import { StoreError } from '../../../host/object-store.ts'
 import { runBlocking } from '../../../host/scheduling/coroutines.ts'
@@ -45,7 +45,7 @@ t.test('the tier decides a transaction whose marker lies behind its end', async 
   t.equal(await isCommittedInTier(store, source, 8n, 40), false, 'one that begins behind the tier is undecided')
 })
 
-function surveyOf(sizes: number[], brokers: object[], fill = {}, replicas = {}) {
+function statusOf(sizes: number[], brokers: object[], fill = {}, replicas = {}) {
   const partitions = sizes.map(() => ({ replicas: [1], addingReplicas: [], removingReplicas: [], ...replicas }))
   return {
     image: MetadataImage.empty,
@@ -55,19 +55,19 @@ function surveyOf(sizes: number[], brokers: object[], fill = {}, replicas = {}) 
   }
 }
 
-const place = (survey) => runBlocking(placeFills(survey, () => false))
-const holdersOf = (survey) => place(survey).moves.map(({ brokerId }) => brokerId)
+const place = (status) => runBlocking(placeFills(status, () => false))
+const holdersOf = (status) => place(status).moves.map(({ brokerId }) => brokerId)
 
 t.test('partitions go where they fit, or where the operator has reassigned them', async (t) => {
-  t.strictSame(holdersOf(surveyOf([90, 10, 10, 10], [{}, {}])), [1, 2, 2, 2])
-  t.strictSame(holdersOf(surveyOf([50, 50, 10], [{ freeSize: 20 }, {}])), [2, 2, 1])
+  t.strictSame(holdersOf(statusOf([90, 10, 10, 10], [{}, {}])), [1, 2, 2, 2])
+  t.strictSame(holdersOf(statusOf([50, 50, 10], [{ freeSize: 20 }, {}])), [2, 2, 1])
   const reassigned = { replicas: [2, 1], addingReplicas: [2], removingReplicas: [1] }
-  t.strictSame(holdersOf(surveyOf([1], [{}, {}], { isPlaced: true }, reassigned)), [2])
-  const full = surveyOf([50, 50], [{ freeSize: 80 }])
+  t.strictSame(holdersOf(statusOf([1], [{}, {}], { isPlaced: true }, reassigned)), [2])
+  const full = statusOf([50, 50], [{ freeSize: 80 }])
   t.match(progressOf(full, place(full).unplaced), { leftMs: null, topics: [{ problem: /no node has the disk space/ }] })
 })
 
 t.test('the slowest broker decides the time left', async (t) => {
   const brokers = [{ leftSize: 900, bytesPerMs: 9 }, { leftSize: 400, bytesPerMs: 2 }, { bytesPerMs: 0 }]
-  t.equal(progressOf(surveyOf([1], brokers, { isPlaced: true }), new Set()).leftMs, 200)
+  t.equal(progressOf(statusOf([1], brokers, { isPlaced: true }), new Set()).leftMs, 200)
 })

@@ -45,7 +45,7 @@ export class Maintenance {
 
   async #step(): Promise<number> {
     const status = await this.#admin.status().catch((error: unknown) => {
-      // Every node's survey of the voters reports this one.
+      // Every node's status poll of the voters reports this one.
       if (error instanceof EtcdError) return null
       throw error
     })

@@ -8,7 +8,7 @@ import type { WaitReason } from './rule.ts'
 import { type ClientNode, VoterClient } from './voter-client.ts'
 
 /** By node id: a voter's response, or why there is none. */
-export type Survey = ReadonlyMap<number, Description | string>
+export type VoterStatuses = ReadonlyMap<number, Description | string>
 
 const WAITS: Readonly<Record<WaitReason, { readonly text: string; readonly of: (found: Description) => string }>> = {
   'no response': { text: 'a new cluster needs all voters', of: () => 'it responds' },
@@ -43,7 +43,7 @@ export class OtherVoters {
     for (const entry of this.entries) this.#clients.set(entry.nodeId, new VoterClient(node, entry))
   }
 
-  async survey(): Promise<Survey> {
+  async pollStatus(): Promise<VoterStatuses> {
     const ask = async ({ nodeId }: VoterEntry) => [nodeId, await this.describe(nodeId)] as const
     return new Map(await Promise.all(this.entries.map(ask)))
   }
@@ -67,12 +67,12 @@ export class OtherVoters {
   }
 
   /** Says for whom a voter waits, and why. */
-  waitText(survey: Survey, reason: WaitReason, forIds: readonly number[]): string {
+  waitText(statuses: VoterStatuses, reason: WaitReason, forIds: readonly number[]): string {
     const { text, of } = WAITS[reason]
     const details = this.entries
       .filter(({ nodeId }) => forIds.includes(nodeId))
       .map((entry) => {
-        const found = survey.get(entry.nodeId)!
+        const found = statuses.get(entry.nodeId)!
         return `${voterName(entry)}: ${typeof found === 'string' ? found : of(found)}`
       })
     return [...details, text].join('; ')

@@ -26,7 +26,7 @@ import { OtherVoters } from './other-voters.ts'
 import { type Founding, nextStep } from './rule.ts'
 import { Tunnels } from './tunnels.ts'
 
-const SURVEY_MS = 100
+const POLL_INTERVAL_MS = 100
 const WAIT_LOG_MS = 5000
 const START_POLL_MS = 20
 const RESTART = { firstMs: 100, maxMs: 5000 }
@@ -177,7 +177,7 @@ export class Voter {
   async #step(): Promise<number> {
     try {
       const launch = await this.#plan()
-      if (launch === null || this.#task.isStopped) return SURVEY_MS
+      if (launch === null || this.#task.isStopped) return POLL_INTERVAL_MS
       await this.#run(launch)
     } catch (error) {
       if (!(error instanceof DiskError || error instanceof NetworkError || error instanceof EtcdError)) throw error
@@ -193,9 +193,9 @@ export class Voter {
     const { founding, nonce } = directory
     if (founding !== null && nonce !== null) return { as: 'founder', founding }
     if (founding !== null && !this.#isUnusable) return { as: 'member', founding }
-    const survey = await this.others.survey()
+    const statuses = await this.others.pollStatus()
     const own = { ...stateOf(this.describe()), nonce: nonce ?? this.#processNonce }
-    const responses = [...survey.values()].flatMap((found) => (typeof found === 'string' ? [] : stateOf(found)))
+    const responses = [...statuses.values()].flatMap((found) => (typeof found === 'string' ? [] : stateOf(found)))
     const step = nextStep(own, responses)
     this.refusal = null
     if (step.action === 'replace' && (founding ?? step.founding).id === step.founding.id) {
@@ -205,7 +205,7 @@ export class Voter {
     if (founding !== null) return { as: 'member', founding }
     if (step.action === 'follow') return { as: 'founder', founding: step.founding }
     if (step.action === 'found') return { as: 'founder', founding: { ...step.founding, id: randomUuid(host.random) } }
-    if (step.action === 'wait') this.#wait.failed(this.others.waitText(survey, step.reason, step.forIds))
+    if (step.action === 'wait') this.#wait.failed(this.others.waitText(statuses, step.reason, step.forIds))
     if (step.action === 'refuse') {
       this.refusal = `voter ${step.other.nodeId} ${otherVotersText(step.other.voterIds, own.voterIds)}`
     }

@@ -13,7 +13,7 @@ import { Broker } from '../../../../../broker/assembly/broker.ts'
 import { etcdEndpoints } from '../../../../../broker/config/etcd.ts'
 import { EtcdClient } from '../../../../../broker/controller/backends/etcd/client.ts'
 import { EtcdError } from '../../../../../broker/controller/backends/etcd/etcd-error.ts'
-import { EtcdSurvey } from '../../../../../broker/controller/backends/etcd/survey.ts'
+import { EtcdStatusPoll } from '../../../../../broker/controller/backends/etcd/status-poll.ts'
 import { listProblems } from '../../../../../client/admin/problems.ts'
 import { WireClient } from '../../../../../client/connection/wire-client.ts'
 import type { Host, LogFields } from '../../../../../host/host.ts'
@@ -156,11 +156,11 @@ async function tiered(etcd: RealEtcd, nodes: Nodes): Promise<void> {
   await retried(() => hasLayout(1))
 }
 
-async function surveyOf(client: EtcdClient): Promise<EtcdSurvey> {
-  const survey = new EtcdSurvey(realHost().clock, client, '/milena/default/objection')
-  await survey.refresh()
+async function statusOf(client: EtcdClient): Promise<EtcdStatusPoll> {
+  const poll = new EtcdStatusPoll(realHost().clock, client, '/milena/default/objection')
+  await poll.refresh()
   client.close()
-  return survey
+  return poll
 }
 
 async function full(etcd: RealEtcd, nodes: Nodes): Promise<void> {
@@ -174,7 +174,7 @@ async function full(etcd: RealEtcd, nodes: Nodes): Promise<void> {
   }
   filler.close()
   await retried(async () => assert.match(await etcd.ctl('alarm', 'list'), /NOSPACE/))
-  const [{ alarms, size, quota }] = (await surveyOf(clientOf(etcd))).members
+  const [{ alarms, size, quota }] = (await statusOf(clientOf(etcd))).members
   assert.deepEqual([alarms, size > 3_000_000, quota], [['NOSPACE'], true, 4_000_000])
   await assert.rejects(client.createTopic('during'), /errorCode: 7/)
   await nodes.logs(/the database is full: run etcdctl compact, defrag and alarm disarm/)
@@ -195,13 +195,13 @@ async function memberLost(etcd: RealEtcd, nodes: Nodes): Promise<void> {
   await etcd.kill(1)
   await create(client, 'killed')
   await retried(async () => {
-    const { members, unreached } = await surveyOf(clientOf(etcd))
+    const { members, unreached } = await statusOf(clientOf(etcd))
     assert.deepEqual([members.map(({ problem }) => problem === null), unreached], [[true, false, true], []])
   })
   await retried(async () => {
     // No member advertises this address, as with a load balancer.
     const endpoints = etcdEndpoints([etcd.urls[2]!]).map((one) => ({ ...one, url: `http://localhost:${one.port}` }))
-    const { members, unreached } = await surveyOf(new EtcdClient(realHost(), endpoints))
+    const { members, unreached } = await statusOf(new EtcdClient(realHost(), endpoints))
     const down = members.flatMap(({ address, problem }) => (problem === null ? [] : address))
     assert.deepEqual([members.length, down, unreached], [4, [etcd.urls[1]], []])
   })
@@ -319,7 +319,7 @@ async function loggedIn(etcd: RealEtcd, nodes: Nodes): Promise<void> {
   const client = await nodes.start(1, { ...login, 'metadata.log.max.record.bytes.between.snapshots': '1' })
   await create(client, 'first')
   await nodes.logs(/metadata snapshot written/)
-  const [member] = (await surveyOf(new EtcdClient(realHost(), etcdEndpoints(etcd.urls), { login: LOGIN }))).members
+  const [member] = (await statusOf(new EtcdClient(realHost(), etcdEndpoints(etcd.urls), { login: LOGIN }))).members
   assert.deepEqual([member.problem, member.size > 0, member.quota], [null, true, 2 ** 31])
   // Deleting a user ends its tokens.
   await admin.setPassword(LOGIN.password)

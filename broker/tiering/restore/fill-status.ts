@@ -15,7 +15,7 @@ import { sizeToRead } from './saved-records.ts'
 
 const CALL_TIMEOUT_MS = 3000
 
-export interface SurveyedTopic {
+export interface TopicStatus {
   readonly topic: TopicImage
   readonly fill: Fill
   /** The bytes to download for each partition; null if the restore point cannot be read. */
@@ -25,9 +25,9 @@ export interface SurveyedTopic {
   readonly problem: string | null
 }
 
-export interface Survey {
+export interface FillStatus {
   readonly image: MetadataImage
-  readonly topics: readonly SurveyedTopic[]
+  readonly topics: readonly TopicStatus[]
   /** Those that have responded. */
   readonly brokers: ReadonlyMap<number, { readonly freeSize: number; readonly bytesPerMs: number; leftSize: number }>
   /** Those of them that may be given partitions. */
@@ -39,12 +39,12 @@ export const sum = (values: readonly number[]): number => values.reduce((all, va
 /** The broker that downloads the partition, or has downloaded it. */
 export const holderOf = (partition: PartitionImage): number => settledReplicas(partition)[0]!
 
-export async function surveyFills(context: TieringContext, sources: FillSources): Promise<Survey> {
+export async function pollFills(context: TieringContext, sources: FillSources): Promise<FillStatus> {
   const { image } = context.metadata
-  const budget = new TimeBudget(context.host, 'background', 'restore survey')
+  const budget = new TimeBudget(context.host, 'background', 'restore status')
   const marked = topicsToFill(image)
   const brokers = await askBrokers(context, marked.length === 0 ? [] : [...image.brokers.values()])
-  const topics: SurveyedTopic[] = []
+  const topics: TopicStatus[] = []
   for (const [point, some] of Map.groupBy(marked, ({ fill }) => fill.point)) {
     const snapshot = await sources.snapshot(point).catch(messageOf)
     for (const { topic, fill } of some) {
@@ -102,20 +102,20 @@ function addUp(
 }
 
 /** Why the topic's partitions are not given to nodes yet; null if all expected nodes have joined. */
-export function awaitedNodes({ targets }: Survey, { nodeCount = 1, isPlaced }: Fill): string | null {
+export function awaitedNodes({ targets }: FillStatus, { nodeCount = 1, isPlaced }: Fill): string | null {
   const count = countNodes(targets)
   return isPlaced || count >= nodeCount ? null : `only ${count} of ${nodeCount} nodes have joined`
 }
 
 /** `unplaced` has the ids of the topics for which no node has the space. */
-export function progressOf(survey: Survey, unplaced: ReadonlySet<string>): Omit<RestoreProgress, 'gaps'> {
-  const topics = survey.topics.map(({ topic, fill, sizes, doneSize, problem }) => {
+export function progressOf(status: FillStatus, unplaced: ReadonlySet<string>): Omit<RestoreProgress, 'gaps'> {
+  const topics = status.topics.map(({ topic, fill, sizes, doneSize, problem }) => {
     const lack = unplaced.has(topic.id) ? `no node has the disk space for ${topic.name}; add disks or nodes` : null
     const known = { name: topic.name, point: fill.point, size: sum(sizes ?? []), doneSize }
-    return { ...known, problem: problem ?? awaitedNodes(survey, fill) ?? lack }
+    return { ...known, problem: problem ?? awaitedNodes(status, fill) ?? lack }
   })
-  const busy = [...survey.brokers.values()].filter(({ leftSize }) => leftSize > 0)
+  const busy = [...status.brokers.values()].filter(({ leftSize }) => leftSize > 0)
   const leftMs = Math.ceil(Math.max(0, ...busy.map(({ leftSize, bytesPerMs }) => leftSize / bytesPerMs)))
-  const isRunning = survey.topics.every(({ fill, problem }) => fill.isPlaced && problem === null)
+  const isRunning = status.topics.every(({ fill, problem }) => fill.isPlaced && problem === null)
   return { topics, leftMs: isRunning && Number.isFinite(leftMs) ? leftMs : null }
 }

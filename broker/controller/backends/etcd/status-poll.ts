@@ -19,7 +19,7 @@ const PEERS_INTERVAL_MS = 15_000
 const CERTIFICATE_INTERVAL_MS = 30_000
 /** A read that fails sooner than this was refused, and has not waited for a disk. */
 const STALLED_READ_MS = 4000
-/** For the metrics of a member whose read has timed out. A dead machine delays the survey by this much more. */
+/** For the metrics of a member whose read has timed out. A dead machine delays the poll by this much more. */
 const STALLED_METRICS_MS = 1000
 /** Fewer members do not survive the loss of one. */
 const REDUNDANT_COUNT = 3
@@ -45,8 +45,8 @@ interface Probed extends MemberState {
   readonly id: string | null
 }
 
-export class EtcdSurvey {
-  /** Empty until the first survey has ended. */
+export class EtcdStatusPoll {
+  /** Empty until the first poll has ended. */
   members: readonly MemberState[] = []
   /** The members that no endpoint of this node leads to. */
   unreached: readonly string[] = []
@@ -71,13 +71,13 @@ export class EtcdSurvey {
 
   /** Takes seconds if a member does not respond. */
   refresh(): Promise<void> {
-    this.#running ??= this.#survey().finally(() => {
+    this.#running ??= this.#poll().finally(() => {
       this.#running = null
     })
     return this.#running
   }
 
-  async #survey(): Promise<void> {
+  async #poll(): Promise<void> {
     const client = this.#client
     const probes = Promise.all(
       client.endpoints.map(async (endpoint) => {
