@@ -48,8 +48,11 @@ export interface Attempt {
   readonly firstDeliveredAtMs: number
   /** The last reason that a holder gave for a failure. */
   readonly reason: string
-  /** The records may have been copied with this ticket (broker/delivery/share/outbox.ts). Any group stores one. */
-  readonly ticket?: string
+  /**
+   * The records may have been copied with this idempotency token (broker/delivery/share/outbox.ts). Any group stores
+   * one.
+   */
+  readonly token?: string
   /** Why the records become dead letters. Without it, a reason means that their last attempt has failed. */
   readonly ending?: StoredEnding
 }
@@ -59,7 +62,7 @@ type StoredEnding = 'rejected' | 'expired' | 'timeout'
 export const isStoredEnding = (ending: string): ending is StoredEnding =>
   ending === 'rejected' || ending === 'expired' || ending === 'timeout'
 
-export const NO_TICKET = ''
+export const NO_TOKEN = ''
 
 /** The group id under which a partition's cancelled offsets are stored. No group may have it. */
 export const CANCELLATIONS_ID = '#cancelled'
@@ -84,7 +87,7 @@ export function continues(batch: StateBatch, next: StateBatch): boolean {
     one?.holderId === other?.holderId &&
     one?.untilMs === other?.untilMs &&
     one?.firstDeliveredAtMs === other?.firstDeliveredAtMs &&
-    one?.ticket === other?.ticket &&
+    one?.token === other?.token &&
     one?.ending === other?.ending &&
     one?.reason === other?.reason
   )

@@ -157,7 +157,8 @@ export class SwapUnderLoad {
     await this.#until('the group has read everything', () => this.#group.hasRead(logs))
     this.#group.verify(logs)
     const report = await this.#shares.finish(PATIENCE_MS)
-    // Kafka neither stores nor reads the tickets of copies, so a kill before or after its turn can repeat a letter.
+    // Kafka neither stores nor reads the idempotency tokens of copies, so a kill before or after its turn can repeat a
+    // letter.
     const faults = report.faults.filter((fault) => !fault.endsWith('is a dead letter twice'))
     assert.deepEqual(faults, [])
     this.#chain.verify()

@@ -167,7 +167,7 @@ function isFurther(one: StateBatch, other: StateBatch): boolean {
   const areAvailable = one.deliveryState === AVAILABLE && other.deliveryState === AVAILABLE
   if (areAvailable && one.attempt && other.attempt) return one.attempt.revision > other.attempt.revision
   if (one.deliveryCount !== other.deliveryCount) return one.deliveryCount > other.deliveryCount
-  // A delayed write must not replace the ticket of a dead letter.
+  // A delayed write must not replace the idempotency token of a dead letter.
   if (one.deliveryState === ARCHIVING && other.deliveryState === ARCHIVING) {
     return (one.attempt?.revision ?? 0) > (other.attempt?.revision ?? 0)
   }

@@ -1,23 +1,15 @@
-// Takes copies to their target's leader. Kafka and release 0.3 issue no tickets, so where one of them leads, a
-// copy is an ordinary produce, which a crash can repeat.
+// Takes copies to their target's leader. Kafka and release 0.3 issue no idempotency tokens, so where one of them leads,
+// a copy is an ordinary produce, which a crash can repeat.
 
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Fields } from '../../../protocol/field.ts'
-import { NO_TICKET } from '../../../protocol/share-record-state.ts'
+import { NO_TOKEN } from '../../../protocol/share-record-state.ts'
 import { OversizedBatches } from '../../data/produce/oversized-batches.ts'
 import { appendAtLeader, PRODUCE_TIMEOUT_MS } from '../../data/produce/produce-to-leader.ts'
 import { isMilena } from '../../metadata/features.ts'
 import { type Body, type PrivateCall, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
-import {
-  AppendCopy,
-  CloseTicket,
-  type CopyResult,
-  copyResult,
-  IssueTicket,
-  parseTicket,
-  SEARCH_ENDED,
-} from './calls.ts'
+import { AppendCopy, CloseToken, type CopyResult, copyResult, IssueToken, parseToken, SEARCH_ENDED } from './calls.ts'
 import { type CopyParts, CopyTarget, WAIT_MS } from './target.ts'
 
 const CALL_TIMEOUT_MS = WAIT_MS + 2000
@@ -41,34 +33,34 @@ export class CopySender {
     new CopyTarget(parts)
   }
 
-  /** Resolves to a ticket, which may be NO_TICKET, or to an error code. */
+  /** Resolves to a token, which may be NO_TOKEN, or to an error code. */
   async issue(copy: Copy): Promise<string | number> {
     const place = this.#placeOf(copy)
-    const response = await this.#call(place, IssueTicket, place)
-    if (response === UNKNOWN_CALL) return NO_TICKET
-    return response === null ? ErrorCode.NOT_LEADER_OR_FOLLOWER : response.errorCode || response.ticket
+    const response = await this.#call(place, IssueToken, place)
+    if (response === UNKNOWN_CALL) return NO_TOKEN
+    return response === null ? ErrorCode.NOT_LEADER_OR_FOLLOWER : response.errorCode || response.token
   }
 
   /** After an error, only `close` can tell whether the batch is stored. */
-  async append(ticket: string, copy: Copy): Promise<CopyResult> {
+  async append(token: string, copy: Copy): Promise<CopyResult> {
     const { topic, index, batch, isOversized } = copy
-    if (ticket !== NO_TICKET) {
-      const response = await this.#call(this.#placeOf(copy), AppendCopy, { ticket, batch, isOversized })
+    if (token !== NO_TOKEN) {
+      const response = await this.#call(this.#placeOf(copy), AppendCopy, { token, batch, isOversized })
       return response === null || response === UNKNOWN_CALL ? copyResult(ErrorCode.NOT_LEADER_OR_FOLLOWER) : response
     }
     if (isOversized) return copyResult(await this.#oversized.produce(topic, index, batch))
     return await appendAtLeader(this.#parts, { topic, ...this.#placeOf(copy) }, batch, PRODUCE_TIMEOUT_MS)
   }
 
-  /** Resolves to whether the ticket's batch is stored, or to null if the target cannot tell at present. */
+  /** Resolves to whether the token's batch is stored, or to null if the target cannot tell at present. */
   async close(text: string): Promise<boolean | null> {
     const { metadata, host } = this.#parts
-    const ticket = parseTicket(text)
-    if (ticket === null) return false
-    const isDeleted = () => metadata.image.topics.byId(ticket.topicId)?.partitions[ticket.index] === undefined
+    const token = parseToken(text)
+    if (token === null) return false
+    const isDeleted = () => metadata.image.topics.byId(token.topicId)?.partitions[token.index] === undefined
     if (isDeleted()) return (await metadata.catchUp(WAIT_MS)) && isDeleted() ? false : null
-    for (let from = ticket.offset; ; ) {
-      const response = await this.#call(ticket, CloseTicket, { ticket: text, from })
+    for (let from = token.offset; ; ) {
+      const response = await this.#call(token, CloseToken, { token: text, from })
       if (response === UNKNOWN_CALL) return false
       if (response?.errorCode !== ErrorCode.NONE) return null
       if (response.next === SEARCH_ENDED) return response.isStored

@@ -1,8 +1,9 @@
-// The target's side of a copy. A ticket is good for one append, only at the leader that issued it, and only until it
-// is closed. So once any later leader, or that one, has closed it, its batch is either committed or never will be.
+// The target's side of a copy. An idempotency token is good for one append, only at the leader that issued it, and only
+// until it is closed. So once any later leader, or that one, has closed it, its batch is either committed or never will
+// be.
 //
-// A ticket is a producer id and a sequence. The id is used again only after its batch is committed, so the log has a
-// ticket's batch exactly if it has that sequence or a later one. If the producer's state has expired, the log is read.
+// A token is a producer id and a sequence. The id is used again only after its batch is committed, so the log has a
+// token's batch exactly if it has that sequence or a later one. If the producer's state has expired, the log is read.
 
 import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
@@ -22,14 +23,14 @@ import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
 import {
   AppendCopy,
-  CloseTicket,
+  CloseToken,
   type CopyResult,
+  type CopyToken,
   copyResult,
-  formatTicket,
-  IssueTicket,
-  parseTicket,
+  formatToken,
+  IssueToken,
+  parseToken,
   SEARCH_ENDED,
-  type Ticket,
 } from './calls.ts'
 
 export interface CopyParts extends ProduceRoute {
@@ -39,23 +40,23 @@ export interface CopyParts extends ProduceRoute {
 }
 
 export const WAIT_MS = 5000
-/** A ticket lapses when the log has grown by this many offsets, which bounds the search for its batch. */
+/** A token lapses when the log has grown by this many offsets, which bounds the search for its batch. */
 export const MAX_SPAN = 1_000_000
 /** Per partition. Beyond it the oldest lapses, which is usually one whose holder has failed. */
-const MAX_OPEN_TICKETS = 1000
+const MAX_OPEN_TOKENS = 1000
 /** A new producer id is taken before the sequence could wrap. */
 const MAX_SEQUENCE = 2 ** 30
 const READ_SIZE = 1024 * 1024
 const NOT_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 /** Of one partition in one leader epoch. */
-interface Tickets {
+interface IssuedTokens {
   readonly leaderEpoch: number
   readonly open: Set<string>
-  readonly idleProducers: Pick<Ticket, 'producerId' | 'sequence'>[]
+  readonly idleProducers: Pick<CopyToken, 'producerId' | 'sequence'>[]
 }
 
-export type Sought = Pick<Ticket, 'producerId' | 'sequence' | 'offset'>
+export type Sought = Pick<CopyToken, 'producerId' | 'sequence' | 'offset'>
 
 export const searched = (errorCode: number, isStored = false, next = SEARCH_ENDED) => ({ errorCode, isStored, next })
 
@@ -66,52 +67,50 @@ export function failedSearch(error: unknown) {
 
 export class CopyTarget {
   readonly #parts: CopyParts
-  readonly #tickets = new WeakMap<Partition, Tickets>()
+  readonly #tokens = new WeakMap<Partition, IssuedTokens>()
 
   constructor(parts: CopyParts) {
     this.#parts = parts
     const { calls } = parts
-    calls.serve(IssueTicket, ({ topicId, index }) => this.#issue(topicId, index))
+    calls.serve(IssueToken, ({ topicId, index }) => this.#issue(topicId, index))
     // The log keeps the bytes and writes into them.
-    calls.serve(AppendCopy, ({ ticket, batch, isOversized }) =>
-      this.#append(ticket, new Uint8Array(batch), isOversized),
-    )
-    calls.serve(CloseTicket, ({ ticket, from }) => this.#close(ticket, from))
+    calls.serve(AppendCopy, ({ token, batch, isOversized }) => this.#append(token, new Uint8Array(batch), isOversized))
+    calls.serve(CloseToken, ({ token, from }) => this.#close(token, from))
   }
 
   async #issue(topicId: string, index: number) {
     const partition = this.#parts.replicas.partitionById(topicId, index)
-    if (!partition?.leader) return { errorCode: NOT_LEADER, ticket: '' }
-    if (partition.leader.isBelowMinIsr) return { errorCode: ErrorCode.NOT_ENOUGH_REPLICAS, ticket: '' }
-    const { leaderEpoch, open, idleProducers } = this.#ticketsOf(partition)
+    if (!partition?.leader) return { errorCode: NOT_LEADER, token: '' }
+    if (partition.leader.isBelowMinIsr) return { errorCode: ErrorCode.NOT_ENOUGH_REPLICAS, token: '' }
+    const { leaderEpoch, open, idleProducers } = this.#tokensOf(partition)
     // A failed write takes back what is not committed, so the batch may come to lie below the present end.
     const offset = Math.max(0, partition.committedOffset)
     const { producerId, sequence } = idleProducers.pop() ?? {
       producerId: await this.#parts.producerIds.next(),
       sequence: 0,
     }
-    if (typeof producerId === 'number') return { errorCode: producerId, ticket: '' }
-    const ticket = formatTicket({ topicId, index, leaderEpoch, producerId, sequence, offset })
-    if (open.add(ticket).size > MAX_OPEN_TICKETS) open.delete(open.values().next().value!)
-    return { errorCode: ErrorCode.NONE, ticket }
+    if (typeof producerId === 'number') return { errorCode: producerId, token: '' }
+    const token = formatToken({ topicId, index, leaderEpoch, producerId, sequence, offset })
+    if (open.add(token).size > MAX_OPEN_TOKENS) open.delete(open.values().next().value!)
+    return { errorCode: ErrorCode.NONE, token }
   }
 
   async #append(text: string, batch: Uint8Array, isOversized: boolean): Promise<CopyResult> {
     const { host, replicas, queueStorage } = this.#parts
-    const ticket = parseTicket(text)
-    const partition = ticket && replicas.partitionById(ticket.topicId, ticket.index)
-    if (ticket === null || !partition?.isLeader) return copyResult(NOT_LEADER)
+    const token = parseToken(text)
+    const partition = token && replicas.partitionById(token.topicId, token.index)
+    if (token === null || !partition?.isLeader) return copyResult(NOT_LEADER)
     const overQuota = queueStorage?.admit(partition.topic, batch.length) ?? null
     if (overQuota !== null) return { errorCode: ErrorCode.POLICY_VIOLATION, errorMessage: overQuota }
-    const { producerId } = ticket
-    setProducer(batch, producerId, ticket.sequence)
+    const { producerId } = token
+    setProducer(batch, producerId, token.sequence)
     const accepted = await this.#validate(partition, batch, isOversized)
     if (!(accepted instanceof Uint8Array)) return accepted
-    const { open, idleProducers } = this.#ticketsOf(partition)
-    if (partition.log.logEndOffset >= ticket.offset + MAX_SPAN || !open.delete(text)) return copyResult(NOT_LEADER)
+    const { open, idleProducers } = this.#tokensOf(partition)
+    if (partition.log.logEndOffset >= token.offset + MAX_SPAN || !open.delete(text)) return copyResult(NOT_LEADER)
     const result = partition.appendAsLeader(accepted, 'validated-client')
     if (result.errorCode !== ErrorCode.NONE) return result
-    const sequence = ticket.sequence + result.lastOffset - result.baseOffset + 1
+    const sequence = token.sequence + result.lastOffset - result.baseOffset + 1
     const errorCode = await whenCommitted(host, partition, result.lastOffset + 1)
     if (errorCode === ErrorCode.NONE && sequence < MAX_SEQUENCE) idleProducers.push({ producerId, sequence })
     return copyResult(errorCode)
@@ -127,13 +126,13 @@ export class CopyTarget {
 
   async #close(text: string, from: number) {
     const { host, replicas, metadata } = this.#parts
-    const ticket = parseTicket(text)
-    const partition = ticket && replicas.partitionById(ticket.topicId, ticket.index)
-    if (ticket === null || !partition?.isLeader) return searched(NOT_LEADER)
-    const { leaderEpoch, open } = this.#ticketsOf(partition)
+    const token = parseToken(text)
+    const partition = token && replicas.partitionById(token.topicId, token.index)
+    if (token === null || !partition?.isLeader) return searched(NOT_LEADER)
+    const { leaderEpoch, open } = this.#tokensOf(partition)
     if (open.delete(text)) return searched(ErrorCode.NONE)
     // Either this leader has been replaced, or the cluster was restored with lower epochs.
-    if (leaderEpoch < ticket.leaderEpoch && !(await metadata.catchUp(WAIT_MS))) return searched(NOT_LEADER)
+    if (leaderEpoch < token.leaderEpoch && !(await metadata.catchUp(WAIT_MS))) return searched(NOT_LEADER)
     const end = partition.log.logEndOffset
     partition.requestSync()
     const errorCode = await whenCommitted(host, partition, end)
@@ -141,27 +140,27 @@ export class CopyTarget {
     // A follower that has not fetched in this epoch may have the batch beyond this log's end, and may be elected.
     const isAgreed = (partition.leader?.isr.replicatedOffset(end, partition.log.config.minInsyncReplicas) ?? -1) >= end
     if (!isAgreed || partition.leaderEpoch !== leaderEpoch) return searched(NOT_LEADER)
-    return await search(partition, ticket, from, end).catch(failedSearch)
+    return await search(partition, token, from, end).catch(failedSearch)
   }
 
-  #ticketsOf(partition: Partition): Tickets {
+  #tokensOf(partition: Partition): IssuedTokens {
     const { leaderEpoch } = partition
-    let tickets = this.#tickets.get(partition)
-    if (tickets?.leaderEpoch !== leaderEpoch) tickets = { leaderEpoch, open: new Set(), idleProducers: [] }
-    this.#tickets.set(partition, tickets)
-    return tickets
+    let tokens = this.#tokens.get(partition)
+    if (tokens?.leaderEpoch !== leaderEpoch) tokens = { leaderEpoch, open: new Set(), idleProducers: [] }
+    this.#tokens.set(partition, tokens)
+    return tokens
   }
 }
 
 /** Makes at most one read. */
-export async function search({ log }: Partition, ticket: Sought, from: number, end: number) {
-  const producer = log.producers.state.find(ticket.producerId)
-  if (producer !== undefined) return searched(ErrorCode.NONE, lastSequence(producer) >= ticket.sequence)
+export async function search({ log }: Partition, token: Sought, from: number, end: number) {
+  const producer = log.producers.state.find(token.producerId)
+  if (producer !== undefined) return searched(ErrorCode.NONE, lastSequence(producer) >= token.sequence)
   const start = Math.max(from, log.earliestOffset)
-  if (start >= Math.min(end, ticket.offset + MAX_SPAN)) return searched(ErrorCode.NONE)
+  if (start >= Math.min(end, token.offset + MAX_SPAN)) return searched(ErrorCode.NONE)
   const read = (done: ReadDone) => log.read(start, READ_SIZE, end, true, done)
   return await readOnce(read, (errorCode, slices, _size, next) => {
-    if (hasBatch(slices, ticket)) return searched(ErrorCode.NONE, true)
+    if (hasBatch(slices, token)) return searched(ErrorCode.NONE, true)
     return searched(errorCode || (next > start ? ErrorCode.NONE : ErrorCode.OFFSET_NOT_AVAILABLE), false, next)
   })
 }

@@ -657,14 +657,14 @@ export class InFlightRecords {
     return offset
   }
 
-  /** Gives locked records, or dead letters, the ticket of their copy. Returns their runs. */
-  leave(ranges: readonly Pick<StateBatch, 'firstOffset' | 'lastOffset'>[], ticket: string): InFlightRun[] {
+  /** Gives locked records, or dead letters, the idempotency token of their copy. Returns their runs. */
+  leave(ranges: readonly Pick<StateBatch, 'firstOffset' | 'lastOffset'>[], token: string): InFlightRun[] {
     const { runs } = this.#runs
     const left: InFlightRun[] = []
     for (const { firstOffset, lastOffset } of ranges) {
       for (let at = this.#runs.indexFrom(firstOffset); at < runs.length && runs[at]!.first <= lastOffset; at++) {
         at = this.#runs.isolate(at, firstOffset, lastOffset)
-        this.#runs.move(runs[at]!, { kind: 'leave', ticket })
+        this.#runs.move(runs[at]!, { kind: 'leave', token })
         left.push(runs[at]!)
       }
     }

@@ -12,7 +12,7 @@ import {
   ARCHIVED,
   AVAILABLE,
   isTerminal,
-  NO_TICKET,
+  NO_TOKEN,
   type RecordState,
 } from '../../../protocol/share-record-state.ts'
 
@@ -54,8 +54,8 @@ export class InFlightRun {
   acquisition = 0
   /** How often workers have released or postponed the run without using an attempt. It is not persisted. */
   readonly releaseCount: number = 0
-  /** The run is ARCHIVING, and may have been copied with this ticket (outbox.ts). */
-  readonly ticket: string = NO_TICKET
+  /** The run is ARCHIVING, and may have been copied with this idempotency token (outbox.ts). */
+  readonly token: string = NO_TOKEN
   /** The run is ARCHIVING for a move to a queue. Unlike a dead letter, it can be delivered again if that fails. */
   readonly isMoving: boolean = false
   /** The holder has shortened its lock, so the lock's end is a failure and no time-out. */

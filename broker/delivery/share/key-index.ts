@@ -37,7 +37,7 @@ export class Lane {
   tail: Stretch | null = null
   recordCount = 0
   /** Identifies the lane's entry among those that wait for a consumer; 0 if it has none. */
-  ticket = 0
+  generation = 0
 
   constructor(keyHash: number) {
     this.keyHash = keyHash

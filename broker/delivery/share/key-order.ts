@@ -28,11 +28,14 @@ export class KeyOrder {
   #startOffset: number
   /** The lanes whose records have changed since they were last looked at. */
   readonly #changed = new Set<Lane>()
-  /** An entry has a free lane's first offset, and its ticket as `size`. It is void if the lane has another ticket. */
+  /**
+   * An entry has a free lane's first offset, and its generation as `size`. It is void if the lane has another
+   * generation.
+   */
   readonly #free = new DueHeap()
-  /** The same for free lanes that begin with a suspect, in the order of their tickets. */
+  /** The same for free lanes that begin with a suspect, in the order of their generations. */
   readonly #suspects = new DueHeap()
-  #lastTicket = 0
+  #lastGeneration = 0
   #isSuspectsTurn = true
   /** The last read brought nothing to deliver, so a backlog of blocked keys is being passed. */
   isSearching = false
@@ -92,17 +95,18 @@ export class KeyOrder {
 
   /** Drops the lane's completed records, and lets it wait for a consumer if it is free. */
   #refresh(lane: Lane): void {
-    lane.ticket = 0
+    lane.generation = 0
     while (lane.head !== null) {
       const { head } = lane
       this.#index.trim(lane, this.#reads.firstOpen(head.first))
       if (lane.head === head) break
     }
     if (lane.head === null || !isAvailable(this.#records.runFrom(lane.head.first)!)) return
-    lane.ticket = ++this.#lastTicket
+    lane.generation = ++this.#lastGeneration
     const { first } = lane.head
-    if (this.#records.isSuspect(this.#records.runFrom(first)!)) this.#suspects.push(lane.ticket, first, lane.ticket)
-    else this.#free.push(first, first, lane.ticket)
+    if (this.#records.isSuspect(this.#records.runFrom(first)!))
+      this.#suspects.push(lane.generation, first, lane.generation)
+    else this.#free.push(first, first, lane.generation)
   }
 
   #indexMore(read: KeyedRead): void {
@@ -122,7 +126,7 @@ export class KeyOrder {
   #firstOf(heap: DueHeap): Lane | undefined {
     for (let entry = heap.first; entry !== null; entry = heap.first) {
       const lane = this.#index.laneAt(entry.offset)
-      if (lane?.ticket === entry.size) return lane
+      if (lane?.generation === entry.size) return lane
       heap.removeFirst()
     }
     return undefined
@@ -139,8 +143,8 @@ export class KeyOrder {
     while (offsets.length < limit && !(hasSuspect && this.#isSuspectsTurn)) {
       const lane = this.#firstOf(this.#free)
       if (lane === undefined || lane.head!.first > lastRead) break
-      // The next update gives the lane a new ticket, unless it is blocked by then.
-      lane.ticket = 0
+      // The next update gives the lane a new generation, unless it is blocked by then.
+      lane.generation = 0
       this.#changed.add(lane)
       if (lane.head!.first < ask.fetchOffset) continue
       let upTo = lastRead

@@ -1,18 +1,18 @@
 // The records that leave a share partition for another topic: dead letters, and messages that are moved to a queue.
 //
-//   get a ticket ──▶ commit it in the records' state ──▶ append with it ──▶ complete the records
+//   get a token ──▶ commit it in the records' state ──▶ append with it ──▶ complete the records
 //   (copy/target.ts)
 //
-// A record with a ticket is neither delivered nor copied again until the target has said whether it has that ticket's
-// batch. After a crash, the next leader asks. So a record is in one place, and is completed only after its copy is
-// committed. The same write makes ARCHIVING durable, so no leader confirms a success once a letter may exist.
+// A record with an idempotency token is neither delivered nor copied again until the target has said whether it has
+// that token's batch. After a crash, the next leader asks. So a record is in one place, and is completed only after its
+// copy is committed. The same write makes ARCHIVING durable, so no leader confirms a success once a letter may exist.
 
 import type { Clock, Timers } from '../../../host/host.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { OffsetRange } from '../../../protocol/offset-ranges.ts'
-import { NO_TICKET, type StateBatch } from '../../../protocol/share-record-state.ts'
+import { NO_TOKEN, type StateBatch } from '../../../protocol/share-record-state.ts'
 import { owningGroup } from '../../../protocol/subscribers.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { type CopyResult, copyResult } from '../copy/calls.ts'
@@ -52,14 +52,13 @@ export interface OutboxParts {
 export class Outbox {
   readonly #parts: OutboxParts
   #isWritingLetters = false
-  /** The loaded runs whose tickets are not closed yet. */
+  /** The loaded runs whose tokens are not closed yet. */
   readonly #inDoubt: Set<InFlightRun>
 
   constructor(parts: OutboxParts) {
     this.#parts = parts
-    this.#inDoubt = new Set([...parts.records.leaving].filter(({ ticket }) => ticket !== NO_TICKET))
-    for (const [ticket, runs] of Map.groupBy(this.#inDoubt, (run) => run.ticket))
-      parts.track(this.#recover(ticket, runs))
+    this.#inDoubt = new Set([...parts.records.leaving].filter(({ token }) => token !== NO_TOKEN))
+    for (const [token, runs] of Map.groupBy(this.#inDoubt, (run) => run.token)) parts.track(this.#recover(token, runs))
   }
 
   /** Must be called when records may have become dead letters. Those that come during a write share the next. */
@@ -80,8 +79,8 @@ export class Outbox {
     return this.#parts.share.records === null
   }
 
-  async #recover(ticket: string, runs: readonly InFlightRun[]): Promise<void> {
-    if (await this.#isStored(ticket)) await this.#complete(runs)
+  async #recover(token: string, runs: readonly InFlightRun[]): Promise<void> {
+    if (await this.#isStored(token)) await this.#complete(runs)
     else await this.#keep(runs, false)
     for (const run of runs) this.#inDoubt.delete(run)
     this.writeLetters()
@@ -99,7 +98,7 @@ export class Outbox {
         copy: (ranges, copy) => this.#copy(ranges, () => isWanted(ranges[0]!.firstOffset), copy),
         drop: (ranges) => {
           tracker.note(ranges, 'rejected')
-          return this.#complete(records.leave(ranges, NO_TICKET))
+          return this.#complete(records.leave(ranges, NO_TOKEN))
         },
       })
     }
@@ -129,23 +128,23 @@ export class Outbox {
 
   async #copy(ranges: readonly OffsetRange[], mayLeave: () => boolean, copy: Copy): Promise<CopyResult> {
     const { records, copySender } = this.#parts
-    const ticket = await copySender.issue(copy)
-    if (typeof ticket === 'number') return copyResult(ticket)
+    const token = await copySender.issue(copy)
+    if (typeof token === 'number') return copyResult(token)
     if (this.#isFenced || !mayLeave()) return copyResult(ErrorCode.OFFSET_NOT_AVAILABLE)
-    const runs = records.leave(ranges, ticket)
+    const runs = records.leave(ranges, token)
     let result = copyResult(await this.#save(runs))
     if (result.errorCode === ErrorCode.NONE) {
-      result = await copySender.append(ticket, copy)
-      if (result.errorCode !== ErrorCode.NONE && (await this.#isStored(ticket))) result = copyResult(ErrorCode.NONE)
+      result = await copySender.append(token, copy)
+      if (result.errorCode !== ErrorCode.NONE && (await this.#isStored(token))) result = copyResult(ErrorCode.NONE)
     }
     await (result.errorCode === ErrorCode.NONE ? this.#complete(runs) : this.#keep(runs, true))
     return result
   }
 
   /** Waits for the target however long that takes. False also once the share partition is fenced. */
-  async #isStored(ticket: string): Promise<boolean> {
+  async #isStored(token: string): Promise<boolean> {
     for (const backoff = new Backoff(RETRY); !this.#isFenced; ) {
-      const isStored = await this.#parts.copySender.close(ticket)
+      const isStored = await this.#parts.copySender.close(token)
       if (isStored !== null) return isStored
       await sleep(this.#parts.host.timers, backoff.next())
     }
@@ -165,7 +164,7 @@ export class Outbox {
     share.wake()
   }
 
-  /** If the write fails, the next leader closes the ticket again, with the same result. */
+  /** If the write fails, the next leader closes the token again, with the same result. */
   async #keep(runs: readonly InFlightRun[], isHeld: boolean): Promise<void> {
     const { share, records } = this.#parts
     if (this.#isFenced) return

@@ -9,7 +9,7 @@
 //
 // `expire` makes an available or waiting run completed or archiving.
 // `release` is a worker's give-back, after which the run may wait.
-// `leave` gives a run a ticket for its copy, and makes a locked one archiving. `stay` undoes both.
+// `leave` gives a run an idempotency token for its copy, and makes a locked one archiving. `stay` undoes both.
 
 import type { Attempt, RecordState } from '../../../protocol/share-record-state.ts'
 import {
@@ -18,7 +18,7 @@ import {
   ARCHIVED,
   ARCHIVING,
   AVAILABLE,
-  NO_TICKET,
+  NO_TOKEN,
 } from '../../../protocol/share-record-state.ts'
 import { type Ending, type InFlightRun, NOBODY, type WritableRun } from './in-flight-run.ts'
 
@@ -35,7 +35,7 @@ export type Transition = Readonly<
   /** Ends a lock or a retry delay sooner. */
   | { kind: 'shorten'; untilMs: number }
   | { kind: 'release'; dueAtMs: number | null }
-  | { kind: 'leave'; ticket: string }
+  | { kind: 'leave'; token: string }
   | { kind: 'stay' | 'reclaim' | 'overrun' | 'give-back' | 'commit' | 'roll-back' | 'due' | 'skip' | 'archive' }
 >
 
@@ -136,12 +136,12 @@ export function applyTransition(run: WritableRun, to: Transition): void {
       run.isWaiting = false
       break
     case 'leave':
-      leave(run, to.ticket)
+      leave(run, to.token)
       break
     case 'stay':
       if (run.isMoving) run.state = ACQUIRED
       run.isMoving = false
-      run.ticket = NO_TICKET
+      run.token = NO_TOKEN
       break
     case 'restore':
       restore(run, to.attempt, to.untilMs)
@@ -166,10 +166,10 @@ function giveBack(run: WritableRun): void {
   if (--run.deliveryCount === 0) run.firstDeliveredAtMs = 0
 }
 
-function leave(run: WritableRun, ticket: string): void {
+function leave(run: WritableRun, token: string): void {
   run.isMoving = run.state !== ARCHIVING
   run.state = ARCHIVING
-  run.ticket = ticket
+  run.token = token
 }
 
 function wait(run: WritableRun, dueAtMs: number): void {
@@ -184,7 +184,7 @@ function restore(run: WritableRun, attempt: Attempt, untilMs: number | null): vo
   run.firstDeliveredAtMs = attempt.firstDeliveredAtMs
   run.reason = attempt.reason
   run.ending = attempt.ending ?? (attempt.reason !== '' && run.state === ARCHIVING ? 'failed' : 'unknown')
-  if (attempt.ticket) leave(run, attempt.ticket)
+  if (attempt.token) leave(run, attempt.token)
   if (untilMs === null) return
   if (attempt.holderId === NOBODY) wait(run, untilMs)
   else lock(run, untilMs, true)

@@ -28,7 +28,10 @@ export interface Progress {
   readonly doneMs: number
   /** The last due time that was sent. */
   readonly sentMs?: number | undefined
-  /** A message that may or may not be in the queue. Closing the ticket tells which. */
+  /**
+   * A message that may or may not be in the queue. Closing its idempotency token, which is stored under the name
+   * `ticket`, tells which.
+   */
   readonly attempt?: { readonly dueMs: number; readonly ticket: string } | undefined
   /** Why the last due time was skipped, or is not sent yet. */
   readonly failure?: string | undefined

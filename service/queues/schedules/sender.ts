@@ -1,8 +1,8 @@
-// Stores the message of each due time once, with the tickets of broker/delivery/copy.
+// Stores the message of each due time once, with the idempotency tokens of broker/delivery/copy.
 //
-//   get a ticket ──▶ commit it in the schedules' progress ──▶ append with it ──▶ commit that the time is done
+//   get a token ──▶ commit it in the schedules' progress ──▶ append with it ──▶ commit that the time is done
 //
-// Whoever finds a ticket in the progress closes it first, which makes it unusable and tells whether its batch is
+// Whoever finds a token in the progress closes it first, which makes it unusable and tells whether its batch is
 // stored. All writes are conditional, so of two leaders only one gets to append. De-duplication ids would not do,
 // because an outage can outlast their window.
 
@@ -71,10 +71,10 @@ export class Sender {
   }
 
   /** Finds out what has become of the attempt that the schedules with these keys share. */
-  async recover(ticket: string, keys: readonly string[]): Promise<void> {
-    const isStored = await this.#node.services.shares.copySender.close(ticket)
+  async recover(token: string, keys: readonly string[]): Promise<void> {
+    const isStored = await this.#node.services.shares.copySender.close(token)
     if (isStored === null) throw unavailable('The queue cannot tell at present whether it has a scheduled message.')
-    await this.#endAttempt(ticket, keys, isStored)
+    await this.#endAttempt(token, keys, isStored)
   }
 
   /** Skips the times whose messages may not be sent. */
@@ -118,23 +118,23 @@ export class Sender {
     const { copySender } = services.shares
     const records = all.map(({ message }) => message.record)
     const copy = { ...place, batch: buildBatch({ records, timestamp: services.host.clock.now() }), isOversized: false }
-    const ticket = await copySender.issue(copy)
-    if (typeof ticket === 'number') throw kafkaFailure(NOT_STORED, ticket)
-    const attempts = all.flatMap((due) => changesOf(due, { attempt: { dueMs: due.dueMs, ticket } }))
+    const token = await copySender.issue(copy)
+    if (typeof token === 'number') throw kafkaFailure(NOT_STORED, token)
+    const attempts = all.flatMap((due) => changesOf(due, { attempt: { dueMs: due.dueMs, ticket: token } }))
     if (!(await this.#writes.write(attempts))) return
     // The write has brought this node's view up to date, and a right may have ended meanwhile.
     const queue = store.get(id)
     if (queue === undefined || all.some(({ schedule }) => ownerRefusal(this.#node, queue, schedule.value))) return
-    const { errorCode, errorMessage } = await copySender.append(ticket, copy)
+    const { errorCode, errorMessage } = await copySender.append(token, copy)
     if (errorCode !== ErrorCode.NONE) throw kafkaFailure(NOT_STORED, errorCode, errorMessage)
     const keys = all.map(({ schedule }) => schedule.key)
-    await this.#endAttempt(ticket, keys, true)
+    await this.#endAttempt(token, keys, true)
   }
 
-  async #endAttempt(ticket: string, keys: readonly string[], isStored: boolean): Promise<void> {
+  async #endAttempt(token: string, keys: readonly string[], isStored: boolean): Promise<void> {
     const changes = keys.flatMap((key) => {
       const entry = this.#node.services.catalog.get(PROGRESS, key)
-      if (entry?.value.attempt?.ticket !== ticket) return []
+      if (entry?.value.attempt?.ticket !== token) return []
       const { dueMs } = entry.value.attempt
       const sent = { ...NO_PROGRESS, doneMs: dueMs, sentMs: dueMs }
       return put(PROGRESS, key, isStored ? sent : { ...entry.value, attempt: undefined }, entry.revision)
@@ -159,7 +159,7 @@ const changesOf = ({ schedule: { key, revision }, progress }: Due, change: Parti
   put(PROGRESS, key, { ...(progress?.value ?? NO_PROGRESS), ...change }, progress?.revision ?? ABSENT),
 ]
 
-/** Rejects only once all have ended, so that a retry does not close the ticket of an append that is in flight. */
+/** Rejects only once all have ended, so that a retry does not close the token of an append that is in flight. */
 export async function allEnded(work: readonly Promise<void>[]): Promise<void> {
   await Promise.allSettled(work)
   await Promise.all(work)

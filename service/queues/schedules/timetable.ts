@@ -51,7 +51,7 @@ export class Timetable {
     }
     const known = schedules.filter(({ value }) => value.format === 1)
     const { dues, attempts, wakeAtMs } = await this.#findWork(known)
-    const work = Array.from(attempts, ([ticket, keys]) => this.#sender.recover(ticket, keys))
+    const work = Array.from(attempts, ([token, keys]) => this.#sender.recover(token, keys))
     while (dues.length > 0) work.push(this.#sender.send(queue, dues.splice(0, MAX_SENT_TOGETHER)))
     await allEnded(work)
     await this.#sealIfEncrypted(queue, known)
@@ -59,7 +59,7 @@ export class Timetable {
     return Math.max(0, Math.min(maxWaitMs, Math.ceil(wakeAtMs - host.clock.now())))
   }
 
-  /** `attempts` has the keys of the schedules by their open ticket. */
+  /** `attempts` has the keys of the schedules by their open token. */
   async #findWork(schedules: readonly Entry<Schedule>[]) {
     const { catalog, host } = this.#node.services
     const [nowMs, certainMs] = [host.clock.now(), earliestTime(host.clock)]
@@ -68,9 +68,9 @@ export class Timetable {
     let wakeAtMs = Number.POSITIVE_INFINITY
     await new TimeBudget(host, 'bulk', 'finding due schedules').forEach(schedules, (schedule) => {
       const progress = catalog.get(PROGRESS, schedule.key)
-      const ticket = progress?.value.attempt?.ticket
-      if (ticket !== undefined) {
-        attempts.set(ticket, [...(attempts.get(ticket) ?? []), schedule.key])
+      const token = progress?.value.attempt?.ticket
+      if (token !== undefined) {
+        attempts.set(token, [...(attempts.get(token) ?? []), schedule.key])
         return
       }
       const { firstMs, secondMs } = this.#nextTimesOf(schedule.value, progress?.value)

@@ -40,12 +40,12 @@ export const QUEUE_MUTATIONS = {
   'schedules: a message that may be stored is not sent again': inSchedules('keys, false)'),
   'schedules: a message that may be lost is sent again': inSchedules('keys, true)'),
   'letters: a copy that may be stored is not repeated': {
-    ...inQueue(OUTBOX, 'await this.#parts.copySender.close(ticket)', 'false'),
+    ...inQueue(OUTBOX, 'await this.#parts.copySender.close(token)', 'false'),
     workloads: ['share', 'queue'],
   },
   'letters: a copy is found after its producer has expired': inLetters(
     'broker/delivery/copy/target.ts',
-    'hasBatch(slices, ticket)',
+    'hasBatch(slices, token)',
     'false',
   ),
   'letters: retention waits for a dead letter': inLetters('storage/log/log-retention.ts', ', heldOffset(log)', ''),
@@ -76,8 +76,8 @@ export const QUEUE_MUTATIONS = {
   ),
   'queue: a forwarded dead letter is acknowledged only once it is stored': inQueue(
     OUTBOX,
-    'await copySender.append(ticket, copy)',
-    'runs[0].isMoving ? result : await copySender.append(ticket, copy)',
+    'await copySender.append(token, copy)',
+    'runs[0].isMoving ? result : await copySender.append(token, copy)',
   ),
   'queue: a renewed lock survives its leader': inQueue(
     IN_FLIGHT,

@@ -1,4 +1,4 @@
-// Closing a ticket tells whether its own batch is stored, whatever became of the tickets before and after it.
+// Closing a token tells whether its own batch is stored, whatever became of the tokens before and after it.
 
 import t from 'tap'
 import { CopyTarget } from '../../../../broker/delivery/copy/target.ts'
@@ -7,7 +7,7 @@ import { buildBatch } from '../../../../protocol/records/builder.ts'
 import { openLog } from '../../../storage/logs.ts'
 import { soleReplica } from '../../replication/sole-replica.ts'
 
-t.test('exactly the tickets whose writes have succeeded count as stored', async (t) => {
+t.test('exactly the tokens whose writes have succeeded count as stored', async (t) => {
   const simulation = simulate(1)
   const node = simulation.node('a')
   const partition = soleReplica(node.host.clock, openLog(node), 0)
@@ -22,17 +22,17 @@ t.test('exactly the tickets whose writes have succeeded count as stored', async 
   })
   const call = (name: string, request: object) => simulation.complete(handlers.get(name)(request))
   const succeeds = [true, false, true, true, false, false, true]
-  const tickets: string[] = []
+  const tokens: string[] = []
   for (const isWritten of succeeds) {
     node.disk.fault = (operation) => (operation === 'write' && !isWritten ? 'full' : null)
-    const { ticket } = await call('IssueTicket', { topicId: 'id', index: 0 })
+    const { token } = await call('IssueTicket', { topicId: 'id', index: 0 })
     const batch = buildBatch({ timestamp: 1, records: [{ key: null, value: Uint8Array.of(1) }] })
-    await call('AppendCopy', { ticket, batch, isOversized: false })
-    tickets.push(ticket)
+    await call('AppendCopy', { token, batch, isOversized: false })
+    tokens.push(token)
     node.disk.fault = () => null
     await simulation.run(30_000)
   }
   const stored: boolean[] = []
-  for (const ticket of tickets) stored.push((await call('CloseTicket', { ticket, from: 0 })).isStored)
+  for (const token of tokens) stored.push((await call('CloseTicket', { token, from: 0 })).isStored)
   t.strictSame(stored, succeeds)
 })
