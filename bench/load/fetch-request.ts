@@ -19,7 +19,7 @@ export class FetchRequest {
   /** The next offset of each partition. */
   readonly offsets: Map<number, number>
   readonly #view: DataView
-  #turn = 0
+  #roundRobin = 0
 
   constructor(topic: string, offsets: ReadonlyMap<number, number>) {
     this.offsets = new Map(offsets)
@@ -38,7 +38,7 @@ export class FetchRequest {
   next(): Buffer {
     const count = this.offsets.size
     const start = this.frame.length - tailSize - count * partitionSize
-    let slot = this.#turn++
+    let slot = this.#roundRobin++
     for (const [partition, offset] of this.offsets) {
       const position = start + (slot++ % count) * partitionSize
       this.#view.setInt32(position, partition)

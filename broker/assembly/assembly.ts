@@ -36,7 +36,7 @@ import {
   watchClock,
 } from './replication.ts'
 import { readResources } from './resources.ts'
-import { pauseForRestorer, RestoreTurns } from './restore-turns.ts'
+import { pauseForRestorer, RestoreOwnership } from './restore-owner.ts'
 import { createServices } from './services.ts'
 import {
   authorizeClosedQueues,
@@ -98,15 +98,15 @@ export async function assemble(
   shutdownHooks: ShutdownHook[],
   signal?: AbortSignal,
 ): Promise<BrokerFacts> {
-  const turns = new RestoreTurns()
+  const ownership = new RestoreOwnership()
   const diskLoss = new AbortController()
   const voter = isVoter(properties) ? new (await import('./voter.ts')).VoterRole() : null
   try {
     for (;;) {
-      turns.isDisplaced = false
-      const start = startParts(machine, properties, shutdownHooks, signal, { turns, diskLoss, voter })
+      ownership.isDisplaced = false
+      const start = startParts(machine, properties, shutdownHooks, signal, { ownership, diskLoss, voter })
       const facts = await start.catch((error: unknown) => {
-        if (!turns.isDisplaced || signal?.aborted) throw error
+        if (!ownership.isDisplaced || signal?.aborted) throw error
         return null
       })
       voter?.onRoundEnded()
@@ -121,7 +121,7 @@ export async function assemble(
 
 /** What outlasts the parts when they are stopped and started again. */
 interface Lasting {
-  readonly turns: RestoreTurns
+  readonly ownership: RestoreOwnership
   readonly diskLoss: AbortController
   readonly voter: VoterRole | null
 }
@@ -132,7 +132,7 @@ async function startParts(
   properties: Properties,
   shutdownHooks: ShutdownHook[],
   signal: AbortSignal | undefined,
-  { turns, diskLoss, voter }: Lasting,
+  { ownership, diskLoss, voter }: Lasting,
 ): Promise<BrokerFacts | null> {
   // `diskLoss` aborts only the waits of `node.startup`. A node that gets past them without a disk still serves reads.
   const waits = { signal: signal === undefined ? diskLoss.signal : AbortSignal.any([signal, diskLoss.signal]) }
@@ -142,8 +142,8 @@ async function startParts(
   refuseUnmounted(machine.disk, node.config)
   // The metadata of voters is in reach only once they serve each other, so a voter binds its ports first.
   const joined = voter && (await voter.join(node))
-  if (turns.owesPause) await pauseForRestorer(node)
-  turns.owesPause = false
+  if (ownership.owesPause) await pauseForRestorer(node)
+  ownership.owesPause = false
   const backend = await chooseBackend(node, joined?.voters)
   // Directories that have an id are opened without the controllers, so that their errors are reported at once.
   const isFormatted = backend.asksOthersForClusterId && hasClusterId(machine.disk, node.config)
@@ -157,7 +157,11 @@ async function startParts(
   const controlServices = createControlServices(node, storage, ports, control, audit ?? NO_AUDIT)
   const replication = createReplicas(node, storage, control, events, controlServices.pulledCalls)
   await control.loadMetadata()
-  const failures = [control.failure, turns.watch(node, storage, control), watchDisks(node, storage, control, diskLoss)]
+  const failures = [
+    control.failure,
+    ownership.watch(node, storage, control),
+    watchDisks(node, storage, control, diskLoss),
+  ]
   const failure = Promise.race(failures)
   await node.tls?.watch()
   await node.sasl?.applyDynamicSettings()
@@ -171,18 +175,18 @@ async function startParts(
   }
   refuseDuringRestore(node, control)
   const isRestoring = writesRestore(node, control)
-  const controller = isRestoring ? await turns.ownTurn(node, control) : null
+  const controller = isRestoring ? await ownership.claim(node, control) : null
   if (isRestoring && controller === null) {
     await shutDown(machine, shutdownHooks)
     if (voter === null) await pauseForRestorer(node)
-    else turns.owesPause = true
+    else ownership.owesPause = true
     return null
   }
   holdWhileAlone(node, control, replication.calls)
   await register(storage, control, replication)
-  if (controller !== null && !(await turns.standAlone(node, control, controller))) return null
+  if (controller !== null && !(await ownership.standAlone(node, control, controller))) return null
   if (restoresState(node, control)) {
-    turns.restored = await restoreState(node, storage, control, replication)
+    ownership.restored = await restoreState(node, storage, control, replication)
     return null
   }
   const catalogAndKeys = createCatalog(node, storage, control, replication)
@@ -204,10 +208,10 @@ async function startParts(
   await control.unfence()
   handOverAtStop(node, control, services, health)
   if (isRestoring) {
-    await restoreGroups(node, storage, control, { services, localClient }, turns.restored)
+    await restoreGroups(node, storage, control, { services, localClient }, ownership.restored)
     serve(node, ports, control, services)
   }
-  if (!(await turns.awaitCopies(node, control))) return null
+  if (!(await ownership.awaitCopies(node, control))) return null
   tiering?.keepBucket(services, localClient.as(BROKER), node.masterKey)
   // A rehearsal must not reach the sources of the live cluster's mirrors.
   if (!node.config.get('milena.remote.read.only')) startMirrors(node, services, localClient)

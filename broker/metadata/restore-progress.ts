@@ -132,7 +132,7 @@ const stateTopics = new WeakMap<ConfigsImage, readonly [topic: string, notes: No
 /**
  * A restore that expects further nodes has written the state, which is its internal topics and the schemas, and some of
  * that is still on one broker alone. Until this is null, no partition commits a client's write, and only the state is
- * copied. So the restore can begin again on any node (assembly/restore-turns.ts).
+ * copied. So the restore can begin again on any node (assembly/restore-owner.ts).
  */
 export function stateOnOneNode(image: MetadataImage): { brokerId: number; point: string } | null {
   const { configs, topics } = image

@@ -249,8 +249,8 @@ export class BucketKeeper {
       for (const { key, value } of catalog.list(MANIFESTS)) {
         const topic = metadata.image.topics.byId(key.split('/')[0]!)
         if (topic === undefined || value.extents.length === 0) continue
-        const cure = 'copy all its objects, or give those records up by turning the tiering of the topic off'
-        throw new BackupError(`the old bucket has tiered records of ${topic.name}; ${cure}`)
+        const remedy = 'copy all its objects, or give those records up by turning the tiering of the topic off'
+        throw new BackupError(`the old bucket has tiered records of ${topic.name}; ${remedy}`)
       }
       this.#term = null
       await this.#collector.abandonCopies()

@@ -206,14 +206,15 @@ const sequenceOf = (marker: string | null): number => (marker === null ? 0 : Num
 function problemOf({ confirmed, next }: Claim, markers: readonly string[]): NotOwner | null {
   const foreign = markers.findLast((name) => sequenceOf(name) > sequenceOf(confirmed) && name !== next)
   if (foreign !== undefined) {
-    const cure =
+    const remedy =
       'use another prefix, or if that cluster is gone for good, restore it from the bucket, or set ' +
       `milena.remote.adopt=${markers.at(-1)}; milena backups confirm then deletes what this cluster does not know`
-    return new NotOwner(`another cluster uses the bucket, and has written ${OWNER_PREFIX}${foreign}; ${cure}`)
+    return new NotOwner(`another cluster uses the bucket, and has written ${OWNER_PREFIX}${foreign}; ${remedy}`)
   }
   if (confirmed === null || markers.includes(confirmed) || (next !== null && markers.includes(next))) return null
-  const cure = 'check milena.remote.url on every node, or begin anew in an empty bucket with milena backups start-over'
-  return new MarkerLost(`the bucket lacks this cluster's marker ${OWNER_PREFIX}${confirmed}; ${cure}`)
+  const remedy =
+    'check milena.remote.url on every node, or begin anew in an empty bucket with milena backups start-over'
+  return new MarkerLost(`the bucket lacks this cluster's marker ${OWNER_PREFIX}${confirmed}; ${remedy}`)
 }
 
 function check(claim: Claim, markers: readonly string[]): void {

@@ -61,7 +61,7 @@ export class TieredLeader {
   readonly #context: TieringContext
   readonly #events: TieredLeaderEvents
   readonly #writer: ManifestWriter
-  readonly #turns = new Semaphore(1)
+  readonly #lock = new Semaphore(1)
   #cut: { readonly offset: number } | null = null
   #task: Task
   #tier: PartitionTier | null = null
@@ -319,7 +319,7 @@ export class TieredLeader {
     return this.partition.log.config.isTiered && !values['remote.log.copy.disable'] && !isRehearsal
   }
 
-  /** Takes one turn, and resolves to whether it has uploaded anything. */
+  /** Runs one round, and resolves to whether it has uploaded anything. */
   async #uploadTo(limitOffset: number, signal?: AbortSignal): Promise<boolean> {
     const { metadata, uploads } = this.#context
     const { partition } = this
@@ -334,7 +334,7 @@ export class TieredLeader {
           Math.min(limitOffset, settledOffset(partition), this.#cut?.offset ?? limitOffset),
         )
       }
-      return await this.#turns.run(() => uploads.run(upload))
+      return await this.#lock.run(() => uploads.run(upload))
     } catch (error) {
       // The search is slow, so other partitions upload meanwhile.
       if (error instanceof UnreadableLog && signal === undefined)
@@ -356,14 +356,14 @@ export class TieredLeader {
   }
 
   /**
-   * One turn lasts to the end of a segment on disk, and makes one write to the catalog. A full disk has room for only
+   * One round lasts to the end of a segment on disk, and makes one write to the catalog. A full disk has room for only
    * so many of those, and partitions that each got a part of a segment uploaded would free nothing.
    */
   async #uploadLocalSegment(limitOffset: number): Promise<boolean> {
     const { partition, manifest: read } = this
     if (read === undefined || read.endOffset >= limitOffset) return false
     const { config, segments } = partition.log
-    const turnEnd = Math.min(
+    const roundEnd = Math.min(
       limitOffset,
       segments.find(({ baseOffset }) => baseOffset > read.endOffset)?.baseOffset ?? 0,
     )
@@ -374,7 +374,7 @@ export class TieredLeader {
         const longer = await uploadSegment(this.#context, partition, manifest, limitOffset)
         if (longer === null) break
         manifest = longer
-      } while (manifest.endOffset < turnEnd && partition.log.config === config && !this.#task.isStopped)
+      } while (manifest.endOffset < roundEnd && partition.log.config === config && !this.#task.isStopped)
     } finally {
       if (manifest !== read) await this.#writer.commit(read, manifest)
     }

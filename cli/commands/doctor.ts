@@ -1,4 +1,4 @@
-// milena doctor: goes the way of a client's connection, names the cause and the cure of what fails, and adds the
+// milena doctor: goes the way of a client's connection, names the cause and the remedy for what fails, and adds the
 // cluster's own list of problems. With --production it also reviews the set-up. With --bucket it tests a node's bucket
 // instead.
 
@@ -80,7 +80,7 @@ function print(finding: Finding, output: Output): void {
   const label = finding.status === 'ok' || finding.status === 'note' ? finding.status : finding.status.toUpperCase()
   const isConsequence = finding.status !== 'ok' && finding.follows !== undefined
   output.line(`${(isConsequence ? '  hence' : label).padEnd(9)}${finding.subject}: ${finding.message}`)
-  // A consequence that is no problem can wait for the cure of its cause.
+  // A consequence that is no problem can wait for the remedy for its cause.
   if (finding.status === 'ok' || (isConsequence && finding.status !== 'problem')) return
   output.line(`${'  cure:'.padEnd(9)}${finding.cure}`)
 }

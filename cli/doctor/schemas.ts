@@ -10,7 +10,7 @@ import type { Finding } from './finding.ts'
 import { someOf, warning } from './review/verdicts.ts'
 
 const KEYS = ['milena.registry.topic', 'milena.registry.max.bytes']
-const CURE = 'See "Replace another registry" in docs/guides/schema-registry.md.'
+const REMEDY = 'See "Replace another registry" in docs/guides/schema-registry.md.'
 
 export async function examineSchemas(client: KafkaClient, brokerId: number): Promise<Finding[]> {
   const configs = await describeConfigs(client, { type: 'broker', name: String(brokerId) }, { keys: KEYS })
@@ -22,7 +22,7 @@ export async function examineSchemas(client: KafkaClient, brokerId: number): Pro
   try {
     const found = await findUnsupported(client, name, Number(maxSize))
     return found.map(({ fault, names }) =>
-      warning('schemas', 'unsupported-schemas', `${fault}: ${someOf(names)}`, CURE),
+      warning('schemas', 'unsupported-schemas', `${fault}: ${someOf(names)}`, REMEDY),
     )
   } catch (error) {
     // The rights that a review asks for do not include reading records, so it must not fail for that.

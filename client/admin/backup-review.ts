@@ -14,6 +14,7 @@ export interface BackupRisk {
     | 'unconfirmed-restore'
     | 'rehearsal'
   readonly message: string
+  /** The remedy. The field has this name in the JSON output. */
   readonly cure: string
 }
 

@@ -10,7 +10,7 @@ export interface TopicLeaders {
   readonly leaders: readonly number[]
 }
 
-/** The errors of Fetch and Produce that fresh metadata or a wait can cure. */
+/** The errors of Fetch and Produce that fresh metadata or a wait can resolve. */
 const RETRIABLE: readonly number[] = [
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.UNKNOWN_TOPIC_ID,

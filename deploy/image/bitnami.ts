@@ -98,8 +98,8 @@ function addLogins(settings: Settings, take: Take, isPlaintextAllowed: boolean):
   const servesClients = !isControllerOnly(settings.unresolved)
   if (servesClients && clients.length > 0 && listeners.every(({ isController }) => isController)) {
     const fault = 'KAFKA_CLIENT_USERS has no effect, because no listener asks for a login'
-    const cure = 'give one the protocol SASL_PLAINTEXT or SASL_SSL, or set ALLOW_PLAINTEXT_LISTENER=yes'
-    if (!isPlaintextAllowed) throw new UsageError(`${fault}; ${cure}`)
+    const remedy = 'give one the protocol SASL_PLAINTEXT or SASL_SSL, or set ALLOW_PLAINTEXT_LISTENER=yes'
+    if (!isPlaintextAllowed) throw new UsageError(`${fault}; ${remedy}`)
     settings.warn(fault)
   }
   if (clients.length === 0 && broker === undefined && controller === undefined) return

@@ -12,7 +12,7 @@ const LEAD_MS = 100
 
 export class FairQueue {
   readonly #host: Pick<Host, 'clock' | 'timers'>
-  readonly #turns = new Semaphore(1)
+  readonly #lock = new Semaphore(1)
   readonly #spentMs = new Map<string, number>()
   #periodEndMs = 0
   #lastUser: string | null = null
@@ -23,19 +23,19 @@ export class FairQueue {
 
   /** The jobs that run or wait. The caller bounds them. */
   get pendingCount(): number {
-    return this.#turns.pendingCount
+    return this.#lock.pendingCount
   }
 
   async run<Result>(user: string, job: () => Promise<Result>): Promise<Result> {
     const rank = () => this.#spentBy(user)
     for (;;) {
-      const done = await this.#turns.run(() => this.#takeTurn(user, job), rank)
+      const done = await this.#lock.run(() => this.#runJob(user, job), rank)
       if (done !== null) return done.result
     }
   }
 
   /** Resolves to null if the job has given way. A request's next job is queued only after its last one has ended. */
-  async #takeTurn<Result>(user: string, job: () => Promise<Result>): Promise<{ result: Result } | null> {
+  async #runJob<Result>(user: string, job: () => Promise<Result>): Promise<{ result: Result } | null> {
     const { clock, timers } = this.#host
     const last = this.#lastUser
     this.#lastUser = null

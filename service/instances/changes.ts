@@ -43,7 +43,7 @@ export async function beginChange(
   const task = newTask(services.host, caller.user, taskName, params)
   await updateAs(context, caller, id, (current) => {
     const { status } = statusOf(current, store.brokersOf(current))
-    // A restart may cure an instance that is not well. Other changes need a broker that takes them.
+    // A restart may fix an instance that is not well. Other changes need a broker that takes them.
     if (current.state !== 'running' || (state !== 'restarting' && status !== 'RUNNING')) {
       const why = current.state === 'updating' ? 'another change is under way' : `its status is ${status}`
       throw new InstanceError('status-forbids', `The instance cannot be changed: ${why}.`)

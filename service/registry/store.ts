@@ -34,7 +34,7 @@ const RESERVATION_INTERVAL_MS = 10_000
 const RETRY = { firstMs: 5, maxMs: 250 }
 const MAX_PENDING_CHANGES = 1_000
 /** A node that writes without a pause would always be ahead of the others, which need a round trip more. */
-const TURN = { ms: 250, pauseMs: 25 }
+const BURST = { ms: 250, pauseMs: 25 }
 
 export interface Planned<Result> {
   /** None if nothing has to change. */
@@ -65,7 +65,7 @@ export class RegistryStore {
   readonly #ids: ReservedIds
   readonly #changes: FairQueue
   #nextReservationMs = 0
-  #turn = { startMs: 0, lastWriteMs: Number.NEGATIVE_INFINITY }
+  #burst = { startMs: 0, lastWriteMs: Number.NEGATIVE_INFINITY }
   #isClosed = false
 
   constructor(services: ServicePort, client: LocalClient) {
@@ -202,7 +202,7 @@ export class RegistryStore {
       throw new RegistryError('timeout', `${error.message} The change may still take effect.`)
     } finally {
       this.#follower.watcher = null
-      this.#turn.lastWriteMs = this.#nowMs()
+      this.#burst.lastWriteMs = this.#nowMs()
     }
     return collision ?? (missing.size === 0 ? 'written' : 'lost')
   }
@@ -220,10 +220,10 @@ export class RegistryStore {
   async #letOthersWrite(): Promise<void> {
     const { host, metadata } = this.#services
     const nowMs = this.#nowMs()
-    if (nowMs - this.#turn.lastWriteMs >= TURN.pauseMs) this.#turn.startMs = nowMs
-    if (nowMs - this.#turn.startMs < TURN.ms || metadata.image.brokers.size === 1) return
-    await sleep(host.timers, TURN.pauseMs)
-    this.#turn.startMs = this.#nowMs()
+    if (nowMs - this.#burst.lastWriteMs >= BURST.pauseMs) this.#burst.startMs = nowMs
+    if (nowMs - this.#burst.startMs < BURST.ms || metadata.image.brokers.size === 1) return
+    await sleep(host.timers, BURST.pauseMs)
+    this.#burst.startMs = this.#nowMs()
   }
 
   /** Makes at least one attempt. */

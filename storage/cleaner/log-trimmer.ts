@@ -5,7 +5,7 @@
 //   └──────────────────────── half to all of milena.erasure.delay.ms ────────────────────────────┘
 //
 // The start of a log that is purged all the time leaves the rolled segment meanwhile, so nothing is rewritten. Each log
-// has its turn at fixed times, twice per delay. That spreads the work, and a restart does not put it off.
+// is due at fixed times, twice per delay. That spreads the work, and a restart does not put it off.
 
 import { DiskError } from '../../host/disk.ts'
 import { TimeBudget } from '../../host/scheduling/coroutines.ts'
@@ -120,7 +120,7 @@ export class LogTrimmer {
       return false
     }
     const isActive = remainder.baseOffset === log.segments.at(-1)!.baseOffset
-    const dueMs = turnOf(log, remainder, this.#delayMs) - (isActive ? this.#delayMs / 4 : 0)
+    const dueMs = scheduledMsOf(log, remainder, this.#delayMs) - (isActive ? this.#delayMs / 4 : 0)
     if (nowMs < dueMs) visits.rest(log, dueMs)
     else if (!isActive) return mayTrim(log)
     else if (log.isCleanable) log.integrity.tryRoll()
@@ -162,7 +162,7 @@ export class LogTrimmer {
   }
 }
 
-function turnOf({ directory }: Log, { noticedMs, isInherited }: Remainder, delayMs: number): number {
+function scheduledMsOf({ directory }: Log, { noticedMs, isInherited }: Remainder, delayMs: number): number {
   const periodMs = delayMs / 2
   const phaseMs = (crc32c(Buffer.from(directory)) / 2 ** 32) * periodMs
   const earliestMs = isInherited ? noticedMs : noticedMs + periodMs

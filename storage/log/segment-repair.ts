@@ -66,7 +66,7 @@ export function endOffsetOf(log: Pick<RepairedLog, 'segments' | 'writtenEndOffse
 
 const repairLimiters = new WeakMap<Segment, LogRateLimiter>()
 
-/** A fault that a repair has not cured must not cost a scan for every fetch, so reads repeat one only once a minute. */
+/** A fault that a repair has not fixed must not cost a scan for every fetch, so reads repeat one only once a minute. */
 export function mayRepair({ environment }: RepairedLog, segment: Segment): boolean {
   if (segment.repairCount === 0) return true
   const limiter = repairLimiters.get(segment) ?? new LogRateLimiter(environment.host.clock)

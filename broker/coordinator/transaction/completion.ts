@@ -60,12 +60,12 @@ function complete(machine: TransactionMachine, decided: Transaction): Transactio
     throw new Error(`assertion: the transaction of ${transactionalId} has changed while its markers were written`)
   }
   machine.host.verify?.((inspection) => verifyEnded(inspection, decided))
-  const turn =
+  const rotation =
     nextProducerId === NO_PRODUCER_ID
       ? {}
       : { producerId: nextProducerId, producerEpoch: 0, nextProducerId: NO_PRODUCER_ID }
   const transaction = step(decided, {
-    ...turn,
+    ...rotation,
     state: decided.state === 'PrepareCommit' ? 'CompleteCommit' : 'CompleteAbort',
     partitions: NO_PARTITIONS,
     reserved: reservedAfter(decided),

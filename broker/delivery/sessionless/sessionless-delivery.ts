@@ -50,7 +50,7 @@ const MAX_ROTATIONS = 10_000
 const NO_LEADER = -1
 const UNAVAILABLE: Acquired = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, records: [] }
 const UNKNOWN_TOPIC: Acquired = { errorCode: ErrorCode.UNKNOWN_TOPIC_ID, records: [] }
-/** Errors that waiting does not cure. */
+/** Errors that waiting does not resolve. */
 const FINAL: ReadonlySet<number> = new Set([ErrorCode.GROUP_MAX_SIZE_REACHED, ErrorCode.UNKNOWN_SERVER_ERROR])
 
 export class SessionlessDelivery {

@@ -1,4 +1,5 @@
-// Chooses the records that a fair group delivers next: key-turns.ts picks a key, and the key gives its oldest record.
+// Chooses the records that a fair group delivers next: key-scheduler.ts picks a key, and the key gives its oldest
+// record.
 //
 //    startOffset                   indexedTo
 //   ──────┼────────────────────────────┼───────────────────▶  log
@@ -17,7 +18,7 @@ import type { Acquisition } from './acquisition.ts'
 import type { InFlightRecords } from './in-flight-records.ts'
 import { type InFlightRun, isAvailable, kindOf } from './in-flight-run.ts'
 import { KeyIndex, type Lane } from './key-index.ts'
-import { Contender, KeyTurns, NOTHING_WAITS } from './key-turns.ts'
+import { Contender, KeyScheduler, NOTHING_WAITS } from './key-scheduler.ts'
 import { type FilteredRead, type KeyedRead, KeyedReads, type Locked } from './keyed-reads.ts'
 
 /** Bounds the memory of a look-ahead in which most records have a key of their own. */
@@ -60,7 +61,7 @@ export class FairOrder {
   readonly #records: InFlightRecords
   readonly #reads: KeyedReads
   readonly #index = new KeyIndex()
-  readonly #turns = new KeyTurns<FairKey>()
+  readonly #scheduler = new KeyScheduler<FairKey>()
   /** By hash, the keys that have a lane or a tracked record. */
   readonly #keys = new Map<number, FairKey>()
   readonly #tracked = new Map<number, Tracked>()
@@ -96,7 +97,7 @@ export class FairOrder {
     return this.#planned.length > 0
   }
 
-  /** Where to read on: at the plan, at the suspect whose turn it is, or else at the oldest available record. */
+  /** Where to read on: at the plan, at the next suspect, or else at the oldest available record. */
   nextFetchOffset(): number {
     this.#update()
     return this.#planned[0] ?? this.#dueSuspect() ?? this.#records.nextFetchOffset()
@@ -108,7 +109,7 @@ export class FairOrder {
     if (this.hasPlan || this.#dueSuspect() !== null) return
     const limit = Math.min(maxRecords, this.#records.freeLocks(), MAX_PLANNED_RECORDS)
     const planned = this.#planned
-    for (let key = this.#turns.next; key !== undefined && planned.length < limit; key = this.#turns.next) {
+    for (let key = this.#scheduler.next; key !== undefined && planned.length < limit; key = this.#scheduler.next) {
       const offset = key.nextOffset
       if (this.#takeNext(key)) planned.push(offset)
     }
@@ -130,7 +131,7 @@ export class FairOrder {
   #dueSuspect(): number | null {
     const offset = this.#records.dueSuspect()
     const key = offset === null ? undefined : this.#tracked.get(offset)?.key
-    return key !== undefined && this.#turns.exceedsShare(key) ? null : offset
+    return key !== undefined && this.#scheduler.exceedsShare(key) ? null : offset
   }
 
   /** Takes the key's next record out of its lane or its returned ones. False if the record cannot be delivered. */
@@ -147,7 +148,7 @@ export class FairOrder {
       return false
     }
     this.#tracked.get(offset)!.status = 'in-flight'
-    this.#turns.onServed(key, this.#nextOffsetOf(key))
+    this.#scheduler.onServed(key, this.#nextOffsetOf(key))
     return true
   }
 
@@ -159,7 +160,7 @@ export class FairOrder {
   /** A key without open records is forgotten, and is new when it comes again. */
   #refresh(key: FairKey): void {
     const nextOffset = this.#nextOffsetOf(key)
-    if (nextOffset !== key.nextOffset) this.#turns.setNextOffset(key, nextOffset)
+    if (nextOffset !== key.nextOffset) this.#scheduler.setNextOffset(key, nextOffset)
     if (nextOffset === NOTHING_WAITS && key.trackedCount === 0) this.#keys.delete(key.hash)
   }
 
@@ -178,13 +179,13 @@ export class FairOrder {
   }
 
   get isFull(): boolean {
-    return this.#index.room <= 0 || this.#turns.keyCount >= MAX_WAITING_KEYS
+    return this.#index.room <= 0 || this.#scheduler.keyCount >= MAX_WAITING_KEYS
   }
 
   /** Whether no key is known to have a record to deliver. */
   get isIdle(): boolean {
     this.#update()
-    return this.#turns.keyCount === 0 && !this.hasPlan
+    return this.#scheduler.keyCount === 0 && !this.hasPlan
   }
 
   /** `read` began at `unindexedOffset`. It may take the look-ahead a little past its limits. */
@@ -221,7 +222,11 @@ export class FairOrder {
     this.#changed = []
     for (let at = 0; at < changed.length; at += 2) this.#followRange(changed[at]!, changed[at + 1]!)
     while ((this.#planned[0] ?? startOffset) < startOffset) this.#planned.shift()
-    for (let key = this.#turns.oldest; key !== undefined && key.nextOffset < startOffset; key = this.#turns.oldest) {
+    for (
+      let key = this.#scheduler.oldest;
+      key !== undefined && key.nextOffset < startOffset;
+      key = this.#scheduler.oldest
+    ) {
       const lane = key.lane!
       while (lane.head !== null && lane.head.first < startOffset) this.#index.trim(lane, startOffset)
       this.#refresh(key)
@@ -243,7 +248,7 @@ export class FairOrder {
       this.#tracked.delete(offset)
       key.trackedCount--
     } else this.#setStatus(offset, tracked, status)
-    if (before === 'in-flight') this.#turns.addInFlight(key, -1)
+    if (before === 'in-flight') this.#scheduler.addInFlight(key, -1)
     if (before === 'available' || status === 'available' || key.trackedCount === 0) this.#refresh(key)
   }
 
@@ -257,7 +262,7 @@ export class FairOrder {
   #setStatus(offset: number, tracked: Tracked, status: Status): void {
     const { key } = tracked
     tracked.status = status
-    if (status === 'in-flight') this.#turns.addInFlight(key, 1)
+    if (status === 'in-flight') this.#scheduler.addInFlight(key, 1)
     if (status !== 'available') return
     key.returned ??= new Heap((a, b) => a < b)
     key.returned.add(offset)

@@ -72,7 +72,7 @@ export class InFlightRecords {
   #roundOffset = 0
   /** The next offset when the round began. New suspects would otherwise keep it from ending. */
   #roundEnd = 0
-  #isSuspectsTurn = true
+  #areSuspectsNext = true
 
   /** `batches` is the persisted state. Offsets missing between them were acquired, and become available. */
   constructor(
@@ -142,7 +142,7 @@ export class InFlightRecords {
   nextFetchOffset(): number {
     if (this.counts.available === 0) return this.#nextOffset
     const first = this.#firstAvailable(false, 0)
-    return this.#isSuspectsTurn ? Math.min(first, this.#nextSuspect()) : first
+    return this.#areSuspectsNext ? Math.min(first, this.#nextSuspect()) : first
   }
 
   /** The first available suspect, or other record, from an offset on; the next offset if there is none. */
@@ -160,9 +160,9 @@ export class InFlightRecords {
     return next < this.#roundEnd ? next : this.#firstAvailable(true, 0)
   }
 
-  /** The suspect whose turn it is, or null. */
+  /** The suspect that is delivered next, or null. */
   dueSuspect(): number | null {
-    const offset = this.#isSuspectsTurn ? this.#nextSuspect() : this.#nextOffset
+    const offset = this.#areSuspectsNext ? this.#nextSuspect() : this.#nextOffset
     return offset < this.#nextOffset ? offset : null
   }
 
@@ -177,9 +177,9 @@ export class InFlightRecords {
     return this.#settings().maxRecordLocks - this.#inFlightCount()
   }
 
-  /** Gives the suspects their turn if nothing else below `readableEnd` can be acquired. */
+  /** Lets the suspects go next if nothing else below `readableEnd` can be acquired. */
   endRoundIfIdle(readableEnd: number): void {
-    this.#isSuspectsTurn ||= !this.canAcquire() || this.nextFetchOffset() >= readableEnd
+    this.#areSuspectsNext ||= !this.canAcquire() || this.nextFetchOffset() >= readableEnd
   }
 
   /** A record is a suspect after two deliveries or three releases, and in any case before its last delivery. */
@@ -269,8 +269,8 @@ export class InFlightRecords {
     if (!this.canAcquire()) return NOTHING
     if (this.freeLocks() > 0) this.#extendTo(lastOffset)
     this.#archiveSkipped(skipped)
-    const suspect = this.#isSuspectsTurn ? this.#nextSuspect() : -1
-    this.#isSuspectsTurn = true
+    const suspect = this.#areSuspectsNext ? this.#nextSuspect() : -1
+    this.#areSuspectsNext = true
     const acquired: AcquiredRecords[] = []
     const { runs } = this.#runs
     for (let index = this.#runs.indexFrom(ask.fetchOffset); index < runs.length; index++) {
@@ -286,7 +286,7 @@ export class InFlightRecords {
       if (!isSuspect) continue
       if (first < this.#roundOffset || first >= this.#roundEnd) this.#roundEnd = this.#nextOffset
       this.#roundOffset = first + 1
-      this.#isSuspectsTurn = false
+      this.#areSuspectsNext = false
       break
     }
     this.#advance()
@@ -306,7 +306,7 @@ export class InFlightRecords {
     if (found === undefined || !isAvailable(found)) {
       throw new Error(`assertion: ${first} is locked while it is ${found?.indexedKind}`)
     }
-    this.#isSuspectsTurn = true
+    this.#areSuspectsNext = true
     const run = this.#runs.runs[this.#acquireRange(this.#runs.indexFrom(first), first, last, ask)]!
     return { firstOffset: first, lastOffset: run.last, deliveryCount: run.deliveryCount }
   }

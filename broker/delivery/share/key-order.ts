@@ -28,15 +28,12 @@ export class KeyOrder {
   #startOffset: number
   /** The lanes whose records have changed since they were last looked at. */
   readonly #changed = new Set<Lane>()
-  /**
-   * An entry has a free lane's first offset, and its generation as `size`. It is void if the lane has another
-   * generation.
-   */
+  /** An entry has a free lane's first offset, and its generation as `size`. A later generation makes it void. */
   readonly #free = new DueHeap()
   /** The same for free lanes that begin with a suspect, in the order of their generations. */
   readonly #suspects = new DueHeap()
   #lastGeneration = 0
-  #isSuspectsTurn = true
+  #areSuspectsNext = true
   /** The last read brought nothing to deliver, so a backlog of blocked keys is being passed. */
   isSearching = false
 
@@ -54,16 +51,16 @@ export class KeyOrder {
     return this.#records.freeLocks() > 0 && (this.#index.room > 0 || this.#nextLane() !== undefined)
   }
 
-  /** Where to read on: at the key whose turn it is, or else where the keys are not known yet. */
+  /** Where to read on: at the next key, or else where the keys are not known yet. */
   nextFetchOffset(): number {
     this.#update()
     return this.#nextLane()?.head?.first ?? this.#indexedTo
   }
 
-  /** Gives the suspects their turn if nothing else below `readableEnd` can be acquired. */
+  /** Lets the suspects go next if nothing else below `readableEnd` can be acquired. */
   endRoundIfIdle(readableEnd: number): void {
-    if (!this.#isSuspectsTurn && (!this.canAcquire() || this.nextFetchOffset() >= readableEnd)) {
-      this.#isSuspectsTurn = true
+    if (!this.#areSuspectsNext && (!this.canAcquire() || this.nextFetchOffset() >= readableEnd)) {
+      this.#areSuspectsNext = true
     }
   }
 
@@ -120,7 +117,7 @@ export class KeyOrder {
   // Choosing
 
   #nextLane(): Lane | undefined {
-    return (this.#isSuspectsTurn ? this.#firstOf(this.#suspects) : undefined) ?? this.#firstOf(this.#free)
+    return (this.#areSuspectsNext ? this.#firstOf(this.#suspects) : undefined) ?? this.#firstOf(this.#free)
   }
 
   #firstOf(heap: DueHeap): Lane | undefined {
@@ -140,7 +137,7 @@ export class KeyOrder {
     const suspect = this.#firstOf(this.#suspects)?.head?.first ?? -1
     const hasSuspect = suspect >= ask.fetchOffset && suspect <= lastRead
     const offsets: number[] = []
-    while (offsets.length < limit && !(hasSuspect && this.#isSuspectsTurn)) {
+    while (offsets.length < limit && !(hasSuspect && this.#areSuspectsNext)) {
       const lane = this.#firstOf(this.#free)
       if (lane === undefined || lane.head!.first > lastRead) break
       // The next update gives the lane a new generation, unless it is blocked by then.
@@ -153,8 +150,8 @@ export class KeyOrder {
         if (offsets.push(offset) === limit) upTo = ask.isRecordLimit ? offset : endOfBatch(batches, offset)
       }
     }
-    this.#isSuspectsTurn = offsets.length > 0 || !hasSuspect
-    return this.#isSuspectsTurn ? offsets.sort((a, b) => a - b) : [suspect]
+    this.#areSuspectsNext = offsets.length > 0 || !hasSuspect
+    return this.#areSuspectsNext ? offsets.sort((a, b) => a - b) : [suspect]
   }
 
   /** The open offsets of a free lane, up to the first that is busy or a suspect. */

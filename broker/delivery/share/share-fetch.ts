@@ -68,7 +68,7 @@ interface ReadFrom {
 }
 
 /** The result of one attempt to read a target. */
-type Turn = typeof DONE | typeof AGAIN | typeof READING
+type Outcome = typeof DONE | typeof AGAIN | typeof READING
 const DONE = 0
 const AGAIN = 1
 const READING = 2
@@ -248,7 +248,7 @@ export class ShareFetch extends Deadline {
   }
 
   /** After READING, the attempt continues when the read completes. */
-  #tryTarget(target: ShareFetchTarget): Turn {
+  #tryTarget(target: ShareFetchTarget): Outcome {
     const { share } = target
     if (share === null || target.errorCode !== ErrorCode.NONE) return DONE
     if (share.errorCode !== ErrorCode.NONE) {
@@ -289,27 +289,27 @@ export class ShareFetch extends Deadline {
     if (granted === 0 && size > 0) return DONE
     this.#granted += granted
     share.isReading = true
-    let turn: Turn = READING
+    let outcome: Outcome = READING
     let isAsync = false
     const from: ReadFrom = { fetchOffset, segments: partition.log.segments }
     const onRead: ReadDone = (errorCode, slices, size, nextOffset) => {
       share.isReading = false
       const sizeBefore = this.#size
-      turn = this.#take(target, share, from, errorCode, slices, size, nextOffset)
+      outcome = this.#take(target, share, from, errorCode, slices, size, nextOffset)
       // The amount is negative if a batch was larger than the reservation.
       this.#giveBack(this.#isDone ? this.#granted : granted - (this.#size - sizeBefore))
       if (!isAsync) return
-      if (turn === DONE) this.#index++
+      if (outcome === DONE) this.#index++
       if (!this.#isDone) this.#tryOn()
       // Wakes the fetches that skipped the partition while it was being read.
       share.wake()
     }
     partition.log.read(fetchOffset, granted, end, this.#size === 0, onRead, share.settings.readCommitted)
-    isAsync = turn === READING
-    return turn
+    isAsync = outcome === READING
+    return outcome
   }
 
-  #verify(target: ShareFetchTarget, share: FetchedShare, records: InFlightRecords): Turn {
+  #verify(target: ShareFetchTarget, share: FetchedShare, records: InFlightRecords): Outcome {
     return this.#continueAfter(share.verifyLeadership(records), (isLeader) => {
       target.isVerified = isLeader
       if (!isLeader) target.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
@@ -317,7 +317,7 @@ export class ShareFetch extends Deadline {
   }
 
   /** The attempt continues with the same target, as it does after a read from disk. */
-  #continueAfter<Result>(wait: Promise<Result>, onResult?: (result: Result) => void): Turn {
+  #continueAfter<Result>(wait: Promise<Result>, onResult?: (result: Result) => void): Outcome {
     void wait.then((result) => {
       onResult?.(result)
       if (this.#isDone) this.release()
@@ -335,7 +335,7 @@ export class ShareFetch extends Deadline {
     slices: readonly Uint8Array[],
     size: number,
     nextOffset: number,
-  ): Turn {
+  ): Outcome {
     const { records } = share
     const { fetchOffset } = from
     if (this.#isDone || records === null || errorCode !== ErrorCode.NONE || size === 0) {

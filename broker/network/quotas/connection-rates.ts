@@ -26,7 +26,7 @@ class Entrance {
   readonly #windows: Windows
   readonly #rate: WindowedRate
   /** When the last waiting connection is admitted. */
-  #lastTurn = 0
+  #lastAdmissionMs = 0
 
   constructor(windows: Windows) {
     this.#windows = windows
@@ -34,7 +34,7 @@ class Entrance {
   }
 
   /** When a connection that arrives now would be admitted. */
-  turn(limit: number, now: number): number {
+  admissionMs(limit: number, now: number): number {
     if (limit === Number.POSITIVE_INFINITY) return now
     this.#rate.record(1, now)
     const { sizeMs } = this.#windows
@@ -43,12 +43,12 @@ class Entrance {
     if (excess === 0) return now
     // Connections are spaced out, or all that arrive in one second would be admitted together. A rate of 0 still admits
     // one per window, so that an operator can connect to change it.
-    return Math.max(now + excess, this.#lastTurn + Math.min(1000 / limit, sizeMs))
+    return Math.max(now + excess, this.#lastAdmissionMs + Math.min(1000 / limit, sizeMs))
   }
 
-  count(turn: number, now: number): void {
+  count(admissionMs: number, now: number): void {
     this.#rate.record(1, now)
-    this.#lastTurn = Math.max(this.#lastTurn, turn)
+    this.#lastAdmissionMs = Math.max(this.#lastAdmissionMs, admissionMs)
   }
 }
 
@@ -77,16 +77,16 @@ export class ConnectionRates {
     const ofAddress = this.#ofAddress(ip, now)
     if (ofAddress > 0) return { waitMs: ofAddress, isRefused: true }
     const [ofBroker, ofListener] = [this.#entrance(null), this.#entrance(listener)]
-    const brokerTurn = isProtected ? now : ofBroker.turn(this.#limit(null), now)
-    const turns = [brokerTurn, ofListener.turn(this.#limit(listener), now)] as const
-    const waitMs = Math.max(...turns) - now
+    const brokerAtMs = isProtected ? now : ofBroker.admissionMs(this.#limit(null), now)
+    const times = [brokerAtMs, ofListener.admissionMs(this.#limit(listener), now)] as const
+    const waitMs = Math.max(...times) - now
     if (waitMs > 0) {
-      const limit = this.#limit(turns[1] > brokerTurn ? listener : null)
+      const limit = this.#limit(times[1] > brokerAtMs ? listener : null)
       this.throttled.note({ key: `${listener} ${limit}`, limit }, `new connections on ${listener}`, waitMs, now)
     }
     if (waitMs > Math.max(MAX_WAIT_MS, this.#windows.sizeMs)) return { waitMs: COME_AGAIN_MS, isRefused: true }
-    if (!isProtected) ofBroker.count(brokerTurn, now)
-    ofListener.count(turns[1], now)
+    if (!isProtected) ofBroker.count(brokerAtMs, now)
+    ofListener.count(times[1], now)
     return waitMs === 0 ? AT_ONCE : { waitMs, isRefused: false }
   }
 

@@ -82,7 +82,7 @@ export const refusals = check({
     function* () {
       const node = nodeSubject(nodeId)
       // A node that has started alone is a problem of its own.
-      const streaks = inTurns(clientList.streaks.lasting()).filter(({ refusal }) => refusal.reason !== LONE_START)
+      const streaks = roundRobin(clientList.streaks.lasting()).filter(({ refusal }) => refusal.reason !== LONE_START)
       for (const [name, ofName] of Map.groupBy(streaks, ({ refusal }) => NAMES[refusal.of])) {
         const all = [...Map.groupBy(ofName, findingKey).values()]
         const found = (same: RefusalStreak[]) => ({ name, ...totalOf(same, clock.monotonic()) })
@@ -94,7 +94,7 @@ export const refusals = check({
 })
 
 /** Each owner's first streak comes before any owner's second, so that one owner cannot hide the others. */
-function inTurns(byOwner: readonly RefusalStreak[][]): RefusalStreak[] {
+function roundRobin(byOwner: readonly RefusalStreak[][]): RefusalStreak[] {
   const ranked = byOwner.flatMap((streaks) => streaks.map((streak, rank) => ({ streak, rank })))
   return ranked.sort((a, b) => a.rank - b.rank).map(({ streak }) => streak)
 }

@@ -159,12 +159,12 @@ export const holds = check({
   start({ host: { clock }, replicas }, budget) {
     const progress = new Progress(clock)
     const watched = new Set<Partition>()
-    let turns = replicas.partitions()[Symbol.iterator]()
+    let cursor = replicas.partitions()[Symbol.iterator]()
     return async () => {
       for (let count = 0; count < REPLICAS_PER_RUN; count++) {
-        const next = turns.next()
+        const next = cursor.next()
         if (next.done) {
-          turns = replicas.partitions()[Symbol.iterator]()
+          cursor = replicas.partitions()[Symbol.iterator]()
           break
         }
         watched.add(next.value)

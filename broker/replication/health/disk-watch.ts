@@ -29,7 +29,7 @@ export interface DiskWatchOptions {
 
 export class DiskWatch {
   readonly #options: DiskWatchOptions
-  readonly #cured = new WeakSet<WriteFailure>()
+  readonly #resolved = new WeakSet<WriteFailure>()
 
   constructor(options: DiskWatchOptions) {
     this.#options = options
@@ -69,9 +69,9 @@ export class DiskWatch {
    * failure counts until a trial write succeeds, or the leadership would circle among replicas that all fail.
    */
   #isCurrent(failure: WriteFailure, isWritable: () => boolean, nowMs: number): boolean {
-    if (this.#cured.has(failure)) return false
+    if (this.#resolved.has(failure)) return false
     if (nowMs - failure.atMs < RETRIED_WITHIN_MS || !isWritable()) return true
-    this.#cured.add(failure)
+    this.#resolved.add(failure)
     return false
   }
 }

@@ -27,15 +27,15 @@ export function deadLetterDenial(services: Services, route: DeadLetterRoute): st
   const notes = notesIn(services.metadata.image.configs.of(RESOURCE.group, groupId))
   for (const setter of [notes.deadLetterTopicBy, notes.deadLetterCopiesBy]) {
     if (setter === undefined || accessOf(services, setter).allows('read', 'topic', source)) continue
-    const cure = 'allow that, or set the dead letter topic again as a principal that may'
-    return `${setter.principal} has set up the group's dead letters, and may not read ${source}: ${cure}`
+    const remedy = 'allow that, or set the dead letter topic again as a principal that may'
+    return `${setter.principal} has set up the group's dead letters, and may not read ${source}: ${remedy}`
   }
   if (notes.deadLetterTopicBy !== undefined || notes.isDeadLetterTopicTrusted) return null
   if (isOfQueue(services.metadata.image, route)) return null
   const principal = possibleBeneficiary(services, route)
   if (principal === null) return null
-  const cure = 'change one of these permissions, or set the topic again as a super user once all nodes are upgraded'
-  return `${principal} may configure the group and read ${target}, but may not read ${source}: ${cure}`
+  const remedy = 'change one of these permissions, or set the topic again as a super user once all nodes are upgraded'
+  return `${principal} may configure the group and read ${target}, but may not read ${source}: ${remedy}`
 }
 
 /**

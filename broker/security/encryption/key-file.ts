@@ -59,8 +59,8 @@ export function keyLines(path: string, text: string): Buffer[] {
     const line = written.trim()
     if (line === '' || line.startsWith('#')) return []
     if (KEY_PATTERN.test(line)) return [Buffer.from(line, 'base64')]
-    const cure = 'make one with `openssl rand -base64 32`'
-    throw new KeyUnavailable(`${KEY_FILE}: line ${index + 1} of ${path} is not 32 bytes in base64; ${cure}`)
+    const remedy = 'make one with `openssl rand -base64 32`'
+    throw new KeyUnavailable(`${KEY_FILE}: line ${index + 1} of ${path} is not 32 bytes in base64; ${remedy}`)
   })
 }
 

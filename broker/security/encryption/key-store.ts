@@ -106,8 +106,8 @@ export class KeyStore {
     if (await this.#sealed.findsLaterCatalog(image)) {
       throw new CatalogUnavailable('the catalog is unavailable: its leader has changed')
     }
-    const cure = 'restore the catalog, which makes them readable again, and write to another topic meanwhile'
-    throw new KeyUnavailable(`the topic has encrypted records, but the catalog has lost its data key: ${cure}`)
+    const remedy = 'restore the catalog, which makes them readable again, and write to another topic meanwhile'
+    throw new KeyUnavailable(`the topic has encrypted records, but the catalog has lost its data key: ${remedy}`)
   }
 
   async #newKey(owner: string, version: number): Promise<WrappedKey> {

@@ -55,7 +55,7 @@ export interface Authenticated {
 type Claim = Pick<Refusal, 'user' | 'isKnownUser'>
 
 /** A token of the client, and the way to respond to it. */
-interface Turn {
+interface ClientToken {
   readonly token: string
   /** null for a bare token. */
   readonly header: RequestHeader | null
@@ -64,7 +64,7 @@ interface Turn {
 
 type State =
   | { readonly name: 'handshake' | 'complete' | 'withdrawn' | 'failed' }
-  /** A mechanism or the failure delay has the turn. Only a misbehaving client's frame can arrive meanwhile. */
+  /** A mechanism or the failure delay is running. Only a misbehaving client's frame can arrive meanwhile. */
   | { readonly name: 'busy' }
   | { readonly name: 'authenticate'; readonly exchange: ServerExchange; readonly hasHeaders: boolean }
 
@@ -188,9 +188,9 @@ export class Authenticator implements OpenSession {
       this.#fail(slot, response, `${describe(apiKey)} during SASL authentication`)
       return
     }
-    const turn = { ...decodeToken(frame, state.hasHeaders), slot }
+    const received = { ...decodeToken(frame, state.hasHeaders), slot }
     this.#state = { name: 'busy' }
-    const evaluate = async () => this.#onStep(state, turn, await state.exchange(turn.token))
+    const evaluate = async () => this.#onStep(state, received, await state.exchange(received.token))
     evaluate().catch((error: unknown) => {
       const stack = error instanceof Error ? error.stack : String(error)
       this.#listener.host.logger.error('a SASL mechanism failed; its connection is closed', { error: stack })
@@ -198,65 +198,69 @@ export class Authenticator implements OpenSession {
     })
   }
 
-  #onStep(state: State & { name: 'authenticate' }, turn: Turn, step: Step): void {
-    if (step.kind === 'accepted') this.#accept(turn, step.token, step.identity)
-    else if (step.kind === 'challenge') this.#challenge(state, turn, step.token)
-    else if (step.challenge === undefined) this.#refuse(turn, step)
+  #onStep(state: State & { name: 'authenticate' }, received: ClientToken, step: Step): void {
+    if (step.kind === 'accepted') this.#accept(received, step.token, step.identity)
+    else if (step.kind === 'challenge') this.#challenge(state, received, step.token)
+    else if (step.challenge === undefined) this.#refuse(received, step)
     else {
       const { challenge, ...refusal } = step
       // Recorded at once, because many clients disconnect instead of acknowledging.
       this.#recordFailure(refusal.reason, refusal)
-      this.#afterFailureDelay(() => this.#challenge({ ...state, exchange: () => refusal }, turn, challenge))
+      this.#afterFailureDelay(() => this.#challenge({ ...state, exchange: () => refusal }, received, challenge))
     }
   }
 
-  #challenge(next: State, turn: Turn, token: string): void {
+  #challenge(next: State, received: ClientToken, token: string): void {
     this.#state = next
-    turn.slot.reply(tokenResponse(turn.header, token, 0))
+    received.slot.reply(tokenResponse(received.header, token, 0))
   }
 
-  #accept(turn: Turn, token: string, { principal, isTokenAuthenticated, expiresAtMs, isWithdrawn }: Identity): void {
+  #accept(
+    received: ClientToken,
+    token: string,
+    { principal, isTokenAuthenticated, expiresAtMs, isWithdrawn }: Identity,
+  ): void {
     const { host, logins, sessions } = this.#listener
     const { name: mechanism, maxSessionMs } = this.#mechanism!
     const isReauthentication = this.#hasLoggedIn
     if (isReauthentication && principal !== this.#session.principal) {
       const [before, after] = [this.#session.principal, principal].map((one) => one.replace(':', '.'))
       const message = `Cannot change principals during re-authentication from ${before}: ${after}`
-      this.#refuse(turn, { kind: 'refused', reason: message, message })
+      this.#refuse(received, { kind: 'refused', reason: message, message })
       return
     }
     const credentialMs = (expiresAtMs ?? Number.POSITIVE_INFINITY) - host.clock.now()
     // A lifetime of 0 would tell the client that the session never expires.
     if (credentialMs < 1) {
-      this.#refuse(turn, { kind: 'refused', reason: 'the credential has expired' })
+      this.#refuse(received, { kind: 'refused', reason: 'the credential has expired' })
       return
     }
     // The credential was looked up before the password was hashed.
     if (isWithdrawn?.()) {
-      this.#refuse(turn, { kind: 'refused', reason: WITHDRAWN })
+      this.#refuse(received, { kind: 'refused', reason: WITHDRAWN })
       return
     }
     this.#isWithdrawn = isWithdrawn
-    this.#connection = turn.slot.connection
+    this.#connection = received.slot.connection
     if (isWithdrawn !== undefined && !this.#isClosed) sessions.add(this)
     const lifetimeMs = Math.min(credentialMs, maxSessionMs > 0 ? maxSessionMs : Number.POSITIVE_INFINITY)
-    const response = tokenResponse(turn.header, token, lifetimeMs)
+    const response = tokenResponse(received.header, token, lifetimeMs)
     this.#expiresAtMs = host.clock.monotonic() + lifetimeMs
     this.#session.principal = principal
     this.#session.isTokenAuthenticated = isTokenAuthenticated ?? false
     this.#hasLoggedIn = true
     const peer = this.#peer
-    if (!isReauthentication && (turn.header?.requestApiVersion ?? 0) === 0) {
+    if (!isReauthentication && (received.header?.requestApiVersion ?? 0) === 0) {
       logins.countsOf(peer.listener).successfulWithoutReauthentication++
     }
     logins.record({ isAccepted: true, peer, mechanism, principal, user: null, reason: null, isReauthentication })
     this.#state = { name: 'complete' }
-    turn.slot.setAuthenticated(true)
-    turn.slot.reply(response)
+    received.slot.setAuthenticated(true)
+    received.slot.reply(response)
   }
 
   /** A bare token has no way to carry an error, so its connection is only closed. */
-  #refuse({ header, slot }: Turn, { reason, message, ...claim }: Refusal): void {
+  #refuse({ header, slot }: ClientToken, { reason, message, ...claim }: Refusal): void {
     const during = this.#hasLoggedIn ? 're-authentication' : 'authentication'
     const errorMessage =
       message ??

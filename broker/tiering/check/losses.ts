@@ -57,7 +57,7 @@ export function describeLosses(context: Pick<TieringContext, 'catalog' | 'metada
 export class Losses {
   readonly #context: TieringContext
   readonly #newest: NewestPoint
-  readonly #turns = new Semaphore(1)
+  readonly #lock = new Semaphore(1)
 
   constructor(context: TieringContext, newest: NewestPoint) {
     this.#context = context
@@ -66,7 +66,7 @@ export class Losses {
 
   /** Reads the objects at these places, notes which are lost and which are not, and begins their repair. */
   async examine(places: readonly Place[]): Promise<void> {
-    for (const place of distinct(places)) await this.#turns.run(() => this.#examine(place))
+    for (const place of distinct(places)) await this.#lock.run(() => this.#examine(place))
   }
 
   /** Forgets the losses that a new point has ended, and repeats the repairs, of which a new keeper knows nothing. */

@@ -40,7 +40,7 @@ export interface CopyRequest {
 export class BackupUploader {
   readonly #context: TieringContext
   readonly #uploads = new Semaphore(PARALLEL_UPLOADS)
-  readonly #turns = new WeakMap<Partition, Semaphore>()
+  readonly #locks = new WeakMap<Partition, Semaphore>()
   /** The copy that was begun from a log, and the log's `purgedOffset` at that time. */
   readonly #begun = new WeakMap<ReadableLog, { readonly id: string; readonly purgedOffset: number }>()
   /** The copy whose last batch was found in a log, and the leader epoch for which that holds. */
@@ -53,9 +53,9 @@ export class BackupUploader {
   /** Resolves to undefined for an empty range. */
   async copy(request: CopyRequest): Promise<Entry<BackupCopy> | undefined> {
     const { partition, startOffset, endOffset } = request
-    const turns = this.#turns.get(partition) ?? new Semaphore(1)
-    this.#turns.set(partition, turns)
-    return await turns.run(async () => {
+    const lock = this.#locks.get(partition) ?? new Semaphore(1)
+    this.#locks.set(partition, lock)
+    return await lock.run(async () => {
       while (!(await this.#uploads.run(() => this.#step(request, true))));
       return startOffset < endOffset ? this.stored(partition) : undefined
     })

@@ -36,7 +36,7 @@ function changeOf(state: ClusterState, { name, partitions }: TopicImage, staysAl
   const { configs } = state.image
   if (!isRefillable(state, name)) return { endsRefills: true }
   const lost = [...partitions.keys()].filter((index) => hasLostOnlyCopy(partitions[index]!))
-  // A node that starts takes the whole restore over (assembly/restore-turns.ts).
+  // A node that starts takes the whole restore over (assembly/restore-owner.ts).
   if (lost.length > 0 && stateOnOneNode(state.image) !== null) return null
   const unnoted = lost.filter((index) => fillOf(configs, name, index) === undefined)
   if (unnoted.length > 0) return { lost: unnoted }

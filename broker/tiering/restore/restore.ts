@@ -5,7 +5,7 @@
 //   second start                        write the groups' positions ─▶ open the listeners
 //
 // The cluster config RESTORING says how far it has come. Each step can be repeated, so a restart or another node
-// resumes it (assembly/restore-turns.ts). A rehearsal neither waits for silence nor takes the bucket over. With
+// resumes it (assembly/restore-owner.ts). A rehearsal neither waits for silence nor takes the bucket over. With
 // milena.remote.restore.nodes, the users' topics are only marked here, and fill-coordinator.ts has all nodes download
 // them.
 

@@ -59,8 +59,8 @@ export class Endpoint {
     } catch (error) {
       if (error instanceof DiskError) throw this.error(error.message)
       if (!(error instanceof NetworkError)) throw error
-      const cure = UNTRUSTED.test(error.code) ? '; name its authority in the JAAS option ssl.truststore.location' : ''
-      throw this.error(error.message + cure, error.code === 'ECONNRESET')
+      const remedy = UNTRUSTED.test(error.code) ? '; name its authority in the JAAS option ssl.truststore.location' : ''
+      throw this.error(error.message + remedy, error.code === 'ECONNRESET')
     }
   }
 

@@ -13,7 +13,7 @@ import { hasSettled, problemOf } from '../status.ts'
 import type { BrokerView, InstanceStore } from '../store.ts'
 import { withTaskEnded } from '../tasks.ts'
 import type { InstanceNode } from './node.ts'
-import { MAX_CATCH_UP_MS } from './restart-turn.ts'
+import { MAX_CATCH_UP_MS } from './restart-order.ts'
 import { beginOnOtherBroker, placeRestored } from './restoration.ts'
 import { instanceWorker } from './worker.ts'
 

@@ -27,7 +27,7 @@ import { InstanceDirectory } from './directory.ts'
 import type { InstanceNode } from './node.ts'
 import { failCreation } from './progress.ts'
 import { type BrokerHosts, brokerHosts, brokerProperties, tlsProperties } from './properties.ts'
-import { CATCH_UP_POLL_MS, RestartTurn } from './restart-turn.ts'
+import { CATCH_UP_POLL_MS, RestartOrder } from './restart-order.ts'
 import { type Finding, Vitals } from './vitals.ts'
 import { instanceWorker } from './worker.ts'
 
@@ -63,7 +63,7 @@ export class Supervisor {
   readonly #clients: InstanceClients
   readonly #id: string
   readonly #directory: InstanceDirectory
-  readonly #turn: RestartTurn
+  readonly #restartOrder: RestartOrder
   /** Ports on which other programs listen. */
   readonly #takenPorts = new Set<number>()
   #child: Child | null = null
@@ -91,7 +91,7 @@ export class Supervisor {
     this.#clients = clients
     this.#id = id
     this.#directory = new InstanceDirectory(node, id)
-    this.#turn = new RestartTurn(node.services.host, clients)
+    this.#restartOrder = new RestartOrder(node.services.host, clients)
     this.worker = instanceWorker(node.services.host, id, () => this.#step())
   }
 
@@ -148,7 +148,7 @@ export class Supervisor {
     await this.#report(isRunning ? 'running' : this.#currentProblem === null ? 'starting' : 'down')
     if (this.#child === null) return Math.max(1, this.#retryAtMs - clock.monotonic())
     const rotationMs = this.#child.hosts.isInternalTls ? await this.#followAuthority(this.#child, instance) : null
-    return instance.generation > this.#generation && this.#turn.needsPolling ? CATCH_UP_POLL_MS : rotationMs
+    return instance.generation > this.#generation && this.#restartOrder.needsPolling ? CATCH_UP_POLL_MS : rotationMs
   }
 
   /** A restore removes the reports, by which a node that was cut off until its end still learns of it. */
@@ -173,7 +173,7 @@ export class Supervisor {
   }
 
   async #mayRestart(instance: Instance, { id }: InstanceBroker): Promise<boolean> {
-    return !this.#child?.isReady || (await this.#turn.hasCome(instance, this.#store.brokersOf(instance), id))
+    return !this.#child?.isReady || (await this.#restartOrder.mayStop(instance, this.#store.brokersOf(instance), id))
   }
 
   async #attemptStart(instance: Instance, broker: InstanceBroker): Promise<void> {

@@ -18,7 +18,7 @@ export function forwardingTarget(node: QueueNode, queue: Queue | undefined): Que
   return queue?.maxConsumeCount === null ? queue : deadLetterQueueOf(node, queue)
 }
 
-/** Resolves to true when the group has dead letters, or to false after a while. They are left for a turn. */
+/** Resolves to true when the group has dead letters, or to false after a while. They are left for a step. */
 export async function awaitDeadLetters(node: QueueNode, ids: GroupIds, signal: AbortSignal): Promise<boolean> {
   const from = await deadLettersOf(node, ids)
   const letters = await lockRecords(node, from, { maxRecords: 1, waitMs: WAIT_MS, signal })

@@ -24,7 +24,7 @@ import { type Destination, lockRecords, stepSizeAt, type Transfer, transfer } fr
 const STORE_INTERVAL_MS = 1000
 /** For the pauses while the remaining messages are locked by others, or wait for a retry. */
 const IDLE = { firstMs: 20, maxMs: 2000 }
-/** The reasons that waiting can cure. Any other ends the task. */
+/** The reasons that waiting can resolve. Any other ends the task. */
 const TRANSIENT: ReadonlySet<string> = new Set([
   'unavailable',
   'throttled',

@@ -11,8 +11,8 @@ import { forwardsDeadLetters, QUEUES } from '../definition.ts'
 import { awaitDeadLetters, forwardDeadLetters, forwardingTarget } from './forward.ts'
 import { MoveRun } from './move-run.ts'
 import { MOVE_TASKS, type MoveTask } from './move-tasks.ts'
+import { StepSlots } from './step-slots.ts'
 import { trimDeadLetters } from './trim.ts'
-import { Turns } from './turns.ts'
 
 /** Changes of queues come in bursts, and each look at all of them has a cost. */
 const DELAY_MS = 20
@@ -25,7 +25,7 @@ type Start = (signal: AbortSignal) => Step
 export class Transfers {
   readonly #node: QueueNode
   readonly #leader: LeaderTask
-  readonly #turns = new Turns()
+  readonly #slots = new StepSlots()
   /** By the id of the group or the move task, or by the name of the topic that is trimmed. */
   readonly #running = new Map<string, AbortController>()
 
@@ -75,13 +75,13 @@ export class Transfers {
     }
   }
 
-  /** Waiting for dead letters takes no turn. */
+  /** Waiting for dead letters takes no slot. */
   #forward(projectId: string, ids: GroupIds, signal: AbortSignal): Step {
     const forward = () => forwardDeadLetters(this.#node, ids, signal)
     let mayHaveLetters: boolean | null = true
     return async () => {
       mayHaveLetters = await (mayHaveLetters
-        ? this.#turns.run(projectId, signal, forward)
+        ? this.#slots.run(projectId, signal, forward)
         : awaitDeadLetters(this.#node, ids, signal))
       return 0
     }
@@ -104,7 +104,7 @@ export class Transfers {
       step.then(storeCount, storeCount).catch((error: unknown) => this.#leader.report(error))
     })
     return () => {
-      const pause = this.#turns.run(task.starter.projectId, signal, () => run.step(signal))
+      const pause = this.#slots.run(task.starter.projectId, signal, () => run.step(signal))
       step = pause
       return pause
     }

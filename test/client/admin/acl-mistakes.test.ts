@@ -6,7 +6,7 @@ import type { AclQuery } from '../../../client/admin/acls.ts'
 
 const topic = (resourceName: string): AclQuery => ({ resourceType: 'topic', resourceName })
 
-t.test('an entry that can match nobody has a reason with the cure', async (t) => {
+t.test('an entry that can match nobody has a reason with the remedy', async (t) => {
   const cases: [AclQuery, RegExp][] = [
     [{ principal: 'system:serviceaccount:shop:intern' }, /write User:system:serviceaccount:shop:intern$/],
     [{ principal: 'user:ada' }, /write User:ada$/],

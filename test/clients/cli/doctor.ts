@@ -109,7 +109,7 @@ export const suite: CliSuite = async (cli, report) => {
       const listed = await cli.run(`problems ${words}`, { env, exitCode: 1 })
       expect(listed.stdout, /^CRITICAL certificate_expired: .*\n +since \S+ +broker 1 \(EXPIRED, .*\n +Remedy: /)
     })
-    await report.check('names missing ACLs, and its cure works', async () => {
+    await report.check('names missing ACLs, and its remedy works', async () => {
       await cli.run(`topics create orders -b ${at('PLAIN')}`)
       const words = `${at('LOGIN')} ${login} --topic orders --group billing`
       const problems = (await doctor(words, 4)).filter(({ status }) => status === 'problem')
@@ -117,8 +117,8 @@ export const suite: CliSuite = async (cli, report) => {
         problems.map(({ subject, cause }) => `${subject}: ${cause}`),
         ['topic orders: missing-acl', 'group billing: missing-acl'],
       )
-      const cures = problems.map(({ cure }) => /milena acls .*/.exec(cure ?? '')?.[0])
-      await cli.shell(cures.join(' && '), { env: { MILENA_BOOTSTRAP: at('PLAIN') } })
+      const remedies = problems.map(({ cure }) => /milena acls .*/.exec(cure ?? '')?.[0])
+      await cli.shell(remedies.join(' && '), { env: { MILENA_BOOTSTRAP: at('PLAIN') } })
       assert.deepEqual(await doctor(words, 0), [])
       const listed = await cli.json(`problems -b ${at('LOGIN')} ${login}`, { env })
       assert.deepEqual(listed, { cluster_shown: false, problems: [] })

@@ -152,7 +152,7 @@ t.test('instances are not silently stored beside the volume', async (t) => {
   t.strictSame(start({}, { mounts: [...mounts, volume('/var/lib/milena/data-instances')] }).warnings, [])
 })
 
-t.test('a directory that cannot be written is refused with the cure', async (t) => {
+t.test('a directory that cannot be written is refused with the remedy', async (t) => {
   const failing = (fault) =>
     class extends ContainerFiles {
       writeFault = (path) => ({ path, ...fault })
@@ -204,7 +204,7 @@ t.test('the heap is divided among the cores, also those that are leaving', async
   t.throws(() => start({ MILENA_MEMORY_LIMIT: '1g', KAFKA_MILENA_CORES: '16' }), refusal(/too low for 16 cores/))
 })
 
-t.test('a cluster with ZooKeeper is refused with the cure', async (t) => {
+t.test('a cluster with ZooKeeper is refused with the remedy', async (t) => {
   const zooKeeper = { KAFKA_ZOOKEEPER_CONNECT: 'zookeeper:2181' }
   t.throws(() => start({ ...zooKeeper, KAFKA_BROKER_ID: '2' }), refusal(/broker\.id=2 suggests several brokers/))
   t.throws(() => start({ ...zooKeeper, KAFKA_DEFAULT_REPLICATION_FACTOR: '3' }), refusal(/suggests several brokers/))

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises'
 import t from 'tap'
 import type { Instance } from '../../../service/instances/definition.ts'
-import { MAX_CATCH_UP_MS, RestartTurn } from '../../../service/instances/runtime/restart-turn.ts'
+import { MAX_CATCH_UP_MS, RestartOrder } from '../../../service/instances/runtime/restart-order.ts'
 import { type BrokerView, InstanceStore } from '../../../service/instances/store.ts'
 import { Balanced } from '../../broker/controller/balance/balanced.ts'
 import { SERVICE } from '../rest-client.ts'
@@ -67,9 +67,9 @@ t.test('a broker waits for the replicas of earlier brokers, but not for those th
   await cluster.create('moving', [[1]])
   await cluster.fill('moving')
   await cluster.reassign('moving', [[1, 2]], 1)
-  const turn = new RestartTurn(cluster.clientHost, { service: async () => cluster.client })
+  const turn = new RestartOrder(cluster.clientHost, { service: async () => cluster.client })
   const brokers = [1, 2, 3].map((id) => ({ id, state: 'running', report: { generation: 2 } }) as BrokerView)
-  const hasCome = () => cluster.runUntilSettled(turn.hasCome({ generation: 2 } as Instance, brokers, 3))
+  const hasCome = () => cluster.runUntilSettled(turn.mayStop({ generation: 2 } as Instance, brokers, 3))
   cluster.takeDown(2, 'stop')
   await cluster.runUntil(() => cluster.stateOf(2) === 'down')
   t.equal(await hasCome(), false)

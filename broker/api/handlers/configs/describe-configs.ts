@@ -66,11 +66,11 @@ export const describeConfigs = controlHandler('DescribeConfigs', async (services
   const { resources } = request
   if (resources.length <= MAX_AT_ONCE || requestSize >= LARGE_REQUEST_SIZE) return { results: resources.map(resultOf) }
   const { host } = services
-  const turns = longResponses.get(host.timers) ?? new Semaphore(1)
-  longResponses.set(host.timers, turns)
+  const lock = longResponses.get(host.timers) ?? new Semaphore(1)
+  longResponses.set(host.timers, lock)
   const budget = new TimeBudget(host, 'bulk', 'DescribeConfigs')
   const results: Result[] = []
-  await turns.run(() => budget.forEach(resources, (resource) => results.push(resultOf(resource))))
+  await lock.run(() => budget.forEach(resources, (resource) => results.push(resultOf(resource))))
   return { results }
 })
 

@@ -28,7 +28,7 @@ export interface ComplaintsOptions {
 export class Complaints {
   readonly #options: ComplaintsOptions
   #notBeforeMs = 0
-  #turn = 0
+  #roundRobin = 0
 
   constructor(options: ComplaintsOptions) {
     this.#options = options
@@ -42,7 +42,7 @@ export class Complaints {
       .flatMap(({ endPoints }) => endPoints.filter(({ name }) => name === listenerName))
     if (others.length === 0) return
     this.#attempt(async () => {
-      if (!(await this.#connects(others[this.#turn++ % others.length]!))) return
+      if (!(await this.#connects(others[this.#roundRobin++ % others.length]!))) return
       const lease = await client.grant(TTL_SECONDS)
       await client.txn([], [{ put: `${keys.complaints}${nodeId}`, value: leader.writer, lease }])
     })

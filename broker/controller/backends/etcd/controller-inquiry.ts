@@ -39,7 +39,7 @@ export class ControllerInquiry {
   readonly #asked = new Set<number>()
   #peers: Peers | null = null
   #timer: Timer | null = null
-  #turn = 0
+  #roundRobin = 0
 
   constructor(timers: Timers, onNewer: (leader: LeaderRecord) => void) {
     this.#timers = timers
@@ -65,7 +65,7 @@ export class ControllerInquiry {
     if (this.#peers === null) return
     const brokerIds = this.#peers.brokerIds()
     for (let count = 0; count < Math.min(BROKERS_PER_ROUND, brokerIds.length); count++) {
-      void this.#ask(this.#peers.calls, brokerIds[this.#turn++ % brokerIds.length]!)
+      void this.#ask(this.#peers.calls, brokerIds[this.#roundRobin++ % brokerIds.length]!)
     }
   }
 

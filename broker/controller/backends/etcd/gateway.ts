@@ -43,7 +43,7 @@ export class Gateway {
     const inFlight = members.map(() => new Set<Attempt>())
     const problems = new Map<number, string>()
     const { promise, resolve, reject } = Promise.withResolvers<Json>()
-    let turn = 0
+    let askedCount = 0
     let resend: Timer | null = null
     const finish = () => {
       this.#calls.delete(fail)
@@ -60,7 +60,7 @@ export class Gateway {
     const askNext = () => {
       resend?.cancel()
       resend = timers.after(resendMs, askNext)
-      const index = (first + turn++) % members.length
+      const index = (first + askedCount++) % members.length
       const attempts = inFlight[index]!
       if (attempts.size === attemptsPerMember) return
       const attempt = new Attempt()
@@ -77,7 +77,7 @@ export class Gateway {
           if (attempt.isAbandoned) return
           attempts.delete(attempt)
           problems.set(index, error.message)
-          if (turn < members.length) askNext()
+          if (askedCount < members.length) askNext()
           else if (inFlight.every(({ size }) => size === 0)) giveUp()
         },
       )

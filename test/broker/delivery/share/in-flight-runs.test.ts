@@ -36,7 +36,7 @@ function scanned(records: InFlightRecords) {
     }
   }
   const unmerged = runs.filter((run, index) => index > 0 && isCompleted(run) && isCompleted(runs[index - 1])).length
-  // Only the suspect whose turn it is may come before the first other record.
+  // Only the next suspect may come before the first other record.
   const other = runs.find((run) => isAvailable(run) && !records.isSuspect(run))?.first ?? nextOffset
   const chosen = records.nextFetchOffset()
   const isSuspect = chosen < other && isAvailable(records.runAt(chosen))

@@ -149,7 +149,7 @@ for (const [name, [, inject, configs]] of Object.entries(DISK_FAULTS)) {
 
     for (const [id, end] of ends) if (id !== leaderId) end()
     await write(cluster)
-    t.not((await cluster.state()).leaderId, leaderId, 'the two that are cured take over')
+    t.not((await cluster.state()).leaderId, leaderId, 'the two that have recovered take over')
   })
 }
 

@@ -26,7 +26,7 @@ const CATCH_UP_MS = 30_000
 const DISPLACED = 'the restore begins again, because a node or a disk is lost'
 
 /** A process has one, which keeps its state while the node's parts stop and start again. */
-export class RestoreTurns {
+export class RestoreOwnership {
   /** What this node has read from the bucket for the restore's first step. */
   restored: Restored | null = null
   /** The present start cannot go on, and whatever error it ends with is a consequence of that. */
@@ -61,7 +61,7 @@ export class RestoreTurns {
   }
 
   /** Resolves to this node's controller if this node is to write the restore's internal topics, and else to null. */
-  async ownTurn(node: NodeSetup, control: ControlPlane): Promise<Controller | null> {
+  async claim(node: NodeSetup, control: ControlPlane): Promise<Controller | null> {
     const { metadata, channel, activeController } = control
     const restorer = () =>
       metadata.image.brokers.get(metadata.image.topics.partition(CATALOG_TOPIC, 0)?.replicas[0] ?? -1)

@@ -1,4 +1,4 @@
-// Every cure that docs/guides/troubleshoot.md gives for a full disk works, also after restarts and while another
+// Every remedy that docs/guides/troubleshoot.md gives for a full disk works, also after restarts and while another
 // program takes each byte that is freed; /readyz reports the disk as full until then.
 
 import t, { type Test } from 'tap'
@@ -52,7 +52,7 @@ async function setConfig(client: Client, name: string, value: string): Promise<n
   return responses.map(({ errorCode }) => errorCode)
 }
 
-const cures = {
+const remedies = {
   async 'deleting the topic'(client: Client) {
     const topics = [{ name: 'large', topicId: ZERO_UUID }]
     const { responses } = await client.request('DeleteTopics', 6, { topics, timeoutMs: 5000 })
@@ -70,7 +70,7 @@ const cures = {
   'lowering retention.bytes': (client: Client) => setConfig(client, 'retention.bytes', '0'),
 }
 
-for (const [name, cure] of Object.entries(cures)) {
+for (const [name, remedy] of Object.entries(remedies)) {
   for (const [partitions, ending] of [
     [1, 'none'],
     [1, 'stop'],
@@ -98,7 +98,7 @@ for (const [name, cure] of Object.entries(cures)) {
       t.equal((await client.fetch('large', 0, { maxBytes: 1 })).read.length, 1)
 
       const before = world.node.disk.usedSize
-      t.strictSame(await cure(client, partitions), [ErrorCode.NONE])
+      t.strictSame(await remedy(client, partitions), [ErrorCode.NONE])
       await world.simulation.run(20_000)
       t.ok(before - world.node.disk.usedSize > 3 * MIB, 'the records are gone')
       t.strictSame(await readiness(world), READY)
@@ -144,7 +144,7 @@ t.test('a log directory without the metadata log has a reserve of its own', asyn
   // Its file system has only the room that its own reserve gives up.
   world.node.disk.fault = (operation, path) =>
     operation === 'write' && path.startsWith('/second/') && second.size === MIB ? 'full' : null
-  t.strictSame(await cures['deleting its records'](client, 2), [ErrorCode.NONE])
+  t.strictSame(await remedies['deleting its records'](client, 2), [ErrorCode.NONE])
   t.strictSame(await readiness(world), [503, 'the disk is full: /second\n'])
 })
 
@@ -156,7 +156,7 @@ t.test('a start needs no reserve while the metadata log has room in its last blo
   world.node.disk.fault = (operation, path) => (operation === 'write' && !path.endsWith('.log') ? 'full' : null)
   await world.restart()
   t.match(world.logLines(), /quorum-state is not updated/)
-  t.strictSame(await cures['deleting the topic'](await world.connect()), [ErrorCode.NONE])
+  t.strictSame(await remedies['deleting the topic'](await world.connect()), [ErrorCode.NONE])
   world.node.kill()
   world.node.disk.fault = null
   await world.restart()
@@ -210,7 +210,7 @@ t.test('a partition whose fsync found no space is reported until its topic is de
   world.node.disk.fault = null
   await world.simulation.run(5000)
   t.strictSame(await readiness(world), [503, 'logs are offline until a restart, as an fsync found no space: 1\n'])
-  t.strictSame(await cures['deleting the topic'](client), [ErrorCode.NONE])
+  t.strictSame(await remedies['deleting the topic'](client), [ErrorCode.NONE])
   await world.simulation.run(100)
   t.strictSame(await readiness(world), READY)
 })

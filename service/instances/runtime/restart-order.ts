@@ -17,7 +17,7 @@ import type { BrokerView } from '../store.ts'
 export const MAX_CATCH_UP_MS = 300_000
 export const CATCH_UP_POLL_MS = 500
 
-export class RestartTurn {
+export class RestartOrder {
   readonly #host: Host
   readonly #clients: Pick<InstanceClients, 'service'>
   /** Since when the earlier brokers have served in this generation. */
@@ -33,7 +33,7 @@ export class RestartTurn {
     return this.#wait !== null
   }
 
-  async hasCome(instance: Instance, brokers: readonly BrokerView[], brokerId: number): Promise<boolean> {
+  async mayStop(instance: Instance, brokers: readonly BrokerView[], brokerId: number): Promise<boolean> {
     const { clock, logger } = this.#host
     const { generation } = instance
     const earlier = brokers.filter(({ id, state }) => id < brokerId && state !== 'unreachable')

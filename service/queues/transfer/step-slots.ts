@@ -6,11 +6,11 @@ import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 const MAX_STEPS = 16
 const MAX_STEPS_PER_PROJECT = 4
 
-export class Turns {
+export class StepSlots {
   readonly #all = new Semaphore(MAX_STEPS)
   readonly #byProject = new Map<string, Semaphore>()
 
-  /** Runs a step when it is the project's turn. Resolves to null without running it if `signal` is aborted by then. */
+  /** Runs a step when the project gets a slot. Resolves to null without running it if `signal` is aborted by then. */
   async run<Result>(projectId: string, signal: AbortSignal, step: () => Promise<Result>): Promise<Result | null> {
     const own = this.#byProject.get(projectId) ?? new Semaphore(MAX_STEPS_PER_PROJECT)
     this.#byProject.set(projectId, own)
