@@ -29,7 +29,8 @@ export function register(backups: Command, context: Context): void {
   const reading = (verb: string, ...lines: string[]) =>
     examples(backups.command(verb), ...lines.map((line) => `milena backups ${verb} ${line}`.trim())).option(
       '--bucket [file]',
-      "Read the bucket without a cluster, by a node's properties file or the KAFKA_* variables",
+      "Read the bucket without a cluster, by a node's properties file or the KAFKA_* variables. " +
+        "To show or verify topics, these must include the cluster's master key, if it has one",
     )
 
   reading('list', '', '--topic orders', '--bucket server.properties')

@@ -31,7 +31,11 @@ interface SettingOptions {
 
 const SOURCE = '--source old:9092 --source-config client.properties'
 const GROUPS = 'Also copy these groups, which the source does not list; with commas'
-const TIMEOUT = ['--timeout <duration>', 'How long to wait (default: 1h)', duration] as const
+const TIMEOUT = [
+  '--timeout <duration>',
+  'When to give up and exit with 1; an outage of up to 2 minutes is waited out (default: 1h)',
+  duration,
+] as const
 
 const list = (text: string, earlier: string[] = []) => [...earlier, ...text.split(',').map((word) => word.trim())]
 const rateOrNone = (text: string) => (text === 'none' ? text : byteRate(text))

@@ -75,7 +75,7 @@ export function register(schemas: Command, context: Context): void {
     destructive(schemas.command('import')),
     'milena schemas import https://registry.example.com --source-config source.properties --dry-run',
   )
-    .description('Copy another registry with the same ids and versions; run it again to continue or to catch up')
+    .description("Copy another registry into Milena's with the same ids; run it again to continue or to catch up")
     .argument('<url>', 'The registry to read')
     .option('--source-config <file>', "A client's properties, with the login at the source")
     .option('--source-ca <file>', 'PEM file of the authorities to trust for the source')

@@ -28,7 +28,7 @@ export interface WaitOptions {
 export const withWaiting = (command: Command): Command =>
   command
     .option('--no-wait', 'Return as soon as the change has begun')
-    .option('--timeout <duration>', 'How long to wait (default: 5m)', duration)
+    .option('--timeout <duration>', 'When to exit with 3; the change itself continues (default: 5m)', duration)
 
 export async function listInstances(rest: RestClient, filter: Readonly<Record<string, string | boolean>> = {}) {
   const path = `${await rest.projectPath()}/instances`

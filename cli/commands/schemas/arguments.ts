@@ -60,7 +60,11 @@ export function withDraftOptions(command: Command): Command {
   const description = "The default is that of a file .avsc or .proto, or else the subject's"
   return command
     .addOption(choiceOption('--type <type>', description, Object.keys(FORMAT_NAMES)))
-    .option('--reference <name=subject:version>', 'A schema that this one uses; may be repeated', repeated(reference))
+    .option(
+      '--reference <name=subject:version>',
+      'A schema that this one uses; may be repeated, and is not inherited from earlier versions',
+      repeated(reference),
+    )
 }
 
 /** `path` is `-` for the standard input. Rejects with UsageError. */
