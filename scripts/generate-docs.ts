@@ -10,6 +10,7 @@ import { daySections } from './doc-generators/day.ts'
 import { figureSections } from './doc-generators/figures.ts'
 import { headlineSections } from './doc-generators/headline.ts'
 import { type Sections, withSections } from './doc-generators/markdown.ts'
+import { memorySections } from './doc-generators/memory-sum.ts'
 import { metricSections } from './doc-generators/metrics.ts'
 import { propertySections } from './doc-generators/properties.ts'
 import { protocolSections } from './doc-generators/protocol.ts'
@@ -25,6 +26,7 @@ export async function generatedPages(): Promise<Map<string, string>> {
   const pages: Readonly<Record<string, Sections>> = {
     'README.md': { summary },
     'docs/guides/alerts.md': runbookSections(),
+    'docs/reference/limits.md': memorySections(),
     'docs/reference/metrics.md': await metricSections(),
     'docs/reference/performance.md': { headline, ...comparisonSections(), ...daySections(), ...figureSections() },
     'docs/reference/properties.md': propertySections(),
