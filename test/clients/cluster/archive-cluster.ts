@@ -88,7 +88,7 @@ async function install(site: Site, id: number, archive: string, authority: Autho
     ...site.properties,
   ]
   writeFileSync(configOf(site, id), properties.join('\n'), { mode: 0o600 })
-  const environment = ['env', '-i', `PATH=${join(home, 'empty')}`, `HOME=${home}`]
+  const environment = ['env', '-i', `PATH=${join(home, 'empty')}`, `HOME=${home}`, ...site.environment]
   const command = [...environment, join(home, 'bin/milena'), 'serve', configOf(site, id)]
   return new MonitoredNode({ ...PORTS, root, id, machine, command })
 }

@@ -20,6 +20,8 @@ export interface Site {
   /** Node 1 runs on the first one. */
   readonly machines: readonly Machine[]
   readonly properties: readonly string[]
+  /** The nodes' variables, as NAME=VALUE. */
+  readonly environment: readonly string[]
 }
 
 export interface PowerCluster {
@@ -58,7 +60,8 @@ export function voterProperties({ machines }: Site, { address }: Machine, protoc
 
 function nodesOf(site: Site, propertiesOf: (machine: Machine) => readonly string[]): MilenaNode[] {
   const milena = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
-  return site.machines.map((machine, index) => {
+  return site.machines.map(({ address, prefix }, index) => {
+    const machine = { address, prefix: [...prefix, 'env', ...site.environment] }
     const properties = [...propertiesOf(machine), ...site.properties]
     return new MilenaNode({ ...PORTS, milena, root: site.root, id: index + 1, machine, properties })
   })

@@ -1,5 +1,7 @@
-// An ext4 file system that can lose power. Needs root, Python, and the mount namespace of network.ts.
+// An ext4 file system that can hang and lose power. Needs root, Python, gcc, and the mount namespace of network.ts.
 
+import { rmSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { retried } from '../../harness/until.ts'
 import { run } from '../harness.ts'
 
@@ -7,9 +9,17 @@ const SIZE = '4G'
 /** EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH: neither data nor the journal is written any more. */
 const SHUT_DOWN = "import fcntl, os, struct, sys; fcntl.ioctl(os.open(sys.argv[1], 0), 0x8004587D, struct.pack('I', 2))"
 
+/** The environment in which a process notices that a disk in the directory `root` hangs. etcd never does. */
+export async function hangingEnvironment(root: string): Promise<string[]> {
+  const [source, library] = [join(import.meta.dirname, 'power-disk.c'), join(root, 'power-disk.so')]
+  await run('gcc', ['-O2', '-shared', '-fPIC', `-DFLAGS="${root}"`, '-o', library, source, '-ldl'])
+  return [`LD_PRELOAD=${library}`]
+}
+
 export class PowerDisk {
   readonly path: string
   #isMounted = false
+  #device = 0
 
   constructor(path: string) {
     this.path = path
@@ -24,6 +34,11 @@ export class PowerDisk {
     await run('chmod', ['700', this.path])
   }
 
+  /** No fsync begins from now on, until the disk is unmounted. */
+  hang(): void {
+    writeFileSync(this.#hangFlag, '')
+  }
+
   /** Drops all that is not fsynced. The processes that use the disk have to be suspended, and killed afterwards. */
   async cutPower(): Promise<void> {
     if (!this.#isMounted) throw new Error(`${this.path} is not a disk of the test`)
@@ -36,13 +51,20 @@ export class PowerDisk {
   }
 
   async unmount(): Promise<void> {
+    if (!this.#isMounted) return
+    rmSync(this.#hangFlag, { force: true })
     // The children of a killed process keep their files open for a moment longer.
-    if (this.#isMounted) await retried(() => run('umount', [this.path]))
+    await retried(() => run('umount', [this.path]))
     this.#isMounted = false
+  }
+
+  get #hangFlag(): string {
+    return join(dirname(this.path), `hung-${this.#device}`)
   }
 
   async #mount(): Promise<void> {
     await run('mount', ['--mkdir', '-o', 'loop', `${this.path}.img`, this.path])
     this.#isMounted = true
+    this.#device = statSync(this.path).dev
   }
 }

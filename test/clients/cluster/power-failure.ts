@@ -1,5 +1,6 @@
 // Three machines, each with a node and a member of etcd, lose power while KafkaJS writes. One stays dead. The other two
 // must serve every partition by themselves, with every acknowledged record. Each machine is the dead one once.
+// The survivors' fsyncs hang for the last second, so they lose whatever they have acknowledged before its fsync.
 //
 //   node --conditions=milena-source test/clients/cluster/power-failure.ts [--partitions 1000] [--dead 1,2,3]
 //     [--replicas 3] [--min-isr 2] [--voters | --archives FOLDER] [--new-disks 1,2,3]
@@ -8,7 +9,7 @@
 //   --archives    the same with the secured cluster of archive-cluster.ts; FOLDER is that of `npm run release`
 //   --new-disks   afterwards each of these nodes in turn loses its disk under load, and starts on an empty one
 //
-// It prints how long after the start of the second node all partitions take writes. Needs root.
+// It prints how long after the start of the second node all partitions take writes. Needs root and gcc.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -25,14 +26,15 @@ import { archiveCluster } from './archive-cluster.ts'
 import { assertNone } from './history.ts'
 import { isInsidePrivateNetwork, type Machine, PrivateNetwork, rerunInPrivateNetwork } from './network.ts'
 import { etcdCluster, voterCluster } from './power-clusters.ts'
-import { PowerDisk } from './power-disk.ts'
+import { hangingEnvironment, PowerDisk } from './power-disk.ts'
 import { type MonitoredNode, type Server, untilInSync, usePinnedEtcd } from './servers.ts'
 
 const TOPIC = 'orders'
 const IDS = [1, 2, 3]
-const WRITER_COUNT = 3
 /** Between two writes of a long load, so that its records stay few enough to be read back. */
 const PAUSE_MS = 200
+/** Below the 5 s after which the nodes react to a hung disk. */
+const HANG_MS = 1000
 const REBUILD_PROPERTIES = ['enable=true', 'delay.ms=5000', 'max.moves=100'].map((one) => `milena.auto.balance.${one}`)
 
 const { values } = parseArgs({
@@ -54,13 +56,17 @@ if (!isInsidePrivateNetwork()) {
 
 const print = (line: string) => process.stdout.write(`${line}\n`)
 const partitionCount = Number(values.partitions)
+const ALL_PARTITIONS = [...Array(partitionCount).keys()]
+/** The partitions of each writer. */
+const WRITERS = IDS.map(() => ALL_PARTITIONS)
 const report = new Report('power-failure')
 const root = mkdtempSync(join(tmpdir(), 'milena-power-'))
 const network = await PrivateNetwork.create()
 const machines: Machine[] = []
 for (const _ of IDS) machines.push(await network.addMachine())
 // Where a write needs every replica, the controller must first rebuild those of the dead node.
-const site = { root, machines, properties: values['min-isr'] === values.replicas ? REBUILD_PROPERTIES : [] }
+const properties = values['min-isr'] === values.replicas ? REBUILD_PROPERTIES : []
+const site = { root, machines, properties, environment: await hangingEnvironment(root) }
 const ofCheckout = values.voters ? voterCluster : etcdCluster
 const cluster = values.archives === undefined ? ofCheckout(site) : await archiveCluster(site, values.archives)
 const { nodes, members, credentials } = cluster
@@ -73,11 +79,9 @@ let writeCount = 0
 const kafkaAt = (some: readonly MonitoredNode[], retries = 12) =>
   kafkajs({ addresses: some.map(({ address }) => address), credentials }, { retry: { retries } })
 
-async function writeToAll(producer): Promise<void> {
+async function writeTo(producer, partitions: readonly number[]): Promise<void> {
   const write = ++writeCount
-  const messages = Array.from({ length: partitionCount }, (_, partition) => {
-    return { partition, value: `${write} ${partition} `.padEnd(100, 'x') }
-  })
+  const messages = partitions.map((partition) => ({ partition, value: `${write} ${partition} `.padEnd(100, 'x') }))
   await producer.send({ topic: TOPIC, acks: -1, messages })
   for (const { value } of messages) acknowledged.add(value)
 }
@@ -88,13 +92,13 @@ async function untilWritesProgress(): Promise<void> {
 }
 
 /** Runs `work` amid writes. A writer that fails begins again with a new client. */
-async function underLoad(pauseMs: number, work: () => Promise<void>): Promise<void> {
+async function underLoad(pauseMs: number, work: () => Promise<void>, partitionLists = WRITERS): Promise<void> {
   let isWriting = true
   const errors = new Set<string>()
-  const write = async (producer) => {
-    for (; isWriting; await sleep(pauseMs)) await writeToAll(producer)
-  }
-  const writers = Array.from({ length: WRITER_COUNT }, async (_, index) => {
+  const writers = partitionLists.map(async (partitions, index) => {
+    const write = async (producer) => {
+      for (; isWriting; await sleep(pauseMs)) await writeTo(producer, partitions)
+    }
     // Without retries, KafkaJS tries only one of its addresses.
     for (let turn = index; isWriting; turn++, await sleep(PAUSE_MS)) {
       const producer = producerOf(kafkaAt([nodes[turn % nodes.length]!], 0))
@@ -128,6 +132,21 @@ async function cutPower(some: readonly Server[]): Promise<void> {
   }
 }
 
+async function partitionsLedBy(id: number): Promise<number[]> {
+  const { topics } = await connected(kafkaAt(nodes).admin(), (admin) => admin.fetchTopicMetadata({ topics: [TOPIC] }))
+  return topics[0]!.partitions.filter(({ leader }) => leader === id).map(({ partitionId }) => partitionId)
+}
+
+async function failUnderLoad(deadId: number): Promise<void> {
+  const fail = async () => {
+    for (const node of nodes) if (node.id !== deadId) diskOf(node).hang()
+    await sleep(HANG_MS)
+    await cutPower(servers)
+  }
+  // A write to all partitions waits for the hung leaders, so it would never get a false acknowledgement.
+  await underLoad(0, fail, [...WRITERS, await partitionsLedBy(deadId)])
+}
+
 async function checkRecords(at: readonly MonitoredNode[]): Promise<void> {
   const stored = new Set(await consume(kafkaAt(at), TOPIC))
   assertNone(
@@ -137,7 +156,7 @@ async function checkRecords(at: readonly MonitoredNode[]): Promise<void> {
 }
 
 async function surviveWithout(deadId: number): Promise<void> {
-  await underLoad(0, () => cutPower(servers))
+  await failUnderLoad(deadId)
   for (const disk of disks) await disk.restorePower()
   const survivors = nodes.filter(({ id }) => id !== deadId)
   await Promise.all(members.filter((_, index) => index + 1 !== deadId).map((member) => member.start()))
@@ -145,6 +164,7 @@ async function surviveWithout(deadId: number): Promise<void> {
   if (members.length > 0) await survivors[0]!.start()
   const startMs = performance.now()
   await Promise.all(survivors.map((node) => node.start()))
+  const writeToAll = (producer) => writeTo(producer, ALL_PARTITIONS)
   const writes = () => connected(producerOf(kafkaAt(survivors, 0)), writeToAll).then(() => true)
   await eventually('all partitions take writes', writes, { pollMs: 200 })
   print(`all ${partitionCount} partitions take writes after ${((performance.now() - startMs) / 1000).toFixed(1)} s`)
