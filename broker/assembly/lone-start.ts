@@ -21,7 +21,9 @@ const CHECK_INTERVAL_MS = 500
 /** An incomplete cluster may wait for days, and all of its brokers ask each other. */
 const REPEAT_INTERVAL_MS = 5000
 const CALL_TIMEOUT_MS = 2000
-/** By default, a node must not fill its disk if the others are gone for good. An objection lifts the limit. */
+/**
+ * By default, a node must not fill its disk if the others are gone for good. A stale-metadata report lifts the limit.
+ */
 const MAX_HOLD_MS = 3_600_000
 
 /**

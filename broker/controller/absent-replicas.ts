@@ -33,12 +33,13 @@ export class AbsentReplicas {
       const { leaderEpoch, lastKnownElr } = ref.partition
       if (!config.logConfigFor(ref.topic.name).flushOnAcksAll) continue
       // Kafka's brokers acknowledge records before they have fsynced them.
-      const standIns = lastKnownElr.filter((id) => isMilena(image.brokers.get(id) ?? { features: [] }))
-      if (standIns.length === 0) continue
+      const fallbackCandidates = lastKnownElr.filter((id) => isMilena(image.brokers.get(id) ?? { features: [] }))
+      if (fallbackCandidates.length === 0) continue
       const key = `${ref.topic.id}-${ref.index}-${leaderEpoch}`
       const sinceMs = this.#sinceMs.get(key) ?? nowMs
       waiting.set(key, sinceMs)
-      if (nowMs - sinceMs >= recoveryWaitMs(config)) records.push(...changePartition(state, ref, { standIns }))
+      if (nowMs - sinceMs >= recoveryWaitMs(config))
+        records.push(...changePartition(state, ref, { fallbackCandidates }))
     }
     this.#sinceMs = waiting
     return { records, response: false, divisible: true, isRoutine: records.length === 0 }

@@ -54,7 +54,7 @@ export interface Change {
   readonly leaving?: { readonly brokerId: number; readonly lost: Loss }
   readonly election?: 'preferred' | 'unclean'
   /** Crashed replicas that may be elected, because the wait for the better ones is over. */
-  readonly standIns?: readonly number[]
+  readonly fallbackCandidates?: readonly number[]
   /** The live replica that an unclean election is to choose. */
   readonly survivor?: number
   /** The leader has proposed the new ISR. */
@@ -216,7 +216,7 @@ function withLeader(image: MetadataImage, partition: PartitionImage, change: Cha
   const withQuorum = () =>
     hasQuorum() && isFsyncEvidence(image, partition, config) ? firstLive(lastKnownElr) : undefined
   const complete = firstLive(elr.length === 0 ? lastKnownElr.slice(0, 1) : elr) ?? successor() ?? withQuorum()
-  const eligible = complete ?? firstLive(change.standIns)
+  const eligible = complete ?? firstLive(change.fallbackCandidates)
   if (eligible !== undefined) {
     // The last leader stays unclean if it was, and any other complete replica is not.
     const isUnclean =

@@ -12,7 +12,7 @@ import {
 } from './controller-channel.ts'
 
 /** No log has this position. By a fetch from it a broker says that the controller lacks the cluster's metadata. */
-export const OBJECTION: LogPosition = { endOffset: Number.MAX_SAFE_INTEGER, epoch: 0 }
+export const STALE_REPORT: LogPosition = { endOffset: Number.MAX_SAFE_INTEGER, epoch: 0 }
 
 export interface Fetcher {
   readonly nodeId: number

@@ -91,16 +91,16 @@ export class Cores {
     const { node, layout } = this.#options
     const { core } = child
     const isKnown = this.#isRegistered(core) || layout.directoriesOf(core).some((path) => exists(node.host.disk, path))
-    for (let polls = 0; !isKnown && this.#objection !== null; polls++) {
-      node.host.failures?.repeated(`starting core ${core}`, this.#objection, POLL_MS)
-      if (polls === 0) node.host.logger.warn('a new core is not started', { core, reason: this.#objection })
+    for (let polls = 0; !isKnown && this.#obstacle !== null; polls++) {
+      node.host.failures?.repeated(`starting core ${core}`, this.#obstacle, POLL_MS)
+      if (polls === 0) node.host.logger.warn('a new core is not started', { core, reason: this.#obstacle })
       if (!(await this.#pause())) return
     }
     child.start()
   }
 
   /** Any registered Milena may be the controller, or become it. */
-  get #objection(): string | null {
+  get #obstacle(): string | null {
     const { channel, metadata } = this.#options.control
     if (channel.isKafka === true) return "Kafka's controllers would put several replicas of a partition on this node"
     const earlier = [...metadata.image.brokers.values()].flatMap((one) => (predates(one, 'severalCores') ? one.id : []))

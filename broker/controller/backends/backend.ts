@@ -20,9 +20,9 @@ import type { ListenerAddress } from '../../network/listeners.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { Controller } from '../controller.ts'
 import type { EtcdStatusPoll } from './etcd/status-poll.ts'
-import type { Probation } from './probation.ts'
 import type { SeenMetadata } from './seen-metadata.ts'
 import type { Startup } from './startup.ts'
+import type { StartupCheck } from './startup-check.ts'
 
 export interface NodeContext {
   readonly host: Host
@@ -95,7 +95,7 @@ export interface OpenBackend {
   /** Present if the controller is another node, for good. */
   readonly copy?: MetadataCopy
   /** Present if this node is the controller, for good, and other brokers can reach it. */
-  readonly probation?: Pick<Probation, 'held' | 'failure'>
+  readonly startupCheck?: Pick<StartupCheck, 'held' | 'failure'>
 }
 
 /** A node's copy of the metadata, by which it notices that the original has lost records. */

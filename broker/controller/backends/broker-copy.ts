@@ -1,5 +1,5 @@
 // How the brokers of one Milena controller use what they have seen (seen-metadata.ts). A broker refuses a controller
-// that has lost committed records, also after its own restart, and tells it so (probation.ts).
+// that has lost committed records, also after its own restart, and tells it so (startup-check.ts).
 
 import { every } from '../../../host/scheduling/every.ts'
 import { controllersOf } from '../../config/controllers.ts'
@@ -10,7 +10,7 @@ import type { RemoteChannel } from '../../network/peers/remote-channel.ts'
 import type { MetadataCopy, NodeContext, NodeStorage } from './backend.ts'
 import { RECOVER, SeenMetadata } from './seen-metadata.ts'
 
-const OBJECTION_INTERVAL_MS = 200
+const REPORT_INTERVAL_MS = 200
 
 export class BrokerCopy implements MetadataCopy {
   readonly seen: SeenMetadata
@@ -44,35 +44,35 @@ export class BrokerCopy implements MetadataCopy {
       this.#hasFollowed = true
       if (!this.#channel.isKafka) this.seen.update(image, { ...metadata.mark, controllers: this.#controllers })
     })
-    let objection: Promise<void> | null = null
-    const objectIfLost = (): Promise<void> | null => {
+    let reporting: Promise<void> | null = null
+    const reportIfLost = (): Promise<void> | null => {
       if (!metadata.isLogLost || this.#channel.isKafka || !this.#hasFollowed) return null
-      objection ??= this.#objectIfLacking().finally(() => {
-        objection = null
+      reporting ??= this.#reportIfLacking().finally(() => {
+        reporting = null
       })
-      return objection
+      return reporting
     }
-    const timer = every(host.timers, OBJECTION_INTERVAL_MS, () => void objectIfLost())
+    const timer = every(host.timers, REPORT_INTERVAL_MS, () => void reportIfLost())
     shutdownHooks.push(async () => {
       timer.cancel()
-      await objectIfLost()
+      await reportIfLost()
     })
   }
 
   /** For a controller of another cluster. Resolves to advice, or to null if this broker never followed that address. */
-  async objectIfFollowed(): Promise<string | null> {
+  async reportIfFollowed(): Promise<string | null> {
     if (!this.#hasFollowed) return null
-    await this.#channel.object(this.#storage.clusterId)
+    await this.#channel.reportStale(this.#storage.clusterId)
     return this.lossAdvice()
   }
 
-  /** Compares before each objection, because the controller may have been restarted on the right log since. */
-  async #objectIfLacking(): Promise<void> {
+  /** Compares before each report, because the controller may have been restarted on the right log since. */
+  async #reportIfLacking(): Promise<void> {
     try {
       await new MetadataObserver(this.#channel, this.seen).verify()
     } catch (error) {
       const isLacking = error instanceof MetadataLost || error instanceof OtherLog
-      if (isLacking) await this.#channel.object(this.#storage.clusterId)
+      if (isLacking) await this.#channel.reportStale(this.#storage.clusterId)
       else if (!(error instanceof NotCommitted)) throw error
     }
   }

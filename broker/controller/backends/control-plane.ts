@@ -75,7 +75,7 @@ export class ControlPlane {
     shutdownHooks.push(() => this.metadata.stop())
     const failure = Promise.withResolvers<Error>()
     this.failure = failure.promise
-    void backend.probation?.failure.then(failure.resolve)
+    void backend.startupCheck?.failure.then(failure.resolve)
     const epochs = new Set(directories.map(({ previousBrokerEpoch }) => previousBrokerEpoch))
     this.lifecycle = new BrokerLifecycle({
       host: hostOf('lifecycle'),
@@ -153,11 +153,13 @@ export class ControlPlane {
     if (this.isAlone) await this.#wait('the controller to unfence this broker', this.lifecycle.unfence())
   }
 
-  /** Lets a node that is the controller for good keep a copy of its log, once no broker has objected to that log. */
+  /**
+   * Lets a node that is the controller for good keep a copy of its log, once no broker has reported that log as stale.
+   */
   async recordOwnLog(): Promise<void> {
-    const { probation } = this.#backend
-    if (probation !== undefined) {
-      await this.#node.startup.wait('brokers that have used this controller before', () => null, probation.held)
+    const { startupCheck } = this.#backend
+    if (startupCheck !== undefined) {
+      await this.#node.startup.wait('brokers that have used this controller before', () => null, startupCheck.held)
     }
     // A controller that its brokers have stopped has served nothing, and so must not record its log as seen.
     if (this.#hasOwnController) {

@@ -14,7 +14,7 @@ import { EtcdClient } from './etcd/client.ts'
 import { Election } from './etcd/election.ts'
 import { EtcdSlowdown } from './etcd/etcd-slowdown.ts'
 import { endOf, Keys } from './etcd/layout.ts'
-import { Objections } from './etcd/objections.ts'
+import { StaleReports } from './etcd/stale-reports.ts'
 import { EtcdStatusPoll } from './etcd/status-poll.ts'
 import { LogStore } from './etcd/store.ts'
 import { Survivor } from './etcd/survivors.ts'
@@ -80,7 +80,7 @@ function open(
   const endpoint = voters === null ? (controllerListener ?? shared) : asVoter
   const survivor = new Survivor({ host, config, client, store, clusterId, seen })
   shutdownHooks.push(() => survivor.stop())
-  const objections = new Objections({ nodeId: seen.nodeId, clusterId, wasEmpty: seen.applied === null })
+  const staleReports = new StaleReports({ nodeId: seen.nodeId, clusterId, wasEmpty: seen.applied === null })
   const channel = new EtcdChannel({
     host,
     nodeId,
@@ -119,7 +119,7 @@ function open(
     brokers: () => metadata!.image.brokers,
     applied: () => metadata!.mark,
     accepts(state, applied) {
-      objections.review(state.objection, metadata!.image.brokers)
+      staleReports.review(state.staleReport, metadata!.image.brokers)
       const loss = lossIn(state, store, clusterId, applied)
       if (loss === null) return true
       metadata!.haltAtLoss(loss)
@@ -133,7 +133,7 @@ function open(
   shutdownHooks.push(() => close('the broker is stopping'))
   return {
     seen,
-    staleReason: () => objections.staleReason,
+    staleReason: () => staleReports.staleReason,
     channel,
     activeController: () => election.controller,
     errorOf: (kind, reason) => new RegistrationError(kind === 'unserved' ? `the cluster ${reason}` : reason),
@@ -147,7 +147,7 @@ function open(
       listenerName: endpoint?.name ?? null,
       voters: voters?.voters ?? [],
       shareVoters: voters === null ? undefined : shareVoters(node, voters),
-      statusPoll: new EtcdStatusPoll(host.clock, client, store.keys.objection),
+      statusPoll: new EtcdStatusPoll(host.clock, client, store.keys.staleReport),
       problem: () => election.problem,
       lossAdvice: () => restoreAdvice(seen),
       start(loader) {

@@ -1,7 +1,7 @@
 // What a starting node and etcd must agree on before the node takes part.
 //
 //   log directories      etcd has no cluster          etcd has this cluster           etcd has another
-//   empty                create, unless nodes object  join                            join
+//   empty                create, unless found stale   join                            join
 //   a single node's      import its metadata log      refuse: two histories           refuse
 //   a member's           refuse, or restore           join; if etcd is behind,        refuse
 //                                                     refuse, or restore
@@ -27,7 +27,7 @@ import { isBrokerOnly } from '../../config/controllers.ts'
 import { nameOfAll } from '../../config/etcd.ts'
 import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import type { LogPosition } from '../../metadata/controller-channel.ts'
-import { objectionTo } from '../../metadata/history.ts'
+import { stalenessOf } from '../../metadata/history.ts'
 import { MetadataImage } from '../../metadata/image.ts'
 import { OutageLog } from '../../metadata/outage-log.ts'
 import { MetadataReplay } from '../../metadata/replay.ts'
@@ -37,7 +37,7 @@ import { encodeSnapshot } from '../snapshot-file.ts'
 import type { NodeContext, NodeEndpoints, NodeStorage } from './backend.ts'
 import type { EtcdClient } from './etcd/client.ts'
 import { EtcdError } from './etcd/etcd-error.ts'
-import { object } from './etcd/objections.ts'
+import { reportStale } from './etcd/stale-reports.ts'
 import type { ClusterState, LogStore, Snapshot } from './etcd/store.ts'
 import { survivorIds } from './etcd/survivors.ts'
 import { openLocalQuorum } from './local-backend.ts'
@@ -185,7 +185,7 @@ export class EtcdJoin {
       }
       const wasMember = wasMarked && mayOffer(seen, store.keys)
       if (cluster !== null && cluster.clusterId !== clusterId) {
-        if (wasMember) await object(this.#client, store.keys, config.nodeId, clusterId)
+        if (wasMember) await reportStale(this.#client, store.keys, config.nodeId, clusterId)
         throw this.#foreign(storage, cluster.clusterId, isImport)
       }
       if (cluster === null && head === null && (metadata !== null || (isOfVoters && !wasMarked))) {
@@ -206,7 +206,7 @@ export class EtcdJoin {
       // Another node may have restored the log meanwhile.
       if (loss === null || lossIn(await store.readState(), store, clusterId, applied) === null) return { result: null }
       if (wasMember && !(isOfVoters && this.#hasOffered)) {
-        if (cluster !== null) await object(this.#client, store.keys, config.nodeId, clusterId)
+        if (cluster !== null) await reportStale(this.#client, store.keys, config.nodeId, clusterId)
         await offerCopies(host, config, this.#client)
         this.#hasOffered = true
       }
@@ -252,9 +252,9 @@ export class EtcdJoin {
       return null
     })
     if (log === null || log.otherClusterId !== null) return false
-    const objection = log.image === null ? 'newer copy' : objectionTo(log.image, seen)
+    const staleness = log.image === null ? 'newer copy' : stalenessOf(log.image, seen)
     const isAsked = config.get(RESTORE) === seen.copied?.endOffset
-    if (objection === null || (objection === 'newer copy' && !isAsked)) return false
+    if (staleness === null || (staleness === 'newer copy' && !isAsked)) return false
     const { states } = await this.#copies.read(clusterId)
     await recoverAtStart(host, log, withOwn(states, statesOfNode(host, config)))
     return true

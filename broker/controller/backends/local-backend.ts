@@ -14,11 +14,11 @@ import { hasMetadataLog } from '../log-check.ts'
 import type { MetadataBackend, NodeContext, NodeEndpoints, NodeStorage, OpenBackend } from './backend.ts'
 import { exists, refuseMarkedDirectories } from './marker.ts'
 import { readCopyFile, replacedName } from './metadata-copy.ts'
-import { beforeFirstRecord, Probation, refuseSuperseded } from './probation.ts'
 import { findLocalLog, finishReplacement, isBeingReplaced } from './recovery/local-log.ts'
 import { recoverAtStart } from './recovery/plan.ts'
 import { statesOfNode } from './recovery/sources.ts'
 import { SeenMetadata } from './seen-metadata.ts'
+import { beforeFirstRecord, refuseSuperseded, StartupCheck } from './startup-check.ts'
 
 export async function localBackend(node: NodeContext): Promise<MetadataBackend> {
   const { host, config } = node
@@ -112,11 +112,11 @@ async function open(node: NodeContext, storage: NodeStorage, endpoints: NodeEndp
     await recoverAtStart(hostOf('metadata'), findLocalLog(host, path, clusterId), statesOfNode(host, config))
     controller = startController()
   }
-  const probation =
-    listener && new Probation({ host: hostOf('controller'), controller, clusterId, directory, listener })
-  shutdownHooks.push(() => probation?.close())
+  const startupCheck =
+    listener && new StartupCheck({ host: hostOf('controller'), controller, clusterId, directory, listener })
+  shutdownHooks.push(() => startupCheck?.close())
   return {
-    ...(probation && { probation, staleReason: () => probation.staleReason }),
+    ...(startupCheck && { startupCheck, staleReason: () => startupCheck.staleReason }),
     seen,
     channel: new LocalChannel(host, controller),
     activeController: () => controller,

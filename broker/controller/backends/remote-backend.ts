@@ -52,7 +52,7 @@ export function remoteBackend(node: NodeContext): MetadataBackend {
       const copy = new (await import('./broker-copy.ts')).BrokerCopy(node, channel, storage)
       if (theirs !== storage.clusterId) {
         const found = `belongs to cluster ${storage.clusterId}, but the controllers are those of cluster ${theirs}`
-        const advice = (await copy.objectIfFollowed()) ?? 'name its own controllers, or use an empty directory'
+        const advice = (await copy.reportIfFollowed()) ?? 'name its own controllers, or use an empty directory'
         throw new StorageFault(storage.first.path, `${found}: ${advice}`)
       }
       for (const { path } of storage.directories) mark(host.disk, path, 'brokerOnly')

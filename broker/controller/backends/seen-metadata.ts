@@ -6,7 +6,7 @@ import { nodeOf } from '../../../protocol/broker-ids.ts'
 import { replaceFile } from '../../../storage/checkpoint.ts'
 import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import { METADATA_COPY } from '../../../storage/file-names.ts'
-import { continues, objectionTo, positionOf, type Seen, supersedingRestore, termsOf } from '../../metadata/history.ts'
+import { continues, positionOf, type Seen, stalenessOf, supersedingRestore, termsOf } from '../../metadata/history.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { LogMark } from '../../metadata/observer.ts'
 import { OutageLog } from '../../metadata/outage-log.ts'
@@ -83,7 +83,7 @@ export class SeenMetadata implements Seen {
   }
 
   /** Whether a start of this broker may use the image. A running broker accepts only one that continues its own. */
-  readonly accepts = (image: MetadataImage): boolean => objectionTo(image, this) === null
+  readonly accepts = (image: MetadataImage): boolean => stalenessOf(image, this) === null
 
   /** For the operator. */
   get description(): string {

@@ -40,7 +40,7 @@ import {
   fetchedOf,
   fetchRequest,
   fetchSnapshotRequest,
-  OBJECTION,
+  STALE_REPORT,
   snapshotPartOf,
 } from '../../metadata/fetch-messages.ts'
 
@@ -197,8 +197,8 @@ export class RemoteChannel implements ControllerChannel {
   }
 
   /** Tells the controller that it lacks the metadata of this cluster. Resolves also if it is not reached. */
-  async object(clusterId: string): Promise<void> {
-    const request = fetchRequest({ ...this.#fetcher(1), clusterId }, OBJECTION, -1, 0)
+  async reportStale(clusterId: string): Promise<void> {
+    const request = fetchRequest({ ...this.#fetcher(1), clusterId }, STALE_REPORT, -1, 0)
     try {
       await this.#client.send('Fetch', request, { minVersion: MIN_FETCH_VERSION, timeoutMs: FETCH_WAIT_MS })
     } catch (error) {

@@ -60,7 +60,7 @@ export const FENCING_MUTATIONS = {
   ),
   'a wiped controller yields to the brokers of its former cluster': tested(
     CONTROLLER,
-    'broker/controller/backends/probation.ts',
+    'broker/controller/backends/startup-check.ts',
     'this.#isNew && offset > 0',
     'false',
   ),

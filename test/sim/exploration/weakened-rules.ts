@@ -100,12 +100,12 @@ export const WEAKENED_RULES: Readonly<Record<string, WeakenedRule>> = {
     bounds: { records: 1, faults: 2, kinds: ['power failure', 'empty disk'], prelude: SHARED_RECORD },
     violation: LOSS,
   },
-  'a replica outside the last known ELR may stand in': {
+  'a replica outside the last known ELR is a fallback candidate': {
     patches: patch(PARTITION_CHANGE, '? firstLive(lastKnownElr) :', '? firstLive(replicas) :'),
     bounds: { records: 1, faults: 1, kinds: ['power failure'], prelude: ['1 crashes'] },
     violation: LOSS,
   },
-  'no replica stands in': {
+  'no replica is a fallback candidate': {
     patches: patch(PARTITION_CHANGE, ' ?? withQuorum()', ''),
     bounds: { records: 1, faults: 1, kinds: ['power failure'] },
     violation: STANDSTILL,

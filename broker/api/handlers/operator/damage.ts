@@ -101,23 +101,23 @@ async function evictUploadedDamage(partition: Partition, access: Access): Promis
 
 /** Asks the running replicas for the first and the last offset, as a repair does. */
 async function findSource(services: Services, log: Log, running: readonly FollowerProgress[], lost: Offsets) {
-  let objection: string | null = null
+  let obstacle: string | null = null
   for (const { brokerId: id, endOffset } of running) {
     let foundCount = 0
     for (const offset of [lost.offset, lost.nextOffset - 1]) {
       try {
         for await (const _batches of readFrom(services, log, id, { offset, nextOffset: offset + 1 }));
         foundCount++
-        objection ??= `broker ${id} can still read offset ${offset}; wait for the repair, ${OTHER_CHOICES}`
+        obstacle ??= `broker ${id} can still read offset ${offset}; wait for the repair, ${OTHER_CHOICES}`
       } catch (error) {
         if (!(error instanceof ReplicaUnavailable)) throw error
         if (error.isLacking || (endOffset >= 0 && endOffset <= offset)) continue
-        objection ??= `broker ${id} may have ${offsetsOf(lost)} (${error.message}); try again, or stop it`
+        obstacle ??= `broker ${id} may have ${offsetsOf(lost)} (${error.message}); try again, or stop it`
       }
     }
     if (foundCount === 2 && log.integrity.mayHaveGaps) return id
   }
-  if (objection !== null) throw refused(objection)
+  if (obstacle !== null) throw refused(obstacle)
   return NO_SOURCE
 }
 

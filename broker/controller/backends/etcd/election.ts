@@ -20,7 +20,6 @@ import type { Controller, Tenure } from '../../controller.ts'
 import { Probe } from '../../probes.ts'
 import type { EtcdChannel } from './channel.ts'
 import type { EtcdClient } from './client.ts'
-import { Complaints } from './complaints.ts'
 import { ControllerInquiry, type Peers } from './controller-inquiry.ts'
 import { EtcdError } from './etcd-error.ts'
 import { EtcdQuorum } from './etcd-quorum.ts'
@@ -29,6 +28,7 @@ import type { LeaderRecord } from './layout.ts'
 import { Lease, MIN_TTL_SECONDS } from './lease.ts'
 import { LeaseBackoff } from './lease-backoff.ts'
 import type { ClusterState, LogStore } from './store.ts'
+import { UnreachabilityReports } from './unreachability-reports.ts'
 
 const POLL_MS = 250
 /** While another node is about to become the controller. */
@@ -98,7 +98,7 @@ export class Election {
   readonly #outage: OutageLog
   readonly #backoff = new LeaseBackoff()
   readonly #inquiry: ControllerInquiry
-  readonly #complaints: Complaints
+  readonly #unreachabilityReports: UnreachabilityReports
   #leadership: Leadership | null = null
   /** The last holder of the key, if it is another process. */
   #holder: Holder | null = null
@@ -113,7 +113,7 @@ export class Election {
     this.#options = options
     this.#task = new Task(options.host, () => this.#pollOnce(), 'polling etcd')
     this.#inquiry = new ControllerInquiry(options.host.timers, (leader) => this.#followReported(leader))
-    this.#complaints = new Complaints({ ...options, keys: options.store.keys })
+    this.#unreachabilityReports = new UnreachabilityReports({ ...options, keys: options.store.keys })
     const etcd = nameOfAll(options.client.endpoints)
     this.#outage = new OutageLog(options.host, {
       failing: `${etcd} cannot be used: partitions are served, but metadata cannot change`,
@@ -181,7 +181,7 @@ export class Election {
       if (other !== null) channel.follow(other.epoch > 0 ? other : null)
       if (other?.epoch === 0) return HANDOVER_POLL_MS
       if (this.#holder !== null) this.#countSilence(this.#holder)
-      this.#reviewComplaints()
+      this.#reviewUnreachabilityReports()
       this.#outage.succeeded()
       return POLL_MS
     }
@@ -254,13 +254,13 @@ export class Election {
     holder.silentPolls = fetchCount === holder.fetchCount ? holder.silentPolls + 1 : 0
     holder.fetchCount = fetchCount
     const isCutOff = holder.silentPolls * POLL_MS >= this.#usualLeaseMs
-    if (isCutOff) this.#complaints.complain(holder.leader, this.#options.brokers())
+    if (isCutOff) this.#unreachabilityReports.report(holder.leader, this.#options.brokers())
   }
 
-  #reviewComplaints(): void {
+  #reviewUnreachabilityReports(): void {
     const leadership = this.#leadership
     if (!leadership?.active || !this.isReachable) return
-    this.#complaints.review(leadership.claim, leadership.active.controller.image.brokers, () =>
+    this.#unreachabilityReports.review(leadership.claim, leadership.active.controller.image.brokers, () =>
       this.#giveWay(leadership),
     )
   }

@@ -67,9 +67,9 @@ export class Keys {
   readonly prefix: string
   readonly cluster: string
   readonly leader: string
-  readonly complaints: string
+  readonly unreachabilityReports: string
   readonly survivors: string
-  readonly objection: string
+  readonly staleReport: string
   readonly head: string
   readonly log: string
   readonly snapshot: string
@@ -82,9 +82,9 @@ export class Keys {
     this.prefix = `/milena/${clusterName}/`
     this.cluster = `${this.prefix}cluster`
     this.leader = `${this.prefix}leader`
-    this.complaints = `${this.prefix}complaints/`
+    this.unreachabilityReports = `${this.prefix}complaints/`
     this.survivors = `${this.prefix}survivors/`
-    this.objection = `${this.prefix}objection`
+    this.staleReport = `${this.prefix}objection`
     this.head = `${this.prefix}head`
     this.log = `${this.prefix}log/`
     this.snapshot = `${this.prefix}snapshot`

@@ -36,7 +36,7 @@ export interface ClusterState {
   readonly head: Head | null
   readonly leader: LeaderRecord | null
   readonly leaderRevision: string
-  readonly objection: string | null
+  readonly staleReport: string | null
 }
 
 export interface Snapshot extends LogPosition {
@@ -66,13 +66,13 @@ export class LogStore {
 
   async readState(): Promise<ClusterState> {
     const { keys } = this
-    const [cluster, head, leader, objection] = await this.#get(keys.cluster, keys.head, keys.leader, keys.objection)
+    const [cluster, head, leader, staleReport] = await this.#get(keys.cluster, keys.head, keys.leader, keys.staleReport)
     return {
       cluster: cluster === undefined ? null : parseCluster(cluster),
       head: head === undefined ? null : parseHead(head),
       leader: leader === undefined ? null : parseLeader(leader),
       leaderRevision: leader?.modRevision ?? ABSENT,
-      objection: objection?.value.toString() ?? null,
+      staleReport: staleReport?.value.toString() ?? null,
     }
   }
 
@@ -97,7 +97,7 @@ export class LogStore {
       { put: keys.cluster, value: JSON.stringify(cluster) },
       { put: keys.head, value: headText(head) },
       { deleteFrom: keys.leader, to: `${keys.leader}\0` },
-      { deleteFrom: keys.objection, to: `${keys.objection}\0` },
+      { deleteFrom: keys.staleReport, to: `${keys.staleReport}\0` },
       { deleteFrom: keys.log, to: endOf(keys.log) },
     ]
     if (snapshot === null) operations.push({ deleteFrom: keys.snapshot, to: endOf(keys.snapshotParts) })

@@ -13,7 +13,7 @@ import type { SeenMetadata } from '../seen-metadata.ts'
 import type { EtcdClient } from './client.ts'
 import { EtcdError } from './etcd-error.ts'
 import { endOf, type Keys } from './layout.ts'
-import { object } from './objections.ts'
+import { reportStale } from './stale-reports.ts'
 import type { LogStore } from './store.ts'
 
 const INTERVAL_MS = 1000
@@ -71,7 +71,7 @@ export class Survivor {
     const { host, config, client, store, clusterId, seen } = this.#options
     await seen.flush()
     if (!mayOffer(seen, store.keys) || (this.#hasOffered && (await this.#copies.isOffered(config.nodeId)))) return
-    if (!this.#hasOffered) await object(client, store.keys, config.nodeId, clusterId)
+    if (!this.#hasOffered) await reportStale(client, store.keys, config.nodeId, clusterId)
     if (((await store.readState()).cluster?.clusterId ?? clusterId) !== clusterId) return
     await offerCopies(host, config, client)
     this.#hasOffered = true

@@ -7,9 +7,9 @@ import {
   continues,
   generationOf,
   type HistoryPosition,
-  objectionTo,
   positionOf,
   type RestoreDecision,
+  stalenessOf,
   successorsOf,
   supersedingRestore,
   termsOf,
@@ -128,7 +128,7 @@ export function forkOffsetOf(one: MetadataImage, other: MetadataImage): number {
  * if they are fewer than those of the lost history.
  */
 function forkedFromLost(image: MetadataImage, sources: readonly Source[]): number[] {
-  const lost = sources.filter((one) => one.image === null && objectionTo(image, one) !== null)
+  const lost = sources.filter((one) => one.image === null && stalenessOf(image, one) !== null)
   const first = termsOf(image).find(({ id, epoch }) =>
     lost.some(({ applied }) => id !== applied!.termId && epoch >= applied!.epoch),
   )

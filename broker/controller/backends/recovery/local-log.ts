@@ -15,7 +15,7 @@ import { snapshotFileName } from '../../snapshot-file.ts'
 import { readStoredLog } from '../../stored-log.ts'
 import { exists } from '../marker.ts'
 import { copyOf, encodeCopy, imageOf, readCopyFile, replacedName, type StoredCopy } from '../metadata-copy.ts'
-import { isSuperseded } from '../probation.ts'
+import { isSuperseded } from '../startup-check.ts'
 import type { FoundLog } from './plan.ts'
 
 const RESTORING = 'milena-restoring'

@@ -4,7 +4,7 @@
 
 import type { Host } from '../../../../host/host.ts'
 import { nodeOf } from '../../../../protocol/broker-ids.ts'
-import { generationOf, objectionTo, termsOf } from '../../../metadata/history.ts'
+import { generationOf, stalenessOf, termsOf } from '../../../metadata/history.ts'
 import type { MetadataImage } from '../../../metadata/image.ts'
 import { candidatesOf, choose, decisionFor, forkOffsetOf, includes, settles } from './choice.ts'
 import { differences } from './differences.ts'
@@ -68,7 +68,7 @@ export function planRecovery(host: Host, log: FoundLog, states: readonly BrokerS
     throw new RecoveryError(`${log.place} ${log.fault}, and no copy of the metadata was found: ${advice}`)
   }
   const isLogTaken = taken.name === LOG
-  const isAccepted = sources.every((one) => objectionTo(taken.image, one) === null)
+  const isAccepted = sources.every((one) => stalenessOf(taken.image, one) === null)
   const isForced = from === LOG && termsOf(taken.image).at(-1)?.restore === undefined
   const choices = best.length > 1 ? best.map(({ name }) => name) : []
   const decision = decisionFor(taken, sources, withoutIds)
@@ -113,7 +113,7 @@ function named(name: string, sources: readonly Source[], current: Candidate | nu
 function reportOn(source: Source, taken: Candidate): SourceReport {
   const { name, image, copied, applied } = source
   const report = { name, endOffset: (copied ?? applied)!.endOffset, differences: [] }
-  if (image === null) return { ...report, relation: objectionTo(taken.image, source) === null ? 'included' : 'lost' }
+  if (image === null) return { ...report, relation: stalenessOf(taken.image, source) === null ? 'included' : 'lost' }
   if (name === taken.name) return { ...report, relation: 'taken' }
   if (includes(taken.image, image)) return { ...report, relation: 'included' }
   if (settles(taken.image, { ...source, image })) return { ...report, relation: 'given up' }

@@ -3,7 +3,7 @@
 import { basename, dirname } from 'node:path/posix'
 import t from 'tap'
 import { STANDARD_AUTHORIZER } from '../../../../broker/config/authorizer-settings.ts'
-import { fetchRequest, OBJECTION } from '../../../../broker/metadata/fetch-messages.ts'
+import { fetchRequest, STALE_REPORT } from '../../../../broker/metadata/fetch-messages.ts'
 import type { Disk } from '../../../../host/disk.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { replaceFile } from '../../../../storage/checkpoint.ts'
@@ -168,22 +168,22 @@ await t.test('an old backup is refused by running and by restarting brokers, whi
 
 await t.test('a stranger cannot stop a cluster, even while its controller restarts', async (t) => {
   const cluster = await startCluster()
-  const object = async () => {
+  const reportStale = async () => {
     const client = await cluster.connect(1, 'stranger', 9093)
     for (const clusterId of ['another', cluster.brokers.get(2)!.clusterId]) {
       await client.request(
         'Fetch',
         18,
-        fetchRequest({ nodeId: 2, clusterId, leaderEpoch: 1, maxBytes: 1 }, OBJECTION, -1, 0),
+        fetchRequest({ nodeId: 2, clusterId, leaderEpoch: 1, maxBytes: 1 }, STALE_REPORT, -1, 0),
       )
     }
   }
-  await object()
+  await reportStale()
   t.match(await readyz(cluster, 1), /^200/)
   for (const id of [2, 3]) cluster.node(id).pause()
   const starting = cluster.launch(1)
   await cluster.simulation.run(500)
-  await object()
+  await reportStale()
   for (const id of [2, 3]) cluster.node(id).resume()
   await cluster.simulation.complete(starting)
   t.strictSame(await isrOf(cluster, 't'), [1, 2, 3])
@@ -192,13 +192,13 @@ await t.test('a stranger cannot stop a cluster, even while its controller restar
 await t.test('without ACLs, a caller can neither stop nor delay a new controller, but makes it unready', async (t) => {
   const cluster = new SimulatedCluster({ 'milena.http.listeners': 'http://0.0.0.0:9644' })
   const broker = await cluster.start(1)
-  const object = async (clusterId: string) => {
-    const request = fetchRequest({ nodeId: 2, clusterId, leaderEpoch: 1, maxBytes: 1 }, OBJECTION, -1, 0)
+  const reportStale = async (clusterId: string) => {
+    const request = fetchRequest({ nodeId: 2, clusterId, leaderEpoch: 1, maxBytes: 1 }, STALE_REPORT, -1, 0)
     await (await cluster.connect(1, 'stranger', 9093)).request('Fetch', 18, request)
   }
   await (await cluster.connect(1)).createTopic('t')
   void broker.failure.then((error) => t.error(error))
-  for (const clusterId of ['another', broker.clusterId]) await object(clusterId)
+  for (const clusterId of ['another', broker.clusterId]) await reportStale(clusterId)
   t.match(cluster.logLines(1).join('\n'), /a caller says that this controller has lost its metadata/)
   t.match(await readyz(cluster, 1), /^503 .*lost its metadata/s)
   t.ok(await (await cluster.connect(1)).createTopic('u'))
@@ -206,7 +206,7 @@ await t.test('without ACLs, a caller can neither stop nor delay a new controller
   t.strictSame(await isrOf(cluster, 't'), [1])
 })
 
-await t.test('no objection counts once the operator has confirmed a new log', async (t) => {
+await t.test('no stale-metadata report counts once the operator has confirmed a new log', async (t) => {
   const cluster = await startCluster()
   await t.rejects(cluster.start(1, EMPTY), /delete milena-superseded/)
   cluster.node(1).restart().disk.remove('/empty/__cluster_metadata-0/milena-superseded')
@@ -223,7 +223,7 @@ await t.test('a caller without ClusterAction cannot stop a new controller', asyn
   const broker = await cluster.start(1)
   const client = await cluster.connect(1, 'stranger', 9093)
   for (const clusterId of ['another', broker.clusterId]) {
-    const request = fetchRequest({ nodeId: 2, clusterId, leaderEpoch: 1, maxBytes: 1 }, OBJECTION, -1, 0)
+    const request = fetchRequest({ nodeId: 2, clusterId, leaderEpoch: 1, maxBytes: 1 }, STALE_REPORT, -1, 0)
     t.equal((await client.request('Fetch', 18, request)).errorCode, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
   }
   await cluster.simulation.run(3000)

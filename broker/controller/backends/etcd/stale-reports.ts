@@ -1,5 +1,6 @@
 // A node with an empty or old disk cannot tell that etcd has lost metadata, and serves what it finds. A node that then
-// refuses to start says so in etcd, and the first one fails /readyz for as long as it runs alone.
+// refuses to start leaves a stale-metadata report in etcd, and the first one fails /readyz for as long as it runs
+// alone.
 
 import { countNodes, nodeOf } from '../../../../protocol/broker-ids.ts'
 import type { BrokersImage } from '../../../metadata/image.ts'
@@ -10,9 +11,9 @@ import type { Keys } from './layout.ts'
 const TTL_SECONDS = 10
 
 /** Rejects with EtcdError. */
-export async function object(client: EtcdClient, keys: Keys, brokerId: number, clusterId: string): Promise<void> {
+export async function reportStale(client: EtcdClient, keys: Keys, brokerId: number, clusterId: string): Promise<void> {
   const lease = await client.grant(TTL_SECONDS)
-  await client.txn([], [{ put: keys.objection, value: `${brokerId} ${clusterId}`, lease }])
+  await client.txn([], [{ put: keys.staleReport, value: `${brokerId} ${clusterId}`, lease }])
 }
 
 interface OwnNode {
@@ -22,7 +23,7 @@ interface OwnNode {
   readonly wasEmpty: boolean
 }
 
-export class Objections {
+export class StaleReports {
   /** For /readyz. */
   staleReason: string | null = null
   readonly #own: OwnNode
@@ -32,14 +33,14 @@ export class Objections {
   }
 
   /** To be called with the key's value at each poll of etcd. */
-  review(objection: string | null, brokers: BrokersImage): void {
-    if (objection === null && this.staleReason === null) return
+  review(staleReport: string | null, brokers: BrokersImage): void {
+    if (staleReport === null && this.staleReason === null) return
     const { nodeId, clusterId, wasEmpty } = this.#own
-    const [, objectorId, theirClusterId] = /^(\d+) (.+)$/.exec(objection ?? '') ?? []
+    const [, reporterId, theirClusterId] = /^(\d+) (.+)$/.exec(staleReport ?? '') ?? []
     // A node with a wrong address must not harm a cluster that has been in use.
-    const isCredible = objectorId !== undefined && (wasEmpty || theirClusterId === clusterId)
-    if (isCredible && nodeOf(Number(objectorId)) !== nodeId) {
-      this.staleReason = `broker ${objectorId} says that etcd has lost metadata: stop this node, and ${RECOVER}`
+    const isCredible = reporterId !== undefined && (wasEmpty || theirClusterId === clusterId)
+    if (isCredible && nodeOf(Number(reporterId)) !== nodeId) {
+      this.staleReason = `broker ${reporterId} says that etcd has lost metadata: stop this node, and ${RECOVER}`
     }
     if (countNodes([...brokers.values()].flatMap(({ id, fenced }) => (fenced ? [] : id))) > 1) this.staleReason = null
   }

@@ -1,7 +1,7 @@
 // How a controller that reaches etcd learns that the brokers it has fenced are cut off from it, and not down. They say
 // so in etcd, and it steps down if they outnumber the brokers that it serves.
 //
-// Only a broker that can connect to another one complains. If every broker is cut off from every other, no controller
+// Only a broker that can connect to another one reports. If every broker is cut off from every other, no controller
 // would do better, and the role must not circle.
 
 import type { Host } from '../../../../host/host.ts'
@@ -11,12 +11,12 @@ import type { EtcdClient } from './client.ts'
 import { EtcdError } from './etcd-error.ts'
 import { endOf, type Keys, type LeaderRecord } from './layout.ts'
 
-/** Both the writing and the reading of complaints are repeated at most this often. */
+/** Both the writing and the reading of reports are repeated at most this often. */
 const INTERVAL_MS = 1000
 const TTL_SECONDS = 4
 const PAGE_SIZE = 1000
 
-export interface ComplaintsOptions {
+export interface UnreachabilityReportsOptions {
   readonly host: Host
   readonly client: EtcdClient
   readonly keys: Keys
@@ -25,17 +25,17 @@ export interface ComplaintsOptions {
   readonly listenerName: string
 }
 
-export class Complaints {
-  readonly #options: ComplaintsOptions
+export class UnreachabilityReports {
+  readonly #options: UnreachabilityReportsOptions
   #notBeforeMs = 0
   #roundRobin = 0
 
-  constructor(options: ComplaintsOptions) {
+  constructor(options: UnreachabilityReportsOptions) {
     this.#options = options
   }
 
   /** To be called for as long as this node does not reach the controller. Each call tries the next other broker. */
-  complain(leader: LeaderRecord, brokers: BrokersImage): void {
+  report(leader: LeaderRecord, brokers: BrokersImage): void {
     const { client, keys, nodeId, listenerName } = this.#options
     const others = [...brokers.values()]
       .filter(({ id }) => id !== nodeId && id !== leader.nodeId)
@@ -44,7 +44,7 @@ export class Complaints {
     this.#attempt(async () => {
       if (!(await this.#connects(others[this.#roundRobin++ % others.length]!))) return
       const lease = await client.grant(TTL_SECONDS)
-      await client.txn([], [{ put: `${keys.complaints}${nodeId}`, value: leader.writer, lease }])
+      await client.txn([], [{ put: `${keys.unreachabilityReports}${nodeId}`, value: leader.writer, lease }])
     })
   }
 
@@ -54,7 +54,7 @@ export class Complaints {
     const servedCount = [...brokers.values()].filter(({ fenced }) => !fenced).length
     if (2 * servedCount >= brokers.size) return
     this.#attempt(async () => {
-      const found = await client.range(keys.complaints, endOf(keys.complaints), PAGE_SIZE)
+      const found = await client.range(keys.unreachabilityReports, endOf(keys.unreachabilityReports), PAGE_SIZE)
       // The controller's own broker may be fenced while it starts.
       if (found.filter(({ value }) => value.toString() === leader.writer).length > Math.max(1, servedCount)) {
         onOutnumbered()
@@ -69,7 +69,7 @@ export class Complaints {
     run().catch((error: unknown) => {
       if (!(error instanceof EtcdError)) throw error
       // The election reports an outage of etcd, and the next attempt follows soon.
-      logger.debug('complaints about the controller cannot be exchanged', { error: error.message })
+      logger.debug('unreachability reports cannot be exchanged', { error: error.message })
     })
   }
 

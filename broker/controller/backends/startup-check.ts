@@ -1,14 +1,14 @@
 // The one controller cannot tell from its own disk that this was replaced or restored, and would then serve a fork of
-// its cluster. Its brokers can tell, so it is on probation until one of them follows its log.
+// its cluster. Its brokers can tell, so its start-up check lasts until one of them follows its log.
 //
 //   start ──▶ held: no client is served ── HOLD_MS ──▶ serving ── a broker follows ──▶ established
-//                  └────────────── a broker objects ──────┴──▶ stopped, also after a restart
+//                  └── a broker reports stale metadata ───┴──▶ stopped, also after a restart
 //
-// Once a broker follows, no objection counts, so neither a stranger nor a stray broker can stop a working cluster. A
+// Once a broker follows, no such report counts, so neither a stranger nor a stray broker can stop a working cluster. A
 // log that has been in use yields only to its own registered brokers, and only if none of them follows during the hold.
 // A new log yields to a broker of any cluster, until its node has run for NEW_LOG_MS.
 //
-// A new log knows no broker, so only a login and ACLs can tell its former brokers from strangers. An objection without
+// A new log knows no broker, so only a login and ACLs can tell its former brokers from strangers. A report without
 // that proof stops the node only during the hold, and later makes it fail /readyz. A log that has yielded is no longer
 // new, so the operator's decision is final.
 
@@ -21,7 +21,7 @@ import type { RequestOf } from '../../../protocol/apis.ts'
 import { nodeOf } from '../../../protocol/broker-ids.ts'
 import { replaceFile } from '../../../storage/checkpoint.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
-import { OBJECTION } from '../../metadata/fetch-messages.ts'
+import { STALE_REPORT } from '../../metadata/fetch-messages.ts'
 import type { Controller } from '../controller.ts'
 import { RECOVER } from './seen-metadata.ts'
 
@@ -53,7 +53,7 @@ function supersededFault(directory: string, caller: string): StorageFault {
   return new StorageFault(directory, `${found}: mount its disk, or ${RECOVER}; ${ifRight}`)
 }
 
-export interface ProbationOptions {
+export interface StartupCheckOptions {
   readonly host: Host
   readonly controller: Controller
   readonly clusterId: string
@@ -62,13 +62,16 @@ export interface ProbationOptions {
   readonly listener: Address
 }
 
-export class Probation {
+export class StartupCheck {
   /** Resolves when this node's broker may start. Rejects with the failure, if that comes first. */
   readonly held: Promise<void>
   readonly failure: Promise<Error>
-  /** For /readyz: an objection that could not be verified. It stands until a broker follows, or until a restart. */
+  /**
+   * For /readyz: a stale-metadata report that could not be verified. It stands until a broker follows, or until a
+   * restart.
+   */
   staleReason: string | null = null
-  readonly #options: ProbationOptions
+  readonly #options: StartupCheckOptions
   readonly #hold = Promise.withResolvers<void>()
   readonly #failure = Promise.withResolvers<Error>()
   readonly #timers: Timer[] = []
@@ -78,9 +81,9 @@ export class Probation {
   #isNew: boolean
   #isHeld = true
   #hasFailed = false
-  #objectorId: number | null = null
+  #reporterId: number | null = null
 
-  constructor(options: ProbationOptions) {
+  constructor(options: StartupCheckOptions) {
     const { host, controller, directory, listener } = options
     this.#options = options
     this.#errors = new LogRateLimiter(host.clock)
@@ -122,9 +125,9 @@ export class Probation {
     if (clusterId !== this.#options.clusterId) {
       // Only a broker that has followed a controller at this address fetches from the middle of a log.
       if (this.#isNew && offset > 0) this.#objectToNewLog(caller, isVerified)
-    } else if (offset === OBJECTION.endOffset) {
+    } else if (offset === STALE_REPORT.endOffset) {
       if (this.#isNew) this.#objectToNewLog(caller, isVerified)
-      else if (this.#formerIds.includes(brokerId)) this.#objectorId = brokerId
+      else if (this.#formerIds.includes(brokerId)) this.#reporterId = brokerId
       if (!this.#isHeld) this.#release()
     } else if (offset === quorum.highWatermark && position.lastFetchedEpoch === quorum.leaderEpoch) {
       // A broker names no high watermark while it is still comparing this log with the one that it knows.
@@ -149,8 +152,8 @@ export class Probation {
 
   #release(): void {
     this.#isHeld = false
-    if (this.#objectorId === null) this.#hold.resolve()
-    else this.#fail(`broker ${this.#objectorId}`)
+    if (this.#reporterId === null) this.#hold.resolve()
+    else this.#fail(`broker ${this.#reporterId}`)
   }
 
   #endNewLog(): void {
