@@ -2,9 +2,9 @@
 
 import { createInterface } from 'node:readline'
 import type { Properties } from '../broker/config/properties.ts'
-import { sendPulses } from './pulse.ts'
+import { sendHeartbeats } from './heartbeat.ts'
 
-/** A shutdown that takes longer is given up. If the event loop hangs, pulse.ts ends the process. */
+/** A shutdown that takes longer is given up. If the event loop hangs, heartbeat.ts ends the process. */
 const EXIT_AFTER_MS = 30_000
 
 export interface Parent {
@@ -27,7 +27,7 @@ export async function connectParent(): Promise<Parent | null> {
   })
   const properties = await Promise.race([first.promise, gone])
   if (properties === undefined) return null
-  sendPulses()
+  sendHeartbeats()
   void gone.then(() => setTimeout(() => process.exit(1), EXIT_AFTER_MS).unref())
   // The open pipe must not keep a process alive whose start has failed.
   process.stdin.unref()

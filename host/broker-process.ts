@@ -10,13 +10,13 @@ export interface BrokerProcessOptions {
   /** The limit for V8's old generation, in bytes. null: a core, which inherits that limit and the environment. */
   readonly heapSize: number | null
   readonly onLine: (line: string) => void
-  readonly onPulse: (pulse: Pulse) => void
+  readonly onHeartbeat: (heartbeat: Heartbeat) => void
   /** Called once, when the broker accepts requests. */
   readonly onReady: () => void
 }
 
 /** What the process reports in each interval, also while its event loop is held up. */
-export interface Pulse {
+export interface Heartbeat {
   /** Changes as long as the event loop turns. */
   readonly turnCount: number
   /** The CPU time of all threads since the start. */
@@ -24,9 +24,9 @@ export interface Pulse {
   readonly residentSize: number
 }
 
-export const PULSE_INTERVAL_MS = 1000
-/** A pulse is a line of the standard output: this prefix and the three numbers. */
-export const PULSE_PREFIX = 'milena pulse '
+export const HEARTBEAT_INTERVAL_MS = 1000
+/** A heartbeat is a line of the standard output: this prefix and the three numbers. */
+export const HEARTBEAT_PREFIX = 'milena pulse '
 
 /** The reason of a process that has ended because it needed more than its `heapSize`. */
 export const heapFullReason = (heapSize: number): string => `its heap of ${Math.floor(heapSize / 2 ** 20)} MiB was full`

@@ -16,8 +16,8 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Catalog } from '../coordinator/catalog/catalog.ts'
 import { ABSENT, catalogKind, put } from '../coordinator/catalog/entries.ts'
 import { newestObjects, padded } from './newest-objects.ts'
-import { putOnce } from './patient-store.ts'
 import { keyOf } from './points/snapshot-store.ts'
+import { putOnce } from './retrying-store.ts'
 
 export const OWNER_PREFIX = 'v1/owner/'
 const CONTENTS = [TOPICS_PREFIX, COPIES_PREFIX, keyOf('')]

@@ -17,7 +17,7 @@ export interface GroupPosition {
 const COORDINATOR_WAIT_MS = 60_000
 
 export async function groupPosition(client: KafkaClient, id: string): Promise<GroupPosition> {
-  const { type = 'classic', members = [] } = (await findGroupPatiently(client, id)) ?? {}
+  const { type = 'classic', members = [] } = (await findGroupWithRetries(client, id)) ?? {}
   const hint = 'Without --group, consume reads the topic and changes no group.'
   if (type === 'share') throw new CommandFailure(`group ${id} is a share group`, ExitCode.FAILED, hint)
   if (members.length > 0) throw new CommandFailure(`group ${id} has active members`, ExitCode.FAILED, hint)
@@ -28,7 +28,7 @@ export async function groupPosition(client: KafkaClient, id: string): Promise<Gr
   }
 }
 
-async function findGroupPatiently(client: KafkaClient, id: string) {
+async function findGroupWithRetries(client: KafkaClient, id: string) {
   const isMoving = (error: unknown) => hasCode(error, ...COORDINATOR_ERRORS)
   return await new Retries(client.host, COORDINATOR_WAIT_MS).run(isMoving, () => findGroup(client, id))
 }

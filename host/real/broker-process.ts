@@ -8,8 +8,8 @@ import { fileURLToPath } from 'node:url'
 import {
   type BrokerProcess,
   type BrokerProcessOptions,
+  HEARTBEAT_PREFIX,
   heapFullReason,
-  PULSE_PREFIX,
   SUPERVISED_VARIABLE,
 } from '../broker-process.ts'
 import { readLines } from './bounded-lines.ts'
@@ -35,7 +35,7 @@ const MAX_REASON_LENGTH = 1000
 const MEBIBYTE = 1024 * 1024
 
 export function startBrokerProcess(options: BrokerProcessOptions): BrokerProcess {
-  const { directory, properties, wrapper, heapSize, onLine, onPulse, onReady } = options
+  const { directory, properties, wrapper, heapSize, onLine, onHeartbeat, onReady } = options
   const command = commandPath()
   if (!existsSync(command)) {
     const ended = Promise.resolve(
@@ -86,9 +86,9 @@ export function startBrokerProcess(options: BrokerProcessOptions): BrokerProcess
   const send = (values: typeof properties): void => void child.stdin.write(`${JSON.stringify(values)}\n`)
   send(properties)
   readLines(child.stdout, (line) => {
-    if (line.startsWith(PULSE_PREFIX)) {
-      const [turnCount = 0, cpuMs = 0, residentSize = 0] = line.slice(PULSE_PREFIX.length).split(' ').map(Number)
-      onPulse({ turnCount, cpuMs, residentSize })
+    if (line.startsWith(HEARTBEAT_PREFIX)) {
+      const [turnCount = 0, cpuMs = 0, residentSize = 0] = line.slice(HEARTBEAT_PREFIX.length).split(' ').map(Number)
+      onHeartbeat({ turnCount, cpuMs, residentSize })
       return
     }
     onLine(line)
@@ -118,7 +118,7 @@ export function killGroup(child: ChildProcess): void {
   try {
     process.kill(-child.pid!, 'SIGKILL')
   } catch (error) {
-    // The group is empty, or the wrapper has changed its user. The closed pipes then end the broker (cli/pulse.ts).
+    // The group is empty, or the wrapper has changed its user. The closed pipes then end the broker (cli/heartbeat.ts).
     if (!['ESRCH', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
   }
   for (const pipe of child.stdio) pipe?.destroy()

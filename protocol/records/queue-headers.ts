@@ -11,8 +11,8 @@ export const MAX_LABELS = 3
 export const KEY_HEADER = 'dms.key'
 /** The message's id, if it has one. */
 export const ID_HEADER = 'dms.id'
-/** Marks the first message with a de-duplication id (broker/delivery/deduplication/stamp.ts). */
-export const STAMP_HEADER = 'dms.deduplication.stamp'
+/** Marks the first message with a de-duplication id (broker/delivery/deduplication/signed-id.ts). */
+export const SIGNED_ID_HEADER = 'dms.deduplication.stamp'
 /** The only queue group that gets the record. A dead letter that is sent back has it. */
 export const ONLY_GROUP_HEADER = 'dms.only.group'
 /** Why a dead letter's last delivery ended: rejected, failed or timeout; unknown after a change of leader. */

@@ -1,4 +1,4 @@
-// The key of the MACs in records: de-duplication stamps, and the signatures of forwarded dead letters.
+// The key of the MACs in records: signed de-duplication ids, and the signatures of forwarded dead letters.
 
 import { ABSENT, catalogKind, put } from '../../broker/coordinator/catalog/entries.ts'
 import type { QueueNode } from './context.ts'

@@ -2,7 +2,7 @@
 //
 //   start ──▶ starting ──▶ ready ── ends, or hangs and is killed ──▶ back-off ──▶ starting
 
-import { type BrokerProcess, PULSE_INTERVAL_MS, type StartBrokerProcess } from '../../../host/broker-process.ts'
+import { type BrokerProcess, HEARTBEAT_INTERVAL_MS, type StartBrokerProcess } from '../../../host/broker-process.ts'
 import type { Host, LogFields, Logger } from '../../../host/host.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { every } from '../../../host/scheduling/every.ts'
@@ -88,7 +88,7 @@ export class CoreProcess {
       wrapper: [],
       heapSize: null,
       onLine: (line) => relay(this.#host.logger, this.core, line),
-      onPulse: ({ turnCount }) => {
+      onHeartbeat: ({ turnCount }) => {
         if (turnCount !== lastTurnCount) stillTicks = 0
         lastTurnCount = turnCount
       },
@@ -100,7 +100,7 @@ export class CoreProcess {
     })
     this.#process = child
     if (signal.aborted) child.stop()
-    const watch = every(this.#host.timers, PULSE_INTERVAL_MS, () => {
+    const watch = every(this.#host.timers, HEARTBEAT_INTERVAL_MS, () => {
       // The recovery of logs may hold up a starting broker for any length of time.
       if (this.isReady && ++stillTicks >= MAX_STILL_TICKS) child.kill()
       const current = this.#currentStores()
@@ -110,7 +110,9 @@ export class CoreProcess {
     const reason = await child.ended
     watch.cancel()
     this.#process = null
-    return stillTicks >= MAX_STILL_TICKS ? `it has hung for ${(MAX_STILL_TICKS * PULSE_INTERVAL_MS) / 1000} s` : reason
+    return stillTicks >= MAX_STILL_TICKS
+      ? `it has hung for ${(MAX_STILL_TICKS * HEARTBEAT_INTERVAL_MS) / 1000} s`
+      : reason
   }
 
   #currentStores(): Properties {

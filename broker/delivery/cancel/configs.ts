@@ -11,6 +11,6 @@ function queueConfigs({ topics, configs }: MetadataImage, topic: string): Readon
 export const allowsCancelling = (image: MetadataImage, topic: string): boolean =>
   queueConfigs(image, topic).get('milena.cancel.enable') === 'true'
 
-/** A cancelled record never reaches the topic, so the inlet keeps its de-duplication stamp for this long. */
-export const stampRetentionMs = (image: MetadataImage, inlet: string): number =>
+/** A cancelled record never reaches the topic, so the inlet keeps its signed de-duplication id for this long. */
+export const signedIdRetentionMs = (image: MetadataImage, inlet: string): number =>
   allowsCancelling(image, inlet) ? Number(queueConfigs(image, inlet).get('milena.retention.min.ms') ?? 0) : 0

@@ -69,11 +69,11 @@ export const OpenInlet = privateCall(
   { errorCode: int16(), from: float64(), end: float64() },
 )
 
-export const ReadInletStamps = privateCall(
+export const ReadInletSignedIds = privateCall(
   'ReadInletStamps',
   V0,
   { ...SESSION, from: float64(), end: float64() },
-  { errorCode: int16(), next: float64(), stamps: array({ text: string(), offset: float64() }) },
+  { errorCode: int16(), next: float64(), signedIds: array({ text: string(), offset: float64() }) },
 )
 
 /** `isRefused`: the batch is certainly not in the log. */

@@ -14,7 +14,7 @@ import { serveInletSessions } from './inlet-sessions.ts'
 import { PartitionIds } from './partition-ids.ts'
 import type { DeduplicationParts } from './parts.ts'
 import { UniqueSender } from './sender.ts'
-import { ledPartition } from './stamped-log.ts'
+import { ledPartition } from './signed-id-log.ts'
 
 const MAX_IDS = 'milena.queues.max.deduplication.ids'
 const SWEEP_MS = 1_000

@@ -4,7 +4,7 @@
 // A link is the distance back to the previous entry of the same bucket. Entries leave only at the ring's old end, so a
 // chain simply ends where it reaches past that, and removing an entry changes no link but that of its bucket.
 
-import type { Stamp } from './stamp.ts'
+import type { SignedId } from './signed-id.ts'
 
 const MIN_CAPACITY = 16
 /** The three words of a fingerprint, and the link. */
@@ -50,7 +50,7 @@ export class IdIndex {
     return null
   }
 
-  add({ fingerprint, sentAtMs }: Stamp, offset: number): void {
+  add({ fingerprint, sentAtMs }: SignedId, offset: number): void {
     if (this.count === this.#buckets.length) this.#resize(this.count * 2)
     this.#push(wordOf(fingerprint, 0), wordOf(fingerprint, 1), wordOf(fingerprint, 2), sentAtMs, offset)
   }

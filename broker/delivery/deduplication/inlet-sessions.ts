@@ -1,6 +1,7 @@
 // The inlet's side of de-duplication. The leader of the target partition decides on delayed messages too, and the inlet
-// may be led elsewhere. That leader opens a session, reads the inlet's stamps, and appends only within the session.
-// Opening a session ends the one before, so no append that was decided earlier can arrive after the stamps were read.
+// may be led elsewhere. That leader opens a session, reads the inlet's signed ids, and appends only within the session.
+// Opening a session ends the one before, so no append that was decided earlier can arrive after the signed ids were
+// read.
 //
 // Only the target's leader in this broker's metadata can open a session. A later leader of the inlet has later
 // metadata, so a deposed leader of the target cannot open one there either.
@@ -8,9 +9,9 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import type { Partition } from '../../replication/partition.ts'
-import { AppendToInlet, type InletSession, OpenInlet, ReadInletStamps } from './calls.ts'
+import { AppendToInlet, type InletSession, OpenInlet, ReadInletSignedIds } from './calls.ts'
 import type { DeduplicationParts } from './parts.ts'
-import { append, ledPartition, readStamps, recentRange, unreadable, whenCommitted } from './stamped-log.ts'
+import { append, ledPartition, readSignedIds, recentRange, unreadable, whenCommitted } from './signed-id-log.ts'
 
 const NOT_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER
 
@@ -35,12 +36,12 @@ export function serveInletSessions(parts: DeduplicationParts): void {
     return await recentRange(parts, partition, sinceMs).catch((error) => refusal(unreadable(parts, partition, error)))
   })
 
-  calls.serve(ReadInletStamps, async (request) => {
-    const refusal = (errorCode: number) => ({ errorCode, next: 0, stamps: [] })
+  calls.serve(ReadInletSignedIds, async (request) => {
+    const refusal = (errorCode: number) => ({ errorCode, next: 0, signedIds: [] })
     const partition = partitionOf(request)
     if (partition === null) return refusal(NOT_LEADER)
     try {
-      const read = await readStamps(parts, partition, request.from, request.end)
+      const read = await readSignedIds(parts, partition, request.from, request.end)
       return partitionOf(request) === null ? refusal(NOT_LEADER) : { errorCode: ErrorCode.NONE, ...read }
     } catch (error) {
       return refusal(unreadable(parts, partition, error))

@@ -7,7 +7,7 @@ import { earliestTime } from '../../../host/earliest-time.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { editHeaders } from '../../../protocol/records/headers.ts'
-import { ID_HEADER, STAMP_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { ID_HEADER, SIGNED_ID_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { Appended } from '../../data/produce/produce-to-leader.ts'
 import { hasInlet, inletName } from '../../metadata/derived-topics.ts'
 import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
@@ -19,14 +19,22 @@ import {
   type InletSession,
   OpenInlet,
   type Outcome,
-  ReadInletStamps,
+  ReadInletSignedIds,
   type Target,
   type UniqueMessage,
 } from './calls.ts'
 import { type First, IdIndex } from './id-index.ts'
 import type { DeduplicationParts } from './parts.ts'
-import { sign, verify } from './stamp.ts'
-import { append, inTime, readStamps, recentRange, type StoredStamp, unreadable, whenCommitted } from './stamped-log.ts'
+import { sign, verify } from './signed-id.ts'
+import {
+  append,
+  inTime,
+  readSignedIds,
+  recentRange,
+  type StoredSignedId,
+  unreadable,
+  whenCommitted,
+} from './signed-id-log.ts'
 
 const NOT_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER
 
@@ -128,11 +136,11 @@ export class PartitionIds {
   }
 
   async #appendHere(messages: readonly UniqueMessage[], outcomes: Map<string, Outcome>): Promise<void> {
-    const stamped = this.#stamp(messages)
-    const result = append(this.#parts, this.#partition, stamped.batch)
+    const prepared = this.#sign(messages)
+    const result = append(this.#parts, this.#partition, prepared.batch)
     let { errorCode } = result
     if (errorCode === ErrorCode.NONE) {
-      stamped.addToIndex(result.baseOffset)
+      prepared.addToIndex(result.baseOffset)
       this.#appendedEnd = result.lastOffset + 1
       const committed = new Promise<number>((resolve) => {
         const onOffset = (code: number): void => {
@@ -144,13 +152,13 @@ export class PartitionIds {
       })
       errorCode = await inTime(this.#parts, committed)
     }
-    stamped.report(outcomes, { ...result, errorCode })
+    prepared.report(outcomes, { ...result, errorCode })
   }
 
   async #appendToInlet(messages: readonly UniqueMessage[], outcomes: Map<string, Outcome>): Promise<void> {
     const { topic, index } = this.#partition
-    const stamped = this.#stamp(messages)
-    const request = this.#inlet && { ...this.#inlet, batch: stamped.batch }
+    const prepared = this.#sign(messages)
+    const request = this.#inlet && { ...this.#inlet, batch: prepared.batch }
     const settled = Promise.withResolvers<void>()
     for (const { fingerprint } of messages) this.#inFlight.set(fingerprint, settled.promise)
     let result: Appended & { isRefused: boolean } = {
@@ -164,22 +172,22 @@ export class PartitionIds {
       result =
         (request && (await calls.toLeader(inletName(topic), index, AppendToInlet, request, CALL_TIMEOUT_MS))) ?? result
     } finally {
-      if (result.errorCode === ErrorCode.NONE) stamped.addToIndex(result.baseOffset)
+      if (result.errorCode === ErrorCode.NONE) prepared.addToIndex(result.baseOffset)
       else if (!result.isRefused || result.errorCode === NOT_LEADER) this.giveUp()
       for (const { fingerprint } of messages) this.#inFlight.delete(fingerprint)
       settled.resolve()
     }
-    stamped.report(outcomes, result)
+    prepared.report(outcomes, result)
   }
 
   /** The batch of new messages, and what to do when it has been appended. */
-  #stamp(messages: readonly UniqueMessage[]) {
+  #sign(messages: readonly UniqueMessage[]) {
     const sentAtMs = Math.floor(this.#parts.host.clock.now())
     const signed = messages.map(({ fingerprint }) => sign(this.target, { fingerprint, sentAtMs }))
     const records = messages.map(({ key, value, encodedHeaders }, at) => {
       const added = [
         { key: ID_HEADER, value: Buffer.from(signed[at]!.messageId) },
-        { key: STAMP_HEADER, value: Buffer.from(signed[at]!.text) },
+        { key: SIGNED_ID_HEADER, value: Buffer.from(signed[at]!.text) },
       ]
       return { key, value, encodedHeaders: editHeaders(encodedHeaders, [], added) }
     })
@@ -205,8 +213,8 @@ export class PartitionIds {
     if (inletError !== ErrorCode.NONE) return inletError
     const { errorCode, from, end } = await recentRange(this.#parts, this.#partition, sinceMs)
     for (let offset = from; offset < end && this.isValid; ) {
-      const { next, stamps } = await readStamps(this.#parts, this.#partition, offset, end)
-      this.#restore(stamps)
+      const { next, signedIds } = await readSignedIds(this.#parts, this.#partition, offset, end)
+      this.#restore(signedIds)
       offset = next
     }
     return errorCode
@@ -226,22 +234,22 @@ export class PartitionIds {
     if (opened === UNKNOWN_CALL) return ErrorCode.UNSUPPORTED_VERSION
     if (opened?.errorCode !== ErrorCode.NONE) return opened?.errorCode ?? NOT_LEADER
     for (let { from, end } = opened; from < end && this.isValid; ) {
-      const read = await calls.toBroker(leader, ReadInletStamps, { ...session, from, end }, CALL_TIMEOUT_MS)
+      const read = await calls.toBroker(leader, ReadInletSignedIds, { ...session, from, end }, CALL_TIMEOUT_MS)
       if (read?.errorCode !== ErrorCode.NONE) return read?.errorCode ?? NOT_LEADER
-      this.#restore(read.stamps)
+      this.#restore(read.signedIds)
       from = read.next
     }
     this.#inlet = session
     return ErrorCode.NONE
   }
 
-  /** A stamp occurs again in a released message and in a resent dead letter, and counts once. */
-  #restore(stamps: readonly StoredStamp[]): void {
+  /** A signed id occurs again in a released message and in a resent dead letter, and counts once. */
+  #restore(signedIds: readonly StoredSignedId[]): void {
     const expiredUntilMs = this.#expiredUntilMs
-    for (const { text, offset } of stamps) {
-      const stamp = verify(this.target, text)
-      if (stamp === null || stamp.sentAtMs <= expiredUntilMs) continue
-      if (stamp.sentAtMs > (this.index.find(stamp.fingerprint)?.sentAtMs ?? 0)) this.index.add(stamp, offset)
+    for (const { text, offset } of signedIds) {
+      const signedId = verify(this.target, text)
+      if (signedId === null || signedId.sentAtMs <= expiredUntilMs) continue
+      if (signedId.sentAtMs > (this.index.find(signedId.fingerprint)?.sentAtMs ?? 0)) this.index.add(signedId, offset)
     }
   }
 }

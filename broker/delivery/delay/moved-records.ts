@@ -23,7 +23,7 @@ import { DELAY_TARGET_ID, VIEW_SOURCE_ID } from '../../metadata/derived-topics.t
 import { RESOURCE } from '../../metadata/image.ts'
 import { restoreProgress } from '../../metadata/restore-progress.ts'
 import type { Partition } from '../../replication/partition.ts'
-import { stampRetentionMs } from '../cancel/configs.ts'
+import { signedIdRetentionMs } from '../cancel/configs.ts'
 import { isMoved } from './due-heap.ts'
 
 /** The questions of one pass over the logs share their calls. */
@@ -90,7 +90,7 @@ export class MovedRecords implements LogMoves {
     if (inlet.log.endOffsetForEpoch(cursorEpoch).endOffset < 0) return () => false
     const inFlight = new Set(intent?.offsets)
     // A follower does not know which records were cancelled, so the cleaner keeps all recent ones.
-    const keptMs = stampRetentionMs(metadata.image, topic)
+    const keptMs = signedIdRetentionMs(metadata.image, topic)
     const lastDue = keptMs > 0 ? this.#parts.host.clock.now() - keptMs : Number.POSITIVE_INFINITY
     return (record) => isMoved(cursor, record) && !inFlight.has(record.offset) && record.due <= lastDue
   }

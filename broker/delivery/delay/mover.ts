@@ -32,7 +32,7 @@ import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { PartitionWatcher } from '../../replication/waiting/watchers.ts'
 import type { CancelledRecords } from '../cancel/cancelled-records.ts'
-import { stampRetentionMs } from '../cancel/configs.ts'
+import { signedIdRetentionMs } from '../cancel/configs.ts'
 import { SEARCH_ENDED } from '../copy/calls.ts'
 import { MAX_SPAN } from '../copy/target.ts'
 import {
@@ -264,15 +264,15 @@ export class Mover implements PartitionWatcher {
     this.selector.raiseFloor()
     await this.#store(null)
     this.#checkRunning()
-    this.selector.trim(this.#firstNeededStamp())
+    this.selector.trim(this.#firstNeededSignedId())
   }
 
   /** The first cancelled record whose de-duplication id may still count; Infinity if there is none. */
-  #firstNeededStamp(): number {
+  #firstNeededSignedId(): number {
     const { host, metadata } = this.#parts
     const { topic, log } = this.move.source
     const atMs = host.clock.monotonic()
-    if (this.#cancelled.offsets.length > 0 && atMs - this.#ages.atMs >= stampRetentionMs(metadata.image, topic)) {
+    if (this.#cancelled.offsets.length > 0 && atMs - this.#ages.atMs >= signedIdRetentionMs(metadata.image, topic)) {
       this.#ages = { agedEnd: this.#ages.end, end: log.logEndOffset, atMs }
     }
     return this.#cancelled.firstFrom(Math.max(this.#ages.agedEnd, this.#discardEnd, log.logStartOffset))

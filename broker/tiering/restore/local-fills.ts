@@ -10,8 +10,8 @@ import { epochSumOf, fillOf, isInFill, topicsToFill } from '../../metadata/resto
 import { privateCall } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { messageOf, type TieringContext } from '../context.ts'
-import { patientStore } from '../patient-store.ts'
 import type { KeyWrapper } from '../points/snapshot-store.ts'
+import { retryingStore } from '../retrying-store.ts'
 import { Download, type DownloadOptions, freeSizeOf, isFilled, type Job } from './download.ts'
 import { type FillSources, sourceOf } from './fill-sources.ts'
 import { batchRenewer, unwrapSavedKeys } from './renewed-batches.ts'
@@ -52,7 +52,7 @@ export class LocalFills {
 
   constructor(context: TieringContext, replicas: DownloadOptions['replicas'], signal: AbortSignal) {
     this.#context = context
-    this.#options = { ...context, replicas, signal, store: patientStore(context.host, context.store, signal) }
+    this.#options = { ...context, replicas, signal, store: retryingStore(context.host, context.store, signal) }
     this.#download = new Download(this.#options)
   }
 

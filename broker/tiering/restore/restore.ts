@@ -37,9 +37,9 @@ import {
 } from '../../metadata/restore-progress.ts'
 import { openStore } from '../open-store.ts'
 import { CLAIM_KEY, CLAIMS, OWNER_PREFIX, Ownership, RENEWAL_MS } from '../ownership.ts'
-import { patientStore } from '../patient-store.ts'
 import { figuresOf, type Snapshot } from '../points/snapshot.ts'
 import { idOf, type KeyWrapper, markerOf, type RestorePoint, SnapshotStore } from '../points/snapshot-store.ts'
+import { retryingStore } from '../retrying-store.ts'
 import { Download, type DownloadOptions, freeSizeOf, type Job } from './download.ts'
 import { PROGRESS_MS, progressFields } from './fill-coordinator.ts'
 import { sum } from './fill-status.ts'
@@ -85,7 +85,7 @@ export class Restore {
 
   constructor(options: RestoreOptions) {
     this.#options = options
-    this.#store = patientStore(options.host, openStore(options.host, options.config, options.signal), options.signal)
+    this.#store = retryingStore(options.host, openStore(options.host, options.config, options.signal), options.signal)
     this.#snapshots = new SnapshotStore(options.host, this.#store, options.master)
   }
 

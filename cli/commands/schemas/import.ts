@@ -1,9 +1,9 @@
 // milena schemas import: copies another registry through its REST API, with the same ids and versions.
 
 import { type ImportPlan, planImport, writeImport } from '../../../client/registry/import/import.ts'
-import { type Callable, patientClient } from '../../../client/registry/import/patient-client.ts'
 import { scopeName } from '../../../client/registry/import/plan-settings.ts'
 import { readRegistry } from '../../../client/registry/import/reader.ts'
+import { type Callable, retryingClient } from '../../../client/registry/import/retrying-client.ts'
 import { UsageError } from '../../arguments.ts'
 import { registryClient, registryFailure, sourceRegistryClient } from '../../connection/registry.ts'
 import type { Context } from '../../context.ts'
@@ -32,12 +32,12 @@ export async function importRegistry(context: Context, url: string, options: Imp
   if ([from, to].some((one) => /\/contexts\/[^/]+$/.test(one.url))) {
     throw new UsageError('an import copies all contexts under their own names; give URLs without /contexts/NAME')
   }
-  const patient = (client: Callable) =>
-    patientClient(host, client, ({ message }) => output.progress(`Waiting: ${message}`))
-  const target = patient(to)
+  const retrying = (client: Callable) =>
+    retryingClient(host, client, ({ message }) => output.progress(`Waiting: ${message}`))
+  const target = retrying(to)
   // A wrong address or login should show before the source is read, which can take minutes.
   await target.call('GET', '/mode')
-  const source = await readRegistry(patient(from), {
+  const source = await readRegistry(retrying(from), {
     withSettings: options.settings,
     excluded: options.exclude ?? [],
     onProgress: (count) => output.progress(`Read ${count} versions of the source`),

@@ -5,10 +5,10 @@ import { contextOf } from '../../../schemas/contexts.ts'
 import { ENTRY_OVERHEAD } from '../../../schemas/limits.ts'
 import { RegistryError } from '../registry-client.ts'
 import { pathOf } from '../subjects.ts'
-import type { Callable } from './patient-client.ts'
 import { planSettings, readOnlyConflicts, type SettingChange } from './plan-settings.ts'
 import { type Findings, planVersions } from './plan-versions.ts'
 import { type Contents, type ListedVersion, readRegistry } from './reader.ts'
+import type { Callable } from './retrying-client.ts'
 
 export interface ImportPlan extends Findings {
   readonly highestId: number

@@ -8,7 +8,7 @@ import { configIn } from '../../../schemas/registry-settings.ts'
 import { isId, isReference, type Reference, withIdGap } from '../../../schemas/topic-records.ts'
 import { type RegistryCall, RegistryError } from '../registry-client.ts'
 import { isSubjectName, pathOf } from '../subjects.ts'
-import type { Callable } from './patient-client.ts'
+import type { Callable } from './retrying-client.ts'
 
 const CALLS_IN_FLIGHT = 8
 /** Characters of all responses, most of which stay in memory. */

@@ -4,7 +4,7 @@
 import { isEnding } from '../../../broker/api/service-port.ts'
 import { ANY_REVISION, CatalogUnavailable, check, put } from '../../../broker/coordinator/catalog/entries.ts'
 import { describeCluster } from '../../../client/admin/cluster.ts'
-import { type BrokerProcess, heapFullReason, PULSE_INTERVAL_MS } from '../../../host/broker-process.ts'
+import { type BrokerProcess, HEARTBEAT_INTERVAL_MS, heapFullReason } from '../../../host/broker-process.ts'
 import { NetworkError } from '../../../host/network.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { every } from '../../../host/scheduling/every.ts'
@@ -243,14 +243,14 @@ export class Supervisor {
       wrapper: wrapperOf(config, instance, memorySize),
       heapSize,
       onLine: (line) => directory.appendToLog(line),
-      onPulse: (pulse) => vitals.onPulse(pulse),
+      onHeartbeat: (heartbeat) => vitals.onHeartbeat(heartbeat),
       onReady,
     })
     const startedAtMs = clock.monotonic()
     const child: Child = { handle, hosts, properties, startedAtMs, isReady: false, isStopping: false, finding: null }
     this.#child = child
     // On a timer of its own, because a step can wait long for the catalog.
-    const checks = every(timers, PULSE_INTERVAL_MS, () => this.#onFinding(child, vitals.check(child.isReady)))
+    const checks = every(timers, HEARTBEAT_INTERVAL_MS, () => this.#onFinding(child, vitals.check(child.isReady)))
     void handle.ended.then((reason) => {
       checks.cancel()
       if (clock.monotonic() - readyAtMs >= MAX_LOAD_MS) this.#shortageCount = 0

@@ -1,8 +1,8 @@
-// Judges a broker's process by its pulses (host/broker-process.ts): whether it hangs, and whether it keeps within its
-// memory. It counts checks instead of reading a clock, so that a pause of the node or of the whole machine is not held
-// against the broker.
+// Judges a broker's process by its heartbeats (host/broker-process.ts): whether it hangs, and whether it keeps within
+// its memory. It counts checks instead of reading a clock, so that a pause of the node or of the whole machine is not
+// held against the broker.
 
-import type { Pulse } from '../../../host/broker-process.ts'
+import type { Heartbeat } from '../../../host/broker-process.ts'
 
 /** Checks, of which there is one each second. Starved CPUs stretch them all. */
 interface Patience {
@@ -24,10 +24,10 @@ const PATIENCE = {
 
 type Symptom = keyof typeof PATIENCE
 
-/** The thread that sends the pulses takes less than a millisecond for each. */
+/** The thread that sends the heartbeats takes less than a millisecond for each. */
 const MIN_WORK_MS = 5
-/** A garbage collection gets this many pulses to bring the process back within its memory. */
-const MAX_OVERSIZED_PULSES = 5
+/** A garbage collection gets this many heartbeats to bring the process back within its memory. */
+const MAX_OVERSIZED_HEARTBEATS = 5
 /** Beyond this part of its memory the process gets no such time. */
 const MAX_OVERSIZE = 1.25
 const MEBIBYTE = 1024 * 1024
@@ -44,8 +44,8 @@ export class Vitals {
   readonly #slowdown: () => number
   /** For how many checks in a row each symptom has been seen. */
   readonly #counts: Record<Symptom, number> = { 'its process is stopped': 0, 'it is blocked': 0, 'it is busy': 0 }
-  #latest: Pulse | null = null
-  #checked: Pulse | null = null
+  #latest: Heartbeat | null = null
+  #checked: Heartbeat | null = null
   #oversizedCount = 0
 
   /** `slowdown` is the factor of host/scheduling/starvation.ts. */
@@ -54,12 +54,12 @@ export class Vitals {
     this.#slowdown = slowdown
   }
 
-  onPulse(pulse: Pulse): void {
-    this.#latest = pulse
-    this.#oversizedCount = pulse.residentSize > this.#memorySize ? this.#oversizedCount + 1 : 0
+  onHeartbeat(heartbeat: Heartbeat): void {
+    this.#latest = heartbeat
+    this.#oversizedCount = heartbeat.residentSize > this.#memorySize ? this.#oversizedCount + 1 : 0
   }
 
-  /** To be called once for each interval of the pulses. null: the broker is well. */
+  /** To be called once for each interval of the heartbeats. null: the broker is well. */
   check(isServing: boolean): Finding | null {
     this.#count()
     return this.#oversize() ?? this.#hang(isServing)
@@ -73,7 +73,7 @@ export class Vitals {
     const count = (symptom: Symptom, isSeen: boolean): void => {
       this.#counts[symptom] = isSeen ? this.#counts[symptom] + 1 : 0
     }
-    // Before its first pulse the process is loading, or still in the operator's wrapper.
+    // Before its first heartbeat the process is loading, or still in the operator's wrapper.
     count('its process is stopped', now !== null && now === before)
     count('it is blocked', !hasTurned && !hasWorked)
     count('it is busy', !hasTurned)
@@ -81,13 +81,13 @@ export class Vitals {
 
   #oversize(): Finding | null {
     const size = this.#latest?.residentSize ?? 0
-    if (this.#oversizedCount < MAX_OVERSIZED_PULSES && size <= this.#memorySize * MAX_OVERSIZE) return null
+    if (this.#oversizedCount < MAX_OVERSIZED_HEARTBEATS && size <= this.#memorySize * MAX_OVERSIZE) return null
     const [used, limit] = [size, this.#memorySize].map((one) => Math.ceil(one / MEBIBYTE))
     return { problem: `it used ${used} MiB of memory, and may use ${limit} MiB`, isFatal: true, isOutOfMemory: true }
   }
 
   #hang(isServing: boolean): Finding | null {
-    // Starvation is measured from the first read on, and a single late pulse is no reason to begin.
+    // Starvation is measured from the first read on, and a single late heartbeat is no reason to begin.
     if (this.#counts['it is busy'] < 2) return null
     const slowdown = this.#slowdown()
     const symptoms = Object.keys(PATIENCE) as Symptom[]

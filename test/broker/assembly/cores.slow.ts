@@ -33,7 +33,7 @@ class Machine {
     const startBroker = async (options: BrokerProcessOptions) => {
       const broker = new FakeBroker(options)
       this.started.push(broker)
-      every(this.host.timers, 1000, () => broker.pulse())
+      every(this.host.timers, 1000, () => broker.heartbeat())
       if (this.failure === null) this.host.timers.after(100, options.onReady)
       else broker.kill(this.failure)
       return broker

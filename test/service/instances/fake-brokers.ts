@@ -1,7 +1,7 @@
 // Simulated nodes whose instances have scripted processes in place of brokers.
 
 import type { Properties } from '../../../broker/config/properties.ts'
-import { type BrokerProcessOptions, PULSE_INTERVAL_MS } from '../../../host/broker-process.ts'
+import { type BrokerProcessOptions, HEARTBEAT_INTERVAL_MS } from '../../../host/broker-process.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import { Nodes } from '../../harness/nodes.ts'
 import { RestClient, SERVICE } from '../rest-client.ts'
@@ -29,11 +29,11 @@ export class FakeBroker {
     this.properties = { ...this.properties, ...properties }
   }
 
-  pulse(): void {
+  heartbeat(): void {
     if (!this.isRunning || this.behaviour === 'stopped') return
     if (this.behaviour === 'well') this.#turnCount++
-    if (this.behaviour === 'busy') this.#cpuMs += PULSE_INTERVAL_MS
-    this.options.onPulse({ turnCount: this.#turnCount, cpuMs: this.#cpuMs, residentSize: this.residentSize })
+    if (this.behaviour === 'busy') this.#cpuMs += HEARTBEAT_INTERVAL_MS
+    this.options.onHeartbeat({ turnCount: this.#turnCount, cpuMs: this.#cpuMs, residentSize: this.residentSize })
   }
 
   stop(): void {
@@ -68,7 +68,7 @@ export class FakeService {
       broker.behaviour = this.startsAs
       this.brokers.push(broker)
       host.disk.open(`${options.directory}/meta.properties`, 'write').close()
-      every(host.timers, PULSE_INTERVAL_MS, () => broker.pulse())
+      every(host.timers, HEARTBEAT_INTERVAL_MS, () => broker.heartbeat())
       if (broker.behaviour === 'well') host.timers.after(100, options.onReady)
       return broker
     }

@@ -53,7 +53,7 @@ t.test('a long recovery is not interrupted, but a process that is stopped during
 t.test('on starved CPUs a silent broker gets more time', async (t) => {
   const checksUntilKill = (slowdown: number) => {
     const vitals = new Vitals(MEBIBYTE, () => slowdown)
-    vitals.onPulse({ turnCount: 1, cpuMs: 1, residentSize: 1 })
+    vitals.onHeartbeat({ turnCount: 1, cpuMs: 1, residentSize: 1 })
     return Array.from({ length: 200 }, () => vitals.check(true)).findIndex((finding) => finding?.isFatal)
   }
   t.strictSame([1, MAX_SLOWDOWN].map(checksUntilKill), [15, 68])

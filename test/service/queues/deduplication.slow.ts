@@ -1,10 +1,10 @@
 // A second send with the same de-duplication id stores nothing, wherever it arrives and whatever happens in between.
 
 import t from 'tap'
-import { fingerprintOf, sign } from '../../../broker/delivery/deduplication/stamp.ts'
+import { fingerprintOf, sign } from '../../../broker/delivery/deduplication/signed-id.ts'
 import { inletName } from '../../../broker/metadata/derived-topics.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { STAMP_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { SIGNED_ID_HEADER } from '../../../protocol/records/queue-headers.ts'
 import { masterKey } from '../../harness/nodes.ts'
 import { seed } from '../../host/implementations.ts'
 import { bodies, type CallOptions, QueueCluster } from './queue-cluster.ts'
@@ -158,10 +158,10 @@ await t.test('one node', async (t) => {
     const signer = { secret: '', topicId: metadata.image.topics.byName(topic)!.id }
     const fingerprint = fingerprintOf(signer, [cluster.admin.projectId, 'a', ''])
     const { text } = sign(signer, { fingerprint, sentAtMs: Math.floor(host.clock.now()) })
-    const records = [text, 'x'.repeat(text.length), ''].map((stamp) => ({
+    const records = [text, 'x'.repeat(text.length), ''].map((signedId) => ({
       key: null,
       value: Buffer.from('0'),
-      headers: [{ key: STAMP_HEADER, value: Buffer.from(stamp) }],
+      headers: [{ key: SIGNED_ID_HEADER, value: Buffer.from(signedId) }],
     }))
     t.equal((await cluster.complete(producer.send(topic, 0, records))).errorCode, ErrorCode.NONE)
     await cluster.startNode(1)

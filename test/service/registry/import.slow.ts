@@ -2,8 +2,8 @@
 
 import t from 'tap'
 import { planImport, writeImport } from '../../../client/registry/import/import.ts'
-import { patientClient } from '../../../client/registry/import/patient-client.ts'
 import { readRegistry } from '../../../client/registry/import/reader.ts'
+import { retryingClient } from '../../../client/registry/import/retrying-client.ts'
 import { RegistryClient as Client } from '../../../client/registry/registry-client.ts'
 import { NetworkError } from '../../../host/network.ts'
 import { Nodes } from '../../harness/nodes.ts'
@@ -35,7 +35,7 @@ async function start(records: Parameters<typeof foreignBatch> = [], properties =
         return reply(response.status, change(response.body))
       })
     }
-    return patientClient(nodes.node(1).host, new Client({ send }, { url: 'http://127.0.0.1' }), ignore)
+    return retryingClient(nodes.node(1).host, new Client({ send }, { url: 'http://127.0.0.1' }), ignore)
   }
   const complete = (promise) => nodes.simulation.complete(promise)
   return {

@@ -159,7 +159,7 @@ export const QUEUE_MUTATIONS = {
   },
   'queue: a new leader knows the de-duplication ids': inQueue(
     'broker/delivery/deduplication/partition-ids.ts',
-    'if (stamp === null || stamp.sentAtMs <= expiredUntilMs) continue',
+    'if (signedId === null || signedId.sentAtMs <= expiredUntilMs) continue',
     'continue',
   ),
 }

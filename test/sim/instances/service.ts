@@ -14,7 +14,7 @@ import { createTopic } from '../../../client/admin/topics.ts'
 import { ClientError } from '../../../client/errors.ts'
 import { produceRecords } from '../../../client/records/producer.ts'
 import { readRecords } from '../../../client/records/reader.ts'
-import { type BrokerProcessOptions, PULSE_INTERVAL_MS } from '../../../host/broker-process.ts'
+import { type BrokerProcessOptions, HEARTBEAT_INTERVAL_MS } from '../../../host/broker-process.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
@@ -153,19 +153,19 @@ export class Service {
     this.up.add(id)
   }
 
-  async #startBroker(id: number, { directory, properties, onPulse, onReady }: BrokerProcessOptions) {
+  async #startBroker(id: number, { directory, properties, onHeartbeat, onReady }: BrokerProcessOptions) {
     if (this.refusing.has(id)) throw new Error('the broker cannot start')
     await sleep(this.nodes.node(id).host.timers, SPAWN_MS)
     const { host } = this.nodes.node(id)
     const [hooks, ending, end] = [[], new AbortController(), Promise.withResolvers<string>()]
     let turnCount = 0
-    const pulses = every(host.timers, PULSE_INTERVAL_MS, () =>
-      onPulse({ turnCount: ++turnCount, cpuMs: 0, residentSize: 0 }),
+    const heartbeats = every(host.timers, HEARTBEAT_INTERVAL_MS, () =>
+      onHeartbeat({ turnCount: ++turnCount, cpuMs: 0, residentSize: 0 }),
     )
     const kill = (reason = 'it has ended') => {
       if (ending.signal.aborted) return
       ending.abort()
-      pulses.cancel()
+      heartbeats.cancel()
       void shutDown(host, hooks).then(() => end.resolve(reason))
     }
     const small = { 'milena.journal.size': '4194304', 'offsets.topic.num.partitions': '1' }

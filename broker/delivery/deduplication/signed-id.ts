@@ -1,23 +1,24 @@
-// The header that makes a stored record the first with its de-duplication id. It is the only durable state.
+// The signed id: a header that makes a stored record the first with its de-duplication id. It is the only durable
+// state.
 //
 //   dms.deduplication.stamp = "1" │ fingerprint, 24 hex digits │ time of the send, 12 hex digits │ MAC, 16 hex digits
 //
-// "1" is the version. The MAC covers the topic's id, so a stamp counts neither if a Kafka producer has made it up nor
-// in a copy in another queue. The message's id follows from the same digest, so the index need not hold it.
+// "1" is the version. The MAC covers the topic's id, so a signed id counts neither if a Kafka producer has made it up
+// nor in a copy in another queue. The message's id follows from the same digest, so the index need not hold it.
 
 import { sha256 } from '../../../host/real/sha256.ts'
 import { isNextHeader, readHeaderValue, skipHeader } from '../../../protocol/records/headers.ts'
-import { STAMP_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { SIGNED_ID_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { RecordReader } from '../../../protocol/records/varint.ts'
 
 const VERSION = '1'
 const FINGERPRINT_LENGTH = 24
 const TIME_LENGTH = 12
 const MAC_LENGTH = 16
-const STAMP_LENGTH = VERSION.length + FINGERPRINT_LENGTH + TIME_LENGTH + MAC_LENGTH
-const NAME = Buffer.from(STAMP_HEADER)
+const SIGNED_ID_LENGTH = VERSION.length + FINGERPRINT_LENGTH + TIME_LENGTH + MAC_LENGTH
+const NAME = Buffer.from(SIGNED_ID_HEADER)
 
-export interface Stamp {
+export interface SignedId {
   /** 96 bits in hex. They depend on the secret, so nobody can choose ids that collide. */
   readonly fingerprint: string
   readonly sentAtMs: number
@@ -38,7 +39,7 @@ export const fingerprintOf = ({ secret, topicId }: Signer, parts: readonly strin
   digestOf(secret, `fingerprint ${topicId} ${JSON.stringify(parts)}`).slice(0, FINGERPRINT_LENGTH)
 
 /** The value of the header, and the id of the message as a version 4 UUID. */
-export function sign({ secret, topicId }: Signer, { fingerprint, sentAtMs }: Stamp) {
+export function sign({ secret, topicId }: Signer, { fingerprint, sentAtMs }: SignedId) {
   const signed = VERSION + fingerprint + sentAtMs.toString(16).padStart(TIME_LENGTH, '0')
   const digest = digestOf(secret, `stamp ${topicId} ${signed}`)
   const digits = (from: number, length: number) => digest.slice(from, from + length)
@@ -49,21 +50,21 @@ export function sign({ secret, topicId }: Signer, { fingerprint, sentAtMs }: Sta
 }
 
 /** null unless the signer has written the text. */
-export function verify(signer: Signer, text: string): Stamp | null {
+export function verify(signer: Signer, text: string): SignedId | null {
   const timeStart = VERSION.length + FINGERPRINT_LENGTH
   const fingerprint = text.slice(VERSION.length, timeStart)
-  const stamp = { fingerprint, sentAtMs: Number.parseInt(text.slice(timeStart, timeStart + TIME_LENGTH), 16) }
-  return sign(signer, stamp).text === text ? stamp : null
+  const signedId = { fingerprint, sentAtMs: Number.parseInt(text.slice(timeStart, timeStart + TIME_LENGTH), 16) }
+  return sign(signer, signedId).text === text ? signedId : null
 }
 
-/** The last header that could be a stamp. Reads all headers, starting at their count. */
-export function readStamp(headers: RecordReader): string | null {
+/** The last header that could be a signed id. Reads all headers, starting at their count. */
+export function readSignedId(headers: RecordReader): string | null {
   let last: Uint8Array | null = null
   for (let left = headers.varint(); left > 0; left--) {
     if (isNextHeader(headers, NAME)) last = readHeaderValue(headers)
     else skipHeader(headers)
   }
-  return last?.length === STAMP_LENGTH
+  return last?.length === SIGNED_ID_LENGTH
     ? Buffer.from(last.buffer, last.byteOffset, last.length).toString('latin1')
     : null
 }

@@ -12,7 +12,7 @@ const BACKOFF = { firstMs: 250, maxMs: 10_000 }
 const PATIENCE_MS = 120_000
 const PASSING_STATUSES = [408, 429, 500, 502, 503, 504]
 
-export function patientClient(
+export function retryingClient(
   host: Pick<Host, 'clock' | 'timers'>,
   client: Callable,
   onWait: (error: RegistryError) => void,

@@ -1,8 +1,8 @@
-// Appends stamped records to a partition that this broker leads, and reads their stamps back. It serves both a queue's
-// topic and its inlet.
+// Appends records with signed ids to a partition that this broker leads, and reads their signed ids back. It serves
+// both a queue's topic and its inlet.
 //
-// Stamps are never read from tiered storage, because a send must not wait for the store. milena.retention.min.ms keeps
-// the records of the window on disk.
+// Signed ids are never read from tiered storage, because a send must not wait for the store. milena.retention.min.ms
+// keeps the records of the window on disk.
 
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
@@ -13,11 +13,11 @@ import type { Partition } from '../../replication/partition.ts'
 import { scan } from '../delay/source-log.ts'
 import { WAIT_MS } from './calls.ts'
 import type { DeduplicationParts } from './parts.ts'
-import { readStamp } from './stamp.ts'
+import { readSignedId } from './signed-id.ts'
 
 const ONLY_ON_DISK = Number.POSITIVE_INFINITY
 
-export interface StoredStamp {
+export interface StoredSignedId {
   readonly text: string
   readonly offset: number
 }
@@ -63,19 +63,19 @@ export async function recentRange(parts: DeduplicationParts, partition: Partitio
   return { errorCode, from: Math.min(end, first?.offset ?? end), end }
 }
 
-/** The stamps of one read, and the offset at which to continue. Rejects if the log cannot be read. */
-export async function readStamps({ host }: DeduplicationParts, partition: Partition, from: number, end: number) {
+/** The signed ids of one read, and the offset at which to continue. Rejects if the log cannot be read. */
+export async function readSignedIds({ host }: DeduplicationParts, partition: Partition, from: number, end: number) {
   // Reads from the cache would otherwise keep the event loop from turning.
   await new TimeBudget(host, 'bulk', 'reading deduplication ids').next()
-  const stamps: StoredStamp[] = []
+  const signedIds: StoredSignedId[] = []
   const start = Math.max(from, partition.log.logStartOffset)
-  if (start >= end) return { next: end, stamps }
+  if (start >= end) return { next: end, signedIds }
   const next = await scan(partition, start, end, ({ offset }, headers) => {
-    const text = readStamp(headers)
-    if (text !== null) stamps.push({ text, offset })
+    const text = readSignedId(headers)
+    if (text !== null) signedIds.push({ text, offset })
     return true
   })
-  return { next, stamps }
+  return { next, signedIds }
 }
 
 /** For a `catch` around reads. They fail when the leadership ends or retention passes them, and are then repeated. */

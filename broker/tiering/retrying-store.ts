@@ -9,10 +9,10 @@ const RETRY = { firstMs: 500, maxMs: 10_000 }
 const PATIENCE_MS = 600_000
 
 /** A refusal of the first request of a kind means wrong settings or rights, so it is not repeated. */
-export function patientStore(host: Host, store: ObjectStore, signal: AbortSignal): ObjectStore {
+export function retryingStore(host: Host, store: ObjectStore, signal: AbortSignal): ObjectStore {
   const warnings = new LogRateLimiter(host.clock)
   const hasWorked = new Set<keyof ObjectStore>()
-  const patiently = async <Result>(kind: keyof ObjectStore, request: () => Promise<Result>): Promise<Result> => {
+  const withRetries = async <Result>(kind: keyof ObjectStore, request: () => Promise<Result>): Promise<Result> => {
     const isRetried = (error: unknown): boolean => {
       if (!(error instanceof StoreError) || error.reason !== 'failed' || signal.aborted) return false
       if (!(error instanceof StoreUnavailable) && !hasWorked.has(kind)) return false
@@ -26,10 +26,10 @@ export function patientStore(host: Host, store: ObjectStore, signal: AbortSignal
     return result
   }
   return {
-    put: (key, parts) => patiently('put', () => putOnce(store, key, parts)),
-    get: (key, position, size) => patiently('get', () => store.get(key, position, size)),
-    list: (prefix, after) => patiently('list', () => store.list(prefix, after)),
-    delete: (key) => patiently('delete', () => store.delete(key)),
+    put: (key, parts) => withRetries('put', () => putOnce(store, key, parts)),
+    get: (key, position, size) => withRetries('get', () => store.get(key, position, size)),
+    list: (prefix, after) => withRetries('list', () => store.list(prefix, after)),
+    delete: (key) => withRetries('delete', () => store.delete(key)),
   }
 }
 
