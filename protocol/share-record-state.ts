@@ -67,7 +67,7 @@ export const NO_TOKEN = ''
 /** The group id under which a partition's cancelled offsets are stored. No group may have it. */
 export const CANCELLATIONS_ID = '#cancelled'
 
-/** A stretch of offsets in one state, as it is kept in `__share_group_state`. */
+/** A range of offsets in one state, as it is kept in `__share_group_state`. */
 export interface StateBatch {
   readonly firstOffset: number
   readonly lastOffset: number

@@ -1,18 +1,18 @@
 // How much damage the logs of a broker have shown since its start, for its metrics. One count is a damaged or missing
-// stretch of a log, a wrong leader epoch, or the indexes of a segment.
+// range of a log, a wrong leader epoch, or the indexes of a segment.
 
 export class DamageCounts {
   found = 0
   repaired = 0
   readonly #noted = new WeakSet<object>()
 
-  /** Counts a damaged stretch, unless it has been counted. */
+  /** Counts a damaged range, unless it has been counted. */
   note(damage: object): void {
     if (!this.#noted.has(damage)) this.found++
     this.#noted.add(damage)
   }
 
-  /** For a new description of a stretch that has been counted. */
+  /** For a new description of a range that has been counted. */
   noteAgain(damage: object): void {
     this.#noted.add(damage)
   }

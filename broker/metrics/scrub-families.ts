@@ -29,14 +29,14 @@ export function scrubFamilies({ scrubber, environment, replicas }: MetricSources
     ),
     total(
       'milena_log_damage_outstanding',
-      'Damaged or missing stretches of logs that are not repaired yet. Their records cannot be read here.',
+      'Damaged or missing ranges of logs that are not repaired yet. Their records cannot be read here.',
       () => replicas.partitions(),
       ({ log }) => log.damage.length,
     ),
     single(
       'milena_log_damage_found_total',
       'counter',
-      'Damaged or missing stretches of logs, wrong leader epochs and wrong indexes that were found.',
+      'Damaged or missing ranges of logs, wrong leader epochs and wrong indexes that were found.',
       () => damage.found,
     ),
     single('milena_log_damage_repaired_total', 'counter', 'Damage in logs that was repaired.', () => damage.repaired),

@@ -22,8 +22,8 @@ export const MIN_PATIENCE_MS = 300_000
 const RECHECK_MS = 3_600_000
 
 /**
- * Since when each stretch has been known to have no copy, on the monotonic clock. The key is the first offset,
- * because a stretch at the end of the active segment grows with it.
+ * Since when each range has been known to have no copy, on the monotonic clock. The key is the first offset,
+ * because a range at the end of the active segment grows with it.
  */
 const waits = new WeakMap<Partition, Map<number, number>>()
 /** When `findDamage` last read each segment, on the monotonic clock. */
@@ -58,15 +58,15 @@ export async function buildAroundDamage(
     build(from, to).catch((error: unknown) => {
       throw new UnreadableLog(from, error)
     })
-  const stretches = partition.log.damage
+  const ranges = partition.log.damage
   const nowMs = context.host.clock.monotonic()
   const known = waits.get(partition)
   const sinceMs = (damage: Damage): number =>
     context.repairs.copiesOf(partition, damage) === 'none' ? (known?.get(damage.offset) ?? nowMs) : nowMs
-  waits.set(partition, new Map(stretches.map(({ damage }) => [damage.offset, sinceMs(damage)])))
+  waits.set(partition, new Map(ranges.map(({ damage }) => [damage.offset, sinceMs(damage)])))
   const { segments } = partition.log
   let offset = baseOffset
-  for (const found of stretches) {
+  for (const found of ranges) {
     const { damage } = found
     if (damage.nextOffset <= offset) continue
     const soundEnd = await soundEndBefore(context, partition, found, offset)
@@ -117,7 +117,7 @@ function waitingAt({ repairs }: TieringContext, partition: Partition, damage: Da
 }
 
 function isGivenUp({ host, config, repairs }: TieringContext, partition: Partition, damage: Damage): boolean {
-  // A repair or a new scan may have replaced the stretch during the read.
+  // A repair or a new scan may have replaced the range during the read.
   if (!partition.log.damage.some((found) => found.damage === damage)) return false
   const waitedMs = host.clock.monotonic() - (waits.get(partition)?.get(damage.offset) ?? Number.POSITIVE_INFINITY)
   const limitMs = config.get('milena.remote.damage.wait.ms')

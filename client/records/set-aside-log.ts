@@ -1,6 +1,6 @@
-// Turns a stretch that was truncated from a log into records. It has no transaction index, so a transaction counts as
+// Turns a range that was truncated from a log into records. It has no transaction index, so a transaction counts as
 // committed only if its commit marker follows with no damage in between, because damage may hide an abort marker.
-// A stretch with transactions is read twice, which avoids holding their records in memory.
+// A range with transactions is read twice, which avoids holding their records in memory.
 
 import {
   batchProducerId,
@@ -37,7 +37,7 @@ export interface SetAsideLog extends TopicPartition {
 
 export type SetAsideLogEvent =
   | { readonly kind: 'records'; readonly records: readonly ConsumedRecord[] }
-  /** Records that are left out. `undecided`: the stretch does not show how their transaction ended. */
+  /** Records that are left out. `undecided`: the range does not show how their transaction ended. */
   | { readonly kind: Outcome; readonly count: number }
   /** `offset` follows the last record that could be read. */
   | { readonly kind: 'damage'; readonly offset: bigint; readonly size: number }
@@ -114,7 +114,7 @@ interface Step {
   readonly isMarker: boolean
 }
 
-/** Each batch, and as a number the size of each damaged stretch. */
+/** Each batch, and as a number the size of each damaged range. */
 async function* stepsOf(log: SetAsideLog): AsyncGenerator<Step | number> {
   const open = new Map<bigint, number>()
   let start = 0

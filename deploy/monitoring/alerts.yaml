@@ -215,7 +215,7 @@ groups:
         for: 15m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} damaged stretches of logs. See: milena topics drop-damage"
+          summary: "{{ $labels.instance }} has {{ $value }} damaged ranges of logs. See: milena topics drop-damage"
           runbook_url: docs/guides/alerts.md#a-log-is-damaged
 
       - alert: MilenaCompactionFailed

@@ -1,5 +1,5 @@
 /**
- * Steps over the batches of a stretch of log, of any magic, without allocating: one cursor is made once and reset.
+ * Steps over the batches of a range of log, of any magic, without allocating: one cursor is made once and reset.
  *
  *   cursor.reset(bytes, view, start, end)
  *   while (cursor.next()) use(cursor.position, cursor.size)

@@ -50,7 +50,7 @@ function* truncating(log: LogState, fromOffset: number, removal: Coroutine): Cor
   } finally {
     local.sync.truncatingFrom = Number.POSITIVE_INFINITY
   }
-  // The log ends below `fromOffset` if that was inside a batch or a damaged stretch.
+  // The log ends below `fromOffset` if that was inside a batch or a damaged range.
   yield* lowerRecoveryPoint(log)
   // After a restart the cleaner would take the new records for compacted, and remove a tombstone but not its record.
   if (log.cleanedOffset !== cleanedOffset && log.directoryListener) yield log.directoryListener.lowerCleanedOffset()

@@ -1,4 +1,4 @@
-// Overwrites a damaged stretch of a segment with the same batches from another replica. Only unreadable bytes are
+// Overwrites a damaged range of a segment with the same batches from another replica. Only unreadable bytes are
 // replaced, so neither a crash nor a wrong copy can lose anything.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'

@@ -1,6 +1,6 @@
 // Repairs a segment of an open log after a read or the scrub has found something wrong in it. The whole file is scanned
 // once: the indexes are rebuilt from its sound batches, wrong leader epochs are corrected, and damaged or missing
-// stretches are logged and remembered, so that reads behind them work. The .log file is not truncated, because sound
+// ranges are logged and remembered, so that reads behind them work. The .log file is not truncated, because sound
 // records follow the damage; see segment-patch.ts.
 
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
@@ -195,7 +195,7 @@ function* scanOn(log: RepairedLog, segment: Segment, scan: SegmentScan): Corouti
   if (reason === null) return
   scan.mayLackMarker ||= scan.producers.openTransactions().length > 0
   const { position: resumePosition, offset: nextOffset } = sound ?? segmentEnd
-  // A repair copies the rest of the file around one stretch, so all unreadable places have to be in the same one.
+  // A repair copies the rest of the file around one range, so all unreadable places have to be in the same one.
   const earlier = hasReadFailed ? scan.damage.findIndex((damage) => damage.isUnreadable) : -1
   const { position, offset } = earlier < 0 ? scan.end : scan.damage.splice(earlier)[0]!
   const damage = { position, offset, reason, endPosition: resumePosition, nextOffset }

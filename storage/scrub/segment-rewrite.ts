@@ -1,6 +1,6 @@
 // Repairs damage that cannot be overwritten in place, by writing a new segment and swapping it in as compaction does.
 // The old files stay until the new one is complete and durable, so a failure or a crash loses nothing.
-// Only the damaged stretch comes from the other replica, so the log must not be compacted.
+// Only the damaged range comes from the other replica, so the log must not be compacted.
 
 import { awaitIo } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'

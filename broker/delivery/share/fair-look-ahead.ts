@@ -39,7 +39,7 @@ interface Share {
 export class FairLookAhead {
   /** null until a record with a key has been found. */
   order: FairOrder | null = null
-  /** The order has sorted out the suspects by this limit. */
+  /** The order has sorted out the possible poison messages by this limit. */
   readonly maxDeliveryCount: number
   readonly #host: Host
   readonly #share: Share

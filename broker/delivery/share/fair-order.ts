@@ -5,11 +5,12 @@
 //   ──────┼────────────────────────────┼───────────────────▶  log
 //         │ open records, by key       │ keys not known yet; fair-look-ahead.ts reads on
 //
-// Each open record below `indexedTo` is either in its key's lane, or tracked by itself once it has been delivered. A
-// lane thus loses its records at their first delivery, and a long lock takes no room in the look-ahead.
+// Each open record below `indexedTo` is either in its key's queue, or tracked by itself once it has been delivered. A
+// per-key queue thus loses its records at their first delivery, and a long lock takes no room in the look-ahead.
 //
 // The records of a response are planned at once, and may lie far apart. The fetch then reads them in ascending order.
-// Without a plan it delivers by age, as in any queue group. Suspects (in-flight-records.ts) always go that way.
+// Without a plan it delivers by age, as in any queue group. Possible poison messages (in-flight-records.ts) always go
+// that way.
 //
 // Nothing here is persisted. Whether a record is available is always asked of InFlightRecords.
 
@@ -17,7 +18,7 @@ import { Heap } from '../../../host/scheduling/heap.ts'
 import type { Acquisition } from './acquisition.ts'
 import type { InFlightRecords } from './in-flight-records.ts'
 import { type InFlightRun, isAvailable, kindOf } from './in-flight-run.ts'
-import { KeyIndex, type Lane } from './key-index.ts'
+import { KeyIndex, type KeyQueue } from './key-index.ts'
 import { Contender, KeyScheduler, NOTHING_WAITS } from './key-scheduler.ts'
 import { type FilteredRead, type KeyedRead, KeyedReads, type Locked } from './keyed-reads.ts'
 
@@ -30,7 +31,7 @@ const MAX_LEARNED_RECORDS = 2000
 export class FairKey extends Contender {
   readonly hash: number
   /** The records that have not been delivered. */
-  lane: Lane | null = null
+  keyQueue: KeyQueue | null = null
   /** The offsets of tracked records that are available again. An entry is void unless its record still is. */
   returned: Heap<number> | null = null
   trackedCount = 0
@@ -45,11 +46,13 @@ export class FairKey extends Contender {
 
   /** The records that are not completed. */
   get backlog(): number {
-    return (this.lane?.recordCount ?? 0) + this.trackedCount
+    return (this.keyQueue?.recordCount ?? 0) + this.trackedCount
   }
 }
 
-/** `in-flight` includes planned records. `aside`: being acknowledged, waiting for a retry, or a suspect. */
+/**
+ * `in-flight` includes planned records. `aside`: being acknowledged, waiting for a retry, or a possible poison message.
+ */
 type Status = 'in-flight' | 'available' | 'aside'
 
 interface Tracked {
@@ -62,7 +65,7 @@ export class FairOrder {
   readonly #reads: KeyedReads
   readonly #index = new KeyIndex()
   readonly #scheduler = new KeyScheduler<FairKey>()
-  /** By hash, the keys that have a lane or a tracked record. */
+  /** By hash, the keys that have a per-key queue or a tracked record. */
   readonly #keys = new Map<number, FairKey>()
   readonly #tracked = new Map<number, Tracked>()
   #indexedTo: number
@@ -97,16 +100,16 @@ export class FairOrder {
     return this.#planned.length > 0
   }
 
-  /** Where to read on: at the plan, at the next suspect, or else at the oldest available record. */
+  /** Where to read on: at the plan, at the next possible poison message, or else at the oldest available record. */
   nextFetchOffset(): number {
     this.#update()
-    return this.#planned[0] ?? this.#dueSuspect() ?? this.#records.nextFetchOffset()
+    return this.#planned[0] ?? this.#duePoisonOffset() ?? this.#records.nextFetchOffset()
   }
 
   /** Chooses the records of the next response, unless some are left from the last plan. */
   plan(maxRecords: number): void {
     this.#update()
-    if (this.hasPlan || this.#dueSuspect() !== null) return
+    if (this.hasPlan || this.#duePoisonOffset() !== null) return
     const limit = Math.min(maxRecords, this.#records.freeLocks(), MAX_PLANNED_RECORDS)
     const planned = this.#planned
     for (let key = this.#scheduler.next; key !== undefined && planned.length < limit; key = this.#scheduler.next) {
@@ -127,20 +130,22 @@ export class FairOrder {
     return locked
   }
 
-  /** A suspect waits while its key has more than its share in flight. */
-  #dueSuspect(): number | null {
-    const offset = this.#records.dueSuspect()
+  /** A possible poison message waits while its key has more than its share in flight. */
+  #duePoisonOffset(): number | null {
+    const offset = this.#records.duePoisonOffset()
     const key = offset === null ? undefined : this.#tracked.get(offset)?.key
     return key !== undefined && this.#scheduler.exceedsShare(key) ? null : offset
   }
 
-  /** Takes the key's next record out of its lane or its returned ones. False if the record cannot be delivered. */
+  /**
+   * Takes the key's next record out of its per-key queue or its returned ones. False if the record cannot be delivered.
+   */
   #takeNext(key: FairKey): boolean {
     const offset = key.nextOffset
     const status = this.#statusAt(offset)
     if (key.returned?.first === offset) key.returned.take()
     else {
-      this.#index.trim(key.lane!, status === null ? this.#reads.firstOpen(offset + 1) : offset + 1)
+      this.#index.trim(key.keyQueue!, status === null ? this.#reads.firstOpen(offset + 1) : offset + 1)
       if (status !== null) this.#track(offset, key, status === 'available' ? 'aside' : status)
     }
     if (status !== 'available') {
@@ -152,9 +157,9 @@ export class FairOrder {
     return true
   }
 
-  #nextOffsetOf({ lane, returned }: FairKey): number {
+  #nextOffsetOf({ keyQueue, returned }: FairKey): number {
     while (returned?.first !== undefined && this.#tracked.get(returned.first)?.status !== 'available') returned.take()
-    return Math.min(returned?.first ?? NOTHING_WAITS, lane?.head?.first ?? NOTHING_WAITS)
+    return Math.min(returned?.first ?? NOTHING_WAITS, keyQueue?.head?.first ?? NOTHING_WAITS)
   }
 
   /** A key without open records is forgotten, and is new when it comes again. */
@@ -173,7 +178,7 @@ export class FairOrder {
     return this.#indexedTo
   }
 
-  /** The records in the lanes. */
+  /** The records in the per-key queues. */
   get indexedCount(): number {
     return this.#index.recordCount
   }
@@ -198,7 +203,7 @@ export class FairOrder {
         this.#keys.set(hash, key)
       }
       key.lastOffset = offset
-      if (isAvailable(run) && run.deliveryCount === 0) key.lane = this.#index.add(offset, hash)
+      if (isAvailable(run) && run.deliveryCount === 0) key.keyQueue = this.#index.add(offset, hash)
       else this.#track(offset, key, this.#statusOf(run)!)
       if (key.nextOffset === NOTHING_WAITS) this.#refresh(key)
     })
@@ -227,8 +232,8 @@ export class FairOrder {
       key !== undefined && key.nextOffset < startOffset;
       key = this.#scheduler.oldest
     ) {
-      const lane = key.lane!
-      while (lane.head !== null && lane.head.first < startOffset) this.#index.trim(lane, startOffset)
+      const keyQueue = key.keyQueue!
+      while (keyQueue.head !== null && keyQueue.head.first < startOffset) this.#index.trim(keyQueue, startOffset)
       this.#refresh(key)
     }
   }
@@ -283,6 +288,6 @@ export class FairOrder {
     const kind = kindOf(run)
     if (kind === 'completed') return null
     if (kind === 'locked' || kind === 'overrun') return 'in-flight'
-    return kind === 'available' && !this.#records.isSuspect(run) ? 'available' : 'aside'
+    return kind === 'available' && !this.#records.mayBePoison(run) ? 'available' : 'aside'
   }
 }

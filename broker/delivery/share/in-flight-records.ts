@@ -12,10 +12,11 @@
 // is delivered once more.
 //
 // Queue groups differ from Kafka's share groups so that one record cannot stall the others. Their lock limit counts
-// open records, not the span from the start offset. A record that has failed repeatedly is a suspect: it is delivered
-// alone, in turn with the other suspects, and in every other response at most while there are other records. A failed
-// record can wait for its retry; meanwhile it is neither available nor counted as a lock. Deliveries are persisted too
-// (stored-runs.ts), and the last holder of a record may acknowledge it after its lock has ended.
+// open records, not the span from the start offset. A record that has failed repeatedly is a possible poison message:
+// it is delivered alone, in turn with the other possible poison messages, and in every other response at most while
+// there are other records. A failed record can wait for its retry; meanwhile it is neither available nor counted as a
+// lock. Deliveries are persisted too (stored-runs.ts), and the last holder of a record may acknowledge it after its
+// lock has ended.
 
 import type { Host } from '../../../host/host.ts'
 import type { ApiError } from '../../../protocol/api-error.ts'
@@ -68,11 +69,11 @@ export class InFlightRecords {
   /** A cancelled record gets a run only when the next offset reaches it, so those ahead cost a receive nothing. */
   #cancelled: CancelledRecords | null = null
   #acquisitions = 0
-  /** The suspects below this offset have been delivered in the current round. */
+  /** The possible poison messages below this offset have been delivered in the current round. */
   #roundOffset = 0
-  /** The next offset when the round began. New suspects would otherwise keep it from ending. */
+  /** The next offset when the round began. New possible poison messages would otherwise keep it from ending. */
   #roundEnd = 0
-  #areSuspectsNext = true
+  #isPoisonNext = true
 
   /** `batches` is the persisted state. Offsets missing between them were acquired, and become available. */
   constructor(
@@ -142,27 +143,29 @@ export class InFlightRecords {
   nextFetchOffset(): number {
     if (this.counts.available === 0) return this.#nextOffset
     const first = this.#firstAvailable(false, 0)
-    return this.#areSuspectsNext ? Math.min(first, this.#nextSuspect()) : first
+    return this.#isPoisonNext ? Math.min(first, this.#nextPoisonOffset()) : first
   }
 
-  /** The first available suspect, or other record, from an offset on; the next offset if there is none. */
-  #firstAvailable(isSuspect: boolean, from: number): number {
+  /**
+   * The first available possible poison message, or other record, from an offset on; the next offset if there is none.
+   */
+  #firstAvailable(mayBePoison: boolean, from: number): number {
     let first = this.#nextOffset
     for (let deliveryCount = 0; deliveryCount <= MAX_LISTED_DELIVERIES; deliveryCount++) {
-      if (this.isSuspect({ deliveryCount, releaseCount: 0 }) !== isSuspect) continue
+      if (this.mayBePoison({ deliveryCount, releaseCount: 0 }) !== mayBePoison) continue
       first = Math.min(first, this.#runs.firstAvailable(deliveryCount, from))
     }
     return first
   }
 
-  #nextSuspect(): number {
+  #nextPoisonOffset(): number {
     const next = this.#firstAvailable(true, this.#roundOffset)
     return next < this.#roundEnd ? next : this.#firstAvailable(true, 0)
   }
 
-  /** The suspect that is delivered next, or null. */
-  dueSuspect(): number | null {
-    const offset = this.#areSuspectsNext ? this.#nextSuspect() : this.#nextOffset
+  /** The possible poison message that is delivered next, or null. */
+  duePoisonOffset(): number | null {
+    const offset = this.#isPoisonNext ? this.#nextPoisonOffset() : this.#nextOffset
     return offset < this.#nextOffset ? offset : null
   }
 
@@ -177,13 +180,16 @@ export class InFlightRecords {
     return this.#settings().maxRecordLocks - this.#inFlightCount()
   }
 
-  /** Lets the suspects go next if nothing else below `readableEnd` can be acquired. */
+  /** Lets the possible poison messages go next if nothing else below `readableEnd` can be acquired. */
   endRoundIfIdle(readableEnd: number): void {
-    this.#areSuspectsNext ||= !this.canAcquire() || this.nextFetchOffset() >= readableEnd
+    this.#isPoisonNext ||= !this.canAcquire() || this.nextFetchOffset() >= readableEnd
   }
 
-  /** A record is a suspect after two deliveries or three releases, and in any case before its last delivery. */
-  isSuspect(run: Pick<InFlightRun, 'deliveryCount' | 'releaseCount'>): boolean {
+  /**
+   * A record is a possible poison message after two deliveries or three releases, and in any case before its last
+   * delivery.
+   */
+  mayBePoison(run: Pick<InFlightRun, 'deliveryCount' | 'releaseCount'>): boolean {
     const deliveryCount = listedCount(run)
     if (deliveryCount === 0) return false
     return deliveryCount >= Math.min(MAX_LISTED_DELIVERIES, this.#settings().maxDeliveryCount - 1)
@@ -269,24 +275,24 @@ export class InFlightRecords {
     if (!this.canAcquire()) return NOTHING
     if (this.freeLocks() > 0) this.#extendTo(lastOffset)
     this.#archiveSkipped(skipped)
-    const suspect = this.#areSuspectsNext ? this.#nextSuspect() : -1
-    this.#areSuspectsNext = true
+    const poisonOffset = this.#isPoisonNext ? this.#nextPoisonOffset() : -1
+    this.#isPoisonNext = true
     const acquired: AcquiredRecords[] = []
     const { runs } = this.#runs
     for (let index = this.#runs.indexFrom(ask.fetchOffset); index < runs.length; index++) {
       const run = runs[index]!
       if (run.first > lastOffset) break
-      const isSuspect = this.isSuspect(run)
+      const mayBePoison = this.mayBePoison(run)
       const from = Math.max(ask.fetchOffset, run.first)
-      const first = isSuspect ? suspect : from
+      const first = mayBePoison ? poisonOffset : from
       if (!isAvailable(run) || first < from || first > Math.min(run.last, lastOffset)) continue
-      if (isSuspect && acquired.length > 0) break
-      index = this.#acquireRange(index, first, isSuspect ? first : lastOffset, ask)
+      if (mayBePoison && acquired.length > 0) break
+      index = this.#acquireRange(index, first, mayBePoison ? first : lastOffset, ask)
       acquired.push({ firstOffset: first, lastOffset: runs[index]!.last, deliveryCount: runs[index]!.deliveryCount })
-      if (!isSuspect) continue
+      if (!mayBePoison) continue
       if (first < this.#roundOffset || first >= this.#roundEnd) this.#roundEnd = this.#nextOffset
       this.#roundOffset = first + 1
-      this.#areSuspectsNext = false
+      this.#isPoisonNext = false
       break
     }
     this.#advance()
@@ -306,7 +312,7 @@ export class InFlightRecords {
     if (found === undefined || !isAvailable(found)) {
       throw new Error(`assertion: ${first} is locked while it is ${found?.indexedKind}`)
     }
-    this.#areSuspectsNext = true
+    this.#isPoisonNext = true
     const run = this.#runs.runs[this.#acquireRange(this.#runs.indexFrom(first), first, last, ask)]!
     return { firstOffset: first, lastOffset: run.last, deliveryCount: run.deliveryCount }
   }

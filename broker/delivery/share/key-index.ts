@@ -2,9 +2,10 @@
 //
 //   offsets     0  1  2  3  4  5  6
 //   keys        a  a  b  a  c  c  b
-//   stretches   └─a─┘ b  a  └─c─┘ b       consecutive records of one key; a key's stretches form its lane
+//   ranges      └─a─┘ b  a  └─c─┘ b       consecutive records of one key; a key's ranges form its per-key queue
 //
-// Keys are held as hashes. Two keys with one hash share a lane, which costs parallelism or fairness, never order.
+// Keys are held as hashes. Two keys with one hash share a per-key queue, which costs parallelism or fairness, never
+// order.
 
 import { batchCodec } from '../../../protocol/records/batch.ts'
 import { isNextHeader, readHeaderValue, skipHeader } from '../../../protocol/records/headers.ts'
@@ -14,29 +15,29 @@ import { indexFrom } from './in-flight-run.ts'
 import type { ReadBatches } from './read-batches.ts'
 import { walkReadable } from './source-records.ts'
 
-/** The look-ahead: the stretches bound the memory, and the records bound the reading. */
-export const MAX_STRETCHES = 120_000
+/** The look-ahead: the ranges bound the memory, and the records bound the reading. */
+export const MAX_RANGES = 120_000
 export const MAX_INDEXED_RECORDS = 1_000_000
 
-/** Records without a key share one lane. */
+/** Records without a key share one per-key queue. */
 export const NO_KEY = -1
 
 const KEY = Buffer.from(KEY_HEADER)
 
-export interface Stretch {
-  /** Above `last` once all records of the stretch are completed. */
+export interface KeyRange {
+  /** Above `last` once all records of the range are completed. */
   first: number
-  readonly lane: Lane
+  readonly keyQueue: KeyQueue
   last: number
-  next: Stretch | null
+  next: KeyRange | null
 }
 
-export class Lane {
+export class KeyQueue {
   readonly keyHash: number
-  head: Stretch | null = null
-  tail: Stretch | null = null
+  head: KeyRange | null = null
+  tail: KeyRange | null = null
   recordCount = 0
-  /** Identifies the lane's entry among those that wait for a consumer; 0 if it has none. */
+  /** Identifies the per-key queue's entry among those that wait for a consumer; 0 if it has none. */
   generation = 0
 
   constructor(keyHash: number) {
@@ -45,9 +46,9 @@ export class Lane {
 }
 
 export class KeyIndex {
-  readonly #lanes = new Map<number, Lane>()
-  /** Ascending. Emptied stretches stay until they are half of all. */
-  #stretches: Stretch[] = []
+  readonly #keyQueues = new Map<number, KeyQueue>()
+  /** Ascending. Emptied ranges stay until they are half of all. */
+  #ranges: KeyRange[] = []
   #emptyCount = 0
   #recordCount = 0
 
@@ -57,65 +58,64 @@ export class KeyIndex {
 
   /** How many more records fit, whatever their keys. */
   get room(): number {
-    const stretchCount = this.#stretches.length - this.#emptyCount
-    return Math.min(MAX_STRETCHES - stretchCount, MAX_INDEXED_RECORDS - this.#recordCount)
+    const rangeCount = this.#ranges.length - this.#emptyCount
+    return Math.min(MAX_RANGES - rangeCount, MAX_INDEXED_RECORDS - this.#recordCount)
   }
 
   /** `offset` is above all that were added before. */
-  add(offset: number, keyHash: number): Lane {
-    let lane = this.#lanes.get(keyHash)
-    if (lane === undefined) {
-      lane = new Lane(keyHash)
-      this.#lanes.set(keyHash, lane)
+  add(offset: number, keyHash: number): KeyQueue {
+    let keyQueue = this.#keyQueues.get(keyHash)
+    if (keyQueue === undefined) {
+      keyQueue = new KeyQueue(keyHash)
+      this.#keyQueues.set(keyHash, keyQueue)
     }
     this.#recordCount++
-    lane.recordCount++
-    const { tail } = lane
+    keyQueue.recordCount++
+    const { tail } = keyQueue
     if (tail?.last === offset - 1) {
       tail.last = offset
-      return lane
+      return keyQueue
     }
-    const stretch = { first: offset, last: offset, lane, next: null }
-    if (tail === null) lane.head = stretch
-    else tail.next = stretch
-    lane.tail = stretch
-    this.#stretches.push(stretch)
-    return lane
+    const range = { first: offset, last: offset, keyQueue, next: null }
+    if (tail === null) keyQueue.head = range
+    else tail.next = range
+    keyQueue.tail = range
+    this.#ranges.push(range)
+    return keyQueue
   }
 
-  /** Removes the records below `offset` from the lane's first stretch. A lane without records is forgotten. */
-  trim(lane: Lane, offset: number): void {
-    const head = lane.head!
+  /**
+   * Removes the records below `offset` from the per-key queue's first range. A per-key queue without records is
+   * forgotten.
+   */
+  trim(keyQueue: KeyQueue, offset: number): void {
+    const head = keyQueue.head!
     const first = Math.min(offset, head.last + 1)
     this.#recordCount -= first - head.first
-    lane.recordCount -= first - head.first
+    keyQueue.recordCount -= first - head.first
     head.first = first
     if (first <= head.last) return
-    lane.head = head.next
-    if (lane.head === null) {
-      lane.tail = null
-      this.#lanes.delete(lane.keyHash)
+    keyQueue.head = head.next
+    if (keyQueue.head === null) {
+      keyQueue.tail = null
+      this.#keyQueues.delete(keyQueue.keyHash)
     }
-    if (++this.#emptyCount * 2 < this.#stretches.length) return
-    this.#stretches = this.#stretches.filter((stretch) => stretch.first <= stretch.last)
+    if (++this.#emptyCount * 2 < this.#ranges.length) return
+    this.#ranges = this.#ranges.filter((range) => range.first <= range.last)
     this.#emptyCount = 0
   }
 
-  laneAt(offset: number): Lane | undefined {
-    const stretch = this.#stretches[indexFrom(this.#stretches, offset)]
-    return stretch !== undefined && stretch.first <= offset ? stretch.lane : undefined
+  keyQueueAt(offset: number): KeyQueue | undefined {
+    const range = this.#ranges[indexFrom(this.#ranges, offset)]
+    return range !== undefined && range.first <= offset ? range.keyQueue : undefined
   }
 
-  /** Visits the stretches that hold any of these offsets. */
-  forEach(first: number, last: number, visit: (stretch: Stretch) => void): void {
-    const stretches = this.#stretches
-    for (
-      let index = indexFrom(stretches, first);
-      index < stretches.length && stretches[index]!.first <= last;
-      index++
-    ) {
-      const stretch = stretches[index]!
-      if (stretch.first <= stretch.last) visit(stretch)
+  /** Visits the ranges that hold any of these offsets. */
+  forEach(first: number, last: number, visit: (range: KeyRange) => void): void {
+    const ranges = this.#ranges
+    for (let index = indexFrom(ranges, first); index < ranges.length && ranges[index]!.first <= last; index++) {
+      const range = ranges[index]!
+      if (range.first <= range.last) visit(range)
     }
   }
 }

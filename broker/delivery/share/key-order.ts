@@ -8,14 +8,15 @@
 // Nothing here is persisted. Whether a record is busy is always asked of InFlightRecords, and the keys are read from
 // the log again after the state is loaded.
 //
-// Free keys are served by the age of their first record. A suspect (in-flight-records.ts) is delivered alone, and
-// suspects get every other response at most, so that a record that always fails does not starve the other keys.
+// Free keys are served by the age of their first record. A possible poison message (in-flight-records.ts) is delivered
+// alone, and possible poison messages get every other response at most, so that a record that always fails does not
+// starve the other keys.
 
 import { DueHeap } from '../delay/due-heap.ts'
 import { type Acquisition, endOfBatch, type FetchedBatches } from './acquisition.ts'
 import type { InFlightRecords } from './in-flight-records.ts'
 import { isAvailable, isCompleted } from './in-flight-run.ts'
-import { KeyIndex, type Lane } from './key-index.ts'
+import { KeyIndex, type KeyQueue } from './key-index.ts'
 import { type KeyedRead, KeyedReads, type Locked } from './keyed-reads.ts'
 
 export class KeyOrder {
@@ -26,14 +27,16 @@ export class KeyOrder {
   #indexedTo: number
   /** The start offset that the index has followed. */
   #startOffset: number
-  /** The lanes whose records have changed since they were last looked at. */
-  readonly #changed = new Set<Lane>()
-  /** An entry has a free lane's first offset, and its generation as `size`. A later generation makes it void. */
+  /** The per-key queues whose records have changed since they were last looked at. */
+  readonly #changed = new Set<KeyQueue>()
+  /**
+   * An entry has a free per-key queue's first offset, and its generation as `size`. A later generation makes it void.
+   */
   readonly #free = new DueHeap()
-  /** The same for free lanes that begin with a suspect, in the order of their generations. */
-  readonly #suspects = new DueHeap()
+  /** The same for free per-key queues that begin with a possible poison message, in the order of their generations. */
+  readonly #possiblePoison = new DueHeap()
   #lastGeneration = 0
-  #areSuspectsNext = true
+  #isPoisonNext = true
   /** The last read brought nothing to deliver, so a backlog of blocked keys is being passed. */
   isSearching = false
 
@@ -48,19 +51,19 @@ export class KeyOrder {
   /** False at the limit of record locks, and if no key within the look-ahead is free. */
   canAcquire(): boolean {
     this.#update()
-    return this.#records.freeLocks() > 0 && (this.#index.room > 0 || this.#nextLane() !== undefined)
+    return this.#records.freeLocks() > 0 && (this.#index.room > 0 || this.#nextKeyQueue() !== undefined)
   }
 
   /** Where to read on: at the next key, or else where the keys are not known yet. */
   nextFetchOffset(): number {
     this.#update()
-    return this.#nextLane()?.head?.first ?? this.#indexedTo
+    return this.#nextKeyQueue()?.head?.first ?? this.#indexedTo
   }
 
-  /** Lets the suspects go next if nothing else below `readableEnd` can be acquired. */
+  /** Lets the possible poison messages go next if nothing else below `readableEnd` can be acquired. */
   endRoundIfIdle(readableEnd: number): void {
-    if (!this.#areSuspectsNext && (!this.canAcquire() || this.nextFetchOffset() >= readableEnd)) {
-      this.#areSuspectsNext = true
+    if (!this.#isPoisonNext && (!this.canAcquire() || this.nextFetchOffset() >= readableEnd)) {
+      this.#isPoisonNext = true
     }
   }
 
@@ -76,7 +79,7 @@ export class KeyOrder {
   // Following the records
 
   #onChange(first: number, last: number): void {
-    this.#index.forEach(first, last, ({ lane }) => this.#changed.add(lane))
+    this.#index.forEach(first, last, ({ keyQueue }) => this.#changed.add(keyQueue))
   }
 
   #update(): void {
@@ -86,82 +89,85 @@ export class KeyOrder {
     this.#startOffset = startOffset
     this.#indexedTo = this.#reads.firstOpen(this.#indexedTo)
     if (this.#changed.size === 0) return
-    for (const lane of this.#changed) this.#refresh(lane)
+    for (const keyQueue of this.#changed) this.#refresh(keyQueue)
     this.#changed.clear()
   }
 
-  /** Drops the lane's completed records, and lets it wait for a consumer if it is free. */
-  #refresh(lane: Lane): void {
-    lane.generation = 0
-    while (lane.head !== null) {
-      const { head } = lane
-      this.#index.trim(lane, this.#reads.firstOpen(head.first))
-      if (lane.head === head) break
+  /** Drops the per-key queue's completed records, and lets it wait for a consumer if it is free. */
+  #refresh(keyQueue: KeyQueue): void {
+    keyQueue.generation = 0
+    while (keyQueue.head !== null) {
+      const { head } = keyQueue
+      this.#index.trim(keyQueue, this.#reads.firstOpen(head.first))
+      if (keyQueue.head === head) break
     }
-    if (lane.head === null || !isAvailable(this.#records.runFrom(lane.head.first)!)) return
-    lane.generation = ++this.#lastGeneration
-    const { first } = lane.head
-    if (this.#records.isSuspect(this.#records.runFrom(first)!))
-      this.#suspects.push(lane.generation, first, lane.generation)
-    else this.#free.push(first, first, lane.generation)
+    if (keyQueue.head === null || !isAvailable(this.#records.runFrom(keyQueue.head.first)!)) return
+    keyQueue.generation = ++this.#lastGeneration
+    const { first } = keyQueue.head
+    if (this.#records.mayBePoison(this.#records.runFrom(first)!))
+      this.#possiblePoison.push(keyQueue.generation, first, keyQueue.generation)
+    else this.#free.push(first, first, keyQueue.generation)
   }
 
   #indexMore(read: KeyedRead): void {
     this.#indexedTo = this.#reads.learnKeys(read, this.#indexedTo, this.#index.room, (offset, keyHash) => {
-      const lane = this.#index.add(offset, keyHash)
-      if (lane.head!.first === offset) this.#changed.add(lane)
+      const keyQueue = this.#index.add(offset, keyHash)
+      if (keyQueue.head!.first === offset) this.#changed.add(keyQueue)
     })
     this.#update()
   }
 
   // Choosing
 
-  #nextLane(): Lane | undefined {
-    return (this.#areSuspectsNext ? this.#firstOf(this.#suspects) : undefined) ?? this.#firstOf(this.#free)
+  #nextKeyQueue(): KeyQueue | undefined {
+    return (this.#isPoisonNext ? this.#firstOf(this.#possiblePoison) : undefined) ?? this.#firstOf(this.#free)
   }
 
-  #firstOf(heap: DueHeap): Lane | undefined {
+  #firstOf(heap: DueHeap): KeyQueue | undefined {
     for (let entry = heap.first; entry !== null; entry = heap.first) {
-      const lane = this.#index.laneAt(entry.offset)
-      if (lane?.generation === entry.size) return lane
+      const keyQueue = this.#index.keyQueueAt(entry.offset)
+      if (keyQueue?.generation === entry.size) return keyQueue
       heap.removeFirst()
     }
     return undefined
   }
 
-  /** The offsets for one response, ascending. Of each lane they are the first ones, and all are within `batches`. */
+  /**
+   * The offsets for one response, ascending. Of each per-key queue they are the first ones, and all are within
+   * `batches`.
+   */
   #plan(ask: Acquisition, batches: FetchedBatches): number[] {
     const limit = Math.min(ask.maxRecords, this.#records.freeLocks())
     if (limit <= 0) return []
     const lastRead = batches.lasts[batches.count - 1] ?? -1
-    const suspect = this.#firstOf(this.#suspects)?.head?.first ?? -1
-    const hasSuspect = suspect >= ask.fetchOffset && suspect <= lastRead
+    const poisonOffset = this.#firstOf(this.#possiblePoison)?.head?.first ?? -1
+    const hasPoison = poisonOffset >= ask.fetchOffset && poisonOffset <= lastRead
     const offsets: number[] = []
-    while (offsets.length < limit && !(hasSuspect && this.#areSuspectsNext)) {
-      const lane = this.#firstOf(this.#free)
-      if (lane === undefined || lane.head!.first > lastRead) break
-      // The next update gives the lane a new generation, unless it is blocked by then.
-      lane.generation = 0
-      this.#changed.add(lane)
-      if (lane.head!.first < ask.fetchOffset) continue
+    while (offsets.length < limit && !(hasPoison && this.#isPoisonNext)) {
+      const keyQueue = this.#firstOf(this.#free)
+      if (keyQueue === undefined || keyQueue.head!.first > lastRead) break
+      // The next update gives the per-key queue a new generation, unless it is blocked by then.
+      keyQueue.generation = 0
+      this.#changed.add(keyQueue)
+      if (keyQueue.head!.first < ask.fetchOffset) continue
       let upTo = lastRead
-      for (const offset of this.#deliverable(lane)) {
+      for (const offset of this.#deliverable(keyQueue)) {
         if (offset > upTo) break
         if (offsets.push(offset) === limit) upTo = ask.isRecordLimit ? offset : endOfBatch(batches, offset)
       }
     }
-    this.#areSuspectsNext = offsets.length > 0 || !hasSuspect
-    return this.#areSuspectsNext ? offsets.sort((a, b) => a - b) : [suspect]
+    this.#isPoisonNext = offsets.length > 0 || !hasPoison
+    return this.#isPoisonNext ? offsets.sort((a, b) => a - b) : [poisonOffset]
   }
 
-  /** The open offsets of a free lane, up to the first that is busy or a suspect. */
-  *#deliverable(lane: Lane): Generator<number> {
-    for (let stretch = lane.head; stretch !== null; stretch = stretch.next) {
-      for (const run of this.#reads.runsIn(stretch.first, stretch.last)) {
+  /** The open offsets of a free per-key queue, up to the first that is busy or a possible poison message. */
+  *#deliverable(keyQueue: KeyQueue): Generator<number> {
+    for (let range = keyQueue.head; range !== null; range = range.next) {
+      for (const run of this.#reads.runsIn(range.first, range.last)) {
         if (isCompleted(run)) continue
-        if (!isAvailable(run) || this.#records.isSuspect(run)) return
-        const last = Math.min(stretch.last, run.last)
-        for (let offset = Math.max(stretch.first, run.first); offset <= last; offset++) yield offset
+        if (!isAvailable(run) || this.#records.mayBePoison(run)) return
+        const last = Math.min(range.last, run.last)
+        for (let offset = Math.max(range.first, run.first); offset <= last; offset++) yield offset
       }
     }
   }

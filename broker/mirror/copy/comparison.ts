@@ -2,7 +2,7 @@
 // That detects a truncation after which the source has grown again, and a topic that was created anew, on every version
 // of Kafka and without any stored state.
 //
-// The last copied record usually decides. If compaction has removed it, ever longer stretches before it are read.
+// The last copied record usually decides. If compaction has removed it, ever longer ranges before it are read.
 
 import { responseError } from '../../../client/errors.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -14,7 +14,7 @@ import { readOnce } from '../../../storage/log/read-once.ts'
 import type { ReadableLog } from '../../replication/partition.ts'
 import type { SourceBatch } from './batches.ts'
 
-const STRETCH_GROWTH = 16
+const RANGE_GROWTH = 16
 /** Of a batch with more records, the last ones are compared. */
 const MAX_COMPARED = 1000
 
@@ -26,7 +26,7 @@ export class Comparison {
   offset: number
   readonly #endOffset: number
   #startOffset: number
-  #stretch: { readonly fromOffset: number; readonly toOffset: number }
+  #range: { readonly fromOffset: number; readonly toOffset: number }
   #hasMatch = false
 
   /** The offsets are those of the copy. */
@@ -34,7 +34,7 @@ export class Comparison {
     this.#startOffset = startOffset
     this.#endOffset = endOffset
     this.offset = Math.max(startOffset, endOffset - 1)
-    this.#stretch = { fromOffset: this.offset, toOffset: endOffset }
+    this.#range = { fromOffset: this.offset, toOffset: endOffset }
   }
 
   /** The source has deleted the records below this offset. */
@@ -45,7 +45,7 @@ export class Comparison {
 
   /** Takes what was fetched from `offset`, and needs it only during the call. Resolves to null if it needs more. */
   async take(log: ReadableLog, batches: readonly SourceBatch[]): Promise<Verdict | null> {
-    const { fromOffset, toOffset } = this.#stretch
+    const { fromOffset, toOffset } = this.#range
     const last = batches.findLast((one) => one.baseOffset < toOffset && batchRecordCount(one.view, one.position) > 0)
     const theirs = last
       ? digestsOf(last.bytes, last.position, log.earliestOffset, this.#endOffset)
@@ -62,8 +62,8 @@ export class Comparison {
     if (this.offset < toOffset) return null
     if (this.#hasMatch) return 'same'
     if (fromOffset <= this.#startOffset) return 'unknown'
-    this.offset = Math.max(this.#startOffset, this.#endOffset - STRETCH_GROWTH * (this.#endOffset - fromOffset))
-    this.#stretch = { fromOffset: this.offset, toOffset: fromOffset }
+    this.offset = Math.max(this.#startOffset, this.#endOffset - RANGE_GROWTH * (this.#endOffset - fromOffset))
+    this.#range = { fromOffset: this.offset, toOffset: fromOffset }
     return null
   }
 }

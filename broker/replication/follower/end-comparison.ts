@@ -2,7 +2,7 @@
 // none. The replica fetches records that it already has, and compares them. Nothing is truncated until that has ended.
 //
 //   own      a b c d e f        The comparison covers the last record, and all above the high watermark.
-//   source   a b c x y z …      After each difference it looks further back, until a stretch is equal.
+//   source   a b c x y z …      After each difference it looks further back, until a range is equal.
 //                  └ endOffset
 //
 // Only an equal record confirms its batch and those before it. An end that the source has compacted counts as
@@ -44,7 +44,7 @@ export class EndComparison {
   readonly #log: Log
   #stepBack = FIRST_STEP_BACK
   /** `lackedOffset`: the source has none of the records that were compared from this batch on. */
-  #stretch: { readonly offset: number; equalBatch?: Item['batch']; lackedOffset?: number }
+  #range: { readonly offset: number; equalBatch?: Item['batch']; lackedOffset?: number }
 
   constructor({ log, isInSync }: Replica, { epochs, endOffset }: FollowedLog) {
     const { logStartOffset, highWatermark, logEndOffset } = log
@@ -55,7 +55,7 @@ export class EndComparison {
     this.#trustedEndOffset = isInSync ? committedOffset : 0
     this.#gapEndOffset = committedOffset
     this.#log = log
-    this.#stretch = { offset: this.offset }
+    this.#range = { offset: this.offset }
   }
 
   get isDone(): boolean {
@@ -97,9 +97,9 @@ export class EndComparison {
         this.#lookBackFrom(own.batch.baseOffset)
         return
       }
-      if (verdict === 'equal') this.#stretch = { offset: this.#stretch.offset, equalBatch: own.batch }
-      else if (own.identity !== null && own.batch !== this.#stretch.equalBatch && own.offset >= this.#trustedEndOffset)
-        this.#stretch.lackedOffset ??= own.batch.baseOffset
+      if (verdict === 'equal') this.#range = { offset: this.#range.offset, equalBatch: own.batch }
+      else if (own.identity !== null && own.batch !== this.#range.equalBatch && own.offset >= this.#trustedEndOffset)
+        this.#range.lackedOffset ??= own.batch.baseOffset
       this.offset = Math.max(this.offset, own.lastOffset + 1)
     }
   }
@@ -112,9 +112,9 @@ export class EndComparison {
     return areIdentical(own.identity, other.identity) ? 'equal' : 'different'
   }
 
-  /** At the end of a stretch, begins a longer one unless this one has decided. */
+  /** At the end of a range, begins a longer one unless this one has decided. */
   #conclude(): void {
-    const { offset, equalBatch, lackedOffset } = this.#stretch
+    const { offset, equalBatch, lackedOffset } = this.#range
     const isDecided =
       lackedOffset === undefined && (equalBatch || offset <= Math.max(this.#log.logStartOffset, this.#trustedEndOffset))
     if (this.isDone && !isDecided) this.#lookBackFrom(lackedOffset ?? this.endOffset)
@@ -125,7 +125,7 @@ export class EndComparison {
     this.endOffset = endOffset
     this.offset = Math.max(this.#log.logStartOffset, endOffset - this.#stepBack)
     this.#stepBack *= 2
-    this.#stretch = { offset: this.offset }
+    this.#range = { offset: this.offset }
   }
 }
 

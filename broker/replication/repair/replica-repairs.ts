@@ -54,7 +54,7 @@ export interface ReplicaRepairsOptions {
   readonly maxBytesPerSecond: () => number
 }
 
-/** One attempt at one damaged stretch. */
+/** One attempt at one damaged range. */
 interface Repair {
   readonly partition: Partition
   readonly log: Log
@@ -68,7 +68,7 @@ interface Repair {
 }
 
 /**
- * What the other replicas have of a damaged stretch. `sound`: one of them serves it, and the repair has failed here.
+ * What the other replicas have of a damaged range. `sound`: one of them serves it, and the repair has failed here.
  * `doubtful`: one of them cannot be asked, or has only a part. `none`: each of them is known to lack it.
  */
 export type Copies = 'sound' | 'doubtful' | 'none'
@@ -200,7 +200,7 @@ export class ReplicaRepairs {
     return 'none'
   }
 
-  /** Whether the replica has neither the first batch of the stretch, which the attempt has asked for, nor the last. */
+  /** Whether the replica has neither the first batch of the range, which the attempt has asked for, nor the last. */
   async #lacks(id: number, repair: Repair): Promise<boolean> {
     const { offset, nextOffset } = repair.found.damage
     const endOffset = repair.partition.leader?.isr.followers.find(({ brokerId }) => brokerId === id)?.endOffset ?? -1
@@ -300,7 +300,7 @@ export class ReplicaRepairs {
     return (await log.integrity.exclusively(() => this.#from(sourceId, repair, rewrite))) ?? 'unavailable'
   }
 
-  /** The source supplies all closed segments if `isWhole`, and otherwise the damaged stretches. */
+  /** The source supplies all closed segments if `isWhole`, and otherwise the damaged ranges. */
   async #rebuild(repair: Repair, sourceId: number, isWhole: boolean): Promise<boolean> {
     const { nodeId, metadata, copies, holds } = this.#options
     const { partition, log } = repair

@@ -126,8 +126,8 @@ export class Download {
     const gaps: Gap[] = []
     const startOffset = startOffsetOf(job)
     const nextOffset = () => Math.max(startOffset, log.logEndOffset)
-    for await (const stretches of savedRecords(store, job, tails)) {
-      for (const { endOffset, batches } of stretches) {
+    for await (const ranges of savedRecords(store, job, tails)) {
+      for (const { endOffset, batches } of ranges) {
         if (endOffset <= nextOffset()) continue
         if (batches instanceof StoreError) {
           gaps.push(await this.#bridge(job, filler, nextOffset(), endOffset, batches))

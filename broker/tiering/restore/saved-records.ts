@@ -20,8 +20,8 @@ export interface Source {
   readonly hasNewId: boolean
 }
 
-/** What the bucket has from the end of the previous stretch on. The batches may begin earlier. */
-export interface Stretch {
+/** What the bucket has from the end of the previous range on. The batches may begin earlier. */
+export interface SavedRange {
   readonly endOffset: number
   readonly batches: Uint8Array | StoreError
 }
@@ -32,7 +32,7 @@ export const startOffsetOf = (source: Source): number => (tierOf(source) ?? sour
 export const sizeToRead = (source: Source): number => (tierOf(source)?.size ?? 0) + downloadSizeOf(source.saved)
 
 /** Yields as much as may be in memory at once. Rejects with StoreError if the store fails. */
-export async function* savedRecords(store: Store, source: Source, tails: ReadPieces): AsyncGenerator<Stretch[]> {
+export async function* savedRecords(store: Store, source: Source, tails: ReadPieces): AsyncGenerator<SavedRange[]> {
   const { key, saved } = source
   const { copy, tail, startOffset } = saved
   const tier = tierOf(source)
@@ -67,13 +67,13 @@ async function* readTree(
   prefix: string,
   { extents, startOffset }: Manifest,
   open: (segment: Extent, bytes: Uint8Array) => Uint8Array,
-): AsyncGenerator<Stretch[]> {
-  const read = async (part: Extent | Stretch): Promise<Stretch> => {
+): AsyncGenerator<SavedRange[]> {
+  const read = async (part: Extent | SavedRange): Promise<SavedRange> => {
     if ('batches' in part) return part
     const reading = readSegment(store, prefix, part).then((bytes) => open(part, bytes))
     return { endOffset: part.endOffset, batches: await reading.catch(asLoss) }
   }
-  const window: (Extent | Stretch)[] = []
+  const window: (Extent | SavedRange)[] = []
   let size = 0
   for await (const part of segmentsOf(store, prefix, extents, startOffset)) {
     size += 'size' in part ? part.size : 0
@@ -84,13 +84,13 @@ async function* readTree(
   yield await Promise.all(window.map(read))
 }
 
-/** A stretch stands for the segments that cannot be found. */
+/** A range stands for the segments that cannot be found. */
 async function* segmentsOf(
   store: Store,
   prefix: string,
   extents: readonly Extent[],
   startOffset: number,
-): AsyncGenerator<Extent | Stretch> {
+): AsyncGenerator<Extent | SavedRange> {
   let offset = startOffset
   for (const extent of extents.filter(({ endOffset }) => endOffset > startOffset)) {
     if (extent.baseOffset > offset) yield neverUploaded(extent.baseOffset)
@@ -107,6 +107,6 @@ async function readHead(store: Store, prefix: string, extent: Extent) {
   return decodeHead(extent, await store.get(prefix + extent.name, 0, extent.headSize))
 }
 
-function neverUploaded(endOffset: number): Stretch {
+function neverUploaded(endOffset: number): SavedRange {
   return { endOffset, batches: new StoreError('missing', 'they were never uploaded') }
 }

@@ -32,9 +32,9 @@ const saved = { startOffset: 40, endOffset: 40, tier: { startOffset: 0, endOffse
 const source = { key: 'id/0', hasNewId: true, saved }
 
 t.test('reading goes on behind a lost page, and names once each range that was never uploaded', async (t) => {
-  const stretches = (await Array.fromAsync(savedRecords(store, source, new Map()))).flat()
+  const ranges = (await Array.fromAsync(savedRecords(store, source, new Map()))).flat()
   t.strictSame(
-    stretches.map(({ endOffset, batches }) => `${batches instanceof StoreError ? 'gap' : 'records'} to ${endOffset}`),
+    ranges.map(({ endOffset, batches }) => `${batches instanceof StoreError ? 'gap' : 'records'} to ${endOffset}`),
     ['gap to 10', 'gap to 15', 'records to 20', 'gap to 30', 'records to 40'],
   )
 })

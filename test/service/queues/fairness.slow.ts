@@ -1,7 +1,7 @@
 // Fair queues over REST, SQS and the Kafka wire.
 
 import t from 'tap'
-import { MAX_STRETCHES } from '../../../broker/delivery/share/key-index.ts'
+import { MAX_RANGES } from '../../../broker/delivery/share/key-index.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { joined } from '../../broker/delivery/share/harness.ts'
 import { TIERING } from '../../broker/tiering/harness.ts'
@@ -115,7 +115,7 @@ await t.test("Kafka's share consumers get scattered records in one response", as
   )
 })
 
-await t.test('retries, suspects and delayed messages of a noisy key take their turn', async (t) => {
+await t.test('retries, possible poison messages and delayed messages of a noisy key take their turn', async (t) => {
   const { queue, group, topic } = await cluster.createQueue(FAIR)
   await produce(topic, times(30, 'noisy'))
   const timeOutAll = async () => {
@@ -132,7 +132,7 @@ await t.test('retries, suspects and delayed messages of a noisy key take their t
   await send(queue, times(2, 'quiet'))
   const seen = []
   for (let count = 0; count < 5; count++) seen.push(bodies(await receive(group, 1)).join())
-  t.strictSame(seen.toSorted(), ['noisy', 'noisy', 'noisy', 'quiet', 'quiet'], 'among the suspects')
+  t.strictSame(seen.toSorted(), ['noisy', 'noisy', 'noisy', 'quiet', 'quiet'], 'among the possible poison messages')
 })
 
 await t.test('a look at the keys of an unused or a broadcast group is refused', async (t) => {
@@ -152,7 +152,7 @@ await t.test('a group with labels counts only its own messages', async (t) => {
 
 await t.test('beyond the look-ahead delivery is by age, and a purge empties it', async (t) => {
   const { queue, group, topic } = await cluster.createQueue(FAIR)
-  await produce(topic, times(MAX_STRETCHES + 3000, 'a', 'b'))
+  await produce(topic, times(MAX_RANGES + 3000, 'a', 'b'))
   await send(queue, ['c'])
   t.strictSame(bodies(await receive(group, 4)), ['a', 'b', 'a', 'b'])
   t.equal((await cluster.ok('GET', `${group}/keys`)).complete, false)

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { MAX_STRETCHES } from '../../../broker/delivery/share/key-index.ts'
+import { MAX_RANGES } from '../../../broker/delivery/share/key-index.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { ACCEPT } from '../../../protocol/share-record-state.ts'
 import { batch, joined } from '../../broker/delivery/share/harness.ts'
@@ -71,11 +71,11 @@ await t.test('the record keys of a Kafka producer order nothing without the head
 
 await t.test('a blocked key holds back no other within the look-ahead', async (t) => {
   const { queue, group, topic } = await cluster.createQueue(FIFO)
-  await produce(topic, Array(MAX_STRETCHES + 10_000).fill('a'), true)
+  await produce(topic, Array(MAX_RANGES + 10_000).fill('a'), true)
   await send(queue, 'b1')
   t.strictSame(bodies(await receive(group, 1)), ['a'])
-  t.strictSame(bodies(await receive(group, 1)), ['b1'], 'consecutive messages of a key count as one stretch')
-  const alternating = Array.from({ length: MAX_STRETCHES - 2 }, (_, at) => (at % 2 === 0 ? 'a' : 'c'))
+  t.strictSame(bodies(await receive(group, 1)), ['b1'], 'consecutive messages of a key count as one range')
+  const alternating = Array.from({ length: MAX_RANGES - 2 }, (_, at) => (at % 2 === 0 ? 'a' : 'c'))
   await produce(topic, alternating, true)
   await send(queue, 'd1')
   const held = await receive(group, 1)

@@ -110,7 +110,7 @@ export const QUEUE_MUTATIONS = {
     test: 'test/broker/delivery/share/share-partition.test.ts',
   },
   'queue: no record overtakes a busy one of its key': {
-    ...inQueue('broker/delivery/share/key-order.ts', 'isSuspect(run)) return', 'isSuspect(run)) continue'),
+    ...inQueue('broker/delivery/share/key-order.ts', 'mayBePoison(run)) return', 'mayBePoison(run)) continue'),
     test: 'test/service/queues/key-order.slow.ts',
   },
   'queue: the ids are read again after an append whose outcome is unknown': {

@@ -36,11 +36,11 @@ function scanned(records: InFlightRecords) {
     }
   }
   const unmerged = runs.filter((run, index) => index > 0 && isCompleted(run) && isCompleted(runs[index - 1])).length
-  // Only the next suspect may come before the first other record.
-  const other = runs.find((run) => isAvailable(run) && !records.isSuspect(run))?.first ?? nextOffset
+  // Only the next possible poison message may come before the first other record.
+  const other = runs.find((run) => isAvailable(run) && !records.mayBePoison(run))?.first ?? nextOffset
   const chosen = records.nextFetchOffset()
-  const isSuspect = chosen < other && isAvailable(records.runAt(chosen))
-  const next = isSuspect ? chosen : other < nextOffset ? other : (runs.find(isAvailable)?.first ?? nextOffset)
+  const mayBePoison = chosen < other && isAvailable(records.runAt(chosen))
+  const next = mayBePoison ? chosen : other < nextOffset ? other : (runs.find(isAvailable)?.first ?? nextOffset)
   return [counts, firstEndMs, next, unmerged]
 }
 
