@@ -97,7 +97,7 @@ export interface PendingDeletions {
   readonly deletedTopics: readonly string[]
   readonly points: readonly PointSummary[]
   /** Present if the metadata was set back, or a bucket was adopted. */
-  readonly setBack?: SetBackDeletions
+  readonly setBack?: RollbackDeletions
   /** Present if the node has waited for other nodes since its start, and no restore awaits a confirmation. */
   readonly awaitsNodes?: true
   /** Present if only single topics were restored. */
@@ -113,7 +113,7 @@ export interface InstanceDeletions {
   readonly excessSize: number
 }
 
-export interface SetBackDeletions {
+export interface RollbackDeletions {
   readonly hasBucket: boolean
   readonly compactedTopics: readonly string[]
   /** They would lose the records below their source's start. */

@@ -16,7 +16,7 @@ import {
   epochSumOf,
   type FillChange,
   fillOf,
-  isSetBack,
+  isRolledBack,
   isUnfinished,
   keeperEpochOf,
   type NewFill,
@@ -78,11 +78,14 @@ export function createFilledTopic(
 export const restoreLevel = (image: MetadataImage, featureLevel: 0 | 1): MetadataRecord =>
   recordMaker(image)('FeatureLevelRecord', { name: RESTORE_FEATURE.name, featureLevel })
 
-/** Adds the end of RESTORE_FEATURE to a decision that ends the last restore of a topic, or set-back, that needs it. */
+/**
+ * Adds the end of RESTORE_FEATURE to a decision that ends the last restore of a topic, or metadata rollback, that needs
+ * it.
+ */
 export function endingRestores<Response>(image: MetadataImage, decision: Decision<Response>): Decision<Response> {
   if (image.features.get(RESTORE_FEATURE.name) === 0) return decision
   const left = new Set(unfinishedTopics(image.configs).map(([name]) => name))
-  let isHeld = isSetBack(image.configs)
+  let isHeld = isRolledBack(image.configs)
   // A cluster's restore finalizes the feature before it creates its topics.
   if (left.size === 0 && !isHeld) return decision
   for (const record of decision.records) {

@@ -5,7 +5,7 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { isKafka, supports } from '../metadata/features.ts'
 import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { REHEARSAL, SET_BACK, setBackUpTo, UNCONFIRMED, unconfirmedRestore } from '../metadata/restore-progress.ts'
+import { REHEARSAL, ROLLBACK, rollbackUpTo, UNCONFIRMED, unconfirmedRestore } from '../metadata/restore-progress.ts'
 import { NotesEdit } from './balance/notes-edit.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 import { restoreLevel } from './filled-topics.ts'
@@ -14,7 +14,7 @@ import { restoreLevel } from './filled-topics.ts'
  * For metadata that was set back. No broker may act on that metadata before it has all of these records. The marker of
  * an earlier restore is replaced, because it does not cover the restore points that were taken after it.
  */
-export function holdDeletions(image: MetadataImage, value = SET_BACK): MetadataRecord[] {
+export function holdDeletions(image: MetadataImage, value = ROLLBACK): MetadataRecord[] {
   const notes = new NotesEdit(image)
   // A topic may have got its data key after this metadata, so the lack of a note proves nothing. It may also have
   // committed records since, which a second download would replace.
@@ -35,8 +35,8 @@ export function holdForBucket(
   if (principal !== BROKER_PRINCIPAL || config?.name !== UNCONFIRMED || others.length > 0 || validateOnly) return null
   const { value } = config
   if (!value || resources.some(({ resourceType }) => resourceType !== RESOURCE.broker)) return null
-  const limit = () => (unconfirmedRestore(image.configs) === SET_BACK ? stateRecords(image, setBackUpTo(value)) : [])
-  const records = value.startsWith(SET_BACK) ? holdDeletions(image, value) : limit()
+  const limit = () => (unconfirmedRestore(image.configs) === ROLLBACK ? stateRecords(image, rollbackUpTo(value)) : [])
+  const records = value.startsWith(ROLLBACK) ? holdDeletions(image, value) : limit()
   const responses = resources.map(({ resourceType, resourceName }) => ({ resourceType, resourceName, ...NO_ERROR }))
   return { records, response: { throttleTimeMs: 0, responses }, divisible: true }
 }
@@ -45,7 +45,7 @@ function stateRecords(image: MetadataImage, value: string): MetadataRecord[] {
   const present = unconfirmedRestore(image.configs)
   if (present === REHEARSAL || present === value) return []
   // A node of an earlier release holds retention, and must be able to start. Kafka holds nothing, so it must not.
-  const isUpgraded = [...image.brokers.values()].every((one) => isKafka(one) || supports(one, 'holdsSetBack'))
+  const isUpgraded = [...image.brokers.values()].every((one) => isKafka(one) || supports(one, 'holdsRollback'))
   return [
     recordMaker(image)('ConfigRecord', { resourceType: RESOURCE.broker, resourceName: '', name: UNCONFIRMED, value }),
     ...(isUpgraded ? [restoreLevel(image, 1)] : []),

@@ -68,8 +68,9 @@ export const MASTER_KEY_FEATURE: Feature = { name: 'milena.master.key', min: 0, 
 export const ENCRYPTS_FEATURE: Feature = { name: 'milena.encrypts', min: 0, max: 1 }
 
 /**
- * Is finalized while a topic is being filled from a restore point, and until a single topic's restore or a set-back is
- * confirmed. Release 0.4 and Kafka would delete what waits for that, but neither starts with an unknown feature.
+ * Is finalized while a topic is being filled from a restore point, and until a single topic's restore or a metadata
+ * rollback is confirmed. Release 0.4 and Kafka would delete what waits for that, but neither starts with an unknown
+ * feature.
  */
 export const RESTORE_FEATURE: Feature = { name: 'milena.unfinished.restore', min: 0, max: 1 }
 
@@ -92,7 +93,7 @@ const CAPABILITIES = {
   dataKeyNotes: { release: '0.4', feature: MASTER_KEY_FEATURE, level: 2 },
   fills: { release: '0.5', feature: TIERING_FEATURE, level: 3 },
   reportsMoves: { release: '0.5', feature: TIERING_FEATURE, level: 3 },
-  holdsSetBack: { release: '0.5', feature: RESTORE_FEATURE, level: 1 },
+  holdsRollback: { release: '0.5', feature: RESTORE_FEATURE, level: 1 },
   reportsBeingAlone: { release: '0.6', feature: MILENA_FEATURE, level: 3 },
   refills: { release: '0.6', feature: MILENA_FEATURE, level: 3 },
   pipelinedFetches: { release: '0.6', feature: MILENA_FEATURE, level: 3 },

@@ -12,7 +12,7 @@ import { type ConfigsImage, type MetadataImage, type PartitionImage, RESOURCE, t
 export const RESTORING = 'milena.remote.restoring'
 /**
  * While the cluster has this config, it deletes nothing that it has inherited. Its value is the marker with which the
- * restore took the bucket over, REHEARSAL or SET_BACK. The operator confirms the restore by having it removed.
+ * restore took the bucket over, REHEARSAL or ROLLBACK. The operator confirms the restore by having it removed.
  */
 export const UNCONFIRMED = UNCONFIRMED_CONFIG
 export const REHEARSAL = 'rehearsal'
@@ -20,7 +20,7 @@ export const REHEARSAL = 'rehearsal'
  * The metadata is older than the disks, the catalog or the bucket. The word sorts after every marker, so a node of 0.4
  * takes all restore points for inherited.
  */
-export const SET_BACK = 'set-back'
+export const ROLLBACK = 'set-back'
 
 export const unconfirmedRestore = (configs: ConfigsImage): string | null =>
   configs.of(RESOURCE.broker, '').get(UNCONFIRMED) ?? null
@@ -40,14 +40,15 @@ export function isBeingRestored(configs: ConfigsImage, topic: string): boolean {
   return notes.isUnconfirmed === true || (notes.isRestored === true && unconfirmedRestore(configs) !== null)
 }
 
-export const isSetBack = (configs: ConfigsImage): boolean => unconfirmedRestore(configs)?.startsWith(SET_BACK) ?? false
+export const isRolledBack = (configs: ConfigsImage): boolean =>
+  unconfirmedRestore(configs)?.startsWith(ROLLBACK) ?? false
 
-/** As SET_BACK, once it is known that the inherited restore points end at this marker. */
-export const setBackUpTo = (marker: string): string => `${SET_BACK}:${marker}`
+/** As ROLLBACK, once it is known that the inherited restore points end at this marker. */
+export const rollbackUpTo = (marker: string): string => `${ROLLBACK}:${marker}`
 
 /** No inherited restore point sorts after this. null if no restore awaits its confirmation. */
 export const inheritedMarker = (configs: ConfigsImage): string | null =>
-  unconfirmedRestore(configs)?.replace(setBackUpTo(''), '') ?? null
+  unconfirmedRestore(configs)?.replace(rollbackUpTo(''), '') ?? null
 
 /**
  * Clients and logs that outlive a disaster know leader epochs and producer ids that the restored metadata lacks.

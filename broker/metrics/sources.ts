@@ -9,7 +9,7 @@ import type { MemberState } from '../controller/backends/etcd/status-poll.ts'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts'
 import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts'
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts'
-import type { DelayReport } from '../delivery/delay/movers.ts'
+import type { DelayReport } from '../delivery/delay/forwarders.ts'
 import type { SharePartitions } from '../delivery/share/share-partitions.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
@@ -60,7 +60,7 @@ export interface MetricSources {
   readonly shareCoordinator: ShareCoordinator
   readonly transactions: TransactionCoordinator
   readonly shares: Pick<SharePartitions, 'leavingCounts' | 'emptyLetterCount' | 'settingsOf'>
-  readonly delay: { readonly movers: DelayReport | null }
+  readonly delay: { readonly forwarders: DelayReport | null }
   readonly telemetry: ClientTelemetry
   /** Those of the REST service, which adds them when it starts. */
   readonly serviceFamilies: readonly (Family | (() => Promise<Family[]>))[]

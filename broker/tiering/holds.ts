@@ -3,7 +3,7 @@
 import { alterConfigs } from '../../client/admin/configs.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { Task } from '../../host/scheduling/task.ts'
-import { SET_BACK, setBackUpTo, UNCONFIRMED, unconfirmedRestore } from '../metadata/restore-progress.ts'
+import { ROLLBACK, rollbackUpTo, UNCONFIRMED, unconfirmedRestore } from '../metadata/restore-progress.ts'
 import { messageOf, type TieringContext } from './context.ts'
 import { renewalMs } from './ownership.ts'
 import { markerOf, type RestorePoint } from './points/snapshot-store.ts'
@@ -15,15 +15,17 @@ const NO_MARKER = '0'
 
 /** Resolves when the hold is committed, and this node has it. `client` acts as the broker. */
 export async function holdForAdoption(context: TieringContext, client: KafkaClient, marker: string): Promise<void> {
-  await request(context, client, setBackUpTo(marker)).catch((error: unknown) => {
+  await request(context, client, rollbackUpTo(marker)).catch((error: unknown) => {
     throw new Error(`the bucket is not adopted until the controller holds deletions: ${messageOf(error)}`)
   })
   context.host.logger.warn('the bucket is being adopted; nothing is deleted until you run milena backups confirm')
 }
 
-/** After a set-back every point counts as inherited. Without a limit, the new ones would never be thinned out. */
+/**
+ * After a metadata rollback every point counts as inherited. Without a limit, the new ones would never be thinned out.
+ */
 export async function limitInherited(context: TieringContext, client: KafkaClient, points: readonly RestorePoint[]) {
-  if (unconfirmedRestore(context.metadata.image.configs) !== SET_BACK) return
+  if (unconfirmedRestore(context.metadata.image.configs) !== ROLLBACK) return
   await request(context, client, markerOf(points.at(-1)?.key ?? '') || NO_MARKER)
 }
 

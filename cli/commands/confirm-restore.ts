@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import { callBackups } from '../../client/admin/backups.ts'
-import type { PendingDeletions, SetBackDeletions } from '../../protocol/backups.ts'
+import type { PendingDeletions, RollbackDeletions } from '../../protocol/backups.ts'
 import type { Context } from '../context.ts'
 import { destructive, examples } from '../options.ts'
 import { snakeCase } from '../output/json.ts'
@@ -55,7 +55,7 @@ function printPending(output: Output, pending: PendingDeletions): void {
   }
   if (instances) printInstances(output, instances)
   if (deletedTopics.length > 0) output.line(`These topics were deleted after the restore: ${deletedTopics.join(', ')}.`)
-  if (setBack) printSetBack(output, setBack)
+  if (setBack) printRollback(output, setBack)
   if (awaitsNodes) output.line('If the cluster takes backups, those beyond milena.backup.retention.ms would expire.')
   if (awaitsNodes || restoredTopics || setBack?.hasBucket === false) return
   output.line(`${countOf(points.length, 'inherited restore point')} would expire now.`)
@@ -75,7 +75,7 @@ function printInstances(output: Output, instances: NonNullable<PendingDeletions[
   ])
 }
 
-function printSetBack(output: Output, pending: SetBackDeletions): void {
+function printRollback(output: Output, pending: RollbackDeletions): void {
   const list = (text: string, names: readonly string[]): void => {
     if (names.length > 0) output.line(`${text}: ${names.join(', ')}.`)
   }

@@ -121,7 +121,12 @@ t.test('the rules see what they forbid', async (t) => {
   for (const code of ['const SLICE_MS = 2', 'await sleep(host.timers, 0)', 'timers.endOfTurn(resolve)']) {
     for (const path of ['broker/a.ts', 'host/real/a.ts']) t.ok(complains(oneScheduler, path, code))
   }
-  for (const code of ['confirmation.awaitsNodes', 'isSetBack(configs)', 'unconfirmedRestore(c)', 'isUnconfirmed(c)']) {
+  for (const code of [
+    'confirmation.awaitsNodes',
+    'isRolledBack(configs)',
+    'unconfirmedRestore(c)',
+    'isUnconfirmed(c)',
+  ]) {
     t.ok(complains(oneDeletionRule, 'broker/tiering/a.ts', code))
   }
   t.ok(complains(releasesByNumber, 'a.ts', `// Release ${'0123abcd'} lacks it.`))

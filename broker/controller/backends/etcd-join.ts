@@ -200,8 +200,8 @@ export class EtcdJoin {
         throw new StorageFault(first.path, `${found}: ${advice}`)
       }
       const loss = lossIn(state, store, clusterId, applied)
-      const mayBeSetBack = seen.applied !== null && (loss !== null || seen.copied === null)
-      if (mayBeSetBack && (await this.#restores(storage, seen, loss !== null))) return { result: null }
+      const mayBeRolledBack = seen.applied !== null && (loss !== null || seen.copied === null)
+      if (mayBeRolledBack && (await this.#restores(storage, seen, loss !== null))) return { result: null }
       if (loss === null) await this.#awaitRecovery(state, seen)
       // Another node may have restored the log meanwhile.
       if (loss === null || lossIn(await store.readState(), store, clusterId, applied) === null) return { result: null }

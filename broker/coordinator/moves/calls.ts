@@ -5,7 +5,7 @@ import { privateCall } from '../../network/peers/private-calls.ts'
 
 const V0 = versions(0, 0, { flexible: 0 })
 
-/** Makes `owner` the only mover that may write this progress, and returns the progress. */
+/** Makes `owner` the only forwarder that may write this progress, and returns the progress. */
 export const ClaimMove = privateCall(
   'ClaimMove',
   V0,

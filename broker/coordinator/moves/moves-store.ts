@@ -1,5 +1,5 @@
-// The progress of all movers, kept by the leader of the compacted topic `__milena_moves`. A new leader of a source
-// partition claims its entry, which fences the previous mover.
+// The progress of all forwarders, kept by the leader of the compacted topic `__milena_moves`. A new leader of a source
+// partition claims its entry, which fences the previous forwarder.
 
 import type { Host } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -145,7 +145,7 @@ export class MovesStore {
     return shard?.machine && { leaderEpoch: shard.leaderEpoch, table: Object.fromEntries(shard.machine.entries) }
   }
 
-  /** Removes the entries that are void, and stores `table`. No mover may run. Resolves to an error code. */
+  /** Removes the entries that are void, and stores `table`. No forwarder may run. Resolves to an error code. */
   restore(table: ProgressTable, isVoid: (key: string) => boolean): Promise<number> {
     const event = ({ entries }: Moves, reply: Reply<number>): Outcome<MoveRecord> => ({
       records: [

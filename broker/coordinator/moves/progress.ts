@@ -1,4 +1,4 @@
-// How far a mover has come, as it is stored in `__milena_moves` and sent between nodes: UTF-8 JSON.
+// How far a forwarder has come, as it is stored in `__milena_moves` and sent between nodes: UTF-8 JSON.
 
 import { partitionKey } from '../../../storage/remote/manifest.ts'
 import type { TopicsImage } from '../../metadata/image.ts'
@@ -30,7 +30,7 @@ export interface Intent {
 
 export interface Progress {
   readonly format: number
-  /** The source's leader epoch at the last claim, and a random id of the mover that made it. */
+  /** The source's leader epoch at the last claim, and a random id of the forwarder that made it. */
   readonly leaderEpoch: number
   readonly owner: string
   /** Counts writes, so that one that was delayed in the network cannot replace a later one. */

@@ -148,8 +148,9 @@ export class Cancellation {
     if (!isComplete) return TIMED_OUT
     const open = found.filter(({ offset }) => !cancelled.has(offset))
     if (open.length > cancelled.room) return FULL
-    const mover = this.#parts.delay.movers?.inletMover(topicId, index)
-    if (open.length > 0 && !(mover?.leaderEpoch === cancelled.leaderEpoch && mover.cancel(open))) return TIMED_OUT
+    const forwarder = this.#parts.delay.forwarders?.inletForwarder(topicId, index)
+    if (open.length > 0 && !(forwarder?.leaderEpoch === cancelled.leaderEpoch && forwarder.cancel(open)))
+      return TIMED_OUT
     return { ...resultOf(found, cancelled), tooLate: [] }
   }
 

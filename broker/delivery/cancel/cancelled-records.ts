@@ -2,8 +2,8 @@
 // a group that is reset or created later. They are stored as the share state of CANCELLATIONS_ID, which is replicated,
 // fenced by the leader epoch and backed up like any other.
 //
-// A cancellation takes effect in memory at once. A group or a mover that has passed such a record must not store its
-// progress before `whenSaved`, or a crash could leave the record neither cancelled nor delivered.
+// A cancellation takes effect in memory at once. A group or a forwarder that has passed such a record must not store
+// its progress before `whenSaved`, or a crash could leave the record neither cancelled nor delivered.
 
 import type { Host } from '../../../host/host.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'

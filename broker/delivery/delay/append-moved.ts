@@ -1,11 +1,11 @@
 // The target's side of a move. The records were validated when they were produced, so they are not validated again: a
 // config that has changed since must not hold them back.
 //
-// A mover has one batch open at a time, so the log has the batch exactly if it has its first sequence or a later one.
-// A log forgets a producer when its state expires, and when a restore or a new disk leaves its batches in the tier. So
-// a batch may lie only in the MAX_SPAN offsets from its intent's `targetOffset`, and those are searched before a batch
-// of an unknown producer is appended. If they are used up or deleted, the mover has to store another intent, which a
-// fenced one cannot do.
+// A forwarder has one batch open at a time, so the log has the batch exactly if it has its first sequence or a later
+// one. A log forgets a producer when its state expires, and when a restore or a new disk leaves its batches in the
+// tier. So a batch may lie only in the MAX_SPAN offsets from its intent's `targetOffset`, and those are searched before
+// a batch of an unknown producer is appended. If they are used up or deleted, the forwarder has to store another
+// intent, which a fenced one cannot do.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchBaseSequence, batchProducerId, viewOf } from '../../../protocol/records/batch.ts'

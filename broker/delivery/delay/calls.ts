@@ -1,4 +1,4 @@
-// The calls of movers and their counters to other nodes.
+// The calls of forwarders and their counters to other nodes.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { array, bool, bytes, float64, int16, int32, int64, uuid, versions } from '../../../protocol/schema.ts'
@@ -13,7 +13,7 @@ export const NO_TARGET_OFFSET = -1
 export const INTENT_LAPSED = ErrorCode.OFFSET_OUT_OF_RANGE
 
 /**
- * Appends a mover's batch unless the log has it, and waits for the commit. The caller repeats it from `next`, until
+ * Appends a forwarder's batch unless the log has it, and waits for the commit. The caller repeats it from `next`, until
  * that is SEARCH_ENDED.
  */
 export const AppendMoved = privateCall(

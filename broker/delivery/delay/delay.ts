@@ -1,21 +1,21 @@
-// Delayed records and views (docs/reference/delay-and-views.md), as the rest of the broker sees them. The movers are
-// loaded when the metadata first shows an inlet or a view; until then this object has no timer and does no I/O.
+// Delayed records and views (docs/reference/delay-and-views.md), as the rest of the broker sees them. The forwarders
+// are loaded when the metadata first shows an inlet or a view; until then this object has no timer and does no I/O.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { DELAY_TARGET_ID, hasInlet, inletName, VIEW_SOURCE_ID } from '../../metadata/derived-topics.ts'
 import { serveAppends } from './append-moved.ts'
 import { CountWaiting, DiscardWaiting, ReadInletEpoch, ReadWaitingKeys, waitingKeysResult } from './calls.ts'
-import type { Movers } from './movers.ts'
+import type { Forwarders } from './forwarders.ts'
 import type { DelayParts } from './parts.ts'
 import { SendOrder } from './send-order.ts'
 
 const CALL_TIMEOUT_MS = 2_000
 
-let loaded: typeof import('./movers.ts') | null = null
+let loaded: typeof import('./forwarders.ts') | null = null
 
 /** A simulation calls this first, because an import takes real time and would make a seed's run irreproducible. */
-export async function loadMovers(): Promise<void> {
-  loaded ??= await import('./movers.ts')
+export async function loadForwarders(): Promise<void> {
+  loaded ??= await import('./forwarders.ts')
 }
 
 export interface WaitingCount {
@@ -30,7 +30,7 @@ export interface WaitingCount {
 }
 
 export class Delay {
-  movers: Movers | null = null
+  forwarders: Forwarders | null = null
   readonly order: SendOrder
   readonly moves: DelayParts['moves']
   readonly #parts: DelayParts
@@ -42,12 +42,12 @@ export class Delay {
     this.#parts = parts
     this.moves = parts.moves
     this.order = new SendOrder(parts)
-    // These are served before the movers are loaded, because an unknown call stands for an earlier release.
+    // These are served before the forwarders are loaded, because an unknown call stands for an earlier release.
     serveAppends(parts)
     calls.serve(
       ReadWaitingKeys,
       ({ inletId, keyHashes, wantsLease }) =>
-        this.movers?.inletMover(inletId, 0)?.findWaiting(keyHashes, wantsLease) ??
+        this.forwarders?.inletForwarder(inletId, 0)?.findWaiting(keyHashes, wantsLease) ??
         waitingKeysResult(ErrorCode.NOT_LEADER_OR_FOLLOWER),
     )
     calls.serve(ReadInletEpoch, ({ inletId }) => ({
@@ -96,20 +96,20 @@ export class Delay {
   close(): void {
     this.#isClosed = true
     this.order.close()
-    this.movers?.close()
+    this.forwarders?.close()
   }
 
   #notice(configs: ReadonlyMap<string, string>): void {
     if (this.#isUsed || !(configs.has(DELAY_TARGET_ID) || configs.has(VIEW_SOURCE_ID))) return
     this.#isUsed = true
     const { logger, failures } = this.#parts.host
-    loadMovers()
+    loadForwarders()
       .then(() => {
-        if (!this.#isClosed) this.movers = new loaded!.Movers(this.#parts)
+        if (!this.#isClosed) this.forwarders = new loaded!.Forwarders(this.#parts)
       })
       .catch((error: unknown) => {
         failures?.stopped(this, 'delivering delayed or filtered records', error)
-        logger.error('delay: the movers cannot be started', { error: String(error) })
+        logger.error('delay: the forwarders cannot be started', { error: String(error) })
       })
   }
 }

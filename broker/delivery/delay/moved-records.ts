@@ -1,8 +1,8 @@
-// Tells each replica's retention and compaction how far its movers have come. The source of a view keeps what is not
-// copied yet, and an inlet drops what is released.
+// Tells each replica's retention and compaction how far its forwarders have come. The source of a view keeps what is
+// not copied yet, and an inlet drops what is released.
 //
-// A leader hears that from its movers. Any other replica reads it from `__milena_moves` when its log asks, and has it
-// for the next question. A record that is moved stays moved, so an outdated answer only keeps more records.
+// A leader hears that from its forwarders. Any other replica reads it from `__milena_moves` when its log asks, and has
+// it for the next question. A record that is moved stays moved, so an outdated answer only keeps more records.
 
 import { DiskError } from '../../../host/disk.ts'
 import { Task } from '../../../host/scheduling/task.ts'
@@ -105,7 +105,7 @@ export class MovedRecords implements LogMoves {
 
   #progressOf(source: Partition, targetId: string): Progress {
     const key = moveKey(source.topicId, source.index, targetId)
-    if (!this.#hasMover(source, key)) {
+    if (!this.#hasForwarder(source, key)) {
       this.#wanted.set(key, source)
       this.#task.schedule(GATHER_MS)
     }
@@ -119,7 +119,7 @@ export class MovedRecords implements LogMoves {
     }
   }
 
-  #hasMover(source: Partition, key: string): boolean {
+  #hasForwarder(source: Partition, key: string): boolean {
     return source.isLeader && this.#known.get(source)?.get(key)?.leaderEpoch === source.leaderEpoch
   }
 
@@ -134,7 +134,7 @@ export class MovedRecords implements LogMoves {
       const response = await this.#parts.calls.toLeader(MOVES_TOPIC, 0, ReadMoves, request, CALL_TIMEOUT_MS)
       if (response?.errorCode !== ErrorCode.NONE) break
       for (const [at, [key, source]] of asked.entries()) {
-        if (!this.#hasMover(source, key)) this.note(source, key, decodeProgress(response.entries[at]!.progress))
+        if (!this.#hasForwarder(source, key)) this.note(source, key, decodeProgress(response.entries[at]!.progress))
       }
     }
     return null

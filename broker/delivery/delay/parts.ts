@@ -1,4 +1,4 @@
-// What movers need of the broker.
+// What forwarders need of the broker.
 
 import type { MovesParts, MovesStore } from '../../coordinator/moves/moves-store.ts'
 import type { ProducerIds } from '../../coordinator/transaction/producer-ids.ts'

@@ -1,4 +1,4 @@
-// What a mover asks of an inlet or a view: which records to move next.
+// What a forwarder asks of an inlet or a view: which records to move next.
 
 import type { RecordInput } from '../../../protocol/records/builder.ts'
 import type { Cursor } from '../../coordinator/moves/progress.ts'

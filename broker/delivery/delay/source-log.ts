@@ -1,4 +1,4 @@
-// Reads the records of a mover's source partition: the committed ones in order, or those at given offsets.
+// Reads the records of a forwarder's source partition: the committed ones in order, or those at given offsets.
 
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { isControl } from '../../../protocol/records/batch.ts'

@@ -90,7 +90,7 @@ export class BrokerCut {
     this.#report.resolve(null)
   }
 
-  /** The movers' progress is a position. The schemas come last, so that they include that of every saved record. */
+  /** The forwarders' progress is a position. The schemas come last, so that they include that of every saved record. */
   #stepOf({ topic }: Partition): (typeof CUT_STEPS)[number] {
     if (topic === MOVES_TOPIC) return 'positions'
     return topic === this.#parts.context.config.get('milena.registry.topic') ? 'release' : 'records'

@@ -5,7 +5,7 @@
 //   some records stay      ──▶ all positions stay, because a group's output may be among those records
 //   the positions stay     ──▶ partitions stay that have since dropped records which would be read again,
 //                              and so do views, which must not be ahead of their sources
-//   no mover's progress    ──▶ a partition stays if its saved inlet has records, which would be released again
+//   no forwarder's progress    ──▶ a partition stays if its saved inlet has records, which would be released again
 //
 // So every snapshot has the transactions of one complete cut, and no position that is ahead of its records.
 
@@ -110,7 +110,7 @@ function partOf(cut: ClusterCut, { id, name: topic }: TopicImage, index: number,
   return { topic, index, key, isMissing: false, saved }
 }
 
-/** A mover's progress is saved with its target's records. So a restore has both of the same cut, or neither. */
+/** A forwarder's progress is saved with its target's records. So a restore has both of the same cut, or neither. */
 function* withMoves({ image: { topics, configs, brokers }, reports }: ClusterCut, logs: Part[]): Coroutine<Part[]> {
   const store = topics.byName(MOVES_TOPIC)
   const state = store?.partitions[0]

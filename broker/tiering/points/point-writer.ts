@@ -3,7 +3,7 @@
 
 import { earliestTime } from '../../../host/earliest-time.ts'
 import { StoreError } from '../../../host/object-store.ts'
-import { inheritedMarker, pointsInUse, SET_BACK } from '../../metadata/restore-progress.ts'
+import { inheritedMarker, pointsInUse, ROLLBACK } from '../../metadata/restore-progress.ts'
 import { messageOf, type TieringContext } from '../context.ts'
 import { type LayerSizes, LayerWriter } from '../state/layers.ts'
 import { type SnapshotTables, tablesOf } from '../state/snapshot-tables.ts'
@@ -152,7 +152,7 @@ export class PointWriter {
 export function keepingOf({ host, config, metadata }: TieringContext): Keeping {
   const marker = config.confirmation.mayDelete('new restore points')
     ? inheritedMarker(metadata.image.configs)
-    : SET_BACK
+    : ROLLBACK
   return {
     nowMs: earliestTime(host.clock),
     backupRetentionMs: config.get('milena.backup.retention.ms'),

@@ -1,4 +1,4 @@
-// Writes the positions of a snapshot's groups and movers through the coordinators of the restored node. A group's
+// Writes the positions of a snapshot's groups and forwarders through the coordinators of the restored node. A group's
 // position is lowered to the end of its log, because one beyond that would make its group skip new records.
 
 import { type GroupRef, type NewGroupOffset, setGroupOffsets } from '../../../client/admin/group-offsets.ts'
@@ -82,7 +82,7 @@ export async function writePositions(options: PositionsOptions): Promise<void> {
   if (image.topics.byName(MOVES_TOPIC) !== undefined) await withRetries(options, () => writeMoves(options))
 }
 
-/** A mover whose target is restored empty starts again. Where release 0.4 has saved a target, its entry stays. */
+/** A forwarder whose target is restored empty starts again. Where release 0.4 has saved a target, its entry stays. */
 async function writeMoves({ image, moves, snapshot: { partitions } }: PositionsOptions): Promise<void> {
   const table = Object.fromEntries(Object.values(partitions).flatMap((saved) => Object.entries(saved.moves ?? {})))
   const isVoid = (key: string) => partitions[targetKeyOf(image.topics, key) ?? ''] === undefined

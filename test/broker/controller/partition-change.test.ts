@@ -4,7 +4,7 @@ import t from 'tap'
 import { recordMaker } from '../../../broker/controller/decision.ts'
 import { nextState, quorumSize } from '../../../broker/controller/partition-change.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
-import { SET_BACK, UNCONFIRMED } from '../../../broker/metadata/restore-progress.ts'
+import { ROLLBACK, UNCONFIRMED } from '../../../broker/metadata/restore-progress.ts'
 import { brokerIdOf } from '../../../protocol/broker-ids.ts'
 import { ControllerModel } from './model.ts'
 
@@ -166,7 +166,7 @@ t.test('the only controller stays eligible if it stops while the other replica i
 
 t.test('while the metadata is set back, a removed replica of two is given up at once', async (t) => {
   const model = new ControllerModel(PAIR)
-  const config = { resourceType: RESOURCE.broker, resourceName: '', name: UNCONFIRMED, value: SET_BACK }
+  const config = { resourceType: RESOURCE.broker, resourceName: '', name: UNCONFIRMED, value: ROLLBACK }
   model.run(({ image }) => ({ records: [recordMaker(image)('ConfigRecord', config)], response: null }))
   model.fence(2)
   t.strictSame(model.roles, [1, [1], [], []])

@@ -213,7 +213,7 @@ t.test('a source that has stood still once is followed as closely as before', as
   t.equal((await world.operate('describe')).topics.length, 2)
 })
 
-t.test('after a set-back, a copy keeps what its source has deleted until the confirmation', async (t) => {
+t.test('after a metadata rollback, a copy keeps what its source has deleted until the confirmation', async (t) => {
   const { send } = Controller.prototype
   let controller: Controller
   t.capture(Controller.prototype, 'send', function (...args) {

@@ -2,7 +2,7 @@
 // the wrong time.
 
 import t from 'tap'
-import { loadMovers } from '../../../broker/delivery/delay/delay.ts'
+import { loadForwarders } from '../../../broker/delivery/delay/delay.ts'
 import { batchOf } from '../../harness/broker.ts'
 import { SimulatedCluster } from '../../harness/cluster.ts'
 import { createReplicated, KEY_PATH, masterKey, setConfig, writeFile } from '../../harness/nodes.ts'
@@ -10,7 +10,7 @@ import { bodies, QueueCluster } from '../../service/queues/queue-cluster.ts'
 import { RestClient } from '../../service/rest-client.ts'
 import { EAGER, TIERING, TieredCluster, TOPIC } from './harness.ts'
 
-await loadMovers()
+await loadForwarders()
 
 const RESTORE = { 'milena.remote.restore': 'true' }
 const { 'milena.encryption.key.file': _, ...WITHOUT_KEY } = TIERING

@@ -1,7 +1,7 @@
-// A restore point can have a mover's intent together with the batch that it has led to.
+// A restore point can have a forwarder's intent together with the batch that it has led to.
 
 import t from 'tap'
-import { loadMovers } from '../../../broker/delivery/delay/delay.ts'
+import { loadForwarders } from '../../../broker/delivery/delay/delay.ts'
 import { inletName } from '../../../broker/metadata/derived-topics.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { DELAY_HEADER } from '../../../protocol/records/queue-headers.ts'
@@ -9,7 +9,7 @@ import { createReplicated, KEY_PATH, masterKey } from '../../harness/nodes.ts'
 import { BACKUP, keeperOf, RESTORE, restored } from './backup-steps.ts'
 import { EAGER, TieredCluster, TOPIC } from './harness.ts'
 
-await loadMovers()
+await loadForwarders()
 
 async function sendDelayed(cluster: TieredCluster, value: string, delayMs = 20) {
   const headers = [{ key: DELAY_HEADER, value: Buffer.from(String(delayMs)) }]
@@ -22,7 +22,7 @@ t.test('a delayed record that is in the tier is not released again after a resto
   const lost = await TieredCluster.start({ ...EAGER, 'milena.delay.enable': 'true' }, [1], BACKUP)
   await lost.run(2000)
   const values = ['first', 'second']
-  // The intent of the second record stays stored until the mover's next checkpoint.
+  // The intent of the second record stays stored until the forwarder's next checkpoint.
   for (const [offset, value] of values.entries()) {
     t.match(await sendDelayed(lost, value), { errorCode: 0 })
     await lost.until(() => lost.partition!.highWatermark > offset, 2000)

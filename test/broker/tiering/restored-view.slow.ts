@@ -1,11 +1,11 @@
 // Views of a tiered topic in a cluster that has no backups.
 
 import t from 'tap'
-import { loadMovers } from '../../../broker/delivery/delay/delay.ts'
+import { loadForwarders } from '../../../broker/delivery/delay/delay.ts'
 import { RESTORE, restored } from './backup-steps.ts'
 import { EAGER, TieredCluster, TOPIC } from './harness.ts'
 
-await loadMovers()
+await loadForwarders()
 
 await t.test('a tiered view goes on where it was after a restore', async (t) => {
   const endOf = ({ nodes }: TieredCluster) => nodes.services(1).replicas.partition('view', 0)!.log.logEndOffset

@@ -1,7 +1,7 @@
 // Simulated nodes with the message service, and a client for the queue API.
 
 import type { Properties } from '../../../broker/config/properties.ts'
-import { loadMovers } from '../../../broker/delivery/delay/delay.ts'
+import { loadForwarders } from '../../../broker/delivery/delay/delay.ts'
 import { Nodes } from '../../harness/nodes.ts'
 import { RestClient, type RestResponse, SERVICE } from '../rest-client.ts'
 
@@ -34,7 +34,7 @@ export class QueueCluster {
   }
 
   static async start(count: number, properties: Properties = {}): Promise<QueueCluster> {
-    await loadMovers()
+    await loadForwarders()
     const cluster = new QueueCluster(properties)
     for (let id = 1; id <= count; id++) await cluster.startNode(id)
     await cluster.logIn()

@@ -2,7 +2,7 @@
 // acknowledged record reaches the topic once and not early, and the view holds exactly the matching ones, in order.
 
 import { strict as assert } from 'node:assert'
-import { loadMovers } from '../../../broker/delivery/delay/delay.ts'
+import { loadForwarders } from '../../../broker/delivery/delay/delay.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { LogRecord } from '../../../protocol/records/log-record.ts'
 import { DELIVER_AT_HEADER, LABEL_HEADER } from '../../../protocol/records/queue-headers.ts'
@@ -20,7 +20,7 @@ const [TOPIC, INLET, VIEW] = ['jobs', 'jobs.delayed', 'even']
 /** The long ones keep the inlet's start from moving, so that it is compacted. */
 const DELAYS_MS = [0, 0, 5, 50, 500, 3000]
 
-await loadMovers()
+await loadForwarders()
 
 const isEven = (value: string): boolean => Number.parseInt(value.split(':')[1]!, 10) % 2 === 0
 const textOf = ({ value }: LogRecord): string => Buffer.from(value ?? []).toString()

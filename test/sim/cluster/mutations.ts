@@ -97,15 +97,15 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     faults: [],
     test: 'test/broker/replication/health/hand-over.slow.ts',
   },
-  "a mover's repeated batch is dropped": {
+  "a forwarder's repeated batch is dropped": {
     file: 'broker/delivery/delay/append-moved.ts',
     original: ' && !found.isStored',
     broken: '',
     workloads: ['delayed'],
     faults: ['outage', 'blackout'],
   },
-  'a new mover repeats the last intent': {
-    file: 'broker/delivery/delay/mover.ts',
+  'a new forwarder repeats the last intent': {
+    file: 'broker/delivery/delay/forwarder.ts',
     original: 'if (intent !== null) await',
     broken: 'if (false) await',
     workloads: ['delayed'],

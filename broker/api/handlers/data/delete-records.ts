@@ -28,7 +28,7 @@ export const deleteRecords = handler('DeleteRecords', async (services, request) 
       const partition = services.replicas.findByName(name, partitionIndex)
       if (typeof partition === 'number') return refused(partition)
       if (isInternalTopic(name)) return refused(ErrorCode.INVALID_TOPIC_EXCEPTION)
-      // Only its mover trims an inlet, so that no waiting record is lost.
+      // Only its forwarder trims an inlet, so that no waiting record is lost.
       if (delayTargetOf(services.metadata.image.configs, name) !== null) return refused(ErrorCode.POLICY_VIOLATION)
       if (!partition.isLeader) return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER)
       const { log } = partition

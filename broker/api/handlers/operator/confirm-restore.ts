@@ -4,7 +4,7 @@ import { alterConfigs, topicResource } from '../../../../client/admin/configs.ts
 import { replicaSizes } from '../../../../client/admin/log-dirs.ts'
 import { listOffsets, offsetRanges } from '../../../../client/admin/offsets.ts'
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../../host/scheduling/in-windows.ts'
-import { BackupError, type PendingDeletions, type SetBackDeletions } from '../../../../protocol/backups.ts'
+import { BackupError, type PendingDeletions, type RollbackDeletions } from '../../../../protocol/backups.ts'
 import { heldFrom } from '../../../../storage/log/holds.ts'
 import { keptMs } from '../../../../storage/log/retention.ts'
 import {
@@ -54,18 +54,18 @@ export async function pendingDeletions(services: Services): Promise<PendingDelet
     const topics = await overLimits(services, [...metadata.image.topics.values()], undefined)
     return { topics, deletedTopics: [], points: [], awaitsNodes: true }
   }
-  if (confirmation.isSetBack) await catalog.sync()
+  if (confirmation.isRolledBack) await catalog.sync()
   if (tiering?.backups === null) throw new BackupError('the broker is still starting')
   const bucket = await tiering?.backups.inherited()
   const instances = heldInstances(services)
   return {
     topics: await overLimits(services, confirmation.awaitsNodes ? [...metadata.image.topics.values()] : held, bucket),
-    deletedTopics: confirmation.isSetBack ? [] : [...(bucket?.absentTopics.values() ?? [])],
+    deletedTopics: confirmation.isRolledBack ? [] : [...(bucket?.absentTopics.values() ?? [])],
     points: bucket?.points ?? [],
     ...(instances.length > 0 && { instances }),
     ...(isOfTopics && confirmation.awaitsNodes && { awaitsNodes: true }),
     ...(isOfTopics && { restoredTopics: held.map(({ name }) => name) }),
-    ...(confirmation.isSetBack && { setBack: setBackDeletions(services, held, bucket) }),
+    ...(confirmation.isRolledBack && { setBack: rollbackDeletions(services, held, bucket) }),
   }
 }
 
@@ -111,11 +111,11 @@ function checkConfirmable({ config, metadata }: Services): void {
   throw new BackupError('this node is a rehearsal, which never changes the bucket')
 }
 
-function setBackDeletions(
+function rollbackDeletions(
   { config, metadata, catalog }: Services,
   held: readonly TopicImage[],
   bucket: InheritedObjects | undefined,
-): SetBackDeletions {
+): RollbackDeletions {
   const namesOf = (isListed: (topic: TopicImage) => boolean) =>
     held
       .filter(isListed)
@@ -147,7 +147,7 @@ async function expiryOf(services: Services, topic: TopicImage) {
   const retentionMs = limits.cleanupPolicy.includes('delete') ? keptMs(limits) : -1
   if (retentionMs < 0) return { retentionMs, expiredCount: 0, offsetCount: null }
   const unknown = { retentionMs, expiredCount: null, offsetCount: null }
-  // The client would wait for a leader, and after a set-back many partitions may have none.
+  // The client would wait for a leader, and after a metadata rollback many partitions may have none.
   if (topic.partitions.some(({ leader }) => leader < 0)) return unknown
   const client = services.clientAs(BROKER)
   const ranges = await offsetRanges(client, partitionsOf(topic))

@@ -1,9 +1,9 @@
 import t from 'tap'
-import { loadMovers } from '../../../../broker/delivery/delay/delay.ts'
+import { loadForwarders } from '../../../../broker/delivery/delay/delay.ts'
 import { produceRecords } from '../../../../client/records/producer.ts'
 import { Balanced, DELAY_MS, RATE, SLOW } from './balanced.ts'
 
-await loadMovers()
+await loadForwarders()
 
 const rotations = (ids: number[], count: number) =>
   Array.from({ length: count }, (_, index) => ids.map((_, place) => ids[(index + place) % ids.length]!))

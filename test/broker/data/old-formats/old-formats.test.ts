@@ -2,7 +2,7 @@
 
 import t, { type Test } from 'tap'
 import { loadConverter } from '../../../../broker/data/old-formats/old-formats.ts'
-import { loadMovers } from '../../../../broker/delivery/delay/delay.ts'
+import { loadForwarders } from '../../../../broker/delivery/delay/delay.ts'
 import type { Host } from '../../../../host/host.ts'
 import { sleep } from '../../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -15,7 +15,7 @@ import { message, messageSet, OLD_CODECS } from '../../../protocol/records/old-m
 import * as tiering from '../../tiering/harness.ts'
 
 await loadConverter()
-await loadMovers()
+await loadForwarders()
 
 const { TOPIC } = transactions
 const NOW = 1_767_225_600_000

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { checkDerivedTopics } from '../../../../broker/api/handlers/authorization/derived-topics.ts'
-import { loadMovers } from '../../../../broker/delivery/delay/delay.ts'
+import { loadForwarders } from '../../../../broker/delivery/delay/delay.ts'
 import { RUN_ENTRIES } from '../../../../broker/delivery/delay/due-index.ts'
 import { delayFamilies } from '../../../../broker/metrics/delay-families.ts'
 import { Access } from '../../../../broker/security/acl/access.ts'
@@ -12,7 +12,7 @@ import { MAX_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
 import type { Client } from '../../../harness/broker.ts'
 import { createReplicated, Nodes, setConfig, WITH_KEY } from '../../../harness/nodes.ts'
 
-await loadMovers()
+await loadForwarders()
 
 const DELAYED = { 'milena.delay.enable': 'true' }
 const INLET = 'jobs.delayed'
@@ -107,7 +107,7 @@ await t.test('an inlet follows its topic, and clients can neither change nor for
   const topicOf = (name: string) => nodes.services(1).metadata.image.topics.byName(name)
   const deletion = async (name: string) =>
     (await client.request('DeleteTopics', 5, { topicNames: [name], timeoutMs: 10_000 })).responses[0]!.errorCode
-  t.equal(nodes.services(1).delay.movers, null, 'nothing runs before the first inlet')
+  t.equal(nodes.services(1).delay.forwarders, null, 'nothing runs before the first inlet')
   t.equal(await setConfig(client, 'jobs', 'milena.delay.enable', 'true'), ErrorCode.NONE)
   await setConfig(client, 'jobs', 'milena.flush.on.acks.all', 'false')
   await setConfig(client, 'jobs', 'retention.ms', '1')

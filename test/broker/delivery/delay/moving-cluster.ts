@@ -1,12 +1,12 @@
-// Simulated nodes with the delayed topic `jobs`, in which a test can come between a mover and its calls.
+// Simulated nodes with the delayed topic `jobs`, in which a test can come between a forwarder and its calls.
 
-import { loadMovers } from '../../../../broker/delivery/delay/delay.ts'
+import { loadForwarders } from '../../../../broker/delivery/delay/delay.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { type BatchOptions, buildBatch } from '../../../../protocol/records/builder.ts'
 import { DELAY_HEADER } from '../../../../protocol/records/queue-headers.ts'
 import { createReplicated, Nodes, WITH_KEY } from '../../../harness/nodes.ts'
 
-await loadMovers()
+await loadForwarders()
 
 export const [TOPIC, INLET, VIEW] = ['jobs', 'jobs.delayed', 'view']
 export const DAY_MS = 86_400_000

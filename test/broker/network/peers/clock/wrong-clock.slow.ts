@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { loadOperatorCalls } from '../../../../../broker/api/handlers/cluster/milena-call.ts'
-import { loadMovers } from '../../../../../broker/delivery/delay/delay.ts'
+import { loadForwarders } from '../../../../../broker/delivery/delay/delay.ts'
 import { examineProblems } from '../../../../../cli/doctor/problems.ts'
 import { confirmClock } from '../../../../../client/admin/clock.ts'
 import { WireClient } from '../../../../../client/connection/wire-client.ts'
@@ -15,7 +15,7 @@ import { EXPIRY_PROPERTIES } from '../../../../sim/cluster/clock-faults.ts'
 import { creatableTopic } from '../../../../sim/placement.ts'
 import { Replicated } from '../../../replication/replicated.ts'
 
-await loadMovers()
+await loadForwarders()
 await loadOperatorCalls()
 
 const DAY_MS = 86_400_000

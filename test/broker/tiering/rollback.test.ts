@@ -1,4 +1,4 @@
-// What a cluster keeps between a set-back of its metadata and the operator's confirmation.
+// What a cluster keeps between a rollback of its metadata and the operator's confirmation.
 
 import t from 'tap'
 import { confirmRestore, pendingDeletions } from '../../../broker/api/handlers/operator/confirm-restore.ts'
@@ -7,7 +7,7 @@ import { NotesEdit } from '../../../broker/controller/balance/notes-edit.ts'
 import { holdDeletions } from '../../../broker/controller/restore-hold.ts'
 import { MILENA_FEATURE, RESTORE_FEATURE } from '../../../broker/metadata/features.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
-import { SET_BACK, stateOnOneNode, UNCONFIRMED, unconfirmedRestore } from '../../../broker/metadata/restore-progress.ts'
+import { ROLLBACK, stateOnOneNode, UNCONFIRMED, unconfirmedRestore } from '../../../broker/metadata/restore-progress.ts'
 import { recoveryFamilies } from '../../../broker/metrics/recovery-families.ts'
 import { DATA_KEYS } from '../../../broker/security/encryption/key-store.ts'
 import { holdForAdoption } from '../../../broker/tiering/holds.ts'
@@ -240,7 +240,7 @@ t.test('metadata that goes back to the time of a restore lets no node begin that
   notes.set(RESOURCE.topic, TOPIC, { refill: { point: '1', isState: true } })
   await cluster.nodes.simulation.complete(controller.appendRestored(notes.records()))
   await hold(cluster)
-  t.equal(stateOf(cluster), SET_BACK)
+  t.equal(stateOf(cluster), ROLLBACK)
   t.equal(stateOnOneNode(controller.image), null)
 })
 
@@ -263,7 +263,7 @@ t.test('earlier releases are kept out until the confirmation, unless the cluster
 
 t.test('neither a client nor a late request of the keeper begins a hold', async (t) => {
   const cluster = await withoutBucket()
-  const configs = [{ name: UNCONFIRMED, value: SET_BACK, configOperation: 0 }]
+  const configs = [{ name: UNCONFIRMED, value: ROLLBACK, configOperation: 0 }]
   const request = { resources: [{ resourceType: 4, resourceName: '', configs }], validateOnly: false }
   const { responses } = await (await cluster.client()).request('IncrementalAlterConfigs', 1, request)
   t.equal(responses[0]?.errorCode, ErrorCode.INVALID_CONFIG)

@@ -5,7 +5,7 @@
 //                                            └────────────────────────────────────────────────────────────┘
 //
 // A batch is appended only after its intent is committed, and the next intent is written only after the batch is. So a
-// fenced mover can append nothing that its successor does not append too, and the target drops the second copy.
+// fenced forwarder can append nothing that its successor does not append too, and the target drops the second copy.
 
 import { earliestTime } from '../../../host/earliest-time.ts'
 import type { Timer } from '../../../host/host.ts'
@@ -75,7 +75,7 @@ interface Built {
   readonly timestamp: number
 }
 
-export class Mover implements PartitionWatcher {
+export class Forwarder implements PartitionWatcher {
   waitIndex = -1
   readonly move: Move
   readonly leaderEpoch: number
@@ -158,7 +158,7 @@ export class Mover implements PartitionWatcher {
     })
   }
 
-  /** After a failure the selector may be ahead of what is stored, so the mover starts again from the claim. */
+  /** After a failure the selector may be ahead of what is stored, so the forwarder starts again from the claim. */
   async #run(): Promise<void> {
     await this.#untilWritten()
     for (const backoff = new Backoff(RETRY); !this.#isStopped; ) {
@@ -174,7 +174,7 @@ export class Mover implements PartitionWatcher {
     }
   }
 
-  /** Most inlets never get a record, and a claim costs a replicated write. The first mover creates the topic. */
+  /** Most inlets never get a record, and a claim costs a replicated write. The first forwarder creates the topic. */
   async #untilWritten(): Promise<void> {
     if (this.#parts.metadata.image.topics.byName(MOVES_TOPIC) === undefined) return
     while (!this.#isStopped && this.move.source.log.logEndOffset === 0) {
@@ -352,7 +352,7 @@ export class Mover implements PartitionWatcher {
     return String(id)
   }
 
-  /** Repeats a call until it succeeds or gets `finalCode`. Throws if the mover is fenced or stopped. */
+  /** Repeats a call until it succeeds or gets `finalCode`. Throws if the forwarder is fenced or stopped. */
   async #untilDone<Response extends { errorCode: number }>(
     what: string,
     call: () => Promise<Response | null>,

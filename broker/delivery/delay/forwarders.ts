@@ -1,4 +1,5 @@
-// Runs a mover for each inlet partition that this node leads, and for each view of each source partition that it leads.
+// Runs a forwarder for each inlet partition that this node leads, and for each view of each source partition that it
+// leads.
 
 import { Latencies } from '../../../host/metrics/latencies.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
@@ -12,16 +13,16 @@ import type { Partition } from '../../replication/partition.ts'
 import { RecordFilter } from '../share/selection.ts'
 import { CountWaiting, DiscardWaiting } from './calls.ts'
 import { MINUTE_MS } from './due-index.ts'
+import { Forwarder, type Move } from './forwarder.ts'
 import { InletSelector } from './inlet-selector.ts'
-import { type Move, Mover } from './mover.ts'
 import type { DelayParts } from './parts.ts'
 import { stableEnd } from './source-log.ts'
 import { ViewSelector } from './view-selector.ts'
 
 const INDEXING = { firstMs: 2, maxMs: 100, limitMs: 1500 }
 
-/** What /metrics shows of one mover. */
-export interface MoverReport {
+/** What /metrics shows of one forwarder. */
+export interface ForwarderReport {
   /** The topic that is written to. */
   readonly topic: string
   /** The partition that is read. */
@@ -34,14 +35,14 @@ export interface MoverReport {
 
 export interface DelayReport {
   readonly lateness: Latencies
-  reports(): Iterable<MoverReport>
+  reports(): Iterable<ForwarderReport>
 }
 
-export class Movers implements DelayReport {
+export class Forwarders implements DelayReport {
   readonly lateness = new Latencies()
   readonly #parts: DelayParts
   /** By the name of the inlet or the view, and then by `moveKey`. */
-  readonly #movers = new Map<string, Map<string, Mover>>()
+  readonly #forwarders = new Map<string, Map<string, Forwarder>>()
   readonly #views = new Set<string>()
   /** Those that were created or deleted, or whose leaders have changed, since the last update. */
   readonly #changedTopics = new Set<string>()
@@ -55,9 +56,9 @@ export class Movers implements DelayReport {
       this.#count(inletId, partitions, bucketMinutes),
     )
     calls.serve(DiscardWaiting, ({ inletId, index, endOffset }) => {
-      const mover = this.inletMover(inletId, index)
-      if (mover === undefined) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }
-      return { errorCode: mover.discardBefore(Number(endOffset)) ? ErrorCode.NONE : ErrorCode.REQUEST_TIMED_OUT }
+      const forwarder = this.inletForwarder(inletId, index)
+      if (forwarder === undefined) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }
+      return { errorCode: forwarder.discardBefore(Number(endOffset)) ? ErrorCode.NONE : ErrorCode.REQUEST_TIMED_OUT }
     })
     for (const [{ type, name }, values] of metadata.image.configs) {
       if (type === RESOURCE.topic && values.has(VIEW_SOURCE_ID)) this.#views.add(name)
@@ -76,8 +77,8 @@ export class Movers implements DelayReport {
     })
   }
 
-  *reports(): Generator<MoverReport> {
-    for (const { move, selector, isRetrying } of this.#allMovers()) {
+  *reports(): Generator<ForwarderReport> {
+    for (const { move, selector, isRetrying } of this.#allForwarders()) {
       const { source, target } = move
       const waiting = selector instanceof InletSelector ? selector.index.count : null
       const unread = Math.max(0, source.highWatermark - Math.max(selector.cursor.seen, source.log.earliestOffset))
@@ -87,7 +88,7 @@ export class Movers implements DelayReport {
 
   close(): void {
     this.#isClosed = true
-    for (const mover of this.#allMovers()) mover.stop()
+    for (const forwarder of this.#allForwarders()) forwarder.stop()
   }
 
   #updateSoon(): void {
@@ -95,12 +96,12 @@ export class Movers implements DelayReport {
     this.#isUpdateDue = true
     this.#parts.host.timers.endOfTurn(() => {
       this.#isUpdateDue = false
-      // A restore writes the movers' progress in its last step.
+      // A restore writes the forwarders' progress in its last step.
       if (!this.#isClosed && restoreProgress(this.#parts.metadata.image) === null) this.#update()
     })
   }
 
-  /** A view's movers depend on its source, which does not know its views, so every view is looked at. */
+  /** A view's forwarders depend on its source, which does not know its views, so every view is looked at. */
   #update(): void {
     const names = new Set([...this.#changedTopics, ...this.#views])
     this.#changedTopics.clear()
@@ -108,22 +109,22 @@ export class Movers implements DelayReport {
   }
 
   #updateTopic(name: string): void {
-    const movers = this.#movers.get(name) ?? new Map<string, Mover>()
+    const forwarders = this.#forwarders.get(name) ?? new Map<string, Forwarder>()
     const wanted = new Map<string, Move>()
     for (const move of this.#movesOf(name)) {
       wanted.set(moveKey(move.source.topicId, move.source.index, move.target.id), move)
     }
-    for (const [key, mover] of movers) {
+    for (const [key, forwarder] of forwarders) {
       const source = wanted.get(key)?.source
-      if (source === mover.move.source && source.leaderEpoch === mover.leaderEpoch) continue
-      mover.stop()
-      movers.delete(key)
+      if (source === forwarder.move.source && source.leaderEpoch === forwarder.leaderEpoch) continue
+      forwarder.stop()
+      forwarders.delete(key)
     }
     for (const [key, move] of wanted) {
-      if (!movers.has(key)) movers.set(key, new Mover(this.#parts, move))
+      if (!forwarders.has(key)) forwarders.set(key, new Forwarder(this.#parts, move))
     }
-    if (movers.size > 0) this.#movers.set(name, movers)
-    else this.#movers.delete(name)
+    if (forwarders.size > 0) this.#forwarders.set(name, forwarders)
+    else this.#forwarders.delete(name)
   }
 
   /** None unless the topic is an inlet or a view. */
@@ -138,8 +139,8 @@ export class Movers implements DelayReport {
     if (source !== undefined) yield* this.#led(source).map((partition) => this.#fill(partition, topic))
   }
 
-  *#allMovers(): Generator<Mover> {
-    for (const movers of this.#movers.values()) yield* movers.values()
+  *#allForwarders(): Generator<Forwarder> {
+    for (const forwarders of this.#forwarders.values()) yield* forwarders.values()
   }
 
   #led({ id, partitions }: TopicImage): Partition[] {
@@ -173,29 +174,29 @@ export class Movers implements DelayReport {
     return { source, target: { name, id, index: source.index % partitions.length }, newSelector, onMoved: () => {} }
   }
 
-  inletMover(inletId: string, index: number): Mover | undefined {
+  inletForwarder(inletId: string, index: number): Forwarder | undefined {
     const { configs, topics } = this.#parts.metadata.image
     const name = topics.byId(inletId)?.name ?? ''
     const targetId = configs.of(RESOURCE.topic, name).get(DELAY_TARGET_ID) ?? ''
-    return this.#movers.get(name)?.get(moveKey(inletId, index, targetId))
+    return this.#forwarders.get(name)?.get(moveKey(inletId, index, targetId))
   }
 
   /** Waits for a limited time, so that a count includes the records that were confirmed before it. */
-  async #whenIndexed(mover: Mover): Promise<void> {
+  async #whenIndexed(forwarder: Forwarder): Promise<void> {
     const { clock, timers } = this.#parts.host
-    const end = stableEnd(mover.move.source)
+    const end = stableEnd(forwarder.move.source)
     const endMs = clock.monotonic() + INDEXING.limitMs
-    const isBehind = () => mover.selector instanceof InletSelector && !mover.selector.hasIndexed(end)
+    const isBehind = () => forwarder.selector instanceof InletSelector && !forwarder.selector.hasIndexed(end)
     for (const backoff = new Backoff(INDEXING); isBehind() && clock.monotonic() < endMs; ) {
       await sleep(timers, backoff.next())
     }
   }
 
   async #count(inletId: string, indexes: readonly number[], bucketMinutes: number) {
-    const movers = indexes.flatMap((index) => this.inletMover(inletId, index) ?? [])
-    await Promise.all(movers.map((mover) => this.#whenIndexed(mover)))
+    const forwarders = indexes.flatMap((index) => this.inletForwarder(inletId, index) ?? [])
+    await Promise.all(forwarders.map((forwarder) => this.#whenIndexed(forwarder)))
     const selectors = indexes
-      .map((index) => this.inletMover(inletId, index)?.selector)
+      .map((index) => this.inletForwarder(inletId, index)?.selector)
       .filter((selector) => selector instanceof InletSelector)
     const buckets = new Map<number, number>()
     for (const { index } of bucketMinutes > 0 ? selectors : []) {
