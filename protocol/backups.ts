@@ -40,7 +40,9 @@ export interface BackupStatus {
   readonly isUnreadable?: true
   /** The bucket is not the one that the cluster has used, or has been emptied. */
   readonly isMarkerLost?: boolean | undefined
-  /** When the cluster last finished checking its backup. Absent before that, and at a keeper of release 0.4. */
+  /**
+   * When the cluster last finished checking its backup. Absent before that, and at a backup coordinator of release 0.4.
+   */
   readonly checkedMs?: number | undefined
   /** The bytes that a restore of the newest point downloads; absent if that is unknown. */
   readonly downloadSize?: number | undefined

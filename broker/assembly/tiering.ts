@@ -48,12 +48,12 @@ export async function startTiering(
   shutdownHooks.push(remindOfConfirmation(hostOf('tiering'), metadata))
   if (!config.get('remote.log.storage.system.enable')) return null
   const { Tiering } = await loadTiering()
-  const confirmKeeper = async (): Promise<boolean> => {
+  const confirmBackupCoordinator = async (): Promise<boolean> => {
     const partition = replicas.partition(CATALOG_TOPIC, 0)
     return partition !== undefined && (await leadership.confirm(partition))
   }
   const host = hostOf('tiering')
-  const tiering = new Tiering({ host, config, metadata, catalog, calls, confirmKeeper, clusterId, replicas })
+  const tiering = new Tiering({ host, config, metadata, catalog, calls, confirmBackupCoordinator, clusterId, replicas })
   shutdownHooks.push(() => tiering.stop())
   replicas.tiers = tiering
   return tiering

@@ -17,8 +17,8 @@ export function brokenLinkEnds({ image, sessions }: ControllerState): Set<number
     .flatMap(({ id }) => sessions.lostPeersOf(id).map((lostId) => [id, lostId]))
   if (links.length === 0) return new Set()
   const leads = (id: number) => partitionsWhere(image.topics.values(), ({ leader }) => leader === id).length > 0
-  const keepers = [...new Set(links.flat())].filter((id) => hasFault(image.brokers.get(id)) && leads(id))
-  const keepsPartitions = (id: number) => keepers.includes(id)
+  const faultyLeaders = [...new Set(links.flat())].filter((id) => hasFault(image.brokers.get(id)) && leads(id))
+  const keepsPartitions = (id: number) => faultyLeaders.includes(id)
   return new Set(links.filter((ends) => ends.some(keepsPartitions)).flatMap((ends) => ends.map(nodeOf)))
 }
 

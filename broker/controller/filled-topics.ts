@@ -12,13 +12,13 @@ import { RESTORE_FEATURE, supports } from '../metadata/features.ts'
 import { type MetadataImage, RESOURCE, type TopicImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import {
+  backupCoordinatorEpochOf,
   CHANGE_FILL,
   epochSumOf,
   type FillChange,
   fillOf,
   isRolledBack,
   isUnfinished,
-  keeperEpochOf,
   type NewFill,
   RESTORING,
   restoreProgress,
@@ -56,8 +56,8 @@ export function createFilledTopic(
   // Such a broker would lead an empty partition, or let the restore point expire.
   const unable = [...image.brokers.values()].find((broker) => !supports(broker, 'fills'))
   if (unable !== undefined) return refuse(`Broker ${unable.id} runs an earlier release, or has no bucket.`)
-  const { fill, replicationFactor, leaderEpoch, keeper }: NewFill = JSON.parse(order.value)
-  if (keeper && keeperEpochOf(image, keeper.nodeId) !== keeper.epoch) {
+  const { fill, replicationFactor, leaderEpoch, keeper: backupCoordinator }: NewFill = JSON.parse(order.value)
+  if (backupCoordinator && backupCoordinatorEpochOf(image, backupCoordinator.nodeId) !== backupCoordinator.epoch) {
     return refuse('Another node keeps the bucket now, and may have dropped the restore point. Try again.')
   }
   const configs = topic.configs.filter((config) => config !== order)

@@ -24,7 +24,7 @@ export function holdDeletions(image: MetadataImage, value = ROLLBACK): MetadataR
 }
 
 /**
- * Serves the keeper of the bucket (tiering/holds.ts), and returns null for any other request. A bare marker only limits
+ * Serves the backup coordinator (tiering/holds.ts), and returns null for any other request. A bare marker only limits
  * a hold that exists, so a request that arrives after the confirmation changes nothing.
  */
 export function holdForBucket(

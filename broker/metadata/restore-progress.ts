@@ -80,12 +80,12 @@ export interface NewFill {
   readonly fill: Fill
   readonly replicationFactor: number
   readonly leaderEpoch: number
-  /** Who keeps the restore point until the topic exists; null in a request that only validates. */
+  /** The backup coordinator, which keeps the point until the topic exists; null in a request that only validates. */
   readonly keeper: { readonly nodeId: number; readonly epoch: number } | null
 }
 
-/** The keeper of the bucket is the catalog's leader. Returns its leader epoch, or null if it is not this broker. */
-export function keeperEpochOf({ topics }: MetadataImage, nodeId: number): number | null {
+/** The backup coordinator is the catalog's leader. Returns its leader epoch, or null if it is not this broker. */
+export function backupCoordinatorEpochOf({ topics }: MetadataImage, nodeId: number): number | null {
   const partition = topics.byName(CATALOG_TOPIC)?.partitions[0]
   return partition?.leader === nodeId ? partition.leaderEpoch : null
 }

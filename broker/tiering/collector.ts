@@ -45,7 +45,7 @@ export function censusOf({ catalog }: Pick<TieringContext, 'catalog'>): Trees {
 /** Objects that are dead by the census, and to which no restore point up to `checkedKey` refers. */
 interface Suspects {
   readonly keys: Set<string>
-  /** A later term of the keeper has other references, and leaves these objects to its next search. */
+  /** A later term of the backup coordinator has other references, and leaves these objects to its next search. */
   readonly references: References
   readonly checkedKey: string
 }

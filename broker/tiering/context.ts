@@ -31,7 +31,7 @@ export interface TieringContext {
   /** As `catalog.sync`, for thousands of callers at once. */
   readonly syncCatalog: () => Promise<void>
   /** Asks the catalog's other replicas whether this node still leads it. */
-  readonly confirmKeeper: () => Promise<boolean>
+  readonly confirmBackupCoordinator: () => Promise<boolean>
   readonly repairs: Pick<ReplicaRepairs, 'copiesOf' | 'check' | 'transactionsOpenAt'>
   readonly placement: Pick<LogPlacement, 'directories'>
   readonly store: ObjectStore

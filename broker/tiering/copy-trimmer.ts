@@ -58,11 +58,11 @@ function dueCopyOf({ host, config, catalog }: TieringContext, { isLeader, log, t
   if (entry.value.extents[0]!.baseOffset > erasedOffset) return undefined
   const periodMs = Math.min(PERIOD.delays * config.get('milena.erasure.delay.ms'), PERIOD.maxMs)
   const isOld = host.clock.now() - trimmed.timeMs >= periodMs
-  // Only a cut moves the start of a copy.
+  // Only a barrier moves the start of a copy.
   return isOld && trimmed.offset < erasedOffset && erasedOffset <= startOffset ? entry : undefined
 }
 
-/** If a cut changes the copy meanwhile, the write fails and the next pass tries again. */
+/** If a barrier changes the copy meanwhile, the write fails and the next pass tries again. */
 async function trim(context: TieringContext, partition: Partition, { value: copy, revision }: Entry<BackupCopy>) {
   const { host, catalog, ownership, reader } = context
   const { log, leader, topicId, index } = partition
@@ -78,7 +78,7 @@ async function trim(context: TieringContext, partition: Partition, { value: copy
   const { endOffset } = levels.at(-1)![0]!
   await ownership.verify()
   const segment = await readForBackup(host, log, copy.startOffset, endOffset, Number.POSITIVE_INFINITY)
-  // After an unclean election the log may have other records, and the next cut begins a new copy.
+  // After an unclean election the log may have other records, and the next barrier begins a new copy.
   const isAligned = alignmentOf(log, { ...copy, lastCrcEnd: copy.endOffset }) === 'continues'
   const isSameLog = partition.leader === leader && !isCompacted(log) && isAligned
   const isWhole = segment?.endOffset === endOffset && log.segments[0]!.baseOffset <= copy.startOffset

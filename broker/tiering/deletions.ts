@@ -1,5 +1,6 @@
-// The keeper's deletions in the bucket. One that fails is reported and stops nothing, because a retention lock or a
-// policy may refuse it for months. Nothing remembers the objects that are left: a later listing finds them again.
+// The backup coordinator's deletions in the bucket. One that fails is reported and stops nothing, because a retention
+// lock or a policy may refuse it for months. Nothing remembers the objects that are left: a later listing finds them
+// again.
 
 import { StoreError } from '../../host/object-store.ts'
 import { within } from '../../host/scheduling/sleep.ts'
@@ -65,7 +66,7 @@ export class Deletions {
     sweep.after = (await this.delete(keys.filter(isDead))) && !isLast ? keys.at(-1)! : ''
   }
 
-  /** Another keeper may have left objects in any folder. */
+  /** Another backup coordinator may have left objects in any folder. */
   sweepAgain(): void {
     this.#sweeps.clear()
   }

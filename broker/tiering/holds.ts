@@ -30,7 +30,7 @@ export async function limitInherited(context: TieringContext, client: KafkaClien
 }
 
 /**
- * The keeper adopts the bucket only after the replicas have begun to apply retention. So a node with
+ * The backup coordinator adopts the bucket only after the replicas have begun to apply retention. So a node with
  * milena.remote.adopt holds its own deletions, until its cluster owns the bucket and it has the metadata of that time.
  */
 export function holdUntilAdopted(context: TieringContext): Task {

@@ -70,7 +70,7 @@ export class PartitionTier implements RemoteTier {
   }
 
   get evictableOffset(): number {
-    // A keeper of release 0.3 announces no restore points.
+    // A backup coordinator of release 0.3 announces no restore points.
     if (![...this.#context.metadata.image.brokers.values()].every((one) => supports(one, 'restorePoints')))
       return this.endOffset
     return Math.min(this.endOffset, Math.max(this.savedOffset, this.#writer.manifest?.startOffset ?? 0))

@@ -31,7 +31,7 @@ const CLAIM_WAIT_MS = 3000
 /** The time for a coordinator to abort a transaction that has timed out. Kafka allows as much for a late one. */
 const LATE_TRANSACTION_MS = 300_000
 
-/** A cut reads them for every partition while commits are held, and parsing them takes 25 µs. */
+/** A barrier reads them for every partition while commits are held, and parsing them takes 25 µs. */
 const topicValues = new WeakMap<LogConfig, TopicConfigValues>()
 
 /** `complete`: the replica has every committed record. `unclean`: an earlier leader may still be uploading others. */
@@ -45,13 +45,13 @@ export interface TieredLeaderEvents {
   onFailed(work: WorkKind, error: unknown): void
 }
 
-/** The tier's part in a cut. Until it ends, no upload goes beyond the cut's offset. */
-export interface TierCut {
-  /** The topic's settings postpone or stop its uploads, which a cut does not override. */
+/** The tier's part in a barrier. Until it ends, no upload goes beyond the barrier's offset. */
+export interface TierBarrier {
+  /** The topic's settings postpone or stop its uploads, which a barrier does not override. */
   readonly isPostponed: boolean
   /** Resolves to false if records are left, because they may wait longer than `waitedMs`. With null, none may. */
   upload(waitedMs: number | null, signal: AbortSignal): Promise<boolean>
-  /** As of the cut. */
+  /** As of the barrier. */
   manifest(): Entry<Manifest>
   end(): void
 }
@@ -62,7 +62,7 @@ export class TieredLeader {
   readonly #events: TieredLeaderEvents
   readonly #writer: ManifestWriter
   readonly #lock = new Semaphore(1)
-  #cut: { readonly offset: number } | null = null
+  #barrier: { readonly offset: number } | null = null
   #task: Task
   #tier: PartitionTier | null = null
   #claimedEpoch = -1
@@ -142,7 +142,7 @@ export class TieredLeader {
   }
 
   /** Every transaction that begins below `offset` is decided. Throws if this leader does not know its manifest yet. */
-  beginCut(offset: number): TierCut {
+  beginBarrier(offset: number): TierBarrier {
     const [tier, first] = [this.#tier, this.#writer.entry]
     if (tier === null || first === undefined || tier.endOffset !== first.value.endOffset) {
       throw new Error(this.#problem ?? 'its leader has not read its manifest yet')
@@ -152,8 +152,8 @@ export class TieredLeader {
     const isPostponed = hasLag || !this.#isCopied(values)
     const isDone = () => isPostponed || (this.manifest?.endOffset ?? offset) >= offset
     const { deletionCount } = tier
-    const cut = { offset }
-    this.#cut = cut
+    const barrier = { offset }
+    this.#barrier = barrier
     return {
       isPostponed,
       upload: async (waitedMs, signal) => {
@@ -161,10 +161,10 @@ export class TieredLeader {
         while (isForced && !isDone() && (await this.#uploadTo(offset, signal)));
         return isForced || isDone()
       },
-      // Whoever deletes records may have processed them after the cut, so the restore point must still have them.
+      // Whoever deletes records may have processed them after the barrier, so the restore point must still have them.
       manifest: () => (tier.deletionCount === deletionCount ? (this.#writer.entry ?? first) : first),
       end: () => {
-        if (this.#cut === cut) this.#cut = null
+        if (this.#barrier === barrier) this.#barrier = null
       },
     }
   }
@@ -331,7 +331,7 @@ export class TieredLeader {
       const upload = () => {
         signal?.throwIfAborted()
         return this.#uploadLocalSegment(
-          Math.min(limitOffset, settledOffset(partition), this.#cut?.offset ?? limitOffset),
+          Math.min(limitOffset, settledOffset(partition), this.#barrier?.offset ?? limitOffset),
         )
       }
       return await this.#lock.run(() => uploads.run(upload))

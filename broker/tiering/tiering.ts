@@ -3,9 +3,9 @@
 //
 //   tiered-leader.ts     for each partition that this broker leads: uploads and retention
 //   partition-tier.ts    reads for that partition's log
-//   bucket-keeper.ts     on one node: the claim to the bucket, restore points, and all deletions
+//   backup-coordinator.ts  on one node: the claim to the bucket, restore points, and all deletions
 //   copy-trimmer.ts      erases deleted records from the backup
-//   points/              takes the cut for a restore point, and copies the records that are not tiered
+//   points/              runs the snapshot barrier for a restore point, and copies the records that are not tiered
 //   packs/               puts the last records of many partitions into one object, and merges them
 //   state/               sends and stores only the changes of the cluster's state
 //   check/               finds what the bucket has lost, and has it uploaded again
@@ -29,7 +29,7 @@ import type { PartitionImage } from '../metadata/image.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import type { TierGate } from '../replication/tier-gate.ts'
-import { BucketKeeper } from './bucket-keeper.ts'
+import { BackupCoordinator } from './backup-coordinator.ts'
 import { BackupCheck, checkStatus } from './check/backup-check.ts'
 import { serveSegmentRepairs } from './check/segment-repair.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
@@ -41,7 +41,7 @@ import { Backups } from './operations/backups.ts'
 import { Ownership } from './ownership.ts'
 import { BackupUploader } from './points/backup-uploader.ts'
 import type { Coordinators } from './points/positions.ts'
-import { serveCuts } from './points/serve-cuts.ts'
+import { serveBarriers } from './points/serve-barriers.ts'
 import { type KeyWrapper, SnapshotStore } from './points/snapshot-store.ts'
 import { Reachability } from './reachability.ts'
 import { FillCoordinator } from './restore/fill-coordinator.ts'
@@ -60,7 +60,7 @@ const TRIM_MS = 30_000
 const RECOVERING = 1
 
 export interface TieringOptions
-  extends Pick<TieringContext, 'host' | 'config' | 'metadata' | 'catalog' | 'calls' | 'confirmKeeper'> {
+  extends Pick<TieringContext, 'host' | 'config' | 'metadata' | 'catalog' | 'calls' | 'confirmBackupCoordinator'> {
   readonly clusterId: string
   readonly replicas: Pick<
     ReplicaManager,
@@ -90,7 +90,7 @@ export class Tiering implements TierGate, TieringStatus {
   /** These are null until the broker serves. */
   backups: Backups | null = null
   restores: Restores | null = null
-  #keeper: BucketKeeper | null = null
+  #backupCoordinator: BackupCoordinator | null = null
   readonly #context: TieringContext
   readonly #replicas: TieringOptions['replicas']
   readonly #leaders = new Map<Partition, TieredLeader>()
@@ -101,7 +101,16 @@ export class Tiering implements TierGate, TieringStatus {
   readonly #requests = new AbortController()
   #isStopped = false
 
-  constructor({ host, config, metadata, catalog, calls, confirmKeeper, clusterId, replicas }: TieringOptions) {
+  constructor({
+    host,
+    config,
+    metadata,
+    catalog,
+    calls,
+    confirmBackupCoordinator,
+    clusterId,
+    replicas,
+  }: TieringOptions) {
     this.reachability = new Reachability(host.clock)
     const store = counted(this.reachability.watch(openStore(host, config, this.#requests.signal)), this.counts)
     const reader = new BucketReader({
@@ -113,7 +122,7 @@ export class Tiering implements TierGate, TieringStatus {
     })
     this.#context = {
       ...{ host, config, metadata, catalog, calls, store, reader },
-      confirmKeeper,
+      confirmBackupCoordinator,
       syncCatalog: sharedRuns(() => catalog.sync()),
       repairs: replicas.repairs,
       placement: replicas.placement,
@@ -138,7 +147,7 @@ export class Tiering implements TierGate, TieringStatus {
     })
   }
 
-  /** Takes part in cuts from now on, and keeps the bucket whenever this node leads the catalog. */
+  /** Takes part in barriers from now on, and keeps the bucket whenever this node leads the catalog. */
   keepBucket(coordinators: Coordinators, client: KafkaClient, master: KeyWrapper): void {
     const context = this.#context
     const { host, config, store } = context
@@ -150,22 +159,22 @@ export class Tiering implements TierGate, TieringStatus {
       return
     }
     const parts = { context, coordinators, replicas: this.#replicas, tieredLeaders: this.#leaders }
-    const endCut = serveCuts({ ...parts, uploader: new BackupUploader(context) })
+    const endBarrier = serveBarriers({ ...parts, uploader: new BackupUploader(context) })
     serveSegmentRepairs(context, this.#replicas)
     const trimmer = startCopyTrimmer(context, this.#replicas)
     this.#requests.signal.addEventListener('abort', () => trimmer.stop())
     const onFailed = (error: unknown) => this.#onFailed('maintenance', error, {})
-    this.#keeper = new BucketKeeper(context, snapshots, client, onFailed)
-    const check = new BackupCheck(context, snapshots, this.#keeper, onFailed)
+    this.#backupCoordinator = new BackupCoordinator(context, snapshots, client, onFailed)
+    const check = new BackupCheck(context, snapshots, this.#backupCoordinator, onFailed)
     this.#requests.signal.addEventListener('abort', () => check.stop())
-    this.backups = new Backups(context, snapshots, this.#keeper, check)
+    this.backups = new Backups(context, snapshots, this.#backupCoordinator, check)
     this.#adoption?.wake()
-    this.#requests.signal.addEventListener('abort', () => endCut())
+    this.#requests.signal.addEventListener('abort', () => endBarrier())
   }
 
   /** null until the broker serves, and in a rehearsal. */
-  get keeper(): BucketKeeper | null {
-    return this.#keeper
+  get backupCoordinator(): BackupCoordinator | null {
+    return this.#backupCoordinator
   }
 
   *partitions(): Iterable<PartitionStatus> {
@@ -173,17 +182,18 @@ export class Tiering implements TierGate, TieringStatus {
   }
 
   get bucketProblem(): string | null {
-    const keeper = this.#keeper
-    if (keeper === null || !this.#context.catalog.isLeader) return null
+    const backupCoordinator = this.#backupCoordinator
+    if (backupCoordinator === null || !this.#context.catalog.isLeader) return null
     // Callers who may not describe a topic or an instance see this too.
     const checked = checkStatus(this.#context)
     if (checked.damage !== undefined) return plainDamage(checked)
-    const problem = keeper.failure ?? unsavedInstances(this.#context).problem ?? keeper.deletions.problem
+    const problem =
+      backupCoordinator.failure ?? unsavedInstances(this.#context).problem ?? backupCoordinator.deletions.problem
     return problem?.replace(new RegExp(`(?<=${INSTANCES_PREFIX})[0-9a-f-]+`, 'g'), 'ID') ?? null
   }
 
   get snapshotAgeMs(): number | null {
-    return this.#keeper?.ageMs ?? null
+    return this.#backupCoordinator?.ageMs ?? null
   }
 
   admits(partition: Partition, state: PartitionImage): boolean {
@@ -216,7 +226,7 @@ export class Tiering implements TierGate, TieringStatus {
     this.#isStopped = true
     this.#trimming.cancel()
     this.#adoption?.stop()
-    this.#keeper?.stop()
+    this.#backupCoordinator?.stop()
     this.#requests.abort()
     for (const leader of this.#leaders.values()) leader.stop()
     this.#log.flush()
@@ -227,7 +237,7 @@ export class Tiering implements TierGate, TieringStatus {
     const sources = new FillSources(context, snapshots)
     this.#fills.start(sources, master)
     const coordinator = new FillCoordinator(context, sources, client, this.#requests.signal)
-    const requests = new RestoreRequests({ context, snapshots, master, client }, () => this.#keeper)
+    const requests = new RestoreRequests({ context, snapshots, master, client }, () => this.#backupCoordinator)
     this.restores = {
       begin: (request) => requests.begin(request),
       progress: (topic) => coordinator.progress(topic),

@@ -48,7 +48,7 @@ export type ReadPieces = ReadonlyMap<Piece, Uint8Array | StoreError>
 
 export const packKey = (name: string): string => PACKS_PREFIX + name
 
-/** `marker` is that of the cut. The writer is a broker, or `state` for a layer of snapshots. */
+/** `marker` is that of the barrier. The writer is a broker, or `state` for a layer of snapshots. */
 export function newPackName(marker: string, writer: number | 'state', random: Random): string {
   const unique = Buffer.from(random.fill(new Uint8Array(UNIQUE_BYTES))).toString('hex')
   return `${marker.split('-')[0]}-${writer}-${unique}.pack`

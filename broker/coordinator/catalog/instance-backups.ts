@@ -1,4 +1,4 @@
-// What the keeper of the bucket and the service of dedicated instances both know about an instance's backup.
+// What the backup coordinator and the service of dedicated instances both know about an instance's backup.
 
 import type { InstanceDeletions } from '../../../protocol/backups.ts'
 import { catalogKind } from './entries.ts'
@@ -10,7 +10,7 @@ export interface InstanceBackup {
   readonly problem: string | null
   /** Present while its restore awaits the confirmation. */
   readonly deletions?: InstanceDeletions
-  /** When the keeper first saw that the instance no longer exists, on the wall clock. */
+  /** When the backup coordinator first saw that the instance no longer exists, on the wall clock. */
   readonly endedAtMs?: number
 }
 

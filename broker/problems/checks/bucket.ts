@@ -125,8 +125,10 @@ function stageOfRestore({ config, metadata: { image } }: ProblemSources): string
 async function* ofRestorePoints({ tiering, metadata: { image }, nodeId }: ProblemSources): AsyncGenerator<Found> {
   if (!tiering?.backups) return
   const { backups, bucketProblem, snapshotAgeMs: ageMs } = tiering
-  const keeper = image.brokers.get(image.topics.partition(CATALOG_TOPIC, 0)?.leader ?? -1)
-  const isKept = keeper !== undefined && (keeper.id === nodeId ? ageMs !== null : supports(keeper, 'tiering'))
+  const backupCoordinator = image.brokers.get(image.topics.partition(CATALOG_TOPIC, 0)?.leader ?? -1)
+  const isKept =
+    backupCoordinator !== undefined &&
+    (backupCoordinator.id === nodeId ? ageMs !== null : supports(backupCoordinator, 'tiering'))
   if (!isKept && backups.expectedAgeMs !== null) yield { name: 'backups_stopped', subject: CLUSTER }
   const forMs = backups.overdueMs
   if (forMs > 0) yield { name: 'backup_old', subject: CLUSTER, forMs }

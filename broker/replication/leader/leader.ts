@@ -124,7 +124,7 @@ export class Leader implements LogListener, IsrProposer {
    * An offset above every acknowledged record, for a restore point. With too few replicas in sync, the log's end may
    * never be committed, and acks=1 promises nothing about it.
    */
-  get cutOffset(): number {
+  get barrierOffset(): number {
     const { highWatermark, logEndOffset } = this.#replica.log
     return this.isBelowMinIsr && highWatermark >= this.#isr.epochStartOffset ? highWatermark : logEndOffset
   }
@@ -136,9 +136,9 @@ export class Leader implements LogListener, IsrProposer {
     return this.#isr.followers.every(({ endOffset }) => endOffset >= 0 && endOffset <= highWatermark)
   }
 
-  /** Commits nothing beyond the present `cutOffset` until the returned function is called. Replication goes on. */
+  /** Commits nothing beyond the present `barrierOffset` until the returned function is called. Replication goes on. */
   holdCommits(): () => void {
-    this.#heldOffset = this.cutOffset
+    this.#heldOffset = this.barrierOffset
     return () => {
       this.#heldOffset = null
       this.#advance()

@@ -1,5 +1,5 @@
-// The keeper's check of the newest restore point. One scan sees that every object is there, and a slower one reads
-// every byte. Both keep their place in the catalog, so a new keeper goes on with them.
+// The backup coordinator's check of the newest restore point. One scan sees that every object is there, and a slower
+// one reads every byte. Both keep their place in the catalog, so a new backup coordinator goes on with them.
 //
 // A bucket rarely loses one object alone. So after a loss the backup is sound only when a whole scan has found no
 // other.
@@ -11,7 +11,7 @@ import type { TieringContext } from '../context.ts'
 import { renewalMs } from '../ownership.ts'
 import type { SnapshotStore } from '../points/snapshot-store.ts'
 import { describeLosses, knownLosses, LOSSES, Losses } from './losses.ts'
-import { type CheckedKeeper, NewestPoint } from './newest-point.ts'
+import { type CheckedBackupCoordinator, NewestPoint } from './newest-point.ts'
 import { DEPTHS, type Place } from './point-parts.ts'
 import { knownUnreadable } from './unreadable.ts'
 
@@ -61,17 +61,23 @@ export class BackupCheck {
   readonly #startedMs: number
   #suspects: readonly Suspect[] = []
 
-  constructor(context: TieringContext, snapshots: SnapshotStore, keeper: CheckedKeeper, log: (error: unknown) => void) {
+  constructor(
+    context: TieringContext,
+    snapshots: SnapshotStore,
+    backupCoordinator: CheckedBackupCoordinator,
+    log: (error: unknown) => void,
+  ) {
     this.#context = context
-    this.#newest = new NewestPoint(context, snapshots, keeper)
+    this.#newest = new NewestPoint(context, snapshots, backupCoordinator)
     this.#losses = new Losses(context, this.#newest)
     this.#startedMs = context.host.clock.now()
     this.#tasks = (['repair', 'sizes', 'contents'] as const).map((work, index) => {
       const step = async (): Promise<number> => {
-        if (keeper.newest !== null) await (work === 'repair' ? this.#repair() : this.#scan(work, this.#tasks[index]!))
+        if (backupCoordinator.newest !== null)
+          await (work === 'repair' ? this.#repair() : this.#scan(work, this.#tasks[index]!))
         return renewalMs(context.config)
       }
-      // A change of keeper fails one step.
+      // A change of backup coordinator fails one step.
       return new LeaderTask(context, {
         job: 'checking the backup',
         retry: RETRY,
@@ -137,7 +143,7 @@ export class BackupCheck {
     const { host, config } = this.#context
     if (name === 'sizes' && isInDoubt(this.#context)) return true
     const [pauseMs, firstMs] = [config.get(PAUSES[name]), config.get(PAUSES.sizes)]
-    if (pauseMs < 0 || !this.#newest.keeper.newest?.point.isBackup) return false
+    if (pauseMs < 0 || !this.#newest.backupCoordinator.newest?.point.isBackup) return false
     const { endedMs, running } = progressOf(this.#context, name)
     // A clock that is set back must not put the next scan off.
     const waitedMs = Math.abs(host.clock.now() - (endedMs ?? this.#startedMs))

@@ -1,8 +1,9 @@
 // The objects that the newest restore point needs and the bucket has lost. A loss stays in the catalog until that point
-// no longer needs the object, or the object has been read again, so no new keeper calls the backup sound before that.
+// no longer needs the object, or the object has been read again, so no new backup coordinator calls the backup sound
+// before that.
 //
-//   the state, a pack     the next cut writes their contents again
-//   a copy                it is given up, so the next cut copies the whole log
+//   the state, a pack     the next barrier writes their contents again
+//   a copy                it is given up, so the next barrier copies the whole log
 //   a tier                the leader uploads the segment again if its disk still has it; nothing else can
 
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
@@ -69,7 +70,10 @@ export class Losses {
     for (const place of distinct(places)) await this.#lock.run(() => this.#examine(place))
   }
 
-  /** Forgets the losses that a new point has ended, and repeats the repairs, of which a new keeper knows nothing. */
+  /**
+   * Forgets the losses that a new point has ended, and repeats the repairs, of which a new backup coordinator knows
+   * nothing.
+   */
   async followUp(): Promise<void> {
     for (const loss of knownLosses(this.#context).losses) {
       if (loss.part === STATE || !(await this.#newest.has(loss))) await this.examine([loss])
@@ -81,8 +85,8 @@ export class Losses {
     const read = async () =>
       (await this.#newest.has(place)) ? (await this.#newest.check(place, DEPTHS.suspect)).faults[0] : undefined
     const found = await read()
-    // A keeper that has been replaced misses objects that its successor was right to delete.
-    if (found !== undefined && !(await this.#context.confirmKeeper())) {
+    // A backup coordinator that has been replaced misses objects that its successor was right to delete.
+    if (found !== undefined && !(await this.#context.confirmBackupCoordinator())) {
       throw new CatalogUnavailable('another node may be checking the backup')
     }
     if (found === undefined || !(await this.#newest.has(found))) return await this.#note(place, undefined, undefined)
@@ -114,8 +118,8 @@ export class Losses {
   async #replace({ part, offset, partitionKey }: Loss): Promise<void> {
     const { catalog } = this.#context
     const copy = catalog.get(COPIES, partitionKey)
-    if (part === STATE) this.#newest.keeper.writeStateAgain()
-    else if (part.startsWith(PACKS_PREFIX)) this.#newest.keeper.uploadAgain([part])
+    if (part === STATE) this.#newest.backupCoordinator.writeStateAgain()
+    else if (part.startsWith(PACKS_PREFIX)) this.#newest.backupCoordinator.uploadAgain([part])
     else if (
       copy !== undefined &&
       copyPrefixOf(partitionKey, copy.value) === part &&

@@ -1,4 +1,5 @@
-// Reads the objects of the keeper's newest restore point at a limited rate. The point may change between two calls.
+// Reads the objects of the backup coordinator's newest restore point at a limited rate. The point may change between
+// two calls.
 
 import { TokenBucket } from '../../../host/metrics/token-bucket.ts'
 import type { ObjectStore } from '../../../host/object-store.ts'
@@ -25,8 +26,8 @@ import { Unreadable } from './unreadable.ts'
 export const STATE = 'state'
 const REQUESTS_PER_SECOND = 10
 
-export interface CheckedKeeper {
-  /** null unless this node is the keeper, and has written a point. */
+export interface CheckedBackupCoordinator {
+  /** null unless this node is the backup coordinator, and has written a point. */
   readonly newest: { readonly point: RestorePoint; readonly snapshot: Snapshot } | null
   readonly failure: string | null
   uploadAgain(packKeys: readonly string[]): void
@@ -35,7 +36,7 @@ export interface CheckedKeeper {
 
 /** Its methods reject with StoreError, KeyUnavailable or CatalogUnavailable. */
 export class NewestPoint {
-  readonly keeper: CheckedKeeper
+  readonly backupCoordinator: CheckedBackupCoordinator
   readonly #context: TieringContext
   readonly #snapshots: SnapshotStore
   readonly #unreadable: Unreadable
@@ -43,8 +44,8 @@ export class NewestPoint {
   readonly #bytes = new TokenBucket(1)
   readonly #parts = new WeakMap<Snapshot, Promise<Parts>>()
 
-  constructor(context: TieringContext, snapshots: SnapshotStore, keeper: CheckedKeeper) {
-    this.keeper = keeper
+  constructor(context: TieringContext, snapshots: SnapshotStore, backupCoordinator: CheckedBackupCoordinator) {
+    this.backupCoordinator = backupCoordinator
     this.#context = context
     this.#snapshots = snapshots
     this.#unreadable = new Unreadable(context)
@@ -62,7 +63,8 @@ export class NewestPoint {
   async check(place: Place, depth: Depth): Promise<Checked> {
     const checking = place.part === STATE ? this.#checkState() : this.#checkRecords(place, depth)
     const checked = await checking.catch(async (error: unknown) => {
-      if (this.keeper.newest) await this.#unreadable.onFailed({ place, depth }, error, this.keeper.failure !== null)
+      if (this.backupCoordinator.newest)
+        await this.#unreadable.onFailed({ place, depth }, error, this.backupCoordinator.failure !== null)
       throw error
     })
     await this.#unreadable.onRead({ place, depth })
@@ -85,7 +87,7 @@ export class NewestPoint {
   }
 
   get #newest() {
-    const { newest } = this.keeper
+    const { newest } = this.backupCoordinator
     if (newest === null) throw new NotOwner('this node no longer keeps the bucket')
     return newest
   }

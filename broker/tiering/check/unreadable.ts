@@ -42,7 +42,7 @@ export class Unreadable {
     if (known && nameOf(known.value) === nameOf(step)) await catalog.write([remove(UNREADABLE, KEY, known.revision)])
   }
 
-  /** `isOutage`: the keeper's other requests fail too, which says nothing about an object. */
+  /** `isOutage`: the backup coordinator's other requests fail too, which says nothing about an object. */
   async onFailed(step: Step, error: unknown, isOutage: boolean): Promise<void> {
     const { host, catalog } = this.#context
     if (!(error instanceof StoreError || error instanceof KeyUnavailable) || knownUnreadable(this.#context)) return

@@ -1,4 +1,4 @@
-// The operations of protocol/backups.ts, on any broker. What only the keeper of the bucket knows is asked of it.
+// The operations of protocol/backups.ts, on any broker. What only the backup coordinator knows is asked of it.
 
 import { Retries } from '../../../client/retries.ts'
 import { StoreUnavailable } from '../../../host/object-store.ts'
@@ -14,7 +14,7 @@ import { CATALOG_TOPIC, isInternalTopic } from '../../../protocol/internal-topic
 import { bool, bytes, string, versions } from '../../../protocol/schema.ts'
 import { isRehearsal, isUnconfirmed } from '../../metadata/restore-progress.ts'
 import { privateCall } from '../../network/peers/private-calls.ts'
-import { type BucketKeeper, intervalOf } from '../bucket-keeper.ts'
+import { type BackupCoordinator, intervalOf } from '../backup-coordinator.ts'
 import { type BackupCheck, checkStatus } from '../check/backup-check.ts'
 import type { Place } from '../check/point-parts.ts'
 import { messageOf, type TieringContext } from '../context.ts'
@@ -26,24 +26,24 @@ import type { SnapshotStore } from '../points/snapshot-store.ts'
 import { type InheritedObjects, inheritedObjects } from './inherited-objects.ts'
 import { PointBrowser, summaryOf } from './point-browser.ts'
 
-const AskKeeper = privateCall(
+const AskBackupCoordinator = privateCall(
   'AskKeeper',
   versions(0, 0, { flexible: 0 }),
   { takesPoint: bool(), startsOver: bool({ tag: 0 }) },
-  { error: string({ nullable: true }), isKeeper: bool(), json: bytes() },
+  { error: string({ nullable: true }), isBackupCoordinator: bool(), json: bytes() },
 )
 
 /** `places` is JSON. */
 const NoteVerified = privateCall('NoteVerified', versions(0, 0, { flexible: 0 }), { places: bytes() }, {})
 
 const STATUS_TIMEOUT_MS = 3000
-/** The cut that is under way comes first, and the uploads of each may take ten minutes. */
+/** The barrier that is under way comes first, and the uploads of each may take ten minutes. */
 const TAKE_TIMEOUT_MS = 1_260_000
 /** A new leader of the catalog has to load it before it takes points. */
-const NEW_KEEPER_MS = 20_000
+const NEW_COORDINATOR_MS = 20_000
 /** A point that an operator has asked for waits for a store that throttles. */
 const TAKE_RETRY = { firstMs: 1000, maxMs: 8000, maxAttempts: 6 }
-/** For the uploads of a cut, and for a cut that a change of leader leaves partial. */
+/** For the uploads of a barrier, and for a barrier that a change of leader leaves partial. */
 const AGE_MARGIN = { intervals: 3, ms: 60_000 }
 /** No settings promise younger restore points. To compute their promise takes a pass over all topics. */
 const YOUNG_POINT_MS = 60_000
@@ -54,13 +54,13 @@ export class Backups {
   readonly browser: PointBrowser
   readonly #context: TieringContext
   readonly #snapshots: SnapshotStore
-  readonly #keeper: BucketKeeper | null
+  readonly #backupCoordinator: BackupCoordinator | null
 
-  /** A rehearsal has no keeper. */
+  /** A rehearsal has no backup coordinator. */
   constructor(
     context: TieringContext,
     snapshots: SnapshotStore,
-    keeper: BucketKeeper | null,
+    backupCoordinator: BackupCoordinator | null,
     check: BackupCheck | null,
   ) {
     const onVerified = (faults: readonly Place[]) => {
@@ -74,34 +74,39 @@ export class Backups {
     this.browser = new PointBrowser(context.host, context.store, snapshots, onVerified)
     this.#context = context
     this.#snapshots = snapshots
-    this.#keeper = keeper
-    context.calls.serve(AskKeeper, async ({ takesPoint, startsOver }) => {
+    this.#backupCoordinator = backupCoordinator
+    context.calls.serve(AskBackupCoordinator, async ({ takesPoint, startsOver }) => {
       try {
         return {
           error: null,
-          isKeeper: true,
+          isBackupCoordinator: true,
           json: Buffer.from(JSON.stringify(takesPoint ? await this.#takeHere(startsOver) : this.#statusHere())),
         }
       } catch (error) {
         return {
           error: messageOf(error),
-          isKeeper: error instanceof MarkerLost || !(error instanceof NotOwner),
+          isBackupCoordinator: error instanceof MarkerLost || !(error instanceof NotOwner),
           json: new Uint8Array(0),
         }
       }
     })
   }
 
-  /** As in the status; null if this cluster has nothing to save. Any node knows it, also while there is no keeper. */
+  /**
+   * As in the status; null if this cluster has nothing to save. Any node knows it, also while there is no backup
+   * coordinator.
+   */
   get expectedAgeMs(): number | null {
     const scope = scopeOf(this.#context)
     const isSaving = scope.tiered.length > 0 || (scope.isBackup && scope.copied.length > 0)
-    return isSaving && this.#keeper !== null ? expectedAgeMs(this.#context, scope) : null
+    return isSaving && this.#backupCoordinator !== null ? expectedAgeMs(this.#context, scope) : null
   }
 
-  /** By how much the last complete point is older than `expectedAgeMs`; 0 unless this node is the keeper. */
+  /**
+   * By how much the last complete point is older than `expectedAgeMs`; 0 unless this node is the backup coordinator.
+   */
   get overdueMs(): number {
-    const waitedMs = this.#keeper?.waitedMs ?? 0
+    const waitedMs = this.#backupCoordinator?.waitedMs ?? 0
     return waitedMs <= YOUNG_POINT_MS ? 0 : Math.max(0, waitedMs - (this.expectedAgeMs ?? waitedMs))
   }
 
@@ -112,7 +117,7 @@ export class Backups {
 
   async status(): Promise<BackupStatus> {
     if (!this.#context.catalog.exists) return this.#statusHere()
-    return await this.#askKeeper<BackupStatus>(false).catch((error: unknown) => ({
+    return await this.#askBackupCoordinator<BackupStatus>(false).catch((error: unknown) => ({
       ...this.#statusHere(),
       problem: messageOf(error),
     }))
@@ -144,9 +149,10 @@ export class Backups {
 
   async take(startsOver = false): Promise<BackupResults['take']> {
     const { catalog } = this.#context
-    if (this.#keeper === null) throw new BackupError('this node is a rehearsal, which never changes the bucket')
+    if (this.#backupCoordinator === null)
+      throw new BackupError('this node is a rehearsal, which never changes the bucket')
     if (!catalog.exists) await catalog.write([])
-    return (await this.#withDamage([await this.#askKeeper<BackupResults['take']>(true, startsOver)]))[0]!
+    return (await this.#withDamage([await this.#askBackupCoordinator<BackupResults['take']>(true, startsOver)]))[0]!
   }
 
   async pointsOfInstance(id: string): Promise<BackupResults['list']> {
@@ -165,13 +171,13 @@ export class Backups {
     return points.map((point) => (point.id === newestId ? { ...point, damage } : point))
   }
 
-  async #askKeeper<Result>(takesPoint: boolean, startsOver = false): Promise<Result> {
+  async #askBackupCoordinator<Result>(takesPoint: boolean, startsOver = false): Promise<Result> {
     const timeoutMs = takesPoint ? TAKE_TIMEOUT_MS : STATUS_TIMEOUT_MS
-    const call = takesPoint ? { ...AskKeeper, lane: 'TakePoint', mayBeRelayed: false } : AskKeeper
+    const call = takesPoint ? { ...AskBackupCoordinator, lane: 'TakePoint', mayBeRelayed: false } : AskBackupCoordinator
     const ask = () => this.#context.calls.toLeader(CATALOG_TOPIC, 0, call, { takesPoint, startsOver }, timeoutMs)
-    const retries = new Retries(this.#context.host, NEW_KEEPER_MS)
+    const retries = new Retries(this.#context.host, NEW_COORDINATOR_MS)
     let response = await ask()
-    while (takesPoint && !response?.isKeeper && (await retries.wait())) response = await ask()
+    while (takesPoint && !response?.isBackupCoordinator && (await retries.wait())) response = await ask()
     if (response?.error === null) return JSON.parse(Buffer.from(response.json).toString())
     throw new BackupError(response?.error ?? `the leader of ${CATALOG_TOPIC} is down, or takes no restore points`)
   }
@@ -179,9 +185,9 @@ export class Backups {
   async #takeHere(startsOver: boolean): Promise<BackupResults['take']> {
     const isRetried = (error: unknown) => error instanceof StoreUnavailable
     const point = await retry(this.#context.host, { ...TAKE_RETRY, isRetried }, () =>
-      this.#keeper!.takePoint(startsOver),
+      this.#backupCoordinator!.takePoint(startsOver),
     )
-    return { ...summaryOf(point), lacking: this.#keeper!.lacking.slice(0, MAX_NAMES) }
+    return { ...summaryOf(point), lacking: this.#backupCoordinator!.lacking.slice(0, MAX_NAMES) }
   }
 
   #statusHere(): BackupStatus {
@@ -192,12 +198,14 @@ export class Backups {
       .map(({ name }) => name)
       .filter((name) => !saved.has(name) && !isInternalTopic(name))
     return {
-      ageMs: this.#keeper?.completeMs ? this.#keeper.ageMs : null,
+      ageMs: this.#backupCoordinator?.completeMs ? this.#backupCoordinator.ageMs : null,
       expectedAgeMs: expectedAgeMs(this.#context, scope),
-      problem: this.#keeper?.problem ? [this.#keeper.problem, ...this.#keeper.lacking.slice(0, 1)].join('; ') : null,
+      problem: this.#backupCoordinator?.problem
+        ? [this.#backupCoordinator.problem, ...this.#backupCoordinator.lacking.slice(0, 1)].join('; ')
+        : null,
       ...checkStatus(this.#context),
-      isMarkerLost: this.#keeper?.isMarkerLost,
-      downloadSize: this.#keeper?.newest?.point.downloadSize,
+      isMarkerLost: this.#backupCoordinator?.isMarkerLost,
+      downloadSize: this.#backupCoordinator?.newest?.point.downloadSize,
       unsavedTopicCount: unsaved.length,
       unsavedTopics: unsaved.sort().slice(0, MAX_NAMES),
       instanceCount: unsavedInstances(this.#context).count,
@@ -207,7 +215,7 @@ export class Backups {
   }
 }
 
-/** Without backups, a cut is complete only when the uploads of the slowest tiered topic are due. */
+/** Without backups, a barrier is complete only when the uploads of the slowest tiered topic are due. */
 function expectedAgeMs({ config }: TieringContext, { isBackup, tiered }: Scope): number {
   const key = 'milena.remote.max.delay.ms'
   // Every scrape asks, and parsing a topic's configs is slow, so one topic stands for all with the same value.

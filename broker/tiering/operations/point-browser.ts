@@ -143,7 +143,7 @@ export class PointBrowser {
 
   async #beginVerification(name: string | null): Promise<Verified> {
     const newest = name === null ? (await this.#snapshots.list()).at(-1) : undefined
-    // Only the keeper can tell that the object of its newest point is missing.
+    // Only the backup coordinator can tell that the object of its newest point is missing.
     await this.#onVerified?.([{ part: STATE, offset: 0 }])
     const { point, snapshot } = await this.read(name)
     if (newest !== undefined && newest.key > point.key) {

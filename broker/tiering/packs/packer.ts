@@ -1,4 +1,4 @@
-// Brings the tails of this broker's partitions up to one cut, and uploads their new pieces together.
+// Brings the tails of this broker's partitions up to one barrier, and uploads their new pieces together.
 
 import { KEY_SIZE } from '../../../host/aes-gcm.ts'
 import { releaseAll } from '../../../host/memory/slab.ts'
@@ -15,14 +15,14 @@ import { type CopyRequest, isCompacted, readForBackup } from '../points/backup-u
 import { type HeldTail, type MergePlan, PACKING, type Pack, type Tails } from './tails.ts'
 
 const PARALLEL_PACKS = 4
-/** A tail with more pieces is merged even if the cut is short of time. */
+/** A tail with more pieces is merged even if the barrier is short of time. */
 const MAX_POSTPONED_PIECES = 64
 
 export interface PackerOptions {
   readonly context: TieringContext
   readonly tails: Tails
   readonly merges: MergePlan
-  /** Of the cut. */
+  /** Of the barrier. */
   readonly marker: string
   /** A merge should not make a point partial, so it is postponed from this time on the monotonic clock. */
   readonly mergesUntilMs: number
@@ -176,7 +176,7 @@ export class Packer {
       await payFor(pack.size, uploadQuota, config.get('remote.log.manager.copy.max.bytes.per.second'), host)
       signal.throwIfAborted()
       await putVerified(store, packKey(pack.name), [Buffer.concat(parts.splice(0))])
-      // The keeper would not learn of this pack, and a later cut may have changed the tails.
+      // The backup coordinator would not learn of this pack, and a later barrier may have changed the tails.
       signal.throwIfAborted()
     } catch (error) {
       for (const { done } of waiting) done({ error })

@@ -2,7 +2,8 @@
 // memory: a new leader uploads its tail from the beginning.
 //
 // A merge reads nothing from the bucket. The leader uploads the same offsets again from its log, with the new records,
-// as one piece. All tails of a broker merge in the same cut, so that whole packs fall out of use. With a fanout of 4:
+// as one piece. All tails of a broker merge in the same barrier, so that whole packs fall out of use. With a fanout of
+// 4:
 //
 //   upload   1  2  3  4  5  6  7  8  …  16
 //   level    0  0  0  1  0  0  0  1  …  2        an upload takes in the small pieces of all lower levels
@@ -45,7 +46,7 @@ export interface HeldTail {
 
 export interface MergePlan {
   readonly level: number
-  /** Its pack is one that the keeper has offered. Any other may be deleted already. */
+  /** Its pack is one that the backup coordinator has offered. Any other may be deleted already. */
   isUsable(piece: Piece): boolean
   /** For a usable piece. */
   isMerged(piece: Piece): boolean
@@ -72,7 +73,7 @@ export class Tails {
     return sizes
   }
 
-  /** Begins a cut. `offered` has the keys of packs, and `topicIds` the topics that are saved. */
+  /** Begins a barrier. `offered` has the keys of packs, and `topicIds` the topics that are saved. */
   *plan(offered: ReadonlySet<string>, topicIds: ReadonlySet<string>, nowMs: number): Coroutine<MergePlan> {
     if (this.#hasUploaded) this.#uploadCount++
     this.#hasUploaded = false

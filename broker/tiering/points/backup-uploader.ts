@@ -1,4 +1,4 @@
-// Brings the backup copies of the partitions that this broker leads up to a cut (storage/remote/backup-copy.ts).
+// Brings the backup copies of the partitions that this broker leads up to a barrier (storage/remote/backup-copy.ts).
 //
 // A copy holds only committed records, and each change is a conditional write to the catalog. So it needs no owner: any
 // leader whose log continues the copy extends it, and any other begins a new one. Restore points keep the old copy.
@@ -33,7 +33,7 @@ export interface CopyRequest {
   readonly isSealed: boolean
   /** Throws if the leadership has ended, after which the log may have been truncated. */
   checkLeader(): void
-  /** Aborts when the cut ends. What has been uploaded by then serves the next cut. */
+  /** Aborts when the barrier ends. What has been uploaded by then serves the next barrier. */
   readonly signal: AbortSignal
 }
 
@@ -111,7 +111,7 @@ export class BackupUploader {
   async #hasLastBatch(copy: BackupCopy, request: CopyRequest): Promise<boolean> {
     const { log, leaderEpoch } = request.partition
     if (copy.extents.length === 0) return true
-    // The log forgets the epochs of records that it deletes during a cut.
+    // The log forgets the epochs of records that it deletes during a barrier.
     if (copy.endOffset <= log.logStartOffset && log.epochForOffset(copy.endOffset - 1) < 0) return true
     if (log.epochForOffset(copy.endOffset - 1) !== copy.lastEpoch) return false
     const comparison = `${copy.id} ${leaderEpoch}`

@@ -1,5 +1,5 @@
-// Makes the next snapshot from a cut and the snapshot before it. If the cut lacks a partition, everything that does not
-// depend on that partition is saved all the same, and the rest stays as it was:
+// Makes the next snapshot from a barrier and the snapshot before it. If the barrier lacks a partition, everything that
+// does not depend on that partition is saved all the same, and the rest stays as it was:
 //
 //   a partition is missing ──▶ partitions with new transactions stay, because those may have records or offsets there
 //   some records stay      ──▶ all positions stay, because a group's output may be among those records
@@ -7,7 +7,7 @@
 //                              and so do views, which must not be ahead of their sources
 //   no forwarder's progress    ──▶ a partition stays if its saved inlet has records, which would be released again
 //
-// So every snapshot has the transactions of one complete cut, and no position that is ahead of its records.
+// So every snapshot has the transactions of one complete barrier, and no position that is ahead of its records.
 
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { isKafkaInternalTopic, MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
@@ -17,7 +17,7 @@ import { delayTargetOf, hasInlet, inletName, viewSourceOf } from '../../metadata
 import { supports } from '../../metadata/features.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts'
 import { fillOf } from '../../metadata/restore-progress.ts'
-import type { ClusterCut } from './cluster-cut.ts'
+import type { ClusterBarrier } from './cluster-barrier.ts'
 import { mergedPositions, type Positions, settledPositions } from './positions.ts'
 import { asTexts, offsetsIn, type SavedGroup } from './saved-groups.ts'
 import { isPosition, type SavedPartition, type Snapshot, tierAlone } from './snapshot.ts'
@@ -32,7 +32,7 @@ export interface Composed {
   readonly problems: readonly string[]
   /** Those of them that are served, but could not be saved. */
   readonly faults: readonly string[]
-  /** The cut lacks only partitions that a restore has yet to download. */
+  /** The barrier lacks only partitions that a restore has yet to download. */
   readonly awaitsRestore: boolean
 }
 
@@ -57,20 +57,20 @@ export interface Known {
   readonly schemaTopic: string
 }
 
-export function* compose(cut: ClusterCut, known: Known): Coroutine<Composed> {
-  const { image, scope, state } = cut
+export function* compose(barrier: ClusterBarrier, known: Known): Coroutine<Composed> {
+  const { image, scope, state } = barrier
   const { previous, schemaTopic } = known
-  const logs = yield* withMoves(cut, yield* partsOf(cut, [...scope.copied, ...scope.tiered]))
+  const logs = yield* withMoves(barrier, yield* partsOf(barrier, [...scope.copied, ...scope.tiered]))
   const coordinators = yield* partsOf(
-    cut,
+    barrier,
     [...image.topics.values()].filter(({ name }) => isKafkaInternalTopic(name)),
   )
   const missing = [...logs, ...coordinators].filter(({ isMissing }) => isMissing)
-  const saved = yield* missing.length === 0 ? complete(cut, logs) : partial(cut, logs, known)
+  const saved = yield* missing.length === 0 ? complete(barrier, logs) : partial(barrier, logs, known)
   const hasSchemas = logs.every(({ topic, key }) => topic !== schemaTopic || key in saved.partitions)
   const schemas = hasSchemas ? null : (previous?.schemas ?? null)
   return {
-    snapshot: { ...state, ...saved, ...defaultsOf(cut, known), schemaTopic, schemas },
+    snapshot: { ...state, ...saved, ...defaultsOf(barrier, known), schemaTopic, schemas },
     isComplete: missing.length === 0,
     problems: problemsOf(missing),
     faults: problemsOf(missing.filter(({ isUnserved }) => !isUnserved)),
@@ -81,37 +81,37 @@ export function* compose(cut: ClusterCut, known: Known): Coroutine<Composed> {
 const problemsOf = (parts: readonly Part[]): string[] =>
   parts.flatMap(({ topic, index, problem }) => (problem ? `${topic}-${index}: ${problem}` : []))
 
-function* partsOf(cut: ClusterCut, topics: readonly TopicImage[]): Coroutine<Part[]> {
+function* partsOf(barrier: ClusterBarrier, topics: readonly TopicImage[]): Coroutine<Part[]> {
   const parts: Part[] = []
   for (const topic of topics) {
     for (const [index, partition] of topic.partitions.entries()) {
-      parts.push(partOf(cut, topic, index, partition))
+      parts.push(partOf(barrier, topic, index, partition))
       yield
     }
   }
   return parts
 }
 
-function partOf(cut: ClusterCut, { id, name: topic }: TopicImage, index: number, state: PartitionImage): Part {
+function partOf(barrier: ClusterBarrier, { id, name: topic }: TopicImage, index: number, state: PartitionImage): Part {
   const key = partitionKey(id, index)
   const failed = (problem: string | undefined): Part => ({ topic, index, key, isMissing: true, problem })
   const unserved = (problem: string): Part => ({ ...failed(problem), isUnserved: true })
-  if (fillOf(cut.image.configs, topic, index) !== undefined) return unserved(BEING_RESTORED)
-  const broker = cut.image.brokers.get(state.leader)
+  if (fillOf(barrier.image.configs, topic, index) !== undefined) return unserved(BEING_RESTORED)
+  const broker = barrier.image.brokers.get(state.leader)
   if (broker === undefined) return unserved('it has no leader')
   if (!supports(broker, 'restorePoints')) return failed(`broker ${broker.id} runs an earlier release, or has no bucket`)
-  const report = cut.reports.get(broker.id)?.partitions.get(key)
+  const report = barrier.reports.get(broker.id)?.partitions.get(key)
   if (report?.leaderEpoch !== state.leaderEpoch) return unserved(`broker ${broker.id} has not responded for it`)
   const { saved, revisions, problem } = report
   if (saved === undefined && !isKafkaInternalTopic(topic)) return failed(problem)
   const isOutdated = (kind: 'tier' | 'copy') =>
-    saved?.[kind] && revisions![kind] < (cut.minRevisions[kind].get(key) ?? 0)
+    saved?.[kind] && revisions![kind] < (barrier.minRevisions[kind].get(key) ?? 0)
   if (isOutdated('tier') || isOutdated('copy')) return failed(`broker ${broker.id} lags behind the catalog`)
   return { topic, index, key, isMissing: false, saved }
 }
 
-/** A forwarder's progress is saved with its target's records. So a restore has both of the same cut, or neither. */
-function* withMoves({ image: { topics, configs, brokers }, reports }: ClusterCut, logs: Part[]): Coroutine<Part[]> {
+/** A forwarder's progress is saved with its target's records. So a restore has both of the same barrier, or neither. */
+function* withMoves({ image: { topics, configs, brokers }, reports }: ClusterBarrier, logs: Part[]): Coroutine<Part[]> {
   const store = topics.byName(MOVES_TOPIC)
   const state = store?.partitions[0]
   const leader = brokers.get(state?.leader ?? -1)
@@ -136,7 +136,7 @@ function* withMoves({ image: { topics, configs, brokers }, reports }: ClusterCut
 
 type Saved = Positions & Pick<Snapshot, 'partitions'>
 
-function* complete({ reports }: ClusterCut, logs: readonly Part[]): Coroutine<Saved> {
+function* complete({ reports }: ClusterBarrier, logs: readonly Part[]): Coroutine<Saved> {
   const positions = Array.from(reports.values(), (report) => report.positions)
   const decided = Map.groupBy(
     positions.flatMap(({ commits }) => commits),
@@ -151,7 +151,7 @@ function* complete({ reports }: ClusterCut, logs: readonly Part[]): Coroutine<Sa
   return { partitions, ...(yield* settledPositions(positions)) }
 }
 
-function* partial({ image, reports }: ClusterCut, logs: readonly Part[], known: Known): Coroutine<Saved> {
+function* partial({ image, reports }: ClusterBarrier, logs: readonly Part[], known: Known): Coroutine<Saved> {
   const { previous, tierOf } = known
   // While a broker of an earlier release is registered, records leave the disk as soon as they are uploaded.
   const takesAllUploads = ![...image.brokers.values()].every((one) => supports(one, 'restorePoints'))
@@ -238,7 +238,7 @@ function* unreadTest({ previous, expires }: Known) {
   }
 }
 
-function defaultsOf({ image, reports, state }: ClusterCut, known: Known): Pick<Snapshot, 'defaults'> {
+function defaultsOf({ image, reports, state }: ClusterBarrier, known: Known): Pick<Snapshot, 'defaults'> {
   const earlier = new Map(
     known.previous?.defaults.flatMap(({ topicIds, values }) => topicIds.map((id) => [id, values])),
   )

@@ -1,5 +1,5 @@
-// A topic that is being restored keeps its point in the bucket, but only once the topic exists. So the keeper drops no
-// point while it chooses one and creates the topic (restore/restore-requests.ts).
+// A topic that is being restored keeps its point in the bucket, but only once the topic exists. So the backup
+// coordinator drops no point while it chooses one and creates the topic (restore/restore-requests.ts).
 
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import type { TieringContext } from '../context.ts'

@@ -1,5 +1,5 @@
-// The restore points as one keeper knows and extends them. It is valid while that keeper's markers follow each other
-// without a break, because only then can nobody else have written a point.
+// The restore points as one backup coordinator knows and extends them. It is valid while that backup coordinator's
+// markers follow each other without a break, because only then can nobody else have written a point.
 
 import { earliestTime } from '../../../host/earliest-time.ts'
 import { StoreError } from '../../../host/object-store.ts'
@@ -30,13 +30,15 @@ export class PointWriter {
   points: readonly RestorePoint[] = []
   /** null if there is no point, or none that this node can read. */
   newest: Snapshot | null = null
-  /** The time of the last complete cut. An idle cluster writes no points, so it may be later than the newest says. */
+  /**
+   * The time of the last complete barrier. An idle cluster writes no points, so it may be later than the newest says.
+   */
   completeMs: number | null = null
   readonly #context: TieringContext
   readonly #snapshots: SnapshotStore
   /** The keys of the kept and of the recent snapshots, oldest first. */
   #keys: string[] = []
-  /** null unless the newest object is known to be this keeper's. */
+  /** null unless the newest object is known to be this backup coordinator's. */
   #written: SnapshotTables | null = null
   /** That of the master key at the last write; null if the next write has to begin new layers. */
   #keyVersion: string | null = null
@@ -67,7 +69,7 @@ export class PointWriter {
     return this.#layers?.layers ?? new Map()
   }
 
-  /** The next cut writes a point even if nothing has changed, and that point uses none of the present layers. */
+  /** The next barrier writes a point even if nothing has changed, and that point uses none of the present layers. */
   writeAgain(): void {
     this.#keyVersion = null
   }
@@ -78,7 +80,7 @@ export class PointWriter {
     return adopted !== null && this.newest === null && this.points.every(({ key }) => key <= keyOf(adopted))
   }
 
-  /** For a cut that is not complete, whose snapshot takes the missing parts from there. Rejects as `open`. */
+  /** For a barrier that is not complete, whose snapshot takes the missing parts from there. Rejects as `open`. */
   async loadNewest(): Promise<void> {
     if (this.isAdopted) throw new StoreError('failed', 'the bucket was adopted')
     for (const point of this.points.toReversed()) {

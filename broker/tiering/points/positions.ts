@@ -1,4 +1,4 @@
-// What the coordinators know at a cut: the groups' offsets, the share groups' acknowledgements, the progress of
+// What the coordinators know at a barrier: the groups' offsets, the share groups' acknowledgements, the progress of
 // delays and views, and the transactions whose commit is decided but not complete.
 
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
@@ -23,7 +23,7 @@ export interface Coordinators {
 export type Positions = Pick<Snapshot, 'groups' | 'shares'>
 
 /** Producer ids are in decimal. */
-export interface CutPositions extends Positions {
+export interface BarrierPositions extends Positions {
   /** The offsets that replace those in `groups` if their transaction commits, in the order of their records. */
   readonly pending: readonly (SavedGroup & { readonly producerId: string })[]
   readonly commits: readonly (readonly [producerId: string, topic: string, index: number])[]
@@ -47,10 +47,10 @@ export function* readOffsetsAhead({ groups }: Coordinators): Coroutine {
 }
 
 /** Reads them within this call. `onLoaded` is called for each coordinator's partition that is included. */
-export function readPositions(parts: Coordinators, onLoaded: (topic: string, index: number) => void): CutPositions {
+export function readPositions(parts: Coordinators, onLoaded: (topic: string, index: number) => void): BarrierPositions {
   const groups: SavedGroup[] = []
-  const pending: CutPositions['pending'][number][] = []
-  const commits: CutPositions['commits'][number][] = []
+  const pending: BarrierPositions['pending'][number][] = []
+  const commits: BarrierPositions['commits'][number][] = []
   const shares: SavedShare[] = []
   parts.groups.forEachMachine((machine, index) => {
     onLoaded(GROUP_TOPIC, index)
@@ -102,7 +102,7 @@ function savedOffset(topic: string, partition: number, value: CommittedOffset): 
 }
 
 /** The positions of all brokers, as if the decided transactions were complete and all others aborted. */
-export function settledPositions(all: readonly CutPositions[]): Coroutine<Positions> {
+export function settledPositions(all: readonly BarrierPositions[]): Coroutine<Positions> {
   const committing = new Set(all.flatMap(({ commits }) => commits.map(([producerId]) => producerId)))
   const decided = all.flatMap(({ pending }) => pending.filter(({ producerId }) => committing.has(producerId)))
   return mergedPositions([...all, { groups: decided, shares: [] }])

@@ -1,4 +1,4 @@
-// Which objects the kept restore points refer to. The keeper deletes none of those.
+// Which objects the kept restore points refer to. The backup coordinator deletes none of those.
 
 import { StoreError } from '../../../host/object-store.ts'
 import type { Coroutine, TimeBudget } from '../../../host/scheduling/coroutines.ts'
@@ -32,7 +32,7 @@ export class References {
   readonly #snapshots: SnapshotStore
   readonly #budget: TimeBudget
   readonly #keepAlive: () => Promise<void>
-  /** Of all points up to `#readKey`, so that a keeper reads each point once. */
+  /** Of all points up to `#readKey`, so that a backup coordinator reads each point once. */
   readonly #uses = new Map<string, Use>()
   #readKey = ''
   #known: { readonly points: readonly RestorePoint[]; readonly referred: Referred } | null = null

@@ -1,6 +1,6 @@
-// A group's offsets in a restore point. Each cut makes copies of them on the coordinator and on the keeper, which live
-// until the next cut. As an array for each offset, those copies would cause long pauses of the garbage collector, so
-// they are kept as JSON texts.
+// A group's offsets in a restore point. Each barrier makes copies of them on the coordinator and on the backup
+// coordinator, which live until the next barrier. As an array for each offset, those copies would cause long pauses of
+// the garbage collector, so they are kept as JSON texts.
 
 import type { GroupType } from '../../../protocol/group-types.ts'
 

@@ -2,8 +2,8 @@
 // proved that it owned the bucket, so the newest sorts last whenever it arrives. An object is a line of JSON, which
 // lists all kept points, and a body (state/layers.ts), which is encrypted if the cluster has a master key.
 //
-// The line is that of release 0.4, whose body is gzipped JSON. So a keeper of that release goes on with the list of
-// points, and since it cannot read a newer body, it deletes no records while such a point is kept.
+// The line is that of release 0.4, whose body is gzipped JSON. So a backup coordinator of that release goes on with the
+// list of points, and since it cannot read a newer body, it deletes no records while such a point is kept.
 
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { decrypt, decryptBytes, encryptBytes, KEY_SIZE } from '../../../host/aes-gcm.ts'
@@ -39,7 +39,7 @@ export interface RestorePoint extends StoredObject, Partial<Figures> {
   /** It stays when the same state is written again under another key. */
   readonly id: string
   readonly timeMs: number
-  /** Everything up to this time is in the point. It is before `timeMs` if the cut lacked a partition. */
+  /** Everything up to this time is in the point. It is before `timeMs` if the barrier lacked a partition. */
   readonly completeMs: number | null
   /** When the next point was taken; null for the newest. */
   readonly replacedMs: number | null

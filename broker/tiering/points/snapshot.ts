@@ -23,7 +23,7 @@ import type { TopicDefaults } from './topic-defaults.ts'
 
 /** These describe processes and work in progress, which end with the cluster. */
 const UNRESTORED_KINDS = /^(instance-(broker|backup|last-written)|queue-move-tasks|reassignment-throttle)$/
-/** A snapshot has the manifests as of its cut, and a restored cluster makes its own claim. */
+/** A snapshot has the manifests as of its barrier, and a restored cluster makes its own claim. */
 const BUCKET_KINDS = /^(tiered-bucket|tiered-partition|backup-copy|backup-check|restore-gaps)$/
 /** Without a master key only these are kept. They hold no secret but salted hashes of passwords. */
 const CLEAR_KINDS = /^(data-keys|project(-name)?|user(-name)?|queue(-status|-schedule|-schedule-progress)?|schema-ids)$/

@@ -1,5 +1,6 @@
-// Fills logs from a restore point, and ends the transactions that were open at the cut. Each log is filled beside the
-// empty one and then swapped in, so it is empty or complete, and an interrupted restore goes on with the other logs.
+// Fills logs from a restore point, and ends the transactions that were open at the barrier. Each log is filled beside
+// the empty one and then swapped in, so it is empty or complete, and an interrupted restore goes on with the other
+// logs.
 
 import { type ObjectStore, StoreError } from '../../../host/object-store.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'

@@ -1,6 +1,6 @@
-// Hands the restore of a topic to the keeper of the bucket, which alone drops points. The controller creates the topic
-// only in the leader epoch in which the keeper has chosen the point. So every later keeper sees the topic in its
-// metadata, and keeps the point for it.
+// Hands the restore of a topic to the backup coordinator, which alone drops points. The controller creates the topic
+// only in the leader epoch in which the backup coordinator has chosen the point. So every later backup coordinator sees
+// the topic in its metadata, and keeps the point for it.
 
 import { ClientError } from '../../../client/errors.ts'
 import { Retries } from '../../../client/retries.ts'
@@ -8,9 +8,9 @@ import { StoreError } from '../../../host/object-store.ts'
 import { BackupError, NoSuchPoint, type RestoredTopic, type TopicRestore } from '../../../protocol/backups.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { bytes, versions } from '../../../protocol/schema.ts'
-import { keeperEpochOf } from '../../metadata/restore-progress.ts'
+import { backupCoordinatorEpochOf } from '../../metadata/restore-progress.ts'
 import { privateCall } from '../../network/peers/private-calls.ts'
-import type { BucketKeeper } from '../bucket-keeper.ts'
+import type { BackupCoordinator } from '../backup-coordinator.ts'
 import { messageOf } from '../context.ts'
 import { createFromPoint, type TopicRestoreParts } from './topic-restore.ts'
 
@@ -23,7 +23,7 @@ const BeginRestore = {
 
 /** A search for a topic reads every point. */
 const CALL_TIMEOUT_MS = 1_260_000
-const NEW_KEEPER_MS = 20_000
+const NEW_COORDINATOR_MS = 20_000
 const CATCH_UP_MS = 5000
 
 const FAILURES = {
@@ -32,7 +32,7 @@ const FAILURES = {
   failed: (message: string) => new StoreError('failed', message),
 }
 
-/** null: the node is not the keeper, or has ceased to be. */
+/** null: the node is not the backup coordinator, or has ceased to be. */
 type Outcome = RestoredTopic | { failure: keyof typeof FAILURES; message: string } | null
 
 const encode = (value: TopicRestore | Outcome) => ({ json: Buffer.from(JSON.stringify(value)) })
@@ -40,12 +40,12 @@ const decode = ({ json }: { json: Uint8Array }) => JSON.parse(Buffer.from(json).
 
 export class RestoreRequests {
   readonly #parts: TopicRestoreParts
-  readonly #keeper: () => BucketKeeper | null
+  readonly #backupCoordinator: () => BackupCoordinator | null
 
-  /** A rehearsal has no keeper. */
-  constructor(parts: TopicRestoreParts, keeper: () => BucketKeeper | null) {
+  /** A rehearsal has no backup coordinator. */
+  constructor(parts: TopicRestoreParts, backupCoordinator: () => BackupCoordinator | null) {
     this.#parts = parts
-    this.#keeper = keeper
+    this.#backupCoordinator = backupCoordinator
     parts.context.calls.serve(BeginRestore, async (request) => encode(await this.#beginHere(decode(request))))
   }
 
@@ -61,7 +61,7 @@ export class RestoreRequests {
     do {
       const response = await calls.toLeader(CATALOG_TOPIC, 0, BeginRestore, encode(request), CALL_TIMEOUT_MS)
       const outcome: Outcome = response && decode(response)
-      retries ??= new Retries(host, NEW_KEEPER_MS)
+      retries ??= new Retries(host, NEW_COORDINATOR_MS)
       if (outcome === null) continue
       if ('failure' in outcome) throw FAILURES[outcome.failure](outcome.message)
       // As after CreateTopics, the broker that responds knows the topic.
@@ -74,14 +74,14 @@ export class RestoreRequests {
   async #beginHere(request: TopicRestore): Promise<Outcome> {
     const { catalog, config, metadata } = this.#parts.context
     const { nodeId } = config
-    const epoch = keeperEpochOf(metadata.image, nodeId)
+    const epoch = backupCoordinatorEpochOf(metadata.image, nodeId)
     if (epoch === null || !catalog.isLeader) return null
     const create = () => createFromPoint(this.#parts, request, { nodeId, epoch })
     try {
-      return await (this.#keeper()?.holdingPoints(create) ?? create())
+      return await (this.#backupCoordinator()?.holdingPoints(create) ?? create())
     } catch (error) {
       if (error instanceof ClientError) await metadata.catchUp(CATCH_UP_MS)
-      if (keeperEpochOf(metadata.image, nodeId) !== epoch) return null
+      if (backupCoordinatorEpochOf(metadata.image, nodeId) !== epoch) return null
       const failure = error instanceof NoSuchPoint ? 'noPoint' : error instanceof BackupError ? 'refused' : 'failed'
       return { failure, message: messageOf(error) }
     }

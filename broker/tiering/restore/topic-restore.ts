@@ -34,7 +34,7 @@ export interface TopicRestoreParts {
 export async function createFromPoint(
   parts: TopicRestoreParts,
   request: TopicRestore,
-  keeper: NewFill['keeper'],
+  backupCoordinator: NewFill['keeper'],
 ): Promise<RestoredTopic> {
   const { context, snapshots, master, client } = parts
   const { name, acceptsGaps, validateOnly } = request
@@ -49,7 +49,7 @@ export async function createFromPoint(
   // A master key that is missing is reported now, and not by a download that cannot end.
   await unwrapSavedKeys(master, snapshot, sourceId)
   const fill = { point: point.id, sourceId, ...(acceptsGaps && { acceptsGaps }) }
-  const order: NewFill = { fill, replicationFactor, leaderEpoch: leaderEpoch + EPOCH_GAP, keeper }
+  const order: NewFill = { fill, replicationFactor, leaderEpoch: leaderEpoch + EPOCH_GAP, keeper: backupCoordinator }
   const configs = { ...configsOf(snapshot, topic, context.config), [CHANGE_FILL]: JSON.stringify(order) }
   await createTopic(client, { name, partitions: partitionCount, replicationFactor: 1, configs }, { validateOnly })
   return { name, point: summaryOf(point), partitionCount, size: sum(saved.map(({ size }) => size)) }

@@ -1,8 +1,9 @@
-// A broker's report of a cut on its way to the keeper. If the keeper still has the broker's last report, only the
-// changes travel. The first byte says which it is; a keeper or a broker of release 0.4 uses plain JSON.
+// A broker's report of a barrier on its way to the backup coordinator. If the backup coordinator still has the broker's
+// last report, only the changes travel. The first byte says which it is; a backup coordinator or a broker of release
+// 0.4 uses plain JSON.
 
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
-import type { CutReport, PartitionReport } from '../points/calls.ts'
+import type { BarrierReport, PartitionReport } from '../points/calls.ts'
 import { type SavedGroup, withoutTexts } from '../points/saved-groups.ts'
 import { type SavedShare, shareKeyOf } from '../points/snapshot.ts'
 import { Tables } from './tables.ts'
@@ -13,33 +14,37 @@ type ReportTables = Tables<{
   groups: SavedGroup
   shares: SavedShare
   partitions: PartitionReport
-  rest: Omit<CutReport, 'partitions'>
+  rest: Omit<BarrierReport, 'partitions'>
 }>
 
 export interface KnownReport {
-  readonly cutId: string
+  readonly barrierId: string
   readonly tables: ReportTables
 }
 
 export class ReportEncoder {
   #last: KnownReport | null = null;
 
-  /** `knownId` is the last cut of which the keeper has this broker's report. */
-  *encode(cutId: string, { partitions, ...report }: CutReport, knownId: string | undefined): Coroutine<Uint8Array> {
+  /** `knownId` is the last barrier of which the backup coordinator has this broker's report. */
+  *encode(
+    barrierId: string,
+    { partitions, ...report }: BarrierReport,
+    knownId: string | undefined,
+  ): Coroutine<Uint8Array> {
     const { positions } = report
     const tables: ReportTables = new Tables()
     tables.rows('rest').set('', { ...report, positions: { ...positions, groups: [], shares: [] } })
     for (const [key, row] of partitions) tables.rows('partitions').set(key, row)
     yield* tables.fill('groups', positions.groups, ({ id }) => id)
     yield* tables.fill('shares', positions.shares, shareKeyOf)
-    const earlier = this.#last?.cutId === knownId ? this.#last?.tables : undefined
-    this.#last = { cutId, tables }
+    const earlier = this.#last?.barrierId === knownId ? this.#last?.tables : undefined
+    this.#last = { barrierId, tables }
     const frames = yield* tables.encode(earlier)
     return Buffer.concat([Uint8Array.of(earlier === undefined ? FIRST_BYTE.whole : FIRST_BYTE.changes), ...frames])
   }
 }
 
-export function reportAsJson({ positions, partitions, ...rest }: CutReport): Uint8Array {
+export function reportAsJson({ positions, partitions, ...rest }: BarrierReport): Uint8Array {
   const report = { ...rest, positions: withoutTexts(positions), partitions: Object.fromEntries(partitions) }
   return Buffer.from(JSON.stringify(report))
 }
@@ -48,7 +53,7 @@ export function reportAsJson({ positions, partitions, ...rest }: CutReport): Uin
 export function* decodeReport(
   bytes: Buffer,
   known: KnownReport | undefined,
-): Coroutine<{ report: CutReport; tables?: ReportTables }> {
+): Coroutine<{ report: BarrierReport; tables?: ReportTables }> {
   if (bytes[0] === FIRST_BYTE.json) {
     const report = JSON.parse(bytes.toString())
     return { report: { ...report, packs: [], partitions: new Map(Object.entries(report.partitions)) } }

@@ -67,7 +67,10 @@ export class BackupWatch {
     }
   }
 
-  /** The instance's keeper may run on a node with a wrong URL, so only the bucket with the cluster's marker counts. */
+  /**
+   * The instance's backup coordinator may run on a node with a wrong URL, so only the bucket with the cluster's marker
+   * counts.
+   */
   async #isPrefixEmpty(): Promise<boolean> {
     const backups = this.#services.tiering?.backups
     if (!backups) return false

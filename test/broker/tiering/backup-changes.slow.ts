@@ -9,7 +9,7 @@ import { batchOf } from '../../harness/broker.ts'
 import { Nodes } from '../../harness/nodes.ts'
 import { bodies, QueueCluster } from '../../service/queues/queue-cluster.ts'
 import { RestClient, SERVICE } from '../../service/rest-client.ts'
-import { BACKUP, backedUp, configureCluster, keeperOf, RESTORE, restored } from './backup-steps.ts'
+import { BACKUP, backedUp, backupCoordinatorOf, configureCluster, RESTORE, restored } from './backup-steps.ts'
 import { EAGER, TieredCluster, TOPIC } from './harness.ts'
 
 const MIB = 1024 * 1024
@@ -98,7 +98,7 @@ t.test('a topic keeps its tier in a restore if no copy had replaced that yet', a
   t.strictSame(await (await restored(cluster, RESTORE)).consume(), cluster.written)
 })
 
-t.test('a point has no tiered record whose data key is later than its cut', async (t) => {
+t.test('a point has no tiered record whose data key is later than its barrier', async (t) => {
   const lost = await TieredCluster.start({ 'segment.ms': '100' })
   const client = await lost.client()
   stallUploads(lost, await client.createTopic('slow', 1, { ...EAGER, 'remote.storage.enable': 'true' }))
@@ -106,13 +106,13 @@ t.test('a point has no tiered record whose data key is later than its cut', asyn
   await lost.produce(1)
   await client.produce('slow', batchOf(['stalled']))
   await lost.run(1000)
-  const { points } = keeperOf(lost)
+  const { points } = backupCoordinatorOf(lost)
   await lost.configure({ 'milena.encryption.enable': 'true' })
   for (let count = 0; count < 3; count++) {
     await lost.run(400)
     await lost.produce(1)
   }
-  await lost.until(() => keeperOf(lost).points.at(-1).id !== points.at(-1).id)
+  await lost.until(() => backupCoordinatorOf(lost).points.at(-1).id !== points.at(-1).id)
   await t.resolves((await restored(lost, RESTORE)).consume())
 })
 

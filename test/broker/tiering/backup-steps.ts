@@ -21,6 +21,6 @@ export async function restored(lost: TieredCluster, properties: object) {
   return cluster
 }
 
-export const keeperOf = ({ nodes }: TieredCluster) => nodes.services(1).tiering.keeper
+export const backupCoordinatorOf = ({ nodes }: TieredCluster) => nodes.services(1).tiering.backupCoordinator
 export const configureCluster = ({ nodes }: TieredCluster, changes: object) =>
   nodes.simulation.complete(alterConfigs(nodes.localClient(1).as(BROKER), { type: 'broker', name: '' }, changes))

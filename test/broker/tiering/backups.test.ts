@@ -3,7 +3,7 @@
 import t from 'tap'
 import { UNCONFIRMED } from '../../../broker/metadata/restore-progress.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
-import { BACKUP, backedUp, configureCluster, keeperOf, RESTORE, restored } from './backup-steps.ts'
+import { BACKUP, backedUp, backupCoordinatorOf, configureCluster, RESTORE, restored } from './backup-steps.ts'
 import { type TieredCluster, TOPIC } from './harness.ts'
 
 const MONTH_MS = 30 * 86_400_000
@@ -41,7 +41,7 @@ t.test('a rehearsal serves a deleted topic, until the last point with it has exp
   const live = await backedUp()
   await deleteTopic(live)
   await live.run(6000)
-  const { id } = keeperOf(live).points.find(({ pin }) => pin === 'deletion')
+  const { id } = backupCoordinatorOf(live).points.find(({ pin }) => pin === 'deletion')
   const properties = { ...BACKUP, 'milena.remote.read.only': 'true', 'milena.remote.restore.point': id }
   const trial = await restored(live, properties)
   t.strictSame(await trial.consume(), live.written)
@@ -87,9 +87,9 @@ t.test('a topic that opts out is not uploaded, and an idle cluster writes no poi
   const cluster = await backedUp()
   await cluster.configure({ 'milena.backup.enable': 'false' })
   await cluster.run(2000)
-  const [keys, points] = [cluster.keys, keeperOf(cluster).points]
+  const [keys, points] = [cluster.keys, backupCoordinatorOf(cluster).points]
   await cluster.produce(1)
   await cluster.run(5000)
-  t.strictSame([cluster.keys, keeperOf(cluster).points], [keys, points])
+  t.strictSame([cluster.keys, backupCoordinatorOf(cluster).points], [keys, points])
   t.match((await restored(cluster, RESTORE)).nodes.log(1), /restored without their records topics=events/)
 })

@@ -6,7 +6,7 @@ import { PACKING } from '../../../broker/tiering/packs/tails.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { copyPrefixOf } from '../../../storage/remote/backup-copy.ts'
 import { FANOUT, objectName } from '../../../storage/remote/manifest.ts'
-import { backedUp, configureCluster, keeperOf, restored } from './backup-steps.ts'
+import { backedUp, backupCoordinatorOf, configureCluster, restored } from './backup-steps.ts'
 import type { TieredCluster } from './harness.ts'
 
 const SOON = { 'milena.erasure.delay.ms': '2000', 'log.cleaner.backoff.ms': '200' }
@@ -21,7 +21,8 @@ t.beforeEach(() => Object.assign(PACKING, { maxTailSize: 150 }))
 t.afterEach(() => Object.assign(PACKING, { maxTailSize }))
 
 const copyOf = ({ nodes, topicId }: TieredCluster) => nodes.services(1).catalog.get(COPIES, `${topicId}/0`).value
-const takePoint = (cluster: TieredCluster) => cluster.nodes.simulation.complete(keeperOf(cluster).takePoint())
+const takePoint = (cluster: TieredCluster) =>
+  cluster.nodes.simulation.complete(backupCoordinatorOf(cluster).takePoint())
 const hasText = ({ bucket }: TieredCluster, text: string) =>
   bucket.objects.values().some((bytes) => Buffer.from(bytes).includes(text))
 const rehearsed = async (cluster: TieredCluster, from: number, more = {}) =>
@@ -49,7 +50,7 @@ t.test('a deleted record leaves the bucket with the last restore point that has 
   t.strictSame(await rehearsed(cluster, 4, CLEAR), cluster.written.slice(4))
 })
 
-t.test('cuts go on while the replaced objects are looked up in many restore points', async (t) => {
+t.test('barriers go on while the replaced objects are looked up in many restore points', async (t) => {
   const cluster = await backedUp(SOON)
   const { bucket, topicId } = cluster
   for (let count = 0; count < 60; count++) await takePoint(cluster)
@@ -60,16 +61,16 @@ t.test('cuts go on while the replaced objects are looked up in many restore poin
   const orphan = copyPrefixOf(`${topicId}/0`, copyOf(cluster)) + objectName(0, 6, 0, new Uint8Array(8))
   bucket.objects.set(orphan, new Uint8Array(1))
   bucket.faults.latencyMs = [100, 100]
-  const readsByCut = new Map<number, number>()
+  const readsByBarrier = new Map<number, number>()
   let reads = bucket.counts.get
   await cluster.until(() => {
-    const { completeMs } = keeperOf(cluster)
-    readsByCut.set(completeMs, (readsByCut.get(completeMs) ?? 0) + bucket.counts.get - reads)
+    const { completeMs } = backupCoordinatorOf(cluster)
+    readsByBarrier.set(completeMs, (readsByBarrier.get(completeMs) ?? 0) + bucket.counts.get - reads)
     reads = bucket.counts.get
     return !bucket.objects.has(orphan)
   }, 10 * SEARCH_MS)
-  const most = Math.max(...readsByCut.values())
-  t.ok(most < 30, `at most ${most} objects are read between two cuts`)
+  const most = Math.max(...readsByBarrier.values())
+  t.ok(most < 30, `at most ${most} objects are read between two barriers`)
   await cluster.run(1000)
   t.strictSame(await rehearsed(cluster, 0, { 'milena.remote.restore.point': id }), cluster.written)
 })

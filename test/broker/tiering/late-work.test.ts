@@ -25,16 +25,16 @@ t.test('a late marker of the lost cluster does not block a restore that was inte
   t.strictSame(await cluster.consume(), cluster.written)
 })
 
-t.test('a keeper that was replaced does not write its outdated state as the newest snapshot', async (t) => {
+t.test('a backup coordinator that was replaced does not write its outdated state as the newest snapshot', async (t) => {
   const cluster = await TieredCluster.start(EAGER, [1, 2, 3])
   await cluster.tier(2, 2)
   const ids = [1, 2, 3]
-  const keeperId = ids.find((id) => cluster.nodes.services(id).catalog.isLeader)!
-  const { catalog } = cluster.nodes.services(keeperId)
+  const backupCoordinatorId = ids.find((id) => cluster.nodes.services(id).catalog.isLeader)!
+  const { catalog } = cluster.nodes.services(backupCoordinatorId)
   const { kinds, sync } = catalog
   const held = Promise.withResolvers<void>()
   let isHeld = false
-  // The keeper has noted the state once it has listed the kinds. Its next step waits.
+  // The backup coordinator has noted the state once it has listed the kinds. Its next step waits.
   catalog.kinds = () => {
     catalog.kinds = kinds
     catalog.sync = () => {
@@ -45,14 +45,14 @@ t.test('a keeper that was replaced does not write its outdated state as the newe
     return catalog.kinds()
   }
   await cluster.until(() => isHeld)
-  const partitions = [{ partitionIndex: 0, replicas: ids.filter((id) => id !== keeperId) }]
+  const partitions = [{ partitionIndex: 0, replicas: ids.filter((id) => id !== backupCoordinatorId) }]
   const move = { timeoutMs: 10_000, topics: [{ name: CATALOG_TOPIC, partitions }] }
   await (await cluster.client(1)).request('AlterPartitionReassignments', 0, move)
   await cluster.until(() => !catalog.isLeader)
   await cluster.deleteRecords(2)
   await cluster.until(() => cluster.keys.length === 1)
   await cluster.run(2000)
-  const store = cluster.nodes.node(keeperId).host.bucket!
+  const store = cluster.nodes.node(backupCoordinatorId).host.bucket!
   const { put } = store
   const keys: string[] = []
   store.put = (key, parts) => {
@@ -67,12 +67,12 @@ t.test('a keeper that was replaced does not write its outdated state as the newe
   )
 })
 
-t.test('a keeper that is replaced while it renews the claim reports no failure', async (t) => {
+t.test('a backup coordinator that is replaced while it renews the claim reports no failure', async (t) => {
   const cluster = await TieredCluster.start(EAGER, [1, 2, 3])
   await cluster.tier(2)
   const ids = [1, 2, 3]
-  const keeperId = ids.find((id) => cluster.nodes.services(id).catalog.isLeader)!
-  const store = cluster.nodes.node(keeperId).host.bucket!
+  const backupCoordinatorId = ids.find((id) => cluster.nodes.services(id).catalog.isLeader)!
+  const store = cluster.nodes.node(backupCoordinatorId).host.bucket!
   const { put } = store
   const held = Promise.withResolvers<void>()
   let isHeld = false
@@ -83,12 +83,12 @@ t.test('a keeper that is replaced while it renews the claim reports no failure',
     await held.promise
   }
   await cluster.until(() => isHeld)
-  const partitions = [{ partitionIndex: 0, replicas: ids.filter((id) => id !== keeperId) }]
+  const partitions = [{ partitionIndex: 0, replicas: ids.filter((id) => id !== backupCoordinatorId) }]
   const move = { timeoutMs: 10_000, topics: [{ name: CATALOG_TOPIC, partitions }] }
   await (await cluster.client(1)).request('AlterPartitionReassignments', 0, move)
   await cluster.run(1000)
   held.resolve()
   await cluster.tier(2)
   await cluster.run(2000)
-  t.notMatch(cluster.nodes.log(keeperId), /maintenance has failed/)
+  t.notMatch(cluster.nodes.log(backupCoordinatorId), /maintenance has failed/)
 })

@@ -68,27 +68,34 @@ t.test('the status needs Describe and hides names, the rest needs Alter, and cha
   )
 })
 
-t.test('each broker asks the keeper, even a new one, and a partial point names what it lacks', async (t) => {
-  const cluster = await TieredCluster.start(PLAIN, [3], { ...BACKUP, 'remote.log.manager.task.interval.ms': '30000' })
-  const take = (id: number) => cluster.nodes.simulation.complete(backupsOf(cluster, id).take())
-  await cluster.produce(2)
-  for (const id of [1, 2, 3]) {
-    const { timeMs, completeMs, pin } = await take(id)
-    t.strictSame([completeMs, pin, risksOf(await statusOf(cluster, id))], [timeMs, 'manual', []])
-  }
-  await cluster.nodes.stop(3)
-  t.match((await take(2)).lacking.join(), `${TOPIC}-0`)
-  await take(2)
-  t.equal((await statusOf(cluster, 2)).problem, null, 'two misses in a moment are no problem yet')
-  await cluster.run(160_000)
-  t.match(risksOf(await statusOf(cluster, 2)).join(), /^problem: the last complete .* 3 minutes old: .*events-0/)
+t.test(
+  'each broker asks the backup coordinator, even a new one, and a partial point names what it lacks',
+  async (t) => {
+    const cluster = await TieredCluster.start(PLAIN, [3], { ...BACKUP, 'remote.log.manager.task.interval.ms': '30000' })
+    const take = (id: number) => cluster.nodes.simulation.complete(backupsOf(cluster, id).take())
+    await cluster.produce(2)
+    for (const id of [1, 2, 3]) {
+      const { timeMs, completeMs, pin } = await take(id)
+      t.strictSame([completeMs, pin, risksOf(await statusOf(cluster, id))], [timeMs, 'manual', []])
+    }
+    await cluster.nodes.stop(3)
+    t.match((await take(2)).lacking.join(), `${TOPIC}-0`)
+    await take(2)
+    t.equal((await statusOf(cluster, 2)).problem, null, 'two misses in a moment are no problem yet')
+    await cluster.run(160_000)
+    t.match(risksOf(await statusOf(cluster, 2)).join(), /^problem: the last complete .* 3 minutes old: .*events-0/)
 
-  const keeperId = cluster.nodes.services(1).metadata.image.topics.byName(CATALOG_TOPIC)!.partitions[0]!.leader
-  const otherId = 3 - keeperId
-  cluster.nodes.node(keeperId).crash()
-  t.match(risksOf(await statusOf(cluster, otherId)).join(), /^problem: no complete restore point is known: the leader/)
-  t.equal(backupsOf(cluster, otherId).expectedAgeMs, 150_000, 'the alert knows that an age is missing')
-})
+    const backupCoordinatorId = cluster.nodes.services(1).metadata.image.topics.byName(CATALOG_TOPIC)!
+      .partitions[0]!.leader
+    const otherId = 3 - backupCoordinatorId
+    cluster.nodes.node(backupCoordinatorId).crash()
+    t.match(
+      risksOf(await statusOf(cluster, otherId)).join(),
+      /^problem: no complete restore point is known: the leader/,
+    )
+    t.equal(backupsOf(cluster, otherId).expectedAgeMs, 150_000, 'the alert knows that an age is missing')
+  },
+)
 
 t.test('without backups, an age is expected once a topic is tiered, by the delay of its uploads', async (t) => {
   const cluster = await TieredCluster.start(PLAIN)

@@ -11,7 +11,7 @@ import { readRecords } from '../../../client/records/reader.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { PACKS_PREFIX } from '../../../storage/remote/packs.ts'
 import { batchOf } from '../../harness/broker.ts'
-import { BACKUP, backedUp, keeperOf, restored } from './backup-steps.ts'
+import { BACKUP, backedUp, backupCoordinatorOf, restored } from './backup-steps.ts'
 import { TieredCluster } from './harness.ts'
 
 const ONE_POINT = { 'milena.backup.retention.ms': '0' }
@@ -29,7 +29,7 @@ const rehearsed = async (cluster: TieredCluster, more = {}, from = 0) =>
 
 async function saved(cluster: TieredCluster): Promise<void> {
   const nowMs = cluster.nodes.node(1).wallClockMs()
-  await cluster.until(() => keeperOf(cluster).completeMs > nowMs)
+  await cluster.until(() => backupCoordinatorOf(cluster).completeMs > nowMs)
 }
 
 async function trickle(cluster: TieredCluster, pointCount: number): Promise<void> {
@@ -65,7 +65,7 @@ t.test('three brokers need few requests for their points, and upload each record
 t.test('a point from before a merge and a restart keeps its packs', async (t) => {
   const cluster = await backedUp()
   await trickle(cluster, 2)
-  const { id } = await cluster.nodes.simulation.complete(keeperOf(cluster).takePoint())
+  const { id } = await cluster.nodes.simulation.complete(backupCoordinatorOf(cluster).takePoint())
   await trickle(cluster, PACKING.fanout)
   await cluster.nodes.stop(1)
   await cluster.restart(1, BACKUP)
@@ -109,11 +109,11 @@ t.test('a deleted topic leaves the pack that it shares with an idle one', async 
 t.test('a pack that no point has got is found by the search for orphans', async (t) => {
   const cluster = await backedUp()
   const before = packsIn(cluster)
-  const ofLaterCut = `${PACKS_PREFIX}0000000009999999-1-ab.pack`
-  for (const key of [`${PACKS_PREFIX}0000000000000001-1-ab.pack`, ofLaterCut])
+  const ofLaterBarrier = `${PACKS_PREFIX}0000000009999999-1-ab.pack`
+  for (const key of [`${PACKS_PREFIX}0000000000000001-1-ab.pack`, ofLaterBarrier])
     cluster.bucket.objects.set(key, Buffer.of(1))
   await cluster.run(70_000)
-  t.strictSame(packsIn(cluster), [...before, ofLaterCut])
+  t.strictSame(packsIn(cluster), [...before, ofLaterBarrier])
 })
 
 t.test('a log that cannot be read again keeps its pieces, and its points stay complete', async (t) => {
@@ -146,7 +146,7 @@ t.test('a large state is uploaded once, and again if the bucket loses it', async
 
   const lost = [...layers, packsIn(cluster)[1]!]
   for (const key of lost) cluster.bucket.objects.delete(key)
-  keeperOf(cluster).uploadAgain(lost)
+  backupCoordinatorOf(cluster).uploadAgain(lost)
   await cluster.run(2000)
   const trial = await restored(cluster, REHEARSAL)
   t.strictSame(await trial.consume(), cluster.written)

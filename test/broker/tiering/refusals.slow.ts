@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { newestObjects, padded } from '../../../broker/tiering/newest-objects.ts'
-import { backedUp, configureCluster, keeperOf, RESTORE } from './backup-steps.ts'
+import { backedUp, backupCoordinatorOf, configureCluster, RESTORE } from './backup-steps.ts'
 import type { TieredCluster } from './harness.ts'
 
 const tieringOf = ({ nodes }: TieredCluster) => nodes.services(1).tiering
@@ -27,7 +27,7 @@ t.test('points and restores go on in a locked bucket, which is tidied once the l
     await live.run(600)
   }
   await live.run(2000)
-  t.equal(keeperOf(live).problem, null)
+  t.equal(backupCoordinatorOf(live).problem, null)
   t.match(tieringOf(live).bucketProblem, /expired objects stay in the bucket .* 403/)
   const next = live.afterDisaster()
   next.bucket.isLocked = () => true
@@ -58,11 +58,11 @@ t.test('a point that an operator takes, and every step of a restore, outlast thr
 
 t.test('a purge pins the last point that has the records', async (t) => {
   const live = await backedUp()
-  const { id } = keeperOf(live).points.at(-1)
+  const { id } = backupCoordinatorOf(live).points.at(-1)
   await live.deleteRecords(3)
   await live.run(2000)
   t.match(
-    keeperOf(live).points.filter(({ pin }) => pin),
+    backupCoordinatorOf(live).points.filter(({ pin }) => pin),
     [{ id, pin: 'purge' }],
   )
 })

@@ -11,7 +11,7 @@ import { viewOf } from '../../../protocol/records/batch.ts'
 import { isSealed } from '../../../protocol/records/sealed.ts'
 import { readOnce } from '../../../storage/log/read-once.ts'
 import { batchOf } from '../../harness/broker.ts'
-import { BACKUP, backedUp, configureCluster, keeperOf, RESTORE, restored } from './backup-steps.ts'
+import { BACKUP, backedUp, backupCoordinatorOf, configureCluster, RESTORE, restored } from './backup-steps.ts'
 import { EAGER, TieredCluster, TOPIC } from './harness.ts'
 import {
   adminOf,
@@ -128,22 +128,22 @@ t.test(
 t.test('a point that expires while a slow restore begins stays for it, and goes afterwards', async (t) => {
   const cluster = await backedUp({ 'milena.backup.retention.ms': '0' })
   const { read } = SnapshotStore.prototype
-  const used = keeperOf(cluster).points.at(-1).id
+  const used = backupCoordinatorOf(cluster).points.at(-1).id
   SnapshotStore.prototype.read = async function (...given) {
     SnapshotStore.prototype.read = read
     const snapshot = await read.apply(this, given)
     await sleep(cluster.nodes.services(1).host.timers, 130_000)
-    await keeperOf(cluster).takePoint()
+    await backupCoordinatorOf(cluster).takePoint()
     return snapshot
   }
   t.match(await beginRestore(cluster, 'copy'), { point: { id: used } })
-  t.not(keeperOf(cluster).points.at(-1).id, used)
+  t.not(backupCoordinatorOf(cluster).points.at(-1).id, used)
   await untilServed(cluster)
   t.strictSame(await recordsOf(cluster, 'copy'), THREE)
-  await cluster.until(() => keeperOf(cluster).points.every(({ id }) => id !== used), 10_000)
+  await cluster.until(() => backupCoordinatorOf(cluster).points.every(({ id }) => id !== used), 10_000)
 })
 
-t.test('a restore begins again if a new keeper has dropped the point that it chose', async (t) => {
+t.test('a restore begins again if a new backup coordinator has dropped the point that it chose', async (t) => {
   const properties = { ...BACKUP, 'milena.backup.retention.ms': '0' }
   const cluster = await TieredCluster.start({ 'remote.storage.enable': 'false' }, [1, 2], properties)
   const { nodes } = cluster
@@ -160,9 +160,9 @@ t.test('a restore begins again if a new keeper has dropped the point that it cho
       { topic: CATALOG_TOPIC, partition: 0, from: replicas, to: [successor] },
     ])
     await sleep(nodes.services(1).host.timers, 1000)
-    const { keeper } = nodes.services(successor).tiering
-    for (let count = 0; count < 3; count++) await keeper.takePoint()
-    if (keeper.points.every(({ id }) => id !== point.id)) dropped = point.id
+    const { backupCoordinator } = nodes.services(successor).tiering
+    for (let count = 0; count < 3; count++) await backupCoordinator.takePoint()
+    if (backupCoordinator.points.every(({ id }) => id !== point.id)) dropped = point.id
     return snapshot
   }
   const { point } = await beginRestore(cluster, 'copy')
@@ -172,7 +172,7 @@ t.test('a restore begins again if a new keeper has dropped the point that it cho
   t.strictSame(await recordsOf(cluster, 'copy'), THREE)
 })
 
-t.test('a restore is refused until a new keeper has written the list of points', async (t) => {
+t.test('a restore is refused until a new backup coordinator has written the list of points', async (t) => {
   const cluster = await backedUp()
   const { write } = SnapshotStore.prototype
   SnapshotStore.prototype.write = () => Promise.reject(new StoreError('failed', 'access denied'))
@@ -238,7 +238,7 @@ t.test('each lost object is a named gap, and a lost marker commits nothing', asy
 
 t.test('a restore that accepts gaps goes back from a point that is lost', async (t) => {
   const lost = await backedUp()
-  const take = () => lost.nodes.simulation.complete(keeperOf(lost).takePoint())
+  const take = () => lost.nodes.simulation.complete(backupCoordinatorOf(lost).takePoint())
   const { id, key } = await take()
   await lost.produce(1)
   await take()

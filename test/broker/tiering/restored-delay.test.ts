@@ -6,7 +6,7 @@ import { inletName } from '../../../broker/metadata/derived-topics.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { DELAY_HEADER } from '../../../protocol/records/queue-headers.ts'
 import { createReplicated, KEY_PATH, masterKey } from '../../harness/nodes.ts'
-import { BACKUP, keeperOf, RESTORE, restored } from './backup-steps.ts'
+import { BACKUP, backupCoordinatorOf, RESTORE, restored } from './backup-steps.ts'
 import { EAGER, TieredCluster, TOPIC } from './harness.ts'
 
 await loadForwarders()
@@ -27,7 +27,7 @@ t.test('a delayed record that is in the tier is not released again after a resto
     t.match(await sendDelayed(lost, value), { errorCode: 0 })
     await lost.until(() => lost.partition!.highWatermark > offset, 2000)
   }
-  await lost.nodes.simulation.complete(keeperOf(lost).takePoint())
+  await lost.nodes.simulation.complete(backupCoordinatorOf(lost).takePoint())
   const cluster = await restored(lost, RESTORE)
   await sendDelayed(cluster, 'third')
   await cluster.run(1000)
@@ -59,8 +59,8 @@ async function restoredWithoutProgress(isInSavedInlet: boolean) {
   const configs = { 'remote.storage.enable': 'false', 'milena.delay.enable': 'true' }
   const lost = await TieredCluster.start(configs, [1], { ...BACKUP, 'remote.log.manager.task.interval.ms': '600000' })
   const { nodes } = lost
-  const takePoint = () => nodes.simulation.complete(keeperOf(lost).takePoint())
-  await lost.until(() => Boolean(keeperOf(lost).completeMs))
+  const takePoint = () => nodes.simulation.complete(backupCoordinatorOf(lost).takePoint())
+  await lost.until(() => Boolean(backupCoordinatorOf(lost).completeMs))
   if (isInSavedInlet) await sendDelayed(lost, 'delayed', 5000)
   await takePoint()
   if (!isInSavedInlet) await sendDelayed(lost, 'delayed')

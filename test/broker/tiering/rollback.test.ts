@@ -15,7 +15,7 @@ import { groupOffsets, setGroupOffsets } from '../../../client/admin/group-offse
 import { addPartitions, deleteTopic } from '../../../client/admin/topics.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchOf } from '../../harness/broker.ts'
-import { BACKUP, backedUp, configureCluster, keeperOf, RESTORE, restored } from './backup-steps.ts'
+import { BACKUP, backedUp, backupCoordinatorOf, configureCluster, RESTORE, restored } from './backup-steps.ts'
 import { TieredCluster, TOPIC } from './harness.ts'
 
 const NO_BUCKET = {
@@ -176,7 +176,7 @@ t.test('a node that waits for others keeps the data key of a topic that its meta
 
 t.test('a node that is alone lets no restore point expire', async (t) => {
   const cluster = await backedUp()
-  const ids = () => keeperOf(cluster).points.map(({ id }) => id)
+  const ids = () => backupCoordinatorOf(cluster).points.map(({ id }) => id)
   const saved = ids().at(-1)
   await cluster.restart(1, { ...BACKUP, 'milena.backup.retention.ms': '0' })
   cluster.nodes.services(1).config.confirmation.setStartState('alone')
@@ -189,7 +189,7 @@ t.test('a node that is alone lets no restore point expire', async (t) => {
 
 t.test('the bucket keeps an unknown topic and the inherited points, but new points are thinned out', async (t) => {
   const cluster = await backedUp()
-  const [keys, ids] = [cluster.keys, keeperOf(cluster).points.map(({ id }) => id)]
+  const [keys, ids] = [cluster.keys, backupCoordinatorOf(cluster).points.map(({ id }) => id)]
   await hold(cluster)
   await forgetTopic(cluster, { ...BACKUP, 'milena.backup.retention.ms': '0' })
   for (const name of 'abcde') {
@@ -198,7 +198,7 @@ t.test('the bucket keeps an unknown topic and the inherited points, but new poin
   }
   t.strictSame(cluster.keys, keys)
   t.strictSame(
-    keeperOf(cluster)
+    backupCoordinatorOf(cluster)
       .points.map(({ id }) => id)
       .slice(0, -1),
     ids,
@@ -261,7 +261,7 @@ t.test('earlier releases are kept out until the confirmation, unless the cluster
   t.equal(metadata.image.features.get(RESTORE_FEATURE.name), 0)
 })
 
-t.test('neither a client nor a late request of the keeper begins a hold', async (t) => {
+t.test('neither a client nor a late request of the backup coordinator begins a hold', async (t) => {
   const cluster = await withoutBucket()
   const configs = [{ name: UNCONFIRMED, value: ROLLBACK, configOperation: 0 }]
   const request = { resources: [{ resourceType: 4, resourceName: '', configs }], validateOnly: false }

@@ -5,7 +5,7 @@ import { BROKER } from '../../../broker/api/local-client/broker-requester.ts'
 import { backupRisks } from '../../../client/admin/backup-review.ts'
 import { startReassignments } from '../../../client/admin/reassignments.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
-import { BACKUP, backedUp, configureCluster, keeperOf, RESTORE, restored } from './backup-steps.ts'
+import { BACKUP, backedUp, backupCoordinatorOf, configureCluster, RESTORE, restored } from './backup-steps.ts'
 import { EAGER, TieredCluster } from './harness.ts'
 
 const OFTEN = { 'milena.backup.check.interval.ms': '1000', 'milena.backup.check.read.interval.ms': '-1' }
@@ -88,7 +88,7 @@ t.test('the check keeps to its rate, and a failing store is no loss', async (t) 
   t.notMatch(live.nodes.log(1), /has lost an object/)
 })
 
-t.test('a keeper that is cut off reports no loss when its successor deletes a point', async (t) => {
+t.test('a backup coordinator that is cut off reports no loss when its successor deletes a point', async (t) => {
   const properties = { ...BACKUP, ...OFTEN, 'milena.backup.retention.ms': '0' }
   const live = await TieredCluster.start({ 'remote.storage.enable': 'false' }, [1, 3], properties)
   const { nodes } = live
@@ -99,7 +99,7 @@ t.test('a keeper that is cut off reports no loss when its successor deletes a po
     await simulation.complete(startReassignments(nodes.localClient(1).as(BROKER), [move]))
     await live.run(3000)
   }
-  const { key } = nodes.services(2).tiering.keeper.newest.point
+  const { key } = nodes.services(2).tiering.backupCoordinator.newest.point
   const links = ['node1>node2', 'node2>node1', 'node2>node3', 'node3>node2'].map((link) => link.split('>'))
   for (const link of links) simulation.network.cut(...link)
   for (let second = 0; second < 40; second++) {
@@ -150,10 +150,10 @@ t.test('the backup begins anew only on request, and only in an empty bucket', as
     call(live, (backups) => backups.startOver()),
     /is not empty/,
   )
-  for (const when of ['after a restart', 'while the keeper runs']) {
+  for (const when of ['after a restart', 'while the backupCoordinator runs']) {
     live.bucket.objects.clear()
     const { id, timeMs, completeMs } = await call(live, (backups) => backups.startOver())
-    t.strictSame([keeperOf(live).points[0].id, completeMs], [id, timeMs], when)
+    t.strictSame([backupCoordinatorOf(live).points[0].id, completeMs], [id, timeMs], when)
     t.ok(await isRestorable(live), when)
   }
 })

@@ -28,15 +28,15 @@ t.test('a reported pack stays although no point has it, and one that was given u
   const packs = new KeptPacks()
   const key = packKey('1-1-ab.pack')
   const deleted: string[] = []
-  const cut = async (marker: string, reported: string[]) => {
+  const barrier = async (marker: string, reported: string[]) => {
     const offered = packs.offer([])
-    packs.onCut(marker, [{ packs: reported }])
+    packs.onBarrier(marker, [{ packs: reported }])
     await packs.collect(marker, new Set(), { delete: (keys) => deleted.push(...keys), sweep() {} })
     return { offered, deleted: deleted.splice(0) }
   }
-  await cut('1-a', [key])
-  t.strictSame(await cut('2-a', [key]), { offered: [key], deleted: [] })
-  t.strictSame(await cut('3-a', []), { offered: [key], deleted: [key] })
-  await cut('4-a', [key])
+  await barrier('1-a', [key])
+  t.strictSame(await barrier('2-a', [key]), { offered: [key], deleted: [] })
+  t.strictSame(await barrier('3-a', []), { offered: [key], deleted: [key] })
+  await barrier('4-a', [key])
   t.strictSame(packs.offer([]), [])
 })

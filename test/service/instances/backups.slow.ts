@@ -51,7 +51,7 @@ await t.test('a broker writes only below its prefix, and its tenant learns nothi
   const isOfBucket = /^(milena\.(remote|backup|encryption|operator)|remote|authorizer|super)/
   await nodes.start(1, Object.fromEntries(Object.entries(first!).filter(([name]) => isOfBucket.test(name))))
   const { simulation } = nodes
-  await simulation.runUntil(() => nodes.services(1).tiering.keeper.points?.length > 0, 60_000)
+  await simulation.runUntil(() => nodes.services(1).tiering.backupCoordinator.points?.length > 0, 60_000)
   t.ok([...simulation.bucket.objects.keys()].every((key) => key.startsWith(`v1/instances/${id}/v1/`)))
   for (const [key, bytes] of simulation.bucket.objects) objects.set(key, bytes)
   const tenant = nodes.localClient(1).as({ ...BROKER, principal: 'User:ANONYMOUS' })
@@ -107,7 +107,7 @@ await t.test('the list of problems names an instance only to administrators', as
   t.has(await listOf(reader), [{ name: 'bucket_failing', findings: [{ detail: 'the backup of an instance fails' }] }])
 
   const { tiering } = service.nodes.services(1)
-  tiering.keeper.failure = `DELETE v1/instances/${instanceId}/v1/owner: refused`
+  tiering.backupCoordinator.failure = `DELETE v1/instances/${instanceId}/v1/owner: refused`
   t.equal(tiering.bucketProblem, 'DELETE v1/instances/ID/v1/owner: refused')
 })
 

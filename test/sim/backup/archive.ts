@@ -1,6 +1,6 @@
 // The topics of every run. The archive is tiered, and has its unlimited retention only from the lost brokers'
 // properties. A restore must have each of its records that had left a leader's disk, or that was acknowledged before
-// the last complete cut. The records of `expiring` outlive their retention while the cluster is gone.
+// the last complete barrier. The records of `expiring` outlive their retention while the cluster is gone.
 
 import { strict as assert } from 'node:assert'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
@@ -78,7 +78,10 @@ export async function startArchive(stage: BackupStage): Promise<BackupWorkload> 
       const evicted = watcher.offsetBefore(newestUntilMs, 'earliestLocal')
       assert.ok(count >= evicted, `the archive has ${count} records, but ${evicted} had left the disk`)
       const committed = watcher.offsetBefore(point.completeMs ?? 0, 'latest')
-      assert.ok(count >= committed, `the archive has ${count} records, but ${committed} before the last complete cut`)
+      assert.ok(
+        count >= committed,
+        `the archive has ${count} records, but ${committed} before the last complete barrier`,
+      )
     },
     async resume() {
       const producer = produce('after')

@@ -34,7 +34,7 @@ import { crashedMerge, withFrequentMerges } from './merges.ts'
 import { startPipeline } from './pipelines.ts'
 import { startJobs } from './queue.ts'
 import { Rehearsals } from './rehearsals.ts'
-import { slowCuts } from './slow-cuts.ts'
+import { slowBarriers } from './slow-barriers.ts'
 import { restoreArchive } from './topic-restore.ts'
 import type { BackupStage, BackupWorkload } from './workload.ts'
 
@@ -101,7 +101,7 @@ export function runBackup(seed: number, only: readonly string[] = [], onLog?: (l
   const properties = { ...common, ...(etcdMembers > 0 && ETCD_PROPERTIES), ...RETENTION.lost }
   const cluster = new CampaignCluster(properties, seed, { etcdMembers, isInit })
   const pace = new BurstPace(cluster.simulation)
-  const endSlowCuts = slowCuts(cluster, pace)
+  const endSlowBarriers = slowBarriers(cluster, pace)
   const play = async () => {
     cluster.note(`${backend}, workload ${name}`, { isBackup, keepsPoints })
     const stage = { ...(await startCluster(cluster, key, random)), pace, isBackup }
@@ -111,7 +111,7 @@ export function runBackup(seed: number, only: readonly string[] = [], onLog?: (l
     const run = { ...stage, random, workloads, rehearsals, faults, partitions: await cluster.partitions() }
     try {
       const injected = await liveAndDie(run, keepsPoints && random.chance(0.3))
-      endSlowCuts()
+      endSlowBarriers()
       const rehearsed = await rehearsals.sample(sampleCount)
       Object.assign(properties, RETENTION.restored)
       const restored = await restoreAndResume(run, random.chance(0.6) ? 2 * EXPIRY_MS : 0)
@@ -124,7 +124,7 @@ export function runBackup(seed: number, only: readonly string[] = [], onLog?: (l
       for (const workload of workloads) workload.check()
     }
   }
-  return withFrequentMerges(seed, () => withCluster(cluster, onLog, play)).finally(endSlowCuts)
+  return withFrequentMerges(seed, () => withCluster(cluster, onLog, play)).finally(endSlowBarriers)
 }
 
 function backupProperties(random: SeededRandom, isBackup: boolean, keepsPoints: boolean): Record<string, string> {

@@ -45,7 +45,7 @@ export async function withFrequentMerges<Counts>(seed: number, run: () => Promis
   }
 }
 
-/** The victim is the merging node, or any other, which may be the keeper. */
+/** The victim is the merging node, or any other, which may be the backup coordinator. */
 export const crashedMerge: Fault = async ({ cluster, random, pace }) => {
   const { simulation } = cluster
   mergingId = null

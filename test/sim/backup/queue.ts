@@ -1,6 +1,6 @@
 // A queue of jobs over REST, half of them delayed. A worker writes each job's result to a topic and then acknowledges
 // the job, or fails it, which makes it a dead letter. In every restore point, each job that was sent before the last
-// complete cut has a result, is delivered, or is a dead letter. A complete point delivers none twice, and none that
+// complete barrier has a result, is delivered, or is a dead letter. A complete point delivers none twice, and none that
 // was acknowledged or cancelled before it.
 
 import { strict as assert } from 'node:assert'

@@ -22,7 +22,7 @@ export class Rehearsals {
   readonly #workloads: readonly BackupWorkload[]
   readonly #properties: Readonly<Record<string, string>>
 
-  /** Remembers the points whose last complete cut is taken from now on. */
+  /** Remembers the points whose last complete barrier runs from now on. */
   constructor(
     { cluster, audit }: BackupStage,
     workloads: readonly BackupWorkload[],
@@ -36,7 +36,7 @@ export class Rehearsals {
     audit.onPoint = (point, { partitions }) => {
       const last = this.#moments.at(-1)
       if (last !== undefined) last.newestUntilMs = Math.min(last.newestUntilMs, clock.now())
-      // After a write whose response was lost, a partial point goes back to the complete cut before that write.
+      // After a write whose response was lost, a partial point goes back to the complete barrier before that write.
       if ((point.completeMs ?? 0) <= startMs) return
       const open = Object.values(partitions).filter((one) => one.hasOpenTransaction)
       const ending = open.some((one) => one.commits) ? 'committing' : 'aborting'

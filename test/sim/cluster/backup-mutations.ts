@@ -13,8 +13,8 @@ export const BACKUP_MUTATIONS = {
     broken: 'return false && broker.awaitsRestoredReplicas(',
     ...backup(['atLeastOnce'], ['preferredElection']),
   },
-  'backup: the coordinators commit nothing during a cut': {
-    file: 'broker/tiering/points/broker-cut.ts',
+  'backup: the coordinators commit nothing during a barrier': {
+    file: 'broker/tiering/points/broker-barrier.ts',
     original: 'this.#releases.push(partition.leader.holdCommits())',
     broken: '',
     ...backup(['exactlyOnce', 'manyPoints'], ['preferredElection']),
@@ -25,8 +25,8 @@ export const BACKUP_MUTATIONS = {
     broken: 'saved!',
     ...backup(['exactlyOnce'], ['slowDisk']),
   },
-  'backup: compaction stays below a cut until it is uploaded': {
-    file: 'broker/tiering/points/partition-cut.ts',
+  'backup: compaction stays below a barrier until it is uploaded': {
+    file: 'broker/tiering/points/partition-barrier.ts',
     original: ', compaction: stableOffset',
     broken: '',
     ...backup(['exactlyOnce', 'backups', 'manyPoints'], ['slowBucket']),

@@ -8,7 +8,7 @@ import { SeededRandom } from '../../../host/simulated/random.ts'
 import { awaitCompletePoint, type Run as BackupRun, loseAllNodes, restoreAndResume } from '../backup/campaign.ts'
 import { withFrequentMerges } from '../backup/merges.ts'
 import { Rehearsals } from '../backup/rehearsals.ts'
-import { slowCuts } from '../backup/slow-cuts.ts'
+import { slowBarriers } from '../backup/slow-barriers.ts'
 import { loseNode } from '../cluster/balancing.ts'
 import { injectFaults, retry, whyNotInSync } from '../cluster/campaign.ts'
 import { ENDINGS, surviveDeadNode } from '../cluster/dead-node.ts'
@@ -95,10 +95,10 @@ async function play(stage: CombinedStage, only: readonly string[]): Promise<Coun
     if (extents.length > 0) manifests++
   }
   const run = await start(stage, only)
-  const endSlowCuts = slowCuts(cluster, pace)
+  const endSlowBarriers = slowBarriers(cluster, pace)
   try {
     const survived = await survive(run)
-    endSlowCuts()
+    endSlowBarriers()
     if (has.backups) await run.rehearsals.sample(1, 1)
     const restored = has.restore ? await loseAndRestore(run) : {}
     const tiers = has.tiering && !has.backups ? await concludeTiers(run, run.tiered) : {}
@@ -112,7 +112,7 @@ async function play(stage: CombinedStage, only: readonly string[]): Promise<Coun
     }
     return { ...survived, ...restored, ...tiers, ...work, manifests, events: cluster.simulation.eventCount }
   } finally {
-    endSlowCuts()
+    endSlowBarriers()
     // What a client has found says more than the timeout that it causes.
     for (const workload of [run.finishing, ...run.workloads]) workload.check()
   }

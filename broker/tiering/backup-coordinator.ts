@@ -1,10 +1,11 @@
 // What one node does for the bucket as a whole, as the catalog's leader:
 //
-//   note the manifests ─▶ renew the claim ─▶ take a cut ─▶ write its restore point ─▶ renew the claim
+//   note the manifests ─▶ renew the claim ─▶ run a barrier ─▶ write its restore point ─▶ renew the claim
 //                                         ─▶ let its records leave the disks ─▶ delete what nothing refers to
 //
-// A keeper reads the points after its first renewal. So the second renewal proves that every later keeper, and every
-// restore, will find this point. A cluster without backups that has never had a tiered topic leaves the bucket alone.
+// A backup coordinator reads the points after its first renewal. So the second renewal proves that every later backup
+// coordinator, and every restore, will find this point. A cluster without backups that has never had a tiered topic
+// leaves the bucket alone.
 
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
@@ -12,7 +13,7 @@ import { Task } from '../../host/scheduling/task.ts'
 import { BackupError } from '../../protocol/backups.ts'
 import { LeaderTask } from '../coordinator/catalog/leader-task.ts'
 import { awaitsUpgrade } from '../metadata/features.ts'
-import { keeperEpochOf, stateOnOneNode } from '../metadata/restore-progress.ts'
+import { backupCoordinatorEpochOf, stateOnOneNode } from '../metadata/restore-progress.ts'
 import { Collector, censusOf } from './collector.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
 import { Deletions } from './deletions.ts'
@@ -29,7 +30,7 @@ import {
   renewalMs,
 } from './ownership.ts'
 import { KeptPacks } from './packs/kept-packs.ts'
-import { announce, takeCut } from './points/cluster-cut.ts'
+import { announce, runBarrier } from './points/cluster-barrier.ts'
 import { type Composed, compose } from './points/compose.ts'
 import { PointHolds } from './points/point-holds.ts'
 import { PointWriter } from './points/point-writer.ts'
@@ -41,14 +42,14 @@ import { topicDefaultsOf } from './points/topic-defaults.ts'
 import type { KnownReport } from './state/reports.ts'
 import { pointBudget } from './state/tables.ts'
 
-/** Within these bounds, the uploads of a cut may take twice as long as the last ones did. */
+/** Within these bounds, the uploads of a barrier may take twice as long as the last ones did. */
 const UPLOAD_LIMIT = { minMs: 5000, maxMs: 600_000 }
 const MAX_NAMED_PROBLEMS = 3
 const POLL_MS = 100
-/** How long the restore of a topic waits for a new keeper that fails to write. */
+/** How long the restore of a topic waits for a new backup coordinator that fails to write. */
 const MAX_FAILING_MS = 30_000
 
-/** The time between two cuts. */
+/** The time between two barriers. */
 export const intervalOf = (config: TieringContext['config'], isBackup: boolean): number =>
   (isBackup && config.get('milena.backup.interval.ms')) || config.get('remote.log.manager.task.interval.ms')
 
@@ -59,12 +60,15 @@ interface Term {
   readonly lastReports: Map<number, KnownReport>
 }
 
-export class BucketKeeper {
-  /** Why the last round has failed or left partitions out; null if it has not, or if another node is the keeper. */
+export class BackupCoordinator {
+  /**
+   * Why the last round has failed or left partitions out; null if it has not, or if another node is the backup
+   * coordinator.
+   */
   problem: string | null = null
   /** As `problem`, but null if the round has only left out partitions that are not served, or was cut short. */
   failure: string | null = null
-  /** The partitions that the last cut has missed, each with the reason. `problem` names none. */
+  /** The partitions that the last barrier has missed, each with the reason. `problem` names none. */
   lacking: readonly string[] = []
   isMarkerLost = false
   readonly deletions: Deletions
@@ -86,18 +90,18 @@ export class BucketKeeper {
   #isStartingOver = false
   #lastingProblem: string | null = null
   #hasLastingFault = false
-  /** On the wall clock: the last time at which only a restore stood in the way of a complete cut. */
+  /** On the wall clock: the last time at which only a restore stood in the way of a complete barrier. */
   #restoringAtMs = 0
   #hasDeletionsLeft = false
-  /** Uploaded transactions wait for a complete cut, so the next one makes all tiered partitions upload. */
+  /** Uploaded transactions wait for a complete barrier, so the next one makes all tiered partitions upload. */
   #areUploadsLeftOut = false
-  /** On the wall clock; null while this node is not the keeper, or the bucket is not used. */
+  /** On the wall clock; null while this node is not the backup coordinator, or the bucket is not used. */
   #activeSinceMs: number | null = null
   /** On the monotonic clock. */
   #renewedAtMs = 0
-  #cutAtMs = Number.NEGATIVE_INFINITY
-  #cutDurationMs = 0
-  /** By partition: the first of the cuts in a row that have missed it. */
+  #barrierAtMs = Number.NEGATIVE_INFINITY
+  #barrierDurationMs = 0
+  /** By partition: the first of the barriers in a row that have missed it. */
   #lackingSinceMs = new Map<string, number>()
 
   /** `client` acts as the broker. */
@@ -126,7 +130,7 @@ export class BucketKeeper {
     })
   }
 
-  /** Oldest first; null unless this node is the keeper, and has read the bucket. */
+  /** Oldest first; null unless this node is the backup coordinator, and has read the bucket. */
   get points(): readonly RestorePoint[] | null {
     return this.#term?.writer.points ?? null
   }
@@ -137,23 +141,23 @@ export class BucketKeeper {
     return point && snapshot && this.#task.isActive && !this.isMarkerLost ? { point, snapshot } : null
   }
 
-  /** The time of the last complete cut, on the wall clock; null if this node knows none. */
+  /** The time of the last complete barrier, on the wall clock; null if this node knows none. */
   get completeMs(): number | null {
     return this.#term?.writer.completeMs ?? null
   }
 
-  /** The age of the last complete cut. Without one, it counts from when this node became the keeper. */
+  /** The age of the last complete barrier. Without one, it counts from when this node became the backup coordinator. */
   get ageMs(): number | null {
     if (this.#activeSinceMs === null) return null
     return Math.max(0, this.#context.host.clock.now() - (this.completeMs ?? this.#activeSinceMs))
   }
 
-  /** As `ageMs`, without the time up to the end of a restore's download, in which no cut can be complete. */
+  /** As `ageMs`, without the time up to the end of a restore's download, in which no barrier can be complete. */
   get waitedMs(): number {
     return Math.min(this.ageMs ?? 0, this.#context.host.clock.now() - this.#restoringAtMs)
   }
 
-  /** Resolves to a point whose cut was taken after this call, and which is not thinned out. */
+  /** Resolves to a point whose barrier has begun after this call, and which is not thinned out. */
   takePoint(startsOver = false): Promise<RestorePoint> {
     if (!this.#task.isActive) return Promise.reject(deposed())
     this.#isStartingOver ||= startsOver
@@ -163,9 +167,13 @@ export class BucketKeeper {
     return promise
   }
 
-  /** Drops no point while `work` runs. Rejects with BackupError, or with NotOwner if this node is not the keeper. */
+  /**
+   * Drops no point while `work` runs. Rejects with BackupError, or with NotOwner if this node is not the backup
+   * coordinator.
+   */
   async holdingPoints<Result>(work: () => Promise<Result>): Promise<Result> {
-    // Until this keeper has written a point, a late write of its predecessor can shorten the list of points.
+    // Until this backup coordinator has written a point, a late write of its predecessor can shorten the list of
+    // points.
     for (let waitedMs = 0; this.#settledEpoch !== this.#epoch; waitedMs += POLL_MS) {
       if (!this.#task.isActive) throw deposed()
       if (this.problem !== null && waitedMs >= MAX_FAILING_MS) {
@@ -196,7 +204,7 @@ export class BucketKeeper {
   }
 
   get #epoch(): number | null {
-    return keeperEpochOf(this.#context.metadata.image, this.#context.config.nodeId)
+    return backupCoordinatorEpochOf(this.#context.metadata.image, this.#context.config.nodeId)
   }
 
   #resign(): void {
@@ -210,7 +218,10 @@ export class BucketKeeper {
     this.#term = null
   }
 
-  /** Without a catalog there is no keeper. A cluster without topics stays so, because only that can be restored. */
+  /**
+   * Without a catalog there is no backup coordinator. A cluster without topics stays so, because only that can be
+   * restored.
+   */
   async #createCatalog(): Promise<number | null> {
     const { catalog, config, metadata } = this.#context
     if (catalog.exists) return null
@@ -233,7 +244,8 @@ export class BucketKeeper {
     } catch (error) {
       requests?.reject(error)
       this.problem = messageOf(error)
-      // A change of the keeper, as in a rolling restart, is no failure. The next keeper reports a fault of the bucket.
+      // A change of the backup coordinator, as in a rolling restart, is no failure. The next backup coordinator reports
+      // a fault of the bucket.
       const isHandedOver = error instanceof Deposed || (error instanceof NotOwner && !this.#task.isActive)
       this.failure = isHandedOver ? null : this.problem
       this.isMarkerLost ||= error instanceof MarkerLost
@@ -270,7 +282,7 @@ export class BucketKeeper {
     const term = this.#term ?? (await this.#beginTerm())
     const { writer, references, packs } = term
     const intervalMs = intervalOf(config, isBackup)
-    const dueInMs = () => Math.ceil(this.#cutAtMs + intervalMs - host.clock.monotonic())
+    const dueInMs = () => Math.ceil(this.#barrierAtMs + intervalMs - host.clock.monotonic())
     if (requests !== null || !writer.isSettled || dueInMs() <= 0) {
       // A controller of 0.4 refuses this, which only keeps more points.
       await limitInherited(this.#context, this.#client, writer.points).catch((error) => this.#task.report(error))
@@ -305,20 +317,21 @@ export class BucketKeeper {
 
   async #save({ writer, packs, lastReports }: Term, isBackup: boolean, isManual: boolean): Promise<void> {
     const { host, config, catalog, metadata } = this.#context
-    // A complete cut needs no earlier point, so one that cannot be read, as after a change of keys, does not stop it.
+    // A complete barrier needs no earlier point, so one that cannot be read, as after a change of keys, does not stop
+    // it.
     const unreadable = await writer.loadNewest().catch((error: unknown) => error)
     const budget = pointBudget(host)
     const marker = this.#marker!
     const offered = packs.offer(writer.newest === null ? [] : (await budget.run(gatherPacks(writer.newest))).keys())
     const usesPacks = !awaitsUpgrade(metadata.image.brokers, 'packs')
     const isForced = isBackup || isManual || unreadable !== undefined || this.#areUploadsLeftOut
-    // Records that are uploaded after the cut may need a data key or a schema that the cut lacks.
+    // Records that are uploaded after the barrier may need a data key or a schema that the barrier lacks.
     const tiers = new Map(catalog.list(MANIFESTS).map(({ key, value }) => [key, value]))
     const limitMs = Math.min(
       UPLOAD_LIMIT.maxMs,
-      Math.max(UPLOAD_LIMIT.minMs, 2 * this.#cutDurationMs, renewalMs(config) * 3),
+      Math.max(UPLOAD_LIMIT.minMs, 2 * this.#barrierDurationMs, renewalMs(config) * 3),
     )
-    this.#cutAtMs = host.clock.monotonic()
+    this.#barrierAtMs = host.clock.monotonic()
     const plan = {
       waitedMs: isForced ? null : this.ageMs,
       limitMs: isManual ? UPLOAD_LIMIT.maxMs : limitMs,
@@ -326,23 +339,23 @@ export class BucketKeeper {
       packing: usesPacks ? { marker, offered, isBackup } : null,
       lastReports,
     }
-    const cut = await takeCut(this.#context, plan, () => this.#keepAlive())
-    packs.onCut(marker, cut.reports.values())
-    this.#cutDurationMs = host.clock.monotonic() - this.#cutAtMs
+    const barrier = await runBarrier(this.#context, plan, () => this.#keepAlive())
+    packs.onBarrier(marker, barrier.reports.values())
+    this.#barrierDurationMs = host.clock.monotonic() - this.#barrierAtMs
     const tierOf = (key: string) => [tiers.get(key)].find((one) => !one?.isDisabled)
     const expires = (topic: string): boolean => {
       const { retentionMs, retentionBytes } = config.logConfigFor(topic)
       return retentionMs >= 0 || retentionBytes >= 0
     }
     const settings = { defaults: topicDefaultsOf(config), schemaTopic: config.get('milena.registry.topic') }
-    const composed = await budget.run(compose(cut, { previous: writer.newest, tierOf, expires, ...settings }))
+    const composed = await budget.run(compose(barrier, { previous: writer.newest, tierOf, expires, ...settings }))
     const { snapshot, isComplete } = composed
-    if (composed.awaitsRestore) this.#restoringAtMs = cut.timeMs
+    if (composed.awaitsRestore) this.#restoringAtMs = barrier.timeMs
     if (unreadable !== undefined && !isComplete) {
       this.#noteLacking(composed, isBackup)
       throw new Error(`${messageOf(unreadable)}; the next restore point needs all partitions`)
     }
-    const point = { snapshot, isComplete, isBackup, isManual, usesPacks, timeMs: cut.timeMs }
+    const point = { snapshot, isComplete, isBackup, isManual, usesPacks, timeMs: barrier.timeMs }
     const isWritten = await this.#holds.writing((keepsAll) => writer.write(this.#marker!, point, keepsAll))
     if (isWritten) await this.#renewTerm()
     announce(this.#context, snapshot)
@@ -353,13 +366,15 @@ export class BucketKeeper {
     if (isWritten) await this.deletions.delete(writer.takeDropped())
   }
 
-  /** A cut misses a partition that is being created, deleted or handed over, so only a lasting miss is a problem. */
+  /**
+   * A barrier misses a partition that is being created, deleted or handed over, so only a lasting miss is a problem.
+   */
   #noteLacking({ problems, faults, awaitsRestore }: Composed, isBackup: boolean): void {
     const nameOf = (problem: string) => problem.split(':', 1)[0]!
     const names = problems.map(nameOf)
-    this.#lackingSinceMs = new Map(names.map((name) => [name, this.#lackingSinceMs.get(name) ?? this.#cutAtMs]))
+    this.#lackingSinceMs = new Map(names.map((name) => [name, this.#lackingSinceMs.get(name) ?? this.#barrierAtMs]))
     const limitMs = intervalOf(this.#context.config, isBackup) / 2
-    const isLasting = (problem: string) => this.#cutAtMs - this.#lackingSinceMs.get(nameOf(problem))! >= limitMs
+    const isLasting = (problem: string) => this.#barrierAtMs - this.#lackingSinceMs.get(nameOf(problem))! >= limitMs
     const named = problems.slice(0, MAX_NAMED_PROBLEMS).join('; ')
     this.lacking = problems
     this.#lastingProblem = problems.some(isLasting) ? `restore points lack ${problems.length} of the partitions` : null
@@ -396,7 +411,7 @@ export class BucketKeeper {
   }
 }
 
-/** The bucket is not at fault, and this node may be the keeper again before its next round. */
+/** The bucket is not at fault, and this node may be the backup coordinator again before its next round. */
 class Deposed extends NotOwner {}
 
 const deposed = () => new Deposed('another node of the cluster keeps the bucket now')

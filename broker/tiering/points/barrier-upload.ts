@@ -1,5 +1,5 @@
-// Puts the records below one broker's cut into the bucket. Partitions that have few of them share packs, and the others
-// extend their tier or their copy.
+// Puts the records before one broker's barrier into the bucket. Partitions that have few of them share packs, and the
+// others extend their tier or their copy.
 
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
@@ -7,8 +7,8 @@ import { messageOf, type TieringContext } from '../context.ts'
 import { Packer } from '../packs/packer.ts'
 import type { Tails } from '../packs/tails.ts'
 import type { BackupUploader } from './backup-uploader.ts'
-import type { CutPlan, Packing, PartitionReport } from './calls.ts'
-import type { PartitionCut } from './partition-cut.ts'
+import type { BarrierPlan, Packing, PartitionReport } from './calls.ts'
+import type { PartitionBarrier } from './partition-barrier.ts'
 
 const COMMIT_WAIT_MS = 3000
 /** Each read holds up to two blocks in memory. */
@@ -18,39 +18,39 @@ export interface UploadParts {
   readonly context: TieringContext
   readonly uploader: BackupUploader
   readonly tails: Tails
-  readonly plan: CutPlan
-  /** Aborts when the cut ends. */
+  readonly plan: BarrierPlan
+  /** Aborts when the barrier ends. */
   readonly signal: AbortSignal
 }
 
 type Outcome = Omit<PartitionReport, 'leaderEpoch'>
 
-export class CutUpload {
+export class BarrierUpload {
   readonly #parts: UploadParts
-  readonly #onDone: (cut: PartitionCut, outcome: Outcome) => void
+  readonly #onDone: (barrier: PartitionBarrier, outcome: Outcome) => void
   readonly #budget: TimeBudget
   /** Resolves when records that are not committed have been waited for long enough. */
   readonly #late: Promise<void>
 
-  constructor(parts: UploadParts, onDone: (cut: PartitionCut, outcome: Outcome) => void) {
+  constructor(parts: UploadParts, onDone: (barrier: PartitionBarrier, outcome: Outcome) => void) {
     this.#parts = parts
     this.#onDone = onDone
     this.#budget = new TimeBudget(parts.context.host, 'bulk', 'backup upload')
     this.#late = sleep(parts.context.host.timers, COMMIT_WAIT_MS)
   }
 
-  /** Resolves when `onDone` has been called for each partition, or the cut has ended. */
-  async run(cuts: readonly PartitionCut[]): Promise<void> {
+  /** Resolves when `onDone` has been called for each partition, or the barrier has ended. */
+  async run(barriers: readonly PartitionBarrier[]): Promise<void> {
     const { context, plan } = this.#parts
-    await this.#budget.forEach(cuts, (cut) => cut.requestSync())
+    await this.#budget.forEach(barriers, (barrier) => barrier.requestSync())
     try {
-      if (cuts.length > 0) await context.syncCatalog()
+      if (barriers.length > 0) await context.syncCatalog()
     } catch (error) {
-      for (const cut of cuts) this.#fail(cut, error)
+      for (const barrier of barriers) this.#fail(barrier, error)
       return
     }
     const packer = plan.packing && (await this.#packerFor(plan.packing))
-    const large = packer === undefined ? cuts : await this.#pack(packer, cuts)
+    const large = packer === undefined ? barriers : await this.#pack(packer, barriers)
     await Promise.all([packer?.finish(), this.#saveEach(large)])
   }
 
@@ -64,24 +64,24 @@ export class CutUpload {
   }
 
   /** Resolves to the partitions that are not packed. */
-  async #pack(packer: Packer, cuts: readonly PartitionCut[]): Promise<PartitionCut[]> {
+  async #pack(packer: Packer, barriers: readonly PartitionBarrier[]): Promise<PartitionBarrier[]> {
     const { signal } = this.#parts
-    const sorted = cuts.toSorted((a, b) => (a.key < b.key ? -1 : 1))
-    const large: PartitionCut[] = []
+    const sorted = barriers.toSorted((a, b) => (a.key < b.key ? -1 : 1))
+    const large: PartitionBarrier[] = []
     for (let from = 0; from < sorted.length && !signal.aborted; from += PARALLEL_READS) {
       const window = sorted.slice(from, from + PARALLEL_READS)
-      const reads = await Promise.allSettled(window.map((cut) => cut.draft(packer, this.#late)))
+      const reads = await Promise.allSettled(window.map((barrier) => barrier.draft(packer, this.#late)))
       for (const [at, read] of reads.entries()) {
-        const cut = window[at]!
+        const barrier = window[at]!
         if (this.#budget.isOver) await this.#budget.next()
         if (signal.aborted) return []
-        if (read.status === 'rejected') this.#fail(cut, read.reason)
-        else if (read.value === null) large.push(cut)
+        if (read.status === 'rejected') this.#fail(barrier, read.reason)
+        else if (read.value === null) large.push(barrier)
         else {
           const { draft, saved, revisions } = read.value
           packer.add(draft, (packed) => {
-            if ('error' in packed) this.#fail(cut, packed.error)
-            else this.#onDone(cut, { saved: { ...saved, ...packed }, revisions })
+            if ('error' in packed) this.#fail(barrier, packed.error)
+            else this.#onDone(barrier, { saved: { ...saved, ...packed }, revisions })
           })
         }
       }
@@ -90,22 +90,22 @@ export class CutUpload {
     return large
   }
 
-  async #saveEach(cuts: readonly PartitionCut[]): Promise<void> {
+  async #saveEach(barriers: readonly PartitionBarrier[]): Promise<void> {
     const { uploader, tails, signal } = this.#parts
     // If the time does not suffice for all, the copies that have waited longest come first.
-    const revisions = new Map(cuts.map((cut) => [cut, uploader.stored(cut.partition)?.revision ?? -1]))
+    const revisions = new Map(barriers.map((barrier) => [barrier, uploader.stored(barrier.partition)?.revision ?? -1]))
     const saves: Promise<void>[] = []
-    for (const cut of cuts.toSorted((a, b) => revisions.get(a)! - revisions.get(b)!)) {
+    for (const barrier of barriers.toSorted((a, b) => revisions.get(a)! - revisions.get(b)!)) {
       if (this.#budget.isOver) await this.#budget.next()
       if (signal.aborted) return
-      tails.held.delete(cut.partition)
-      const onSaved = (outcome: Outcome) => this.#onDone(cut, outcome)
-      saves.push(cut.save(this.#late).then(onSaved, (error: unknown) => this.#fail(cut, error)))
+      tails.held.delete(barrier.partition)
+      const onSaved = (outcome: Outcome) => this.#onDone(barrier, outcome)
+      saves.push(barrier.save(this.#late).then(onSaved, (error: unknown) => this.#fail(barrier, error)))
     }
     await Promise.all(saves)
   }
 
-  #fail(cut: PartitionCut, error: unknown): void {
-    this.#onDone(cut, { problem: messageOf(error) })
+  #fail(barrier: PartitionBarrier, error: unknown): void {
+    this.#onDone(barrier, { problem: messageOf(error) })
   }
 }

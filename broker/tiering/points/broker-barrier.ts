@@ -1,11 +1,11 @@
-// One broker's part of a cut. Every broker has taken a step before any takes the next:
+// One broker's part of a snapshot barrier. Every broker has taken a step before any takes the next:
 //
 //   positions   read the coordinators' state, and hold back the commit of their later writes
 //   records     note the end of each log
 //   release     let the coordinators go on, and upload
 //
 // No position is then ahead of the records. A transaction that is decided after the first step has no marker below the
-// cut, because its markers follow the commit of its decision. Appends to topics never wait.
+// barrier, because its markers follow the commit of its decision. Appends to topics never wait.
 
 import type { Timer } from '../../../host/host.ts'
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
@@ -20,13 +20,15 @@ import { type ReportEncoder, reportAsJson } from '../state/reports.ts'
 import { pointBudget } from '../state/tables.ts'
 import type { TieredLeader } from '../tiered-leader.ts'
 import type { BackupUploader } from './backup-uploader.ts'
-import { CUT_STEPS, type CutPlan, type CutReport, type PartitionReport } from './calls.ts'
-import { CutUpload } from './cut-upload.ts'
-import { PartitionCut } from './partition-cut.ts'
-import { type Coordinators, type CutPositions, readPositions } from './positions.ts'
+import { BarrierUpload } from './barrier-upload.ts'
+import { BARRIER_STEPS, type BarrierPlan, type BarrierReport, type PartitionReport } from './calls.ts'
+import { PartitionBarrier } from './partition-barrier.ts'
+import { type BarrierPositions, type Coordinators, readPositions } from './positions.ts'
 import { topicDefaultsOf } from './topic-defaults.ts'
 
-/** If the keeper fails between the steps, the coordinators go on after this time, and the cut is void. */
+/**
+ * If the backup coordinator fails between the steps, the coordinators go on after this time, and the barrier is void.
+ */
 export const MAX_HOLD_MS = 2000
 
 export interface BrokerParts {
@@ -39,23 +41,23 @@ export interface BrokerParts {
   readonly tieredLeaders: ReadonlyMap<Partition, TieredLeader>
 }
 
-export class BrokerCut {
+export class BrokerBarrier {
   readonly #parts: BrokerParts
   readonly #id: string
-  readonly #plan: CutPlan
+  readonly #plan: BarrierPlan
   readonly #copied: ReadonlySet<string>
   /** The partitions of the plan that this broker leads. They are selected before anything is held. */
   readonly #planned: readonly Partition[]
   readonly #ending = new AbortController()
   readonly #report = Promise.withResolvers<Uint8Array | null>()
   readonly #releases: (() => void)[] = []
-  readonly #cuts: PartitionCut[] = []
+  readonly #barriers: PartitionBarrier[] = []
   readonly #partitions = new Map<string, PartitionReport>()
-  #positions: CutPositions | null = null
+  #positions: BarrierPositions | null = null
   #stepCount = 0
   #timer: Timer | null = null
 
-  constructor(parts: BrokerParts, id: string, plan: CutPlan) {
+  constructor(parts: BrokerParts, id: string, plan: BarrierPlan) {
     this.#parts = parts
     this.#id = id
     this.#plan = plan
@@ -64,18 +66,18 @@ export class BrokerCut {
     this.#planned = [...parts.replicas.partitions()].filter(({ isLeader, topicId }) => isLeader && ids.has(topicId))
   }
 
-  /** The encoded `CutReport`, or null if the cut is void. */
+  /** The encoded `BarrierReport`, or null if the barrier is void. */
   get report(): Promise<Uint8Array | null> {
     return this.#report.promise
   }
 
-  /** Returns false if the cut is void. A repeated step changes nothing. */
+  /** Returns false if the barrier is void. A repeated step changes nothing. */
   advance(step: string): boolean {
-    if (step === CUT_STEPS[this.#stepCount - 1]) return !this.#ending.signal.aborted
-    if (this.#ending.signal.aborted || step !== CUT_STEPS[this.#stepCount]) return false
+    if (step === BARRIER_STEPS[this.#stepCount - 1]) return !this.#ending.signal.aborted
+    if (this.#ending.signal.aborted || step !== BARRIER_STEPS[this.#stepCount]) return false
     this.#stepCount++
     if (step === 'positions') this.#holdPositions()
-    for (const partition of this.#planned) if (this.#stepOf(partition) === step) this.#cut(partition)
+    for (const partition of this.#planned) if (this.#stepOf(partition) === step) this.#barrier(partition)
     if (step === 'release') {
       this.#release()
       void this.#upload()
@@ -86,12 +88,12 @@ export class BrokerCut {
   end(): void {
     this.#ending.abort(new Error('its uploads have not caught up'))
     this.#release()
-    for (const cut of this.#cuts) cut.end()
+    for (const barrier of this.#barriers) barrier.end()
     this.#report.resolve(null)
   }
 
   /** The forwarders' progress is a position. The schemas come last, so that they include that of every saved record. */
-  #stepOf({ topic }: Partition): (typeof CUT_STEPS)[number] {
+  #stepOf({ topic }: Partition): (typeof BARRIER_STEPS)[number] {
     if (topic === MOVES_TOPIC) return 'positions'
     return topic === this.#parts.context.config.get('milena.registry.topic') ? 'release' : 'records'
   }
@@ -109,7 +111,7 @@ export class BrokerCut {
     this.#positions = readPositions(coordinators, hold)
   }
 
-  #cut(partition: Partition): void {
+  #barrier(partition: Partition): void {
     if (!partition.isLeader) return
     const { context, uploader, tieredLeaders } = this.#parts
     let problem = 'its uploads have not caught up'
@@ -121,7 +123,7 @@ export class BrokerCut {
         signal: this.#ending.signal,
         isCopied: this.#copied.has(partition.topicId),
       }
-      this.#cuts.push(new PartitionCut(parts, partition, tieredLeaders.get(partition)))
+      this.#barriers.push(new PartitionBarrier(parts, partition, tieredLeaders.get(partition)))
     } catch (error) {
       problem = messageOf(error)
     }
@@ -144,16 +146,16 @@ export class BrokerCut {
       this.end()
     }
     this.#timer = host.timers.after(this.#plan.limitMs, finish)
-    const upload = new CutUpload({ ...this.#parts, plan: this.#plan, signal }, (cut, outcome) => {
-      const { leaderEpoch } = this.#partitions.get(cut.key)!
-      if (!signal.aborted) this.#partitions.set(cut.key, { leaderEpoch, ...outcome })
-      cut.end()
+    const upload = new BarrierUpload({ ...this.#parts, plan: this.#plan, signal }, (barrier, outcome) => {
+      const { leaderEpoch } = this.#partitions.get(barrier.key)!
+      if (!signal.aborted) this.#partitions.set(barrier.key, { leaderEpoch, ...outcome })
+      barrier.end()
     })
-    await upload.run(this.#cuts)
+    await upload.run(this.#barriers)
     finish()
   }
 
-  *#encode(report: CutReport): Coroutine<Uint8Array> {
+  *#encode(report: BarrierReport): Coroutine<Uint8Array> {
     const { context, tails, reports } = this.#parts
     const { packing } = this.#plan
     if (packing === undefined) return reportAsJson(report)

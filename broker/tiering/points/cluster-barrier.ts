@@ -1,5 +1,5 @@
-// Leads all brokers through the steps of a cut (broker-cut.ts), and gathers their reports. A broker that fails is left
-// out, and the others go on.
+// Leads all brokers through the steps of a snapshot barrier (broker-barrier.ts), and gathers their reports. A broker
+// that fails is left out, and the others go on.
 
 import { randomUuid } from '../../../host/random/random-uuid.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
@@ -9,16 +9,16 @@ import type { MetadataImage } from '../../metadata/image.ts'
 import { COPIES, MANIFESTS, type TieringContext } from '../context.ts'
 import { decodeReport, type KnownReport } from '../state/reports.ts'
 import { pointBudget } from '../state/tables.ts'
-import { MAX_HOLD_MS } from './broker-cut.ts'
+import { MAX_HOLD_MS } from './broker-barrier.ts'
 import {
-  AdvanceCut,
-  CUT_STEPS,
-  type CutPlan,
-  type CutReport,
+  AdvanceBarrier,
+  BARRIER_STEPS,
+  type BarrierPlan,
+  type BarrierReport,
   NoteSaved,
   type Packing,
-  PrepareCut,
-  ReadCut,
+  PrepareBarrier,
+  ReadBarrier,
 } from './calls.ts'
 import { type Scope, scopeOf } from './scope.ts'
 import { type ClusterState, type Snapshot, stateOf } from './snapshot.ts'
@@ -28,30 +28,30 @@ const CALL_TIMEOUT_MS = 3000
 const STEP_TIMEOUT_MS = MAX_HOLD_MS * 0.4
 const POLL_MS = 250
 
-export interface ClusterCut {
+export interface ClusterBarrier {
   readonly timeMs: number
-  /** These three were read right after the cut, so they have every topic and key that its records need. */
+  /** These three were read right after the barrier, so they have every topic and key that its records need. */
   readonly image: MetadataImage
   readonly scope: Scope
   readonly state: ClusterState
   /** By broker. */
-  readonly reports: ReadonlyMap<number, CutReport>
-  /** The manifests' revisions before the cut. Objects that only an earlier one refers to may have been deleted. */
+  readonly reports: ReadonlyMap<number, BarrierReport>
+  /** The manifests' revisions before the barrier. Objects that only an earlier one refers to may have been deleted. */
   readonly minRevisions: Readonly<Record<'tier' | 'copy', ReadonlyMap<string, number>>>
 }
 
-export interface CutOptions extends Omit<CutPlan, 'copied' | 'tiered' | 'packing'> {
+export interface BarrierOptions extends Omit<BarrierPlan, 'copied' | 'tiered' | 'packing'> {
   readonly packing: Omit<Packing, 'knownIds'> | null
-  /** By broker. The cut replaces them with its own. */
+  /** By broker. The barrier replaces them with its own. */
   readonly lastReports: Map<number, KnownReport>
 }
 
 /** `keepAlive` is called while the uploads last. Rejects as it does, and with CatalogUnavailable. */
-export async function takeCut(
+export async function runBarrier(
   context: TieringContext,
-  { packing, lastReports, ...options }: CutOptions,
+  { packing, lastReports, ...options }: BarrierOptions,
   keepAlive: () => Promise<void>,
-): Promise<ClusterCut> {
+): Promise<ClusterBarrier> {
   const { host, calls, catalog, metadata } = context
   const revisionsOf = (entries: readonly { key: string; revision: number }[]) =>
     new Map(entries.map(({ key, revision }) => [key, revision]))
@@ -59,8 +59,8 @@ export async function takeCut(
   const { copied, tiered } = scopeOf(context)
   const earlier = new Map(lastReports)
   lastReports.clear()
-  const knownIds = Object.fromEntries(Array.from(earlier, ([brokerId, { cutId }]) => [brokerId, cutId]))
-  const plan: CutPlan = {
+  const knownIds = Object.fromEntries(Array.from(earlier, ([brokerId, { barrierId }]) => [brokerId, barrierId]))
+  const plan: BarrierPlan = {
     ...options,
     ...(packing && { packing: { ...packing, knownIds } }),
     copied: copied.map(({ id }) => id),
@@ -74,21 +74,22 @@ export async function takeCut(
     brokerIds = brokerIds.filter((_, at) => responses[at]?.isValid)
   }
   const encoded = Buffer.from(JSON.stringify(plan))
-  await askAll((to) => calls.toBroker(to, PrepareCut, { id, plan: encoded }, CALL_TIMEOUT_MS))
+  await askAll((to) => calls.toBroker(to, PrepareBarrier, { id, plan: encoded }, CALL_TIMEOUT_MS))
   const timeMs = host.clock.now()
-  for (const step of CUT_STEPS) await askAll((to) => calls.toBroker(to, AdvanceCut, { id, step }, STEP_TIMEOUT_MS))
+  for (const step of BARRIER_STEPS)
+    await askAll((to) => calls.toBroker(to, AdvanceBarrier, { id, step }, STEP_TIMEOUT_MS))
 
   const [isCurrent] = await Promise.all([metadata.catchUp(CALL_TIMEOUT_MS), catalog.sync()])
   const { image } = metadata
   const known = { timeMs, image, scope: scopeOf(context), state: stateOf(image, catalog, plan.isSealed), minRevisions }
-  const reports = new Map<number, CutReport>()
+  const reports = new Map<number, BarrierReport>()
   const reading = Promise.all(brokerIds.map((from) => readReport(context, from, id, earlier.get(from))))
   while ((await within(host.timers, POLL_MS, reading, undefined)) === undefined) await keepAlive()
   for (const [at, read] of (await reading).entries()) {
     if (read !== null) reports.set(brokerIds[at]!, read.report)
-    if (read?.tables !== undefined) lastReports.set(brokerIds[at]!, { cutId: id, tables: read.tables })
+    if (read?.tables !== undefined) lastReports.set(brokerIds[at]!, { barrierId: id, tables: read.tables })
   }
-  // The image must show every election that came before the cut. Without a controller, the brokers vouch for that.
+  // The image must show every election that came before the barrier. Without a controller, the brokers vouch for that.
   const agreeing = [...reports.values()].filter(({ metadataOffset }) => metadataOffset <= image.offset)
   return { ...known, reports: isCurrent || agreeing.length === running.length ? reports : new Map() }
 }
@@ -96,7 +97,7 @@ export async function takeCut(
 async function readReport({ host, calls }: TieringContext, brokerId: number, id: string, known?: KnownReport) {
   const parts: Buffer[] = []
   for (let position = 0; ; ) {
-    const response = await calls.toBroker(brokerId, ReadCut, { id, position }, CALL_TIMEOUT_MS)
+    const response = await calls.toBroker(brokerId, ReadBarrier, { id, position }, CALL_TIMEOUT_MS)
     if (!response?.isValid) return null
     parts.push(Buffer.from(response.part))
     position += response.part.length

@@ -1,4 +1,5 @@
-// One partition's part of a cut: its offsets at one moment, and the uploads that put those records into the bucket.
+// One partition's part of a snapshot barrier: its offsets at one moment, and the uploads that put those records into
+// the bucket.
 //
 //   tiered         ├── the tier's objects ──┼───── copy ─────┼─── tail ───┤
 //   not tiered                              ├───── copy ─────┼─── tail ───┤
@@ -15,21 +16,21 @@ import type { Leader } from '../../replication/leader/leader.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { TieringContext } from '../context.ts'
 import type { Draft, Packer } from '../packs/packer.ts'
-import type { TierCut, TieredLeader } from '../tiered-leader.ts'
+import type { TierBarrier, TieredLeader } from '../tiered-leader.ts'
 import { type BackupUploader, type CopyRequest, isCompacted } from './backup-uploader.ts'
-import type { CutPlan, PartitionReport } from './calls.ts'
+import type { BarrierPlan, PartitionReport } from './calls.ts'
 
-/** A copy that takes several cuts must find the tombstones still there after the pause between two of them. */
+/** A copy that takes several barriers must find the tombstones still there after the pause between two of them. */
 const PURGE_HOLD_MS = 600_000
 
-/** The high watermark at which cuts have found uncommitted records since the monotonic time `sinceMs`. */
+/** The high watermark at which barriers have found uncommitted records since the monotonic time `sinceMs`. */
 const stalls = new WeakMap<Leader, { readonly offset: number; readonly sinceMs: number }>()
 
-export interface CutParts {
+export interface BarrierParts {
   readonly context: TieringContext
   readonly uploader: BackupUploader
-  readonly plan: CutPlan
-  /** Aborts when the cut ends. */
+  readonly plan: BarrierPlan
+  /** Aborts when the barrier ends. */
   readonly signal: AbortSignal
   /** As in `Scope`. */
   readonly isCopied: boolean
@@ -37,31 +38,31 @@ export interface CutParts {
 
 type Saved = Required<Pick<PartitionReport, 'saved' | 'revisions'>>
 
-export class PartitionCut {
+export class PartitionBarrier {
   readonly partition: Partition
   readonly key: string
-  readonly #parts: CutParts
+  readonly #parts: BarrierParts
   readonly #leader: Leader
   readonly #startOffset: number
   readonly #endOffset: number
   readonly #unstableOffset: number
-  readonly #tier: TierCut | undefined
+  readonly #tier: TierBarrier | undefined
   readonly #release: () => void
 
-  /** Takes the cut, of a partition that this broker leads. Throws DiskError. */
-  constructor(parts: CutParts, partition: Partition, tiered: TieredLeader | undefined) {
+  /** Sets the barrier in a partition that this broker leads. Throws DiskError. */
+  constructor(parts: BarrierParts, partition: Partition, tiered: TieredLeader | undefined) {
     const { log } = partition
-    const cutOffset = isStalled(parts.context, partition) ? log.highWatermark : partition.leader!.cutOffset
+    const barrierOffset = isStalled(parts.context, partition) ? log.highWatermark : partition.leader!.barrierOffset
     this.#unstableOffset = log.producers.state.firstUnstableOffset()
-    const stableOffset = Math.min(cutOffset, this.#unstableOffset)
+    const stableOffset = Math.min(barrierOffset, this.#unstableOffset)
     this.#parts = parts
     this.partition = partition
     this.key = partitionKey(partition.topicId, partition.index)
     this.#leader = partition.leader!
     this.#startOffset = log.logStartOffset
-    this.#endOffset = cutOffset
-    this.#tier = tiered?.beginCut(stableOffset)
-    // No later record may replace one of the cut before that is uploaded.
+    this.#endOffset = barrierOffset
+    this.#tier = tiered?.beginBarrier(stableOffset)
+    // No later record may replace one of the barrier before that is uploaded.
     this.#release = partition.hold({ reason: 'backup', files: this.#startOffset, compaction: stableOffset })
   }
 
@@ -99,7 +100,7 @@ export class PartitionCut {
     }
   }
 
-  /** Extends the tier and the copy to the cut. Resolves to nothing saved if the partition's uploads are not due. */
+  /** Extends the tier and the copy to the barrier. Resolves to nothing saved if the partition's uploads are not due. */
   async save(late: Promise<void>): Promise<Partial<Saved>> {
     const { context, uploader, plan, signal } = this.#parts
     await this.#whenCommitted(late)
@@ -157,7 +158,7 @@ export class PartitionCut {
 
 /**
  * The log's end has stayed uncommitted although the ISR has had time to shrink. Followers with full disks cause that,
- * and only a restore point frees their disks, so the cut leaves that end out.
+ * and only a restore point frees their disks, so the barrier leaves that end out.
  */
 function isStalled({ host, config }: TieringContext, { log, leader }: Partition): boolean {
   if (log.highWatermark === log.logEndOffset || !leader?.knowsHighWatermark) return false
