@@ -28,8 +28,8 @@ export interface Caller {
   readonly clientHost: string
 }
 
-/** From where a topic gets its records. */
-export interface Fill {
+/** From where a topic downloads its records. The notes store it as `fill`, and for a repeated download as `refill`. */
+export interface DownloadSpec {
   /** The id of a restore point. */
   readonly point: string
   /** The topic's id in that point, if it has a new one now. */
@@ -57,9 +57,9 @@ export interface Notes {
   /** On a topic: it comes from a restore point. */
   readonly isRestored?: true | undefined
   /** On a topic: its records are still being downloaded, so no replica may lead. */
-  readonly fill?: Fill | undefined
+  readonly fill?: DownloadSpec | undefined
   /** On a topic: a partition that loses its only copy is downloaded again from here. None commits on one disk. */
-  readonly refill?: Fill | undefined
+  readonly refill?: DownloadSpec | undefined
   /** On a topic: it was restored alone, and its retention waits for the operator. */
   readonly isUnconfirmed?: true | undefined
   /** On a topic: the replication factor that it had before it was restored with one replica. */

@@ -103,10 +103,10 @@ export async function assemble(
   const voter = isVoter(properties) ? new (await import('./voter.ts')).VoterRole() : null
   try {
     for (;;) {
-      ownership.isDisplaced = false
+      ownership.isSuperseded = false
       const start = startParts(machine, properties, shutdownHooks, signal, { ownership, diskLoss, voter })
       const facts = await start.catch((error: unknown) => {
-        if (!ownership.isDisplaced || signal?.aborted) throw error
+        if (!ownership.isSuperseded || signal?.aborted) throw error
         return null
       })
       voter?.onRoundEnded()

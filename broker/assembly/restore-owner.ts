@@ -23,14 +23,14 @@ import { until } from './until.ts'
 /** Long enough for the restorer to regain the controller's role from the nodes that wait. */
 const PAUSE_MS = 5000
 const CATCH_UP_MS = 30_000
-const DISPLACED = 'the restore begins again, because a node or a disk is lost'
+const SUPERSEDED = 'the restore begins again, because a node or a disk is lost'
 
 /** A process has one, which keeps its state while the node's parts stop and start again. */
 export class RestoreOwnership {
   /** What this node has read from the bucket for the restore's first step. */
   restored: Restored | null = null
   /** The present start cannot go on, and whatever error it ends with is a consequence of that. */
-  isDisplaced = false
+  isSuperseded = false
   /** A voter pauses at its next start instead of before it, because the other voters need its listener. */
   owesPause = false
   /** Since when, on the monotonic clock, the restorer's process with this broker epoch has been found absent. */
@@ -44,7 +44,7 @@ export class RestoreOwnership {
   watch({ nodeId }: NodeSetup, { directories }: LogStorage, { metadata, lifecycle }: ControlPlane): Promise<Error> {
     const failure = Promise.withResolvers<Error>()
     const isRegistered = ({ brokers }: MetadataImage) => brokers.get(nodeId)?.epoch === lifecycle.brokerEpoch
-    const isDisplacedBy = (next: MetadataImage): boolean => {
+    const isSupersededBy = (next: MetadataImage): boolean => {
       const isServed = stateOnOneNode(metadata.image) !== null
       if (!isServed && restoreProgress(metadata.image) === null) return false
       if (isServed && restoreProgress(next) !== null) return true
@@ -52,10 +52,10 @@ export class RestoreOwnership {
     }
     const { veto } = metadata
     metadata.veto = (next) => {
-      if (!isDisplacedBy(next)) return veto(next)
-      this.isDisplaced = true
-      failure.resolve(new RestoreError(`${DISPLACED}; start this node again`))
-      return DISPLACED
+      if (!isSupersededBy(next)) return veto(next)
+      this.isSuperseded = true
+      failure.resolve(new RestoreError(`${SUPERSEDED}; start this node again`))
+      return SUPERSEDED
     }
     return failure.promise
   }

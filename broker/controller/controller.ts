@@ -44,10 +44,10 @@ import {
   renewDelegationToken,
 } from './delegation-tokens.ts'
 import { assignReplicasToDirs } from './directories.ts'
+import { changeDownload, createDownloadedTopic, endingRestores, takeOverRestore } from './downloaded-topics.ts'
 import { Draft, Interrupted } from './draft.ts'
 import { electLeaders, electMissingLeaders, electPreferredLeaders } from './elections.ts'
 import { updateFeatures } from './features.ts'
-import { changeFill, createFilledTopic, endingRestores, takeOverRestore } from './filled-topics.ts'
 import { HandOverWait } from './hand-overs.ts'
 import { type AppliedMetadata, loadLog } from './log-load.ts'
 import { changeLinks } from './mirrored-topics.ts'
@@ -77,14 +77,14 @@ type Decide<Name extends ControllerApi> = (
 ) => Decision<ResponseInputOf<Name>>
 
 const deciders: { readonly [Name in ControllerApi]: Decide<Name> } = {
-  CreateTopics: (state, request) => createFilledTopic(state, request) ?? createTopicsForUser(state, request),
+  CreateTopics: (state, request) => createDownloadedTopic(state, request) ?? createTopicsForUser(state, request),
   DeleteTopics: (state, request) => endingRestores(state.image, deleteTopics(state, request)),
   CreatePartitions: createPartitions,
   AlterConfigs: (state, request) => endingRestores(state.image, alterConfigsForUser(state, request)),
   IncrementalAlterConfigs: (state, request) =>
     noteDataKey(state, request) ??
     changeLinks(state, request) ??
-    changeFill(state, request) ??
+    changeDownload(state, request) ??
     holdForBucket(state, request) ??
     endingRestores(state.image, incrementalAlterConfigsForUser(state, request)),
   BrokerRegistration: registerBroker,

@@ -8,7 +8,7 @@ import type { MetadataRecord } from '../metadata/records.ts'
 import { REHEARSAL, ROLLBACK, rollbackUpTo, UNCONFIRMED, unconfirmedRestore } from '../metadata/restore-progress.ts'
 import { NotesEdit } from './balance/notes-edit.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
-import { restoreLevel } from './filled-topics.ts'
+import { restoreLevel } from './downloaded-topics.ts'
 
 /**
  * For metadata that was set back. No broker may act on that metadata before it has all of these records. The marker of

@@ -68,7 +68,7 @@ export const MASTER_KEY_FEATURE: Feature = { name: 'milena.master.key', min: 0, 
 export const ENCRYPTS_FEATURE: Feature = { name: 'milena.encrypts', min: 0, max: 1 }
 
 /**
- * Is finalized while a topic is being filled from a restore point, and until a single topic's restore or a metadata
+ * Is finalized while a topic is being downloaded from a restore point, and until a single topic's restore or a metadata
  * rollback is confirmed. Release 0.4 and Kafka would delete what waits for that, but neither starts with an unknown
  * feature.
  */

@@ -3,7 +3,7 @@
 // whose records are downloaded later have the note `fill` until then.
 
 import { UNCONFIRMED_CONFIG } from '../../protocol/backups.ts'
-import type { Fill, Notes } from '../../protocol/controller-notes.ts'
+import type { DownloadSpec, Notes } from '../../protocol/controller-notes.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { notesIn, topicNotes } from './controller-notes.ts'
 import { delayTargetOf } from './derived-topics.ts'
@@ -73,11 +73,14 @@ export function restoreProgress({ configs }: MetadataImage): { step: RestoreStep
   return key === undefined ? null : { step: step === 'state' ? 'state' : 'groups', key }
 }
 
-/** A broker's request in the form of a config: the JSON of a `NewFill` in CreateTopics, and later of a `FillChange`. */
-export const CHANGE_FILL = 'milena.controller.notes.fill'
+/**
+ * A broker's request in the form of a config: the JSON of a `NewDownload` in CreateTopics, and later of a
+ * `DownloadChange`.
+ */
+export const CHANGE_DOWNLOAD = 'milena.controller.notes.fill'
 
-export interface NewFill {
-  readonly fill: Fill
+export interface NewDownload {
+  readonly fill: DownloadSpec
   readonly replicationFactor: number
   readonly leaderEpoch: number
   /** The backup coordinator, which keeps the point until the topic exists; null in a request that only validates. */
@@ -90,7 +93,7 @@ export function backupCoordinatorEpochOf({ topics }: MetadataImage, nodeId: numb
   return partition?.leader === nodeId ? partition.leaderEpoch : null
 }
 
-export interface FillChange {
+export interface DownloadChange {
   readonly topicId: string
   readonly holders?: readonly (readonly [index: number, brokerId: number])[]
   readonly isPlaced?: boolean
@@ -106,19 +109,19 @@ export interface FillChange {
 export const epochSumOf = ({ partitions }: TopicImage): number =>
   partitions.reduce((all, { leaderEpoch }) => all + leaderEpoch + 1, 0)
 
-export function topicsToFill({ configs, topics }: MetadataImage): { topic: TopicImage; fill: Fill }[] {
+export function topicsToDownload({ configs, topics }: MetadataImage): { topic: TopicImage; fill: DownloadSpec }[] {
   return unfinishedTopics(configs).flatMap(([name, { fill }]) => (fill ? { topic: topics.byName(name)!, fill } : []))
 }
 
-export const isInFill = ({ indexes }: Fill, index: number): boolean => indexes?.includes(index) ?? true
+export const isInDownload = ({ indexes }: DownloadSpec, index: number): boolean => indexes?.includes(index) ?? true
 
 /** undefined unless the partition's records are being downloaded. */
-export function fillOf(configs: ConfigsImage, topic: string, index: number): Fill | undefined {
+export function downloadOf(configs: ConfigsImage, topic: string, index: number): DownloadSpec | undefined {
   const { fill } = topicNotes(configs, topic)
-  return fill && isInFill(fill, index) ? fill : undefined
+  return fill && isInDownload(fill, index) ? fill : undefined
 }
 
-/** The ids of the restore points from which topics are being filled, or may be filled again. */
+/** The ids of the restore points from which topics are being downloaded, or may be downloaded again. */
 export const pointsInUse = (configs: ConfigsImage): Set<string> =>
   new Set(unfinishedTopics(configs).flatMap(([, { fill, refill }]) => (fill ?? refill)?.point ?? []))
 

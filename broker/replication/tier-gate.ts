@@ -2,7 +2,7 @@
 
 import type { Logger } from '../../host/host.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image.ts'
-import { fillOf } from '../metadata/restore-progress.ts'
+import { downloadOf } from '../metadata/restore-progress.ts'
 import type { Partition } from './partition.ts'
 
 export interface TierGate {
@@ -17,7 +17,7 @@ export interface TierGate {
 export function withoutTiering(logger: Logger, metadata: { readonly image: MetadataImage }): TierGate {
   return {
     admits({ log, topic, index }) {
-      if (!log.config.isTiered && fillOf(metadata.image.configs, topic, index) === undefined) return true
+      if (!log.config.isTiered && downloadOf(metadata.image.configs, topic, index) === undefined) return true
       const message = 'a tiered partition cannot be led here: set remote.log.storage.system.enable on this broker'
       logger.error(message, { partition: `${topic}-${index}` })
       return false

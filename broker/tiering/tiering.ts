@@ -44,9 +44,9 @@ import type { Coordinators } from './points/positions.ts'
 import { serveBarriers } from './points/serve-barriers.ts'
 import { type KeyWrapper, SnapshotStore } from './points/snapshot-store.ts'
 import { Reachability } from './reachability.ts'
-import { FillCoordinator } from './restore/fill-coordinator.ts'
-import { FillSources } from './restore/fill-sources.ts'
-import { LocalFills } from './restore/local-fills.ts'
+import { DownloadCoordinator } from './restore/download-coordinator.ts'
+import { DownloadSources } from './restore/download-sources.ts'
+import { LocalDownloads } from './restore/local-downloads.ts'
 import { RestoreRequests } from './restore/restore-requests.ts'
 import type { PartitionStatus, TieringStatus, WorkKind } from './status.ts'
 import { type Election, TieredLeader } from './tiered-leader.ts'
@@ -94,7 +94,7 @@ export class Tiering implements TierGate, TieringStatus {
   readonly #context: TieringContext
   readonly #replicas: TieringOptions['replicas']
   readonly #leaders = new Map<Partition, TieredLeader>()
-  readonly #fills: LocalFills
+  readonly #fills: LocalDownloads
   readonly #log: RateLimitedLog
   readonly #trimming: Timer
   readonly #adoption: Task | null
@@ -132,7 +132,7 @@ export class Tiering implements TierGate, TieringStatus {
       claims: new Semaphore(PARALLEL_CLAIMS),
     }
     this.#replicas = replicas
-    this.#fills = new LocalFills(this.#context, replicas, this.#requests.signal)
+    this.#fills = new LocalDownloads(this.#context, replicas, this.#requests.signal)
     const adopts = config.get('milena.remote.adopt') !== null && !config.get('milena.remote.read.only')
     this.#adoption = adopts ? holdUntilAdopted(this.#context) : null
     this.#log = new RateLimitedLog(host.logger, host.timers)
@@ -152,7 +152,7 @@ export class Tiering implements TierGate, TieringStatus {
     const context = this.#context
     const { host, config, store } = context
     const snapshots = new SnapshotStore(host, store, master)
-    this.#startFills(snapshots, client, master)
+    this.#startDownloads(snapshots, client, master)
     if (config.get('milena.remote.read.only')) {
       this.backups = new Backups(context, snapshots, null, null)
       host.logger.warn('restore: this is a rehearsal, and nothing that clients write here is saved in the bucket')
@@ -232,11 +232,11 @@ export class Tiering implements TierGate, TieringStatus {
     this.#log.flush()
   }
 
-  #startFills(snapshots: SnapshotStore, client: KafkaClient, master: KeyWrapper): void {
+  #startDownloads(snapshots: SnapshotStore, client: KafkaClient, master: KeyWrapper): void {
     const context = this.#context
-    const sources = new FillSources(context, snapshots)
+    const sources = new DownloadSources(context, snapshots)
     this.#fills.start(sources, master)
-    const coordinator = new FillCoordinator(context, sources, client, this.#requests.signal)
+    const coordinator = new DownloadCoordinator(context, sources, client, this.#requests.signal)
     const requests = new RestoreRequests({ context, snapshots, master, client }, () => this.#backupCoordinator)
     this.restores = {
       begin: (request) => requests.begin(request),

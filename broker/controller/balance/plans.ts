@@ -10,7 +10,7 @@ import { automaticMoves, topicNotes } from '../../metadata/controller-notes.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/image.ts'
 import {
-  fillOf,
+  downloadOf,
   isBeingRestored,
   isUnconfirmed,
   restoreProgress,
@@ -60,7 +60,7 @@ export function isMovable(
   const partition = image.topics.partition(topic, index)
   if (partition === undefined) return false
   if (reason === 'rebuild' ? !canBeRebuilt(state, topic, partition) : partition.leader === NO_LEADER) return false
-  if (fillOf(image.configs, topic, index) !== undefined) return false
+  if (downloadOf(image.configs, topic, index) !== undefined) return false
   if (restoreProgress(image) !== null) return false
   const isStateCopy = reason === 'growth' && topicNotes(image.configs, topic).refill?.isState
   if (!isStateCopy && stateOnOneNode(image) !== null) return false

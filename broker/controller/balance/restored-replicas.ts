@@ -73,7 +73,7 @@ export function awaitsReplicas(state: ClusterState, topic: string, replicas: rea
 }
 
 /** Whether the note `refill` keeps the topic from committing on one disk. */
-export function isRefillable(state: ClusterState, topic: string): boolean {
+export function canRepeatDownload(state: ClusterState, topic: string): boolean {
   const { brokers, configs } = state.image
   if (topicNotes(configs, topic).refill === undefined || restoredFactor(state, topic) < 2) return false
   return [...brokers.values()].every((broker) => supports(broker, 'refills'))

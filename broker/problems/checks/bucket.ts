@@ -3,7 +3,7 @@
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { downloadedTopics, partitionsAwaitingReplicas } from '../../controller/balance/restored-replicas.ts'
 import { supports } from '../../metadata/features.ts'
-import { isUnconfirmed, topicsToFill } from '../../metadata/restore-progress.ts'
+import { isUnconfirmed, topicsToDownload } from '../../metadata/restore-progress.ts'
 import { CLUSTER, type Condition, check, type Finding, nodeSubject, topicSubject } from '../condition.ts'
 import { anyBucket, itsBucket, itsDisks, itsNetwork, readsOf, SERVICES, theBackup, writesTo } from '../resources.ts'
 import type { ProblemSources } from '../sources.ts'
@@ -117,7 +117,7 @@ export const bucket = check({
 /** Empty once only the confirmation is left. */
 function stageOfRestore({ config, metadata: { image } }: ProblemSources): string {
   const see = 'see milena backups progress'
-  if (topicsToFill(image).length > 0) return `topics are not served until they are downloaded; ${see}`
+  if (topicsToDownload(image).length > 0) return `topics are not served until they are downloaded; ${see}`
   const isCopying = downloadedTopics(image).some((one) => partitionsAwaitingReplicas({ image, config }, one).length > 0)
   return isCopying ? `topics refuse acks=all until they have their replicas; ${see}` : ''
 }

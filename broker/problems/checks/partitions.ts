@@ -4,7 +4,7 @@
 import { brokersText } from '../../../protocol/problem-entries.ts'
 import { awaitsReplicas } from '../../controller/balance/restored-replicas.ts'
 import type { TopicImage } from '../../metadata/image.ts'
-import { fillOf, isUnconfirmed, settledReplicas } from '../../metadata/restore-progress.ts'
+import { downloadOf, isUnconfirmed, settledReplicas } from '../../metadata/restore-progress.ts'
 import type { Wait } from '../../replication/elections/election.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { withBackupAdvice } from '../backup-advice.ts'
@@ -218,6 +218,6 @@ function* faultsOf(
   else if (wait?.reason === 'copying') yield { name: 'partitions_copying', detail }
   else if (wait !== undefined) {
     yield { name: 'partitions_waiting', detail: `broker ${nodeId} waits for ${wait.awaited.join(', ')}` }
-  } else if (leader === nodeId && !fillOf(image.configs, topic.name, index))
+  } else if (leader === nodeId && !downloadOf(image.configs, topic.name, index))
     yield { name: 'partitions_unserved', detail }
 }

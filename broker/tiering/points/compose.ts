@@ -16,7 +16,7 @@ import { targetKeyOf } from '../../coordinator/moves/progress.ts'
 import { delayTargetOf, hasInlet, inletName, viewSourceOf } from '../../metadata/derived-topics.ts'
 import { supports } from '../../metadata/features.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts'
-import { fillOf } from '../../metadata/restore-progress.ts'
+import { downloadOf } from '../../metadata/restore-progress.ts'
 import type { ClusterBarrier } from './cluster-barrier.ts'
 import { mergedPositions, type Positions, settledPositions } from './positions.ts'
 import { asTexts, offsetsIn, type SavedGroup } from './saved-groups.ts'
@@ -96,7 +96,7 @@ function partOf(barrier: ClusterBarrier, { id, name: topic }: TopicImage, index:
   const key = partitionKey(id, index)
   const failed = (problem: string | undefined): Part => ({ topic, index, key, isMissing: true, problem })
   const unserved = (problem: string): Part => ({ ...failed(problem), isUnserved: true })
-  if (fillOf(barrier.image.configs, topic, index) !== undefined) return unserved(BEING_RESTORED)
+  if (downloadOf(barrier.image.configs, topic, index) !== undefined) return unserved(BEING_RESTORED)
   const broker = barrier.image.brokers.get(state.leader)
   if (broker === undefined) return unserved('it has no leader')
   if (!supports(broker, 'restorePoints')) return failed(`broker ${broker.id} runs an earlier release, or has no bucket`)

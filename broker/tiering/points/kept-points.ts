@@ -24,7 +24,7 @@ export interface Keeping {
   readonly graceMs: number
   /** No point up to this key may go, because a restore is not confirmed. */
   readonly inheritedKey: string
-  /** Topics are being filled from these points. */
+  /** Topics are being downloaded from these points. */
   readonly usedIds?: ReadonlySet<string>
 }
 

@@ -42,7 +42,7 @@ export interface Job extends Source {
  * A tiered log that has nothing to download goes on after the bucket's records by itself. A former follower may have
  * copied all records, but not the markers that end their transactions.
  */
-export function isFilled({ partition: { log }, saved, hasNewId }: Job): boolean {
+export function isDownloaded({ partition: { log }, saved, hasNewId }: Job): boolean {
   const tierEnd = log.config.isTiered && !hasNewId ? (saved.tier?.endOffset ?? 0) : 0
   if (Math.max(log.logEndOffset, tierEnd) < saved.endOffset) return false
   return isMirrored(log.config) || openTransactions(log).length === 0
@@ -72,13 +72,13 @@ export class Download {
   }
 
   doneSizeOf(job: Job): number {
-    return isFilled(job) ? sizeToRead(job) : Math.min(sizeToRead(job), this.#readSizes.get(job.partition) ?? 0)
+    return isDownloaded(job) ? sizeToRead(job) : Math.min(sizeToRead(job), this.#readSizes.get(job.partition) ?? 0)
   }
 
   /** Goes on after a log that fails, unless `onFailed` throws. Rejects with StoreError if the store fails. */
   async run(jobs: readonly Job[], onFailed: (job: Job, problem: string) => void): Promise<void> {
     const { store, signal } = this.#options
-    const due = jobs.filter((job) => !isFilled(job)).map((job) => [job.key, { ...job.saved, job }] as const)
+    const due = jobs.filter((job) => !isDownloaded(job)).map((job) => [job.key, { ...job.saved, job }] as const)
     for (const group of tailGroups(due)) {
       const tails = await readTails(store, group)
       const pending = group.values()

@@ -13,8 +13,8 @@ import {
 } from '../../controller/balance/restored-replicas.ts'
 import { type ClusterState, NO_LEADER } from '../../controller/partition-change.ts'
 import { topicNotes } from '../../metadata/controller-notes.ts'
-import { holderOf } from './fill-status.ts'
-import { awaitsSecondNode } from './refills.ts'
+import { holderOf } from './download-status.ts'
+import { awaitsSecondNode } from './repeated-downloads.ts'
 
 export function topicsAwaitingReplicas(state: ClusterState, only: string | null = null): RestoreProgress['topics'] {
   const waiting = downloadedTopics(state.image)
@@ -33,7 +33,7 @@ export function topicsAwaitingReplicas(state: ClusterState, only: string | null 
       ? null
       : `the copying of ${name} to other nodes has not begun; if this lasts, check their disk space`
   }
-  // A topic with the note `refill` waits for its second node only for a limited time (refills.ts).
+  // A topic with the note `refill` waits for its second node only for a limited time (repeated-downloads.ts).
   const lacksNodes = (name: string) =>
     fitCount < awaitedCount(state, name) && topicNotes(state.image.configs, name).refill === undefined
   return waiting

@@ -6,8 +6,8 @@
 //
 // The cluster config RESTORING says how far it has come. Each step can be repeated, so a restart or another node
 // resumes it (assembly/restore-owner.ts). A rehearsal neither waits for silence nor takes the bucket over. With
-// milena.remote.restore.nodes, the users' topics are only marked here, and fill-coordinator.ts has all nodes download
-// them.
+// milena.remote.restore.nodes, the users' topics are only marked here, and download-coordinator.ts has all nodes
+// download them.
 
 import { ClientError } from '../../../client/errors.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -32,7 +32,7 @@ import {
   RESTORING,
   RestoreError,
   restoreProgress,
-  topicsToFill,
+  topicsToDownload,
   UNCONFIRMED,
 } from '../../metadata/restore-progress.ts'
 import { openStore } from '../open-store.ts'
@@ -41,15 +41,15 @@ import { figuresOf, type Snapshot } from '../points/snapshot.ts'
 import { idOf, type KeyWrapper, markerOf, type RestorePoint, SnapshotStore } from '../points/snapshot-store.ts'
 import { retryingStore } from '../retrying-store.ts'
 import { Download, type DownloadOptions, freeSizeOf, type Job } from './download.ts'
-import { PROGRESS_MS, progressFields } from './fill-coordinator.ts'
-import { sum } from './fill-status.ts'
+import { PROGRESS_MS, progressFields } from './download-coordinator.ts'
+import { sum } from './download-status.ts'
 import { shortageOfNodes } from './replica-progress.ts'
 import { writeCatalog } from './restored-catalog.ts'
 import { inheritedSettings, keptTiers, restoredRecords } from './restored-metadata.ts'
 import { type PositionsOptions, writePositions } from './restored-positions.ts'
 import { type Source, sizeToRead } from './saved-records.ts'
 import { skipIssuedIds, writeSchemas } from './saved-schemas.ts'
-import { chosenPoint, chosenTime, fillNotes, selected } from './selection.ts'
+import { chosenPoint, chosenTime, downloadNotes, selected } from './selection.ts'
 
 const RECORDS_PER_APPEND = 500
 /** A marker this old is not from a running cluster, even if the clocks differ by minutes. */
@@ -138,7 +138,7 @@ export class Restore {
 
   async #writeMetadata({ point, snapshot }: Restored, replicas: DownloadOptions['replicas']): Promise<void> {
     const { host, config, metadata, controller } = this.#options
-    const fills = fillNotes(point, snapshot, config)
+    const fills = downloadNotes(point, snapshot, config)
     if (restoreProgress(metadata.image) === null) {
       if (metadata.image.brokers.size > 1) throw new RestoreError('another node has joined; begin anew with one node')
       const sources = sourcesOf(snapshot, (id) => fills.get(id)?.fill === undefined)
@@ -268,7 +268,7 @@ export class Restore {
       .map(({ name }) => name)
     const counts = { point: id, topics: topics.length, groups: groups.length }
     logger.info('restore: the cluster is restored', { ...counts, asOf: new Date(timeMs).toISOString() })
-    if (topicsToFill(metadata.image).length > 0) {
+    if (topicsToDownload(metadata.image).length > 0) {
       logger.info('restore: start the other nodes now, which download the records; see milena backups progress')
     }
     if (shortageOfNodes({ image: metadata.image, config }, null)?.belowMinIsrCount) {

@@ -5,7 +5,7 @@ import { AUDIT_TOPIC, isInternalTopic } from '../../../protocol/internal-topics.
 import { partitionKey } from '../../../storage/remote/manifest.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { recordMaker } from '../../controller/decision.ts'
-import { restoreLevel } from '../../controller/filled-topics.ts'
+import { restoreLevel } from '../../controller/downloaded-topics.ts'
 import { newPartition } from '../../controller/placement.ts'
 import { RESTORE_FEATURE } from '../../metadata/features.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
@@ -14,14 +14,14 @@ import { decodeRecord, type MetadataRecord } from '../../metadata/records.ts'
 import { EPOCH_GAP, isUnfinished, PRODUCER_ID_GAP } from '../../metadata/restore-progress.ts'
 import type { SavedTopic, Snapshot } from '../points/snapshot.ts'
 import { differingDefaults } from '../points/topic-defaults.ts'
-import type { FillNotes } from './selection.ts'
+import type { DownloadNotes } from './selection.ts'
 
 /** Leaves out what the image has, so an interrupted restore can go on, and the new node's own users stay. */
 export function* restoredRecords(
   snapshot: Snapshot,
   image: MetadataImage,
   nodeId: number,
-  fills: ReadonlyMap<string, FillNotes>,
+  fills: ReadonlyMap<string, DownloadNotes>,
 ): Generator<MetadataRecord> {
   const make = recordMaker(image)
   const level = [...fills.values()].some(isUnfinished) ? 1 : 0
@@ -73,7 +73,7 @@ export function* keptTiers({ partitions }: Snapshot, image: MetadataImage, confi
   }
 }
 
-function* partitionRecords(topic: SavedTopic, image: MetadataImage, nodeId: number, fills: FillNotes | undefined) {
+function* partitionRecords(topic: SavedTopic, image: MetadataImage, nodeId: number, fills: DownloadNotes | undefined) {
   const { name, id, replicationFactor, partitionCount, leaderEpoch } = topic
   const restoredReplicas = replicationFactor > 1 ? replicationFactor : undefined
   const value = notesText({ isRestored: true, restoredReplicas, ...fills })

@@ -51,13 +51,17 @@ export function selected(snapshot: Snapshot, config: BrokerConfig): Snapshot {
   return { ...snapshot, partitions: Object.fromEntries(partitions) }
 }
 
-export type FillNotes = Pick<Notes, 'fill' | 'refill'>
+export type DownloadNotes = Pick<Notes, 'fill' | 'refill'>
 
 /**
  * By topic id. A topic with `fill` is downloaded once the other nodes have joined. The first node needs the state
  * itself. With etcd, it expects a second node even if it downloads everything, unless it is set up to be alone.
  */
-export function fillNotes(point: RestorePoint, snapshot: Snapshot, config: BrokerConfig): Map<string, FillNotes> {
+export function downloadNotes(
+  point: RestorePoint,
+  snapshot: Snapshot,
+  config: BrokerConfig,
+): Map<string, DownloadNotes> {
   if (config.get('milena.remote.read.only')) return new Map()
   const nodeCount = config.get('milena.remote.restore.nodes')
   const expectsNodes = nodeCount > 1 || (config.isOnEtcd && asksForReplicas(config))
@@ -65,7 +69,7 @@ export function fillNotes(point: RestorePoint, snapshot: Snapshot, config: Broke
   const source = { point: point.id, ...(acceptsGaps && { acceptsGaps }) }
   const fill = nodeCount > 1 ? { ...source, nodeCount } : undefined
   const refill = expectsNodes ? { ...source, nodeCount: Math.max(2, nodeCount) } : undefined
-  const notesOf = ({ name, replicationFactor }: SavedTopic): FillNotes => {
+  const notesOf = ({ name, replicationFactor }: SavedTopic): DownloadNotes => {
     const again = replicationFactor > 1 ? refill : undefined
     const isState = isInternalTopic(name) || name === snapshot.schemaTopic || name === snapshot.schemas?.topic
     if (isState) return { refill: again && { ...again, isState } }

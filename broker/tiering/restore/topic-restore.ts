@@ -1,5 +1,5 @@
 // Brings one topic back into the running cluster. It is created like any other, with a new id, so it can neither
-// replace a topic nor share objects or keys with the saved one. fill-coordinator.ts then has it filled.
+// replace a topic nor share objects or keys with the saved one. download-coordinator.ts then has it downloaded.
 
 import { createTopic } from '../../../client/admin/topics.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -12,13 +12,13 @@ import { isFixedConfig } from '../../controller/derived-topics.ts'
 import { topicNotes } from '../../metadata/controller-notes.ts'
 import { isQueueTopic } from '../../metadata/derived-topics.ts'
 import { RESOURCE } from '../../metadata/image.ts'
-import { CHANGE_FILL, EPOCH_GAP, isUnfinished, type NewFill } from '../../metadata/restore-progress.ts'
+import { CHANGE_DOWNLOAD, EPOCH_GAP, isUnfinished, type NewDownload } from '../../metadata/restore-progress.ts'
 import type { TieringContext } from '../context.ts'
 import { savedPartitionsOf, summaryOf } from '../operations/point-browser.ts'
 import type { SavedTopic, Snapshot } from '../points/snapshot.ts'
 import type { KeyWrapper, SnapshotStore } from '../points/snapshot-store.ts'
 import { differingDefaults } from '../points/topic-defaults.ts'
-import { sum } from './fill-status.ts'
+import { sum } from './download-status.ts'
 import { savedKeysOf, unwrapSavedKeys } from './renewed-batches.ts'
 import { findPoint } from './selection.ts'
 
@@ -34,7 +34,7 @@ export interface TopicRestoreParts {
 export async function createFromPoint(
   parts: TopicRestoreParts,
   request: TopicRestore,
-  backupCoordinator: NewFill['keeper'],
+  backupCoordinator: NewDownload['keeper'],
 ): Promise<RestoredTopic> {
   const { context, snapshots, master, client } = parts
   const { name, acceptsGaps, validateOnly } = request
@@ -49,8 +49,13 @@ export async function createFromPoint(
   // A master key that is missing is reported now, and not by a download that cannot end.
   await unwrapSavedKeys(master, snapshot, sourceId)
   const fill = { point: point.id, sourceId, ...(acceptsGaps && { acceptsGaps }) }
-  const order: NewFill = { fill, replicationFactor, leaderEpoch: leaderEpoch + EPOCH_GAP, keeper: backupCoordinator }
-  const configs = { ...configsOf(snapshot, topic, context.config), [CHANGE_FILL]: JSON.stringify(order) }
+  const order: NewDownload = {
+    fill,
+    replicationFactor,
+    leaderEpoch: leaderEpoch + EPOCH_GAP,
+    keeper: backupCoordinator,
+  }
+  const configs = { ...configsOf(snapshot, topic, context.config), [CHANGE_DOWNLOAD]: JSON.stringify(order) }
   await createTopic(client, { name, partitions: partitionCount, replicationFactor: 1, configs }, { validateOnly })
   return { name, point: summaryOf(point), partitionCount, size: sum(saved.map(({ size }) => size)) }
 }

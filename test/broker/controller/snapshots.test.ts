@@ -1,7 +1,7 @@
 // Snapshots of the metadata log: what a start does without the newest of them, and without the log before it.
 
 import t from 'tap'
-import { restoreLevel } from '../../../broker/controller/filled-topics.ts'
+import { restoreLevel } from '../../../broker/controller/downloaded-topics.ts'
 import { snapshotFileName } from '../../../broker/controller/snapshot-file.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { contentsOf, createTopicsRequest, MetadataMachine, topicOf } from './harness.ts'

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { ANY_REVISION, put } from '../../../broker/coordinator/catalog/entries.ts'
-import { CHANGE_FILL, epochSumOf } from '../../../broker/metadata/restore-progress.ts'
+import { CHANGE_DOWNLOAD, epochSumOf } from '../../../broker/metadata/restore-progress.ts'
 import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
 import { startReassignments } from '../../../client/admin/reassignments.ts'
 import { createTopic } from '../../../client/admin/topics.ts'
@@ -81,7 +81,7 @@ t.test('each node downloads its share, through a crash of each, and nothing is s
     await cluster.restart(id, BACKUP)
   }
   await cluster.nodes.simulation.complete(
-    alterConfigs(cluster.nodes.localClient(1).as(BROKER), topicResource(WIDE), { [CHANGE_FILL]: outdated }),
+    alterConfigs(cluster.nodes.localClient(1).as(BROKER), topicResource(WIDE), { [CHANGE_DOWNLOAD]: outdated }),
   )
   for (const id of [1, 2, 3]) {
     t.match(await (await cluster.client(id)).fetch(WIDE, 0), { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER })

@@ -2,7 +2,7 @@
 
 import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
-import { topicsToFill } from '../../../broker/metadata/restore-progress.ts'
+import { topicsToDownload } from '../../../broker/metadata/restore-progress.ts'
 import { callBackups, restoreTopic } from '../../../client/admin/backups.ts'
 import { readRecords } from '../../../client/records/reader.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
@@ -23,7 +23,7 @@ export function beginRestore(cluster: TieredCluster, name: string, options = {},
 }
 
 export const untilServed = (cluster: TieredCluster) =>
-  cluster.until(() => topicsToFill(imageOf(cluster)).length === 0, 30_000)
+  cluster.until(() => topicsToDownload(imageOf(cluster)).length === 0, 30_000)
 
 /** The committed records, as `OFFSET=VALUE` without the value's padding. */
 export function recordsOf(cluster: TieredCluster, topic: string, partition = 0): Promise<string[]> {

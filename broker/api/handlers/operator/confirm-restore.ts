@@ -17,10 +17,10 @@ import { INSTANCE_BACKUPS, isEnding, SAVED_INSTANCES } from '../../../coordinato
 import { topicNotes } from '../../../metadata/controller-notes.ts'
 import type { TopicImage } from '../../../metadata/image.ts'
 import {
-  CHANGE_FILL,
-  type FillChange,
+  CHANGE_DOWNLOAD,
+  type DownloadChange,
   isRehearsal,
-  topicsToFill,
+  topicsToDownload,
   UNCONFIRMED,
   unconfirmedRestore,
 } from '../../../metadata/restore-progress.ts'
@@ -34,8 +34,8 @@ export async function confirmRestore(services: Services): Promise<null> {
   const client = services.clientAs(BROKER)
   for (const { id, name } of heldTopics(services)) {
     if (!topicNotes(services.metadata.image.configs, name).isUnconfirmed) continue
-    const change: FillChange = { topicId: id, isConfirmed: true }
-    await alterConfigs(client, topicResource(name), { [CHANGE_FILL]: JSON.stringify(change) })
+    const change: DownloadChange = { topicId: id, isConfirmed: true }
+    await alterConfigs(client, topicResource(name), { [CHANGE_DOWNLOAD]: JSON.stringify(change) })
   }
   await alterConfigs(client, { type: 'broker', name: '' }, { [UNCONFIRMED]: null })
   services.config.confirmation.setStartState('confirmed')
@@ -103,7 +103,7 @@ function checkConfirmable({ config, metadata }: Services): void {
   const { image } = metadata
   const lacksReplicas = (topic: TopicImage) =>
     topicNotes(image.configs, topic.name).isRestored && holdsConfirmation({ image, config }, topic)
-  const isDownloading = topicsToFill(image).some(({ fill }) => fill.sourceId === undefined)
+  const isDownloading = topicsToDownload(image).some(({ fill }) => fill.sourceId === undefined)
   if (isDownloading || downloadedTopics(image).some(lacksReplicas)) {
     throw new BackupError('the restore has not ended; see milena backups progress')
   }

@@ -1,7 +1,8 @@
-// The restore points from which topics are being filled. Each is read once, and kept in memory while a topic needs it.
+// The restore points from which topics are being downloaded. Each is read once, and kept in memory while a topic needs
+// it.
 
 import { NoSuchPoint } from '../../../protocol/backups.ts'
-import type { Fill } from '../../../protocol/controller-notes.ts'
+import type { DownloadSpec } from '../../../protocol/controller-notes.ts'
 import { partitionKey } from '../../../storage/remote/manifest.ts'
 import { pointsInUse } from '../../metadata/restore-progress.ts'
 import type { TieringContext } from '../context.ts'
@@ -12,14 +13,14 @@ import { findPoint, withoutDownload } from './selection.ts'
 
 const EMPTY = { startOffset: 0, endOffset: 0 }
 
-export function sourceOf({ partitions }: Snapshot, fill: Fill, topicId: string, index: number): Source {
+export function sourceOf({ partitions }: Snapshot, fill: DownloadSpec, topicId: string, index: number): Source {
   const { sourceId, isSkipped } = fill
   const key = partitionKey(sourceId ?? topicId, index)
   const saved = partitions[key] ?? EMPTY
   return { key, saved: isSkipped ? withoutDownload(saved) : saved, hasNewId: sourceId !== undefined }
 }
 
-export class FillSources {
+export class DownloadSources {
   readonly #snapshots: SnapshotStore
   readonly #read = new Map<string, Promise<Snapshot>>()
 

@@ -1,22 +1,23 @@
-// One broker's part in filling topics (fill-coordinator.ts): it keeps its replicas of them from leading, downloads
-// their records, and reports how far it has come. It stores nothing, because a log shows whether it is complete.
+// One broker's part in downloading topics (download-coordinator.ts): it keeps its replicas of them from leading,
+// downloads their records, and reports how far it has come. It stores nothing, because a log shows whether it is
+// complete.
 
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { Task } from '../../../host/scheduling/task.ts'
-import type { Fill } from '../../../protocol/controller-notes.ts'
+import type { DownloadSpec } from '../../../protocol/controller-notes.ts'
 import { array, float64, string, uuid, versions } from '../../../protocol/schema.ts'
 import type { TopicImage } from '../../metadata/image.ts'
-import { epochSumOf, fillOf, isInFill, topicsToFill } from '../../metadata/restore-progress.ts'
+import { downloadOf, epochSumOf, isInDownload, topicsToDownload } from '../../metadata/restore-progress.ts'
 import { privateCall } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { messageOf, type TieringContext } from '../context.ts'
 import type { KeyWrapper } from '../points/snapshot-store.ts'
 import { retryingStore } from '../retrying-store.ts'
-import { Download, type DownloadOptions, freeSizeOf, isFilled, type Job } from './download.ts'
-import { type FillSources, sourceOf } from './fill-sources.ts'
+import { Download, type DownloadOptions, freeSizeOf, isDownloaded, type Job } from './download.ts'
+import { type DownloadSources, sourceOf } from './download-sources.ts'
 import { batchRenewer, unwrapSavedKeys } from './renewed-batches.ts'
 
-export const ReportFills = privateCall(
+export const ReportDownloads = privateCall(
   'ReportFills',
   versions(0, 0, { flexible: 0 }),
   {},
@@ -26,7 +27,7 @@ export const ReportFills = privateCall(
     topics: array({
       topicId: uuid(),
       doneSize: float64(),
-      /** The topic's `epochSumOf` at which this broker has filled all its partitions; -1 if it has not. */
+      /** The topic's `epochSumOf` at which this broker has downloaded all its partitions; -1 if it has not. */
       filledAt: float64(),
       problem: string({ nullable: true }),
     }),
@@ -43,7 +44,7 @@ interface Held {
   problem?: string
 }
 
-export class LocalFills {
+export class LocalDownloads {
   readonly #context: TieringContext
   readonly #options: DownloadOptions
   readonly #held = new Map<Partition, Held>()
@@ -56,7 +57,7 @@ export class LocalFills {
     this.#download = new Download(this.#options)
   }
 
-  start(sources: FillSources, master: KeyWrapper): void {
+  start(sources: DownloadSources, master: KeyWrapper): void {
     const { host, calls, metadata } = this.#context
     const log = (error: unknown) => host.logger.error('restore: a download has failed', { error: messageOf(error) })
     const task = new Task(host, () => this.#step(sources, master), {
@@ -67,10 +68,10 @@ export class LocalFills {
     })
     this.#task = task
     this.#options.signal.addEventListener('abort', () => task.stop())
-    calls.serve(ReportFills, () => ({
+    calls.serve(ReportDownloads, () => ({
       freeSize: freeSizeOf(this.#options),
       bytesPerMs: this.#download.bytesPerMs,
-      topics: topicsToFill(metadata.image).map(({ topic, fill }) => this.#reportOf(topic, fill)),
+      topics: topicsToDownload(metadata.image).map(({ topic, fill }) => this.#reportOf(topic, fill)),
     }))
     if (this.#held.size > 0) task.wake()
   }
@@ -78,13 +79,13 @@ export class LocalFills {
   /** Whether an elected replica has to wait. */
   holds(partition: Partition): boolean {
     const { metadata, config } = this.#context
-    if (this.#fillOf(partition) !== undefined) {
+    if (this.#downloadOf(partition) !== undefined) {
       if (!this.#held.has(partition)) this.#held.set(partition, {})
       if (this.#held.get(partition)!.job === undefined) this.#task?.wake()
       return true
     }
     if (!this.#held.has(partition)) return false
-    // The note may be gone together with the topic, or because another broker has filled the partition.
+    // The note may be gone together with the topic, or because another broker has downloaded the partition.
     if (metadata.image.topics.byId(partition.topicId)?.partitions[partition.index]?.leader !== config.nodeId)
       return true
     this.forget(partition)
@@ -99,12 +100,12 @@ export class LocalFills {
     this.#held.delete(partition)
   }
 
-  #fillOf({ topic, topicId, index }: Partition): Fill | undefined {
+  #downloadOf({ topic, topicId, index }: Partition): DownloadSpec | undefined {
     const { configs, topics } = this.#context.metadata.image
-    return topics.byId(topicId) && fillOf(configs, topic, index)
+    return topics.byId(topicId) && downloadOf(configs, topic, index)
   }
 
-  async #step(sources: FillSources, master: KeyWrapper): Promise<null> {
+  async #step(sources: DownloadSources, master: KeyWrapper): Promise<null> {
     await sleep(this.#context.host.timers, GATHER_MS, this.#options.signal)
     let failure: string | null = null
     const fail = (partition: Partition, problem: string): void => {
@@ -114,7 +115,7 @@ export class LocalFills {
       failure = problem
     }
     const unplanned = [...this.#held].filter(([, { job }]) => job === undefined)
-    for (const [fill, entries] of Map.groupBy(unplanned, ([partition]) => this.#fillOf(partition))) {
+    for (const [fill, entries] of Map.groupBy(unplanned, ([partition]) => this.#downloadOf(partition))) {
       if (!fill?.isPlaced) continue
       await this.#plan(sources, master, fill, entries).catch((error: unknown) => {
         for (const [partition] of entries) fail(partition, messageOf(error))
@@ -132,7 +133,12 @@ export class LocalFills {
   }
 
   /** For partitions of one topic. */
-  async #plan(sources: FillSources, master: KeyWrapper, fill: Fill, entries: [Partition, Held][]): Promise<void> {
+  async #plan(
+    sources: DownloadSources,
+    master: KeyWrapper,
+    fill: DownloadSpec,
+    entries: [Partition, Held][],
+  ): Promise<void> {
     const { host, config } = this.#context
     const { point, sourceId } = fill
     const snapshot = await sources.snapshot(point)
@@ -145,13 +151,13 @@ export class LocalFills {
     }
   }
 
-  #reportOf(topic: TopicImage, fill: Fill) {
+  #reportOf(topic: TopicImage, fill: DownloadSpec) {
     const own = topic.partitions.flatMap(({ leader, leaderEpoch }, index): Held | [] => {
-      if (leader !== this.#context.config.nodeId || !isInFill(fill, index)) return []
+      if (leader !== this.#context.config.nodeId || !isInDownload(fill, index)) return []
       const partition = this.#options.replicas.partitionById(topic.id, index)
       return (partition?.leaderEpoch === leaderEpoch && this.#held.get(partition)) || {}
     })
-    const unfilled = own.filter(({ job }) => job === undefined || !isFilled(job))
+    const unfilled = own.filter(({ job }) => job === undefined || !isDownloaded(job))
     // A log that has made progress in this attempt has got over the problem of the last one.
     const stuck = unfilled.find(({ job, problem }) => problem && !(job && this.#download.doneSizeOf(job) > 0))
     return {

@@ -2,8 +2,8 @@
 
 import t from 'tap'
 import { MetadataImage } from '../../../broker/metadata/image.ts'
-import { placeFills } from '../../../broker/tiering/restore/fill-placement.ts'
-import { progressOf } from '../../../broker/tiering/restore/fill-status.ts'
+import { placeDownloads } from '../../../broker/tiering/restore/download-placement.ts'
+import { progressOf } from '../../../broker/tiering/restore/download-status.ts'
 import { isCommittedInTier, savedRecords } from '../../../broker/tiering/restore/saved-records.ts'
 import { StoreError } from '../../../host/object-store.ts'
 import { runBlocking } from '../../../host/scheduling/coroutines.ts'
@@ -55,7 +55,7 @@ function statusOf(sizes: number[], brokers: object[], fill = {}, replicas = {}) 
   }
 }
 
-const place = (status) => runBlocking(placeFills(status, () => false))
+const place = (status) => runBlocking(placeDownloads(status, () => false))
 const holdersOf = (status) => place(status).moves.map(({ brokerId }) => brokerId)
 
 t.test('partitions go where they fit, or where the operator has reassigned them', async (t) => {

@@ -1,10 +1,10 @@
-// The controller's rules for topics that are filled from a restore point (tiering/restore/fill-coordinator.ts). For any
-// caller but a broker, CHANGE_FILL is an unknown config.
+// The controller's rules for topics that are downloaded from a restore point (tiering/restore/download-coordinator.ts).
+// For any caller but a broker, CHANGE_DOWNLOAD is an unknown config.
 
 import { BROKER_PRINCIPAL } from '../../protocol/acl.ts'
 import { apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
-import { type Fill, NOTES, parseNotes } from '../../protocol/controller-notes.ts'
+import { type DownloadSpec, NOTES, parseNotes } from '../../protocol/controller-notes.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { topicNotes } from '../metadata/controller-notes.ts'
@@ -13,13 +13,13 @@ import { type MetadataImage, RESOURCE, type TopicImage } from '../metadata/image
 import type { MetadataRecord } from '../metadata/records.ts'
 import {
   backupCoordinatorEpochOf,
-  CHANGE_FILL,
+  CHANGE_DOWNLOAD,
+  type DownloadChange,
+  downloadOf,
   epochSumOf,
-  type FillChange,
-  fillOf,
   isRolledBack,
   isUnfinished,
-  type NewFill,
+  type NewDownload,
   RESTORING,
   restoreProgress,
   stateOnOneNode,
@@ -27,7 +27,7 @@ import {
   unfinishedTopics,
 } from '../metadata/restore-progress.ts'
 import { NotesEdit } from './balance/notes-edit.ts'
-import { countUsableNodes, hasLostOnlyCopy, isRefillable } from './balance/restored-replicas.ts'
+import { canRepeatDownload, countUsableNodes, hasLostOnlyCopy } from './balance/restored-replicas.ts'
 import {
   type ControllerState,
   type Decision,
@@ -41,13 +41,13 @@ import { directoryFor, newPartition } from './placement.ts'
 import { createTopics, refusal } from './topics.ts'
 
 /** Creates the topic and its note in one batch. Returns null for any other request. */
-export function createFilledTopic(
+export function createDownloadedTopic(
   state: ControllerState,
   request: RequestOf<'CreateTopics'>,
 ): Decision<ResponseInputOf<'CreateTopics'>> | null {
   const { image, principal } = state
   const topic = principal === BROKER_PRINCIPAL && request.topics.length === 1 ? request.topics[0] : undefined
-  const order = topic?.configs.find(({ name }) => name === CHANGE_FILL)
+  const order = topic?.configs.find(({ name }) => name === CHANGE_DOWNLOAD)
   if (topic === undefined || !order?.value) return null
   const refuse = (reason: string) => ({
     records: [],
@@ -56,7 +56,7 @@ export function createFilledTopic(
   // Such a broker would lead an empty partition, or let the restore point expire.
   const unable = [...image.brokers.values()].find((broker) => !supports(broker, 'fills'))
   if (unable !== undefined) return refuse(`Broker ${unable.id} runs an earlier release, or has no bucket.`)
-  const { fill, replicationFactor, leaderEpoch, keeper: backupCoordinator }: NewFill = JSON.parse(order.value)
+  const { fill, replicationFactor, leaderEpoch, keeper: backupCoordinator }: NewDownload = JSON.parse(order.value)
   if (backupCoordinator && backupCoordinatorEpochOf(image, backupCoordinator.nodeId) !== backupCoordinator.epoch) {
     return refuse('Another node keeps the bucket now, and may have dropped the restore point. Try again.')
   }
@@ -99,20 +99,20 @@ export function endingRestores<Response>(image: MetadataImage, decision: Decisio
 }
 
 /** A request that is outdated changes nothing, which its sender sees in the metadata. Returns null for any other. */
-export function changeFill(
+export function changeDownload(
   state: ControllerState,
   { resources, validateOnly }: RequestOf<'IncrementalAlterConfigs'>,
 ): Decision<ResponseInputOf<'IncrementalAlterConfigs'>> | null {
   const { image, principal } = state
   if (principal !== BROKER_PRINCIPAL || validateOnly) return null
   const [config, ...others] = resources.flatMap(({ configs }) => configs)
-  if (config?.name !== CHANGE_FILL || !config.value || others.length > 0) return null
+  if (config?.name !== CHANGE_DOWNLOAD || !config.value || others.length > 0) return null
   const responses = resources.map(({ resourceType, resourceName }) => ({ resourceType, resourceName, ...NO_ERROR }))
   const records = recordsOf(state, JSON.parse(config.value))
   return endingRestores(image, { records, response: { throttleTimeMs: 0, responses } })
 }
 
-function recordsOf(state: ControllerState, change: FillChange): MetadataRecord[] {
+function recordsOf(state: ControllerState, change: DownloadChange): MetadataRecord[] {
   const { image } = state
   const { topicId, holders = [], isPlaced, filledAt, lost, endsRefills, isConfirmed } = change
   const topic = image.topics.byId(topicId)
@@ -121,12 +121,12 @@ function recordsOf(state: ControllerState, change: FillChange): MetadataRecord[]
   const notes = new NotesEdit(image)
   if (isConfirmed) notes.set(RESOURCE.topic, topic.name, { isUnconfirmed: undefined })
   if (endsRefills) notes.set(RESOURCE.topic, topic.name, { refill: undefined })
-  if (lost !== undefined) notes.set(RESOURCE.topic, topic.name, { fill: fillWithLost(state, topic, lost) })
+  if (lost !== undefined) notes.set(RESOURCE.topic, topic.name, { fill: downloadWithLost(state, topic, lost) })
   if (fill === undefined || !holders.every(([, id]) => isActive(image.brokers.get(id)))) return notes.records()
   if (isPlaced) notes.set(RESOURCE.topic, topic.name, { fill: { ...fill, isPlaced } })
   if (filledAt === epochSumOf(topic)) notes.set(RESOURCE.topic, topic.name, { fill: undefined })
   const moves = holders
-    .filter(([index, id]) => topic.partitions[index]!.leader !== id && fillOf(image.configs, topic.name, index))
+    .filter(([index, id]) => topic.partitions[index]!.leader !== id && downloadOf(image.configs, topic.name, index))
     .flatMap(([index, id]) => handOver(image, notes, { topic, index, partition: topic.partitions[index]! }, id))
   return [...moves, ...notes.records()]
 }
@@ -156,11 +156,17 @@ export function takeOverRestore({ image }: ControllerState, brokerId: number): D
   }
 }
 
-function fillWithLost(state: ControllerState, topic: TopicImage, lost: readonly number[]): Fill | undefined {
+function downloadWithLost(
+  state: ControllerState,
+  topic: TopicImage,
+  lost: readonly number[],
+): DownloadSpec | undefined {
   const { configs } = state.image
   const { fill, refill } = topicNotes(configs, topic.name)
-  const added = lost.filter((index) => hasLostOnlyCopy(topic.partitions[index]!) && !fillOf(configs, topic.name, index))
-  if (added.length === 0 || !isRefillable(state, topic.name)) return fill
+  const added = lost.filter(
+    (index) => hasLostOnlyCopy(topic.partitions[index]!) && !downloadOf(configs, topic.name, index),
+  )
+  if (added.length === 0 || !canRepeatDownload(state, topic.name)) return fill
   return { ...refill!, isPlaced: true, indexes: [...(fill?.indexes ?? []), ...added] }
 }
 

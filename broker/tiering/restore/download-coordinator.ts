@@ -1,13 +1,13 @@
-// Leads the filling of topics from a restore point, as the catalog's leader. It serves both a restore that is spread
+// Leads the download of topics from a restore point, as the catalog's leader. It serves both a restore that is spread
 // over several nodes and a single topic that is brought back.
 //
 //   the topic has the note `fill` ─▶ each partition gets one broker ─▶ all have downloaded ─▶ the note is removed
-//                                    (fill-placement.ts)               (local-fills.ts)       ─▶ the replicas grow
+//                                    (download-placement.ts)               (local-downloads.ts)       ─▶ the replicas grow
 //
 // No replica leads while the note exists. So clients see all records or none, and a partition can be given to another
 // broker at any time. All state is in the metadata and in the logs, so any node can take over. The restore is finished
 // when the partitions also have enough replicas (replica-progress.ts). One that loses its only copy before that gets
-// the note `fill` again (refills.ts).
+// the note `fill` again (repeated-downloads.ts).
 
 import { alterConfigs } from '../../../client/admin/configs.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -18,13 +18,21 @@ import { NO_LEADER } from '../../controller/partition-change.ts'
 import { LeaderTask } from '../../coordinator/catalog/leader-task.ts'
 import { topicNotes } from '../../metadata/controller-notes.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/image.ts'
-import { CHANGE_FILL, epochSumOf, type FillChange, isUnfinished } from '../../metadata/restore-progress.ts'
+import { CHANGE_DOWNLOAD, type DownloadChange, epochSumOf, isUnfinished } from '../../metadata/restore-progress.ts'
 import { messageOf, type TieringContext } from '../context.ts'
-import { type Placement, placeFills } from './fill-placement.ts'
-import type { FillSources } from './fill-sources.ts'
-import { awaitedNodes, type FillStatus, holderOf, pollFills, progressOf, sum, type TopicStatus } from './fill-status.ts'
+import { type Placement, placeDownloads } from './download-placement.ts'
+import type { DownloadSources } from './download-sources.ts'
+import {
+  awaitedNodes,
+  type DownloadStatus,
+  holderOf,
+  pollDownloads,
+  progressOf,
+  sum,
+  type TopicStatus,
+} from './download-status.ts'
 import { forgetGapsOfDeleted, listGaps } from './gaps.ts'
-import { awaitsSecondNode, refillChanges, topicsWithRefill } from './refills.ts'
+import { awaitsSecondNode, repeatedDownloadChanges, topicsWithRepeatableDownload } from './repeated-downloads.ts'
 import { shortageOfNodes, topicsAwaitingReplicas } from './replica-progress.ts'
 
 export const PROGRESS_MS = 10_000
@@ -35,20 +43,20 @@ const MOVES_PER_REQUEST = 1000
 /** In place of a broker's id: the nodes that have yet to join. */
 const EXPECTED_NODES = -1
 
-export class FillCoordinator {
+export class DownloadCoordinator {
   readonly #context: TieringContext
-  readonly #sources: FillSources
+  readonly #sources: DownloadSources
   readonly #client: KafkaClient
   readonly #task: LeaderTask
   /** The topics that the last step has found. */
   #downloading: RestoreProgress['topics'] = []
   /** Since when each broker has been waited for, on the monotonic clock. */
   #waits = new Map<number, number>()
-  /** null while no topic is being filled. */
+  /** null while no topic is being downloaded. */
   #loggedAtMs: number | null = null
 
   /** `client` acts as the broker. */
-  constructor(context: TieringContext, sources: FillSources, client: KafkaClient, signal: AbortSignal) {
+  constructor(context: TieringContext, sources: DownloadSources, client: KafkaClient, signal: AbortSignal) {
     const { host, metadata } = context
     this.#context = context
     this.#sources = sources
@@ -81,7 +89,7 @@ export class FillCoordinator {
     const { catalog, config, metadata } = this.#context
     await this.#catchUp()
     if (only !== null && !metadata.image.topics.byName(only)) throw new BackupError(`the topic ${only} does not exist`)
-    const status = await pollFills(this.#context, this.#sources)
+    const status = await pollDownloads(this.#context, this.#sources)
     const { topics, leftMs } = progressOf(status, (await this.#place(status, () => false)).unplaced)
     if (catalog.exists) await catalog.sync()
     const state = { image: status.image, config }
@@ -98,7 +106,7 @@ export class FillCoordinator {
 
   async #step(): Promise<number | null> {
     await forgetGapsOfDeleted(this.#context)
-    const status = await pollFills(this.#context, this.#sources)
+    const status = await pollDownloads(this.#context, this.#sources)
     const isStranded = ({ leader }: PartitionImage) => !status.brokers.has(leader)
     const overdue = this.#overdue(status, isStranded)
     // A running broker that is not elected has lost the partition's disk, so there is nothing to wait for.
@@ -108,27 +116,32 @@ export class FillCoordinator {
     const progress = progressOf(status, unplaced)
     this.#downloading = progress.topics
     this.#log(progress)
-    if (status.topics.length === 0 && topicsWithRefill(status.image).length === 0) return null
+    if (status.topics.length === 0 && topicsWithRepeatableDownload(status.image).length === 0) return null
     const movesOf = Map.groupBy(moves, ({ topic }) => topic)
-    const isDue = ({ topic, fill, isFilled }: TopicStatus): boolean => {
-      if (fill.isPlaced) return isFilled || movesOf.has(topic)
+    const isDue = ({ topic, fill, isDownloaded }: TopicStatus): boolean => {
+      if (fill.isPlaced) return isDownloaded || movesOf.has(topic)
       const hasNodes = awaitedNodes(status, fill) === null || overdue.has(EXPECTED_NODES)
       return hasNodes && movesOf.has(topic) && !unplaced.has(topic.id)
     }
     const due = status.topics.filter(isDue)
     await mapInWindows(due, (one) => this.#advance(one, movesOf.get(one.topic) ?? []), OUTER_WINDOW_SIZE)
-    const changes = refillChanges({ image: status.image, config: this.#context.config }, overdue.has(EXPECTED_NODES))
+    const changes = repeatedDownloadChanges(
+      { image: status.image, config: this.#context.config },
+      overdue.has(EXPECTED_NODES),
+    )
     await mapInWindows(changes, ({ topic, change }) => this.#send(topic, change), OUTER_WINDOW_SIZE)
     if (due.length + changes.length > 0) await this.#catchUp()
     return POLL_MS
   }
 
-  #place(status: FillStatus, isAbandoned: (partition: PartitionImage) => boolean): Promise<Placement> {
-    return new TimeBudget(this.#context.host, 'background', 'restore placement').run(placeFills(status, isAbandoned))
+  #place(status: DownloadStatus, isAbandoned: (partition: PartitionImage) => boolean): Promise<Placement> {
+    return new TimeBudget(this.#context.host, 'background', 'restore placement').run(
+      placeDownloads(status, isAbandoned),
+    )
   }
 
   /** The brokers without which the restore goes on. */
-  #overdue(status: FillStatus, isStranded: (partition: PartitionImage) => boolean): Set<number> {
+  #overdue(status: DownloadStatus, isStranded: (partition: PartitionImage) => boolean): Set<number> {
     const { host, config } = this.#context
     const nowMs = host.clock.monotonic()
     const awaited = status.topics.flatMap(({ topic, fill }) =>
@@ -140,8 +153,8 @@ export class FillCoordinator {
     return new Set(awaited.filter((id) => this.#waits.get(id)! <= latestMs))
   }
 
-  async #advance({ topic, isFilled }: TopicStatus, moves: Placement['moves']): Promise<void> {
-    if (isFilled) return await this.#send(topic, { filledAt: epochSumOf(topic) })
+  async #advance({ topic, isDownloaded }: TopicStatus, moves: Placement['moves']): Promise<void> {
+    if (isDownloaded) return await this.#send(topic, { filledAt: epochSumOf(topic) })
     const left = moves.map(({ index, brokerId }) => [index, brokerId] as const)
     while (left.length > 0 && this.#task.isActive) {
       const holders = left.splice(0, MOVES_PER_REQUEST)
@@ -150,9 +163,9 @@ export class FillCoordinator {
   }
 
   /** The request names the cluster, because not even a broker may alter the configs of a reserved topic. */
-  #send({ id: topicId }: TopicImage, change: Omit<FillChange, 'topicId'>): Promise<void> {
+  #send({ id: topicId }: TopicImage, change: Omit<DownloadChange, 'topicId'>): Promise<void> {
     const value = JSON.stringify({ topicId, ...change })
-    return alterConfigs(this.#client, { type: 'broker', name: '' }, { [CHANGE_FILL]: value })
+    return alterConfigs(this.#client, { type: 'broker', name: '' }, { [CHANGE_DOWNLOAD]: value })
   }
 
   async #catchUp(): Promise<void> {

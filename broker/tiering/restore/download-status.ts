@@ -1,31 +1,31 @@
-// What all brokers have done so far for the topics that are being filled.
+// What all brokers have done so far for the topics that are being downloaded.
 
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import type { RestoreProgress } from '../../../protocol/backups.ts'
 import { countNodes } from '../../../protocol/broker-ids.ts'
-import type { Fill } from '../../../protocol/controller-notes.ts'
+import type { DownloadSpec } from '../../../protocol/controller-notes.ts'
 import { eligibleBrokers } from '../../controller/balance/assignments.ts'
 import { supports } from '../../metadata/features.ts'
 import type { BrokerImage, MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts'
-import { epochSumOf, isInFill, settledReplicas, topicsToFill } from '../../metadata/restore-progress.ts'
+import { epochSumOf, isInDownload, settledReplicas, topicsToDownload } from '../../metadata/restore-progress.ts'
 import { messageOf, type TieringContext } from '../context.ts'
-import { type FillSources, sourceOf } from './fill-sources.ts'
-import { ReportFills } from './local-fills.ts'
+import { type DownloadSources, sourceOf } from './download-sources.ts'
+import { ReportDownloads } from './local-downloads.ts'
 import { sizeToRead } from './saved-records.ts'
 
 const CALL_TIMEOUT_MS = 3000
 
 export interface TopicStatus {
   readonly topic: TopicImage
-  readonly fill: Fill
+  readonly fill: DownloadSpec
   /** The bytes to download for each partition; null if the restore point cannot be read. */
   readonly sizes: readonly number[] | null
   readonly doneSize: number
-  readonly isFilled: boolean
+  readonly isDownloaded: boolean
   readonly problem: string | null
 }
 
-export interface FillStatus {
+export interface DownloadStatus {
   readonly image: MetadataImage
   readonly topics: readonly TopicStatus[]
   /** Those that have responded. */
@@ -39,23 +39,23 @@ export const sum = (values: readonly number[]): number => values.reduce((all, va
 /** The broker that downloads the partition, or has downloaded it. */
 export const holderOf = (partition: PartitionImage): number => settledReplicas(partition)[0]!
 
-export async function pollFills(context: TieringContext, sources: FillSources): Promise<FillStatus> {
+export async function pollDownloads(context: TieringContext, sources: DownloadSources): Promise<DownloadStatus> {
   const { image } = context.metadata
   const budget = new TimeBudget(context.host, 'background', 'restore status')
-  const marked = topicsToFill(image)
+  const marked = topicsToDownload(image)
   const brokers = await askBrokers(context, marked.length === 0 ? [] : [...image.brokers.values()])
   const topics: TopicStatus[] = []
   for (const [point, some] of Map.groupBy(marked, ({ fill }) => fill.point)) {
     const snapshot = await sources.snapshot(point).catch(messageOf)
     for (const { topic, fill } of some) {
       if (budget.isOver) await budget.next()
-      const untouched = { topic, fill, doneSize: 0, isFilled: false }
+      const untouched = { topic, fill, doneSize: 0, isDownloaded: false }
       if (typeof snapshot === 'string') {
         topics.push({ ...untouched, sizes: null, problem: snapshot })
         continue
       }
       const sizes = topic.partitions.map((_, index) =>
-        isInFill(fill, index) ? sizeToRead(sourceOf(snapshot, fill, topic.id, index)) : 0,
+        isInDownload(fill, index) ? sizeToRead(sourceOf(snapshot, fill, topic.id, index)) : 0,
       )
       topics.push({ ...untouched, sizes, problem: null, ...(fill.isPlaced && addUp(topic, fill, sizes, brokers)) })
     }
@@ -65,7 +65,7 @@ export async function pollFills(context: TieringContext, sources: FillSources): 
 
 async function askBrokers({ calls }: TieringContext, brokers: readonly BrokerImage[]) {
   const ask = async ({ id }: BrokerImage) => {
-    const report = await calls.toBroker(id, ReportFills, {}, CALL_TIMEOUT_MS)
+    const report = await calls.toBroker(id, ReportDownloads, {}, CALL_TIMEOUT_MS)
     if (report === null) return []
     const known = { ...report, leftSize: 0, topics: new Map(report.topics.map((one) => [one.topicId, one])) }
     return [[id, known] as const]
@@ -77,14 +77,14 @@ async function askBrokers({ calls }: TieringContext, brokers: readonly BrokerIma
 /** Also adds the topic to each broker's `leftSize`. */
 function addUp(
   topic: TopicImage,
-  fill: Fill,
+  fill: DownloadSpec,
   sizes: readonly number[],
   brokers: Awaited<ReturnType<typeof askBrokers>>,
 ) {
   const { id, name, partitions } = topic
   const epochSum = epochSumOf(topic)
   let doneSize = 0
-  let isFilled = true
+  let isDownloaded = true
   let problem: string | null = null
   for (const [leader, indexes] of Map.groupBy(
     fill.indexes ?? partitions.keys(),
@@ -96,19 +96,19 @@ function addUp(
     else broker.leftSize += sum(indexes.map((index) => sizes[index]!)) - (report?.doneSize ?? 0)
     if (report?.problem) problem = `broker ${leader}: ${report.problem}`
     doneSize += report?.doneSize ?? 0
-    isFilled &&= report?.filledAt === epochSum
+    isDownloaded &&= report?.filledAt === epochSum
   }
-  return { doneSize, isFilled, problem }
+  return { doneSize, isDownloaded, problem }
 }
 
 /** Why the topic's partitions are not given to nodes yet; null if all expected nodes have joined. */
-export function awaitedNodes({ targets }: FillStatus, { nodeCount = 1, isPlaced }: Fill): string | null {
+export function awaitedNodes({ targets }: DownloadStatus, { nodeCount = 1, isPlaced }: DownloadSpec): string | null {
   const count = countNodes(targets)
   return isPlaced || count >= nodeCount ? null : `only ${count} of ${nodeCount} nodes have joined`
 }
 
 /** `unplaced` has the ids of the topics for which no node has the space. */
-export function progressOf(status: FillStatus, unplaced: ReadonlySet<string>): Omit<RestoreProgress, 'gaps'> {
+export function progressOf(status: DownloadStatus, unplaced: ReadonlySet<string>): Omit<RestoreProgress, 'gaps'> {
   const topics = status.topics.map(({ topic, fill, sizes, doneSize, problem }) => {
     const lack = unplaced.has(topic.id) ? `no node has the disk space for ${topic.name}; add disks or nodes` : null
     const known = { name: topic.name, point: fill.point, size: sum(sizes ?? []), doneSize }

@@ -5,14 +5,14 @@ import { nodeOf } from '../../../protocol/broker-ids.ts'
 import { finalReplicas } from '../../controller/balance/assignments.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/image.ts'
-import { isInFill } from '../../metadata/restore-progress.ts'
-import { type FillStatus, holderOf, sum } from './fill-status.ts'
+import { isInDownload } from '../../metadata/restore-progress.ts'
+import { type DownloadStatus, holderOf, sum } from './download-status.ts'
 
 export interface Slot {
   readonly topic: TopicImage
   readonly index: number
   readonly size: number
-  /** The broker that has failed to fill it. */
+  /** The broker that has failed to download it. */
   readonly avoidedId?: number
 }
 
@@ -23,8 +23,8 @@ export interface Placement {
 }
 
 /** Places the topics that are not placed yet, and the partitions of the others for which `isAbandoned` holds. */
-export function* placeFills(
-  status: FillStatus,
+export function* placeDownloads(
+  status: DownloadStatus,
   isAbandoned: (partition: PartitionImage) => boolean,
 ): Coroutine<Placement> {
   const moves: Placement['moves'][number][] = []
@@ -32,7 +32,7 @@ export function* placeFills(
   for (const { topic, fill, sizes } of status.topics) {
     yield
     for (const [index, size] of sizes?.entries() ?? []) {
-      if (!isInFill(fill, index)) continue
+      if (!isInDownload(fill, index)) continue
       const partition = topic.partitions[index]!
       // A reassignment has no leader to copy from, so the broker that the operator has chosen downloads instead.
       // Where a partition has been served, the reassignment is the balancer's, and its holder may be restarting.
@@ -65,7 +65,7 @@ export function* placeFills(
 }
 
 /** The cores of a node share its disks. Among equals, the node with the most free space comes first. */
-function nodesOf({ targets, brokers }: FillStatus) {
+function nodesOf({ targets, brokers }: DownloadStatus) {
   const nodes = Array.from(Map.groupBy(targets, nodeOf).values(), (ids) => {
     const load = sum(ids.map((id) => brokers.get(id)!.leftSize))
     return { ids, load, room: Math.min(Number.MAX_SAFE_INTEGER, brokers.get(ids[0]!)!.freeSize) - load, count: 0 }
@@ -74,7 +74,7 @@ function nodesOf({ targets, brokers }: FillStatus) {
 }
 
 /** An inlet lies on the same broker as its topic. */
-function withInlets({ image }: FillStatus, slots: readonly Slot[]) {
+function withInlets({ image }: DownloadStatus, slots: readonly Slot[]) {
   const keyOf = ({ topic: { name }, index }: Slot) => `${delayTargetOf(image.configs, name) ?? name}/${index}`
   return Array.from(Map.groupBy(slots, keyOf).values(), (together) => ({
     together,
