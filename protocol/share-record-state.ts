@@ -50,9 +50,9 @@ export interface Attempt {
   readonly reason: string
   /**
    * The records may have been copied with this idempotency token (broker/delivery/share/outbox.ts). Any group stores
-   * one.
+   * one. Restore points hold an attempt as JSON, so the field keeps its stored name.
    */
-  readonly token?: string
+  readonly ticket?: string
   /** Why the records become dead letters. Without it, a reason means that their last attempt has failed. */
   readonly ending?: StoredEnding
 }
@@ -87,7 +87,7 @@ export function continues(batch: StateBatch, next: StateBatch): boolean {
     one?.holderId === other?.holderId &&
     one?.untilMs === other?.untilMs &&
     one?.firstDeliveredAtMs === other?.firstDeliveredAtMs &&
-    one?.token === other?.token &&
+    one?.ticket === other?.ticket &&
     one?.ending === other?.ending &&
     one?.reason === other?.reason
   )

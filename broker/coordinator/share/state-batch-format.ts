@@ -21,7 +21,7 @@ const AttemptValue = header('AttemptValue', versions(VERSION, VERSION, { flexibl
   untilMs: float64(),
   firstDeliveredAtMs: float64(),
   reason: string(),
-  token: string({ tag: 0 }),
+  ticket: string({ tag: 0 }),
   ending: string({ tag: 1 }),
 })
 
@@ -55,7 +55,7 @@ export function fromBatch({ firstOffset, lastOffset, deliveryState, deliveryCoun
 /** No less than the encoded size of the batch. A UTF-16 code unit takes at most three bytes. */
 export function maxEncodedSize({ attempt }: StateBatch): number {
   if (attempt === undefined) return 20
-  const tagsSize = (attempt.token ? 4 + attempt.token.length : 0) + (attempt.ending ? 4 + attempt.ending.length : 0)
+  const tagsSize = (attempt.ticket ? 4 + attempt.ticket.length : 0) + (attempt.ending ? 4 + attempt.ending.length : 0)
   return 56 + tagsSize + 3 * (attempt.holderId.length + attempt.reason.length)
 }
 
@@ -63,12 +63,12 @@ export function maxEncodedSize({ attempt }: StateBatch): number {
 function decodeAttempt(bytes: Uint8Array | undefined): Attempt | null {
   if (bytes?.[0] !== VERSION) return null
   try {
-    const { revision, holderId, untilMs, firstDeliveredAtMs, reason, token, ending } = AttemptValue.decode(
+    const { revision, holderId, untilMs, firstDeliveredAtMs, reason, ticket, ending } = AttemptValue.decode(
       bytes,
       VERSION,
     )
     if (!Number.isSafeInteger(untilMs)) return null
-    const attempt = { revision, holderId, untilMs, firstDeliveredAtMs, reason, ...(token && { token }) }
+    const attempt = { revision, holderId, untilMs, firstDeliveredAtMs, reason, ...(ticket && { ticket }) }
     return isStoredEnding(ending) ? { ...attempt, ending } : attempt
   } catch (error) {
     if (error instanceof MalformedRequest) return null

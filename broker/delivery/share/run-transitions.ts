@@ -184,7 +184,7 @@ function restore(run: WritableRun, attempt: Attempt, untilMs: number | null): vo
   run.firstDeliveredAtMs = attempt.firstDeliveredAtMs
   run.reason = attempt.reason
   run.ending = attempt.ending ?? (attempt.reason !== '' && run.state === ARCHIVING ? 'failed' : 'unknown')
-  if (attempt.token) leave(run, attempt.token)
+  if (attempt.ticket) leave(run, attempt.ticket)
   if (untilMs === null) return
   if (attempt.holderId === NOBODY) wait(run, untilMs)
   else lock(run, untilMs, true)

@@ -32,7 +32,7 @@ export function queueStateBatches(runs: readonly InFlightRun[], clock: Clock, ma
       untilMs: keepsLock || run.isWaiting ? Math.ceil((keepsLock ? run.lockedUntilMs : run.dueAtMs) + toWallClock) : 0,
       firstDeliveredAtMs: run.firstDeliveredAtMs,
       reason: run.reason,
-      ...(run.token && { token: run.token }),
+      ...(run.token && { ticket: run.token }),
       ...(isLetter && state.isStoredEnding(run.ending) && { ending: run.ending }),
     }
     return { ...plainBatch(run), deliveryState: isLocked || run.isMoving ? state.AVAILABLE : run.state, attempt }
