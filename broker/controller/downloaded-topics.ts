@@ -54,7 +54,7 @@ export function createDownloadedTopic(
     response: { throttleTimeMs: 0, topics: [refusal(topic.name, apiError(ErrorCode.POLICY_VIOLATION, reason))] },
   })
   // Such a broker would lead an empty partition, or let the restore point expire.
-  const unable = [...image.brokers.values()].find((broker) => !supports(broker, 'fills'))
+  const unable = [...image.brokers.values()].find((broker) => !supports(broker, 'downloads'))
   if (unable !== undefined) return refuse(`Broker ${unable.id} runs an earlier release, or has no bucket.`)
   const { fill, replicationFactor, leaderEpoch, keeper: backupCoordinator }: NewDownload = JSON.parse(order.value)
   if (backupCoordinator && backupCoordinatorEpochOf(image, backupCoordinator.nodeId) !== backupCoordinator.epoch) {
@@ -78,10 +78,7 @@ export function createDownloadedTopic(
 export const restoreLevel = (image: MetadataImage, featureLevel: 0 | 1): MetadataRecord =>
   recordMaker(image)('FeatureLevelRecord', { name: RESTORE_FEATURE.name, featureLevel })
 
-/**
- * Adds the end of RESTORE_FEATURE to a decision that ends the last restore of a topic, or metadata rollback, that needs
- * it.
- */
+/** Adds the end of RESTORE_FEATURE to a decision that ends the last topic restore or rollback that needs it. */
 export function endingRestores<Response>(image: MetadataImage, decision: Decision<Response>): Decision<Response> {
   if (image.features.get(RESTORE_FEATURE.name) === 0) return decision
   const left = new Set(unfinishedTopics(image.configs).map(([name]) => name))

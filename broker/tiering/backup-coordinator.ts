@@ -3,9 +3,9 @@
 //   note the manifests ─▶ renew the claim ─▶ run a barrier ─▶ write its restore point ─▶ renew the claim
 //                                         ─▶ let its records leave the disks ─▶ delete what nothing refers to
 //
-// A backup coordinator reads the points after its first renewal. So the second renewal proves that every later backup
-// coordinator, and every restore, will find this point. A cluster without backups that has never had a tiered topic
-// leaves the bucket alone.
+// A backup coordinator reads the points after its first renewal. So the second renewal proves that every successor, and
+// every restore, will find this point. A cluster without backups that has never had a tiered topic leaves the bucket
+// alone.
 
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
@@ -61,10 +61,7 @@ interface Term {
 }
 
 export class BackupCoordinator {
-  /**
-   * Why the last round has failed or left partitions out; null if it has not, or if another node is the backup
-   * coordinator.
-   */
+  /** Why the last round has failed or left partitions out; null if it has not, or on any other node. */
   problem: string | null = null
   /** As `problem`, but null if the round has only left out partitions that are not served, or was cut short. */
   failure: string | null = null
@@ -172,8 +169,7 @@ export class BackupCoordinator {
    * coordinator.
    */
   async holdingPoints<Result>(work: () => Promise<Result>): Promise<Result> {
-    // Until this backup coordinator has written a point, a late write of its predecessor can shorten the list of
-    // points.
+    // Until this node has written a point, a late write of its predecessor can shorten the list of points.
     for (let waitedMs = 0; this.#settledEpoch !== this.#epoch; waitedMs += POLL_MS) {
       if (!this.#task.isActive) throw deposed()
       if (this.problem !== null && waitedMs >= MAX_FAILING_MS) {
@@ -244,8 +240,8 @@ export class BackupCoordinator {
     } catch (error) {
       requests?.reject(error)
       this.problem = messageOf(error)
-      // A change of the backup coordinator, as in a rolling restart, is no failure. The next backup coordinator reports
-      // a fault of the bucket.
+      // A change of the backup coordinator, as in a rolling restart, is no failure. The next one reports a fault of the
+      // bucket.
       const isHandedOver = error instanceof Deposed || (error instanceof NotOwner && !this.#task.isActive)
       this.failure = isHandedOver ? null : this.problem
       this.isMarkerLost ||= error instanceof MarkerLost
@@ -317,8 +313,7 @@ export class BackupCoordinator {
 
   async #save({ writer, packs, lastReports }: Term, isBackup: boolean, isManual: boolean): Promise<void> {
     const { host, config, catalog, metadata } = this.#context
-    // A complete barrier needs no earlier point, so one that cannot be read, as after a change of keys, does not stop
-    // it.
+    // A complete barrier needs no earlier point, so an unreadable one, as after a change of keys, does not stop it.
     const unreadable = await writer.loadNewest().catch((error: unknown) => error)
     const budget = pointBudget(host)
     const marker = this.#marker!

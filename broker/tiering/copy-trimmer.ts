@@ -58,7 +58,7 @@ function dueCopyOf({ host, config, catalog }: TieringContext, { isLeader, log, t
   if (entry.value.extents[0]!.baseOffset > erasedOffset) return undefined
   const periodMs = Math.min(PERIOD.delays * config.get('milena.erasure.delay.ms'), PERIOD.maxMs)
   const isOld = host.clock.now() - trimmed.timeMs >= periodMs
-  // Only a barrier moves the start of a copy.
+  // Only a snapshot barrier moves the start of a copy.
   return isOld && trimmed.offset < erasedOffset && erasedOffset <= startOffset ? entry : undefined
 }
 

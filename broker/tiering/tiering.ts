@@ -1,16 +1,16 @@
 // Tiered storage on one broker (KIP-405). Only a broker with remote.log.storage.system.enable loads this folder.
 // docs/internals/tiered-storage.md has the design.
 //
-//   tiered-leader.ts     for each partition that this broker leads: uploads and retention
-//   partition-tier.ts    reads for that partition's log
+//   tiered-leader.ts       for each partition that this broker leads: uploads and retention
+//   partition-tier.ts      reads for that partition's log
 //   backup-coordinator.ts  on one node: the claim to the bucket, restore points, and all deletions
-//   copy-trimmer.ts      erases deleted records from the backup
-//   points/              runs the snapshot barrier for a restore point, and copies the records that are not tiered
-//   packs/               puts the last records of many partitions into one object, and merges them
-//   state/               sends and stores only the changes of the cluster's state
-//   check/               finds what the bucket has lost, and has it uploaded again
-//   operations/          what `milena backups` asks for
-//   restore/             brings a cluster or a topic back from a restore point
+//   copy-trimmer.ts        erases deleted records from the backup
+//   points/                runs the snapshot barrier for a restore point, and copies the records that are not tiered
+//   packs/                 puts the last records of many partitions into one object, and merges them
+//   state/                 sends and stores only the changes of the cluster's state
+//   check/                 finds what the bucket has lost, and has it uploaded again
+//   operations/            what `milena backups` asks for
+//   restore/               brings a cluster or a topic back from a restore point
 
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { LogFields, Timer } from '../../host/host.ts'
@@ -94,7 +94,7 @@ export class Tiering implements TierGate, TieringStatus {
   readonly #context: TieringContext
   readonly #replicas: TieringOptions['replicas']
   readonly #leaders = new Map<Partition, TieredLeader>()
-  readonly #fills: LocalDownloads
+  readonly #downloads: LocalDownloads
   readonly #log: RateLimitedLog
   readonly #trimming: Timer
   readonly #adoption: Task | null
@@ -132,7 +132,7 @@ export class Tiering implements TierGate, TieringStatus {
       claims: new Semaphore(PARALLEL_CLAIMS),
     }
     this.#replicas = replicas
-    this.#fills = new LocalDownloads(this.#context, replicas, this.#requests.signal)
+    this.#downloads = new LocalDownloads(this.#context, replicas, this.#requests.signal)
     const adopts = config.get('milena.remote.adopt') !== null && !config.get('milena.remote.read.only')
     this.#adoption = adopts ? holdUntilAdopted(this.#context) : null
     this.#log = new RateLimitedLog(host.logger, host.timers)
@@ -197,7 +197,7 @@ export class Tiering implements TierGate, TieringStatus {
   }
 
   admits(partition: Partition, state: PartitionImage): boolean {
-    if (this.#fills.holds(partition)) return false
+    if (this.#downloads.holds(partition)) return false
     const known = this.#leaders.get(partition)
     if (known?.isAdmitted) return true
     if (known === undefined && !this.#isTiered(partition)) return true
@@ -211,13 +211,13 @@ export class Tiering implements TierGate, TieringStatus {
 
   onReconfigured(partition: Partition): void {
     const known = this.#leaders.get(partition)
-    if (this.#fills.has(partition)) this.#replicas.retakeRole(partition)
+    if (this.#downloads.has(partition)) this.#replicas.retakeRole(partition)
     else if (known !== undefined) known.wake()
     else if (partition.isLeader && this.#isTiered(partition)) this.#begin(partition, 'complete')
   }
 
   forget(partition: Partition): void {
-    this.#fills.forget(partition)
+    this.#downloads.forget(partition)
     this.#leaders.get(partition)?.end()
     this.#leaders.delete(partition)
   }
@@ -235,7 +235,7 @@ export class Tiering implements TierGate, TieringStatus {
   #startDownloads(snapshots: SnapshotStore, client: KafkaClient, master: KeyWrapper): void {
     const context = this.#context
     const sources = new DownloadSources(context, snapshots)
-    this.#fills.start(sources, master)
+    this.#downloads.start(sources, master)
     const coordinator = new DownloadCoordinator(context, sources, client, this.#requests.signal)
     const requests = new RestoreRequests({ context, snapshots, master, client }, () => this.#backupCoordinator)
     this.restores = {

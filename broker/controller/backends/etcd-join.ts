@@ -1,7 +1,7 @@
 // What a starting node and etcd must agree on before the node takes part.
 //
 //   log directories      etcd has no cluster          etcd has this cluster           etcd has another
-//   empty                create, unless found stale   join                            join
+//   empty                create, unless nodes refuse  join                            join
 //   a single node's      import its metadata log      refuse: two histories           refuse
 //   a member's           refuse, or restore           join; if etcd is behind,        refuse
 //                                                     refuse, or restore

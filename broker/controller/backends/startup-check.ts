@@ -66,10 +66,7 @@ export class StartupCheck {
   /** Resolves when this node's broker may start. Rejects with the failure, if that comes first. */
   readonly held: Promise<void>
   readonly failure: Promise<Error>
-  /**
-   * For /readyz: a stale-metadata report that could not be verified. It stands until a broker follows, or until a
-   * restart.
-   */
+  /** For /readyz: a stale-metadata report that is unverified. It stands until a broker follows, or a restart. */
   staleReason: string | null = null
   readonly #options: StartupCheckOptions
   readonly #hold = Promise.withResolvers<void>()

@@ -76,7 +76,7 @@ export function awaitsReplicas(state: ClusterState, topic: string, replicas: rea
 export function canRepeatDownload(state: ClusterState, topic: string): boolean {
   const { brokers, configs } = state.image
   if (topicNotes(configs, topic).refill === undefined || restoredFactor(state, topic) < 2) return false
-  return [...brokers.values()].every((broker) => supports(broker, 'refills'))
+  return [...brokers.values()].every((broker) => supports(broker, 'repeatedDownloads'))
 }
 
 /** An operator's reassignment that adds several replicas may have let the partition commit before it has ended. */

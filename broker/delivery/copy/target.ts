@@ -1,6 +1,5 @@
 // The target's side of a copy. An idempotency token is good for one append, only at the leader that issued it, and only
-// until it is closed. So once any later leader, or that one, has closed it, its batch is either committed or never will
-// be.
+// until it is closed. So once that leader or a later one has closed it, its batch is committed or never will be.
 //
 // A token is a producer id and a sequence. The id is used again only after its batch is committed, so the log has a
 // token's batch exactly if it has that sequence or a later one. If the producer's state has expired, the log is read.

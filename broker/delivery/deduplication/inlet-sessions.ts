@@ -1,7 +1,6 @@
 // The inlet's side of de-duplication. The leader of the target partition decides on delayed messages too, and the inlet
 // may be led elsewhere. That leader opens a session, reads the inlet's signed ids, and appends only within the session.
-// Opening a session ends the one before, so no append that was decided earlier can arrive after the signed ids were
-// read.
+// Opening a session ends the one before, so no append that was decided earlier can arrive after that read.
 //
 // Only the target's leader in this broker's metadata can open a session. A later leader of the inlet has later
 // metadata, so a deposed leader of the target cannot open one there either.

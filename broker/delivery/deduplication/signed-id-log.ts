@@ -1,4 +1,4 @@
-// Appends records with signed ids to a partition that this broker leads, and reads their signed ids back. It serves
+// Appends records with signed ids to a partition that this broker leads, and reads the ids back. It serves
 // both a queue's topic and its inlet.
 //
 // Signed ids are never read from tiered storage, because a send must not wait for the store. milena.retention.min.ms

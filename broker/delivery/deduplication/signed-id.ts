@@ -1,5 +1,4 @@
-// The signed id: a header that makes a stored record the first with its de-duplication id. It is the only durable
-// state.
+// The signed id: a header that makes a stored record the first with its de-duplication id. Nothing else is stored.
 //
 //   dms.deduplication.stamp = "1" │ fingerprint, 24 hex digits │ time of the send, 12 hex digits │ MAC, 16 hex digits
 //

@@ -9,8 +9,7 @@
 // per-key queue thus loses its records at their first delivery, and a long lock takes no room in the look-ahead.
 //
 // The records of a response are planned at once, and may lie far apart. The fetch then reads them in ascending order.
-// Without a plan it delivers by age, as in any queue group. Possible poison messages (in-flight-records.ts) always go
-// that way.
+// Without a plan it delivers by age, as in any queue group. Possible poison messages always go by age.
 //
 // Nothing here is persisted. Whether a record is available is always asked of InFlightRecords.
 
@@ -50,9 +49,7 @@ export class FairKey extends Contender {
   }
 }
 
-/**
- * `in-flight` includes planned records. `aside`: being acknowledged, waiting for a retry, or a possible poison message.
- */
+/** `in-flight` includes planned records. `aside`: being acknowledged, waiting for a retry, or possibly poison. */
 type Status = 'in-flight' | 'available' | 'aside'
 
 interface Tracked {
@@ -65,7 +62,7 @@ export class FairOrder {
   readonly #reads: KeyedReads
   readonly #index = new KeyIndex()
   readonly #scheduler = new KeyScheduler<FairKey>()
-  /** By hash, the keys that have a per-key queue or a tracked record. */
+  /** By hash, the keys that have queued records or a tracked record. */
   readonly #keys = new Map<number, FairKey>()
   readonly #tracked = new Map<number, Tracked>()
   #indexedTo: number
@@ -137,9 +134,7 @@ export class FairOrder {
     return key !== undefined && this.#scheduler.exceedsShare(key) ? null : offset
   }
 
-  /**
-   * Takes the key's next record out of its per-key queue or its returned ones. False if the record cannot be delivered.
-   */
+  /** Takes the key's next record out of its queue or its returned ones. False if the record cannot be delivered. */
   #takeNext(key: FairKey): boolean {
     const offset = key.nextOffset
     const status = this.#statusAt(offset)

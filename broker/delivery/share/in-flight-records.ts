@@ -13,10 +13,9 @@
 //
 // Queue groups differ from Kafka's share groups so that one record cannot stall the others. Their lock limit counts
 // open records, not the span from the start offset. A record that has failed repeatedly is a possible poison message:
-// it is delivered alone, in turn with the other possible poison messages, and in every other response at most while
-// there are other records. A failed record can wait for its retry; meanwhile it is neither available nor counted as a
-// lock. Deliveries are persisted too (stored-runs.ts), and the last holder of a record may acknowledge it after its
-// lock has ended.
+// it is delivered alone, in turn with the others of its kind, and in every other response at most while there are other
+// records. A failed record can wait for its retry; meanwhile it is neither available nor counted as a lock. Deliveries
+// are persisted too (stored-runs.ts), and the last holder of a record may acknowledge it after its lock has ended.
 
 import type { Host } from '../../../host/host.ts'
 import type { ApiError } from '../../../protocol/api-error.ts'
@@ -146,9 +145,7 @@ export class InFlightRecords {
     return this.#isPoisonNext ? Math.min(first, this.#nextPoisonOffset()) : first
   }
 
-  /**
-   * The first available possible poison message, or other record, from an offset on; the next offset if there is none.
-   */
+  /** The first available record from an offset on for which `mayBePoison` is as given, or else the next offset. */
   #firstAvailable(mayBePoison: boolean, from: number): number {
     let first = this.#nextOffset
     for (let deliveryCount = 0; deliveryCount <= MAX_LISTED_DELIVERIES; deliveryCount++) {
@@ -186,7 +183,7 @@ export class InFlightRecords {
   }
 
   /**
-   * A record is a possible poison message after two deliveries or three releases, and in any case before its last
+   * A record may be poison after two deliveries or three releases, and in any case before its last
    * delivery.
    */
   mayBePoison(run: Pick<InFlightRun, 'deliveryCount' | 'releaseCount'>): boolean {

@@ -4,7 +4,7 @@
 //   keys        a  a  b  a  c  c  b
 //   ranges      └─a─┘ b  a  └─c─┘ b       consecutive records of one key; a key's ranges form its per-key queue
 //
-// Keys are held as hashes. Two keys with one hash share a per-key queue, which costs parallelism or fairness, never
+// Keys are held as hashes. Two keys with one hash share a queue, which costs parallelism or fairness, never
 // order.
 
 import { batchCodec } from '../../../protocol/records/batch.ts'

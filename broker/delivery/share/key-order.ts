@@ -9,8 +9,8 @@
 // the log again after the state is loaded.
 //
 // Free keys are served by the age of their first record. A possible poison message (in-flight-records.ts) is delivered
-// alone, and possible poison messages get every other response at most, so that a record that always fails does not
-// starve the other keys.
+// alone, and such messages get every other response at most, so that a record that always fails does not starve the
+// other keys.
 
 import { DueHeap } from '../delay/due-heap.ts'
 import { type Acquisition, endOfBatch, type FetchedBatches } from './acquisition.ts'
@@ -29,11 +29,9 @@ export class KeyOrder {
   #startOffset: number
   /** The per-key queues whose records have changed since they were last looked at. */
   readonly #changed = new Set<KeyQueue>()
-  /**
-   * An entry has a free per-key queue's first offset, and its generation as `size`. A later generation makes it void.
-   */
+  /** An entry has a free key's first offset, and its queue's generation as `size`. A later generation voids it. */
   readonly #free = new DueHeap()
-  /** The same for free per-key queues that begin with a possible poison message, in the order of their generations. */
+  /** The same for free keys that begin with a possible poison message, in the order of their generations. */
   readonly #possiblePoison = new DueHeap()
   #lastGeneration = 0
   #isPoisonNext = true
@@ -133,7 +131,7 @@ export class KeyOrder {
   }
 
   /**
-   * The offsets for one response, ascending. Of each per-key queue they are the first ones, and all are within
+   * The offsets for one response, ascending. Of each key they are the first ones, and all are within
    * `batches`.
    */
   #plan(ask: Acquisition, batches: FetchedBatches): number[] {

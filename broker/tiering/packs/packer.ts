@@ -1,4 +1,4 @@
-// Brings the tails of this broker's partitions up to one barrier, and uploads their new pieces together.
+// Brings the tails of this broker's partitions up to one snapshot barrier, and uploads their new pieces together.
 
 import { KEY_SIZE } from '../../../host/aes-gcm.ts'
 import { releaseAll } from '../../../host/memory/slab.ts'
@@ -22,7 +22,7 @@ export interface PackerOptions {
   readonly context: TieringContext
   readonly tails: Tails
   readonly merges: MergePlan
-  /** Of the barrier. */
+  /** Of the snapshot barrier. */
   readonly marker: string
   /** A merge should not make a point partial, so it is postponed from this time on the monotonic clock. */
   readonly mergesUntilMs: number

@@ -2,8 +2,7 @@
 // memory: a new leader uploads its tail from the beginning.
 //
 // A merge reads nothing from the bucket. The leader uploads the same offsets again from its log, with the new records,
-// as one piece. All tails of a broker merge in the same barrier, so that whole packs fall out of use. With a fanout of
-// 4:
+// as one piece. All tails of a broker merge at one barrier, so that whole packs fall out of use. With a fanout of 4:
 //
 //   upload   1  2  3  4  5  6  7  8  …  16
 //   level    0  0  0  1  0  0  0  1  …  2        an upload takes in the small pieces of all lower levels

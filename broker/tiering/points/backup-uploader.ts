@@ -1,4 +1,5 @@
-// Brings the backup copies of the partitions that this broker leads up to a barrier (storage/remote/backup-copy.ts).
+// Brings the backup copies of the partitions that this broker leads up to a snapshot barrier
+// (storage/remote/backup-copy.ts).
 //
 // A copy holds only committed records, and each change is a conditional write to the catalog. So it needs no owner: any
 // leader whose log continues the copy extends it, and any other begins a new one. Restore points keep the old copy.

@@ -26,9 +26,7 @@ import { PartitionBarrier } from './partition-barrier.ts'
 import { type BarrierPositions, type Coordinators, readPositions } from './positions.ts'
 import { topicDefaultsOf } from './topic-defaults.ts'
 
-/**
- * If the backup coordinator fails between the steps, the coordinators go on after this time, and the barrier is void.
- */
+/** If the backup coordinator fails between the steps, the barrier is void after this time, and commits go on. */
 export const MAX_HOLD_MS = 2000
 
 export interface BrokerParts {

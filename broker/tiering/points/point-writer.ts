@@ -1,5 +1,5 @@
-// The restore points as one backup coordinator knows and extends them. It is valid while that backup coordinator's
-// markers follow each other without a break, because only then can nobody else have written a point.
+// The restore points as one backup coordinator knows and extends them. It is valid while that node's markers follow
+// each other without a break, because only then can nobody else have written a point.
 
 import { earliestTime } from '../../../host/earliest-time.ts'
 import { StoreError } from '../../../host/object-store.ts'

@@ -1,5 +1,5 @@
-// What the coordinators know at a barrier: the groups' offsets, the share groups' acknowledgements, the progress of
-// delays and views, and the transactions whose commit is decided but not complete.
+// What the coordinators know at a snapshot barrier: the groups' offsets, the share groups' acknowledgements, the
+// progress of delays and views, and the transactions whose commit is decided but not complete.
 
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { GROUP_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC } from '../../../protocol/internal-topics.ts'

@@ -1,4 +1,4 @@
-// A group's offsets in a restore point. Each barrier makes copies of them on the coordinator and on the backup
+// A group's offsets in a restore point. Each barrier makes copies of them on its coordinator and on the backup
 // coordinator, which live until the next barrier. As an array for each offset, those copies would cause long pauses of
 // the garbage collector, so they are kept as JSON texts.
 

@@ -2,7 +2,7 @@
 // over several nodes and a single topic that is brought back.
 //
 //   the topic has the note `fill` ─▶ each partition gets one broker ─▶ all have downloaded ─▶ the note is removed
-//                                    (download-placement.ts)               (local-downloads.ts)       ─▶ the replicas grow
+//                                    (download-placement.ts)           (local-downloads.ts)   ─▶ the replicas grow
 //
 // No replica leads while the note exists. So clients see all records or none, and a partition can be given to another
 // broker at any time. All state is in the metadata and in the logs, so any node can take over. The restore is finished

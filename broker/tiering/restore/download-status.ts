@@ -70,7 +70,7 @@ async function askBrokers({ calls }: TieringContext, brokers: readonly BrokerIma
     const known = { ...report, leftSize: 0, topics: new Map(report.topics.map((one) => [one.topicId, one])) }
     return [[id, known] as const]
   }
-  const able = brokers.filter((broker) => !broker.fenced && supports(broker, 'fills'))
+  const able = brokers.filter((broker) => !broker.fenced && supports(broker, 'downloads'))
   return new Map((await Promise.all(able.map(ask))).flat())
 }
 

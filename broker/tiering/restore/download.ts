@@ -1,4 +1,4 @@
-// Fills logs from a restore point, and ends the transactions that were open at the barrier. Each log is filled beside
+// Fills logs from a restore point, and ends the transactions that were open at its barrier. Each log is filled beside
 // the empty one and then swapped in, so it is empty or complete, and an interrupted restore goes on with the other
 // logs.
 

@@ -157,13 +157,13 @@ export class LocalDownloads {
       const partition = this.#options.replicas.partitionById(topic.id, index)
       return (partition?.leaderEpoch === leaderEpoch && this.#held.get(partition)) || {}
     })
-    const unfilled = own.filter(({ job }) => job === undefined || !isDownloaded(job))
+    const unfinished = own.filter(({ job }) => job === undefined || !isDownloaded(job))
     // A log that has made progress in this attempt has got over the problem of the last one.
-    const stuck = unfilled.find(({ job, problem }) => problem && !(job && this.#download.doneSizeOf(job) > 0))
+    const stuck = unfinished.find(({ job, problem }) => problem && !(job && this.#download.doneSizeOf(job) > 0))
     return {
       topicId: topic.id,
       doneSize: own.reduce((all, { job }) => all + (job ? this.#download.doneSizeOf(job) : 0), 0),
-      filledAt: unfilled.length === 0 ? epochSumOf(topic) : -1,
+      filledAt: unfinished.length === 0 ? epochSumOf(topic) : -1,
       problem: stuck?.problem ?? null,
     }
   }

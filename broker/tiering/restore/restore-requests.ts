@@ -1,5 +1,5 @@
 // Hands the restore of a topic to the backup coordinator, which alone drops points. The controller creates the topic
-// only in the leader epoch in which the backup coordinator has chosen the point. So every later backup coordinator sees
+// only in the leader epoch in which the backup coordinator has chosen the point. So every successor sees
 // the topic in its metadata, and keeps the point for it.
 
 import { ClientError } from '../../../client/errors.ts'

@@ -138,15 +138,15 @@ export class Restore {
 
   async #writeMetadata({ point, snapshot }: Restored, replicas: DownloadOptions['replicas']): Promise<void> {
     const { host, config, metadata, controller } = this.#options
-    const fills = downloadNotes(point, snapshot, config)
+    const downloads = downloadNotes(point, snapshot, config)
     if (restoreProgress(metadata.image) === null) {
       if (metadata.image.brokers.size > 1) throw new RestoreError('another node has joined; begin anew with one node')
-      const sources = sourcesOf(snapshot, (id) => fills.get(id)?.fill === undefined)
+      const sources = sourcesOf(snapshot, (id) => downloads.get(id)?.fill === undefined)
       checkSpace(freeSizeOf({ host, replicas }), sources)
     }
     if (config.get('milena.remote.read.only')) await this.#note(UNCONFIRMED, REHEARSAL)
     await this.#note(RESTORING, `state:${point.key}`)
-    await this.#append([...restoredRecords(snapshot, controller.image, config.nodeId, fills)])
+    await this.#append([...restoredRecords(snapshot, controller.image, config.nodeId, downloads)])
     await this.#append([
       ...inheritedSettings(snapshot, controller.image, config),
       ...keptTiers(snapshot, controller.image, config),

@@ -21,10 +21,10 @@ export function* restoredRecords(
   snapshot: Snapshot,
   image: MetadataImage,
   nodeId: number,
-  fills: ReadonlyMap<string, DownloadNotes>,
+  downloads: ReadonlyMap<string, DownloadNotes>,
 ): Generator<MetadataRecord> {
   const make = recordMaker(image)
-  const level = [...fills.values()].some(isUnfinished) ? 1 : 0
+  const level = [...downloads.values()].some(isUnfinished) ? 1 : 0
   if (level !== image.features.get(RESTORE_FEATURE.name)) yield restoreLevel(image, level)
   const nextProducerId = BigInt(snapshot.nextProducerId) + PRODUCER_ID_GAP
   if (image.nextProducerId < nextProducerId) {
@@ -45,7 +45,7 @@ export function* restoredRecords(
       if (!(isUnlinked && isMirrorConfig(name))) yield make('ConfigRecord', { resourceType, resourceName, name, value })
     }
   }
-  for (const topic of topics) yield* partitionRecords(topic, image, nodeId, fills.get(topic.id))
+  for (const topic of topics) yield* partitionRecords(topic, image, nodeId, downloads.get(topic.id))
   for (const [key, bytes] of snapshot.records) {
     if (image.keyedRecords.get(key) === undefined) yield decodeRecord(Buffer.from(bytes, 'base64'))
   }
@@ -73,10 +73,15 @@ export function* keptTiers({ partitions }: Snapshot, image: MetadataImage, confi
   }
 }
 
-function* partitionRecords(topic: SavedTopic, image: MetadataImage, nodeId: number, fills: DownloadNotes | undefined) {
+function* partitionRecords(
+  topic: SavedTopic,
+  image: MetadataImage,
+  nodeId: number,
+  downloads: DownloadNotes | undefined,
+) {
   const { name, id, replicationFactor, partitionCount, leaderEpoch } = topic
   const restoredReplicas = replicationFactor > 1 ? replicationFactor : undefined
-  const value = notesText({ isRestored: true, restoredReplicas, ...fills })
+  const value = notesText({ isRestored: true, restoredReplicas, ...downloads })
   yield recordMaker(image)('ConfigRecord', { resourceType: RESOURCE.topic, resourceName: name, name: NOTES, value })
   for (let index = image.topics.byId(id)?.partitions.length ?? 0; index < partitionCount; index++) {
     yield newPartition({ image }, id, index, [nodeId], leaderEpoch + EPOCH_GAP)

@@ -1,6 +1,6 @@
-// A broker's report of a barrier on its way to the backup coordinator. If the backup coordinator still has the broker's
-// last report, only the changes travel. The first byte says which it is; a backup coordinator or a broker of release
-// 0.4 uses plain JSON.
+// A broker's report of a snapshot barrier on its way to the backup coordinator. If that still has the broker's last
+// report, only the changes travel. The first byte says which it is; a backup coordinator or a broker of release 0.4
+// uses plain JSON.
 
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import type { BarrierReport, PartitionReport } from '../points/calls.ts'

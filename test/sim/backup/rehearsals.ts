@@ -22,7 +22,7 @@ export class Rehearsals {
   readonly #workloads: readonly BackupWorkload[]
   readonly #properties: Readonly<Record<string, string>>
 
-  /** Remembers the points whose last complete barrier runs from now on. */
+  /** Remembers the points whose last complete barrier begins after this call. */
   constructor(
     { cluster, audit }: BackupStage,
     workloads: readonly BackupWorkload[],

@@ -1,6 +1,5 @@
 // A node with an empty or old disk cannot tell that etcd has lost metadata, and serves what it finds. A node that then
-// refuses to start leaves a stale-metadata report in etcd, and the first one fails /readyz for as long as it runs
-// alone.
+// refuses to start leaves a stale-metadata report in etcd, and the first one fails /readyz while it runs alone.
 
 import { countNodes, nodeOf } from '../../../../protocol/broker-ids.ts'
 import type { BrokersImage } from '../../../metadata/image.ts'
