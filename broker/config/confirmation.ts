@@ -10,7 +10,7 @@ import { isInternalTopic } from '../../protocol/internal-topics.ts'
 import { type LogConfig, withHold } from '../../storage/log/log-config.ts'
 import { topicNotes } from '../metadata/controller-notes.ts'
 import { type ConfigsImage, RESOURCE } from '../metadata/image.ts'
-import { isRolledBack, unconfirmedRestore } from '../metadata/restore-progress.ts'
+import { isAfterRollback, unconfirmedRestore } from '../metadata/restore-progress.ts'
 
 export type Subject =
   /** A topic's oldest records, for its retention or the storage limit. */
@@ -71,11 +71,11 @@ export class Confirmation {
         return isTopicRestored
       // A restore point has the settings that its records were written under. The internal topics never change theirs.
       case 'compacted records':
-        return this.isRolledBack && isTopicRestored && !isInternalTopic(topic)
+        return this.isAfterRollback && isTopicRestored && !isInternalTopic(topic)
       case 'disowned records':
-        return this.isRolledBack && isTopicRestored
+        return this.isAfterRollback && isTopicRestored
       case 'state of unknown topics':
-        return this.isRolledBack
+        return this.isAfterRollback
       case 'stray logs':
         return isRestored
       case 'set-aside records':
@@ -101,7 +101,7 @@ export class Confirmation {
     if (reason === 'restore') {
       const held = withHold(config, { reason, compaction })
       // No ISR of metadata that was set back can be trusted.
-      return this.isRolledBack ? { ...held, uncleanLeaderElectionEnable: false } : held
+      return this.isAfterRollback ? { ...held, uncleanLeaderElectionEnable: false } : held
     }
     const [isTimeNew, isSizeNew] = ['retention.ms', 'retention.bytes'].map((key) => this.#wasSetSinceStart(topic, key))
     const hold = { reason, compaction, ...(!isTimeNew && !isSizeNew && { retention: 0 }) }
@@ -119,8 +119,8 @@ export class Confirmation {
   }
 
   /** The metadata may be older than the data, so a topic that it lacks need not have been deleted. */
-  get isRolledBack(): boolean {
-    return this.#isAdopting || isRolledBack(this.#configs())
+  get isAfterRollback(): boolean {
+    return this.#isAdopting || isAfterRollback(this.#configs())
   }
 
   /** While this is on, the node acts as after a metadata rollback, whatever the metadata says. */

@@ -4,7 +4,7 @@
 import { countNodesOf } from '../../protocol/broker-ids.ts'
 import { GROUP_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC } from '../../protocol/internal-topics.ts'
 import type { MetadataImage } from '../metadata/image.ts'
-import { isRolledBack, unconfirmedRestore } from '../metadata/restore-progress.ts'
+import { isAfterRollback, unconfirmedRestore } from '../metadata/restore-progress.ts'
 import type { BrokerConfig } from './broker-config.ts'
 
 /** The replication factor of an internal topic matters only until that topic exists. */
@@ -18,7 +18,7 @@ const REPLICATION_FACTORS = [
 /** One line for each such setting. Fenced brokers count, because replicas can be placed on them. */
 export function unusableSettings(config: BrokerConfig, { brokers, topics, configs }: MetadataImage): string[] {
   // A restore begins on one node, and the others are started when that one is ready.
-  if (unconfirmedRestore(configs) !== null && !isRolledBack(configs)) return []
+  if (unconfirmedRestore(configs) !== null && !isAfterRollback(configs)) return []
   // This broker counts while it is unregistered too: it registers again, and no setting is at fault.
   const brokerCount = Math.max(1, countNodesOf(brokers))
   const counted = brokerCount < brokers.size ? 'nodes' : 'brokers'

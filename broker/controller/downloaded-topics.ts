@@ -17,7 +17,7 @@ import {
   type DownloadChange,
   downloadOf,
   epochSumOf,
-  isRolledBack,
+  isAfterRollback,
   isUnfinished,
   type NewDownload,
   RESTORING,
@@ -82,7 +82,7 @@ export const restoreLevel = (image: MetadataImage, featureLevel: 0 | 1): Metadat
 export function endingRestores<Response>(image: MetadataImage, decision: Decision<Response>): Decision<Response> {
   if (image.features.get(RESTORE_FEATURE.name) === 0) return decision
   const left = new Set(unfinishedTopics(image.configs).map(([name]) => name))
-  let isHeld = isRolledBack(image.configs)
+  let isHeld = isAfterRollback(image.configs)
   // A cluster's restore finalizes the feature before it creates its topics.
   if (left.size === 0 && !isHeld) return decision
   for (const record of decision.records) {

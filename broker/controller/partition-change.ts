@@ -27,7 +27,7 @@ import { DIRECTORIES_METADATA_VERSION, isKafka, isMilena, supports } from '../me
 import type { BrokerImage, MetadataImage, PartitionImage } from '../metadata/image.ts'
 import type { PartitionRef } from '../metadata/partition-search.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { isRolledBack } from '../metadata/restore-progress.ts'
+import { isAfterRollback } from '../metadata/restore-progress.ts'
 import { ELR_VERSION } from './bootstrap.ts'
 import { type ControllerState, canLead, isInOnlineDirectory, recordMaker } from './decision.ts'
 
@@ -85,7 +85,7 @@ export function isFsyncEvidence(
   { replicas }: PartitionImage,
   { flushOnAcksAll }: Pick<LogConfig, 'flushOnAcksAll'>,
 ): boolean {
-  return flushOnAcksAll && !replicas.some((id) => isKafka(brokers.get(id))) && !isRolledBack(configs)
+  return flushOnAcksAll && !replicas.some((id) => isKafka(brokers.get(id))) && !isAfterRollback(configs)
 }
 
 /**

@@ -12,7 +12,7 @@
 import { isMilena } from '../metadata/features.ts'
 import { DIRECTORY, type MetadataImage } from '../metadata/image.ts'
 import { leaderlessPartitions } from '../metadata/partition-search.ts'
-import { isRolledBack } from '../metadata/restore-progress.ts'
+import { isAfterRollback } from '../metadata/restore-progress.ts'
 import { compareEnds, type Described, describeLogEnds } from '../network/peers/log-ends.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import { recoveryWaitMs } from './absent-replicas.ts'
@@ -132,7 +132,8 @@ function withoutMisleading(ends: readonly ReplicaEnd[], { leaderEpoch, outOfSync
 /** The number of intact logs of which one has every committed record. Infinity unless a restore has emptied the ISR. */
 function enoughAfterRestore({ image, config }: ClusterState, { topic, partition }: PartitionRef): number {
   const { replicas } = partition
-  if (!isRolledBack(image.configs) || replicas.some((id) => isEligible(partition, id))) return Number.POSITIVE_INFINITY
+  if (!isAfterRollback(image.configs) || replicas.some((id) => isEligible(partition, id)))
+    return Number.POSITIVE_INFINITY
   return replicas.length - Math.min(replicas.length, config.logConfigFor(topic.name).minInsyncReplicas) + 1
 }
 

@@ -40,7 +40,7 @@ export function isBeingRestored(configs: ConfigsImage, topic: string): boolean {
   return notes.isUnconfirmed === true || (notes.isRestored === true && unconfirmedRestore(configs) !== null)
 }
 
-export const isRolledBack = (configs: ConfigsImage): boolean =>
+export const isAfterRollback = (configs: ConfigsImage): boolean =>
   unconfirmedRestore(configs)?.startsWith(ROLLBACK) ?? false
 
 /** As ROLLBACK, once it is known that the inherited restore points end at this marker. */

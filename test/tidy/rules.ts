@@ -308,7 +308,7 @@ const confirmationReaders: readonly string[] = [
   'broker/problems',
   'broker/tiering/operations/backups.ts',
 ]
-const confirmationFlag = /\b(awaitsNodes|startState|isRolledBack|unconfirmedRestore)\b|\bisUnconfirmed\(/
+const confirmationFlag = /\b(awaitsNodes|startState|isAfterRollback|unconfirmedRestore)\b|\bisUnconfirmed\(/
 
 export const oneDeletionRule: Rule = (file) =>
   !/^(storage|broker|service)\//.test(file.path) || confirmationReaders.some((area) => isWithin(file.path, area))

@@ -123,7 +123,7 @@ t.test('the rules see what they forbid', async (t) => {
   }
   for (const code of [
     'confirmation.awaitsNodes',
-    'isRolledBack(configs)',
+    'isAfterRollback(configs)',
     'unconfirmedRestore(c)',
     'isUnconfirmed(c)',
   ]) {

@@ -54,18 +54,18 @@ export async function pendingDeletions(services: Services): Promise<PendingDelet
     const topics = await overLimits(services, [...metadata.image.topics.values()], undefined)
     return { topics, deletedTopics: [], points: [], awaitsNodes: true }
   }
-  if (confirmation.isRolledBack) await catalog.sync()
+  if (confirmation.isAfterRollback) await catalog.sync()
   if (tiering?.backups === null) throw new BackupError('the broker is still starting')
   const bucket = await tiering?.backups.inherited()
   const instances = heldInstances(services)
   return {
     topics: await overLimits(services, confirmation.awaitsNodes ? [...metadata.image.topics.values()] : held, bucket),
-    deletedTopics: confirmation.isRolledBack ? [] : [...(bucket?.absentTopics.values() ?? [])],
+    deletedTopics: confirmation.isAfterRollback ? [] : [...(bucket?.absentTopics.values() ?? [])],
     points: bucket?.points ?? [],
     ...(instances.length > 0 && { instances }),
     ...(isOfTopics && confirmation.awaitsNodes && { awaitsNodes: true }),
     ...(isOfTopics && { restoredTopics: held.map(({ name }) => name) }),
-    ...(confirmation.isRolledBack && { setBack: rollbackDeletions(services, held, bucket) }),
+    ...(confirmation.isAfterRollback && { setBack: rollbackDeletions(services, held, bucket) }),
   }
 }
 
