@@ -5,7 +5,8 @@
 //   npm test -- test/host               only these files or folders, *.slow.ts included, without types and lint
 //   npm test -- --remaining test/host   only those of them that `npm test` leaves out
 //   npm test -- --changed [REVISION]    what the work since that revision can affect; by default, the unpushed work
-//   npm test -- --changed --bail        stops at the first failure; the nearest and the quick tests come first
+//   npm test -- --changed --budget 60   the nearest tests first, and starts none after 60 s; `none` lifts the limit
+//   npm test -- --changed --bail        stops at the first failure
 //   SEED=7 npm test -- test/host/…      replays a random test
 //   JOBS=1 npm test                     runs one file at a time
 //
@@ -19,7 +20,15 @@ import { dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { SEED_COUNTS } from './changed/areas.ts'
+import {
+  argumentsOf,
+  commandsFor,
+  DEFAULT_BUDGET_SECONDS,
+  inOrder,
+  isSlow,
+  type Job,
+  runWhile,
+} from './changed/budget.ts'
 import { changedFiles, select } from './changed/selection.ts'
 import { type Counts, report } from './report.ts'
 import { files as sourceFiles } from './tidy/source-files.ts'
@@ -30,6 +39,7 @@ const tapScript = join(modules, 'tap/dist/esm/run.mjs')
 /** One more than the cores of the smallest machine, because tests of real clients mostly wait. */
 const JOBS = Number(process.env['JOBS'] ?? 3)
 const FILE_LIMIT_SECONDS = 600
+const FIRST_SEED = process.env['SEED'] ?? '1'
 const NODE_OPTIONS = [
   '--conditions=milena-source',
   '--import=./test/exact-arrays.ts',
@@ -77,8 +87,6 @@ const TESTS_ON_WINDOWS = [
   'test/platforms/disks.test.ts',
 ]
 
-type Job = () => Promise<Counts>
-
 interface Plan {
   readonly jobs: readonly Job[]
   readonly filter: string
@@ -86,7 +94,7 @@ interface Plan {
 
 const flag = { type: 'boolean', default: false } as const
 const { values, positionals } = parseArgs({
-  options: { remaining: flag, changed: flag, bail: flag },
+  options: { remaining: flag, changed: flag, bail: flag, budget: { type: 'string' } },
   allowPositionals: true,
 })
 
@@ -129,8 +137,6 @@ function testFiles(names: readonly string[], kinds: string): string[] {
   return [...new Set(found)].sort()
 }
 
-const isSlow = (file: string) => !file.endsWith('.test.ts')
-
 function sharedFolderOf(file: string): string | undefined {
   const source = readFileSync(file, 'utf8')
   if (NEEDS_OWN_PROCESS.some((sign) => sign.test(source))) return undefined
@@ -141,11 +147,7 @@ function sharedFolderOf(file: string): string | undefined {
 function jobsOf(files: readonly string[]): Job[] {
   const processes = [...Map.groupBy(files, (file) => sharedFolderOf(file) ?? file)]
   if (!values.bail) processes.sort(([left], [right]) => Number(isSlow(right)) - Number(isSlow(left)))
-  return processes.map(
-    ([name, together]) =>
-      () =>
-        runFiles(name, together),
-  )
+  return processes.map(([name, together]) => ({ name, files: together }))
 }
 
 function startNode(args: readonly string[], mayBeKilled: boolean) {
@@ -201,10 +203,7 @@ async function runFiles(name: string, files: readonly string[]): Promise<Counts>
 /** Runs the first seeds of a campaign as areas.ts names it, or those from SEED on. */
 async function runCampaign(campaign: string): Promise<Counts> {
   const startMs = performance.now()
-  const [kind = '', only] = campaign.split(' ')
-  const seeds = SEED_COUNTS[kind]!
-  const args = ['test/sim/crash.ts', '--kind', kind, '--from', process.env['SEED'] ?? '1', '--seeds', String(seeds)]
-  if (only !== undefined) args.push('--only', only)
+  const { seeds, args } = argumentsOf(campaign, FIRST_SEED)
   const child = startNode(['--conditions=milena-source', ...SIMULATION_OPTIONS, ...args, '--bail'], true)
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, 'close')])
   if (hasBailed && child.killed) return { passed: 0, failed: 0, skipped: 0 }
@@ -213,35 +212,42 @@ async function runCampaign(campaign: string): Promise<Counts> {
   return { passed: code === 0 ? seeds : 0, failed: Number(code !== 0), skipped: 0 }
 }
 
-async function runJobs(jobs: readonly Job[]): Promise<Counts> {
+/** Returns the counts, and the jobs that did not start. */
+async function runJobs(jobs: readonly Job[], endMs: number): Promise<Counts & { readonly leftOut: readonly Job[] }> {
   const total = { passed: 0, failed: 0, skipped: 0 }
-  const waiting = jobs.values()
-  const work = async (): Promise<void> => {
-    for (const job of waiting) {
-      if (hasBailed) return
-      const { passed, failed, skipped } = await job()
-      total.passed += passed
-      total.failed += failed
-      total.skipped += skipped
-    }
-  }
-  await Promise.all(Array.from({ length: JOBS }, work))
-  return total
+  const mayStart = () => !hasBailed && performance.now() < endMs
+  const leftOut = await runWhile(mayStart, jobs, JOBS, async (job) => {
+    const { passed, failed, skipped } = await ('files' in job
+      ? runFiles(job.name, job.files)
+      : runCampaign(job.campaign))
+    total.passed += passed
+    total.failed += failed
+    total.skipped += skipped
+  })
+  return { ...total, leftOut }
 }
 
 /** The jobs for `--changed`, and the filter for the steps of .ci/run that the change can also affect. */
 function planOfChange(revision: string | undefined): Plan {
   const changed = changedFiles(revision)
-  const testCode = sourceFiles(['ts']).filter(({ path }) => path.startsWith('test/'))
-  const { nearest, others, campaigns, steps } = select(changed, testCode)
-  const files = [...nearest, ...others]
-  print(`${changed.length} changed files select ${files.length} test files and ${campaigns.length} campaigns`)
-  const seeds = campaigns.map((campaign) => () => runCampaign(campaign))
-  const quick = [nearest, others].map((some) => some.filter((file) => !isSlow(file)))
-  const jobs = values.bail
-    ? [...quick.flatMap(jobsOf), ...seeds, ...jobsOf(files.filter(isSlow))]
-    : [...seeds, ...jobsOf(files)]
-  return { jobs, filter: steps.join('|') }
+  const code = sourceFiles(['ts']).filter(({ path }) => path.startsWith('test/') || changed.includes(path))
+  const selection = select(changed, code)
+  const jobs = inOrder(selection, sharedFolderOf)
+  print(`${changed.length} changed files select ${sizeOf(jobs)}`)
+  return { jobs, filter: selection.steps.join('|') }
+}
+
+function sizeOf(jobs: readonly Job[]): string {
+  const files = jobs.flatMap((job) => ('files' in job ? job.files : []))
+  return `${files.length} test files and ${jobs.filter((job) => 'campaign' in job).length} campaigns`
+}
+
+function budgetSeconds(): number {
+  if (!values.changed && values.budget !== undefined) throw new Error('--budget needs --changed')
+  if (!values.changed || values.budget === 'none') return Number.POSITIVE_INFINITY
+  const seconds = Number(values.budget ?? DEFAULT_BUDGET_SECONDS)
+  if (!(seconds > 0)) throw new Error('--budget takes a positive number of seconds, or none')
+  return seconds
 }
 
 function planOfNames(names: readonly string[]): Plan {
@@ -256,6 +262,7 @@ process.chdir(root)
 const start = performance.now()
 if (values.remaining && positionals.length === 0) positionals.push('test')
 if (values.changed && (values.remaining || positionals.length > 1)) throw new Error('--changed takes only a revision')
+const budget = budgetSeconds()
 let failed = 0
 if (positionals.length === 0 && !values.changed) {
   // With several threads, the type checker works out the common types in each of them.
@@ -268,9 +275,13 @@ if (positionals.length === 0 && !values.changed) {
 }
 const { jobs, filter } = values.changed ? planOfChange(positionals[0]) : planOfNames(positionals)
 if (jobs.length > 0) buildTapPlugins()
-const { passed, ...counts } = await runJobs(jobs)
+const { passed, leftOut, ...counts } = await runJobs(jobs, performance.now() + 1000 * budget)
 failed += counts.failed
 if (counts.skipped > 0) print(`${counts.skipped} skipped`)
+if (leftOut.length > 0 && !hasBailed) {
+  print(`the budget of ${budget} s has left out ${sizeOf(leftOut)}; pass --budget none, or run:`)
+  for (const command of commandsFor(leftOut, testFiles(['test'], '{test,slow}'), FIRST_SEED)) print(`  ${command}`)
+}
 if (filter !== '') print(`the change can also affect: .ci/run '${filter}'`)
 if (passed === 0) print('no test has passed')
 print(`in ${secondsSince(start)} s`)

@@ -21,6 +21,7 @@ export const SEED_COUNTS: Readonly<Record<string, number>> = {
   recovery: 10,
   combined: 3,
   backup: 2,
+  instance: 3,
 }
 
 const KAFKA_CLIENTS = ['conformance', 'Java tools', 'Streams', 'native clients', 'old clients']
@@ -43,6 +44,20 @@ const TIERING = {
 }
 const TRANSACTIONS = ['txn', 'cluster transactions']
 const EVERYTHING = { tests: ['.'], campaigns: Object.keys(SEED_COUNTS), steps: ['.'] }
+
+/** The restore cuts across the folders, so its files have this row beside that of their folder. */
+export const RESTORE: Area = {
+  ...TIERING,
+  campaigns: ['backup', 'instance'],
+  steps: [...TIERING.steps, 'dedicated instances'],
+}
+/** The files of the restore whose paths do not say so. */
+export const FURTHER_RESTORE_FILES = ['broker/controller/downloaded-topics.ts', 'broker/controller/former-isrs.ts']
+
+/** Whether a file implements or tests the restore on a node. */
+export function isOfRestore(path: string): boolean {
+  return /^(test\/)?(broker|service)\/.*restor/.test(path) || FURTHER_RESTORE_FILES.includes(path)
+}
 
 export const AREAS: Readonly<Record<string, Area>> = {
   host: {
@@ -68,9 +83,13 @@ export const AREAS: Readonly<Record<string, Area>> = {
   client: { tests: ['client', 'cli', 'broker/mirror', 'service'], campaigns: ['cluster'], steps: ['command line'] },
 
   'broker/api': {
-    tests: ['broker/api', 'broker', 'system', 'conformance', 'clients'],
+    tests: ['broker/api', 'conformance', 'broker', 'system', 'clients'],
     campaigns: ['broker', 'txn', 'cluster'],
     steps: [...KAFKA_CLIENTS, 'logins'],
+  },
+  'broker/api/handlers/authorization': {
+    tests: ['conformance/acls', 'broker/security', 'broker/api', 'broker', 'service'],
+    steps: ['conformance', 'logins', 'secured cluster', 'dedicated instances'],
   },
   'broker/assembly': {
     tests: ['broker/assembly', 'broker', 'system', 'cli'],
@@ -137,12 +156,21 @@ export const AREAS: Readonly<Record<string, Area>> = {
     campaigns: ['cluster', 'combined encryption'],
     steps: [...SECURITY, 'conformance', 'dedicated instances'],
   },
+  'broker/security/acl': {
+    tests: ['conformance/acls', 'broker/security', 'broker/api', 'service', 'system'],
+    campaigns: ['cluster'],
+    steps: [...SECURITY, 'conformance', 'dedicated instances'],
+  },
   'broker/tiering': TIERING,
   'broker/index.ts': { tests: ['system'], steps: RELEASES },
 
   service: { tests: ['service', 'console'], steps: REST },
   'service/api/declared': { tests: ['service/api/declared', 'cli/apply.slow.ts'] },
-  'service/instances': { tests: ['service/instances', 'service'], steps: ['dedicated instances', ...REST] },
+  'service/instances': {
+    tests: ['service/instances', 'service'],
+    campaigns: ['instance'],
+    steps: ['dedicated instances', ...REST],
+  },
   'service/queues': {
     tests: ['service/queues', 'service/api', 'sim/queues', 'service'],
     campaigns: ['cluster queue'],
@@ -172,11 +200,12 @@ export const AREAS: Readonly<Record<string, Area>> = {
   'test/clients/registry': { steps: ['schema registry'] },
   'test/clients/tiering': { steps: ['tiered storage'] },
   'test/broker/controller/backends/etcd': { steps: ['etcd'] },
+  'test/changed': { tests: ['changed'] },
   'test/conformance': { steps: ['conformance'] },
   'test/console': { steps: ['console'] },
   'test/deploy': { tests: ['deploy'], steps: DEPLOYMENT },
   'test/harness': { tests: ['harness'] },
-  'test/oracle': { tests: ['protocol', 'storage', 'broker/coordinator', 'broker/metadata', 'system'] },
+  'test/oracle': { tests: ['protocol', 'conformance', 'storage', 'broker/coordinator', 'broker/metadata', 'system'] },
   'test/overload': { steps: ['overload'] },
   'test/release': { tests: ['release'], steps: RELEASES },
   'test/sim': { steps: ['simulated'] },

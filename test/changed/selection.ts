@@ -3,11 +3,13 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { posix } from 'node:path'
 import { importsOf, root, type SourceFile } from '../tidy/source-files.ts'
-import { areaOf } from './areas.ts'
+import { areaOf, isOfRestore, RESTORE } from './areas.ts'
 
 export interface Selection {
-  /** The test files that have changed, or import a changed file themselves. */
+  /** The test files that have changed, are named after a changed file, or import one themselves. */
   readonly nearest: readonly string[]
+  /** Those of the changed feature, of the changed folders, and of the first place in their rows. */
+  readonly near: readonly string[]
   /** The other test files, the nearer ones first. */
   readonly others: readonly string[]
   readonly campaigns: readonly string[]
@@ -34,29 +36,52 @@ export function changedFiles(revision = pushedRevision()): string[] {
   return `${tracked}${untracked}`.split('\0').filter((path) => path !== '')
 }
 
-/** `testCode` has all TypeScript files within test/. */
-export function select(changed: readonly string[], testCode: readonly SourceFile[]): Selection {
-  const imports = new Map(testCode.map((file) => [file.path, importsOf(file).map(({ target }) => target)]))
+/** `code` has the TypeScript files within test/, and the changed ones. */
+export function select(changed: readonly string[], code: readonly SourceFile[]): Selection {
+  const imports = new Map(code.map((file) => [file.path, importsOf(file).map(({ target }) => target)]))
   const importersOf = (target: string) => [...imports.keys()].filter((path) => imports.get(path)!.includes(target))
   const tests = [...imports.keys()].filter((path) => isTest(path) && !path.startsWith(LONG_ONLY))
   const within = (place: string) => tests.filter((path) => path === place || path.startsWith(`${place}/`))
-  const areas = changed.flatMap((path) => areaOf(path) ?? [])
+  const testsOf = (places: readonly string[]) => places.flatMap((place) => within(posix.join('test', place)))
+  const usesRestore = (path: string) => imports.get(path)?.some(isOfRestore) === true
+
+  const source = changed.filter((path) => !path.startsWith('test/'))
+  const changesRestore = source.some(isOfRestore)
+  const affectsRestore = changesRestore || source.some(usesRestore)
+  const rows = changed.flatMap((path) => areaOf(path) ?? [])
+  const areas = changesRestore ? [RESTORE, ...rows] : [...rows, ...(affectsRestore ? [RESTORE] : [])]
+  const restoreTests = [...tests.filter(isOfRestore), ...tests.filter(usesRestore)]
 
   // A set visits the elements that are added during the loop.
   const usersOfTestCode = new Set(changed.filter((path) => path.startsWith('test/')))
   for (const path of usersOfTestCode) for (const importer of importersOf(path)) usersOfTestCode.add(importer)
 
-  const nearest = unique([...changed, ...changed.flatMap(importersOf)]).filter((path) => tests.includes(path))
-  const others = [
+  const namesakes = tests.filter((test) => source.some((path) => isNamedAfter(test, path)))
+  const nearest = unique([...changed, ...namesakes, ...changed.flatMap(importersOf)]).filter((path) =>
+    tests.includes(path),
+  )
+  const near = unique([
+    ...(changesRestore ? restoreTests : []),
     ...changed.filter((path) => path.includes('/')).flatMap((path) => within(`test/${posix.dirname(path)}`)),
-    ...areas.flatMap((area) => area.tests ?? []).flatMap((place) => within(posix.join('test', place))),
     ...tests.filter((path) => usersOfTestCode.has(path)),
+    ...testsOf(rows.flatMap((area) => area.tests?.slice(0, 1) ?? [])),
     ...(changed.length > 0 ? within('test/tidy') : []),
-  ]
+  ]).filter((path) => !nearest.includes(path))
+  const others = unique([
+    ...(affectsRestore ? restoreTests : []),
+    ...testsOf(areas.flatMap((area) => area.tests ?? [])),
+  ])
   return {
     nearest,
-    others: unique(others).filter((path) => !nearest.includes(path)),
+    near,
+    others: others.filter((path) => !nearest.includes(path) && !near.includes(path)),
     campaigns: unique(areas.flatMap((area) => area.campaigns ?? [])),
     steps: unique(areas.flatMap((area) => area.steps ?? [])),
   }
+}
+
+/** The test has the name of the source file, and belongs to the same top folder. */
+function isNamedAfter(test: string, source: string): boolean {
+  const stemOf = (path: string) => posix.basename(path).split('.')[0]
+  return stemOf(test) === stemOf(source) && test.startsWith(`test/${source.split('/')[0]}/`)
 }

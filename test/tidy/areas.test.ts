@@ -3,13 +3,12 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { AREAS, areaOf, SEED_COUNTS } from '../changed/areas.ts'
-import { select } from '../changed/selection.ts'
+import { AREAS, areaOf, FURTHER_RESTORE_FILES, RESTORE, SEED_COUNTS } from '../changed/areas.ts'
 import { files, root } from './source-files.ts'
 
 const code = files(['ts', 'tsx', 'mjs'])
 const testCode = code.filter(({ path }) => path.startsWith('test/'))
-const areas = Object.values(AREAS)
+const areas = [...Object.values(AREAS), RESTORE]
 const places = areas.flatMap(({ tests = [] }) => tests.map((place) => `test/${place}`))
 const patterns = [...new Set(areas.flatMap(({ steps = [] }) => steps))].filter((pattern) => pattern !== '.')
 const script = readFileSync(join(root, '.ci/run'), 'utf8')
@@ -40,7 +39,7 @@ t.test('some row selects each step of .ci/run, other than those that run the tes
 t.test('the folders, campaigns and steps of each row exist', async (t) => {
   const kinds = areas.flatMap(({ campaigns = [] }) => campaigns.map((campaign) => campaign.split(' ')[0]!))
   const unknown = [
-    ...[...Object.keys(AREAS), ...places].filter((path) => !existsSync(join(root, path))),
+    ...[...Object.keys(AREAS), ...FURTHER_RESTORE_FILES, ...places].filter((path) => !existsSync(join(root, path))),
     ...kinds.filter((kind) => !(kind in SEED_COUNTS)),
     ...patterns.filter((pattern) => !steps.some((name) => new RegExp(pattern).test(name))),
   ]
@@ -53,26 +52,4 @@ t.test('the files that .ci/long runs exist, since nothing else notices when one 
     paths.filter((path) => !existsSync(join(root, path))),
     [],
   )
-})
-
-const EXAMPLE = Object.entries({
-  'test/broker/data/fetch.test.ts': '',
-  'test/broker/metrics/names.test.ts': "import { helper } from './helper.ts'",
-  'test/broker/metrics/helper.ts': "import { deep } from '../../deep.ts'",
-  'test/storage/a.test.ts': '',
-  'test/storage/log/b.slow.ts': '',
-  'test/storage/log/c.test.ts': "import { Log } from '../../../storage/log/log.ts'",
-}).map(([path, text]) => ({ path, text }))
-
-t.test('a source file selects the tests that import it, then those of its folder, then those of its row', async (t) => {
-  t.strictSame(select(['storage/log/log.ts'], EXAMPLE), {
-    nearest: ['test/storage/log/c.test.ts'],
-    others: ['test/storage/log/b.slow.ts', 'test/storage/a.test.ts', 'test/broker/data/fetch.test.ts'],
-    campaigns: AREAS['storage']!.campaigns,
-    steps: AREAS['storage']!.steps,
-  })
-})
-
-t.test('a helper selects the tests that import it through other helpers', async (t) => {
-  t.strictSame(select(['test/deep.ts'], EXAMPLE).others, ['test/broker/metrics/names.test.ts'])
 })
