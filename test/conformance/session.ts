@@ -1,6 +1,7 @@
 // One run of a scenario against one broker: it sends requests, goes on from what is answered, and keeps every answer
 // under the request's label, to be compared with the other broker's.
 
+import { setTimeout as sleep } from 'node:timers/promises'
 import { type Api, type ApiName, apis, type RequestInputOf, type ResponseOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
@@ -19,7 +20,16 @@ export interface Endpoints {
   readonly user: string | undefined
   /** Whether the round compares the versions that Kafka 4 has dropped. */
   readonly isOld: boolean
+  /** For a broker that is not on the real network. */
+  readonly transport?: Transport
 }
+
+export interface Transport {
+  peer(address: string, user?: string): Peer
+  sleep(ms: number): Promise<void>
+}
+
+const REAL: Transport = { peer: (address, user) => new Peer(address, user), sleep }
 
 export interface Entry {
   readonly api: string
@@ -33,6 +43,7 @@ const settleMs = 120_000
 export class Session {
   readonly transcript: Entry[] = []
   readonly #endpoints: Endpoints
+  readonly #transport: Transport
   readonly #broker: Peer
   readonly #controller: Peer
   /** What the controller is asked; all else goes to the broker. */
@@ -42,13 +53,18 @@ export class Session {
 
   constructor(endpoints: Endpoints, ofWalk = false) {
     this.#endpoints = endpoints
-    this.#broker = new Peer(endpoints.bootstrap, endpoints.user)
-    this.#controller = new Peer(endpoints.controller, endpoints.user)
+    this.#transport = endpoints.transport ?? REAL
+    this.#broker = this.#transport.peer(endpoints.bootstrap, endpoints.user)
+    this.#controller = this.#transport.peer(endpoints.controller, endpoints.user)
     this.#normaliser = new Normaliser(endpoints.bootstrap, endpoints.dataDir, ofWalk)
   }
 
   close(): void {
     for (const peer of [this.#broker, this.#controller, ...this.#others]) peer.close()
+  }
+
+  sleep(ms: number): Promise<void> {
+    return this.#transport.sleep(ms)
   }
 
   /** The versions of an API that this round compares, or those in a range. */
@@ -73,15 +89,15 @@ export class Session {
 
   /** Another connection of the same session, for requests that wait for each other. */
   connection(): Peer {
-    const peer = new Peer(this.asksController ? this.#endpoints.controller : this.#endpoints.bootstrap)
+    const peer = this.#transport.peer(this.asksController ? this.#endpoints.controller : this.#endpoints.bootstrap)
     this.#others.push(peer)
     return peer
   }
 
   /** New connections on which another user logs in. */
   connectionsOf(user: string): { readonly broker: Peer; readonly controller: Peer } {
-    const broker = new Peer(this.#endpoints.bootstrap, user)
-    const controller = new Peer(this.#endpoints.controller, user)
+    const broker = this.#transport.peer(this.#endpoints.bootstrap, user)
+    const controller = this.#transport.peer(this.#endpoints.controller, user)
     this.#others.push(broker, controller)
     return { broker, controller }
   }
@@ -111,7 +127,7 @@ export class Session {
       const response = await this.#peer(name).request(name, version, body)
       if (performance.now() > end || response.kind !== 'body' || holds(response.body))
         return this.#keep(`${label}, v${version}`, name, response)
-      await new Promise((resolve) => setTimeout(resolve, 25))
+      await this.sleep(25)
     }
   }
 
@@ -185,7 +201,7 @@ export class Session {
         return topicId
       }
       if (performance.now() > end) throw new Error(`no leader for ${name}`)
-      await new Promise((resolve) => setTimeout(resolve, 25))
+      await this.sleep(25)
     }
   }
 
@@ -197,7 +213,7 @@ export class Session {
       const listed = await this.get('OffsetFetch', 7, { groupId: group, topics: null, requireStable: false })
       if (found.coordinators[0]?.errorCode === ErrorCode.NONE && listed.errorCode === ErrorCode.NONE) return
       if (performance.now() > end) throw new Error(`no coordinator for ${group}`)
-      await new Promise((resolve) => setTimeout(resolve, 50))
+      await this.sleep(50)
     }
   }
 }

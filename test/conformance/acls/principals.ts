@@ -53,19 +53,21 @@ export const MATRIX_ACLS: readonly Creation[] = [
   ...Object.entries(OPERATIONS).flatMap(([user, code]) => [...onPrefix(user, code, 'acl-open'), onCluster(user, code)]),
 ]
 
-const accounts = [ADMIN, 'alice', ...MATRIX_USERS].map((user) => `user_${user}="${passwordOf(user)}"`).join(' ')
-const own = `username="${ADMIN}" password="${passwordOf(ADMIN)}"`
-const jaas = `org.apache.kafka.common.security.plain.PlainLoginModule required ${own} ${accounts};`
+/** The settings by which these users, the super user and `alice` log in. */
+export function accountSettings(users: readonly string[]): string[] {
+  const accounts = [ADMIN, 'alice', ...users].map((user) => `user_${user}="${passwordOf(user)}"`).join(' ')
+  const own = `username="${ADMIN}" password="${passwordOf(ADMIN)}"`
+  const jaas = `org.apache.kafka.common.security.plain.PlainLoginModule required ${own} ${accounts};`
+  return ['plaintext', 'controller'].map((listener) => `listener.name.${listener}.plain.sasl.jaas.config=${jaas}`)
+}
 
-export const securedSettings: readonly string[] = [
+export const authorizerSettings: readonly string[] = [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   `super.users=User:${ADMIN}`,
   'listener.security.protocol.map=CONTROLLER:SASL_PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT',
   'sasl.enabled.mechanisms=PLAIN',
   'sasl.mechanism.inter.broker.protocol=PLAIN',
   'sasl.mechanism.controller.protocol=PLAIN',
-  `listener.name.plaintext.plain.sasl.jaas.config=${jaas}`,
-  `listener.name.controller.plain.sasl.jaas.config=${jaas}`,
   'delegation.token.secret.key=conformance',
   // Only times within a day are taken to be the broker's own.
   'delegation.token.max.lifetime.ms=7200000',
@@ -77,3 +79,5 @@ export const securedSettings: readonly string[] = [
   'group.consumer.assignment.interval.ms=0',
   'group.share.assignment.interval.ms=0',
 ]
+
+export const securedSettings: readonly string[] = [...authorizerSettings, ...accountSettings(MATRIX_USERS)]

@@ -24,7 +24,7 @@ async function awaitAcl(s: Session, { principal, resourceName }: Creation, isPre
   for (const peer of Object.values(s.connectionsOf('admin'))) {
     while ((await s.get('DescribeAcls', 3, filter, peer)).resources.length > 0 !== isPresent) {
       if (performance.now() > end) throw new Error(`the change of an ACL on ${resourceName} did not arrive`)
-      await new Promise((resolve) => setTimeout(resolve, 25))
+      await s.sleep(25)
     }
   }
 }
@@ -86,20 +86,32 @@ const COMBINATIONS: Readonly<Record<string, readonly Creation[]>> = {
   ],
 }
 
+/** A Metadata request for the topics that the combinations name. */
+export const RULE_TOPICS = {
+  topics: ['rule-a', 'rule-ab', 'rule-b'].map((name) => ({ name, topicId: ZERO_UUID })),
+  allowAutoTopicCreation: false,
+  includeTopicAuthorizedOperations: true,
+}
+
 export async function rules(s: Session): Promise<void> {
   await manage(s)
   const alice = s.connectionsOf('alice').broker
-  const topics = ['rule-a', 'rule-ab', 'rule-b'].map((name) => ({ name, topicId: ZERO_UUID }))
-  for (const [label, creations] of Object.entries(COMBINATIONS)) {
-    await grant(s, creations)
-    const asked = { topics, allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true }
-    await s.ask(label, 'Metadata', 12, asked, alice)
+  await withEachCombination(s, async (label) => {
+    await s.ask(label, 'Metadata', 12, RULE_TOPICS, alice)
     const { errorCode } = await s.get('InitProducerId', 4, { transactionalId: null, transactionTimeoutMs: 1 }, alice)
     s.note(label, 'InitProducerId', 4, { isDenied: errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED } as never)
+  })
+  await revokeInSession(s)
+}
+
+/** Calls `use` while each combination of ACLs is in force for the user `alice`. */
+export async function withEachCombination(s: Session, use: (label: string) => Promise<void>): Promise<void> {
+  for (const [label, creations] of Object.entries(COMBINATIONS)) {
+    await grant(s, creations)
+    await use(label)
     await revoke(s, ALICE)
   }
   await revoke(s, { ...ALICE, principalFilter: 'User:*' })
-  await revokeInSession(s)
 }
 
 export async function manage(s: Session): Promise<void> {

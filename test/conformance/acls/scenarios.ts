@@ -13,17 +13,22 @@ import { clientCases, topologyOf } from './client-cases.ts'
 import { MAIN_USERS, MATRIX_ACLS, MATRIX_USERS } from './principals.ts'
 import { grant, rules } from './rules.ts'
 
-const CASES = [...listingCases, ...adminCases, ...controllerCases, ...clientCases]
+export const CASES = [...listingCases, ...adminCases, ...controllerCases, ...clientCases]
 /** They need no permission, and come before or with a session of their own. */
 const WITHOUT_CASE = ['SaslHandshake', 'SaslAuthenticate', 'PushTelemetry']
 const NAMING_FIELDS = ['name', 'topic', 'topicId', 'groupId', 'authorizedOperations']
 
 async function matrix(s: Session): Promise<void> {
   await checkCoverage(s)
+  await sendAll(s, CASES, await setUpMatrix(s))
+}
+
+/** Creates the topics, groups and transactional ids that the cases name. Returns the ids of the topics. */
+export async function setUpMatrix(s: Session): Promise<Map<string, string>> {
   const ids = await setUp(s)
   await awaitCoordinators(s, ids.get(OPEN)!)
   for (const topic of BOTH) await joinGroups(s, topic)
-  await sendAll(s, CASES, ids)
+  return ids
 }
 
 /** Controllers serve no old versions, and Kafka 3.9 lacks the newer kinds of groups. */
@@ -112,9 +117,9 @@ async function joinGroups(s: Session, topic: string): Promise<void> {
   const member = (kind: string) => ({ groupId: `${OPEN}-${kind}-of-${topic}`, memberId: 'member', memberEpoch: 0 })
   const subscribedTopicNames = [topic]
   const consumer = { ...member('consumer'), subscribedTopicNames, rebalanceTimeoutMs: 60_000, topicPartitions: [] }
-  await untilAssigned((memberEpoch) => s.get('ConsumerGroupHeartbeat', 1, { ...consumer, memberEpoch }))
+  await untilAssigned(s, (memberEpoch) => s.get('ConsumerGroupHeartbeat', 1, { ...consumer, memberEpoch }))
   const share = { ...member('share'), subscribedTopicNames }
-  await untilAssigned((memberEpoch) => s.get('ShareGroupHeartbeat', 1, { ...share, memberEpoch }))
+  await untilAssigned(s, (memberEpoch) => s.get('ShareGroupHeartbeat', 1, { ...share, memberEpoch }))
   const { errorCode } = await s.get('StreamsGroupHeartbeat', 0, {
     ...{ ...member('streams'), topology: topologyOf(topic), rebalanceTimeoutMs: 60_000, processId: 'process' },
     ...{ activeTasks: [], standbyTasks: [], warmupTasks: [], endpointInformationEpoch: 0, shutdownApplication: false },
@@ -122,13 +127,16 @@ async function joinGroups(s: Session, topic: string): Promise<void> {
   if (errorCode !== ErrorCode.NONE) throw new Error(`a streams member cannot join: ${errorName(errorCode)}`)
 }
 
-async function untilAssigned(heartbeat: (epoch: number) => Promise<ResponseOf<'ShareGroupHeartbeat'>>): Promise<void> {
+async function untilAssigned(
+  s: Session,
+  heartbeat: (epoch: number) => Promise<ResponseOf<'ShareGroupHeartbeat'>>,
+): Promise<void> {
   let epoch = 0
   for (const end = performance.now() + 120_000; performance.now() < end; ) {
     const { memberEpoch, assignment } = await heartbeat(epoch)
     if (assignment !== null && assignment.topicPartitions.length > 0) return
     epoch = memberEpoch
-    await new Promise((resolve) => setTimeout(resolve, 50))
+    await s.sleep(50)
   }
   throw new Error('a member got no assignment')
 }
