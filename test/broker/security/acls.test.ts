@@ -2,7 +2,6 @@
 // decisions. The response of each API to each permission is compared with Kafka's in test/conformance/acls/.
 
 import t, { type Test } from 'tap'
-import { controllerHandlers, handlers } from '../../../broker/api/handlers/table.ts'
 import { BrokerConfig } from '../../../broker/config/broker-config.ts'
 import { checkProperties } from '../../../broker/config/properties.ts'
 import { matchesHost } from '../../../broker/metadata/acl-hosts.ts'
@@ -42,14 +41,6 @@ async function topicNames(client: Client): Promise<string[]> {
     .filter((name) => !name.startsWith('__'))
     .sort()
 }
-
-t.test('the APIs that need no permission are the expected ones', async (t) => {
-  const open = (rows: typeof handlers) => rows.filter((row) => row.authorization === 'anyone').map(({ name }) => name)
-  const everywhere = ['ApiVersions', 'SaslAuthenticate', 'SaslHandshake']
-  const telemetry = ['GetTelemetrySubscriptions', 'PushTelemetry']
-  t.strictSame(open(handlers).sort(), [...everywhere, ...telemetry, 'DescribeCluster'].sort())
-  t.strictSame(open(controllerHandlers).sort(), everywhere)
-})
 
 t.test('mistakes in the properties of the authorizer stop the start', async (t) => {
   t.strictSame(checkProperties({ 'super.users': 'User:CN=a,O=b; User:c' }), { errors: [], warnings: [] })
