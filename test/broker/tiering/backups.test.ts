@@ -93,3 +93,14 @@ t.test('a topic that opts out is not uploaded, and an idle cluster writes no poi
   t.strictSame([cluster.keys, backupCoordinatorOf(cluster).points], [keys, points])
   t.match((await restored(cluster, RESTORE)).nodes.log(1), /restored without their records topics=events/)
 })
+
+t.test('a purge pins the last point that has the records', async (t) => {
+  const live = await backedUp()
+  const { id } = backupCoordinatorOf(live).points.at(-1)
+  await live.deleteRecords(3)
+  await live.run(2000)
+  t.match(
+    backupCoordinatorOf(live).points.filter(({ pin }) => pin),
+    [{ id, pin: 'purge' }],
+  )
+})

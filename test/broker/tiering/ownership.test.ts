@@ -1,6 +1,7 @@
 // The listings by which a cluster checks that it owns its bucket.
 
 import t from 'tap'
+import { newestObjects, padded } from '../../../broker/tiering/newest-objects.ts'
 import { OWNER_PREFIX } from '../../../broker/tiering/ownership.ts'
 import { EAGER, TieredCluster } from './harness.ts'
 
@@ -20,4 +21,18 @@ t.test('a listing skips the markers that were deleted long ago, and still finds 
   bucket.objects.set(markerAt(9000), Buffer.from('{}'))
   await cluster.run(30_000)
   t.match(cluster.nodes.log(1), /another cluster uses the bucket/)
+})
+
+t.test('the newest of three million markers is found with a few listings', async (t) => {
+  const total = 3_141_592
+  let count = 0
+  const list = async (_: string, after: string) => {
+    const first = after === '' ? 1 : Number.parseInt(after.slice(2), 10) + Number(after.includes('-'))
+    const length = Math.min(1000, total + 1 - first)
+    count++
+    const objects = Array.from({ length }, (_, at) => ({ key: `m/${padded(first + at)}-0`, size: 1 }))
+    return { objects, isLast: first + length > total }
+  }
+  t.equal((await newestObjects({ list }, 'm/')).at(-1)!.key, `m/${padded(total)}-0`)
+  t.ok(count < 30, `${count} listings`)
 })

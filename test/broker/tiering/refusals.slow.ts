@@ -1,7 +1,6 @@
 // Backups in a bucket that is locked against deletions, or that throttles.
 
 import t from 'tap'
-import { newestObjects, padded } from '../../../broker/tiering/newest-objects.ts'
 import { backedUp, backupCoordinatorOf, configureCluster, RESTORE } from './backup-steps.ts'
 import type { TieredCluster } from './harness.ts'
 
@@ -54,29 +53,4 @@ t.test('a point that an operator takes, and every step of a restore, outlast thr
   await next.restart(1, RESTORE)
   await next.run(3000)
   t.strictSame(await next.consume(), live.written)
-})
-
-t.test('a purge pins the last point that has the records', async (t) => {
-  const live = await backedUp()
-  const { id } = backupCoordinatorOf(live).points.at(-1)
-  await live.deleteRecords(3)
-  await live.run(2000)
-  t.match(
-    backupCoordinatorOf(live).points.filter(({ pin }) => pin),
-    [{ id, pin: 'purge' }],
-  )
-})
-
-t.test('the newest of three million markers is found with a few listings', async (t) => {
-  const total = 3_141_592
-  let count = 0
-  const list = async (_: string, after: string) => {
-    const first = after === '' ? 1 : Number.parseInt(after.slice(2), 10) + Number(after.includes('-'))
-    const length = Math.min(1000, total + 1 - first)
-    count++
-    const objects = Array.from({ length }, (_, at) => ({ key: `m/${padded(first + at)}-0`, size: 1 }))
-    return { objects, isLast: first + length > total }
-  }
-  t.equal((await newestObjects({ list }, 'm/')).at(-1)!.key, `m/${padded(total)}-0`)
-  t.ok(count < 30, `${count} listings`)
 })
