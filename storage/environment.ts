@@ -27,7 +27,7 @@ export interface StorageOptions {
   readonly maxConcurrentSyncs: number
   /** A write that takes this long has blocked on the device. The thread pool then writes for a while. */
   readonly slowWriteMs: number
-  /** The smallest write of one log that goes to the thread pool, in bytes. Smaller writes rarely block. */
+  /** From this size on, the thread pool writes a journal record, and a log's appends while writes block. */
   readonly poolWriteFromSize: number
   /** producer.id.expiration.ms, which may change while the logs are open. */
   producerIdExpirationMs: number
@@ -129,7 +129,7 @@ export function createStorageEnvironment(
     indexMemory: new IndexMemory(options.indexMemorySize),
     tailCache: new TailCache(options.tailCacheSize),
     direct,
-    deferralBuffers: new DeferralBuffers(direct),
+    deferralBuffers: new DeferralBuffers(direct, host.disk.direct?.blockSize),
     reads: new ReadPolicy(host),
     indexLoads: new CoroutineQueue(new TimeBudget(host, 'bulk', 'loading an index')),
     timeSearches: new CoroutineQueue(new TimeBudget(host, 'bulk', 'search by time')),

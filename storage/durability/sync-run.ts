@@ -15,6 +15,9 @@ import type { DirectorySyncs } from './commit/directory-syncs.ts'
 import type { SyncCheck } from './sync-rules.ts'
 import type { Unsynced } from './unsynced.ts'
 
+/** The thread pool writes a run's deferred bytes from 16 KiB on. Handing it fewer costs more than writing them. */
+const POOL_FROM_BLOCK_COUNT = 4
+
 export class SyncRun {
   /** The offset up to which the log is durable if the run succeeds. */
   endOffset: number
@@ -84,10 +87,10 @@ export class SyncRun {
     this.#onEnded(null)
   }
 
-  /** The deferred bytes below `end` are written first. That takes at most the direct write in flight and one more. */
+  /** The deferred bytes below `end` are written first. That takes at most the write in flight and one more. */
   #syncSegment(segment: Segment, end: number): void {
     if (!this.#writeDeferred(segment, end)) return
-    if (segment.output.direct?.isWriting) {
+    if (segment.output.writer?.isWriting) {
       this.#syncAfterWrite(segment, end)
       return
     }
@@ -104,7 +107,7 @@ export class SyncRun {
 
   #syncAfterWrite(segment: Segment, end: number): void {
     this.#pendingCount++
-    segment.output.direct!.afterWrite(() => {
+    segment.output.writer!.afterWrite(() => {
       // The log was closed or emptied meanwhile. Without this fsync, the run makes no record durable.
       if (segment.isReleased) this.cap(0)
       else this.#syncSegment(segment, end)
@@ -118,7 +121,7 @@ export class SyncRun {
    */
   #writeDeferred({ output, directory }: Segment, end: number): boolean {
     const write = (): void => {
-      if (!output.direct?.isWriting && !output.startDirect(1, end)) output.writeDeferredUpTo(end)
+      if (!output.writer?.isWriting && !output.startInPool(POOL_FROM_BLOCK_COUNT, end)) output.writeDeferredUpTo(end)
     }
     try {
       if (this.covered.segments.length === 1) write()

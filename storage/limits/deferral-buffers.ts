@@ -6,9 +6,8 @@ import type { DirectIo } from '../../host/disk.ts'
 const DEFAULT_BLOCK_SIZE = 4096
 /** 128 KiB. Larger writes to the page cache cost no less per byte, and smaller direct writes cost more than those. */
 const BLOCKS_PER_BUFFER = 32
-/** 32 MiB: a dozen logs can each collect one direct write while another is in flight. */
-const MAX_ALIGNED_BUFFERS = 256
-const MAX_PLAIN_BUFFERS = 64
+/** 32 MiB: a dozen logs can each collect one write while another is in flight. */
+const MAX_BUFFERS = 256
 
 export class DeferralBuffers {
   readonly blockSize: number
@@ -17,9 +16,10 @@ export class DeferralBuffers {
   readonly #free: Uint8Array[] = []
   #count = 0
 
-  constructor(direct: DirectIo | null) {
+  /** `direct` is null if every write goes through the page cache. */
+  constructor(direct: DirectIo | null, blockSize = direct?.blockSize ?? DEFAULT_BLOCK_SIZE) {
     this.#direct = direct
-    this.blockSize = direct?.blockSize ?? DEFAULT_BLOCK_SIZE
+    this.blockSize = blockSize
     this.bufferSize = BLOCKS_PER_BUFFER * this.blockSize
   }
 
@@ -34,7 +34,7 @@ export class DeferralBuffers {
 
   /** Adds `count` buffers to `target`, or adds none and returns false. */
   take(count: number, target: Uint8Array[]): boolean {
-    if (this.usedCount + count > (this.areAligned ? MAX_ALIGNED_BUFFERS : MAX_PLAIN_BUFFERS)) return false
+    if (this.usedCount + count > MAX_BUFFERS) return false
     while (this.#free.length < count) this.#allocate()
     for (let index = 0; index < count; index++) target.push(this.#free.pop()!)
     return true
@@ -47,7 +47,7 @@ export class DeferralBuffers {
   #allocate(): void {
     const { bufferSize } = this
     // Each aligned allocation reserves gigabytes of address space, while pages that are never used cost nothing.
-    const aligned = this.#direct?.allocate(MAX_ALIGNED_BUFFERS * bufferSize) ?? null
+    const aligned = this.#direct?.allocate(MAX_BUFFERS * bufferSize) ?? null
     if (aligned === null) this.#direct = null
     const memory = aligned ?? new Uint8Array(bufferSize)
     for (let end = memory.length; end > 0; end -= bufferSize) this.#free.push(memory.subarray(end - bufferSize, end))

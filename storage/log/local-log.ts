@@ -290,15 +290,11 @@ export class LocalLog implements SyncedLog {
     this.#keepCachedUntilMs = Math.floor(this.#environment.host.clock.monotonic()) + KEEP_CACHED_MS
   }
 
-  #bypassesCache(nowMs: number): boolean {
-    return nowMs >= this.#keepCachedUntilMs && this.active.output.allowsDirect
-  }
-
-  /** So many bytes are on their way to the file that a direct write is likely to take them. */
-  expectsDirect(nowMs: number): boolean {
+  /** So many bytes are on their way to the file that the thread pool is likely to write them, if they are deferred. */
+  get expectsPool(): boolean {
     const { output, unwrittenSize } = this.active
     const size = unwrittenSize + (output.deferred?.size ?? 0)
-    return 2 * size >= this.#environment.deferralBuffers.bufferSize && this.#bypassesCache(nowMs)
+    return 2 * size >= this.#environment.deferralBuffers.bufferSize && output.allowsPool
   }
 
   /** As `write`, but the bytes stay in memory. Returns false if they must be written now. */
@@ -307,8 +303,8 @@ export class LocalLog implements SyncedLog {
     const size = active.unwrittenSize
     // The first write creates the files, and a roll needs them complete.
     if (size === 0 || active.writtenSize === 0 || this.#pendingSegments.length > 0) return false
-    if (!this.sync.expectsJournal(size) && !this.expectsDirect(nowMs)) return false
-    if (!active.deferPending(this.#bypassesCache(nowMs))) return false
+    if (!this.sync.expectsJournal(size) && !this.expectsPool) return false
+    if (!active.deferPending(nowMs >= this.#keepCachedUntilMs)) return false
     this.#deferredFromOffset = undeferredEndOffset
     this.sync.written(active, size)
     this.writtenEndOffset = this.logEndOffset

@@ -21,8 +21,8 @@ export function* truncatingTo(log: LogState, wantedOffset: number, beforeRemoval
   if (offset >= local.logEndOffset || log.isOffline) return
   log.gate.finishRollback()
   log.writeNow()
-  // An fsync between the steps must not start a direct write of bytes that are about to be truncated.
-  local.active.output.cancelDirect()
+  // An fsync between the steps must not hand bytes that are about to be truncated to the thread pool.
+  local.active.output.keepOutOfPool()
   local.checkNotWriting()
   yield* truncating(log, offset, shortening(log, offset, beforeRemoval))
 }

@@ -18,16 +18,19 @@
 // the same position itself, which supersedes the write in the pool. What the pool may still write cannot be truncated:
 // a truncation is refused meanwhile, and a rollback only hides the records until the write completes.
 //
-// A busy log whose appends wait for the journal or an fsync defers its writes. It writes them directly, a step at a
-// time (storage/segment/direct-writer.ts). What is too little for that after MAX_DEFERRAL_MS goes to the page cache.
+// A busy log whose appends wait for the journal or an fsync defers its writes. The thread pool writes them whether or
+// not the device is slow, a step at a time (storage/segment/deferred-writer.ts), because the event loop's time bounds a
+// busy broker. The event loop writes what is too little for a step after MAX_DEFERRAL_MS.
 
 import type { CoalescedLog, WriteCoalescer } from '../durability/commit/write-coalescer.ts'
 import type { LocalLog } from './local-log.ts'
 
 /** Also the longest pause between the writes of a log that counts as busy. */
 const MAX_DEFERRAL_MS = 100
-/** A direct write that nobody waits for starts at this many buffers, 512 KiB. Smaller ones cost more CPU time. */
-const STEP_BUFFER_COUNT = 4
+/** A write that nobody waits for starts at this many blocks, 512 KiB. Smaller ones cost more CPU time. */
+const STEP_BLOCK_COUNT = 128
+/** Overdue bytes go to the thread pool from this many blocks on, 128 KiB. */
+const OVERDUE_BLOCK_COUNT = 32
 
 export interface WrittenLog {
   /** The log is neither closed nor offline, and no rollback is pending. */
@@ -60,7 +63,7 @@ export class LogWrites implements CoalescedLog {
   #deferral: 'none' | 'timed' | 'due' = 'none'
   /** The end position of the bytes that were deferred when the timer was set. */
   #timedEnd = 0
-  #awaitsDirect = false
+  #awaitsDeferred = false
 
   constructor(writer: WriteCoalescer, local: LocalLog, log: WrittenLog) {
     this.#writer = writer
@@ -115,19 +118,19 @@ export class LogWrites implements CoalescedLog {
   #write(): boolean {
     const local = this.#local
     const nowMs = this.#writer.policy.now()
-    // A direct write does not block the event loop, however slow the disk is.
-    const defersFirst = !this.#isQueued && local.expectsDirect(nowMs)
+    // A write of deferred bytes does not block the event loop, however slow the disk is.
+    const defersFirst = !this.#isQueued && local.expectsPool
     if (defersFirst && this.#defer(nowMs)) return true
     if (this.#isLeftToPool()) return false
     if (!defersFirst && this.#defer(nowMs)) return true
-    if (this.#waitsForDirect()) return false
+    if (this.#waitsForDeferred()) return false
     if (this.#deferral === 'due') this.#deferral = 'none'
     local.write()
     this.#writer.policy.wroteInLoop(nowMs)
     return true
   }
 
-  /** Returns false if the unwritten and the deferred bytes must go to the page cache now. Throws DiskError. */
+  /** Returns false if the unwritten and the deferred bytes must be written now. Throws DiskError. */
   #defer(nowMs: number): boolean {
     const local = this.#local
     const isBusy = nowMs < this.#busyUntilMs
@@ -136,25 +139,24 @@ export class LogWrites implements CoalescedLog {
     const { output } = local.writing
     if (this.#deferral === 'due') {
       const isOverdue = output.deferred !== null && output.deferred.position < this.#timedEnd
-      if (isOverdue && !output.direct?.isWriting && !output.startDirect(1)) return false
+      if (isOverdue && !output.writer?.isWriting && !output.startInPool(OVERDUE_BLOCK_COUNT)) return false
       this.#deferral = 'none'
     }
     // The step starts before the new bytes count as written, so that an error rolls them back.
-    if (!this.#writer.directStep?.isWriting && output.startDirect(STEP_BUFFER_COUNT))
-      this.#writer.directStep = output.direct
+    if (!this.#writer.step?.isWriting && output.startInPool(STEP_BLOCK_COUNT)) this.#writer.step = output.writer
     if (local.hasUnwritten ? !local.defer(nowMs) : output.deferred === null) return false
     if (this.#deferral === 'none') this.#writeDeferredLater()
     return true
   }
 
-  /** Whether a direct write is in flight. The log then gets another turn after it. */
-  #waitsForDirect(): boolean {
-    const { direct } = this.#local.writing.output
-    if (!direct?.isWriting) return false
-    if (this.#awaitsDirect) return true
-    this.#awaitsDirect = true
-    direct.afterWrite(() => {
-      this.#awaitsDirect = false
+  /** Whether a write of deferred bytes is in flight. The log then gets another turn after it. */
+  #waitsForDeferred(): boolean {
+    const { writer } = this.#local.writing.output
+    if (!writer?.isWriting) return false
+    if (this.#awaitsDeferred) return true
+    this.#awaitsDeferred = true
+    writer.afterWrite(() => {
+      this.#awaitsDeferred = false
       this.#writeAtEndOfTurn()
     })
     return true
@@ -173,7 +175,7 @@ export class LogWrites implements CoalescedLog {
   #isLeftToPool(): boolean {
     const { isWriting, unwrittenSize } = this.#local
     if (unwrittenSize === 0) return false
-    if (this.#waitsForDirect() || isWriting || this.#isQueued) return true
+    if (this.#waitsForDeferred() || isWriting || this.#isQueued) return true
     if (this.#local.spendsReserve || !this.#writer.policy.isPool(unwrittenSize)) return false
     this.#isQueued = true
     this.#writer.queue(this)
@@ -189,7 +191,7 @@ export class LogWrites implements CoalescedLog {
     }
     const { isWriting, unwrittenSize } = this.#local
     this.#charge(unwrittenSize)
-    if (this.#waitsForDirect() || isWriting) return false
+    if (this.#waitsForDeferred() || isWriting) return false
     if (unwrittenSize === 0) {
       // A caller that needed the file complete has written the bytes while they were queued.
       this.#notifyAtEndOfTurn()

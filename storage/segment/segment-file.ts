@@ -1,13 +1,13 @@
 // The handle of a segment's .log file. It is opened on demand and counts against the broker's limit of open files,
 // which may close it at any time unless it is pinned. It also keeps the file's deferred bytes (deferred-bytes.ts),
-// which outlive the handle and go before every append, unless direct-writer.ts has written them by then.
+// which outlive the handle and go before every append, unless deferred-writer.ts has written them by then.
 
 import { type DiskCallback, DiskError, type DiskFile } from '../../host/disk.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
 import type { FileHolder } from '../limits/open-files.ts'
 import { DeferredBytes } from './deferred-bytes.ts'
-import { DirectWriter } from './direct-writer.ts'
+import { DeferredWriter } from './deferred-writer.ts'
 import { SegmentView, type ViewedFile } from './segment-view.ts'
 
 /** A busy log checks its file this often, and not at every write: the check is a system call. */
@@ -30,10 +30,10 @@ export class SegmentFile implements FileHolder, ViewedFile {
   #whenUnpinned: (() => void) | null = null
   #nextCheckMs = 0
   #deferred: DeferredBytes | null = null
-  /** The log wants the deferred bytes to bypass the page cache. */
-  #isDirectWanted = false
-  #direct: DirectWriter | null = null
-  /** A write through the page cache is in the thread pool. */
+  /** How the log wants the deferred bytes to be written, once they are many. */
+  #route: 'direct' | 'buffered' | 'event loop' = 'event loop'
+  #writer: DeferredWriter | null = null
+  /** A write of `append` is in the thread pool. */
   #isAppending = false
 
   constructor(environment: StorageEnvironment, segment: NamedSegment) {
@@ -51,13 +51,13 @@ export class SegmentFile implements FileHolder, ViewedFile {
     return this.#deferred
   }
 
-  /** null until the first direct write. */
-  get direct(): DirectWriter | null {
-    return this.#direct
+  /** null until the thread pool first writes deferred bytes. */
+  get writer(): DeferredWriter | null {
+    return this.#writer
   }
 
-  get allowsDirect(): boolean {
-    return this.#environment.deferralBuffers.areAligned && this.#direct?.isOff !== true
+  get allowsPool(): boolean {
+    return this.#writer?.isOff !== true
   }
 
   get isOpen(): boolean {
@@ -117,13 +117,13 @@ export class SegmentFile implements FileHolder, ViewedFile {
 
   /** Writes the bytes that are deferred below `position`, and then `chunks`, which begin there. Throws DiskError. */
   appendSync(chunks: readonly Uint8Array[], position: number): void {
-    this.#direct?.supersede()
+    this.#writer?.supersedeDirect()
     const { deferred } = this
     this.#handle(true).writeSync(this.#toPageCache(chunks, position), deferred?.position ?? position)
     deferred?.dropUpTo(position)
   }
 
-  /** As `appendSync`, in the thread pool. No direct write may be in flight, and nothing be deferred until `done`. */
+  /** As `appendSync`, in the thread pool. No other write may be in flight, and nothing be deferred until `done`. */
   append(chunks: readonly Uint8Array[], position: number, done: DiskCallback): void {
     const file = this.#handle(true)
     const { deferred } = this
@@ -149,33 +149,44 @@ export class SegmentFile implements FileHolder, ViewedFile {
    * Keeps `size` bytes in memory instead of appending them at `position`. Returns false if there is no room. Throws
    * DiskError as `checkIntact` does, because recovery cannot replay the journal behind a hole.
    */
-  defer(chunks: readonly Uint8Array[], size: number, position: number, isDirect: boolean): boolean {
+  defer(chunks: readonly Uint8Array[], size: number, position: number, bypassesCache: boolean): boolean {
     this.checkIntact(position)
     const { deferralBuffers } = this.#environment
-    this.#isDirectWanted = isDirect
+    this.#route = bypassesCache ? 'direct' : 'buffered'
     this.#deferred = this.deferred ?? new DeferredBytes(deferralBuffers, position)
-    return (isDirect || this.#deferred.size + size <= deferralBuffers.bufferSize) && this.#deferred.add(chunks, size)
+    if (!this.allowsPool && this.#deferred.size + size > deferralBuffers.bufferSize) return false
+    return this.#deferred.add(chunks, size)
   }
 
   /**
-   * Starts a direct write of all whole deferred blocks, if the bytes below `upTo` fill `bufferCount` buffers. Returns
+   * Starts a write of the deferred bytes in the thread pool, if those below `upTo` fill `blockCount` blocks. Returns
    * whether it has. Throws DiskError.
    */
-  startDirect(bufferCount: number, upTo = Number.POSITIVE_INFINITY): boolean {
+  startInPool(blockCount: number, upTo = Number.POSITIVE_INFINITY): boolean {
     const { deferred } = this
-    const { blockSize, bufferSize } = this.#environment.deferralBuffers
-    if (deferred === null || Math.min(upTo, deferred.end) - deferred.position < bufferCount * bufferSize) return false
-    if (!this.#isDirectWanted || !this.allowsDirect || this.#isAppending || this.#direct?.isWriting) return false
+    const { blockSize } = this.#environment.deferralBuffers
+    if (deferred === null || Math.min(upTo, deferred.end) - deferred.position < blockCount * blockSize) return false
+    if (this.#route === 'event loop' || !this.allowsPool || this.#isAppending || this.#writer?.isWriting) return false
     this.checkIntact(deferred.end)
     const file = this.#handle(true)
-    this.#direct ??= new DirectWriter(this.#environment.host.logger)
-    // After a failed write, the file may already have some of the blocks.
-    if (file.size() !== deferred.position || !this.#direct.open(file)) return false
-    this.writeDeferredUpTo(deferred.position)
+    this.#writer ??= new DeferredWriter(this.#environment.host.logger)
+    if (this.#mayWriteDirectly(file, deferred) && this.#writer.openDirect(file)) {
+      this.writeDeferredUpTo(deferred.position)
+      this.#writer.startDirect(deferred, deferred.end - (deferred.end % blockSize))
+    } else {
+      this.dirtySize += deferred.size
+      this.#writer.startBuffered(file, deferred)
+    }
     this.pin()
-    this.#direct.start(deferred, deferred.end - (deferred.end % blockSize))
-    this.#direct.afterWrite(() => this.unpin())
+    this.#writer.afterWrite(() => this.unpin())
     return true
+  }
+
+  #mayWriteDirectly(file: DiskFile, deferred: DeferredBytes): boolean {
+    const { areAligned, bufferSize } = this.#environment.deferralBuffers
+    if (this.#route !== 'direct' || !areAligned || this.#writer?.isDirectOff) return false
+    // After a failed write, the file may already have some of the blocks.
+    return deferred.size >= bufferSize && file.size() === deferred.position
   }
 
   /**
@@ -195,7 +206,7 @@ export class SegmentFile implements FileHolder, ViewedFile {
   /** As `writeDeferredUpTo`, for all bytes. Only a segment that goes on deferring keeps its second descriptor. */
   writeDeferred(): void {
     this.writeDeferredUpTo(Number.POSITIVE_INFINITY)
-    this.#direct?.close()
+    this.#writer?.closeDirect()
   }
 
   #dropDeferred(): void {
@@ -211,9 +222,9 @@ export class SegmentFile implements FileHolder, ViewedFile {
     else this.#dropDeferred()
   }
 
-  /** The bytes that are deferred at present will go through the page cache, unless they are in flight. */
-  cancelDirect(): void {
-    this.#isDirectWanted = false
+  /** The bytes that are deferred at present will be written on the event loop, unless they are in flight. */
+  keepOutOfPool(): void {
+    this.#route = 'event loop'
   }
 
   pin(): void {
@@ -237,7 +248,7 @@ export class SegmentFile implements FileHolder, ViewedFile {
 
   /** Closes even a pinned file. Its calls in the thread pool complete, and a `SegmentView` opens it again. */
   closeHandle(): void {
-    this.#direct?.close()
+    this.#writer?.closeDirect()
     this.#file?.close()
     this.#file = null
   }

@@ -3,7 +3,7 @@
 //
 //   segment-file.ts    the file handle          segment-indexes.ts      the three indexes
 //   write-buffer.ts    unwritten bytes          segment-timestamps.ts   first and highest timestamp
-//   deferred-bytes.ts  written bytes in memory  direct-writer.ts        writes past the page cache
+//   deferred-bytes.ts  written bytes in memory  deferred-writer.ts      writes those in the pool
 //
 // Indexes, size and file handle are loaded on demand, so a segment that nobody reads costs little memory and no I/O.
 
@@ -35,7 +35,7 @@ export interface SegmentObserver {
 
 type SegmentOutput = Pick<
   SegmentFile,
-  'deferred' | 'direct' | 'dirtySize' | 'allowsDirect' | 'startDirect' | 'cancelDirect' | 'writeDeferredUpTo'
+  'deferred' | 'writer' | 'dirtySize' | 'allowsPool' | 'startInPool' | 'keepOutOfPool' | 'writeDeferredUpTo'
 >
 
 export class Segment {
@@ -181,7 +181,7 @@ export class Segment {
 
   /** A write is in flight in the thread pool: until it completes, nothing may be truncated. */
   get isWriting(): boolean {
-    return this.#buffer.isWriting || this.#file.direct?.isWriting === true
+    return this.#buffer.isWriting || this.#file.writer?.isWriting === true
   }
 
   /** Some appended bytes are not known to be in the file, or a failed write may have left bytes there. */
@@ -195,8 +195,8 @@ export class Segment {
   }
 
   /** Counts the unwritten bytes as written, but keeps them in memory. Returns false if they must be written now. */
-  deferPending(isDirect: boolean): boolean {
-    return this.#buffer.defer(this.#file, this.writtenSize, isDirect)
+  deferPending(bypassesCache: boolean): boolean {
+    return this.#buffer.defer(this.#file, this.writtenSize, bypassesCache)
   }
 
   /** The way of the written bytes to the disk. */
@@ -296,12 +296,12 @@ export class Segment {
 
   /** Some of the bytes have bypassed the page cache, so a read of them would wait for the device. */
   isUncached(position: number, size: number): boolean {
-    return this.#file.direct?.isUncached(position, position + size) === true
+    return this.#file.writer?.isUncached(position, position + size) === true
   }
 
   /** A read has brought the bytes into the page cache. */
   noteRead(position: number, size: number): void {
-    this.#file.direct?.noteRead(position, Math.min(position + size, this.#file.deferred?.position ?? this.size))
+    this.#file.writer?.noteRead(position, Math.min(position + size, this.#file.deferred?.position ?? this.size))
   }
 
   /** A position at or before the batch that holds `offset`. */

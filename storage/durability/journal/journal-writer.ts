@@ -159,10 +159,11 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
   }
 
   #writeBuffered(slot: WriteSlot<JournaledLog>, file: JournalFile<JournaledLog>): void {
-    const { policy } = this.#environment.writer
+    const { writer, options } = this.#environment
+    const { policy } = writer
     file.prepareSync(slot.index)
     const bytes = file.bytesOf(slot.record)
-    if (policy.isPool(bytes.length)) {
+    if (bytes.length >= options.poolWriteFromSize || policy.isPool(bytes.length)) {
       file.writeLater(bytes, (error) => this.#onWritten(slot, file, error))
       return
     }

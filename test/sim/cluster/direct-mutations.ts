@@ -3,15 +3,15 @@
 const inCrashes = { workloads: [], faults: [], test: 'test/storage/durability/journal/journal-crash.slow.ts' }
 
 export const DIRECT_MUTATIONS = {
-  'an fsync waits for the direct write in flight': {
+  'an fsync waits for the write of deferred bytes in flight': {
     file: 'storage/durability/sync-run.ts',
-    original: 'if (segment.output.direct?.isWriting) {',
+    original: 'if (segment.output.writer?.isWriting) {',
     broken: 'if (false) {',
     ...inCrashes,
   },
   'the blocks of a direct write are not written through the page cache meanwhile': {
     file: 'storage/segment/segment-file.ts',
-    original: 'this.#direct?.supersede()',
+    original: 'this.#writer?.supersedeDirect()',
     broken: '',
     ...inCrashes,
   },

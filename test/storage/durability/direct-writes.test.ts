@@ -5,54 +5,9 @@ import t from 'tap'
 import { simulatedDirectIo } from '../../../host/simulated/direct-file.ts'
 import { diskError } from '../../../host/simulated/disk-options.ts'
 import { OpenFile } from '../../../host/simulated/open-file.ts'
-import { simulate } from '../../../host/simulated/simulation.ts'
 import { DeferralBuffers } from '../../../storage/limits/deferral-buffers.ts'
-import { append, losePower, open, record, valuesOf } from './journal/journaled-logs.ts'
-
-const segmentPath = '/data/topic-0/00000000000000000000.log'
-const LARGE = 300_000
-const listener = { mayDefer: () => true, onWritten() {}, onDurable() {}, onFailed() {} }
-
-/** A busy log with an open journal. A write in the thread pool takes 5 ms. */
-async function setUp(options = {}, { seed = 1, directBlockSize = 4096 } = {}) {
-  const simulation = simulate(seed)
-  const node = simulation.node('a', { disk: { syncLatencyMs: [1, 1], writeLatencyMs: [5, 5], directBlockSize } })
-  const opened = open(node, { journalSize: 8 << 20, ...options })
-  const log = opened.log(0)
-  await simulation.complete(opened.directory.whenRecovered())
-  log.listener = { ...listener }
-  const values: string[] = []
-  const add = async (size: number, waitMs = 20) => {
-    values.push(`${values.length}`)
-    append(log, values.at(-1), size)
-    await simulation.run(waitMs)
-  }
-  for (const waitMs of [1000, 1000, 20]) await add(0, waitMs)
-  const fileSize = () => node.disk.file(segmentPath).size
-  const recovered = () => {
-    losePower(node)
-    return valuesOf(open(node).log(0))
-  }
-  return {
-    ...opened,
-    openLog: opened.log,
-    simulation,
-    node,
-    log,
-    values,
-    add,
-    fileSize,
-    recovered,
-    counts: node.disk.directWriteCounts,
-  }
-}
-
-async function inFlight(seed = 1) {
-  const world = await setUp({}, { seed })
-  await world.add(LARGE, 1)
-  if (!world.log.segments[0].isWriting) throw new Error('no direct write is in flight')
-  return world
-}
+import { inFlight, LARGE, listener, setUp } from './busy-log.ts'
+import { append } from './journal/journaled-logs.ts'
 
 t.test('small appends take one journal write each, and reach the segment in steps without write-behind', async (t) => {
   const { log, values, add, counts, fileSize, recovered } = await setUp()
@@ -74,7 +29,7 @@ t.test('logs that fill up together write their steps one at a time', async (t) =
   }
   t.equal(peakCount, 1)
   t.ok(counts.plain >= logs.length)
-  t.ok(logs.every((log) => log.segments[0].output.direct !== null))
+  t.ok(logs.every((log) => log.segments[0].output.writer !== null))
 })
 
 t.test('a large append is written once, and the fsync includes its last partial block', async (t) => {
@@ -84,50 +39,6 @@ t.test('a large append is written once, and the fsync includes its last partial 
   t.same(counts, { plain: 20, durable })
   t.same([fileSize(), log.recoveryPoint, environment.deferralBuffers.usedCount], [log.size, values.length, 0])
   t.same(recovered(), values)
-})
-
-t.test('a torn write harms nothing that was durable', async (t) => {
-  for (let seed = 1; seed <= 8; seed++) {
-    const { node, values } = await inFlight(seed)
-    node.crash()
-    node.restart()
-    t.same(valuesOf(open(node).log(0)), values.slice(0, 3), `seed ${seed}`)
-  }
-})
-
-t.test('an append with acks=1 waits for the write in flight, and then survives a kill -9', async (t) => {
-  const { simulation, node, log, values } = await inFlight()
-  log.listener.mayDefer = () => false
-  log.append(record('acks=1'), 1, 'client')
-  await simulation.run(1)
-  t.equal(log.writtenEndOffset, 4)
-  await simulation.runUntil(() => log.undeferredEndOffset === 5, 10)
-  node.kill()
-  node.restart()
-  t.same(valuesOf(open(node).log(0)), [...values, 'acks=1'])
-})
-
-t.test('a write in flight does not hold up a roll, a stop or a deletion', async (t) => {
-  const actions = {
-    roll: ({ log }) => log.roll(),
-    stop: ({ simulation, directory }) => simulation.complete(directory.close(1)),
-    deletion: ({ log, directory }) => directory.deleteLog(log),
-  }
-  for (const [name, act] of Object.entries(actions)) {
-    const world = await inFlight()
-    await act(world)
-    await world.simulation.run(500)
-    t.equal(world.environment.deferralBuffers.usedCount, 0, name)
-    if (name !== 'deletion') t.same(world.recovered(), world.values, name)
-  }
-})
-
-t.test('a truncation is refused until the write has ended', async (t) => {
-  const { simulation, log, values, recovered } = await inFlight()
-  t.throws(() => log.truncateTo(2), { reason: 'exhausted' })
-  await simulation.run(10)
-  log.truncateTo(2)
-  t.same(recovered(), values.slice(0, 2))
 })
 
 t.test('after a full disk, the bytes of a failed write go through the page cache', async (t) => {

@@ -1,0 +1,123 @@
+// Deferred bytes and journal records that the thread pool writes.
+
+import t from 'tap'
+import { OpenFile } from '../../../host/simulated/open-file.ts'
+import { inFlight, LARGE, setUp } from './busy-log.ts'
+import { append, open, record, valuesOf } from './journal/journaled-logs.ts'
+
+const buffered = { usesDirectIo: false }
+
+/** Returns a function that lists the sizes of the blocking writes since this call. */
+function blockingWrites(t) {
+  const { writeSync } = OpenFile.prototype
+  const sizes: number[] = []
+  t.capture(OpenFile.prototype, 'writeSync', function (chunks, position) {
+    sizes.push(chunks.reduce((size, chunk) => size + chunk.length, 0))
+    writeSync.call(this, chunks, position)
+  })
+  return () => sizes
+}
+
+t.test('the event loop writes none of the large appends of a busy log', async (t) => {
+  const { log, values, add, fileSize, recovered, environment } = await setUp(buffered)
+  const sizes = blockingWrites(t)
+  for (let count = 0; count < 20; count++) await add(LARGE)
+  t.same(sizes(), [])
+  t.same([fileSize(), log.recoveryPoint, environment.deferralBuffers.usedCount], [log.size, values.length, 0])
+  t.same(recovered(), values)
+})
+
+t.test('it writes the small journal records, but not their bytes in the segment', async (t) => {
+  const { log, values, add, fileSize, recovered } = await setUp(buffered)
+  const sizes = blockingWrites(t)
+  for (let count = 0; count < 80; count++) await add(30_000, 2)
+  t.same([sizes().length, Math.max(...sizes()) < 31_000, fileSize() > log.size / 2], [80, true, true])
+  t.same(recovered(), values)
+})
+
+t.test('it does not write a large journal record', async (t) => {
+  const { simulation, openLog, directory, log } = await setUp(buffered)
+  const logs = [log, ...[1, 2].map((partition) => Object.assign(openLog(partition), { listener: log.listener }))]
+  const round = async (size: number) => {
+    for (const each of logs) append(each, 'value', size)
+    await simulation.run(20)
+  }
+  for (let count = 0; count < 3; count++) await round(0)
+  const [sizes, recordCount] = [blockingWrites(t), directory.journalRecordCount]
+  await round(50_000)
+  t.same([sizes(), directory.journalRecordCount - recordCount], [[], 1])
+  t.ok(logs.every((each) => each.durableEndOffset === each.logEndOffset))
+})
+
+t.test('a log that is seldom written does not wait for the thread pool', async (t) => {
+  const { simulation, log, add } = await setUp(buffered)
+  await simulation.run(1000)
+  await add(LARGE, 2)
+  t.equal(log.durableEndOffset, log.logEndOffset)
+})
+
+t.test('after a full disk, the bytes of a failed write reach the file, and later appends follow', async (t) => {
+  const { simulation, node, log, values, add, recovered } = await inFlight(buffered)
+  node.disk.options.capacity = node.disk.usedSize + 50_000
+  await simulation.run(500)
+  t.same([log.isOffline, log.durableEndOffset], [false, 3])
+  delete node.disk.options.capacity
+  await simulation.run(500)
+  for (let count = 0; count < 3; count++) await add(LARGE)
+  t.same(recovered(), values)
+})
+
+t.test('a disk that keeps failing goes offline, and the append never counts as durable', async (t) => {
+  const { simulation, node, log, directory } = await inFlight(buffered)
+  node.disk.fault = (operation) => (operation === 'write' ? 'failed' : null)
+  await simulation.run(500)
+  t.same([directory.isOffline, log.durableEndOffset], [true, 3])
+})
+
+for (const [kind, options] of Object.entries({ buffered, direct: {} })) {
+  t.test(`${kind}: a torn write harms nothing that was durable`, async (t) => {
+    for (let seed = 1; seed <= 8; seed++) {
+      const { node, values } = await inFlight(options, seed)
+      node.crash()
+      node.restart()
+      // The write may also have reached the medium as a whole.
+      const found = valuesOf(open(node).log(0))
+      t.same(found, values.slice(0, Math.max(3, found.length)), `seed ${seed}`)
+    }
+  })
+
+  t.test(`${kind}: an append with acks=1 waits for the write in flight, and then survives a kill -9`, async (t) => {
+    const { simulation, node, log, values } = await inFlight(options)
+    log.listener.mayDefer = () => false
+    log.append(record('acks=1'), 1, 'client')
+    await simulation.run(1)
+    t.equal(log.writtenEndOffset, 4)
+    await simulation.runUntil(() => log.undeferredEndOffset === 5, 10)
+    node.kill()
+    node.restart()
+    t.same(valuesOf(open(node).log(0)), [...values, 'acks=1'])
+  })
+
+  t.test(`${kind}: a write in flight does not hold up a roll, a stop or a deletion`, async (t) => {
+    const actions = {
+      roll: ({ log }) => log.roll(),
+      stop: ({ simulation, directory }) => simulation.complete(directory.close(1)),
+      deletion: ({ log, directory }) => directory.deleteLog(log),
+    }
+    for (const [name, act] of Object.entries(actions)) {
+      const world = await inFlight(options)
+      await act(world)
+      await world.simulation.run(500)
+      t.equal(world.environment.deferralBuffers.usedCount, 0, name)
+      if (name !== 'deletion') t.same(world.recovered(), world.values, name)
+    }
+  })
+
+  t.test(`${kind}: a truncation is refused until the write has ended`, async (t) => {
+    const { simulation, log, values, recovered } = await inFlight(options)
+    t.throws(() => log.truncateTo(2), { reason: 'exhausted' })
+    await simulation.run(10)
+    log.truncateTo(2)
+    t.same(recovered(), values.slice(0, 2))
+  })
+}
