@@ -81,6 +81,8 @@ export class LogSync implements Syncable, JournaledLog {
   readonly #log: SyncedLog
   #wanted: number
   #isQueued = false
+  /** An fsync of the log's own files that is queued or in flight was chosen for a caller. */
+  #hasAwaitedSync = false
   #hasRolledSegment = false
   #isStopped = false
   #isAbandoned = false
@@ -199,6 +201,7 @@ export class LogSync implements Syncable, JournaledLog {
     const choice = chooseSync({
       isAwaited,
       fitsJournal: entrySize !== NOT_JOURNALED,
+      avoidsSecondWrite: entrySize !== NOT_JOURNALED && this.#avoidsSecondWrite(entrySize),
       mayOverlap: isAwaited && this.#mayOverlap,
       isSyncing: this.#runs.length > 0 || this.#isRetryDue,
       isQueued: this.#isQueued,
@@ -231,6 +234,14 @@ export class LogSync implements Syncable, JournaledLog {
       case 'nothing':
         break
     }
+    if (isAwaited && this.#isQueued && choice !== 'journal') this.#hasAwaitedSync = true
+  }
+
+  /** An entry beside an awaited fsync would repeat that fsync's bytes. A background fsync is not worth waiting for. */
+  #avoidsSecondWrite(entrySize: number): boolean {
+    const { pacer } = this.#journal!
+    if (!pacer.isThroughputLimited || this.#isRetryDue) return false
+    return this.#hasAwaitedSync || (this.#runs.length === 0 && pacer.prefersSegment(entrySize))
   }
 
   get #mayOverlap(): boolean {
@@ -497,6 +508,7 @@ export class LogSync implements Syncable, JournaledLog {
     const { error } = run
     if (error?.reason === 'exhausted') this.#retry(error)
     this.#runs = this.#runs.length > 1 ? this.#runs.slice(1) : NO_RUNS
+    if (this.#runs.length === 0 && !this.#isQueued) this.#hasAwaitedSync = false
     if (error === null && run.check !== null && !this.#isAbandoned) this.#environment.host.verify?.(run.check)
     if (error?.reason !== 'exhausted') this.#completed(run.endOffset, error)
   }

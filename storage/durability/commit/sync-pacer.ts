@@ -1,4 +1,4 @@
-// Decides when an fsync may start while earlier ones on the same disk are in flight.
+// Spends a disk's operations: on fsyncs that overlap earlier ones, and on fsyncs that save the journal's second write.
 //
 //   one at a time   ├── 3 ms ──┤├── 3 ms ──┤       an append waits for the fsync in flight, and then for its own
 //   overlapping     ├── 3 ms ──┤
@@ -7,9 +7,14 @@
 //
 // On a fast disk, overlapping saves little time and costs CPU time, so it is only done where the measured latency is
 // high. Such disks also limit the operations per second. Every fsync is therefore charged to a leaky bucket, and an
-// overlapping one starts only while the bucket has room. See docs/internals/decisions/journal.md.
+// overlapping one starts only while the bucket has room.
+//
+// While the disk's throughput limits the broker (throughput-limit.ts), the bucket is deeper, and logs fsync their own
+// segments in place of the journal. The fuller the bucket is, the more bytes a log needs for that, so the operations go
+// to the logs with the most pending bytes. See docs/internals/decisions/journal.md.
 
 import type { Host } from '../../../host/host.ts'
+import { ThroughputLimit } from './throughput-limit.ts'
 
 /** The most journal records in flight, and the most fsyncs in flight of one log's own files. */
 export const MAX_DEPTH = 8
@@ -28,9 +33,15 @@ const SEGMENT_BURST_COUNT = 2 * BURST_COUNT
 const SMALL_SIZE = 32 * 1024
 /** The latency is the shortest of this many recent fsyncs, because some always wait behind other work. */
 const SAMPLE_COUNT = 8
+/** A throttled disk works in bursts, so the bucket keeps what a pause of this length leaves unused. */
+const DEEP_BUCKET_MS = 100
+/** The bytes that a log needs to fsync its segment in place of the journal, with an empty and with a full bucket. */
+const MIN_OWN_SIZE = 12 * 1024
+const MAX_OWN_SIZE = 96 * 1024
 
 export class SyncPacer {
   readonly #host: Pick<Host, 'clock' | 'disk'>
+  readonly #throughputLimit: ThroughputLimit
   /** null until the first fsync has ended. */
   #latencyMs: number | null = null
   /** The times of the latest fsyncs, oldest first. A large one is among them only if it was the quickest. */
@@ -40,6 +51,7 @@ export class SyncPacer {
 
   constructor(host: Pick<Host, 'clock' | 'disk'>) {
     this.#host = host
+    this.#throughputLimit = new ThroughputLimit(host.clock.monotonic())
   }
 
   get isSlow(): boolean {
@@ -48,8 +60,12 @@ export class SyncPacer {
 
   /** An fsync of `size` bytes, which began at the monotonic time `startMs`, has just succeeded. */
   measure(startMs: number, size: number): void {
-    const elapsedMs = this.#host.clock.monotonic() - startMs
-    if (size > SMALL_SIZE && this.#latencyMs !== null && elapsedMs >= this.#latencyMs) return
+    const nowMs = this.#host.clock.monotonic()
+    const elapsedMs = nowMs - startMs
+    const latencyMs = this.#latencyMs
+    const showsThroughput = size > SMALL_SIZE && latencyMs !== null && elapsedMs >= latencyMs
+    this.#throughputLimit.add(nowMs, size, showsThroughput ? elapsedMs - latencyMs : 0)
+    if (showsThroughput) return
     if (this.#samplesMs.push(elapsedMs) > SAMPLE_COUNT) this.#samplesMs.shift()
     this.#latencyMs = Math.min(...this.#samplesMs)
   }
@@ -58,7 +74,18 @@ export class SyncPacer {
   charge(): void {
     const nowMs = this.#host.clock.monotonic()
     const intervalMs = this.#intervalMs
-    this.#emptyAtMs = Math.min(Math.max(this.#emptyAtMs, nowMs), nowMs + SEGMENT_BURST_COUNT * intervalMs) + intervalMs
+    const depthMs = Math.max(SEGMENT_BURST_COUNT * intervalMs, this.isThroughputLimited ? DEEP_BUCKET_MS : 0)
+    this.#emptyAtMs = Math.min(Math.max(this.#emptyAtMs, nowMs), nowMs + depthMs) + intervalMs
+  }
+
+  get isThroughputLimited(): boolean {
+    return this.#throughputLimit.isReached
+  }
+
+  /** While throughput is limited: whether `size` pending bytes are worth an fsync of their own segment. */
+  prefersSegment(size: number): boolean {
+    const level = Math.max(0, this.#emptyAtMs - this.#host.clock.monotonic()) / DEEP_BUCKET_MS
+    return size >= MIN_OWN_SIZE + level * (MAX_OWN_SIZE - MIN_OWN_SIZE)
   }
 
   /** The time until a journal record may overlap others. Infinity means that waiting does not help. */

@@ -1,5 +1,5 @@
 // Crashes under load: many logs, a small journal that is overwritten and erased often, overlapping records and fsyncs,
-// direct writes, and disk faults.
+// writes in the thread pool, changes between the journal and the segments' own fsyncs, and disk faults.
 //
 // SEED=n replays one seed; SEEDS=n runs that many.
 
@@ -11,6 +11,7 @@ import { SeededRandom } from '../../../../host/simulated/random.ts'
 import { type Simulation, simulate } from '../../../../host/simulated/simulation.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { Syncable } from '../../../../storage/durability/commit/group-commit.ts'
+import { SyncPacer } from '../../../../storage/durability/commit/sync-pacer.ts'
 import { WriteSlot } from '../../../../storage/durability/journal/write-slot.ts'
 import type { Log } from '../../../../storage/log/log.ts'
 import { open, record, valuesOf } from './journaled-logs.ts'
@@ -38,6 +39,10 @@ class Run {
   readonly node: SimulatedNode
   readonly random: SeededRandom
   readonly models: Model[]
+  /** The records are too small to saturate a disk, so the run decides when its throughput is the limit. */
+  isThroughputLimited = false
+  /** As in a broker, each start has a new one. Replay tells an earlier run's entries by it. */
+  #leaderEpoch = 0
   readonly #t: Test
   #where = ''
   #serial = 0
@@ -75,7 +80,7 @@ class Run {
   #open(): ReturnType<typeof open> {
     const { random } = this
     const opened = open(this.node, {
-      usesDirectIo: random.chance(0.8),
+      usesDirectIo: random.chance(0.6),
       journalConcurrentFromSize: random.pick([0, 0, 2000, 16_384]),
       journalSize: random.pick([16_384, 16_384, 32_768, 65_536, 262_144, 262_144, 1 << 20, 1 << 20, 0]),
       tailCacheSize: random.pick([10_000, 1 << 20]),
@@ -104,6 +109,7 @@ class Run {
   async boot(where: string): Promise<void> {
     const { random, simulation, models } = this
     this.#where = where
+    this.#leaderEpoch++
     this.#hasLargeAppends = random.chance(0.6)
     this.#faultsAtBoot = this.faults
     this.#doomed = null
@@ -181,6 +187,7 @@ class Run {
     if (random.chance(0.02)) this.#truncate()
     if (random.chance(0.02) && !this.#isOffline) random.pick(this.#logs).roll()
     if (random.chance(0.03)) this.#deletePartition()
+    if (random.chance(this.isThroughputLimited ? 0.1 : 0.05)) this.isThroughputLimited = !this.isThroughputLimited
     for (let count = random.below(6); count > 0 && !this.#isOffline; count--) {
       // The first log is busy with small appends, so that it defers them and is often in several records.
       const partition = random.chance(0.5) ? 0 : random.below(models.length)
@@ -188,7 +195,7 @@ class Run {
       const log = this.#logs[partition]!
       const isSmall = partition === 0 || !this.#hasLargeAppends
       const size = random.pick(isSmall ? [0, 100] : [0, 100, 1000, 3000, 9000, 20_000])
-      const { errorCode } = log.append(record(value, size), 1, 'client')
+      const { errorCode } = log.append(record(value, size), this.#leaderEpoch, 'client')
       if (errorCode !== ErrorCode.NONE) {
         if (!this.#isOffline) throw new Error(`append returns ${errorCode}`)
         return
@@ -253,8 +260,13 @@ class Run {
 t.setTimeout(3_600_000)
 t.test(`crashes, seeds ${firstSeed} to ${firstSeed + seedCount - 1}`, async (t) => {
   const total = { replayed: 0, faults: 0, drains: 0, directWrites: 0, directRecords: 0, deep: 0, overlapping: 0 }
+  let run: Run
+  const limited = Object.getOwnPropertyDescriptor(SyncPacer.prototype, 'isThroughputLimited')!
+  Object.defineProperty(SyncPacer.prototype, 'isThroughputLimited', { get: () => run?.isThroughputLimited ?? false })
+  t.teardown(() => Object.defineProperty(SyncPacer.prototype, 'isThroughputLimited', limited))
+  t.capture(SyncPacer.prototype, 'prefersSegment', () => run.random.chance(0.5))
   for (let seed = firstSeed; seed < firstSeed + seedCount && t.passing(); seed++) {
-    const run = new Run(t, seed)
+    run = new Run(t, seed)
     for (let boot = 0; boot < 5 && t.passing(); boot++) {
       await run.boot(`seed ${seed}, boot ${boot}`)
       await run.end()

@@ -1,0 +1,63 @@
+// Tells from the fsyncs of a log directory whether its disk's throughput is what limits the broker. Writing bytes
+// twice, to the journal and to a segment, then costs more than the operations that the journal saves.
+//
+// The fsyncs are judged in periods. The disk is saturated in a period if it spends half of it on transferring bytes.
+
+/** A disk that is throttled in slices of 100 ms shows its rate only over several of them. */
+const PERIOD_MS = 500
+/** A disk that is saturated at less than 20 MB/s is short of operations, or has only stalled. */
+const MIN_BYTES_PER_MS = 20_000
+/** The segments' own fsyncs save about a third of the bytes. Below the rest of the limit, the journal does as well. */
+const WORTHWHILE_FRACTION = 2 / 3
+/** Avoiding the second write may end the saturation, so the limit is remembered for this long after it. */
+const REMEMBERED_MS = 30_000
+/** How long the journal keeps a disk that was saturated far below its limit, as it is when it lacks operations. */
+const BACKOFF_MS = 2000
+
+export class ThroughputLimit {
+  /** The disk's rate when it reached its limit; 0 while it is not at its limit. */
+  #limitBytesPerMs = 0
+  #saturatedAtMs = 0
+  #backoffUntilMs = 0
+  #periodStartMs: number
+  #periodSize = 0
+  /** The time of this period in which some fsync was transferring bytes, counted up to `#countedUntilMs`. */
+  #transferMs = 0
+  #countedUntilMs = 0
+
+  constructor(nowMs: number) {
+    this.#periodStartMs = nowMs
+  }
+
+  get isReached(): boolean {
+    return this.#limitBytesPerMs > 0
+  }
+
+  /** An fsync of `size` bytes has just ended. Its last `transferMs` were due to its size, and not to the latency. */
+  add(nowMs: number, size: number, transferMs: number): void {
+    this.#periodSize += size
+    if (transferMs > 0) {
+      this.#transferMs += Math.min(transferMs, nowMs - this.#countedUntilMs)
+      this.#countedUntilMs = nowMs
+    }
+    const periodMs = nowMs - this.#periodStartMs
+    if (periodMs < PERIOD_MS) return
+    this.#judge(nowMs, this.#periodSize / periodMs, 2 * this.#transferMs >= periodMs)
+    this.#periodStartMs = nowMs
+    this.#periodSize = 0
+    this.#transferMs = 0
+  }
+
+  #judge(nowMs: number, bytesPerMs: number, isSaturated: boolean): void {
+    if (isSaturated) this.#saturatedAtMs = nowMs
+    if (!this.isReached) {
+      const isLimit = isSaturated && bytesPerMs >= MIN_BYTES_PER_MS && nowMs >= this.#backoffUntilMs
+      if (isLimit) this.#limitBytesPerMs = bytesPerMs
+    } else if (bytesPerMs < WORTHWHILE_FRACTION * this.#limitBytesPerMs) {
+      this.#limitBytesPerMs = 0
+      if (isSaturated) this.#backoffUntilMs = nowMs + BACKOFF_MS
+    } else if (nowMs - this.#saturatedAtMs >= REMEMBERED_MS) {
+      this.#limitBytesPerMs = 0
+    }
+  }
+}

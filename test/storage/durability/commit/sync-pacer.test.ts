@@ -1,0 +1,63 @@
+// When the disk's throughput counts as the limit, and which logs may then fsync their own segments.
+
+import t from 'tap'
+import { SyncPacer } from '../../../../storage/durability/commit/sync-pacer.ts'
+
+/** A disk with a latency of 1 ms. */
+function setUp() {
+  const time = { nowMs: 0 }
+  const pacer = new SyncPacer({ clock: { monotonic: () => time.nowMs }, disk: {} } as never)
+  /** One fsync after the other for `forMs`. Each has `size` bytes, takes `fsyncMs`, and begins `everyMs` after the last. */
+  const run = (forMs: number, size: number, fsyncMs: number, everyMs = fsyncMs) => {
+    for (let elapsedMs = 0; elapsedMs < forMs; elapsedMs += everyMs) {
+      time.nowMs += everyMs
+      pacer.measure(time.nowMs - fsyncMs, size)
+    }
+    return pacer.isThroughputLimited
+  }
+  run(1000, 100, 1)
+  return { time, pacer, run, saturate: (forMs = 500) => run(forMs, 500_000, 5) }
+}
+
+t.test('a disk that spends its time on transferring bytes is at its limit', async (t) => {
+  t.equal(setUp().saturate(), true)
+})
+
+t.test('a disk is not at its limit', async (t) => {
+  t.equal(setUp().run(5000, 500_000, 5, 20), false, 'if it is mostly idle')
+  t.equal(setUp().run(5000, 100_000, 1.25), false, 'if its latency takes the time')
+  t.equal(setUp().run(5000, 30_000, 5), false, 'if small fsyncs have become slow')
+  t.equal(setUp().run(5000, 100_000, 1000), false, 'if it stalls')
+})
+
+t.test('the limit is forgotten as soon as the load is light', async (t) => {
+  const { run, saturate } = setUp()
+  t.same([saturate(), run(500, 1000, 1), saturate()], [true, false, true])
+})
+
+t.test('a load that only fits without the second write keeps the limit for a while', async (t) => {
+  const { run, saturate } = setUp()
+  saturate()
+  t.same([run(20_000, 160_000, 1.5, 2), run(11_000, 160_000, 1.5, 2)], [true, false])
+})
+
+t.test('a disk that proves short of operations goes back to the journal, and stays there for a while', async (t) => {
+  const { run, saturate } = setUp()
+  saturate()
+  t.same([run(500, 100_000, 5), saturate(1500), saturate()], [false, false, true])
+})
+
+t.test('the budget of operations goes to the logs with the most pending bytes', async (t) => {
+  const { time, pacer, saturate } = setUp()
+  saturate()
+  const counts = { 4000: 0, 20000: 0, 60000: 0 }
+  for (let step = 0; step < 20_000; step++) {
+    time.nowMs += 0.5
+    for (const size of Object.keys(counts)) {
+      if (!pacer.prefersSegment(Number(size))) continue
+      pacer.charge()
+      counts[size]++
+    }
+  }
+  t.same([counts[4000], counts[20000] < 20, Math.round(counts[60000] / 1000)], [0, true, 13], JSON.stringify(counts))
+})
