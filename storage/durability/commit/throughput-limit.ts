@@ -11,13 +11,17 @@ const MIN_BYTES_PER_MS = 20_000
 const WORTHWHILE_FRACTION = 2 / 3
 /** Avoiding the second write may end the saturation, so the limit is remembered for this long after it. */
 const REMEMBERED_MS = 30_000
-/** How long the journal keeps a disk that was saturated far below its limit, as it is when it lacks operations. */
-const BACKOFF_MS = 2000
+/**
+ * A disk that is saturated far below its limit has stalled, or lacks the operations for the segments' fsyncs. So the
+ * next attempt follows at once, and each further one waits longer, up to this time.
+ */
+const MAX_BACKOFF_MS = 60_000
 
 export class ThroughputLimit {
   /** The disk's rate when it reached its limit; 0 while it is not at its limit. */
   #limitBytesPerMs = 0
   #saturatedAtMs = 0
+  #backoffMs = 0
   #backoffUntilMs = 0
   #periodStartMs: number
   #periodSize = 0
@@ -55,9 +59,15 @@ export class ThroughputLimit {
       if (isLimit) this.#limitBytesPerMs = bytesPerMs
     } else if (bytesPerMs < WORTHWHILE_FRACTION * this.#limitBytesPerMs) {
       this.#limitBytesPerMs = 0
-      if (isSaturated) this.#backoffUntilMs = nowMs + BACKOFF_MS
-    } else if (nowMs - this.#saturatedAtMs >= REMEMBERED_MS) {
-      this.#limitBytesPerMs = 0
+      if (isSaturated) this.#backOff(nowMs)
+    } else {
+      this.#backoffMs = 0
+      if (nowMs - this.#saturatedAtMs >= REMEMBERED_MS) this.#limitBytesPerMs = 0
     }
+  }
+
+  #backOff(nowMs: number): void {
+    this.#backoffUntilMs = nowMs + this.#backoffMs
+    this.#backoffMs = Math.min(4 * Math.max(this.#backoffMs, PERIOD_MS), MAX_BACKOFF_MS)
   }
 }

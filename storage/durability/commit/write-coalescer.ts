@@ -30,8 +30,8 @@ export class WriteCoalescer {
   readonly memory: UnwrittenMemory
   readonly policy: WritePolicy
   /**
-   * The latest write of deferred bytes that nobody waits for. Only one is in flight: logs that share their producers fill up
-   * together, and the journal would wait behind all their writes, while the device would be idle in between.
+   * The latest write of deferred bytes that nobody waits for. Only one is in flight: logs that share their producers
+   * fill up together, and the journal would wait behind all their writes, while the device would be idle in between.
    */
   step: { readonly isWriting: boolean } | null = null
   readonly #commits: GroupCommit

@@ -7,7 +7,7 @@ import { SyncPacer } from '../../../../storage/durability/commit/sync-pacer.ts'
 function setUp() {
   const time = { nowMs: 0 }
   const pacer = new SyncPacer({ clock: { monotonic: () => time.nowMs }, disk: {} } as never)
-  /** One fsync after the other for `forMs`. Each has `size` bytes, takes `fsyncMs`, and begins `everyMs` after the last. */
+  /** For `forMs`, an fsync of `size` bytes begins every `everyMs` and takes `fsyncMs`. */
   const run = (forMs: number, size: number, fsyncMs: number, everyMs = fsyncMs) => {
     for (let elapsedMs = 0; elapsedMs < forMs; elapsedMs += everyMs) {
       time.nowMs += everyMs
@@ -41,10 +41,21 @@ t.test('a load that only fits without the second write keeps the limit for a whi
   t.same([run(20_000, 160_000, 1.5, 2), run(11_000, 160_000, 1.5, 2)], [true, false])
 })
 
-t.test('a disk that proves short of operations goes back to the journal, and stays there for a while', async (t) => {
+t.test('a disk that proves short of operations is left to the journal for longer and longer', async (t) => {
+  const { pacer, run, saturate } = setUp()
+  const attemptsAtSecond: number[] = []
+  for (let period = 0; period < 240; period++) {
+    if (pacer.isThroughputLimited) {
+      attemptsAtSecond.push(period / 2)
+      run(500, 100_000, 5)
+    } else saturate()
+  }
+  t.same(attemptsAtSecond, [0.5, 1.5, 4, 12.5, 45, 105.5])
+})
+
+t.test('a stall now and then costs one period each time', async (t) => {
   const { run, saturate } = setUp()
-  saturate()
-  t.same([run(500, 100_000, 5), saturate(1500), saturate()], [false, false, true])
+  for (let count = 0; count < 3; count++) t.same([saturate(), saturate(), run(500, 500_000, 500)], [true, true, false])
 })
 
 t.test('the budget of operations goes to the logs with the most pending bytes', async (t) => {
