@@ -26,7 +26,7 @@ export interface Outcome {
   readonly changed: readonly string[]
 }
 
-export const UPGRADE_GUIDE = '"Upgrading the files of milena init" in docs/guides/upgrade.md'
+export const UPGRADE_GUIDE = '"Upgrading the files of milena init" in docs/guides/upgrade-older.md'
 
 export function afterCreating(root: string, outcome: Outcome): Step[] {
   const { plan } = outcome

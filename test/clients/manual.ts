@@ -1,6 +1,8 @@
 // Runs the `sh` blocks of the manual as they are printed. Needs root, iproute2 and the tools that the pages use.
 //
-//   node test/clients/manual.ts [PAGE…]
+//   node test/clients/manual.ts [--print] [PAGE…]
+//
+// With --print, it also shows what each block has printed, from which a page's samples of output are taken.
 //
 // The blocks of a page run in one shell, in order, and the first command that fails ends the page. The shell starts in
 // an empty directory in which `npm start`, `npm run cluster`, `./milena` and `milena` work, and in which the SQS
@@ -9,19 +11,23 @@
 //
 // A comment on the line before a block changes how the block is run:
 //
-//   <!-- test: server -->       It serves until Ctrl-C. The page goes on once the block has printed its ready line.
-//   <!-- test: server TEXT -->  The same, once it has printed the text.
-//   <!-- test: restart -->      As `server`, after stopping the servers of the earlier blocks.
-//   <!-- test: stop -->         It runs after stopping the servers of the earlier blocks.
-//   <!-- test: fails -->        It must end with an error.
-//   <!-- test: output -->       The previous block must have printed each of its lines; … stands for any text.
-//   <!-- test: file NAME -->    It is saved under that name, whatever its language.
-//   <!-- test: skip REASON -->  It cannot run here.
+//   <!-- test: server -->          It serves until Ctrl-C. The page goes on once the block has printed its ready line.
+//   <!-- test: server TEXT -->     The same, once it has printed the text.
+//   <!-- test: restart -->         As `server`, after stopping the servers of the earlier blocks.
+//   <!-- test: stop -->            It runs after stopping the servers of the earlier blocks.
+//   <!-- test: interrupt TEXT -->  It gets Ctrl-C once it has printed the text, and must then end without an error.
+//   <!-- test: kill TEXT -->       It is ended with kill -9 once it has printed the text.
+//   <!-- test: fails -->           It must end with an error.
+//   <!-- test: retry -->           It is repeated until it succeeds and prints the output that the page shows for it.
+//   <!-- test: output -->          The previous block must have printed each of its lines; … stands for any text.
+//   <!-- test: file NAME -->       It is saved under that name, whatever its language.
+//   <!-- test: skip REASON -->     It cannot run here.
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { parseArgs } from 'node:util'
 import { Child } from '../harness/child.ts'
 import { milenaCommand } from './built.ts'
 import { expect, Report } from './harness.ts'
@@ -41,8 +47,11 @@ const PAGES = [
   'docs/guides/from-kafkas-files.md',
   'docs/guides/erase.md',
   'docs/guides/etcd.md',
+  'docs/guides/mirrors.md',
   'docs/guides/monitor.md',
   'docs/guides/queues-over-rest.md',
+  'docs/guides/reliable-worker.md',
+  'docs/guides/restore.md',
   'docs/guides/sasl.md',
   'docs/guides/schema-registry.md',
   'docs/guides/security.md',
@@ -63,7 +72,16 @@ stop_servers() {
   for group in "\${servers[@]}"; do kill -TERM -- "-$group"; done
   for group in "\${servers[@]}"; do while kill -0 -- "-$group" 2>/dev/null; do sleep 0.1; done; done
   servers=()
+}
+signal_last() {
+  local group=\${servers[-1]}
+  unset 'servers[-1]'
+  kill "-$1" -- "-$group"
+  wait "$group"
 }`
+
+/** With a pause of half a second, a block that is marked `retry` gets at least a minute. */
+const MAX_ATTEMPTS = 120
 
 interface Block {
   readonly line: number
@@ -87,7 +105,34 @@ function blocksOf(page: string): Block[] {
     }))
 }
 
-function scriptOf({ line, mark, argument, text }: Block, log: string): string {
+const patternOf = (line: string): RegExp =>
+  new RegExp(
+    line
+      .trim()
+      .replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')
+      .replaceAll(/ +/g, ' +')
+      .replaceAll('…', '.*'),
+  )
+
+/** What a block must print, given the block that follows it. */
+const expectedBy = (next: Block | undefined): RegExp[] =>
+  next?.mark === 'output' ? next.text.trim().split('\n').map(patternOf) : []
+
+const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`
+
+function retryScript(text: string, log: string, expected: readonly RegExp[]): string {
+  const checks = ['[ $? = 0 ]', ...expected.map(({ source }) => `grep -qP -e ${quoted(source)} ${log}`)]
+  return `set +e
+for ((attempt = 1; ; attempt++)); do
+(\nset -e\n${text}) >${log} 2>&1
+${checks.join(' && ')} && break
+((attempt < ${MAX_ATTEMPTS})) || exit 1
+sleep 0.5
+done
+set -e`
+}
+
+function scriptOf({ line, mark, argument, text }: Block, log: string, expected: readonly RegExp[]): string {
   const ready = argument || ', ready in '
   // Job control gives the server a process group, which a signal reaches as a whole, as one from a terminal does.
   const server = `set -m\n(\n${text}) >${log} 2>&1 &\nservers+=($!)\nset +m\nawait_ready ${log} '${ready}'`
@@ -101,6 +146,12 @@ function scriptOf({ line, mark, argument, text }: Block, log: string): string {
       return `stop_servers\n${server}`
     case 'stop':
       return `stop_servers\n${commands}`
+    case 'interrupt':
+      return `${server}\nsignal_last INT`
+    case 'kill':
+      return `${server}\nsignal_last KILL || [ $? = 137 ]`
+    case 'retry':
+      return retryScript(text, log, expected)
     case 'fails':
       return `set +e\n(\nset -e\n${text}) >${log} 2>&1\n[ $? != 0 ] || exit 1\nset -e`
     case 'file':
@@ -131,41 +182,38 @@ function prepare(scratch: string): string {
   return `export PATH='${bin}':$PATH XDG_CONFIG_HOME='${scratch}' npm_config_update_notifier=false\ncd '${clone}'`
 }
 
-const patternOf = (line: string): RegExp =>
-  new RegExp(
-    line
-      .trim()
-      .replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')
-      .replaceAll(/ +/g, ' +')
-      .replaceAll('…', '.*'),
-  )
-
 async function runPage(page: string, scratch: string): Promise<void> {
   const blocks = blocksOf(page)
   assert.ok(blocks.length > 0, 'the page has no commands')
   const logOf = (block: Block) => join(scratch, `${block.line}.log`)
   for (const block of blocks) writeFileSync(logOf(block), '')
-  const steps = blocks.map((block) => `echo 'block ${block.line}'\n${scriptOf(block, `'${logOf(block)}'`)}`)
+  const steps = blocks.map(
+    (block, index) =>
+      `echo 'block ${block.line}'\n${scriptOf(block, quoted(logOf(block)), expectedBy(blocks[index + 1]))}`,
+  )
   const script = join(scratch, 'page.sh')
   writeFileSync(script, [PRELUDE, prepare(scratch), ...steps, 'stop_servers'].join('\n'))
 
   const shell = new Child('unshare', [...ISOLATED, 'bash', script])
   const outcome = await shell.exited().catch(() => 'the time limit')
+  if (options.print) {
+    for (const block of blocks) process.stdout.write(`--- line ${block.line}\n${readFileSync(logOf(block), 'utf8')}`)
+  }
   if (outcome !== 0) {
     const last = blocks.findLast((block) => shell.lines.includes(`block ${block.line}`))
     const printed = last === undefined ? '' : readFileSync(logOf(last), 'utf8').slice(-3000)
     throw new Error(`the block at line ${last?.line} ended with ${outcome}:\n${printed}\n${shell.lines.at(-1)}`)
   }
   for (const [index, block] of blocks.entries()) {
-    if (block.mark !== 'output') continue
-    expect(readFileSync(logOf(blocks[index - 1]!), 'utf8'), ...block.text.trim().split('\n').map(patternOf))
+    expect(readFileSync(logOf(block), 'utf8'), ...expectedBy(blocks[index + 1]))
   }
 }
 
+const { values: options, positionals } = parseArgs({ options: { print: { type: 'boolean' } }, allowPositionals: true })
 const modules = await sqsModules()
 forgetAwsSettings()
 const report = new Report('manual')
-for (const page of process.argv.length > 2 ? process.argv.slice(2) : PAGES) {
+for (const page of positionals.length > 0 ? positionals : PAGES) {
   const scratch = mkdtempSync(join(tmpdir(), 'milena-manual-'))
   await report.check(`the commands of ${page} work as printed`, () => runPage(page, scratch))
   rmSync(scratch, { recursive: true, force: true })

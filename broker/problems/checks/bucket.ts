@@ -89,7 +89,7 @@ const conditions = {
     title: 'A restore is not confirmed',
     meaning: 'Retention is off for the restored topics, so the disks and the bucket fill up.',
     remedy: 'Check the restored data and settings, and run `milena backups confirm`.',
-    manual: 'guides/backups.md#what-waits-for-the-confirmation',
+    manual: 'guides/restore.md#what-waits-for-the-confirmation',
     hasPlainDetail: true,
   },
 } satisfies Record<string, Condition>

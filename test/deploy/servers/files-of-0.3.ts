@@ -1,4 +1,4 @@
-// A cluster starts from the files of release 0.3, which are then upgraded as docs/guides/upgrade.md says.
+// A cluster starts from the files of release 0.3, which are then upgraded as docs/guides/upgrade-older.md says.
 // It must then pass the checks of a new cluster, renew its certificates, and notice disks that are not mounted.
 
 import assert from 'node:assert/strict'
@@ -28,7 +28,7 @@ await step('the servers are installed with the files of 0.3', async () => {
 
 await step('the files are upgraded', async () => {
   for (const host of HOSTS) await fleet.allowRootLogin(fleet.get(host))
-  await follow('upgrade.md', 'Upgrading the files of milena init')
+  await follow('upgrade-older.md', 'Upgrading the files of milena init')
   // The upgrade keeps the cluster's timer for elections, so the operator follows the doctor's advice on it.
   await retried(async () => {
     const review = await asAdmin('milena doctor --production || true')
