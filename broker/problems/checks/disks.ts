@@ -75,7 +75,9 @@ export const disks = check({
       severity: 'critical',
       title: 'Records that may not be deleted yet are filling disks',
       meaning: 'The disks are nearly full, or will be within a day, and a shorter retention may free nothing.',
-      remedy: 'End the hold, enlarge the volume, or delete records with `milena topics trim`.',
+      remedy:
+        'Remove the cause that `milena topics describe TOPIC` shows, enlarge the volume, or delete records with ' +
+        '`milena topics trim`.',
       afterMs: 30_000,
       breaks: [itsDirectory],
     },

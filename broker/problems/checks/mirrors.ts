@@ -64,7 +64,7 @@ const conditions = {
   mirror_promotion_stopped: {
     severity: 'warning',
     title: 'A promotion has stopped',
-    meaning: 'It has met trouble in a topic or a group, and those topics take no writes yet.',
+    meaning: 'The copy of a topic or a group may be wrong, so the affected topics take no writes yet.',
     remedy: 'Remove or accept the obstacles that `milena mirrors describe NAME` lists.',
     manual: 'guides/mirrors.md#when-a-promotion-stops',
   },
@@ -90,8 +90,8 @@ const conditions = {
     title: 'A producer still writes to the source',
     meaning: 'Nothing copies the records after a promotion. A forced promotion leaves such records behind too.',
     remedy:
-      'Move the producer, and send the records from the `CUT` of `milena mirrors describe NAME` on again. Then ' +
-      'delete the mirror.',
+      'Move the producer to this cluster. `milena mirrors describe NAME` shows as `CUT` the first offset that was ' +
+      'not copied. Send the records from that offset on again, and then delete the mirror.',
     unit: 'offset',
   },
 } satisfies Record<string, Condition>

@@ -40,10 +40,10 @@ export const uncommitted = check({
       section: 'A group falls behind',
       severity: 'warning',
       title: 'A group has members, but commits nothing',
-      meaning: 'Messages have waited for a minute in partitions in which it has no offset, so no lag counts them.',
+      meaning: 'Messages have waited for a minute in partitions in which it has no offset. Its lag leaves them out.',
       remedy:
-        'Look for a consumer that hangs or fails at its first message. If they work, let them commit offsets. A new ' +
-        'group that begins at the end is listed until its first commit.',
+        'Look for a consumer that hangs or fails at its first message. If the consumers work, let them commit ' +
+        'offsets. A new group that begins at the end is listed until its first commit.',
       unit: 'message',
       needs: [itsReads],
     },
