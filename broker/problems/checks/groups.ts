@@ -98,7 +98,8 @@ const conditions = {
   messages_expired: {
     ...EXPIRY,
     title: 'Messages have expired',
-    meaning: 'Their retention ended before a group acknowledged them. This is listed until 72 hours after the last one.',
+    meaning:
+      'Their retention ended before a group acknowledged them. This is listed until 72 hours after the last one.',
     remedy: 'Send them again if they are needed, and raise the retention or add workers. Delete an unused group.',
     unit: 'message',
   },
