@@ -88,6 +88,11 @@ export class BrokerConfig {
     if (usesEtcd(properties) || isVoter(properties)) this.useEtcd()
   }
 
+  /** Whether this is a broker of a dedicated instance. Only the service gives a broker an operator's listener. */
+  get isInstanceBroker(): boolean {
+    return this.get('milena.operator.listener') !== null
+  }
+
   /** Whether the metadata is in etcd, be it a separate one or that of the voters. */
   get isOnEtcd(): boolean {
     return this.#isOnEtcd

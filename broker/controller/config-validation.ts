@@ -65,7 +65,7 @@ export function topicConfigError(state: ControllerState, topic: string, values: 
   }
   // Any other instance has a master key only while the operator backs it up.
   const isOrdered = state.config.get('milena.encryption.enable')
-  if (state.config.get('milena.operator.listener') !== null && config['milena.encryption.enable'] !== isOrdered) {
+  if (state.config.isInstanceBroker && config['milena.encryption.enable'] !== isOrdered) {
     return invalid(isOrdered ? 'All topics of this instance are encrypted.' : 'This instance has no disk encryption.')
   }
   if (own.has('milena.encryption.enable') && config['milena.encryption.enable']) {

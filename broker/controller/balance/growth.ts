@@ -11,7 +11,6 @@ import {
   SHARE_TOPIC,
   TRANSACTION_TOPIC,
 } from '../../../protocol/internal-topics.ts'
-import type { BrokerConfig } from '../../config/broker-config.ts'
 import { brokerNotes, topicNotes } from '../../metadata/controller-notes.ts'
 import { delayTargetOf, hasInlet, inletName, isQueueTopic } from '../../metadata/derived-topics.ts'
 import { type MetadataImage, type PartitionImage, RESOURCE, type TopicImage } from '../../metadata/image.ts'
@@ -36,13 +35,11 @@ const UUID = '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}'
 /** The name that service/queues/definition.ts gives. */
 const DEAD_LETTER_TOPIC = new RegExp(`g-${UUID}$`)
 
-/** The brokers of an instance keep running when it is extended, so their properties describe its former size. */
-const isInstance = (config: BrokerConfig): boolean => config.get('milena.operator.listener') !== null
-
 /** Null for a topic whose replication only its user decides. */
 export function wantedReplication({ image, config }: ClusterState, topic: string): Replication | null {
   const name = delayTargetOf(image.configs, topic) ?? topic
-  const factorOf = (prefix: PropertyPrefix) => (isInstance(config) ? SAFE.replicas : wantedFactor(config, prefix))
+  // The brokers of an instance keep running when it is extended, so their properties describe its former size.
+  const factorOf = (prefix: PropertyPrefix) => (config.isInstanceBroker ? SAFE.replicas : wantedFactor(config, prefix))
   switch (name) {
     case CATALOG_TOPIC:
     case MOVES_TOPIC:
@@ -54,7 +51,7 @@ export function wantedReplication({ image, config }: ClusterState, topic: string
     case TRANSACTION_TOPIC:
     case SHARE_TOPIC: {
       const prefix = name === SHARE_TOPIC ? 'share.coordinator.state.topic' : 'transaction.state.log'
-      const isGiven = config.isGiven(`${prefix}.min.isr`) && !isInstance(config)
+      const isGiven = config.isGiven(`${prefix}.min.isr`) && !config.isInstanceBroker
       return { replicas: factorOf(prefix), minIsr: isGiven ? config.get(`${prefix}.min.isr`) : SAFE.minIsr }
     }
   }
@@ -62,7 +59,7 @@ export function wantedReplication({ image, config }: ClusterState, topic: string
   if (DEAD_LETTER_TOPIC.test(name) && config.topicConfigs(name).has('errors.deadletterqueue.group.enable')) return SAFE
   const { restoredReplicas } = topicNotes(image.configs, name)
   if (restoredReplicas !== undefined) return { replicas: restoredReplicas, minIsr: 1 }
-  return isInstance(config) ? orderedReplication(image, name) : null
+  return config.isInstanceBroker ? orderedReplication(image, name) : null
 }
 
 /**
