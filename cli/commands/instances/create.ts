@@ -1,6 +1,7 @@
 // milena instances create
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import type { CreatedInstance } from '../../../service/api/dms/instances/create.ts'
 import type { KeyView } from '../../../service/api/kms/key-routes.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
@@ -127,7 +128,8 @@ async function run(context: Context, name: string, options: CreateOptions): Prom
   const { user } = options
   const login = user === undefined ? null : { user, password: await readPassword(user, options) }
   const body = { ...order, password: login?.password }
-  const created = await rest.call<{ instance_id: string }>('POST', `${await rest.projectPath()}/instances`, { body })
+  const created = await rest.call<CreatedInstance>('POST', `${await rest.projectPath()}/instances`, { body })
+  for (const warning of created.warnings ?? []) output.warn(warning)
   if (login === null) output.warn('the instance has no logins, so whoever reaches its port can use it; see --user')
   if (!options.wait) return output.result({ ...created, name }, `The instance ${name} is being created.`)
 

@@ -1,6 +1,7 @@
 // Orders an instance, by default with logins and TLS.
 
 import { useState } from 'preact/hooks'
+import type { CreatedInstance } from '../../../service/api/dms/instances/create.ts'
 import type { Instance } from '../../../service/api/dms/instances/shown-instance.ts'
 import { api, inProject } from '../../core/api.ts'
 import { messageOf } from '../../core/http.ts'
@@ -11,6 +12,7 @@ import { FormDialog } from '../../ui/dialog.tsx'
 import { Checkbox, SelectField, TextField } from '../../ui/fields.tsx'
 import { Columns, Disclosure } from '../../ui/layout.tsx'
 import { Notice } from '../../ui/states.tsx'
+import { toast } from '../../ui/toast.tsx'
 import { isDefault, KEY_STATE, listKeys } from '../keys/key.ts'
 import { instanceHref, NAME_HINT, NAME_PATTERN, RETENTION_POLICIES } from './instance.ts'
 import { LoginFields } from './login-fields.tsx'
@@ -53,8 +55,9 @@ export function CreateInstanceDialog({ onClose }: { onClose(): void }) {
       disk_encrypted_key: key === NO_KEY || key === DEFAULT_KEY ? undefined : key,
       ...(hasLogins && { kafka_security_protocol: protocol, access_user: login.user, password: login.password }),
     }
-    const created = await api<{ instance_id: string }>('POST', inProject('/instances'), { body })
+    const created = await api<CreatedInstance>('POST', inProject('/instances'), { body })
     navigate(instanceHref(created), { replace: true })
+    for (const warning of created.warnings ?? []) toast(warning, 'warning')
   }
   const size = (key: keyof typeof sizes) =>
     ({

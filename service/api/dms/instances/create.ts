@@ -97,6 +97,16 @@ const Order = Type.Object(
 )
 type Order = Static<typeof Order>
 
+const Created = Type.Object({
+  instance_id: Type.String(),
+  warnings: Type.Optional(Type.Array(Type.String(), { description: 'Absent if there are none' })),
+})
+export type CreatedInstance = Static<typeof Created>
+
+const TWO_BROKERS =
+  'The instance has two brokers, and surviving the loss of any one node takes three. ' +
+  'If a node is lost after a power failure, partitions may stay offline until it returns.'
+
 export const createRoute = (context: InstanceContext): Route =>
   route({
     method: 'POST',
@@ -104,9 +114,13 @@ export const createRoute = (context: InstanceContext): Route =>
     summary: 'Creates a Kafka instance; its status is CREATING until its brokers serve',
     access: 'full',
     body: Order,
-    responses: { 200: Type.Object({ instance_id: Type.String() }) },
+    responses: { 200: Created },
     audit: { name: 'createDMSInstanceTask', resources: ({ body }) => [{ type: 'kafka', name: body.name }] },
-    handle: async ({ caller, body }) => jsonResponse(200, { instance_id: (await create(context, caller, body)).id }),
+    handle: async ({ caller, body }) => {
+      const { id, plannedBrokerCount } = await create(context, caller, body)
+      // An order for more brokers also gets two if its zones have only two nodes.
+      return jsonResponse(200, { instance_id: id, ...(plannedBrokerCount === 2 && { warnings: [TWO_BROKERS] }) })
+    },
   })
 
 async function create(context: InstanceContext, caller: ProjectCaller, order: Order): Promise<Instance> {
