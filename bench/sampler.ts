@@ -83,7 +83,7 @@ function ownCpuSeconds(): number {
   return (user + system) / 1e6
 }
 
-const machineCpuSeconds = () => machineCpuSecondsOf(readFileSync('/proc/stat', 'utf8'))
+export const machineCpuSeconds = () => machineCpuSecondsOf(readFileSync('/proc/stat', 'utf8'))
 
 /** Runs a load and adds what it cost the broker, this process, and what everybody else did meanwhile. */
 export async function measured(pid: number, load: () => Promise<Load>): Promise<Figures> {

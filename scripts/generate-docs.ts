@@ -3,12 +3,9 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
+import { benchmarkSections } from './doc-generators/benchmarks.ts'
 import { clientSections } from './doc-generators/clients.ts'
 import { commandSections } from './doc-generators/commands.ts'
-import { comparisonSections } from './doc-generators/comparison.ts'
-import { daySections } from './doc-generators/day.ts'
-import { figureSections } from './doc-generators/figures.ts'
-import { headlineSections } from './doc-generators/headline.ts'
 import { type Sections, withSections } from './doc-generators/markdown.ts'
 import { memorySections } from './doc-generators/memory-sum.ts'
 import { metricSections } from './doc-generators/metrics.ts'
@@ -22,13 +19,14 @@ const fileOf = (page: string): URL => new URL(`../${page}`, import.meta.url)
 
 /** The up-to-date text of every page that has generated sections, by its path in the repository. */
 export async function generatedPages(): Promise<Map<string, string>> {
-  const { summary, headline } = headlineSections()
+  const benchmarks = benchmarkSections()
   const pages: Readonly<Record<string, Sections>> = {
-    'README.md': { summary },
+    'README.md': benchmarks.readme,
     'docs/guides/alerts.md': runbookSections(),
+    'docs/guides/sizing.md': benchmarks.sizing,
     'docs/reference/limits.md': memorySections(),
     'docs/reference/metrics.md': await metricSections(),
-    'docs/reference/performance.md': { headline, ...comparisonSections(), ...daySections(), ...figureSections() },
+    'docs/reference/performance.md': benchmarks.performance,
     'docs/reference/properties.md': propertySections(),
     'docs/reference/queues.md': queueSettingSections(),
     'docs/reference/kafka-apis.md': protocolSections(),

@@ -34,10 +34,12 @@ const KAFKA_LOGGING = [
   'logger.controller.level=INFO',
 ]
 
-interface ClusterOptions extends Pick<BrokerOptions, 'settings' | 'checkout' | 'credentials'> {
+export interface ClusterOptions extends Pick<BrokerOptions, 'settings' | 'checkout' | 'credentials'> {
   readonly logsController?: boolean
   /** Milena's nodes get the same settings as Kafka's, and so need no separate etcd. */
   readonly hasVoters?: boolean
+  /** For each node, a directory that takes its data. The caller removes that data. */
+  readonly volumes?: readonly string[]
 }
 
 export class ThreeNodes {
@@ -48,11 +50,13 @@ export class ThreeNodes {
   readonly nodes: Server[] = []
   readonly #etcd: Server[] = []
   readonly #port: number
+  readonly #volumes: readonly string[]
 
   /** The caller starts the cluster, and disposes of it also if that fails. */
   static async create(kind: Kind, options: ClusterOptions = {}): Promise<ThreeNodes> {
     const { logsController = false, checkout = join(import.meta.dirname, '..', '..'), credentials } = options
-    const cluster = new ThreeNodes(kind, await reservePorts(9), credentials && (await reservePorts(3)))
+    const tlsPort = credentials && (await reservePorts(3))
+    const cluster = new ThreeNodes(kind, await reservePorts(9), tlsPort, options.volumes ?? [])
     const settings = [...(credentials ? keyStoreSettings(cluster.root, credentials) : []), ...(options.settings ?? [])]
     if (kind === 'kafka') await cluster.#createKafka(settings, logsController)
     else if (options.hasVoters) cluster.#createVoters(settings, checkout)
@@ -60,12 +64,13 @@ export class ThreeNodes {
     return cluster
   }
 
-  private constructor(kind: Kind, port: number, tlsPort: number | undefined) {
+  private constructor(kind: Kind, port: number, tlsPort: number | undefined, volumes: readonly string[]) {
     this.kind = kind
     this.root = mkdtempSync(join(tmpdir(), `milena-bench-${kind}-`))
     this.addresses = NODE_IDS.map((id) => `127.0.0.1:${port + id}`)
     this.tlsAddresses = tlsPort === undefined ? [] : NODE_IDS.map((id) => `127.0.0.1:${tlsPort + id}`)
     this.#port = port
+    this.#volumes = volumes
   }
 
   /** Of every process that the cluster needs. */
@@ -149,6 +154,11 @@ export class ThreeNodes {
     return new Set(led.flat()).size === partitions.length
   }
 
+  #dataDirectory(id: number): string {
+    const volume = this.#volumes[id]
+    return volume === undefined ? join(this.root, `node${id}`) : join(volume, this.kind)
+  }
+
   #listeners(id: number): string {
     const tls = this.tlsAddresses[id]
     return `PLAINTEXT://${this.addresses[id]}${tls === undefined ? '' : `,SSL://${tls}`}`
@@ -168,7 +178,7 @@ export class ThreeNodes {
     this.#etcd.push(...members)
     const serve = [process.execPath, ...milenaCommand(checkout), 'serve']
     for (const id of NODE_IDS) {
-      const place = ['--data', join(this.root, `node${id}`), `listeners=${this.#listeners(id)}`]
+      const place = ['--data', this.#dataDirectory(id), `listeners=${this.#listeners(id)}`]
       this.#addNode(id, [...serve, ...place, `node.id=${id}`, `milena.etcd.endpoints=${endpoints}`, ...settings])
     }
   }
@@ -189,7 +199,7 @@ export class ThreeNodes {
       'controller.listener.names=CONTROLLER',
       'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
       `controller.quorum.voters=${NODE_IDS.map((other) => `${other}@${controllerOf(other)}`).join(',')}`,
-      `log.dirs=${join(this.root, `node${id}`)}`,
+      `log.dirs=${this.#dataDirectory(id)}`,
       ...settings,
     ]
     writeFileSync(config, `${properties.join('\n')}\n`)

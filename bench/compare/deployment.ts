@@ -4,14 +4,14 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { replicationDefaults } from '../../broker/config/local-cluster.ts'
 import { Authority } from '../../test/harness/certificates.ts'
-import { ThreeNodes } from '../cluster/three-nodes.ts'
+import { type ClusterOptions, ThreeNodes } from '../cluster/three-nodes.ts'
 import { Admin } from '../load/admin.ts'
-import { type BrokerOptions, BrokerProcess, type Kind } from '../load/broker.ts'
+import { BrokerProcess, type Kind } from '../load/broker.ts'
 import { PARTITIONS } from './cases.ts'
 
 export interface Deployment {
   readonly kind: Kind
-  /** Holds all of its files. */
+  /** Holds all of its files, except the data of three nodes with volumes. */
   readonly root: string
   /** Partition P is led by the node at index P % length. */
   readonly addresses: readonly string[]
@@ -33,13 +33,13 @@ const QUICK_JOINS = [
  * By default retention runs too rarely to bound the disk space of a round, and a deleted topic's files are removed a
  * minute later, in the middle of another round.
  */
-const PROMPT_DELETION = [
+export const PROMPT_DELETION = [
   'log.initial.task.delay.ms=1000',
   'log.retention.check.interval.ms=1000',
   'log.segment.delete.delay.ms=200',
 ]
 
-type Options = Pick<BrokerOptions, 'settings' | 'checkout'>
+type Options = Pick<ClusterOptions, 'settings' | 'checkout' | 'hasVoters' | 'volumes'>
 
 export function deploy(kind: Kind, nodes: 1 | 3, options: Options = {}): Promise<Deployment> {
   return nodes === 1 ? oneNode(kind, options) : threeNodes(kind, options)
@@ -50,9 +50,14 @@ export function withAdmin<Result>(address: string, work: (admin: Admin) => Promi
   return work(admin).finally(() => admin.close())
 }
 
-async function oneNode(kind: Kind, { settings = PROMPT_DELETION, checkout }: Options): Promise<Deployment> {
+async function oneNode(kind: Kind, { settings = PROMPT_DELETION, checkout, volumes }: Options): Promise<Deployment> {
   const credentials = new Authority().issue('CN=broker')
-  const broker = new BrokerProcess(kind, { credentials, checkout, settings: [...QUICK_JOINS, ...settings] })
+  const broker = new BrokerProcess(kind, {
+    credentials,
+    checkout,
+    volume: volumes?.[0],
+    settings: [...QUICK_JOINS, ...settings],
+  })
   await startOrDispose(broker)
   const caFile = join(broker.dir, 'ca.pem')
   writeFileSync(caFile, credentials.authority)
@@ -70,12 +75,12 @@ async function oneNode(kind: Kind, { settings = PROMPT_DELETION, checkout }: Opt
   }
 }
 
-async function threeNodes(kind: Kind, { settings = [], checkout }: Options): Promise<Deployment> {
+async function threeNodes(kind: Kind, { settings = [], ...options }: Options): Promise<Deployment> {
   const replication = Object.entries(replicationDefaults(3)).map(([name, value]) => `${name}=${value}`)
   const credentials = new Authority().issue('CN=broker')
   const cluster = await ThreeNodes.create(kind, {
+    ...options,
     credentials,
-    checkout,
     settings: [...replication, ...QUICK_JOINS, ...settings],
   })
   await startOrDispose(cluster)

@@ -4,6 +4,9 @@ import { type Run, valuesOf } from '../goals.ts'
 import type { Kind } from '../load/broker.ts'
 import { median } from '../statistics.ts'
 
+/** Stands in a table for a case that has no results yet. */
+export const NOT_MEASURED = 'not measured'
+
 /** One figure of both brokers, in the order of the rounds. */
 export type Rounds = Readonly<Record<Kind, readonly number[]>>
 
@@ -29,17 +32,10 @@ export function stableDigits(rounds: readonly number[], value = median(rounds)):
   return rounded.toLocaleString('en-US', { minimumFractionDigits: Math.max(0, -place) })
 }
 
-/** Whether the rounds disagree about which side is ahead. */
-export function isTie({ kafka, milena }: Rounds): boolean {
-  const signs = new Set(milena.map((value, index) => Math.sign(value - kafka[index]!)))
-  return signs.size > 1 || signs.has(0)
-}
-
-/** Milena's median ÷ Kafka's, or `tie`, with the range of that ratio over the rounds. */
+/** Milena's median ÷ Kafka's, with the range of that ratio over the rounds. */
 export function stableRatio({ kafka, milena }: Rounds): string {
   const ratios = milena.map((value, index) => value / kafka[index]!)
   const ratio = stableDigits(ratios, median(milena) / median(kafka))
   const [least, most] = [Math.min(...ratios), Math.max(...ratios)].map((value) => stableDigits(ratios, value))
-  const verdict = isTie({ kafka, milena }) ? 'tie' : ratio
-  return least === most ? verdict : `${verdict} (${least} to ${most})`
+  return least === most ? ratio : `${ratio} (${least} to ${most})`
 }

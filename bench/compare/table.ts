@@ -6,7 +6,6 @@ import { describe, type Machine } from '../machine.ts'
 import { median, spread } from '../statistics.ts'
 import { format, type Table } from '../table.ts'
 import { type Client, type ClientCase, cases, MODES, type Mode } from './cases.ts'
-import { isTie } from './digits.ts'
 
 export interface Results {
   readonly machine: Machine & { readonly kafka: string }
@@ -133,14 +132,13 @@ function cells({ label, name, figure, unit, targets }: Row, runs: readonly Run[]
   // The nodes of a cluster write their replicas to the same disk.
   const replicas = cases.find((each) => each.name === name)?.nodes ?? 1
   const disk = isThroughput ? value('milena', 'disk MB/s') / replicas : value('milena', `disk p99 ${unit}`)
-  const [kafka, milena] = [valuesOf(runs, name, 'kafka', figure), valuesOf(runs, name, 'milena', figure)]
-  const rounds = [kafka, milena]
+  const rounds = [valuesOf(runs, name, 'kafka', figure), valuesOf(runs, name, 'milena', figure)]
   return [
     label,
     unit,
     shown('kafka'),
     shown('milena'),
-    kafka.length === milena.length && isTie({ kafka, milena }) ? 'tie' : format(ratio),
+    format(ratio),
     ...verdicts(targets, ratio, value('milena') / disk),
     Number.isNaN(disk) ? '' : format(disk),
     isThroughput ? `${format(value('kafka', 'CPU s/GB'))} / ${format(value('milena', 'CPU s/GB'))}` : '',
@@ -165,7 +163,7 @@ export function caption({ machine, seconds, scale, runs }: Results): string {
     `${method}; a client is measured for at most ${format(seconds * scale)} s.`,
     ...(scale < 1 ? ['**The warm-up was shortened, so these figures are no fair comparison.**'] : []),
     'Records are 1 KiB, topics have 12 partitions, and a case has one node and no TLS unless its row says otherwise.',
-    'Ratio is Milena ÷ Kafka, or a tie if the rounds disagree about the winner.',
+    'Ratio is Milena ÷ Kafka.',
     "Floor and Goal are the project's bounds on the ratio of the medians, and ✓ means met. If only Milena fsyncs,",
     "0.8 of the disk's limit also meets the floor. Disk is that limit, measured right after the case: appends with an",
     "fsync each, divided by three for three nodes. CPU s/GB is the brokers', as Kafka / Milena. Spread is",

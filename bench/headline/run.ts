@@ -1,6 +1,6 @@
-// The figures of the README's table: npm run bench -- headline [GLOB …] [options]
+// The figures of the manual's page on performance: npm run bench -- headline [GLOB …] [options]
 //
-//   GLOB         of the cases in results.ts; all by default, and the producers with --fsync-ms
+//   GLOB         of the cases in cases.ts; all by default
 //   --rounds N   5 by default; the brokers take turns at being first
 //   --scale X    multiplies every time and size; below 1 it only tests the benchmark
 //
@@ -17,8 +17,8 @@ import { matches, type Run } from '../goals.ts'
 import { type Kind, kafkaVersion, kinds } from '../load/broker.ts'
 import { machine } from '../machine.ts'
 import { resultFile } from '../result-file.ts'
-import { addedFsyncMs } from '../slow-disk.ts'
-import { FAILOVER_CASES, ONE_NODE_CASES, PRODUCER_CASES, storeCase } from './results.ts'
+import { storeCase } from '../stored-cases.ts'
+import { FAILOVER_CASES, ONE_NODE_CASES } from './cases.ts'
 
 const ROUNDS = 5
 const SECONDS = 10
@@ -93,7 +93,7 @@ async function measureAndStore(
 function readOptions(args: readonly string[]): Options {
   const options = { rounds: { type: 'string' }, scale: { type: 'string' } } as const
   const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true })
-  const all = addedFsyncMs > 0 ? PRODUCER_CASES : [...ONE_NODE_CASES, ...FAILOVER_CASES]
+  const all = [...ONE_NODE_CASES, ...FAILOVER_CASES]
   const unknown = positionals.find((glob) => !all.some((name) => matches(name, glob)))
   if (unknown !== undefined) throw misuse(`no case matches ${unknown}; there are ${all.join(', ')}`)
   const names = all.filter((name) => positionals.length === 0 || positionals.some((glob) => matches(name, glob)))

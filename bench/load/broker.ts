@@ -72,6 +72,8 @@ export interface BrokerOptions {
   readonly fromSource?: boolean
   /** Adds a TLS listener with this key and certificate. */
   readonly credentials?: Credentials
+  /** The directory in which the broker's own is created, instead of the system's temporary one. */
+  readonly volume?: string | undefined
 }
 
 export class BrokerProcess {
@@ -83,7 +85,7 @@ export class BrokerProcess {
 
   constructor(kind: Kind, options: BrokerOptions = {}) {
     this.kind = kind
-    this.dir = mkdtempSync(join(tmpdir(), `milena-bench-${kind}-`))
+    this.dir = mkdtempSync(join(options.volume ?? tmpdir(), `milena-bench-${kind}-`))
     brokers.add(this)
     this.#options = options
   }

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import t from 'tap'
 import { roundsOf, stableDigits, stableRatio } from '../../bench/compare/digits.ts'
 import type { Run } from '../../bench/goals.ts'
-import { readHeadline, storeCase } from '../../bench/headline/results.ts'
 import { machine } from '../../bench/machine.ts'
+import { readCases, storeCase } from '../../bench/stored-cases.ts'
 
 const runsOf = (name: string, kafka: number, milena: number): Run[] => [
   { name, kind: 'kafka', round: 1, figures: { 'MB/s': kafka, 'CPU s/GB': 1 } },
@@ -21,9 +21,9 @@ t.test('a figure has fewer digits the more its rounds differ', async (t) => {
   t.equal(stableRatio({ kafka: [100, 150, 100], milena: [123, 160, 141] }), '1.4 (1.1 to 1.4)')
 })
 
-t.test('a ratio whose rounds disagree about the winner is a tie', async (t) => {
-  t.equal(stableRatio({ kafka: [100, 200, 100], milena: [123, 160, 141] }), 'tie (0.8 to 1.4)')
-  t.equal(stableRatio({ kafka: [100, 100], milena: [100, 100] }), 'tie')
+t.test('a ratio whose rounds disagree about the winner has a range that includes 1', async (t) => {
+  t.equal(stableRatio({ kafka: [100, 200, 100], milena: [123, 160, 141] }), '1.4 (0.8 to 1.4)')
+  t.equal(stableRatio({ kafka: [100, 100], milena: [100, 100] }), '1.0')
 })
 
 t.test('a case with a failed round has no figure', async (t) => {
@@ -41,7 +41,7 @@ t.test('a case replaces only its own results', async (t) => {
   store('a', 1, 1)
   store('b', 300, 400)
   store('a', 100, 200)
-  const stored = Object.entries(readHeadline(file)).map(([name, { runs }]) => roundsOf(runs, name, 'MB/s'))
+  const stored = Object.entries(readCases(file)).map(([name, { runs }]) => roundsOf(runs, name, 'MB/s'))
   t.strictSame(stored, [
     { kafka: [100], milena: [200] },
     { kafka: [300], milena: [400] },

@@ -1,0 +1,114 @@
+// The results of `npm run bench -- sustained` and `npm run bench -- headline` for README.md, docs/guides/sizing.md and
+// docs/reference/performance.md.
+
+import { fileURLToPath } from 'node:url'
+import { CLIENTS } from '../../bench/compare/cases.ts'
+import { NOT_MEASURED, type Rounds, stableDigits, stableRatio } from '../../bench/compare/digits.ts'
+import { producerCase } from '../../bench/headline/cases.ts'
+import { kinds } from '../../bench/load/broker.ts'
+import { describe } from '../../bench/machine.ts'
+import { median } from '../../bench/statistics.ts'
+import { readCases, type StoredCases, storedRounds } from '../../bench/stored-cases.ts'
+import { type BatchSizeKiB, bottleneckOf, caseName, type NodeCount } from '../../bench/sustained/figures.ts'
+import { sustainedTable } from '../../bench/sustained/table.ts'
+import { table } from './markdown.ts'
+
+/** The last word of a figure's name is its unit. */
+type Figure = readonly [caseName: string, figure: string]
+
+const START: Figure = ['one/start', 'start to Metadata ms']
+const IDLE_MEMORY: Figure = ['one/start', 'idle MB']
+const PEAK_MEMORY: Figure = [producerCase('franz-go'), 'peak MB']
+const MEDIAN_LATENCY: Figure = ['one/latency', 'ack p50 ms']
+const P99_LATENCY: Figure = ['one/latency', 'ack p99 ms']
+const KILLED: Figure = ['kill9/broker', 'gap s']
+const FROZEN: Figure = ['sigstop/broker', 'gap s']
+const throughput = (nodes: NodeCount, batchKiB: BatchSizeKiB): Figure => [caseName(nodes, batchKiB), 'produced MB/s']
+
+const read = (file: string) => readCases(fileURLToPath(new URL(`../../bench/results/${file}`, import.meta.url)))
+
+export function benchmarkSections(headline = read('headline.json'), sustained = read('fsync-1ms-sustained.json')) {
+  const { columns, rows } = sustainedTable(sustained)
+  return {
+    readme: { summary: summary({ ...headline, ...sustained }) },
+    sizing: { sustained: [table(columns, rows), ...captions(sustained)].join('\n\n') },
+    performance: {
+      machine: captions(headline).join('\n\n'),
+      clients: clientTable(headline),
+      latency: figureTable(headline, 'Time until the acknowledgement', { Median: MEDIAN_LATENCY, p99: P99_LATENCY }),
+      failover: figureTable(headline, 'The leader', { 'Is killed with kill -9': KILLED, 'Is frozen': FROZEN }),
+      start: figureTable(headline, 'One node', {
+        'Time to start': START,
+        'Memory when idle': IDLE_MEMORY,
+        'Peak memory under load': PEAK_MEMORY,
+      }),
+    },
+  }
+}
+
+/** Kafka's median and Milena's, each with its unit. */
+function cells(cases: StoredCases, [name, figure]: Figure): string[] {
+  const rounds = storedRounds(cases, name, figure)
+  return kinds.map((kind) => (rounds ? `${stableDigits(rounds[kind])} ${figure.split(' ').at(-1)}` : NOT_MEASURED))
+}
+
+function figureTable(cases: StoredCases, title: string, figures: Readonly<Record<string, Figure>>): string {
+  const rows = Object.entries(figures).map(([label, figure]) => [label, ...cells(cases, figure)])
+  return table([title, 'Kafka', 'Milena'], rows)
+}
+
+function clientTable(cases: StoredCases): string {
+  const rows = CLIENTS.map((client) => {
+    const figure: Figure = [producerCase(client), 'MB/s']
+    const rounds = storedRounds(cases, ...figure)
+    return [client === 'java' ? 'Java' : client, ...cells(cases, figure), rounds ? stableRatio(rounds) : '']
+  })
+  return table(['Client', 'Kafka', 'Milena', 'Milena ÷ Kafka'], rows)
+}
+
+function summary(cases: StoredCases): string {
+  const throughputRow = (nodes: NodeCount, batchKiB: BatchSizeKiB) => {
+    const remark = isCpuBound(cases, caseName(nodes, batchKiB)) ? ', limited by the two cores' : ''
+    return [
+      `Throughput with batches of ${batchKiB} KiB${remark}`,
+      `${nodes}`,
+      ...cells(cases, throughput(nodes, batchKiB)),
+    ]
+  }
+  const rows = [
+    throughputRow(1, 16),
+    throughputRow(1, 256),
+    // With small batches, three nodes on two cores measure mostly how far Kafka's JVMs have got with compiling.
+    throughputRow(3, 256),
+    ['Median latency of a write', '1', ...cells(cases, MEDIAN_LATENCY)],
+    ['Failover after kill -9', '3', ...cells(cases, KILLED)],
+    ['Start', '1', ...cells(cases, START)],
+  ]
+  return [table(['Case', 'Nodes', 'Kafka', 'Milena'], rows), ...priceOfFsync(cases)].join('\n\n')
+}
+
+/** Whether the machine's processors limit either broker in this case of the sustained benchmark. */
+function isCpuBound(cases: StoredCases, name: string): boolean {
+  if (cases[name] === undefined) return false
+  return kinds.some((kind) => bottleneckOf((figure) => median(storedRounds(cases, name, figure)![kind])) === 'CPU')
+}
+
+/** One paragraph, or none until its cases have been measured. */
+function priceOfFsync(cases: StoredCases): string[] {
+  const [large, small] = [throughput(1, 256), throughput(1, 16)].map((figure) => storedRounds(cases, ...figure))
+  if (large === undefined || small === undefined) return []
+  const percent = ({ kafka, milena }: Rounds) => Math.round((100 * median(milena)) / median(kafka))
+  return [
+    `**The price of the fsync:** one node reaches ${percent(small)} % of Kafka's throughput with small batches, ` +
+      `and ${percent(large)} % with large ones.\nEvery write also waits for the disk, which the latency shows.`,
+  ]
+}
+
+/** One sentence for each machine and method among the cases. */
+function captions(cases: StoredCases): string[] {
+  const sentences = Object.values(cases).map(({ machine, runs }) => {
+    const rounds = Math.max(...runs.map(({ round }) => round))
+    return `Each figure is the median of ${rounds} rounds on ${describe(machine)}; Apache Kafka ${machine.kafka}.`
+  })
+  return [...new Set(sentences)]
+}
