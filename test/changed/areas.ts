@@ -20,8 +20,6 @@ export const SEED_COUNTS: Readonly<Record<string, number>> = {
   cluster: 8,
   recovery: 10,
   combined: 3,
-  backup: 2,
-  instance: 3,
 }
 
 const KAFKA_CLIENTS = ['conformance', 'Java tools', 'Streams', 'native clients', 'old clients']
@@ -39,7 +37,7 @@ const STORAGE = {
 }
 const TIERING = {
   tests: ['broker/tiering', 'cli/backups.slow.ts', 'cli/topics-tiered.slow.ts', 'cli/restore-size.test.ts'],
-  campaigns: ['backup', 'combined tiering'],
+  campaigns: ['combined disaster', 'combined tiering'],
   steps: ['tiered storage', 'released bucket'],
 }
 const TRANSACTIONS = ['txn', 'cluster transactions']
@@ -48,7 +46,7 @@ const EVERYTHING = { tests: ['.'], campaigns: Object.keys(SEED_COUNTS), steps: [
 /** The restore cuts across the folders, so its files have this row beside that of their folder. */
 export const RESTORE: Area = {
   ...TIERING,
-  campaigns: ['backup', 'instance'],
+  campaigns: ['combined disaster', 'combined instance'],
   steps: [...TIERING.steps, 'dedicated instances'],
 }
 /** The files of the restore whose paths do not say so. */
@@ -168,7 +166,7 @@ export const AREAS: Readonly<Record<string, Area>> = {
   'service/api/declared': { tests: ['service/api/declared', 'cli/apply.slow.ts'] },
   'service/instances': {
     tests: ['service/instances', 'service'],
-    campaigns: ['instance'],
+    campaigns: ['combined instance'],
     steps: ['dedicated instances', ...REST],
   },
   'service/queues': {

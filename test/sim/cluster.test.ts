@@ -3,7 +3,6 @@
 import { readFileSync } from 'node:fs'
 import t from 'tap'
 import { seed } from '../host/implementations.ts'
-import { BACKUP_ROWS } from './backup/campaign.ts'
 import { FAULTS, runCampaign, WORKLOADS } from './cluster/campaign.ts'
 import { MUTATIONS, mutate } from './cluster/mutations.ts'
 import { COMBINED_ROWS } from './combined/campaign.ts'
@@ -40,7 +39,7 @@ await t.test('every mutation of break-rules.ts still applies, and names rows of 
   for (const [rule, mutation] of Object.entries(MUTATIONS)) {
     const source = readFileSync(new URL(`../../${mutation.file}`, import.meta.url), 'utf8')
     t.not(mutate(source, mutation), source, rule)
-    const rows = { backup: BACKUP_ROWS, recovery: RECOVERY_ROWS, combined: COMBINED_ROWS }[mutation.campaign] ?? null
+    const rows = { recovery: RECOVERY_ROWS, combined: COMBINED_ROWS }[mutation.campaign] ?? null
     const [workloads, faults] = [rows ?? WORKLOADS, rows ?? FAULTS]
     t.ok(mutation.workloads.every((name) => name in workloads) && mutation.faults.every((name) => name in faults))
   }

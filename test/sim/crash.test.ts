@@ -1,4 +1,4 @@
-// A few seeds of each crash simulation but the backup campaign. More of them: test/sim/crash.ts.
+// A few seeds of each crash simulation of one broker, and of the recovery campaign. More of them: test/sim/crash.ts.
 
 import t from 'tap'
 import { seed } from '../host/implementations.ts'

@@ -5,20 +5,19 @@
 //   node --conditions=milena-source test/sim/crash.ts --seed 42                one again, with what the broker logged
 //   … --seconds 600                              new seeds for that long, unless --from or --seeds says otherwise
 //   … --bail                                     no more seeds of a kind after one has failed
-//   … --kind log|compaction|swap|broker|txn|cluster|backup|recovery|combined|instance     without it, the first six
-//   … --only share,rot,blackout                  only these workloads and faults of the last five kinds
+//   … --kind log|compaction|swap|broker|txn|cluster|recovery|combined     without it, the first six
+//   … --only share,rot,blackout                  only these workloads and faults of the last three kinds
+//   … --only withinModel|beyondModel             only the runs on that side of the model of faults (model.ts)
 //   … --verbose                                  a line for each seed that passes, too
 //   … --faults all                               writes fail on any file of a broker, not on the logs of topics alone
 
 import { randomInt } from 'node:crypto'
 import { parseArgs } from 'node:util'
-import { runBackup } from './backup/campaign.ts'
 import { runBrokerCrash } from './broker-crash.ts'
 import { onlyRows, runCampaign } from './cluster/campaign.ts'
 import { runCombined } from './combined/campaign.ts'
 import { Meetings } from './combined/meetings.ts'
 import { runCompactionCrash } from './compaction-crash.ts'
-import { runInstanceRestore } from './instances/campaign.ts'
 import { runLogCrash } from './log-crash.ts'
 import { runRecovery } from './recovery/campaign.ts'
 import { runSwapCrash } from './swap-crash.ts'
@@ -54,10 +53,8 @@ const kinds: Record<string, Run> = {
   swap: runSwapCrash,
   txn: runTransactionCrash,
   cluster: (seed, onLog) => runCampaign(seed, { onLog, ...onlyRows(only) }),
-  backup: (seed, onLog) => runBackup(seed, only, onLog),
   recovery: (seed, onLog) => runRecovery(seed, only, onLog),
   combined: (seed, onLog) => runCombined(seed, { only, onLog, meetings }),
-  instance: (seed, onLog) => runInstanceRestore(seed, only, onLog),
 }
 const isTimed = values.seconds !== undefined
 const first = Number(values.seed ?? values.from ?? (isTimed ? randomInt(1, 1e9) : 1))

@@ -34,6 +34,8 @@ export const MIXED_ACKS_TOPIC = 'mixed-acks'
 
 const NO_SPACE = /no space left|the (disk|database) is full/
 const IO_ERROR = 'input/output error'
+/** A disk that fails keeps a log that has moved to the node's other disk. */
+const SECOND_LOG = /two log directories: one is set aside/
 /** The errors that injected faults explain. */
 const EXPLAINED = [
   NO_SPACE,
@@ -56,19 +58,17 @@ const EXPLAINED = [
 export class FaultyCluster extends SimulatedCluster {
   /** While this is set, a node may end with a message for its operator. It has the messages of those that are down. */
   refusals: Map<number, string> | null = null
+  /** The nodes on which a disk has been full, has failed, or has damaged files. */
+  readonly faultyDiskIds = new Set<number>()
   readonly #states = new Map<number, 'starting' | 'running' | 'stopping' | 'down'>()
   readonly #failures: unknown[] = []
   readonly #log: LogEntry[] = []
   /** Each entry is formatted once, because some tests read the log after every event. */
   readonly #lines: string[] = []
-  readonly #expectedErrors = new Map<number, RegExp>()
-  /** The logs whose disk has failed at the end of their move. Each explains one log that a start sets aside. */
-  readonly #failedMoves = new Set<string>()
+  #expectedErrors: { readonly id: number; readonly pattern: RegExp }[] = []
   /** By node, its starts less those whose process is known to have stopped in order. */
   readonly #openRuns = new Map<number, number>()
   readonly #cleanlyStopped = new Set<number>()
-  /** The nodes whose disk has refused to record their shutdown. */
-  readonly #unmarkedStops = new Set<number>()
 
   get nodeIds(): number[] {
     return [...this.#states.keys()]
@@ -158,7 +158,8 @@ export class FaultyCluster extends SimulatedCluster {
       stopped.then(
         () => {
           this.#states.set(id, 'down')
-          if (!this.#unmarkedStops.delete(id)) this.#cleanlyStopped.add(id)
+          // A faulty disk may have refused to record the shutdown.
+          if (!this.faultyDiskIds.has(id)) this.#cleanlyStopped.add(id)
         },
         (error) => this.#onExit(id, error),
       )
@@ -214,7 +215,15 @@ export class FaultyCluster extends SimulatedCluster {
 
   /** From now on a fault explains these errors in the log of this node. */
   expectErrors(id: number, pattern: RegExp): void {
-    this.#expectedErrors.set(id, pattern)
+    this.#expectedErrors.push({ id, pattern })
+  }
+
+  stopExpecting(pattern: RegExp): void {
+    this.#expectedErrors = this.#expectedErrors.filter((one) => one.pattern !== pattern)
+  }
+
+  #isExpected(id: number, text: string): boolean {
+    return this.#expectedErrors.some((one) => one.id === id && one.pattern.test(text))
   }
 
   countLogged(message: string): number {
@@ -235,20 +244,16 @@ export class FaultyCluster extends SimulatedCluster {
   #onLogged(id: number, event: LogEvent): void {
     const entry = { source: this.machine(id), event: { ...event, timeMs: this.simulation.nowMs } }
     this.#log.push(entry)
-    if (event.message.startsWith('the shutdown cannot be marked')) this.#unmarkedStops.add(id)
     if (event.level !== 'error' && !event.message.startsWith('log truncated below its high watermark')) return
     const line = lineOf(entry)
-    const { topic, partition, transient } = event.fields
-    const moved = /^move of (\S+) failed$/.exec(event.message)?.[1]
-    if (moved !== undefined && !transient) this.#failedMoves.add(`${id}/${moved}`)
-    if (event.message.endsWith('one is set aside') && this.#failedMoves.delete(`${id}/${topic}-${partition}`)) return
-    if (EXPLAINED.some((pattern) => pattern.test(line)) || this.#expectedErrors.get(id)?.test(line)) return
+    if (this.faultyDiskIds.has(id) && SECOND_LOG.test(line)) return
+    if (EXPLAINED.some((pattern) => pattern.test(line)) || this.#isExpected(id, line)) return
     this.#fail(new assert.AssertionError({ message: `a broker logs: ${line}` }))
   }
 
   /** A full disk, or one that is expected to fail, may fail a start or a clean stop, which ends the process. */
   #onExit(id: number, error: unknown): void {
-    const isInjected = String(error).includes(IO_ERROR) && this.#expectedErrors.get(id)?.test(IO_ERROR)
+    const isInjected = String(error).includes(IO_ERROR) && this.#isExpected(id, IO_ERROR)
     const isRefusal = error instanceof ConfigError || error instanceof StorageFault
     if (this.refusals !== null && isRefusal) this.refusals.set(id, error.message)
     else if (!isInjected && !NO_SPACE.test(String(error))) this.#fail(error)

@@ -1,20 +1,28 @@
-// Seeds of the instance campaign that reach rare states.
+// Rare states in the restore of an instance with two brokers. With `withinModel`, it must also end by itself.
 
 import t from 'tap'
-import { runInstanceRestore } from './instances/campaign.ts'
+import { runCombined } from './combined/campaign.ts'
 
-await t.test('a broker whose directory has failed leaves no file open', async (t) => {
-  t.equal((await runInstanceRestore(315)).failingWrites, 1)
-})
+const RUNS = [
+  ['a broker whose directory has failed leaves no file open', 315, 'beyondModel', 'instanceNeedsAll'],
+  ['a first broker whose disk fails writes does not hold up the takeover', 321, 'withinModel', 'minimumOfTwo'],
+  [
+    'a second broker whose disk fails writes during its start ends, and is replaced',
+    271345060,
+    'withinModel',
+    'defaultMinimum',
+  ],
+  [
+    'a first broker whose disk fails while it is the only one ends its start',
+    248274909,
+    'withinModel',
+    'instanceNeedsAll',
+  ],
+] as const
 
-await t.test('a first broker whose disk fails writes does not hold up the takeover', async (t) => {
-  t.equal((await runInstanceRestore(321)).failingWrites, 1)
-})
-
-await t.test('a second broker whose disk fails writes during its start ends, and is replaced', async (t) => {
-  t.equal((await runInstanceRestore(271345060)).failingWrites, 1)
-})
-
-await t.test('a first broker whose disk fails while it is the only one ends its start', async (t) => {
-  t.equal((await runInstanceRestore(248274909, ['failingWrites'])).failingWrites, 1)
-})
+for (const [fact, seed, ...rows] of RUNS) {
+  await t.test(fact, async (t) => {
+    const only = ['instance', 'twoBrokers', 'failingWrites', ...rows]
+    t.equal((await runCombined(seed, { only })).failingWrites, 1)
+  })
+}

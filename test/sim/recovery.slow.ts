@@ -12,5 +12,7 @@ await t.test('the recovery of the metadata satisfies a node whose position is ah
 })
 
 await t.test('an operator gets the internal topics back when their last copies in sync are lost', async (t) => {
-  for (const known of [649630603, 649630657]) await t.resolves(runRecovery(known), `seed ${known}`)
+  for (const known of [649630603, 649630657]) {
+    t.ok((await runRecovery(known, ['beyondModel'])).givenUpPartitions > 0, `seed ${known}`)
+  }
 })

@@ -29,7 +29,7 @@ for (const [backend, etcdMembers] of Object.entries({ controller: 0, etcd: 3 }))
       await cluster.startAll([1, 2, 3])
       await Liveness.start({ cluster, placement: rotatingPlacement(cluster.nodeIds, 0, 3) })
       await cluster.simulation.run(15_000)
-      t.ok(await checkCause(cluster, name, random))
+      await t.resolves(checkCause(cluster, name, random))
     })
   }
 }

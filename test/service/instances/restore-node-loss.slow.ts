@@ -1,5 +1,5 @@
 // An instance loses a node or a disk while it is restored. The restore ends without an operator. The node that returns
-// sets its old data aside, and the instance keeps all that it has acknowledged. test/sim/instances/campaign.ts draws
+// sets its old data aside, and the instance keeps all that it has acknowledged. test/sim/instances/restore.ts draws
 // such faults at random.
 
 import t from 'tap'

@@ -7,7 +7,7 @@ import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { BurstPace } from '../cluster/pace.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
 
-/** null outside the backup campaign. Runs do not overlap. */
+/** null outside the combined campaign. Runs do not overlap. */
 let stall: ((brokerId: number, barrierId: string, step: string) => Promise<void>) | null = null
 
 // The wait runs on the receiver's timers, so that it ends with that process. Only the sender knows who that is.

@@ -1,4 +1,4 @@
-// What the backup campaign needs of a workload, and how its clients read a partition.
+// What a run with backups needs of a workload, and how its clients read a partition.
 
 import { strict as assert } from 'node:assert'
 import type { RestorePoint } from '../../../broker/tiering/points/snapshot-store.ts'

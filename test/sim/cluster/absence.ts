@@ -9,14 +9,15 @@ const ROUND_MS = 450
 const EVENTS_PER_ROUND = 300
 
 export const absence: Fault = async (target) => {
-  const { cluster, random, partitions } = target
+  const { cluster, random, partitions, isWithinModel } = target
   // Without etcd, nothing leaves the ISR while node 1 is away.
   const id = random.pick(cluster.replaceableNodeIds)
   const others = shuffled(cluster.nodeIds, random).filter((other) => other !== id)
-  const course = random.pick(['plain', 'reassigned', 'interrupted'])
+  const factor = isWithinModel ? 3 : 2
+  const course = random.pick(['plain', others.length >= factor ? 'reassigned' : 'plain', 'interrupted'])
   cluster.note(`node ${id} is away for long (${course})`)
   cluster.takeDown(id, random.pick(['crash', 'kill', 'stop']))
-  if (course === 'reassigned') reassign(cluster, partitions, () => others.slice(0, 2))
+  if (course === 'reassigned') reassign(cluster, partitions, () => others.slice(0, factor))
   await work(target)
   if (course === 'reassigned') {
     reassign(cluster, partitions, () => [id, ...others.slice(0, 2)])

@@ -10,7 +10,6 @@ import type { Target } from './faults.ts'
 const REBUILD_LIMIT_MS = 60_000
 const EVENTS_PER_ROUND = 100
 const ROUND_MS = 400
-const DRAINED = /drained nodes get no replicas.* brokerIds="?([\d,]+)/
 
 export function balancerProperties(random: SeededRandom): Record<string, string> {
   return {
@@ -20,15 +19,15 @@ export function balancerProperties(random: SeededRandom): Record<string, string>
   }
 }
 
-/** The cluster is in sync at the start, and the node runs again at the end. */
+/** Needs the liveness checker's topic. The cluster is in sync at the start, and the node runs again at the end. */
 export async function loseNode({ cluster, random, pace }: Target): Promise<void> {
   const { simulation, clientHost, bootstrap, nodeIds } = cluster
   const lost = random.pick(cluster.replaceableNodeIds)
+  // A node that a reassignment has left without replicas counts as drained, and gets none.
+  const used = (await cluster.partitions()).flatMap(({ replicas }) => replicas)
+  const spare = nodeIds.filter((id) => id !== lost && used.includes(id))
   cluster.note(`node ${lost} stays down`)
   cluster.takeDown(lost, random.pick(['crash', 'kill', 'stop']))
-  // A reassignment of the campaign may have drained a node, which is then no target.
-  const drained = cluster.log().flatMap((line) => DRAINED.exec(line)?.[1]?.split(',').map(Number) ?? [])
-  const spare = nodeIds.filter((id) => id !== lost && !drained.includes(id))
   const client = new WireClient(clientHost, { bootstrap: bootstrap.filter((_, index) => nodeIds[index] !== lost) })
   for (const endMs = simulation.nowMs + REBUILD_LIMIT_MS; ; ) {
     await pace.burst(EVENTS_PER_ROUND)

@@ -40,11 +40,10 @@ function breakOnLoad(mutation: Mutation): void {
 async function firstFailure({ mutation, isBroken, firstSeed, lastSeed }: Search): Promise<Failure> {
   if (isBroken) breakOnLoad(mutation)
   const { onlyRows, runCampaign } = await import('./campaign.ts')
-  const { runBackup } = await import('../backup/campaign.ts')
   const { runRecovery } = await import('../recovery/campaign.ts')
   const { runCombined } = await import('../combined/campaign.ts')
   const combined = (seed: number, only: string[]) => runCombined(seed, { only })
-  const runOther = mutation.campaign && { backup: runBackup, recovery: runRecovery, combined }[mutation.campaign]
+  const runOther = mutation.campaign && { recovery: runRecovery, combined }[mutation.campaign]
   const names = [...mutation.workloads, ...mutation.faults, ...(mutation.isBalanced ? ['balanced'] : [])]
   // A broker's assertion may fail in a promise that nobody awaits.
   const crash = new Promise((_resolve, reject) => process.on('unhandledRejection', reject))

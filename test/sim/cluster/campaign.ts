@@ -7,8 +7,9 @@ import { strict as assert } from 'node:assert'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { WORKLOAD_PROPERTIES } from '../../broker/delivery/share/share-workload.ts'
 import { directCounts, diskOfSeed } from '../direct-io.ts'
-import { type FaultyCluster, withCluster } from '../faulty-cluster.ts'
+import { type FaultyCluster, type PartitionState, withCluster } from '../faulty-cluster.ts'
 import { CampaignCluster, SET_UPS, usesInit } from '../init/campaign-cluster.ts'
+import { isWithinModel, SIDES, sideOf } from '../model.ts'
 import { rotatingPlacement } from '../placement.ts'
 import { absence } from './absence.ts'
 import { balancerProperties, loseNode } from './balancing.ts'
@@ -112,8 +113,8 @@ export interface CampaignOptions {
   readonly backends?: Choices<number> | undefined
   readonly balancing?: Choices<boolean> | undefined
   readonly acks?: Choices<boolean> | undefined
-  /** May name one of SET_UPS. */
-  readonly setUps?: readonly string[]
+  /** The named rows, which decide the set-up and the side of the model. */
+  readonly only?: readonly string[]
   readonly endings?: Choices<boolean> | undefined
   readonly watches?: Choices<number> | undefined
   readonly workloads?: Choices<StartWorkload> | undefined
@@ -130,11 +131,15 @@ export function narrowed<T>(choices: Choices<T>, names: readonly string[]): Choi
   return rows.length > 0 ? Object.fromEntries(rows) : undefined
 }
 
+export function without<T>(choices: Choices<T>, names: readonly string[]): Choices<T> {
+  return Object.fromEntries(Object.entries(choices).filter(([name]) => !names.includes(name)))
+}
+
 /** Narrows each table of which a row is named. */
 export function onlyRows(names: readonly string[]): CampaignOptions {
   const unknown = names.filter(
     (name) =>
-      ![BACKENDS, SET_UPS, BALANCING, ACKS, ENDINGS, WATCHES, WORKLOADS, FAULTS_WITH_ETCD].some(
+      ![SIDES, BACKENDS, SET_UPS, BALANCING, ACKS, ENDINGS, WATCHES, WORKLOADS, FAULTS_WITH_ETCD].some(
         (table) => name in table,
       ),
   )
@@ -145,13 +150,16 @@ export function onlyRows(names: readonly string[]): CampaignOptions {
     backends,
     balancing: narrowed(BALANCING, names),
     acks: narrowed(ACKS, names),
-    setUps: names,
+    only: names,
     endings: narrowed(ENDINGS, names),
     watches: narrowed(WATCHES, names),
     workloads: narrowed(WORKLOADS, names),
     faults: narrowed(FAULTS_WITH_ETCD, names),
   }
 }
+
+/** These rows demand progress while something is broken. */
+export const WITHIN_ROWS = ['deadNode', 'lastingFaults']
 
 const SESSION_TIMEOUT_MS = 1000
 /** Enough for a few replicated writes. */
@@ -163,8 +171,11 @@ const RECOVERY_LIMIT_MS = 60_000
 export function runCampaign(seed: number, options: CampaignOptions = {}): Promise<Record<string, number>> {
   const random = new SeededRandom(-seed)
   const [backend, etcdMembers] = draw(options.backends ?? BACKENDS, random)
-  const faultChoices = options.faults ?? (etcdMembers > 0 ? FAULTS_WITH_ETCD : FAULTS)
   const [name, start] = draw(options.workloads ?? WORKLOADS, random)
+  const { only = [] } = options
+  const { faultsBeyondModel: beyond = [] } = start
+  const isWithin = isWithinModel(seed, only, { within: WITHIN_ROWS, beyond }, 0.7)
+  const faultChoices = options.faults ?? without(etcdMembers > 0 ? FAULTS_WITH_ETCD : FAULTS, isWithin ? beyond : [])
   // These choices have a generator of their own, so that they do not change the seed's faults.
   const aside = new SeededRandom(seed)
   const [, isBalanced] = draw(options.balancing ?? BALANCING, aside)
@@ -175,37 +186,37 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
     ...start.properties,
     ...options.properties,
   }
-  const cluster = new CampaignCluster(properties, seed, { etcdMembers, isInit: usesInit(seed, options.setUps ?? []) })
+  const cluster = new CampaignCluster(properties, seed, { etcdMembers, isInit: usesInit(seed, only) })
   cluster.diskOptions = diskOfSeed(seed)
   return withCluster(cluster, options.onLog, async () => {
     const { simulation } = cluster
     simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
     await cluster.startAll(random.chance(0.15) || isBalanced ? [1, 2, 3, 4] : [1, 2, 3])
-    const replicationFactor = random.pick([3, 3, 3, 3, 3, 3, 3, 3, 2, 1])
+    const replicationFactor = random.pick(isWithin ? [3] : [3, 3, 2, 2, 1])
     const placement = rotatingPlacement(cluster.nodeIds, random.below(4), replicationFactor)
     const pace = new BurstPace(simulation)
-    cluster.note(`${backend}, workload ${name}, replication factor ${replicationFactor}`)
-    const workload = await start({ cluster, placement, pace })
+    cluster.note(`${sideOf(isWithin)}, ${backend}, workload ${name}, replication factor ${replicationFactor}`)
+    const stage = { cluster, placement, pace, isWithinModel: isWithin }
+    const workload = await start(stage)
     const [, watchMs] = draw(options.watches ?? WATCHES, aside)
     const [, hasAcksOne] = draw(options.acks ?? ACKS, aside)
-    const mixed = hasAcksOne ? await startMixedAcks({ cluster, placement, pace }, aside.fork()) : null
-    const problems = new ProblemAudit({ cluster, pace }, aside, watchMs)
+    const mixed = hasAcksOne ? await startMixedAcks(stage, aside.fork()) : null
+    const problems = isWithin ? new ProblemAudit(stage, aside, watchMs) : null
     // Waiting for the checker's writes makes faults last, so the other seeds keep them short and overlapping.
-    const liveness = random.chance(0.4) || watchMs > 0 ? await Liveness.start({ cluster, placement, pace }) : null
-    const partitions = await cluster.partitions()
+    const liveness = (random.chance(0.4) || watchMs > 0 || isBalanced) && isWithin ? await Liveness.start(stage) : null
+    const partitions = await grownPartitions(cluster)
     const compacted = await compactedOf(cluster, partitions)
     const audit = new ReplicaAudit(cluster, partitions, compacted, (topic) => workload.keptOffset?.(topic) ?? 0)
-    const mayDestroyCopy = replicationFactor > 1
-    // An internal topic has one replica at first if it was created before the other nodes had registered.
-    const exposed = partitions.filter(({ replicas }) => !mayDestroyCopy || replicas.length > 1)
-    const target = { cluster, random, pace, partitions: exposed, mayDestroyCopy }
+    const target = { ...stage, random, partitions, mayDestroyCopy: replicationFactor > 1, isIntact: true }
     try {
       const injected = await injectFaults(target, faultChoices, pace, { audit, workload, liveness, problems })
       await retry(cluster, async () => whyNotInSync(cluster))
-      const [, hasDeadNode] = draw(options.endings ?? ENDINGS, aside)
-      const deadNodes = Number(hasDeadNode && (await surviveDeadNode(target)))
-      if (deadNodes > 0) await retry(cluster, async () => whyNotInSync(cluster))
-      if (isBalanced) await loseNode(target)
+      const hasDeadNode = draw(options.endings ?? ENDINGS, aside)[1] && isWithin
+      if (hasDeadNode) {
+        await surviveDeadNode(target)
+        await retry(cluster, async () => whyNotInSync(cluster))
+      }
+      if (isBalanced && isWithin) await loseNode(target)
       await mixed?.drain()
       await workload.drain().catch((cause: Error) => {
         throw new Error(`finishing the ${name} workload after the last fault: ${cause.message}`, { cause })
@@ -220,7 +231,7 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
       const automaticMoves = cluster.countLogged('automatic move started')
       const counts = {
         automaticMoves,
-        deadNodes,
+        deadNodes: Number(hasDeadNode),
         liveWrites: liveness?.writeCount ?? 0,
         bitFlips,
         deletedSegments: cluster.countLogged(SEGMENT_DELETED),
@@ -232,8 +243,9 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
         ...directCounts(cluster.nodeIds.map((id) => cluster.node(id))),
       }
       const verified = { ...workload.verify(logs), ...mixed?.verify(logs), ...cluster.checkAccess() }
-      await problems.checkHealed()
-      return { [backend]: 1, ...injected, ...counts, ...verified, ...problems.counts, events: simulation.eventCount }
+      await problems?.checkHealed()
+      const drawn = { [sideOf(isWithin)]: 1, [backend]: 1, ...injected }
+      return { ...drawn, ...counts, ...verified, ...problems?.counts, events: simulation.eventCount }
     } finally {
       // What a client has found says more than the timeout that it causes.
       workload.check()
@@ -279,7 +291,7 @@ interface Checkers {
   readonly audit: ReplicaAudit | null
   readonly workload: Pick<Workload, 'eventsPerOperation' | 'check'>
   readonly liveness: Liveness | null
-  readonly problems?: ProblemAudit
+  readonly problems?: ProblemAudit | null
 }
 
 /** Returns how many faults of each kind were injected. All have ended, and all nodes run. */
@@ -309,6 +321,7 @@ export async function injectFaults(
     counts[name] = (counts[name] ?? 0) + 1
     const goOn = workload.lineUp && (await workload.lineUp(() => pace.burst(BURST_EVENTS)))
     const end = await inject(target)
+    target.isIntact = false
     cluster.onFault()
     goOn?.()
     if (end !== undefined) active.add(end)
@@ -326,6 +339,15 @@ export async function injectFaults(
   repair(1)
   await cluster.startAll()
   return counts
+}
+
+/** An internal topic that was created before all nodes had registered gets its other replicas some seconds later. */
+export function grownPartitions(cluster: FaultyCluster): Promise<PartitionState[]> {
+  return retry(cluster, async () => {
+    const partitions = await cluster.partitions()
+    const young = partitions.filter(({ topic, isr }) => topic.startsWith('__milena_') && isr.length < 3)
+    return young.length > 0 ? `too few replicas: ${JSON.stringify(young)}` : partitions
+  })
 }
 
 export async function whyNotInSync(cluster: FaultyCluster): Promise<string | undefined> {

@@ -1,15 +1,17 @@
 // Files of one broker change while it is down, mostly after a power failure of all machines: no running replica then
 // vouches for the records, and the damaged one may be the first to be elected. Each fault uses up the one copy that a
 // run may destroy.
+//
+// Such a loss may leave no trace. If a second replica were behind and the third absent, that would be two losses, and
+// no broker could know the right log. So these faults strike only as a run's first; the recovery campaign has the rest.
 
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import { LEADER_EPOCH, MAGIC } from '../../../protocol/records/layout.ts'
 import { LOG_SUFFIX } from '../../../storage/file-names.ts'
-import { noteChangedFiles } from '../beyond-model.ts'
 import { StoppedDisk } from '../stopped-disk.ts'
 import { blackout, type Fault, outage, type Target } from './faults.ts'
-import { DAMAGE } from './rot.ts'
+import { expectDamage } from './rot.ts'
 import { folderOf } from './stored-logs.ts'
 
 const DERIVED_FILE = /(checkpoint|\.crc|\.snapshot|partition\.metadata|\.milena-journal-\d|\.kafka_cleanshutdown)$/
@@ -18,24 +20,20 @@ type Change = (disk: StoppedDisk, target: Target, id: number) => void
 
 /** `prepare` runs when the fault begins, and the change that it returns when the broker is down. */
 function whileDown(prepare: (target: Target, id: number) => Change): Fault {
-  return (target) => {
-    const { cluster, random } = target
-    if (!target.mayDestroyCopy) return random.pick([outage, blackout])(target)
+  return async (target) => {
+    const { cluster, random, pace } = target
+    if (!target.mayDestroyCopy || !target.isIntact) return random.pick([outage, blackout])(target)
     target.mayDestroyCopy = false
     const id = random.pick(cluster.replaceableNodeIds)
     const change = prepare(target, id)
+    await pace.burst(random.between(0, 400))
     const isBlackout = random.chance(0.75)
-    const strike = () => {
-      const restorePower = isBlackout ? blackout(target) : undefined
-      if (!isBlackout && cluster.stateOf(id) !== 'down') cluster.takeDown(id, random.pick(['crash', 'kill']))
-      cluster.expectErrors(id, DAMAGE)
-      noteChangedFiles(cluster, id)
-      change(new StoppedDisk(cluster.node(id)), target, id)
-      return restorePower
-    }
-    if (!isBlackout && random.chance(0.5)) cluster.takeDown(id, 'stop')
-    else if (random.chance(0.5)) return strike()
-    return () => strike()?.()
+    const restorePower = isBlackout ? blackout(target) : undefined
+    if (!isBlackout) cluster.takeDown(id, random.pick(['crash', 'kill', 'stop', 'stop']))
+    await cluster.runUntil(() => cluster.stateOf(id) === 'down')
+    expectDamage(cluster, id)
+    change(new StoppedDisk(cluster.node(id)), target, id)
+    return restorePower
   }
 }
 

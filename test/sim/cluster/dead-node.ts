@@ -3,7 +3,6 @@
 
 import { strict as assert } from 'node:assert'
 import { sendOnce } from '../../harness/send-once.ts'
-import { noteAllInSync } from '../beyond-model.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
 import { shuffled, type Target } from './faults.ts'
 
@@ -16,17 +15,15 @@ const ROUND_MS = 500
 /** Long enough for a node to be fenced. */
 const GAP_MS = 2000
 
-/** The cluster is in sync at the start, and the node runs again at the end. Returns whether the case was played. */
-export async function surviveDeadNode({ cluster, random, pace }: Target): Promise<boolean> {
+/** The cluster is in sync at the start, and the node runs again at the end. */
+export async function surviveDeadNode({ cluster, random, pace }: Target): Promise<void> {
   const { simulation, etcd } = cluster
-  if ((await cluster.partitions()).some(({ replicas }) => replicas.length < 3)) return false
   const uncleanCount = cluster.countLogged(UNCLEAN)
   const deadId = random.pick(cluster.replaceableNodeIds)
   const pass = async () => {
     await pace.burst(random.between(0, 150))
     if (random.chance(0.3)) await simulation.run(GAP_MS)
   }
-  noteAllInSync(cluster)
   cluster.note(`all machines lose power, and node ${deadId} stays dead`)
   const isAtOnce = random.chance(0.5)
   for (const [place, id] of shuffled(cluster.nodeIds, random).entries()) {
@@ -50,7 +47,6 @@ export async function surviveDeadNode({ cluster, random, pace }: Target): Promis
   await pace.burst(random.between(50, 200))
   assert.equal(cluster.countLogged(UNCLEAN), uncleanCount, 'no election is unclean')
   await cluster.startAll()
-  return true
 }
 
 /** A follower joins the ISR only of a leader that serves. */

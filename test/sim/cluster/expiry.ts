@@ -17,10 +17,11 @@ const WORKERS = 2
 const DRAIN_LIMIT_MS = 300_000
 const BEING_CREATED = 10240032
 const STALE_HANDLE = 10542209
-const DELETION = /segments deleted log=\S+\/k-[\w-]+-(\d+) reason="retention.* firstOffset=(\d+) lastOffset=(\d+)/
 
 export const startExpiry: StartWorkload = Object.assign(start, {
   properties: { ...startQueue.properties, 'log.retention.check.interval.ms': '1000' },
+  // A full disk deletes expired messages before the groups have read their labels or made dead letters.
+  faultsBeyondModel: ['fullDisk'],
 })
 
 interface Job {
@@ -34,7 +35,7 @@ interface Job {
   position: string | null
 }
 
-async function start({ cluster, pace }: Stage): Promise<Workload> {
+async function start({ cluster, pace, isWithinModel = true }: Stage): Promise<Workload> {
   const random = cluster.simulation.random.fork()
   const { call } = await logIn(cluster, () => random.pick(cluster.nodeIds))
   const queue = new ExpiringQueue(cluster, call, random, () => new Promise((resolve) => pace.later(resolve)))
@@ -48,28 +49,11 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
     keptOffset: (topic) => (topic.startsWith('k-') ? Number.POSITIVE_INFINITY : 0),
     async drain() {
       let isDrained = false
-      cluster.watch(queue.drain().then(() => (isDrained = true)))
+      cluster.watch(queue.drain(isWithinModel).then(() => (isDrained = true)))
       await cluster.runUntil(() => isDrained, DRAIN_LIMIT_MS)
     },
     verify: () => queue.counts,
   }
-}
-
-/**
- * The positions of the messages that a full disk has deleted. It does not wait for the groups, which then can neither
- * read the labels nor make dead letters.
- */
-function deletedOnFullDisks(cluster: FaultyCluster): Set<string> {
-  const full = new Set<string>()
-  const positions = new Set<string>()
-  for (const line of cluster.log()) {
-    const [, id, state] = /the disk of node (\d+) (is full|has space)/.exec(line) ?? []
-    if (state === 'is full') full.add(cluster.machine(Number(id)))
-    else if (state === 'has space') full.delete(cluster.machine(Number(id)))
-    const [, partition, first, last] = full.has(line.split(' ')[0]!) ? (DELETION.exec(line) ?? []) : []
-    for (let offset = Number(first); offset <= Number(last); offset++) positions.add(`${partition}/${offset}`)
-  }
-  return positions
 }
 
 class ExpiringQueue {
@@ -134,7 +118,7 @@ class ExpiringQueue {
   }
 
   /** The workers stop, so that the rest ends without any receive. */
-  async drain(): Promise<void> {
+  async drain(isWithinModel: boolean): Promise<void> {
     this.#isWorking = false
     await Promise.all(this.#workers)
     const { timers } = this.#cluster.clientHost
@@ -142,7 +126,7 @@ class ExpiringQueue {
     // Longer than any lock, and then a round of the leaders' search for expired messages.
     await sleep(timers, 25_000)
     if (this.#hasLetters) await this.#readLetters()
-    await this.#verify()
+    await this.#verify(isWithinModel)
   }
 
   async #create(path: string, body: object) {
@@ -219,21 +203,20 @@ class ExpiringQueue {
     }
   }
 
-  async #verify(): Promise<void> {
+  async #verify(isWithinModel: boolean): Promise<void> {
     const jobs = this.#jobs
     const count = (isMeant: (job: Job) => boolean) => jobs.filter(isMeant).length
     const [slow, absent, labelled] = await this.#groups()
     assert.equal(absent.expired_messages, jobs.length, 'a group without workers counts every message once')
-    const deleted = deletedOnFullDisks(this.#cluster)
     const excess = labelled.expired_messages - count((job) => job.isLabelled)
-    assert.ok(excess >= 0 && excess <= deleted.size, `a group of one label counts ${excess} more`)
+    assert.ok(isWithinModel ? excess === 0 : excess >= 0, `a group of one label counts ${excess} more`)
     const least = count(({ success, isLetter }) => success === 'none' && !isLetter)
     const most = count(({ success, isLetter }) => success !== 'confirmed' && !isLetter)
     const expired = slow.expired_messages
     assert.ok(least <= expired && expired <= most, `${expired} are counted as expired, in place of ${least} to ${most}`)
     for (const [number, { success, isLetter, hasFailed, position }] of jobs.entries()) {
       assert.ok(!(isLetter && success === 'confirmed'), `${number} is confirmed and a dead letter`)
-      const isOwed = this.#hasLetters && hasFailed && success === 'none' && !deleted.has(position!)
+      const isOwed = isWithinModel && this.#hasLetters && hasFailed && success === 'none'
       assert.ok(isLetter || !isOwed, `the retry of ${number} has neither happened nor become a dead letter`)
       if (position === null) continue
       const fates = (await this.#get(`${this.#queue}/messages/${position}/fate`)).body.groups ?? []

@@ -15,6 +15,10 @@ export interface Target {
   readonly partitions: readonly PartitionState[]
   /** Every committed record has at least two copies until one is destroyed, so that is allowed once in a run. */
   mayDestroyCopy: boolean
+  /** Within the model of faults, every partition keeps three replicas. */
+  readonly isWithinModel: boolean
+  /** No fault has struck yet, so all replicas are in sync. */
+  isIntact?: boolean
 }
 
 /** The function that ends a fault, unless it ends by itself. The campaign restarts nodes that are down. */
@@ -110,6 +114,7 @@ export const fullDisk: Fault = ({ cluster, random }) => {
   const { disk } = cluster.node(id)
   const chance = random.pick([0, 0, 0.1, 1])
   cluster.note(`the disk of node ${id} is full${chance > 0 ? ` for segments, with chance ${chance}` : ''}`)
+  cluster.faultyDiskIds.add(id)
   if (chance === 0) disk.options.capacity = disk.usedSize
   else disk.fault = (call, path) => (call === 'write' && SEGMENT.test(path) && random.chance(chance) ? 'full' : null)
   return () => {
@@ -163,10 +168,10 @@ function administer(cluster: FaultyCluster, run: (client: Requester) => Promise<
 }
 
 /** Gives partitions two or three replicas in a new order, or cancels their reassignments. */
-export const reassignment: Fault = ({ cluster, random, partitions }) => {
+export const reassignment: Fault = ({ cluster, random, partitions, isWithinModel }) => {
   const chosen = shuffled(partitions, random).slice(0, random.between(1, partitions.length))
   return reassign(cluster, chosen, () =>
-    random.chance(0.15) ? null : shuffled(cluster.nodeIds, random).slice(0, random.between(2, 3)),
+    random.chance(0.15) ? null : shuffled(cluster.nodeIds, random).slice(0, random.between(isWithinModel ? 3 : 2, 3)),
   )
 }
 

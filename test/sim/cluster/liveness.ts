@@ -1,4 +1,4 @@
-// The liveness checker: while enough replicas of a partition are well and connected, a write succeeds within a bound.
+// The liveness checker: while two replicas of a partition are well and connected, a write succeeds within a bound.
 // It asks the simulation, and not the brokers, which machines are well.
 
 import { strict as assert } from 'node:assert'
@@ -13,7 +13,6 @@ const WRITE_BOUND_MS = 15_000
 export const TOPIC = 'liveness'
 export const PARTITION_COUNT = 3
 const RETRY_MS = 500
-const MIN_ISR = 2
 
 interface Writable {
   readonly index: number
@@ -79,7 +78,7 @@ export class Liveness {
   }
 
   /**
-   * The partitions with enough well replicas that reach each other and the controller, of which one is known to have
+   * The partitions with two well replicas that reach each other and the controller, of which one is known to have
    * all committed records. Each is described as one of those replicas sees it.
    */
   async #writable(name: string): Promise<Writable[]> {
@@ -101,8 +100,7 @@ export class Liveness {
           complete.includes(id) &&
           (crashed.length === 0 || !this.#hasRestarted(id) || group.some((other) => crashed.includes(other)))
         const replicas = replicaNodes.filter((id) => well.includes(id))
-        const groups = replicaNodes.length < MIN_ISR ? replicas.map((id) => [id]) : pairsOf(replicas)
-        const wellIds = groups.find(
+        const wellIds = pairsOf(replicas).find(
           (ids) =>
             ids.includes(well[place]!) &&
             ids.some((id) => isKnownComplete(id, ids)) &&

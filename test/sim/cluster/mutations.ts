@@ -27,7 +27,7 @@ export interface Mutation {
   /** The break shows only in runs with automatic balancing. */
   readonly isBalanced?: true
   /** The campaign that has these rows, unless it is the cluster campaign. */
-  readonly campaign?: 'backup' | 'recovery' | 'combined'
+  readonly campaign?: 'recovery' | 'combined'
   /** A test file that detects the break in place of the campaign. */
   readonly test?: string
 }

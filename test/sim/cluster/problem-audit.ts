@@ -43,11 +43,11 @@ const mayStay = ({ name, topic }: Listed): boolean =>
 const isTrueCrash = (cluster: FaultyCluster, { name, subjectId, count }: Listed): boolean =>
   ['broker_crashed', 'broker_crash_loop'].includes(name) && count <= cluster.maxCrashCountOf(Number(subjectId))
 
-/** A fault of a disk leaves these behind until the broker restarts. Each is true only if the log has its cause. */
-const UNTIL_RESTART: Readonly<Record<string, readonly string[]>> = {
-  journal_off: ['the journal is not used', 'the journal is kept for logs that are not open, and not used'],
-  move_failed: ['a move between log directories has stopped', 'a move between log directories cannot start'],
-}
+/** A fault of a disk leaves these behind until the broker restarts. */
+const UNTIL_RESTART: readonly string[] = ['journal_off', 'move_failed']
+
+const brokerOf = ({ subjectType, subjectId, part }: Listed): number =>
+  Number(subjectType === 'node' ? subjectId : part.split(' ')[1])
 
 export class ProblemAudit {
   /** The symptoms that had to be named, and were, by their kind. */
@@ -77,13 +77,10 @@ export class ProblemAudit {
   async checkHealed(): Promise<void> {
     const cluster = this.#cluster
     correctClock(cluster)
+    const needsRestart = (one: Listed) => UNTIL_RESTART.includes(one.name) && cluster.faultyDiskIds.has(brokerOf(one))
     // A condition is listed only once it has lasted, so an early look cannot find every false alarm.
-    const left = await this.#untilOnly(this.#watchMs, ({ name }) =>
-      (UNTIL_RESTART[name] ?? []).some((message) => cluster.countLogged(message) > 0),
-    )
-    const brokerOf = ({ subjectType, subjectId, part }: Listed) =>
-      subjectType === 'node' ? subjectId : part.split(' ')[1]
-    for (const id of new Set(left.map((one) => Number(brokerOf(one))))) {
+    const left = await this.#untilOnly(this.#watchMs, needsRestart)
+    for (const id of new Set(left.map(brokerOf))) {
       cluster.takeDown(id, 'stop')
       await cluster.startAll()
       this.counts['remedies'] = (this.counts['remedies'] ?? 0) + 1
@@ -96,10 +93,8 @@ export class ProblemAudit {
 
   async #checkCause(): Promise<void> {
     const name = this.#random.pick(singleFaultsOf(this.#cluster))
-    await this.#pace.easing(0, async () => {
-      const isChecked = await checkCause(this.#cluster, name, this.#random, this.#isOld)
-      if (isChecked) this.counts[`${name}Named`] = (this.counts[`${name}Named`] ?? 0) + 1
-    })
+    await this.#pace.easing(0, () => checkCause(this.#cluster, name, this.#random, this.#isOld))
+    this.counts[`${name}Named`] = 1
   }
 
   /** Waits until all listed problems are expected, and resolves to them. */

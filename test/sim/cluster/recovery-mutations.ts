@@ -1,8 +1,10 @@
 // The broken rules of recovery after a crash or a loss of the metadata. mutations.ts lists them with the others.
 
-const IN_RECOVERY_CAMPAIGN = { workloads: [], faults: ['replicas'], campaign: 'recovery' } as const
+const IN_RECOVERY_CAMPAIGN = { workloads: [], faults: ['replicas', 'beyondModel'], campaign: 'recovery' } as const
 const AFTER_ROLLBACK = { ...IN_RECOVERY_CAMPAIGN, faults: ['rollback', 'oneEtcd'] } as const
 const afterLoss = (...rows: string[]) => ({ ...IN_RECOVERY_CAMPAIGN, faults: ['lostMetadata', 'once', ...rows] })
+/** For rules that matter only beyond the model of faults, where a campaign demands just that the records are kept. */
+const IN_COMPARISON_TEST = { workloads: [], faults: [], test: 'test/broker/replication/log-comparison.test.ts' }
 const WITHOUT_COPIES = ['oneEtcd', 'oldEtcd', 'lostCopies']
 
 export const RECOVERY_MUTATIONS = {
@@ -54,8 +56,7 @@ export const RECOVERY_MUTATIONS = {
     file: 'broker/replication/elections/log-comparison.ts',
     original: "sources.has(id))) return 'likely'",
     broken: 'sources.has(id))) return null',
-    workloads: ['records'],
-    faults: ['damagedTail', 'deletedFolders'],
+    ...IN_COMPARISON_TEST,
   },
   'records that may be committed are set aside before a truncation': {
     file: 'broker/replication/follower/follower.ts',
@@ -85,7 +86,7 @@ export const RECOVERY_MUTATIONS = {
     file: 'broker/replication/elections/log-comparison.ts',
     original: 'mayLose: !isComplete ||',
     broken: 'mayLose:',
-    ...AFTER_ROLLBACK,
+    ...IN_COMPARISON_TEST,
   },
   'nobody waits once every replica has responded': {
     file: 'broker/controller/survivor-elections.ts',

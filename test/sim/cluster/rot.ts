@@ -18,6 +18,11 @@ export const DAMAGE = new RegExp(
   ].join('|'),
 )
 
+export function expectDamage(cluster: Target['cluster'], id: number): void {
+  cluster.faultyDiskIds.add(id)
+  cluster.expectErrors(id, DAMAGE)
+}
+
 interface Victim extends StoredSegment {
   readonly logStartOffset: number
   readonly highWatermark: number
@@ -100,7 +105,7 @@ function flipBit(target: Target, id: number): void {
   if (mayLeaveNoTrace(place, byte)) return
   target.mayDestroyCopy = false
   cluster.note(BIT_FLIPPED, { node: id, path: victim.path, baseOffset: batch.baseOffset, byte, bit })
-  cluster.expectErrors(id, DAMAGE)
+  expectDamage(cluster, id)
   disk.flipBit(victim.path, batch.position + byte, bit)
 }
 
@@ -135,7 +140,7 @@ function deleteSegment(target: Target, id: number): void {
   const victim = random.pick(closed)
   target.mayDestroyCopy = false
   cluster.note(SEGMENT_DELETED, { node: id, path: victim.path })
-  cluster.expectErrors(id, DAMAGE)
+  expectDamage(cluster, id)
   const suffixes = random.chance(0.5) ? names.SEGMENT_SUFFIXES : [names.LOG_SUFFIX]
   for (const path of filesOf(target, id, victim, suffixes)) cluster.node(id).disk.unlink(path)
 }

@@ -22,6 +22,7 @@ export function sickMedium({ cluster, random }: { cluster: FaultyCluster; random
   const [name, sicken] = random.pick(Object.entries(SICKNESSES))
   const options = sicken(medium, random)
   cluster.note(`${path} of node ${id} is ${name}: ${JSON.stringify(options)}`)
+  cluster.faultyDiskIds.add(id)
   Object.assign(medium.options, options)
   return () => {
     cluster.note(`${path} of node ${id} is no longer ${name}`)

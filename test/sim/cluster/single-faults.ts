@@ -125,27 +125,17 @@ export const SINGLE_FAULTS: Readonly<Record<string, SingleFault>> = {
 export const singleFaultsOf = ({ etcd }: FaultyCluster): string[] =>
   Object.keys(SINGLE_FAULTS).filter((name) => etcd !== null || !name.startsWith('hidden'))
 
-/** The nodes on which a fault has an effect. A closed port stops no record unless a follower fetches from it. */
-async function targetsOf(cluster: FaultyCluster, name: string): Promise<number[]> {
-  const partitions = (await cluster.partitions()).filter(({ topic }) => topic === 'liveness')
-  if (name !== 'closedPort') return partitions.flatMap(({ replicas }) => replicas)
-  return partitions.filter(({ replicas }) => replicas.length > 1).map(({ leaderId }) => leaderId)
-}
-
-/**
- * Needs the liveness checker's topic. `isOld` tells the problems that the run has left behind. Resolves to false if the
- * fault would have an effect on no node.
- */
+/** Needs the liveness checker's topic, with three replicas. `isOld` tells the problems that the run has left behind. */
 export async function checkCause(
   cluster: FaultyCluster,
   name: string,
   random: SeededRandom,
   isOld = (_: Listed) => false,
-): Promise<boolean> {
+): Promise<void> {
   const { simulation, nodeIds } = cluster
-  const targets = await targetsOf(cluster, name)
-  if (targets.length === 0) return false
-  const id = random.pick(targets)
+  const partitions = (await cluster.partitions()).filter(({ topic }) => topic === 'liveness')
+  // A closed port stops no record unless a follower fetches from it.
+  const id = random.pick(partitions.flatMap(({ leaderId, replicas }) => (name === 'closedPort' ? leaderId : replicas)))
   const otherId = random.pick(nodeIds.filter((one) => one !== id))
   cluster.note(`the cause is checked: ${name} on node ${id}, beside node ${otherId}`)
   const { fits, repair } = SINGLE_FAULTS[name]!(cluster, id, otherId)
@@ -166,5 +156,4 @@ export async function checkCause(
   }
   repair()
   await cluster.startAll()
-  return true
 }

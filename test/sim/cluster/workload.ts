@@ -11,6 +11,7 @@ export interface Stage {
   readonly cluster: FaultyCluster
   readonly placement: Placement
   readonly pace: Pace
+  readonly isWithinModel?: boolean
 }
 
 export interface Workload {
@@ -33,6 +34,8 @@ export interface StartWorkload {
   (stage: Stage): Promise<Workload>
   /** The broker properties that it needs. */
   readonly properties?: Readonly<Record<string, string>>
+  /** The faults under which it keeps only some of its promises, so that a run within the model has none of them. */
+  readonly faultsBeyondModel?: readonly string[]
 }
 
 export function clientSetting({ cluster, pace }: Stage, name: string): ClientSetting {

@@ -3,14 +3,24 @@
 //   start ──▶ faults and commands ──▶ finish and verify ──▶ with backups, rehearse a point
 //         ──▶ with a restore: lose all nodes ──▶ restore ──▶ promote a standby, perhaps amid faults ──▶ verify again
 //         ──▶ with tiering alone, perhaps: lose all nodes ──▶ restore ──▶ the orphans go ──▶ read the tiers again
+//
+// The row `instance` runs the restore of a dedicated instance instead, whose brokers the service starts.
 
 import { SeededRandom } from '../../../host/simulated/random.ts'
-import { awaitCompletePoint, type Run as BackupRun, loseAllNodes, restoreAndResume } from '../backup/campaign.ts'
+import { EXPIRY_MS } from '../backup/archive.ts'
+import {
+  awaitCompletePoint,
+  type Run as BackupRun,
+  collect,
+  loseAllNodes,
+  restoreAndResume,
+} from '../backup/disaster.ts'
 import { withFrequentMerges } from '../backup/merges.ts'
 import { Rehearsals } from '../backup/rehearsals.ts'
 import { slowBarriers } from '../backup/slow-barriers.ts'
+import { restoreArchive } from '../backup/topic-restore.ts'
 import { loseNode } from '../cluster/balancing.ts'
-import { injectFaults, retry, whyNotInSync } from '../cluster/campaign.ts'
+import { type Choices, grownPartitions, injectFaults, retry, whyNotInSync } from '../cluster/campaign.ts'
 import { ENDINGS, surviveDeadNode } from '../cluster/dead-node.ts'
 import { Liveness } from '../cluster/liveness.ts'
 import { ProblemAudit, WATCHES } from '../cluster/problem-audit.ts'
@@ -18,24 +28,30 @@ import type { ReplicaAudit } from '../cluster/replica-audit.ts'
 import type { Workload } from '../cluster/workload.ts'
 import { directCounts } from '../direct-io.ts'
 import { type PartitionState, withCluster } from '../faulty-cluster.ts'
+import { INSTANCE_ROWS, runInstanceRestore } from '../instances/restore.ts'
+import { sideOf } from '../model.ts'
 import type { TieredPartition } from '../tiered/topics.ts'
 import { auditOf, checkEncrypted, checkFiles, lastingPartitions, readLogs } from './checks.ts'
 import { drawFaults, FAULT_ROWS } from './faults.ts'
-import { drawFeatures, FEATURE_NAMES, FEATURES, type Feature } from './features.ts'
+import { FEATURE_NAMES, FEATURES, type Feature, RETENTION } from './features.ts'
 import type { Meetings } from './meetings.ts'
 import { LATER_PLACES, Mirror, MOVE_ROWS } from './mirror.ts'
 import { type CombinedStage, createStage, STAGE_ROWS } from './stage.ts'
-import { concludeTiers, TIERING_ROWS, tierTopics } from './tiering.ts'
+import { concludeTiers, ORPHANS, TIERING_ROWS, tierTopics } from './tiering.ts'
 import { isInternal } from './topics.ts'
 import { deleteShareGroup, startFinishing, startLasting } from './workloads.ts'
 
-/** The names that `only` may have. */
+/** How many earlier points of each kind a `disaster` rehearses. */
+const SAMPLES: Choices<number> = { fewPoints: [19, 1], manyPoints: [1, 12] }
+
+/** The names that `only` may have, unless it has `instance`. */
 export const COMBINED_ROWS = {
   ...FEATURES,
   ...FAULT_ROWS,
   ...MOVE_ROWS,
   ...STAGE_ROWS,
   ...TIERING_ROWS,
+  ...SAMPLES,
   ...WATCHES,
   ...ENDINGS,
 }
@@ -59,8 +75,9 @@ type Run = CombinedStage &
     readonly finished: readonly PartitionState[]
     readonly tiered: readonly TieredPartition[]
     readonly mirror: Mirror | null
-    readonly liveness: Liveness
-    readonly problems: ProblemAudit
+    /** Both are null beyond the model of faults. */
+    readonly liveness: Liveness | null
+    readonly problems: ProblemAudit | null
     readonly replicas: ReplicaAudit
   }
 
@@ -75,17 +92,18 @@ const EVIDENCE: Partial<Record<Feature, string>> = {
 
 /** Returns counts of what happened. Throws if a check fails. */
 export async function runCombined(seed: number, { only = [], onLog, meetings }: CombinedOptions = {}): Promise<Counts> {
-  const unknown = only.filter((name) => !(name in COMBINED_ROWS))
+  const isInstance = only.includes('instance')
+  const unknown = only.filter((name) => !(name in (isInstance ? INSTANCE_ROWS : COMBINED_ROWS)))
   if (unknown.length > 0) throw new Error(`the combined campaign has no row named ${unknown}`)
-  const random = new SeededRandom(-seed).fork()
-  const stage = createStage(seed, drawFeatures(random, only), random, only)
+  if (isInstance) return await runInstanceRestore(seed, only, onLog)
+  const stage = createStage(seed, new SeededRandom(-seed).fork(), only)
   const features = FEATURE_NAMES.filter((name) => stage.has[name])
   const run = () => withFrequentMerges(seed, () => play(stage, only))
   const counts = await withCluster(stage.cluster, onLog, run).catch((cause: Error): Counts => {
-    throw new Error(`with ${features}: ${cause.stack}`, { cause })
+    throw new Error(`${sideOf(stage.isWithinModel)}, with ${features}: ${cause.stack}`, { cause })
   })
   meetings?.add(features.filter((name) => !(name in EVIDENCE) || counts[EVIDENCE[name]!]! > 0))
-  return counts
+  return { [sideOf(stage.isWithinModel)]: 1, ...counts }
 }
 
 async function play(stage: CombinedStage, only: readonly string[]): Promise<Counts> {
@@ -98,9 +116,10 @@ async function play(stage: CombinedStage, only: readonly string[]): Promise<Coun
   const endSlowBarriers = slowBarriers(cluster, pace)
   try {
     const survived = await survive(run)
+    if (stage.isDisaster) await restoreBeside(run)
+    const restored = has.restore ? await loseAndRestore(run, endSlowBarriers) : {}
     endSlowBarriers()
-    if (has.backups) await run.rehearsals.sample(1, 1)
-    const restored = has.restore ? await loseAndRestore(run) : {}
+    if (has.backups && !has.restore) await run.rehearsals.sample(1, 1)
     const tiers = has.tiering && !has.backups ? await concludeTiers(run, run.tiered) : {}
     const { directWrites, directRecords } = directCounts(cluster.nodeIds.map((id) => cluster.node(id)))
     const work = {
@@ -119,17 +138,17 @@ async function play(stage: CombinedStage, only: readonly string[]): Promise<Coun
 }
 
 async function start(stage: CombinedStage, only: readonly string[]): Promise<Run> {
-  const { cluster, has, properties } = stage
+  const { cluster, has, isWithinModel } = stage
   await cluster.startAll(stage.nodeIds)
   const finishing = await startFinishing(stage)
   const finished = (await cluster.partitions()).filter(({ topic }) => !isInternal(topic))
   const workloads = await startLasting(stage)
   const tiered = has.tiering ? await tierTopics(stage, finishing) : []
   const mirror = has.mirror ? await Mirror.start(stage) : null
-  const liveness = await Liveness.start(stage, has.encryption)
+  const liveness = isWithinModel ? await Liveness.start(stage, has.encryption) : null
   // Lasting faults make a run with all its workloads take half a minute, so they have to be asked for.
   const watchMs = only.includes('lastingFaults') ? stage.choose(WATCHES) : 0
-  const partitions = await cluster.partitions()
+  const partitions = await grownPartitions(cluster)
   return {
     ...stage,
     finishing,
@@ -140,15 +159,18 @@ async function start(stage: CombinedStage, only: readonly string[]): Promise<Run
     liveness,
     partitions,
     mayDestroyCopy: partitions.every(({ replicas }) => replicas.length > 1),
+    isIntact: true,
     replicas: await auditOf(cluster, partitions, finishing.keptOffset, LATER_PLACES),
-    rehearsals: new Rehearsals(stage, workloads, properties),
+    rehearsals: new Rehearsals(stage, workloads, stage.rehearsalProperties),
     faults: drawFaults(stage, mirror, only),
-    problems: new ProblemAudit(stage, new SeededRandom(cluster.simulation.seed), watchMs),
+    problems: isWithinModel ? new ProblemAudit(stage, new SeededRandom(cluster.simulation.seed), watchMs) : null,
   }
 }
 
 async function survive(run: Run): Promise<Counts> {
-  const { cluster, has, finishing, mirror, liveness, problems, replicas } = run
+  const { cluster, has, finishing, mirror, liveness, problems, replicas, isWithinModel } = run
+  // The faults of a disaster must meet points that are based on a complete one.
+  if (run.isDisaster) await awaitCompletePoint(run)
   const checkers = { audit: replicas, workload: finishing, liveness, problems }
   const injected = await injectFaults(run, run.faults, run.pace, checkers)
   if (mirror?.awaitsFaults) {
@@ -159,9 +181,9 @@ async function survive(run: Run): Promise<Counts> {
   const fullLoadMs = run.properties['replica.fetch.max.bytes'] === '1' ? FULL_LOAD_MS : Infinity
   const awaitInSync = () => run.pace.easing(fullLoadMs, () => retry(cluster, () => whyNotInSync(cluster)))
   await awaitInSync()
-  const deadNodes = Number(run.choose<boolean>(ENDINGS) && (await surviveDeadNode(run)))
-  if (deadNodes > 0) await awaitInSync()
-  if (has.balancing) await run.pace.easing(fullLoadMs, () => loseNode(run))
+  const deadNodes = Number(run.choose<boolean>(ENDINGS) && isWithinModel)
+  if (deadNodes > 0) await surviveDeadNode(run).then(awaitInSync)
+  if (has.balancing && isWithinModel) await run.pace.easing(fullLoadMs, () => loseNode(run))
   await finishing.drain()
   const moved = mirror?.isStandby ? await mirror.awaitCopy() : await mirror?.finish()
   if (has.backups) await awaitCompletePoint(run)
@@ -174,15 +196,27 @@ async function survive(run: Run): Promise<Counts> {
   const verified = finishing.verify(await readLogs(cluster, replicas, resting))
   await checkHealed(run, has.restore ? [] : run.workloads)
   const faults = Object.values(injected).reduce((a, b) => a + b)
-  return { faults, deadNodes, liveWrites: liveness.writeCount, ...verified, ...moved, ...problems.counts }
+  return { faults, deadNodes, liveWrites: liveness?.writeCount ?? 0, ...verified, ...moved, ...problems?.counts }
 }
 
-async function loseAndRestore(run: Run): Promise<Counts> {
-  const { cluster, random, finishing, mirror, audit } = run
+/** The running cluster gets a rehearsal beside it, and one of its topics back. */
+async function restoreBeside(run: Run): Promise<void> {
+  const { random, rehearsals, audit, properties } = run
+  const keepsPoints = !('milena.backup.retention.ms' in properties)
+  if (keepsPoints && random.chance(0.3)) await rehearsals.rehearse(rehearsals.momentOf(audit.points.at(-1)!.id)!)
+  if (random.chance(1 / 3)) await restoreArchive(run)
+}
+
+async function loseAndRestore(run: Run, endSlowBarriers: () => void): Promise<Counts> {
+  const { cluster, random, finishing, mirror, audit, rehearsals, isDisaster } = run
   const finishedMs = audit.points.at(-1)!.completeMs!
   await loseAllNodes(run)
-  await restoreAndResume(run, random.pick([0, cluster.simulation.bucket.maxLatenessMs + 1000]))
-  const { point } = run.rehearsals.momentOf(String(cluster.lastLogged('restore: the cluster is restored')!['point']))!
+  endSlowBarriers()
+  const rehearsed = await (isDisaster ? rehearsals.sample(run.choose(SAMPLES)) : rehearsals.sample(1, 1))
+  if (isDisaster) Object.assign(run.properties, RETENTION.restored)
+  const waitMs = isDisaster ? 2 * EXPIRY_MS : cluster.simulation.bucket.maxLatenessMs + 1000
+  const restored = await restoreAndResume(run, random.chance(0.55) ? waitMs : 0)
+  const { point } = rehearsals.momentOf(String(cluster.lastLogged('restore: the cluster is restored')!['point']))!
   // An older point lacks some of the finished work, so only the lasting workloads can judge it.
   const hasAll = point.completeMs! >= finishedMs
   mirror?.onRestored()
@@ -199,14 +233,15 @@ async function loseAndRestore(run: Run): Promise<Counts> {
   await readLogs(cluster, await auditOf(cluster, partitions, keptOffset), partitions)
   if (run.has.shareGroups && !hasAll) await deleteShareGroup(cluster)
   await checkHealed(run, run.workloads)
-  return { restores: 1, ...moved }
+  if (isDisaster && run.choose(ORPHANS)) await collect(run)
+  return { restores: 1, ...rehearsed, ...restored, ...moved }
 }
 
 /** Records that nobody consumes are a problem, so the groups that have stopped get their consumers back. */
 async function checkHealed({ problems, mirror }: Run, stopped: Run['workloads']): Promise<void> {
   for (const workload of stopped) await workload.consume?.()
   const stopReader = mirror?.consume()
-  await problems.checkHealed()
+  await problems?.checkHealed()
   stopReader?.()
   for (const workload of stopped) workload.stop()
 }

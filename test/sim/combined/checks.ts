@@ -2,6 +2,7 @@
 
 import { strict as assert } from 'node:assert'
 import type { TopicPartition } from '../../../client/partitions.ts'
+import { EXPIRING } from '../backup/archive.ts'
 import { retry, whyNotInSync } from '../cluster/campaign.ts'
 import { compactedOf, partitionsWith } from '../cluster/compacted-log.ts'
 import { type CommittedLogs, ReplicaAudit } from '../cluster/replica-audit.ts'
@@ -29,8 +30,8 @@ export async function auditOf(
   keptOffset: Workload['keptOffset'],
   later: readonly TopicPartition[] = [],
 ) {
-  // These drop what has been processed, and their workloads notice if they lose anything else.
-  const isTrimmed = (topic: string) => isInlet(topic) || topic === TRIMMED.topic || topic === 'repartition'
+  // These drop what has been processed or has expired, and their workloads notice if they lose anything else.
+  const isTrimmed = (topic: string) => isInlet(topic) || [TRIMMED.topic, 'repartition', EXPIRING].includes(topic)
   const keptOf = (topic: string) => (isTrimmed(topic) ? Number.POSITIVE_INFINITY : keptOffset!(topic))
   const all = new Map([...partitions, ...later].map((one) => [nameOf(one), one]))
   return new ReplicaAudit(cluster, [...all.values()], await compactedOf(cluster, partitions), keptOf)

@@ -20,8 +20,8 @@ const failedDisk: Fault = ({ cluster, random }) => {
   const id = random.pick(cluster.nodeIds)
   const medium = cluster.node(id).disk.mount(SEVERAL_DISKS[1]!)
   cluster.note(`the second disk of node ${id} fails`)
-  // A replica can leave the node and come back to its other disk. The old log is set aside when this disk returns.
-  cluster.expectErrors(id, new RegExp(`${DISK_ERRORS.source}|one is set aside .* in=${SEVERAL_DISKS[1]} `))
+  cluster.faultyDiskIds.add(id)
+  cluster.expectErrors(id, DISK_ERRORS)
   medium.fault = () => 'failed'
   return () => {
     medium.fault = null
@@ -44,12 +44,12 @@ export const FAULT_ROWS = {
 
 export function drawFaults(stage: CombinedStage, mirror: Mirror | null, only: readonly string[]): Choices<Fault> {
   const { cluster, has, random, pace } = stage
-  const ofCluster = has.etcd ? FAULTS_WITH_ETCD : FAULTS
+  const ofCluster = stage.isDisaster ? {} : has.etcd ? FAULTS_WITH_ETCD : FAULTS
   const all: Record<string, readonly [number, Fault]> = {
     // The unclean stream commits records that have one copy, so its files must not be damaged.
     ...(stage.startStream === startUnclean ? { uncleanElection: [30, uncleanElection] } : ofCluster),
     ...(hasBucket(has) && faultsWithBucket(has.etcd)),
-    ...(has.backups && { refusedTopics: [4, refusedTopics], crashedMerge: [8, crashedMerge] }),
+    ...(has.backups && { refusedTopics: [stage.isDisaster ? 10 : 4, refusedTopics], crashedMerge: [8, crashedMerge] }),
     ...(has.severalDisks && { failedDisk: [6, failedDisk], sickMedium: [8, sickMedium] }),
     ...mirror?.faults,
   }

@@ -23,7 +23,8 @@ export const FEATURES = {
   mirror: 0.3,
   severalDisks: 0.4,
   directIo: 0.5,
-  oldFormats: 0.4,
+  /** Of the runs beyond the model of faults, because its topic has two replicas. */
+  oldFormats: 0.7,
   etcd: 0.3,
   balancing: 0.25,
 }
@@ -33,15 +34,26 @@ export type Features = Readonly<Record<Feature, boolean>>
 
 export const FEATURE_NAMES = Object.keys(FEATURES) as Feature[]
 
+/** The row `disaster` spends a run on backups and their restore. Only these features vary in it. */
+const IN_DISASTER: Partial<Record<Feature, number>> = {
+  transactions: 0.6,
+  queues: 0.2,
+  encryption: 0.3,
+  directIo: 0.5,
+  etcd: 0.5,
+}
+
 /** If `only` names features, the run has exactly those. A restore brings backups with it. */
-export function drawFeatures(random: SeededRandom, only: readonly string[]): Features {
+export function drawFeatures(random: SeededRandom, only: readonly string[], isWithinModel: boolean): Features {
   const isNamed = only.some((name) => name in FEATURES)
+  const chances = only.includes('disaster') ? IN_DISASTER : { ...FEATURES, ...(isWithinModel && { oldFormats: 0 }) }
   const rows = FEATURE_NAMES.map((name) => {
-    const isDrawn = random.chance(FEATURES[name])
+    const isDrawn = random.chance(chances[name] ?? 0)
     return [name, isNamed ? only.includes(name) : isDrawn]
   })
   const has: Features = Object.fromEntries(rows)
-  return { ...has, backups: has.backups || has.restore }
+  const restore = has.restore || only.includes('disaster')
+  return { ...has, restore, backups: has.backups || restore }
 }
 
 export const hasBucket = (has: Features): boolean => has.tiering || has.backups
@@ -66,5 +78,23 @@ export function propertiesOf(has: Features, key: string | null, random: SeededRa
     'milena.direct.io.enable': String(has.directIo),
     'milena.scrub.period.ms': '15000',
     'unclean.leader.election.interval.ms': '500',
+  }
+}
+
+/** After a disaster, the nodes would delete all records at once if the topics did not keep the lost nodes' setting. */
+export const RETENTION = { lost: { 'log.retention.ms': '-1' }, restored: { 'log.retention.ms': '1000' } }
+
+/** The properties that the row `disaster` adds. Without `isBackup`, only tiered topics are in the bucket. */
+export function disasterProperties(random: SeededRandom, isBackup: boolean): Record<string, string> {
+  return {
+    ...RETENTION.lost,
+    'remote.log.manager.task.interval.ms': random.pick(['500', '1000']),
+    'log.cleaner.backoff.ms': random.pick(['100', '500']),
+    'milena.erasure.delay.ms': '200',
+    // No fault loses an object, so a loss that the check reports fails the run as an unexplained error.
+    'milena.backup.check.interval.ms': '2000',
+    'milena.backup.check.read.interval.ms': '5000',
+    'milena.backup.enable': String(isBackup),
+    ...((!isBackup || random.chance(0.15)) && { 'milena.backup.retention.ms': random.pick(['0', '3000']) }),
   }
 }

@@ -2,21 +2,24 @@
 
 import type { SeededRandom } from '../../../host/simulated/random.ts'
 import type { BackupStage } from '../backup/workload.ts'
-import { ACKS, type Choices, draw, narrowed } from '../cluster/campaign.ts'
+import { ACKS, type Choices, draw, narrowed, WITHIN_ROWS, without } from '../cluster/campaign.ts'
 import { ETCD_PROPERTIES } from '../cluster/etcd-faults.ts'
 import { BurstPace } from '../cluster/pace.ts'
 import { CampaignCluster, SET_UPS, usesInit } from '../init/campaign-cluster.ts'
 import { MASTER_KEY } from '../init/settings.ts'
+import { isWithinModel, SIDES } from '../model.ts'
 import { rotatingPlacement } from '../placement.ts'
 import { BucketAudit } from '../tiered/bucket-audit.ts'
 import { EXPLAINED, NO_KEYS } from '../tiered/setting.ts'
 import { startStream } from '../tiered/stream.ts'
 import type { TieredStage, TieredWorkload } from '../tiered/topics.ts'
 import { startUnclean } from '../tiered/unclean.ts'
-import { type Features, needsMasterKey, propertiesOf } from './features.ts'
+import { disasterProperties, drawFeatures, type Features, needsMasterKey, propertiesOf, RETENTION } from './features.ts'
 
 const SIZES: Choices<number[]> = { threeNodes: [9, [1, 2, 3]], fourNodes: [1, [1, 2, 3, 4]] }
-const REPLICAS: Choices<number> = { threeReplicas: [6, 3], twoReplicas: [3, 2], oneReplica: [1, 1] }
+const REPLICAS: Choices<number> = { threeReplicas: [2, 3], twoReplicas: [2, 2], oneReplica: [1, 1] }
+/** What the bucket of a `disaster` holds. */
+const MODES: Choices<boolean> = { wholeBackups: [3, true], tiersOnly: [1, false] }
 /** An unclean election may truncate the log of this topic below its high watermark. */
 const UNCLEAN = /unclean/
 /** About fifteen times those of an average run. */
@@ -29,17 +32,25 @@ const STREAMS: Choices<((stage: TieredStage) => Promise<TieredWorkload>) | null>
   trimmedStream: [2, (stage) => startStream(stage, 'stream', 'request')],
   agedStream: [1, (stage) => startStream(stage, 'stream', 'age')],
   sizedStream: [1, (stage) => startStream(stage, 'stream', 'size')],
-  uncleanStream: [2, startUnclean],
+  uncleanStream: [5, startUnclean],
 }
 
-export const STAGE_ROWS = { ...SET_UPS, ...ACKS, ...SIZES, ...REPLICAS, ...STREAMS }
+/** A disaster is about the loss of all nodes. The others have a partition with fewer than three replicas. */
+const BEYOND_ROWS = ['disaster', 'twoReplicas', 'oneReplica', 'uncleanStream', 'uncleanElection', 'oldFormats']
+
+export const STAGE_ROWS = { disaster: null, ...SIDES, ...MODES, ...SET_UPS, ...ACKS, ...SIZES, ...REPLICAS, ...STREAMS }
 
 export interface CombinedStage extends BackupStage {
-  readonly cluster: CombinedCluster
+  readonly cluster: CampaignCluster
+  readonly isWithinModel: boolean
+  readonly isDisaster: boolean
   readonly has: Features
   readonly random: SeededRandom
   readonly pace: BurstPace
+  /** The nodes read them at each start. */
   readonly properties: Record<string, string>
+  /** Without those of etcd. */
+  readonly rehearsalProperties: Record<string, string>
   readonly nodeIds: readonly number[]
   readonly replicationFactor: number
   readonly startStream: (typeof STREAMS)[string][1]
@@ -47,38 +58,24 @@ export interface CombinedStage extends BackupStage {
   choose<T>(choices: Choices<T>): T
 }
 
-/** Features and faults each explain errors of their own, so a new pattern adds to the earlier ones. */
-class CombinedCluster extends CampaignCluster {
-  #patterns: { readonly id: number; readonly pattern: RegExp }[] = []
-
-  override expectErrors(id: number, pattern: RegExp): void {
-    this.#patterns.push({ id, pattern })
-    this.#apply(id)
-  }
-
-  stopExpecting(pattern: RegExp): void {
-    this.#patterns = this.#patterns.filter((one) => one.pattern !== pattern)
-    for (const id of this.nodeIds) this.#apply(id)
-  }
-
-  #apply(id: number): void {
-    const sources = this.#patterns.filter((one) => one.id === id).map(({ pattern }) => pattern.source)
-    super.expectErrors(id, new RegExp(sources.join('|')))
-  }
-}
-
-export function createStage(seed: number, has: Features, random: SeededRandom, only: readonly string[]): CombinedStage {
-  const choose = <T>(choices: Choices<T>): T => draw(narrowed(choices, only) ?? choices, random)[1]
+export function createStage(seed: number, random: SeededRandom, only: readonly string[]): CombinedStage {
+  const isWithin = isWithinModel(seed, only, { within: WITHIN_ROWS, beyond: BEYOND_ROWS })
+  const isDisaster = only.includes('disaster')
+  const has = drawFeatures(random, only, isWithin)
+  const choose = <T>(choices: Choices<T>): T =>
+    draw(narrowed(choices, only) ?? without(choices, isWithin ? BEYOND_ROWS : []), random)[1]
   // The balancer needs a spare node.
   const [nodeIds, replicationFactor] = [has.balancing ? SIZES['fourNodes']![1] : choose(SIZES), choose(REPLICAS)]
   const isInit = usesInit(seed, only)
   const key = needsMasterKey(has) || random.chance(0.3) || isInit ? MASTER_KEY : null
-  const properties = { ...propertiesOf(has, key, random), 'default.replication.factor': String(replicationFactor) }
-  const etcdMembers = has.etcd ? random.pick([1, 3]) : 0
-  const cluster = new CombinedCluster({ ...properties, ...(has.etcd && ETCD_PROPERTIES) }, seed, {
-    etcdMembers,
-    isInit,
-  })
+  const isBackup = has.backups && (!isDisaster || choose(MODES) || has.queues)
+  const common = {
+    ...propertiesOf(has, key, random),
+    ...(isDisaster && disasterProperties(random, isBackup)),
+    'default.replication.factor': String(replicationFactor),
+  }
+  const properties = { ...common, ...(has.etcd && ETCD_PROPERTIES) }
+  const cluster = new CampaignCluster(properties, seed, { etcdMembers: has.etcd ? random.pick([1, 3]) : 0, isInit })
   const { simulation } = cluster
   simulation.maxEventCount = MAX_EVENTS
   cluster.diskOptions = { directBlockSize: random.pick([4, 8, 64]) }
@@ -90,9 +87,12 @@ export function createStage(seed: number, has: Features, random: SeededRandom, o
   for (const id of nodeIds) for (const pattern of patterns) cluster.expectErrors(id, pattern)
   return {
     cluster,
+    isWithinModel: isWithin,
+    isDisaster,
     has,
     random,
     properties,
+    rehearsalProperties: { ...common, ...(isDisaster && RETENTION.restored) },
     nodeIds,
     replicationFactor,
     choose,
@@ -100,7 +100,7 @@ export function createStage(seed: number, has: Features, random: SeededRandom, o
     pace: new BurstPace(simulation),
     placement: rotatingPlacement(nodeIds, random.below(4), replicationFactor),
     audit: new BucketAudit(cluster, key),
-    isBackup: has.backups,
+    isBackup,
     // Tiered and mirrored topics may also be encrypted by their own configs.
     isEncrypted: has.encryption || (key !== null && random.chance(0.5)),
   }

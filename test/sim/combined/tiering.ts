@@ -11,7 +11,7 @@ import { isInlet, isInternal } from './topics.ts'
 
 const DISASTERS: Choices<boolean> = { survivingTiers: [1, false], restoredTiers: [1, true] }
 /** The search for orphans takes virtual minutes. */
-const ORPHANS: Choices<boolean> = { uncollected: [3, false], collected: [1, true] }
+export const ORPHANS: Choices<boolean> = { uncollected: [5, false], collected: [1, true] }
 
 export const TIERING_ROWS = { ...DISASTERS, ...ORPHANS }
 

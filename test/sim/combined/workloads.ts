@@ -1,5 +1,5 @@
-// The workloads that a run's features call for. Those of the cluster campaign finish after the faults. Those of the
-// backup campaign work on until the disaster, and can judge any restore point.
+// The workloads that a run's features call for. Those of the cluster campaign finish after the faults. Those in
+// backup/ work on until the disaster, and can judge any restore point.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { GROUP } from '../../broker/delivery/share/share-workload.ts'
@@ -32,7 +32,7 @@ export async function startFinishing(stage: CombinedStage): Promise<TieredWorklo
   if (!hasBucket(has) && stage.choose(ACKS)) all.push(await startMixedAcks(stage, random.fork()))
   // A queue comes last, because the others would go on writing while it waits for its locks.
   const names = [
-    stream === null && random.pick(['records', 'trimmed', 'retries', 'offsets']),
+    stream === null && !stage.isDisaster && random.pick(['records', 'trimmed', 'retries', 'offsets']),
     has.compaction && 'compacted',
     has.delay && 'delayed',
     has.transactions && !has.backups && 'transactions',
@@ -50,7 +50,7 @@ export async function startFinishing(stage: CombinedStage): Promise<TieredWorklo
       for (const one of all) await one.drain()
     },
     verify: (logs) => Object.assign({}, ...all.map((one) => one.verify(logs))),
-    keptOffset: (topic) => Math.max(...all.map((one) => one.keptOffset?.(topic) ?? 0)),
+    keptOffset: (topic) => Math.max(0, ...all.map((one) => one.keptOffset?.(topic) ?? 0)),
   }
 }
 
@@ -82,7 +82,7 @@ export async function startLasting(stage: CombinedStage): Promise<BackupWorkload
   if (!has.backups) return []
   return [
     await startArchive(stage),
-    ...(has.transactions ? [await startPipeline(stage, true)] : []),
+    ...(has.transactions || (stage.isDisaster && !has.queues) ? [await startPipeline(stage, has.transactions)] : []),
     ...(has.queues ? [await startJobs(stage)] : []),
   ]
 }

@@ -42,12 +42,15 @@ export const NODES = [1, 2, 3]
 /** In this time, the broker of a replaced restore notices that its keys in etcd are gone. */
 const SPAWN_MS = 2000
 /** In place of the minutes for which nodes and brokers wait for an absent one. */
-const DELAY = { 'milena.auto.balance.delay.ms': '30000', 'milena.replica.recovery.wait.ms': '15000' }
+const DELAY = { 'milena.auto.balance.delay.ms': '30000' }
+const RECOVERY_WAIT_MS = 15_000
 
 interface Setting {
   readonly seed?: number
   readonly brokerCount?: number
   readonly partitions?: number
+  /** With -1, no timer ends a partition's wait by an unclean election. */
+  readonly recoveryWaitMs?: number | undefined
   /** Runs before the backup is taken. */
   readonly prepare?: (client) => Promise<void>
 }
@@ -63,18 +66,21 @@ export class Service {
   #restored: Services[] = []
   /** The nodes on which a broker refuses to start. */
   readonly refusing = new Set<number>()
+  readonly #delays: Readonly<Record<string, string>>
   #api!: RestClient
   id = ''
 
-  constructor(seed?: number) {
+  constructor(seed?: number, recoveryWaitMs = RECOVERY_WAIT_MS) {
+    this.#delays = { ...DELAY, 'milena.replica.recovery.wait.ms': String(recoveryWaitMs) }
     this.nodes = new Nodes(seed)
     this.simulation = this.nodes.simulation
     this.etcd = new EtcdModel(this.simulation)
   }
 
   /** The instance has the record `saved` in each partition of its backup, and none of its brokers runs. */
-  static async withLostInstance({ seed, brokerCount = 3, partitions = 1, prepare }: Setting = {}): Promise<Service> {
-    const service = new Service(seed)
+  static async withLostInstance(setting: Setting = {}): Promise<Service> {
+    const { seed, brokerCount = 3, partitions = 1, recoveryWaitMs, prepare } = setting
+    const service = new Service(seed, recoveryWaitMs)
     await service.simulation.complete(Promise.all(NODES.map((id) => service.launch(id))))
     await service.simulation.run(10_000)
     const order = { name: 'orders', broker_num: brokerCount, storage_space: 15 }
@@ -142,7 +148,7 @@ export class Service {
     const launched = this.nodes.launch(id, {
       ...SERVICE,
       ...TIERING,
-      ...DELAY,
+      ...this.#delays,
       'milena.backup.enable': 'true',
       'remote.log.manager.task.interval.ms': '5000',
       'milena.etcd.endpoints': this.etcd.endpoints,
@@ -169,7 +175,7 @@ export class Service {
       void shutDown(host, hooks).then(() => end.resolve(reason))
     }
     const small = { 'milena.journal.size': '4194304', 'offsets.topic.num.partitions': '1' }
-    const all = { ...properties, ...DELAY, ...small, 'log.dirs': directory }
+    const all = { ...properties, ...this.#delays, ...small, 'log.dirs': directory }
     assemble(host, all, hooks, ending.signal).then(
       ({ services, failure }) => {
         this.#restored.push(services!)

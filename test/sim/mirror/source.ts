@@ -26,7 +26,15 @@ export function createSource({ simulation }: FaultyCluster, random: SeededRandom
 }
 
 export function sourceFaults({ source, target, random, pace }: World): Choices<faults.Fault> {
-  const side = { cluster: source, random, pace, partitions: [], mayDestroyCopy: source.nodeIds.length > 1 }
+  const isReplicated = source.nodeIds.length > 1
+  const side = {
+    cluster: source,
+    random,
+    pace,
+    partitions: [],
+    mayDestroyCopy: isReplicated,
+    isWithinModel: isReplicated,
+  }
   const sourceFault: faults.Fault = async () => {
     const [name, inject] = draw(FAULTS, random)
     target.note(`a fault of the source: ${name}`)

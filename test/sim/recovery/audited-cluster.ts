@@ -4,7 +4,6 @@ import type { DiskErrorReason } from '../../../host/disk.ts'
 import type { DiskOperation } from '../../../host/simulated/disk-options.ts'
 import { JOURNAL_NAME } from '../../../storage/durability/journal/journal-layout.ts'
 import { LOG_SUFFIX, parentOf } from '../../../storage/file-names.ts'
-import { noteChangedFiles } from '../beyond-model.ts'
 import type { Outage } from '../faulty-cluster.ts'
 import { CampaignCluster } from '../init/campaign-cluster.ts'
 import { StoppedDisk } from '../stopped-disk.ts'
@@ -15,8 +14,13 @@ import type { Topic, Writer } from './topics.ts'
 /** Sees each disk operation before it happens, and may fail it. */
 export type DiskHook = (nodeId: number, operation: DiskOperation, path: string) => DiskErrorReason | null
 
-/** The faults explain errors about disks and lost records, which the checks judge. They explain no bug. */
-export const EXPLAINED = /^(?!.*(assertion|TypeError|RangeError|ReferenceError|while it is open|after its close))/is
+/** The errors that each kind of fault explains. Any other fails the run, unless faulty-cluster.ts lists it. */
+export const ERRORS = {
+  failingDisk: /input\/output error|its log cannot be loaded yet.*KAFKA_STORAGE_ERROR/,
+  lostFiles: /records are missing from the (start|end) of a log|a segment is missing|not all of the journal fits/,
+  lostRecords: /log truncated below its high watermark|catalog: its leader has lost entries/,
+  lostMetadata: /(is not followed( any more)?|this controller has lost its metadata) .*milena metadata recover/,
+}
 
 export const isInPartition = ({ partition }: Topic, path: string): boolean =>
   DIRECTORIES.some((directory) => path.startsWith(`${directory}/${partition}`))
@@ -91,16 +95,8 @@ export class AuditedCluster extends CampaignCluster {
   destroy(id: number, audits: readonly RecordAudit[], change: (disk: StoppedDisk) => void): void {
     if (this.stateOf(id) !== 'down') this.takeDown(id, 'crash')
     this.checkDisks()
-    if (audits.length > 0) noteChangedFiles(this, id)
     change(new StoppedDisk(this.node(id)))
     for (const audit of audits) audit.afterDestruction(id)
     this.checkDisks()
-  }
-
-  hasReportedUncleanElection({ partition, replicas }: Topic): boolean {
-    const warnings = replicas.flatMap((id) => this.node(id).logger.events.filter(({ level }) => level === 'warn'))
-    return warnings.some(({ message, fields }) => {
-      return message.startsWith('unclean leader election') && fields['partition'] === partition
-    })
   }
 }

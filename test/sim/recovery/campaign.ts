@@ -1,29 +1,30 @@
-// One run of the recovery campaign. Unlike the cluster campaign, it destroys any number of copies and lets the wait for
-// absent replicas expire. So records may be lost, but never by a broker's own doing (record-audit.ts).
+// One run of the recovery campaign. Within the model of faults it destroys one copy, and every record must be served.
+// Beyond it, it destroys any number of copies and lets the wait for absent replicas expire. Records may then be lost,
+// but never by a broker's own doing (record-audit.ts).
 //
 //   start ──▶ ( fault ─ destroy data of stopped nodes ─ some return, one by one ) … ──▶ all return ──▶ verify
 //
 // The even seeds lose the metadata or start without a disk instead (metadata/campaign.ts).
 
 import { SeededRandom } from '../../../host/simulated/random.ts'
-import { isBeyondModel } from '../beyond-model.ts'
-import { brokerProperties, type Choices, draw, narrowed } from '../cluster/campaign.ts'
+import { brokerProperties, type Choices, draw, grownPartitions, narrowed, without } from '../cluster/campaign.ts'
 import { ETCD_PROPERTIES } from '../cluster/etcd-faults.ts'
 import { shuffled } from '../cluster/faults.ts'
 import { BurstPace } from '../cluster/pace.ts'
 import { withCluster } from '../faulty-cluster.ts'
 import { SET_UPS, usesInit } from '../init/campaign-cluster.ts'
-import { AuditedCluster, EXPLAINED } from './audited-cluster.ts'
+import { isWithinModel, SIDES, sideOf } from '../model.ts'
+import { AuditedCluster, ERRORS } from './audited-cluster.ts'
 import { commitMore, converge } from './convergence.ts'
 import { armCopyFault, STRIKES } from './copy-faults.ts'
-import { claimDestruction, DESTRUCTIONS, FAULTS, type Run, start, takeSnapshot } from './faults.ts'
+import { claimDestruction, DESTRUCTIONS, FAULTS, type Run, SILENT_LOSSES, start, takeSnapshot } from './faults.ts'
 import { giveUpLostLogs } from './lost-logs.ts'
 import { METADATA_ROWS, runMetadataLoss } from './metadata/campaign.ts'
 import { createTopic, type Topic, Writer } from './topics.ts'
 
 const BACKENDS: Choices<number> = { oneController: [1, 0], oneEtcd: [1, 1] }
-const REPLICA_ROWS = { replicas: null, ...FAULTS, ...DESTRUCTIONS, ...STRIKES }
-export const RECOVERY_ROWS = { ...BACKENDS, ...SET_UPS, ...REPLICA_ROWS, ...METADATA_ROWS }
+const REPLICA_ROWS = { replicas: null, withinModel: null, ...FAULTS, ...DESTRUCTIONS, ...STRIKES }
+export const RECOVERY_ROWS = { ...SIDES, ...BACKENDS, ...SET_UPS, ...REPLICA_ROWS, ...METADATA_ROWS }
 
 /** Returns counts of what happened. Throws if a check fails. `only` narrows each table of which it names a row. */
 export function runRecovery(seed: number, only: readonly string[] = [], onLog?: (line: string) => void) {
@@ -34,33 +35,36 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
   const isNamed = (rows: object) => only.some((name) => name in rows)
   if (isNamed(METADATA_ROWS) || (seed % 2 === 0 && !isNamed(REPLICA_ROWS)))
     return runMetadataLoss(seed, etcdMembers, only, onLog)
+  const isWithin = isWithinModel(seed, only, { beyond: SILENT_LOSSES }, 0.4)
   const waitMs = random.pick([1000, 1000, 1000, 2000, 4000])
   const properties = {
     ...brokerProperties(random),
     ...(etcdMembers > 0 && ETCD_PROPERTIES),
-    'milena.replica.recovery.wait.ms': String(waitMs),
+    'milena.replica.recovery.wait.ms': String(isWithin ? -1 : waitMs),
     // The audits expect each replica to stay on its node.
     'milena.auto.balance.enable': 'false',
     'replica.fetch.max.bytes': random.pick(['1', '300', '1048576']),
     'log.cleaner.backoff.ms': random.pick(['300', '1000']),
   }
   const cluster = new AuditedCluster(properties, seed, { etcdMembers, isInit: usesInit(seed, only) })
-  const counts: Record<string, number> = { [backend]: 1 }
+  const counts: Record<string, number> = { [sideOf(isWithin)]: 1, [backend]: 1 }
   return withCluster(cluster, onLog, async () => {
     const { simulation } = cluster
     simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
-    cluster.note(`${backend}, a wait of ${waitMs} ms`)
+    cluster.note(`${sideOf(isWithin)}, ${backend}, a wait of ${waitMs} ms`)
     await cluster.startAll(random.chance(0.25) ? [1, 2, 3, 4] : [1, 2, 3])
-    for (const id of cluster.nodeIds) cluster.expectErrors(id, EXPLAINED)
-    const topics = [await createTopic(cluster, random, false), await createTopic(cluster, random, true)]
-    cluster.audit(topics)
+    const errors = [ERRORS.failingDisk, ERRORS.lostFiles, ...(isWithin ? [] : [ERRORS.lostRecords])]
+    for (const id of cluster.nodeIds) for (const pattern of errors) cluster.expectErrors(id, pattern)
+    if (isWithin) await grownPartitions(cluster)
     const pace = new BurstPace(simulation)
+    const target = { cluster, random, pace, partitions: [], mayDestroyCopy: false, isWithinModel: isWithin }
+    const topics = [await createTopic(target, false), await createTopic(target, true)]
+    cluster.audit(topics)
     const setting = { host: cluster.applicationHost, broker: cluster.bootstrap, pace }
     const writers = topics.map((topic) => new Writer({ ...setting, name: topic.name }, topic, random.fork()))
     const run: Run = {
-      ...{ cluster, random, pace, partitions: [], mayDestroyCopy: false, snapshots: new Map(), active: new Set() },
-      destructionsLeft: random.pick([1, 1, 2, 6]),
-      replacedDiskIds: [],
+      ...{ ...target, snapshots: new Map(), active: new Set() },
+      destructionsLeft: random.pick(isWithin ? [1] : [1, 1, 2, 6]),
       count(name) {
         counts[name] = (counts[name] ?? 0) + 1
       },
@@ -79,7 +83,8 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
 /** When it returns, all faults have ended. */
 async function injectFaults(run: Run, only: readonly string[], waitMs: number): Promise<void> {
   const { cluster, random, pace, active } = run
-  const rows = <T>(choices: Choices<T>) => narrowed(choices, only) ?? choices
+  const rows = <T>(choices: Choices<T>) =>
+    narrowed(choices, only) ?? without(choices, run.isWithinModel ? SILENT_LOSSES : [])
   const drawCounted = <T>(choices: Choices<T>) => {
     const [name, value] = draw(rows(choices), random)
     run.count(name)
@@ -119,19 +124,11 @@ async function injectFaults(run: Run, only: readonly string[], waitMs: number): 
   cluster.note('all faults end')
   cluster.diskHooks.clear()
   for (const end of active) end()
-  await giveUpLostLogs(run)
 }
 
 async function verify(run: Run, topics: readonly Topic[], writers: readonly Writer[]): Promise<void> {
-  const { cluster } = run
+  if (!run.isWithinModel) await giveUpLostLogs(run)
   const logs = await converge(run, topics, writers)
-  if (logs === null) return
-  for (const audit of cluster.audits) {
-    if (cluster.hasReportedUncleanElection(audit.topic)) run.count('uncleanPartitions')
-    else if (isBeyondModel(cluster, audit.topic)) run.count('partitionsBeyondModel')
-    else if (audit.destroyedCopyCount <= 1) {
-      audit.checkServed(logs.get(audit.topic.partition)!)
-      run.count('losslessPartitions')
-    }
-  }
+  if (logs === null || !run.isWithinModel) return
+  for (const audit of run.cluster.audits) audit.checkServed(logs.get(audit.topic.partition)!)
 }

@@ -15,8 +15,6 @@ export interface Run extends Target {
   readonly active: Set<() => void>
   /** How many more times data may be destroyed. */
   destructionsLeft: number
-  /** The node's id, for each time that a disk was wiped or restored from a snapshot. */
-  readonly replacedDiskIds: number[]
   count(name: string): void
 }
 
@@ -42,6 +40,9 @@ export const DESTRUCTIONS: Choices<Destruction> = {
   lostFolder: [1, lostFolder],
   lostEpochs: [2, lostEpochs],
 }
+
+/** These lose records without a trace, which is beyond the model of faults. */
+export const SILENT_LOSSES = ['restore', 'lostEnd', 'rollback']
 
 async function lasting({ active }: Run, fault: ReturnType<typeof outage>): Promise<void> {
   const end = await fault
@@ -122,15 +123,13 @@ export function claimDestruction(run: Run, id: number): boolean {
   return cluster.replaceableNodeIds.includes(id) && cluster.auditsOf(id).length > 0 && run.destructionsLeft-- > 0
 }
 
-function restore({ cluster, random, snapshots, replacedDiskIds }: Run, id: number): void {
-  replacedDiskIds.push(id)
+function restore({ cluster, random, snapshots }: Run, id: number): void {
   const index = random.below(snapshots.get(id)!.length)
   cluster.note(`node ${id} is restored from snapshot ${index}`)
   cluster.destroy(id, cluster.auditsOf(id), (disk) => disk.restore(snapshots.get(id)![index]!))
 }
 
-export function wipe({ cluster, replacedDiskIds }: Run, id: number): void {
-  replacedDiskIds.push(id)
+export function wipe({ cluster }: Run, id: number): void {
   cluster.note(`wipe node ${id}`)
   cluster.destroy(id, cluster.auditsOf(id), (disk) => disk.restore(new Map()))
 }

@@ -2,7 +2,7 @@
 //
 //   A  a committed record stays on some disk
 //   B  no replica destroys a committed record that it has fsynced
-//   C  each committed record is served in the end, unless two copies were destroyed or an election was unclean
+//   C  each committed record is served in the end
 
 import { contentsOf } from '../cluster/compacted-log.ts'
 import { JOURNAL, type Place, type StoredRecord, type StoredRecords } from './stored-records.ts'

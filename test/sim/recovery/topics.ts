@@ -4,7 +4,7 @@ import { strict as assert } from 'node:assert'
 import type { SeededRandom } from '../../../host/simulated/random.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
-import { shuffled } from '../cluster/faults.ts'
+import { shuffled, type Target } from '../cluster/faults.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
 import { fetchedRecords, isRetriable } from '../fetched.ts'
 import { type ClientSetting, LastingClient } from '../lasting-client.ts'
@@ -44,11 +44,13 @@ export function describe({ partition, replicas, minInsyncReplicas, allowsUnclean
   return `${partition} (replicas ${replicas}, min ISR ${minInsyncReplicas}, unclean ${allowsUnclean ? 'on' : 'off'})`
 }
 
-export async function createTopic(cluster: FaultyCluster, random: SeededRandom, isCompacted: boolean): Promise<Topic> {
+/** Within the model of faults, a topic has three replicas or more, a minimum of 2, and no unclean elections. */
+export async function createTopic({ cluster, random, isWithinModel }: Target, isCompacted: boolean): Promise<Topic> {
   const name = isCompacted ? 'compacted' : 'plain'
-  const replicas = shuffled(cluster.nodeIds, random).slice(0, random.pick([2, 2, 3, 4]))
-  const minInsyncReplicas = random.pick(isCompacted && replicas.length === 2 ? [1, 1, 2] : [1, 2, 2])
-  const allowsUnclean = random.chance(0.3)
+  const replicas = shuffled(cluster.nodeIds, random).slice(0, random.pick(isWithinModel ? [3, 3, 4] : [2, 2, 3, 4]))
+  const minimums = isCompacted && replicas.length === 2 ? [1, 1, 2] : [1, 2, 2]
+  const minInsyncReplicas = isWithinModel ? 2 : random.pick(minimums)
+  const allowsUnclean = !isWithinModel && random.chance(0.3)
   const configs = {
     'delete.retention.ms': random.pick([0, 300]),
     'segment.ms': random.pick(isCompacted ? [200, 1000] : [2000, 86_400_000]),

@@ -11,7 +11,6 @@ import { drainProducer } from '../cluster/records.ts'
 import { clientSetting } from '../cluster/workload.ts'
 import { LastingProducer } from '../producer.ts'
 import { flakyBucket } from './bucket-faults.ts'
-import { EXPLAINED, NO_KEYS } from './setting.ts'
 import { startStream } from './stream.ts'
 import { configure, type Reading, readWhole, type TieredPartition, type TieredStage } from './topics.ts'
 
@@ -121,7 +120,7 @@ async function loseFirstDisk({ cluster, audit }: TieredStage, healBucket: () => 
   const { simulation } = cluster
   healBucket()
   for (const id of cluster.nodeIds) {
-    cluster.expectErrors(id, new RegExp(`${EXPLAINED.source}|${NO_KEYS.source}|the restore begins again`))
+    cluster.expectErrors(id, /the restore begins again/)
     if (simulation.random.chance(0.7)) cluster.beginStart(id)
   }
   // A node gets no replica in its first five seconds.

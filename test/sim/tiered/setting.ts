@@ -1,4 +1,4 @@
-// What the campaigns with a bucket share: its properties and faults, the errors that those explain, and the last check.
+// What the runs with a bucket share: its properties and faults, the errors that those explain, and the last check.
 
 import { loadTiering } from '../../../broker/assembly/tiering.ts'
 import type { SeededRandom } from '../../../host/simulated/random.ts'
@@ -9,7 +9,7 @@ import type { TieredStage } from './topics.ts'
 
 await loadTiering()
 
-/** Only the combined campaign adds damaged files and wrong clocks. */
+/** A `disaster` and the unclean stream get no damaged files and no wrong clocks. */
 const LEFT_OUT = /rot$|lostSegment|damaged|deletedFolders|restoredBackup|clockJump/i
 
 const BUCKET_FAULTS: Choices<Fault> = {

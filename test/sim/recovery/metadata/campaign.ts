@@ -1,5 +1,5 @@
-// A run of the recovery campaign in which the metadata is lost, or a disk is absent and returns, once or twice. No
-// unclean election excuses a record that is not served.
+// A run of the recovery campaign in which the metadata is lost, or a disk is absent and returns, once or twice. All
+// such runs are beyond the model of faults. No wait ends by itself, so a record that is not served counts as lost.
 
 import { SeededRandom } from '../../../../host/simulated/random.ts'
 import { brokerProperties, type Choices, draw, narrowed } from '../../cluster/campaign.ts'
@@ -8,7 +8,7 @@ import { sickMedium } from '../../cluster/sick-medium.ts'
 import { SEVERAL_DISKS } from '../../cluster/stored-logs.ts'
 import { withCluster } from '../../faulty-cluster.ts'
 import { usesInit } from '../../init/campaign-cluster.ts'
-import { AuditedCluster, EXPLAINED } from '../audited-cluster.ts'
+import { AuditedCluster, ERRORS } from '../audited-cluster.ts'
 import { commitMore, converge } from '../convergence.ts'
 import { absentDisk } from './absent-disk.ts'
 import { CHANGES } from './changes.ts'
@@ -35,7 +35,7 @@ export function runMetadataLoss(
   onLog?: (line: string) => void,
 ) {
   const random = new SeededRandom(-seed).fork()
-  const counts: Record<string, number> = {}
+  const counts: Record<string, number> = { beyondModel: 1 }
   const count = (name: string): void => {
     counts[name] = (counts[name] ?? 0) + 1
   }
@@ -57,7 +57,7 @@ export function runMetadataLoss(
     const { simulation } = cluster
     simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
     await cluster.startAll(random.chance(0.15) ? [1, 2, 3, 4] : [1, 2, 3])
-    for (const id of cluster.nodeIds) cluster.expectErrors(id, EXPLAINED)
+    for (const id of cluster.nodeIds) for (const pattern of Object.values(ERRORS)) cluster.expectErrors(id, pattern)
     const pace = new BurstPace(simulation)
     const workload = new Workload(cluster, random, pace)
     const run = { cluster, random, pace, workload, directories, draw: drawCounted, count }

@@ -1,14 +1,16 @@
-// One run of the campaign for the restore of a dedicated instance. Its faults are those of our model: one node or disk
-// is lost, and the power of all nodes may fail before or after that. A client writes all the time.
+// The row `instance` of the combined campaign: the restore of a dedicated instance. One node or disk is lost, and the
+// power of all nodes may fail before or after that. A client writes all the time. Within the model of faults, the
+// restore must end by itself and be verified before the repair.
 //
-//   all brokers are down ─▶ the restore begins ─▶ faults ─▶ it ends by itself ─▶ verify ─▶ the repair ─▶ verify
+//   all brokers are down ─▶ the restore begins ─▶ faults ─▶ ( it ends ─▶ verify ) ─▶ the repair ─▶ verify
 
 import assert from 'node:assert/strict'
 import { alterConfigs } from '../../../client/admin/configs.ts'
 import { groupOffsets, setGroupOffsets } from '../../../client/admin/group-offsets.ts'
 import { logLine } from '../../../host/logging/log-line.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
-import { type Choices, draw, narrowed } from '../cluster/campaign.ts'
+import { type Choices, draw, narrowed, without } from '../cluster/campaign.ts'
+import { isWithinModel, SIDES, sideOf } from '../model.ts'
 import { LOSSES, MOMENTS, POWER, powerFailure } from './faults.ts'
 import { GROUP, Service, TOPIC } from './service.ts'
 import { PARTITIONS, Writer } from './writer.ts'
@@ -16,9 +18,11 @@ import { PARTITIONS, Writer } from './writer.ts'
 const SAVED_OFFSET = { topic: TOPIC, partition: 0, offset: 1n }
 /** Eight times the delay for which the nodes and the brokers wait for an absent one. */
 const LIMIT_MS = 240_000
+/** Long enough for the nodes to give a lost broker a successor. */
+const UNATTENDED_MS = 60_000
 const SPARE_ID = 4
 
-const BROKERS: Choices<number> = { twoBrokers: [1, 2], threeBrokers: [1, 3] }
+const BROKERS: Choices<number> = { twoBrokers: [3, 2], threeBrokers: [1, 3] }
 const NODE_COUNTS: Choices<number> = { threeNodes: [2, 3], fourNodes: [1, 4] }
 /** Where min.insync.replicas is set, and to what. */
 const MINIMUMS: Choices<(brokerCount: number) => { type: string; name: string; minimum: number } | null> = {
@@ -27,16 +31,29 @@ const MINIMUMS: Choices<(brokerCount: number) => { type: string; name: string; m
   topicNeedsAll: [1, (minimum) => ({ type: 'topic', name: TOPIC, minimum })],
   instanceNeedsAll: [1, (minimum) => ({ type: 'broker', name: '', minimum })],
 }
-const ROWS = { ...BROKERS, ...NODE_COUNTS, ...MINIMUMS, ...LOSSES, ...MOMENTS, ...POWER }
+/** A write, or the catalog, may have to wait for the lost broker. */
+const BEYOND_ROWS = ['twoBrokers', 'topicNeedsAll', 'instanceNeedsAll']
+
+export const INSTANCE_ROWS = {
+  instance: null,
+  ...SIDES,
+  ...BROKERS,
+  ...NODE_COUNTS,
+  ...MINIMUMS,
+  ...LOSSES,
+  ...MOMENTS,
+  ...POWER,
+}
 
 /** Returns counts of what happened. Throws if a check fails. `only` narrows each table of which it names a row. */
-export async function runInstanceRestore(seed: number, only: readonly string[] = [], onLog?: (line: string) => void) {
-  const unknown = only.filter((name) => !Object.hasOwn(ROWS, name))
-  if (unknown.length > 0) throw new Error(`the instance campaign has no row named ${unknown}`)
+export async function runInstanceRestore(seed: number, only: readonly string[], onLog?: (line: string) => void) {
+  const isWithin = isWithinModel(seed, only, { within: ['lostDirectory'], beyond: BEYOND_ROWS })
+  // One of two brokers may have the only copy of a record. So no fault destroys it, and no timer gives it up.
+  const [leftOut, recoveryWaitMs] = isWithin ? [BEYOND_ROWS] : [['lostDirectory'], -1]
   const random = new SeededRandom(-seed)
-  const drawn: string[] = []
+  const drawn = [sideOf(isWithin)]
   const choose = <T>(choices: Choices<T>): T => {
-    const [name, value] = draw(narrowed(choices, only) ?? choices, random)
+    const [name, value] = draw(narrowed(choices, only) ?? without(choices, leftOut), random)
     drawn.push(name)
     return value
   }
@@ -46,9 +63,9 @@ export async function runInstanceRestore(seed: number, only: readonly string[] =
     if (setting !== null) await alterConfigs(client, setting, { 'min.insync.replicas': String(setting.minimum) })
     await setGroupOffsets(client, GROUP, [SAVED_OFFSET])
   }
-  const service = await Service.withLostInstance({ seed, brokerCount, partitions: PARTITIONS, prepare })
+  const service = await Service.withLostInstance({ seed, brokerCount, partitions: PARTITIONS, recoveryWaitMs, prepare })
   try {
-    const counts = await restoreWithFaults(service, random, choose, setting?.minimum === brokerCount)
+    const counts = await restoreWithFaults(service, random, choose, isWithin)
     return { ...Object.fromEntries(drawn.map((name) => [name, 1])), ...counts }
   } catch (error) {
     for (const line of [...logOf(service), ...service.partitions]) onLog?.(line)
@@ -57,11 +74,14 @@ export async function runInstanceRestore(seed: number, only: readonly string[] =
   }
 }
 
-/** `needsAll`: the user's min.insync.replicas allows no write until a lost broker is repaired or replaced. */
-async function restoreWithFaults(service: Service, random: SeededRandom, choose, needsAll: boolean) {
+async function restoreWithFaults(service: Service, random: SeededRandom, choose, isWithin: boolean) {
   const { simulation } = service
-  const nodeCount = choose(NODE_COUNTS)
-  if (nodeCount === SPARE_ID) await simulation.complete(service.launch(SPARE_ID))
+  const isRestored = () => service.instance.state === 'running'
+  const awaitProgress = (isDone: () => boolean) => {
+    const endMs = isWithin ? Number.POSITIVE_INFINITY : simulation.nowMs + UNATTENDED_MS
+    return service.until(() => isDone() || simulation.nowMs > endMs, LIMIT_MS)
+  }
+  if (choose(NODE_COUNTS) === SPARE_ID) await simulation.complete(service.launch(SPARE_ID))
   simulation.network.latencyMs = [0.05, random.pick([0.3, 5, 40])]
   const nodeIds = await service.beginRestore()
   const writer = new Writer(service)
@@ -70,7 +90,7 @@ async function restoreWithFaults(service: Service, random: SeededRandom, choose,
   let faultsAfterRestore = 0
   for (const fault of choose(POWER)(loss.strike, () => powerFailure(service))) {
     const hasCome = choose(MOMENTS)
-    await service.until(() => hasCome(service) || service.instance.state === 'running', LIMIT_MS)
+    await awaitProgress(() => hasCome(service) || isRestored())
     await simulation.run(random.fraction() * random.pick([0, 100, 1000, 5000]))
     simulation
       .node('client')
@@ -78,12 +98,13 @@ async function restoreWithFaults(service: Service, random: SeededRandom, choose,
     if (service.instance.state !== 'restoring') faultsAfterRestore++
     await fault()
   }
-  await service.until(() => service.instance.state === 'running', LIMIT_MS)
-  const hasSpareNode = nodeCount > nodeIds.length
-  if (!needsAll || hasSpareNode) await verify(service, writer)
+  await awaitProgress(isRestored)
+  if (isWithin) await verify(service, writer)
   await loss.repair()
   const isWhole = () =>
-    service.brokers.every(({ state }) => state === 'running') && (service.instance.leaving ?? []).length === 0
+    isRestored() &&
+    service.brokers.every(({ state }) => state === 'running') &&
+    (service.instance.leaving ?? []).length === 0
   await service.until(isWhole, LIMIT_MS)
   await writer.stop()
   await verify(service, writer)
