@@ -11,7 +11,7 @@ import { coordinatorPartition } from '../runtime/coordinator-runtime.ts'
 const TAG = 10_000
 const SIZE = 4
 
-type Tagged = Pick<RequestOf<'DeleteShareGroupState'>, 'groupId' | 'unknownTaggedFields'>
+export type Tagged = Pick<RequestOf<'DeleteShareGroupState'>, 'groupId' | 'unknownTaggedFields'>
 
 export function groupCoordinatorEpoch({ topics }: MetadataImage, groupId: string): number {
   const partitions = topics.byName(GROUP_TOPIC)?.partitions

@@ -5,8 +5,9 @@ import type { Host } from '../../../host/host.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { ApiName } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { taggedRemovals, tagRemovals } from '../../../protocol/share-removals.ts'
+import { type Tagged, taggedRemovals, tagRemovals } from '../../../protocol/share-removals.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import { tagAddressedEpochs } from '../../network/peers/addressed-epochs.ts'
 import type { KeyedTopic, PeerRouter, RoutedCall } from '../../network/peers/router.ts'
 import { groupCoordinatorEpoch, senderFields } from './sender-epoch.ts'
 import { coordinatorKey, type ShareCoordinator, stateError } from './share-coordinator.ts'
@@ -58,7 +59,7 @@ export class ShareStateClient {
       local: () => this.#options.coordinator.initialize(key, state),
       request: () => ({
         ...requestOf(key, { stateEpoch: state.stateEpoch, startOffset: BigInt(state.startOffset) }),
-        ...senderFields(senderEpoch),
+        ...this.#fencingFields(key, senderEpoch),
       }),
       result: (response): StateResponse => resultOf(response) ?? NO_RESULT,
       unavailable: () => UNAVAILABLE,
@@ -113,10 +114,20 @@ export class ShareStateClient {
     return this.#callAsCoordinator(key, senderEpoch, {
       api: 'DeleteShareGroupState',
       local: () => this.#options.coordinator.delete(key, lastEpoch),
-      request: () => ({ ...requestOf(key, {}), ...senderFields(senderEpoch) }),
+      request: () => ({ ...requestOf(key, {}), ...this.#fencingFields(key, senderEpoch) }),
       result: (response) => resultOf(response) ?? NO_RESULT,
       unavailable: () => UNAVAILABLE,
     })
+  }
+
+  /** The leader epoch of the partition of `__share_group_state` that has this key. */
+  coordinatorEpoch(key: ShareKey): number {
+    const { router, topic } = this.#options
+    return router.leaderEpochOf(topic.name, topic.partitionOf(coordinatorKey(key)))
+  }
+
+  #fencingFields(key: ShareKey, senderEpoch: number): Tagged {
+    return tagAddressedEpochs([this.coordinatorEpoch(key)], senderFields(senderEpoch))
   }
 
   #callAsCoordinator<Name extends ApiName>(key: ShareKey, senderEpoch: number, call: RoutedCall<Name, StateResponse>) {

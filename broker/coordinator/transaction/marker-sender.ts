@@ -3,6 +3,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
+import { tagAddressedEpochs } from '../../network/peers/addressed-epochs.ts'
 import type { PeerRouter } from '../../network/peers/router.ts'
 import type { MarkerWriter } from './marker-writer.ts'
 import type { TopicPartitions } from './transaction.ts'
@@ -59,7 +60,11 @@ export class MarkerSender {
       local: () => Promise.all(targets.map(({ topic, index }) => writer.write(marker, topic, index))),
       request: () => {
         const byTopic = Map.groupBy(targets, ({ topic }) => topic)
-        const topics = Array.from(byTopic, ([name, all]) => ({ name, partitionIndexes: all.map(({ index }) => index) }))
+        const topics = Array.from(byTopic, ([name, all]) => ({
+          name,
+          partitionIndexes: all.map(({ index }) => index),
+          ...tagAddressedEpochs(all.map(({ index }) => router.leaderEpochOf(name, index))),
+        }))
         return { markers: [{ ...fields, transactionResult, topics }] }
       },
       result: ({ markers }) => {

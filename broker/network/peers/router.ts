@@ -72,6 +72,11 @@ export class PeerRouter {
     return this.#options.metadata.image.topics.partition(topic, index)?.leader ?? NO_BROKER
   }
 
+  /** -1 when the partition does not exist. */
+  leaderEpochOf(topic: string, index: number | undefined): number {
+    return this.#options.metadata.image.topics.partition(topic, index ?? -1)?.leaderEpoch ?? -1
+  }
+
   toLeader<Name extends ApiName, Result>(topic: string, index: number, call: RoutedCall<Name, Result>) {
     return this.toBroker(this.leaderOf(topic, index), call)
   }

@@ -6,9 +6,12 @@
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../../host/scheduling/in-windows.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { taggedRemovals, tagRemovals } from '../../../../protocol/share-removals.ts'
-import { isSenderDeposed } from '../../../coordinator/share/sender-epoch.ts'
+import { isSenderDeposed, type Tagged } from '../../../coordinator/share/sender-epoch.ts'
+import type { ShareKey } from '../../../coordinator/share/share-machine.ts'
 import { DEPOSED } from '../../../coordinator/share/share-state-client.ts'
 import { fromBatch, toBatch } from '../../../coordinator/share/state-batch-format.ts'
+import { addressedEpochs, isForEarlierLeader } from '../../../network/peers/addressed-epochs.ts'
+import type { Services } from '../../services.ts'
 import { handler } from '../handler.ts'
 
 interface Topic<P> {
@@ -37,11 +40,17 @@ async function forEach<P extends { readonly partition: number }, R>(
 
 const ANY_EPOCH = Number.POSITIVE_INFINITY
 
+/** The group's coordinator or the share coordinator has changed since the request was sent. */
+function isLate({ metadata, shareState }: Services, request: Tagged, key: ShareKey): boolean {
+  if (isSenderDeposed(metadata.image, request)) return true
+  return isForEarlierLeader(addressedEpochs(request)[0], shareState.coordinatorEpoch(key))
+}
+
 export const initializeShareGroupState = handler('InitializeShareGroupState', async (services, request) => {
-  const { shareCoordinator, metadata } = services
+  const { shareCoordinator } = services
   const { groupId } = request
   const results = await forEach(request, async (topicId, { partition, stateEpoch, startOffset }) => {
-    if (isSenderDeposed(metadata.image, request)) return { partition, ...DEPOSED }
+    if (isLate(services, request, { groupId, topicId, partition })) return { partition, ...DEPOSED }
     const asked = { stateEpoch, startOffset: Number(startOffset) }
     return { partition, ...(await shareCoordinator.initialize({ groupId, topicId, partition }, asked)) }
   })
@@ -88,10 +97,10 @@ export const writeShareGroupState = handler('WriteShareGroupState', async ({ sha
 })
 
 export const deleteShareGroupState = handler('DeleteShareGroupState', async (services, request) => {
-  const { shareCoordinator, metadata } = services
+  const { shareCoordinator } = services
   const { groupId } = request
   const results = await forEach(request, async (topicId, { partition }) => {
-    if (isSenderDeposed(metadata.image, request)) return { partition, ...DEPOSED }
+    if (isLate(services, request, { groupId, topicId, partition })) return { partition, ...DEPOSED }
     return { partition, ...(await shareCoordinator.delete({ groupId, topicId, partition }, ANY_EPOCH)) }
   })
   return { results }
