@@ -20,7 +20,7 @@ const windowSize = 256 * 1024
 
 const maxChunkSize = 64 * 1024
 
-type Sent = Uint8Array | 'end'
+export type Sent = Uint8Array | 'end'
 
 /** The owner of one end of a connection (node.ts). */
 export interface Process {
@@ -48,6 +48,8 @@ export interface Wire {
   awaitHealing(endpoint: Endpoint): void
   drawLatency(): number
   forget(endpoint: Endpoint): void
+  /** Gets what is about to arrive from `sender`, and calls `arrive` now or later. A reset counts as an `end`. */
+  intercept(sender: Endpoint, sent: Sent, arrive: () => void): void
 }
 
 export class Endpoint implements Connection {
@@ -154,14 +156,17 @@ export class Endpoint implements Connection {
 
   destroy(): void {
     if (this.#isClosed) return
-    if (this.#received.length > 0) {
-      // Closing with unread input makes the operating system send a reset.
-      const { peer } = this
-      this.#wire.time.schedule(this.host.aheadMs + this.remainingDelayMs + this.#wire.drawLatency(), () => {
-        peer.fail('ECONNRESET', 'connection reset by peer')
-      })
-    } else if (!this.#endIsSent) this.#transmit('end')
+    // Closing with unread input makes the operating system send a reset.
+    if (this.#received.length > 0) this.resetPeer(this.host.aheadMs + this.#wire.drawLatency())
+    else if (!this.#endIsSent) this.#transmit('end')
     this.#close()
+  }
+
+  /** The reset takes `latencyMs`, and does not overtake bytes that are delayed. */
+  resetPeer(latencyMs: number): void {
+    const delayMs = Math.max(0, this.#delayedUntilMs - this.#wire.time.nowMs) + latencyMs
+    const arrive = () => this.peer.fail('ECONNRESET', 'connection reset by peer')
+    this.#wire.time.schedule(delayMs, () => this.#wire.intercept(this, 'end', arrive))
   }
 
   reset(): void {
@@ -186,10 +191,6 @@ export class Endpoint implements Connection {
   delay(delayMs: number): void {
     this.#delayedUntilMs = this.#wire.time.nowMs + delayMs
     this.#lastArrivalMs = Math.max(this.#lastArrivalMs, this.#delayedUntilMs)
-  }
-
-  get remainingDelayMs(): number {
-    return Math.max(0, this.#delayedUntilMs - this.#wire.time.nowMs)
   }
 
   #send(): void {
@@ -257,7 +258,10 @@ export class Endpoint implements Connection {
       if (this.#wire.isCut(this.local.host, this.remote.host)) {
         this.#heldCount++
         this.#wire.awaitHealing(this)
-      } else this.peer.#arrive(this.#inTransit.shift()!)
+      } else {
+        const sent = this.#inTransit.shift()!
+        this.#wire.intercept(this, sent, () => this.peer.#arrive(sent))
+      }
     })
   }
 

@@ -31,6 +31,8 @@ export class SimulatedFabric implements Wire {
   resetAfterMs = 10_000
   /** The longest time until peers notice that a machine has lost power. */
   silentMs = 5_000
+  /** A test may replace this to read or hold back what arrives. It must keep the order of each sender. */
+  intercept: Wire['intercept'] = (_sender, _sent, arrive) => arrive()
   readonly time: VirtualTime
   readonly random: SeededRandom
   readonly #listeners = new Map<string, BoundListener>()
@@ -140,9 +142,7 @@ export class SimulatedFabric implements Wire {
     for (const endpoint of this.#endpoints) {
       if (endpoint.host !== host) continue
       this.#endpoints.delete(endpoint)
-      const delayMs = how === 'kill' ? this.drawLatency() : this.random.below(this.silentMs + 1)
-      const reset = () => endpoint.peer.fail('ECONNRESET', 'connection reset by peer')
-      this.time.schedule(endpoint.remainingDelayMs + delayMs, reset)
+      endpoint.resetPeer(how === 'kill' ? this.drawLatency() : this.random.below(this.silentMs + 1))
     }
   }
 

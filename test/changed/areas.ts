@@ -104,12 +104,12 @@ export const AREAS: Readonly<Record<string, Area>> = {
     steps: [...REAL_CLUSTERS, 'etcd', 'conformance'],
   },
   'broker/coordinator': {
-    tests: ['broker/coordinator', 'broker/api', 'broker/delivery', 'service/queues'],
+    tests: ['broker/coordinator', 'broker/api', 'broker/delivery', 'service/queues', 'sim/late-messages'],
     campaigns: ['cluster offsets', 'cluster share', 'cluster queue', ...TRANSACTIONS],
     steps: [...KAFKA_CLIENTS, ...QUEUES],
   },
   'broker/coordinator/transaction': {
-    tests: ['broker/coordinator', 'broker/data', 'broker/api', 'broker/replication', 'clients'],
+    tests: ['broker/coordinator', 'broker/data', 'broker/api', 'broker/replication', 'clients', 'sim/late-messages'],
     campaigns: TRANSACTIONS,
     steps: KAFKA_CLIENTS,
   },
@@ -119,7 +119,7 @@ export const AREAS: Readonly<Record<string, Area>> = {
     steps: [...KAFKA_CLIENTS, 'overload'],
   },
   'broker/delivery': {
-    tests: ['broker/delivery', 'service/queues', 'service/api', 'sim/queues'],
+    tests: ['broker/delivery', 'service/queues', 'service/api', 'sim/queues', 'sim/late-messages'],
     campaigns: ['cluster share', 'cluster queue', 'cluster delayed'],
     steps: [...QUEUES, 'conformance'],
   },

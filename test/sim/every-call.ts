@@ -114,7 +114,7 @@ function faultsAt(calls: readonly Call[], kinds: readonly FaultKind[], draws: nu
   return faults
 }
 
-function sample<Item>(items: readonly Item[], maxCount = items.length, random: SeededRandom): Item[] {
+export function sample<Item>(items: readonly Item[], maxCount = items.length, random: SeededRandom): Item[] {
   let wanted = maxCount
   return items.filter((_, index) => random.below(items.length - index) < wanted && wanted-- > 0)
 }

@@ -1,5 +1,6 @@
 // Safety rules, each with a change to the source that breaks it. break-rules.ts shows that the campaign notices.
 
+import { LATE_MESSAGE_MUTATIONS } from '../late-messages/mutations.ts'
 import { ACCESS_MUTATIONS } from './access-mutations.ts'
 import { BACKUP_MUTATIONS } from './backup-mutations.ts'
 import { CLOCK_MUTATIONS } from './clock-mutations.ts'
@@ -265,6 +266,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   ...WAKE_UP_MUTATIONS,
   ...PROBLEM_MUTATIONS,
   ...ACCESS_MUTATIONS,
+  ...LATE_MESSAGE_MUTATIONS,
   'the replicas of a node that stays down are rebuilt': {
     file: 'broker/controller/balance/balancer.ts',
     original: 'const gone = isEnabled ? nodes.downFor(delayMs) : []',
