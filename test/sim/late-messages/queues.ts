@@ -190,6 +190,9 @@ class Queue {
   /** Another leader loads the stored state, and delivers what is left. Then each message must have had one end. */
   async drain(): Promise<void> {
     const cluster = this.#cluster
+    // A stale write may have changed the stored state behind the present leader's back, so that leader delivers first.
+    await cluster.sleep(LOCK_SECONDS * 1000)
+    await this.receive(CONTROLLER)
     const { leader, replicas } = cluster.partitionOf(this.#topic)
     const next = leader === SUCCESSOR ? OLD_LEADER : SUCCESSOR
     await cluster.reassign(this.#topic, [next, ...replicas.filter((id) => id !== next)])
