@@ -14,8 +14,8 @@ export const UNEQUAL = {
     severity: 'warning',
     title: 'Brokers have different defaults',
     meaning:
-      'Topics, groups and clients get the value of the broker that happens to serve them, so it changes with a ' +
-      'failover. This is expected while a change is rolled out.',
+      'A property has different values on different brokers. Topics, groups and clients get the value of the broker ' +
+      'that happens to serve them, so a failover can change it. This is expected while a change is rolled out.',
     remedy:
       'Choose the value with care, because a lower retention or another cleanup policy deletes records. Then give ' +
       'it to all nodes, one at a time. `milena configs describe --broker ID` shows where each value comes from.',

@@ -22,7 +22,9 @@ export const crashes = check({
       ...COMMON,
       title: 'Brokers have crashed',
       meaning: 'They were killed, have failed or have lost power. They are listed for an hour after their start.',
-      remedy: "Look for the cause in the log before the start, and in the machine's log. Stop a node with SIGTERM.",
+      remedy:
+        "Look for the cause in the broker's last log lines before its restart, and in the machine's log. If you " +
+        'have killed the node yourself, use SIGTERM next time.',
     },
   },
   start: ({ events }) =>

@@ -35,7 +35,7 @@ export const disks = check({
       severity: 'warning',
       section: 'A disk has failed',
       title: 'Journals have switched themselves off',
-      meaning: 'Writes with `acks=all` are as durable, but slower. Deleted records may stay in the journal.',
+      meaning: 'Writes with `acks=all` are as durable as before, but slower. Deleted records may stay in the journal.',
       remedy: 'Make space on the disk or repair it, and restart the broker.',
       manual: 'internals/durability.md#the-journal',
       hasPlainDetail: true,

@@ -47,7 +47,7 @@ const conditions = {
     meaning: 'If etcd loses its majority, the next failure of a node stops writes.',
     remedy:
       'If other nodes reach the member, repair the network of those that do not. Otherwise start it, repair its ' +
-      'disk, or replace it if its data is lost. Stop no other member until then.',
+      'disk, or replace it if its data is lost. Stop no other member until all of them serve again.',
     afterMs: 5000,
     isSeenByAll: true,
     isObservation: true,

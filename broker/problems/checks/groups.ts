@@ -83,7 +83,8 @@ const conditions = {
     afterMs: 1_800_000,
     severity: 'warning',
     title: 'A group falls behind',
-    meaning: 'Its lag is above 10,000 and has grown for half an hour. Retention may delete what it has not read.',
+    meaning:
+      "The group's lag is above 10,000 and has grown for half an hour. Retention may delete what it has not read.",
     remedy: 'Add consumers, and partitions if each consumer has only one.',
     unit: 'message',
     needs: [itsMembers],

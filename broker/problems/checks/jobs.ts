@@ -67,11 +67,11 @@ export const jobs = check({
       alerts: ['MilenaDeadLettersBlocked'],
       severity: 'warning',
       title: 'Dead letters cannot be written',
-      meaning: 'The failed records wait in their topic, and hold back its retention.',
+      meaning: 'The records that have failed stay in their topic, and retention cannot delete them or later records.',
       remedy:
-        'Act on the error. To discard the letters, remove the setting ' +
-        '`errors.deadletterqueue.topic.name` from the group. Purging a queue discards them too, ' +
-        'but deletes all its other messages as well.',
+        "Remove the cause that this problem's error message names. To discard the letters, remove the setting " +
+        '`errors.deadletterqueue.topic.name` from the group. Purging a queue discards them too, but deletes all its ' +
+        'other messages as well.',
       unit: 'record',
     },
     errors_repeating: {

@@ -14,7 +14,8 @@ export const REFUSES_CLIENTS: Condition = {
   ...WAIT,
   severity: 'critical',
   title: 'A node has started alone, and refuses clients',
-  meaning: 'The other nodes may have newer ACLs and settings, so it admits only super users and deletes nothing.',
+  meaning:
+    'The other nodes may have newer ACLs and settings, so this node admits only super users and deletes nothing.',
 }
 
 export const loneStart = check({
@@ -24,7 +25,9 @@ export const loneStart = check({
       ...WAIT,
       severity: 'warning',
       title: 'The cluster has started without some of its nodes',
-      meaning: 'They may have newer ACLs and settings, so retention and compaction are paused, and disks can fill.',
+      meaning:
+        'The absent nodes may have newer ACLs and settings, so retention and compaction are paused, and disks can ' +
+        'fill.',
       afterMs: 30_000,
     },
   },

@@ -80,7 +80,9 @@ const conditions = {
     ...MISSED,
     alerts: ['MilenaMirrorTombstonesMissed'],
     title: 'Copies may hold deleted keys',
-    meaning: 'They were more than `delete.retention.ms` behind, so they may also hold aborted records.',
+    meaning:
+      'The mirror was more than `delete.retention.ms` behind, so the source may have removed tombstones before they ' +
+      'were copied. The copies may also hold aborted records.',
     remedy: '`milena mirrors describe NAME` says what to do before you promote the topic.',
     unit: 'partition',
   },
@@ -88,7 +90,9 @@ const conditions = {
     severity: 'critical',
     alerts: ['MilenaMirrorLateRecords'],
     title: 'A producer still writes to the source',
-    meaning: 'Nothing copies the records after a promotion. A forced promotion leaves such records behind too.',
+    meaning:
+      'A producer has written to the source since the promotion, and nothing copies those records. A forced ' +
+      'promotion leaves such records behind too.',
     remedy:
       'Move the producer to this cluster. `milena mirrors describe NAME` shows as `CUT` the first offset that was ' +
       'not copied. Send the records from that offset on again, and then delete the mirror.',

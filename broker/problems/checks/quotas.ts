@@ -14,8 +14,8 @@ export const quotas = check({
       severity: 'warning',
       title: 'Quotas hold clients back',
       meaning:
-        'They have been throttled for at least half of the last minute. Consumers fall behind, and records can ' +
-        'time out in their producers.',
+        'Some clients have been throttled for at least half of the last minute. Consumers fall behind, and records ' +
+        'can time out in their producers.',
       remedy:
         'If that is not intended, find the quota with `milena quotas list`, and raise it with `milena quotas set`. ' +
         'A name with dots is a property of the broker, which `milena configs set` changes.',

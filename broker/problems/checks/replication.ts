@@ -62,7 +62,7 @@ export const replication = check({
       severity: 'warning',
       alerts: ['MilenaNoSpaceForReplicas'],
       title: 'Replicas have no space',
-      meaning: 'No node can take them, so their partitions have fewer copies than they should.',
+      meaning: 'No node can take the new replicas, so their partitions have fewer copies than they should.',
       remedy: "Add a node, enlarge a disk or shorten a topic's retention.",
       manual: 'guides/balancing.md#disk-space',
     },

@@ -42,7 +42,7 @@ export const security = check({
       severity: 'warning',
       alerts: ['MilenaLoginsFailing'],
       title: 'Logins fail',
-      meaning: 'More than one fails each second. Usually a client has an old password, or does not trust the CA.',
+      meaning: 'More than one login fails each second. Usually a client has an old password, or does not trust the CA.',
       remedy: 'Find it with `milena clients --refused`. Against guessing, block the address or limit its connections.',
       manual: 'guides/sasl.md#failed-logins',
       afterMs: 15 * MINUTE_MS,

@@ -40,7 +40,9 @@ export const uncommitted = check({
       section: 'A group falls behind',
       severity: 'warning',
       title: 'A group has members, but commits nothing',
-      meaning: 'Messages have waited for a minute in partitions in which it has no offset. Its lag leaves them out.',
+      meaning:
+        "Messages have waited for a minute in partitions in which it has no offset. The group's lag does not count " +
+        'those messages.',
       remedy:
         'Look for a consumer that hangs or fails at its first message. If the consumers work, let them commit ' +
         'offsets. A new group that begins at the end is listed until its first commit.',

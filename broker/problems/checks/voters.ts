@@ -31,7 +31,9 @@ const conditions = {
     severity: 'critical',
     title: 'The voters refuse changes',
     meaning: "A voter's database is full or damaged, so the metadata cannot change and no leader can fail over.",
-    remedy: 'The voters shrink a full database by themselves. If this stays, check their free disk space and logs.',
+    remedy:
+      'The voters shrink a full database by themselves. If the problem persists, check their free disk space and ' +
+      'logs.',
     isSeenByAll: true,
     breaks: [itsEtcd],
   },
@@ -43,7 +45,8 @@ const conditions = {
     meaning: 'If the voters lose their majority, the next failure of a node stops writes.',
     remedy:
       'Read their logs, and start them, or repair their disks or the way to their controller listeners. A voter ' +
-      'whose metadata is lost or damaged copies it from the others by itself. Stop no other voter until then.',
+      'whose metadata is lost or damaged copies it from the others by itself. Stop no other voter until all of them ' +
+      'serve again.',
     afterMs: 5000,
     isSeenByAll: true,
     isObservation: true,

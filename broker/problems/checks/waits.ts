@@ -97,7 +97,7 @@ export const copies = check({
       severity: 'critical',
       title: 'The restore of a topic waits',
       meaning: 'The topic is not served until it is downloaded, and refuses `acks=all` until it has enough replicas.',
-      remedy: 'Start or add the nodes that it waits for, or act on the error.',
+      remedy: 'Start or add the nodes that the restore waits for, or remove the cause that its error message names.',
       manual: 'guides/backups.md',
       afterMs: 20_000,
       breaks: [itsReads, itsWrites],
@@ -117,7 +117,9 @@ export const copies = check({
       severity: 'warning',
       title: 'A move between disks has failed',
       meaning: 'The log stays on its old disk, and the broker does not try again.',
-      remedy: 'Act on the error, and request the move again. To give it up, request the directory that has the log.',
+      remedy:
+        'Remove the cause that the error message names, and request the move again. To give the move up, request a ' +
+        'move to the directory that already has the log.',
       unit: 'partition',
       needs: [itsDisks],
     },
