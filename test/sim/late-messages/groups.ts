@@ -81,7 +81,11 @@ async function prepareOffsets(cluster: ScriptedCluster): Promise<Trial> {
       await commitAndFetch(member)
       await Promise.all([deliver(), commitAndFetch(member)])
     },
-    probe: () => Promise.all([fetch(OLD_LEADER), member === first || commit(OLD_LEADER, first)]),
+    async probe() {
+      // The fetch comes first, because it would wait behind a commit that cannot be replicated.
+      await fetch(OLD_LEADER)
+      if (member !== first) await commit(OLD_LEADER, first)
+    },
     check: () => commitAndFetch(member),
   }
 }

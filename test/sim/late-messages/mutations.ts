@@ -1,6 +1,7 @@
 // The guards against late messages, for ../cluster/break-rules.ts. Each names a case that fails without it, and
 // every-message.test.ts runs those cases.
 
+const CATALOG_LEADER = 'broker/coordinator/catalog/leader.ts'
 const ISR = 'broker/replication/leader/isr.ts'
 const PRODUCER_STATE = 'storage/producers/producer-state.ts'
 const STATE_HANDLERS = 'broker/api/handlers/share/share-state.ts'
@@ -47,6 +48,12 @@ export const LATE_MESSAGE_MUTATIONS = {
     'confirmation === true || (await confirmation)',
     'true',
   ),
+  'late: a replica that knows a later epoch does not confirm a leader': guard(
+    'offsets:unaware:amid:none',
+    'broker/replication/leader/leadership-check.ts',
+    'response.leaderEpoch <= leaderEpoch',
+    'true',
+  ),
   'late: a deletion that was sent to an earlier leadership keeps newer share state': guard(
     'shareOffsets/state:unawareBack:amid:1>2 DeleteShareGroupState request#1',
     STATE_HANDLERS,
@@ -82,5 +89,53 @@ export const LATE_MESSAGE_MUTATIONS = {
     'broker/coordinator/transaction/verifier.ts',
     'markerOffset === undefined || markerOffset < startOffset',
     'true',
+  ),
+  'late: a replaced group coordinator deletes no share state': guard(
+    'shareOffsets/group:moved:amid:2>1 DeleteShareGroupState request#1',
+    STATE_HANDLERS,
+    'isSenderDeposed(metadata.image, request)',
+    'false',
+  ),
+  'late: a replaced leader writes no delivery state': guard(
+    'queue/messages/atLeader:unaware:amid:none',
+    'broker/coordinator/share/share-state-events.ts',
+    'fencingEpoch(machine, key, state) > leaderEpoch',
+    'false',
+  ),
+  'late: a replaced leader does not refuse the handle of its successor': guard(
+    'queue/messages/atLeader:unaware:amid:none',
+    'broker/delivery/sessionless/settle.ts',
+    'entry.leaderEpoch > share.leaderEpoch',
+    'false',
+  ),
+  'late: a leader loads the delivery state again in a new epoch': guard(
+    'queue/messages/atLeader:bounced:amid:none',
+    'broker/delivery/share/share-partitions.ts',
+    ' && partition.leaderEpoch === one.leaderEpoch',
+    '',
+  ),
+  'late: a repeated write of the catalog is applied once': guard(
+    'catalog:unawareBack:amid:4>2 WriteCatalog request#1',
+    CATALOG_LEADER,
+    'view.hasWrite(writeId)',
+    'false',
+  ),
+  'late: a replaced leader of the catalog confirms no write': guard(
+    'catalog:unaware:amid:none',
+    CATALOG_LEADER,
+    'partition.committedOffset <= lastOffset',
+    'false',
+  ),
+  'late: a response with known records does not set a view of the catalog back': guard(
+    'catalog:moved:amid:none',
+    'broker/coordinator/catalog/follower.ts',
+    'offset >= fromOffset',
+    'true',
+  ),
+  'late: a replaced leader of the catalog creates no topic': guard(
+    'catalog/queue:moved:amid:2>1 Envelope request#1',
+    'broker/controller/channel.ts',
+    'client !== undefined && !this.#senders',
+    'false && !this.#senders',
   ),
 }
