@@ -8,7 +8,8 @@ import { basename, join } from 'node:path'
 
 export const VOLUME_LIMITS = { bytesPerSecond: 125e6, operationsPerSecond: 3000 } as const
 
-const VOLUME_SIZE = 3 * 2 ** 30
+/** A round retains up to 1.5 GiB, and XFS allocates as much again ahead of the growing files. */
+const VOLUME_SIZE = 4 * 2 ** 30
 /** Without a limit on its unwritten pages, the page cache would hide the throttle for the first minute of a round. */
 const MAX_DIRTY_SIZE = 128 * 2 ** 20
 /** The unit of /sys/block/NAME/stat, whatever the device's own sector size. */
