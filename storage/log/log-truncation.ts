@@ -10,6 +10,7 @@ import { DiskError } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { syncOfDirectory } from '../durability/sync-files.ts'
 import { parentOf } from '../file-names.ts'
+import type { LocalLog } from './local-log.ts'
 import type { LogState } from './log-state.ts'
 import { markStart } from './missing-start.ts'
 import { marked } from './truncation-mark.ts'
@@ -23,8 +24,18 @@ export function* truncatingTo(log: LogState, wantedOffset: number, beforeRemoval
   log.writeNow()
   // An fsync between the steps must not hand bytes that are about to be truncated to the thread pool.
   local.active.output.keepOutOfPool()
+  yield* endOfDeferredWrites(local)
   local.checkNotWriting()
   yield* truncating(log, offset, shortening(log, offset, beforeRemoval))
+}
+
+/** A busy log on a healthy disk often has such a write in flight, so only a caller that cannot wait is refused. */
+function* endOfDeferredWrites(local: LocalLog): Coroutine {
+  for (const { output } of local.segments) {
+    const { writer } = output
+    if (!writer?.isWriting) continue
+    yield { inLoop: () => local.checkNotWriting(), inPool: (done) => writer.afterWrite(() => done(null)) }
+  }
 }
 
 /** `producers`: a snapshot of the producers that wrote below `offset`. */

@@ -16,7 +16,7 @@
 // A log has one write in flight at a time, so its file grows in order, and a rolled segment is written completely
 // before the next. A caller that needs the file complete at once (a search by time, a close) writes the same bytes to
 // the same position itself, which supersedes the write in the pool. What the pool may still write cannot be truncated:
-// a truncation is refused meanwhile, and a rollback only hides the records until the write completes.
+// a truncation waits or is refused, and a rollback only hides the records until the write completes.
 //
 // A busy log whose appends wait for the journal or an fsync defers its writes. The thread pool writes them whether or
 // not the device is slow, a step at a time (storage/segment/deferred-writer.ts), because the event loop's time bounds a

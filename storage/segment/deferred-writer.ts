@@ -1,7 +1,7 @@
 // Writes a segment's deferred bytes in the thread pool, one write at a time, through the page cache or past it.
 //
-// Appends that cannot be deferred and fsyncs wait for the write, and a truncation is refused. A caller that cannot wait
-// writes the same bytes itself. So the file is always a prefix of the log, without padding or holes.
+// Fsyncs, truncations and the appends that cannot be deferred wait for the write. A caller that needs the file complete
+// at once writes the same bytes itself. So the file is always a prefix of the log, without padding or holes.
 //
 // A direct write adds whole blocks at the end of the file, and nothing else changes them until it completes. A torn
 // write therefore harms no earlier byte.

@@ -113,7 +113,26 @@ for (const [kind, options] of Object.entries({ buffered, direct: {} })) {
     }
   })
 
-  t.test(`${kind}: a truncation is refused until the write has ended`, async (t) => {
+  t.test(`${kind}: a follower's truncation waits for the write in flight`, async (t) => {
+    const { simulation, log, values, recovered } = await inFlight(options)
+    await simulation.complete(log.truncateLater(2, () => {}))
+    await simulation.run(500)
+    t.same(recovered(), values.slice(0, 2))
+  })
+
+  t.test(`${kind}: a truncation that must end during that wait removes nothing`, async (t) => {
+    const { simulation, log, values, recovered } = await inFlight(options)
+    const refusal = t.rejects(
+      log.truncateLater(2, () => {}),
+      { reason: 'exhausted' },
+    )
+    log.finishTruncation()
+    await simulation.run(500)
+    await refusal
+    t.same([log.isOffline, recovered()], [false, values])
+  })
+
+  t.test(`${kind}: a blocking truncation is refused until the write has ended`, async (t) => {
     const { simulation, log, values, recovered } = await inFlight(options)
     t.throws(() => log.truncateTo(2), { reason: 'exhausted' })
     await simulation.run(10)
