@@ -88,6 +88,8 @@ export class LogOpener {
       directoryListener: this.#listener,
       ...known,
     })
+    if (log.recoveryReport !== null)
+      state.attempt('journal truncation', () => journal.cancelUnreplayed(topicId, partition, log.logEndOffset))
     if (state.fault !== null) {
       log.abandon()
       throw state.fault

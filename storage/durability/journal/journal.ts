@@ -34,6 +34,7 @@ import { JournalFiles } from './journal-files.ts'
 import { ENTRY_HEADER_SIZE, RECORD_HEADER_SIZE } from './journal-layout.ts'
 import { JournalPreallocation, type PreallocationOwner } from './journal-preallocation.ts'
 import { JournalRecovery } from './journal-recovery.ts'
+import { batchesOf } from './journal-replay.ts'
 import type { JournalState } from './journal-state.ts'
 import { JournalWriter } from './journal-writer.ts'
 import type { JournaledLog } from './journaled-log.ts'
@@ -118,6 +119,18 @@ export class Journal implements PreallocationOwner {
   /** The log belongs to this directory. Its entries are kept until `opened` is called for it. */
   opening(topicId: string, partition: number): void {
     this.#recovery.opening(topicId, partition)
+  }
+
+  /**
+   * Cancels the entries that recovery has set aside, because they did not continue the log at `endOffset`. Once other
+   * records have filled the gap before them, the next recovery would replay them. Throws DiskError.
+   */
+  cancelUnreplayed(topicId: string, partition: number, endOffset: number): void {
+    for (const { lastOffset } of batchesOf(this.entriesOf(topicId, partition))) {
+      if (lastOffset < endOffset) continue
+      runBlocking(this.#writer.writeTruncation(topicId, partition, endOffset))
+      return
+    }
   }
 
   opened(topicId: string, partition: number): void {

@@ -41,8 +41,6 @@ class Run {
   readonly models: Model[]
   /** The records are too small to saturate a disk, so the run decides when its throughput is the limit. */
   isThroughputLimited = false
-  /** As in a broker, each start has a new one. Replay tells an earlier run's entries by it. */
-  #leaderEpoch = 0
   readonly #t: Test
   #where = ''
   #serial = 0
@@ -109,7 +107,6 @@ class Run {
   async boot(where: string): Promise<void> {
     const { random, simulation, models } = this
     this.#where = where
-    this.#leaderEpoch++
     this.#hasLargeAppends = random.chance(0.6)
     this.#faultsAtBoot = this.faults
     this.#doomed = null
@@ -195,7 +192,7 @@ class Run {
       const log = this.#logs[partition]!
       const isSmall = partition === 0 || !this.#hasLargeAppends
       const size = random.pick(isSmall ? [0, 100] : [0, 100, 1000, 3000, 9000, 20_000])
-      const { errorCode } = log.append(record(value, size), this.#leaderEpoch, 'client')
+      const { errorCode } = log.append(record(value, size), 1, 'client')
       if (errorCode !== ErrorCode.NONE) {
         if (!this.#isOffline) throw new Error(`append returns ${errorCode}`)
         return

@@ -1,10 +1,12 @@
 // The journal: which appends go through it, what it replays after a crash, and what it must not replay.
 
 import t from 'tap'
+import { withFile } from '../../../../host/disk.ts'
 import type { SimulatedNode } from '../../../../host/simulated/node.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { batchMaxTimestamp, viewOf } from '../../../../protocol/records/batch.ts'
 import { LogDirectory } from '../../../../storage/directory/log-directory.ts'
+import { JOURNAL_FILES } from '../../../../storage/durability/journal/journal-layout.ts'
 import { createStorageEnvironment } from '../../../../storage/environment.ts'
 import { defaultLogConfig } from '../../../../storage/log/log-config.ts'
 import { append, id, losePower, open, record, valuesOf } from './journaled-logs.ts'
@@ -416,4 +418,37 @@ t.test("a follower's records are replayed across the gaps of a compacted log", a
   await simulation.run(10)
   losePower(node)
   t.strictSame(valuesOf(open(node).log(0)), ['first', 'second', 'at 2', 'at 7', 'last'])
+})
+
+t.test('entries behind a gap are not replayed later, when other records have filled the gap', async (t) => {
+  const { simulation, node, logs } = await setUp(7, 2)
+  for (const log of logs) append(log, 'third')
+  await simulation.run(10)
+  for (const value of ['torn', 'behind the gap']) {
+    append(logs[0]!, value)
+    await simulation.run(10)
+  }
+  losePower(node)
+  for (const name of JOURNAL_FILES) {
+    withFile(node.host.disk, `/data/${name}`, 'write', (file) => {
+      const bytes = Buffer.alloc(file.size())
+      file.readSync(bytes, 0)
+      if (bytes.includes('torn')) file.writeSync([new Uint8Array(4)], bytes.indexOf('torn'))
+      file.syncSync()
+    })
+  }
+  const second = open(node)
+  const log = second.log(0)
+  t.same(valuesOf(log), ['first', 'second', 'third'])
+  // The journal is kept for the other log.
+  second.directory.awaitLog('topic', id, 1)
+  await simulation.complete(second.directory.whenRecovered())
+  // A follower appends in the epoch of its leader's batches, which need not be a later one.
+  append(log, 'other')
+  await simulation.run(10)
+  losePower(node)
+  const third = open(node)
+  t.same(valuesOf(third.log(0)), ['first', 'second', 'third', 'other'])
+  t.same(valuesOf(third.log(1)), ['first', 'second', 'third'])
+  t.match(third.directory.setAside.list(), [{ reason: 'unreplayed', fromOffset: 4, endOffset: 5 }])
 })
