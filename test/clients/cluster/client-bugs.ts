@@ -12,6 +12,7 @@ import { PeerClient } from '../../../client/connection/peer-client.ts'
 import { realHost } from '../../../host/real/host.ts'
 import { apis } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../../protocol/internal-topics.ts'
 import { Child } from '../../harness/child.ts'
 import { eventually, until } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
@@ -24,6 +25,7 @@ import { RequestProxy } from './request-proxy.ts'
 import { Server } from './servers.ts'
 
 const PREFERRED_ELECTION = 0
+const GROUP_KEY = 0
 
 const root = mkdtempSync(join(tmpdir(), 'milena-client-bugs-'))
 const host = realHost({ logLevel: 'warn' })
@@ -61,6 +63,7 @@ async function startKafka(id: number) {
     'group.initial.rebalance.delay.ms=0',
     'offsets.topic.num.partitions=1',
     'offsets.topic.replication.factor=2',
+    'transaction.state.log.num.partitions=1',
   ]
   const config = join(root, `node${id}.properties`)
   writeFileSync(config, `${properties.join('\n')}\n`)
@@ -229,4 +232,28 @@ await t.test('with one request in flight, librdkafka writes each record once thr
     ['opening', 'refused', 'pipelined'],
     ['opening', 'bystander'],
   ])
+})
+
+// This test comes last, because it stops node 2.
+await t.test("librdkafka hangs in a transaction after its group's coordinator has left the cluster", async (t) => {
+  const topic = 'librdkafka-leaving'
+  const timeoutSeconds = 20
+  await createTopic(topic, [one])
+  await createTopic(TRANSACTION_TOPIC, [one])
+  await one.admin.send('FindCoordinator', { keyType: GROUP_KEY, coordinatorKeys: [topic] })
+  await eventually('node 2 coordinates the groups', () => elect(two, GROUP_TOPIC).then(() => true))
+  const [interpreter, program] = [await python(), join(import.meta.dirname, 'leaving.py')]
+  const start = (maxIdleMs: number) =>
+    new Child(interpreter, ['-u', program, one.address, topic, String(maxIdleMs), String(timeoutSeconds)])
+  // Only a connection that opens or closes makes librdkafka look for another coordinator.
+  const [usual, closing] = [start(0), start(5000)]
+  t.teardown(() => Promise.all([usual.stop('SIGKILL'), closing.stop('SIGKILL')]))
+  const stepsOf = ({ output }: Child) => output.match(/(?<=^step: ).*/gm) ?? []
+  await Promise.all([usual.printed(/^step: committed/), closing.printed(/^step: committed/)])
+  await two.server.kill('SIGTERM')
+  await closing.exited()
+  await until('the second transaction has begun', () => stepsOf(usual).length >= 3)
+  await sleep(1.5 * timeoutSeconds * 1000)
+  t.strictSame(stepsOf(closing), ['sending', 'committed', 'sending', 'committed'], closing.output)
+  t.strictSame([usual.running, stepsOf(usual)], [true, ['sending', 'committed', 'sending']], usual.output)
 })
