@@ -4,10 +4,13 @@
 //
 //   node --conditions=milena-source test/clients/cluster/power-failure.ts [--partitions 1000] [--dead 1,2,3]
 //     [--replicas 3] [--min-isr 2] [--voters | --archives FOLDER] [--new-disks 1,2,3]
+//     [--copiers] [--crashed 2,3,1] [--crash-ms 2000]
 //
 //   --voters      the nodes run the members themselves, as controller.quorum.voters
 //   --archives    the same with the secured cluster of archive-cluster.ts; FOLDER is that of `npm run release`
 //   --new-disks   afterwards each of these nodes in turn loses its disk under load, and starts on an empty one
+//   --copiers     librdkafka programs copy the records in transactions, and must resume; needs kcat, and no --archives
+//   --crashed     for each dead node, the one that has crashed already, --crash-ms before the fsyncs begin to hang
 //
 // It prints how long after the start of the second node all partitions take writes. Needs root and gcc.
 
@@ -21,8 +24,10 @@ import { eventually, until } from '../../harness/until.ts'
 import { Report, refuse, sleep } from '../harness.ts'
 import { connected, consume, createTopic, produce, producerOf } from '../instances/kafka.ts'
 import { jars } from '../java/kafka.ts'
+import { python } from '../python/suite.ts'
 import { kafkajs } from './access.ts'
 import { archiveCluster } from './archive-cluster.ts'
+import { COPIES, Copiers } from './copiers.ts'
 import { assertNone } from './history.ts'
 import { isInsidePrivateNetwork, type Machine, PrivateNetwork, rerunInPrivateNetwork } from './network.ts'
 import { etcdCluster, voterCluster } from './power-clusters.ts'
@@ -46,11 +51,15 @@ const { values } = parseArgs({
     voters: { type: 'boolean' },
     archives: { type: 'string' },
     'new-disks': { type: 'string' },
+    copiers: { type: 'boolean' },
+    crashed: { type: 'string' },
+    'crash-ms': { type: 'string', default: '2000' },
   },
 })
 if (!isInsidePrivateNetwork()) {
   if (values.voters) usePinnedEtcd()
   if (values.archives !== undefined) await jars('tools')
+  if (values.copiers) await python()
   process.exit(await rerunInPrivateNetwork())
 }
 
@@ -73,6 +82,8 @@ const { nodes, members, credentials } = cluster
 const servers = [...nodes, ...members]
 const disks = servers.map(({ directory }) => new PowerDisk(directory))
 const diskOf = (server: Server) => disks[servers.indexOf(server)]!
+const copiers = values.copiers ? await Copiers.create(root, nodes, TOPIC) : undefined
+const programs = copiers?.processes ?? []
 const acknowledged = new Set<string>()
 let writeCount = 0
 
@@ -137,14 +148,16 @@ async function partitionsLedBy(id: number): Promise<number[]> {
   return topics[0]!.partitions.filter(({ leader }) => leader === id).map(({ partitionId }) => partitionId)
 }
 
-async function failUnderLoad(deadId: number): Promise<void> {
+async function failUnderLoad(deadId: number, crashed: Server | undefined): Promise<void> {
   const fail = async () => {
+    await Promise.all(programs.map((program) => program.start()))
+    if (crashed !== undefined) await cutPower([crashed]).then(() => sleep(Number(values['crash-ms'])))
     for (const node of nodes) if (node.id !== deadId) diskOf(node).hang()
     await sleep(HANG_MS)
-    await cutPower(servers)
+    await cutPower(servers.filter((server) => server !== crashed))
   }
   // A write to all partitions waits for the hung leaders, so it would never get a false acknowledgement.
-  await underLoad(0, fail, [...WRITERS, await partitionsLedBy(deadId)])
+  await underLoad(copiers ? PAUSE_MS : 0, fail, [...WRITERS, await partitionsLedBy(deadId)])
 }
 
 async function checkRecords(at: readonly MonitoredNode[]): Promise<void> {
@@ -155,8 +168,8 @@ async function checkRecords(at: readonly MonitoredNode[]): Promise<void> {
   )
 }
 
-async function surviveWithout(deadId: number): Promise<void> {
-  await failUnderLoad(deadId)
+async function surviveWithout(deadId: number, crashed: Server | undefined): Promise<void> {
+  await failUnderLoad(deadId, crashed)
   for (const disk of disks) await disk.restorePower()
   const survivors = nodes.filter(({ id }) => id !== deadId)
   await Promise.all(members.filter((_, index) => index + 1 !== deadId).map((member) => member.start()))
@@ -169,6 +182,7 @@ async function surviveWithout(deadId: number): Promise<void> {
   await eventually('all partitions take writes', writes, { pollMs: 200 })
   print(`all ${partitionCount} partitions take writes after ${((performance.now() - startMs) / 1000).toFixed(1)} s`)
   await checkRecords(survivors)
+  await copiers?.check(survivors)
   await createTopic(kafkaAt(survivors), `without-${deadId}`)
   await produce(kafkaAt(survivors), `without-${deadId}`, ['new'])
   await Promise.all(servers.map((server) => server.start()))
@@ -197,9 +211,11 @@ try {
     replicationFactor: Number(values.replicas),
     configEntries: [{ name: 'min.insync.replicas', value: values['min-isr'] }],
   })
+  if (copiers) await createTopic(kafkaAt(nodes), COPIES, partitionCount)
   await untilInSync(nodes)
-  for (const deadId of values.dead.split(',').map(Number)) {
-    if (!(await report.check(`two nodes serve without node ${deadId}`, () => surviveWithout(deadId)))) break
+  for (const [round, deadId] of values.dead.split(',').map(Number).entries()) {
+    const crashed = nodes.find(({ id }) => String(id) === values.crashed?.split(',')[round])
+    if (!(await report.check(`two nodes serve without node ${deadId}`, () => surviveWithout(deadId, crashed)))) break
   }
   for (const id of values['new-disks']?.split(',').map(Number) ?? []) {
     if (report.failed === 0) await report.check(`node ${id} fills a new disk`, () => replaceDisk(nodes[id - 1]!))
@@ -207,12 +223,12 @@ try {
   await report.check('all records are there in the end', () => checkRecords(nodes))
   await cluster.checkAfter?.(report)
 } finally {
-  await Promise.all(servers.map((server) => server.kill()))
+  await Promise.all([...programs, ...servers].map((server) => server.kill()))
   for (const disk of disks) await disk.unmount()
 }
 await report.check('no election was unclean, and no process has ended by itself', () => {
   assert.deepEqual(
-    servers.flatMap(({ unexpectedEnds }) => unexpectedEnds),
+    [...programs, ...servers].flatMap(({ unexpectedEnds }) => unexpectedEnds),
     [],
   )
   for (const { logPath } of nodes)
