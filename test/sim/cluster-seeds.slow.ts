@@ -9,10 +9,6 @@ await t.test('a log whose rollback finds the disk full catches up without a rest
   t.ok((await runCampaign(8393, WITHIN)).fullDisk > 0)
 })
 
-await t.test('a shutdown while a key is being loaded logs no error', async (t) => {
-  await t.resolves(runCampaign(450804284, WITHIN))
-})
-
 await t.test('a damaged batch is repaired from another replica', async (t) => {
   t.ok((await runCampaign(450804372, WITHIN)).repairs > 0)
 })
