@@ -106,8 +106,9 @@ export const RECOVERY_MUTATIONS = {
     file: 'storage/log/recovery.ts',
     original: 'leaderEpoch === undefined ? null : yield* checkEpochs(',
     broken: 'true ? null : yield* checkEpochs(',
-    workloads: ['records'],
-    faults: ['damagedTail'],
+    workloads: [],
+    faults: [],
+    test: 'test/storage/log/epoch-check.test.ts',
   },
   'an unconfirmed gap before the last batch of a replica is damage': {
     file: 'storage/log/recovery.ts',
