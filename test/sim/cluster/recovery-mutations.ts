@@ -114,7 +114,8 @@ export const RECOVERY_MUTATIONS = {
     file: 'storage/log/recovery.ts',
     original: 'replicatedEpoch === undefined || cleanShutdown ? Number',
     broken: 'true ? Number',
-    workloads: ['compacted'],
-    faults: ['damagedTail'],
+    workloads: [],
+    faults: [],
+    test: 'test/storage/log/compacted-recovery.test.ts',
   },
 }

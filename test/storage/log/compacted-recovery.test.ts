@@ -29,10 +29,10 @@ interface Opened {
   readonly cleaner: LogCleaner
 }
 
-function open(node: SimulatedNode, config: LogConfig = compacted): Opened {
+function open(node: SimulatedNode, config: LogConfig = compacted, replication = {}): Opened {
   const environment = createStorageEnvironment(node.host)
   const directory = LogDirectory.open({ environment, path: '/data', nodeId: 1, clusterId: null })
-  const log = directory.openLog('topic', TOPIC_ID, 0, config)
+  const log = directory.openLog('topic', TOPIC_ID, 0, config, replication)
   log.listener = { onWritten() {}, onDurable: () => log.updateHighWatermark(log.durableEndOffset), onFailed() {} }
   const cleaner = new LogCleaner(environment, [directory], () => CLEANER)
   return { directory, log, cleaner }
@@ -226,4 +226,21 @@ t.test('a gap that contains the recovery point is a damaged base offset', async 
   write(node, CHECKPOINTS, '0\n1\ntopic 0 1\n')
   node.disk.flipBit(file(0, '.log'), 4, 2)
   t.ok(open(node).log.logEndOffset <= 1)
+})
+
+t.test('a replica drops its last batch if no checkpoint confirms the gap before it', async (t) => {
+  const simulation = simulate(1)
+  const node = simulation.node('a')
+  const replication = { replicatedEpoch: 1 }
+  const { log } = open(node, compacted, replication)
+  append(log, 'a', 10)
+  const position = log.segments[0]!.size
+  append(log, 'b', 10)
+  log.requestSync()
+  await simulation.run(100)
+  node.kill()
+  node.restart()
+  // The base offset of the second batch becomes 9.
+  node.disk.flipBit(file(0, '.log'), position + 7, 3)
+  t.equal(open(node, compacted, replication).log.logEndOffset, 1)
 })
