@@ -77,7 +77,7 @@ export const BACKUP_MUTATIONS = {
     file: 'broker/tiering/points/compose.ts',
     original: 'if (to <= from) return false',
     broken: 'return false',
-    ...backup([], ['refusedTopics']),
+    ...backup(['manyPoints'], ['refusedTopics']),
   },
   'backup: retention waits for the confirmation': {
     file: 'broker/config/confirmation.ts',
