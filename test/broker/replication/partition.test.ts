@@ -110,6 +110,34 @@ t.test('who leads again does not show what still waits for its sync', async (t) 
   t.same([seen, partition.highWatermark], [0, 3])
 })
 
+t.test(
+  'a new leader knows its high watermark only once no follower can have a committed record above it',
+  async (t) => {
+    for (const [fetchOffsets, isKnown] of [
+      [[], false],
+      [[0], false],
+      [[3], false],
+      [[0, 3], false],
+      [[0, 0], true],
+      [[3, 3], true],
+    ]) {
+      const { simulation, node, partition, append } = world(t)
+      const replicas = [1, 2, 3]
+      const elect = (leaderEpoch: number) =>
+        partition.apply({ leader: 1, leaderEpoch, partitionEpoch: leaderEpoch, replicas, isr: replicas })
+      elect(EPOCH + 1)
+      append(3, -1)
+      await simulation.run(1000)
+      elect(EPOCH + 2)
+      for (const [at, fetchOffset] of fetchOffsets.entries()) {
+        const fetch = { brokerId: 2 + at, brokerEpoch: 1n, fetchOffset, logStartOffset: 0 }
+        partition.leader.onFollowerFetch(fetch, node.host.clock.monotonic())
+      }
+      t.equal(partition.leader.knowsHighWatermark, isKnown, `after fetches at [${fetchOffsets}]`)
+    }
+  },
+)
+
 t.test('an append of acks=1 does not make an earlier acks=all response before it is durable', async (t) => {
   const { simulation, log, append, whenCommitted } = world(t)
   const end = append(1, -1)

@@ -6,6 +6,7 @@ import { BrokerConfig } from '../../../broker/config/broker-config.ts'
 import { checkProperties } from '../../../broker/config/properties.ts'
 import { matchesHost } from '../../../broker/metadata/acl-hosts.ts'
 import { MetadataDelta } from '../../../broker/metadata/delta.ts'
+import { VIEW_SOURCE } from '../../../broker/metadata/derived-topics.ts'
 import { MetadataImage, RESOURCE } from '../../../broker/metadata/image.ts'
 import { newRecord } from '../../../broker/metadata/records.ts'
 import { Access } from '../../../broker/security/acl/access.ts'
@@ -15,7 +16,7 @@ import { sleep } from '../../../host/scheduling/sleep.ts'
 import { PERMISSION } from '../../../protocol/acl.ts'
 import { NOTES } from '../../../protocol/controller-notes.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { METADATA_TOPIC_ID } from '../../../protocol/internal-topics.ts'
+import { CATALOG_TOPIC, METADATA_TOPIC_ID } from '../../../protocol/internal-topics.ts'
 import { REJECT } from '../../../protocol/share-record-state.ts'
 import { batchOf, type Client, SimulatedBroker } from '../../harness/broker.ts'
 import { SimulatedCluster } from '../../harness/cluster.ts'
@@ -76,6 +77,29 @@ t.test('a decision names its reason and its ACL, and only super users pass befor
   t.strictSame(decide('bob', 'topic', 'orders-1'), [false, 'no matching ACL', undefined])
   t.strictSame(decide('bob', 'group', 'g#subscriber=x'), [false, 'no matching ACL', undefined])
   t.strictSame(decide('admin', 'topic', '__milena_catalog'), [false, 'reserved topic', undefined])
+})
+
+t.test('a deny beats an allow, whichever principal, pattern and operation each of them has', async (t) => {
+  const forms = ['User:alice', 'User:*'].flatMap((principal) =>
+    ['orders', 'ord*', '*'].flatMap((name) =>
+      ['read', 'all'].map((operation) => ({ ...allow(operation, 'topic', name), principal })),
+    ),
+  )
+  const mayRead = (...acls) => {
+    const delta = new MetadataDelta(MetadataImage.empty)
+    for (const [index, acl] of acls.entries()) {
+      const id = `${index}AAAAAAAAAAAAAAAAAAAAA`
+      delta.apply(newRecord('AccessControlEntryRecord', 33, { ...acl, patternType: acl.resourcePatternType, id }))
+    }
+    const authorizer = new Authorizer(new BrokerConfig(SECURED), { image: delta.finish(1, 0, 0) })
+    return authorizer.decide({ principal: 'User:alice', clientHost: '127.0.0.1' }, 'read', 'topic', 'orders').isAllowed
+  }
+  const denials = forms.map((form) => ({ ...form, permissionType: PERMISSION.deny }))
+  for (const allowing of forms) {
+    t.ok(mayRead(allowing))
+    const ignored = denials.filter((denying) => mayRead(allowing, denying) || mayRead(denying, allowing))
+    t.strictSame(ignored, [], JSON.stringify(allowing))
+  }
 })
 
 t.test('a host matches in any spelling, and by CIDR block', async (t) => {
@@ -177,6 +201,35 @@ t.test('the broker creates and writes nothing on behalf of a client that could n
   t.strictSame(await attempt(), [false, NONE, ['app-changelog', 'auto', 'input']])
   const posing = await logIn(await world.connect('__admin_client'), 'alice')
   t.equal((await posing.produce('__consumer_offsets', batchOf(['x']))).errorCode, DENIED, 'the admin client id')
+})
+
+t.test('a config that is exempt from a check takes no other config past that check', async (t) => {
+  const { admin, alice } = await start(t)
+  for (const name of ['own', 'secret']) await admin.createTopic(name)
+  await grant(admin, allow('all', 'topic', 'own'))
+  const isDenied = async (client: Client, resourceName: string, values: Record<string, string>) => {
+    const configs = Object.entries(values).map(([name, value]) => ({ name, value, configOperation: 0 }))
+    const resources = [{ resourceType: RESOURCE.topic, resourceName, configs }]
+    const { responses } = await client.request('IncrementalAlterConfigs', 1, { resources, validateOnly: true })
+    return responses[0].errorCode === DENIED
+  }
+  const checked = [
+    [admin, CATALOG_TOPIC, { 'retention.ms': '1' }],
+    [alice, 'own', { [VIEW_SOURCE]: 'secret' }],
+  ] as const
+  for (const exempt of [
+    { 'leader.replication.throttled.replicas': '*' },
+    { 'follower.replication.throttled.replicas': '*' },
+    { 'min.insync.replicas': '2' },
+  ]) {
+    for (const [client, topic, other] of checked) {
+      const requests = [exempt, { ...exempt, ...other }, { ...other, ...exempt }]
+      const denials = []
+      for (const values of requests) denials.push(await isDenied(client, topic, values))
+      t.strictSame(denials, [false, true, true], `${Object.keys(exempt)} of ${topic}`)
+    }
+    t.ok(await isDenied(alice, 'secret', exempt))
+  }
 })
 
 t.test('a dead letter gets no content that the client who set it up may not read', async (t) => {

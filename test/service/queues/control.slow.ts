@@ -1,6 +1,7 @@
 // Pausing, postponing and cancelling, and the age of the oldest waiting message.
 
 import t from 'tap'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CANCELLATIONS_ID } from '../../../protocol/share-record-state.ts'
 import { subscriberId } from '../../../protocol/subscribers.ts'
@@ -122,6 +123,21 @@ await t.test('a message is cancelled for all groups or none, and a group that sk
   t.strictSame(await cancel(queue, ids), ['cancelled', 'too_late', 'cancelled'])
   t.strictSame(await drain(groups[0]), [2])
 })
+
+for (const step of [1, 2]) {
+  await t.test(`a message that falls due just before step ${step} of its cancellation is cancelled`, async (t) => {
+    const { queue, group } = await cluster.createQueue({})
+    const ids = await send(queue, { body: 1, delay_time: 5000 })
+    const { cancellation, host } = nodes.services(1)
+    const original = cancellation.cancel.bind(cancellation)
+    const asked = new Set<string>()
+    t.capture(cancellation, 'cancel', async (topic, ...rest) => {
+      if (asked.add(topic.name).size === step) await sleep(host.timers, 8000)
+      return await original(topic, ...rest)
+    })
+    t.strictSame([await cancel(queue, ids), asked.size, await drain(group)], [['cancelled'], 2, []])
+  })
+}
 
 await t.test("the inlet keeps a cancelled message's de-duplication id for the window, and no longer", async (t) => {
   const { queue, group, topic } = await cluster.createQueue({ ...KINDS.FIFO, deduplication_window: 60 })

@@ -1,4 +1,5 @@
 import t from 'tap'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { deliveryCounts } from '../../../service/queues/counters.ts'
 import { QUEUES } from '../../../service/queues/definition.ts'
 import { bodies, failure, QueueCluster, type Received } from './queue-cluster.ts'
@@ -92,6 +93,22 @@ await t.test('one node', async (t) => {
     t.match((await plain.settle(c, 'reject')).body.message, /has no dead letters/)
     t.strictSame((await plain.settle(c, 'success')).body, CONFIRMED)
   })
+
+  for (const [status, fields] of [
+    ['success', {}],
+    ['fail', {}],
+    ['reject', {}],
+    ['renew', { lock_seconds: 600 }],
+    ['release', { delay_time: 60_000 }],
+  ]) {
+    await t.test(`the status ${status} is not confirmed if the coordinator refuses to store it`, async (t) => {
+      const { receive, settle } = await start(attemptsOf(5), ['a'])
+      const [a] = await receive()
+      const refuse = async () => ({ errorCode: ErrorCode.FENCED_LEADER_EPOCH, errorMessage: null })
+      t.capture(cluster.nodes.services(1).shareCoordinator, 'write', refuse)
+      t.equal((await settle(a, status, fields)).status, 503)
+    })
+  }
 
   await t.test('a send takes its delay also as delay_ms', async (t) => {
     const { queue, receive } = await start({}, ['now'])

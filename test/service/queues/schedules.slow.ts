@@ -1,8 +1,10 @@
 // Schedules send once for each due time, with their owner's rights. test/sim/queues/schedules.ts adds random faults.
 
 import t from 'tap'
+import { BROKER } from '../../../broker/api/service-port.ts'
 import { ABSENT, put } from '../../../broker/coordinator/catalog/entries.ts'
 import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
+import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { PROGRESS, SCHEDULES } from '../../../service/queues/schedules/entries.ts'
 import { MAX_FREQUENT_SCHEDULES, MAX_SCHEDULES } from '../../../service/queues/schedules/manage.ts'
 import { KEY_PATH, masterKey, setConfig, WITH_KEY } from '../../harness/nodes.ts'
@@ -218,4 +220,40 @@ await t.test('the message of an encrypted queue is sealed, also if it is older t
   t.strictSame(await drain(group), [next_due, next_due])
   t.strictSame(nodes.filesWith(1, 'top secret'), [])
   t.notMatch(JSON.stringify(nodes.services(1).catalog.list(SCHEDULES)), '\\"tick')
+})
+
+await t.test('a node that leads the catalog again sends for the schedules as they are by then', async (t) => {
+  const three = await QueueCluster.start(3)
+  const { queue, group } = await three.createQueue({})
+  const { simulation } = three.nodes
+  const broker = three.nodes.localClient(1).as(BROKER)
+  const state = () => three.nodes.services(1).metadata.image.topics.byName(CATALOG_TOPIC).partitions[0]
+  const elect = async (id: number) => {
+    const partitions = [{ partitionIndex: 0, replicas: [id, ...[1, 2, 3].filter((other) => other !== id)] }]
+    const topics = [{ name: CATALOG_TOPIC, partitions }]
+    await three.complete(broker.toBroker(1, 'AlterPartitionReassignments', { timeoutMs: 10_000, topics }))
+    await simulation.runUntil(() => state().replicas[0] === id && state().isr.length === 3)
+    const topicPartitions = [{ topic: CATALOG_TOPIC, partitions: [0] }]
+    await three.complete(broker.toBroker(1, 'ElectLeaders', { electionType: 0, topicPartitions, timeoutMs: 10_000 }))
+    await simulation.runUntil(() => three.nodes.services(id).catalog.isLeader)
+  }
+  const sentInMinute = async () => {
+    await simulation.run(MINUTE_MS + 3000 - (three.nodes.node(1).wallClockMs() % MINUTE_MS))
+    const received = await three.receive(group, 'time_wait=5&max_msgs=10')
+    await three.ack(group, received)
+    return received.map(({ message }) => message.attributes.schedule).sort()
+  }
+  await elect(1)
+  await simulation.run(MINUTE_MS - (three.nodes.node(1).wallClockMs() % MINUTE_MS))
+  for (const name of ['kept', 'deleted']) await three.ok('PUT', `${queue}/schedules/${name}`, MINUTELY)
+  t.strictSame(await sentInMinute(), ['deleted', 'kept'])
+  await elect(2)
+  t.strictSame(await sentInMinute(), ['deleted', 'kept'])
+  await elect(1)
+  t.strictSame(await sentInMinute(), ['deleted', 'kept'])
+  await elect(2)
+  await three.ok('DELETE', `${queue}/schedules/deleted`)
+  await three.ok('PUT', `${queue}/schedules/added`, MINUTELY)
+  await elect(1)
+  t.strictSame(await sentInMinute(), ['added', 'kept'])
 })

@@ -241,6 +241,25 @@ t.test('a transaction that takes too long is aborted, also in its last epoch', a
   }
 })
 
+t.test("a transaction's time runs from its first partition, whatever happens later", async (t) => {
+  const events = {
+    'the same partitions': (world) => world.add(producer(3)),
+    'another partition': (world) => world.add(producer(3), 2, new Map([['letters', new Set([2])]])),
+    'another coordinator': (world) => world.takeOver(),
+  }
+  for (const [name, happen] of Object.entries(events)) {
+    const world = await start(logOf({ transactionTimeoutMs: 5000 }), {
+      'transaction.abort.timed.out.transaction.cleanup.interval.ms': 1000,
+    })
+    await world.add(producer(3))
+    await world.run(4000)
+    await happen(world)
+    t.equal(await world.state(), 'Ongoing', name)
+    await world.run(3000)
+    t.equal(await world.state(), 'CompleteAbort', name)
+  }
+})
+
 // Known trap 25.
 t.test('an EndTxn while the last one is carried out is to come again', async (t) => {
   for (const clientVersion of [0, 2]) {
