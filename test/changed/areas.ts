@@ -89,6 +89,10 @@ export const AREAS: Readonly<Record<string, Area>> = {
     tests: ['conformance/acls', 'broker/security', 'broker/api', 'broker', 'service'],
     steps: ['conformance', 'logins', 'secured cluster', 'dedicated instances'],
   },
+  'broker/api/voter-dispatch.ts': {
+    tests: ['broker/api', 'broker/security', 'broker/controller', 'system'],
+    steps: [...REAL_CLUSTERS, ...SECURITY],
+  },
   'broker/assembly': {
     tests: ['broker/assembly', 'broker', 'system', 'cli'],
     campaigns: ['broker', 'cluster', 'recovery', 'combined'],
@@ -120,6 +124,11 @@ export const AREAS: Readonly<Record<string, Area>> = {
   },
   'broker/delivery': {
     tests: ['broker/delivery', 'service/queues', 'service/api', 'sim/queues', 'sim/late-messages'],
+    campaigns: ['cluster share', 'cluster queue', 'cluster delayed'],
+    steps: [...QUEUES, 'conformance'],
+  },
+  'broker/delivery/sessionless': {
+    tests: ['service/queues', 'broker/delivery', 'service/api', 'sim/queues', 'sim/late-messages'],
     campaigns: ['cluster share', 'cluster queue', 'cluster delayed'],
     steps: [...QUEUES, 'conformance'],
   },

@@ -64,3 +64,15 @@ t.test("a guard and the authorizer select the replay of Kafka's verdicts", async
   t.ok(select(['broker/api/handlers/authorization/offsets.ts'], CODE).near.includes(verdicts))
   t.ok(select(['broker/security/acl/authorizer.ts'], CODE).near.includes(verdicts))
 })
+
+t.test("the slow test of a file's own feature is among the first, although their names differ", async (t) => {
+  for (const [path, test] of [
+    ['service/queues/schedules/scheduler.ts', 'test/service/queues/schedules.slow.ts'],
+    ['service/queues/cancel.ts', 'test/service/queues/control.slow.ts'],
+    ['service/queues/send-unique.ts', 'test/service/queues/deduplication.slow.ts'],
+    ['broker/delivery/sessionless/settle.ts', 'test/service/queues/locks.slow.ts'],
+  ]) {
+    const slow = select([path], CODE).near.filter((one) => one.endsWith('.slow.ts'))
+    t.ok(slow.slice(0, 3).includes(test), path)
+  }
+})

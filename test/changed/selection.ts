@@ -4,11 +4,12 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { posix } from 'node:path'
 import { importsOf, root, type SourceFile } from '../tidy/source-files.ts'
 import { areaOf, isOfRestore, RESTORE } from './areas.ts'
+import { relevanceTo } from './relevance.ts'
 
 export interface Selection {
   /** The test files that have changed, are named after a changed file, or import one themselves. */
   readonly nearest: readonly string[]
-  /** Those of the changed feature, of the changed folders, and of the first place in their rows. */
+  /** Those of the changed feature, of the changed folders, and of the first place in their rows, by relevance. */
   readonly near: readonly string[]
   /** The other test files, the nearer ones first. */
   readonly others: readonly string[]
@@ -60,13 +61,17 @@ export function select(changed: readonly string[], code: readonly SourceFile[]):
   const nearest = unique([...changed, ...namesakes, ...changed.flatMap(importersOf)]).filter((path) =>
     tests.includes(path),
   )
-  const near = unique([
-    ...(changesRestore ? restoreTests : []),
+  const filesAt = (paths: readonly string[]) => code.filter(({ path }) => paths.includes(path))
+  const scores = relevanceTo(filesAt(source), filesAt(tests))
+  const neighbours = [
     ...changed.filter((path) => path.includes('/')).flatMap((path) => within(`test/${posix.dirname(path)}`)),
     ...tests.filter((path) => usersOfTestCode.has(path)),
     ...testsOf(rows.flatMap((area) => area.tests?.slice(0, 1) ?? [])),
     ...(changed.length > 0 ? within('test/tidy') : []),
-  ]).filter((path) => !nearest.includes(path))
+  ].sort((left, right) => scores.get(right)! - scores.get(left)!)
+  const near = unique([...(changesRestore ? restoreTests : []), ...neighbours]).filter(
+    (path) => !nearest.includes(path),
+  )
   const others = unique([
     ...(affectsRestore ? restoreTests : []),
     ...testsOf(areas.flatMap((area) => area.tests ?? [])),
