@@ -174,6 +174,8 @@ await t.test('one node', async (t) => {
     await send(queue, [message('purged')])
     await cluster.ok('POST', `${queue}/purge`)
     t.notOk(await isDuplicate(queue, message('purged')))
+    // A busy log would defer the write, and keep the record until the disk has room.
+    await simulation.run(1000)
     const { disk } = nodes.node(1)
     disk.options.capacity = disk.usedSize
     const large = 'x'.repeat(100_000)
