@@ -133,10 +133,11 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
 
   /**
    * True if no request is pending or partly received, or if the peer does not receive its responses. A muted connection
-   * is idle too: it is not read from, so a disconnect would go unnoticed for as long as its quota is exceeded.
+   * is idle too: it is not read from, so a disconnect would go unnoticed for as long as its quota is exceeded. A
+   * connection that is paused for any other reason is not idle, because its next request may wait in the socket.
    */
   get isIdle(): boolean {
-    return this.#isBlocked || (this.#queue.isEmpty && this.#assembler.partialSize === 0)
+    return this.#isBlocked || (!this.#paused && this.#queue.isEmpty && this.#assembler.partialSize === 0)
   }
 
   /** Responses that the peer has not received occupy memory. */

@@ -60,13 +60,14 @@ async function world(
   const broker = simulation.node('broker')
   const { network, clock, timers, slabs, logger } = broker.host
   const current: { -readonly [Name in keyof ServerLimits]: ServerLimits[Name] } = { ...unlimited, ...limits }
+  const requests = new MemoryBudget(10_000)
   const server = new Server({
     network,
     clock,
     timers,
     slabs,
     logger,
-    requests: new MemoryBudget(10_000),
+    requests,
     responses: new MemoryBudget(10_000),
     limits: current,
     admission,
@@ -81,7 +82,7 @@ async function world(
     return client
   }
   const lines = (): string => broker.logger.lines().join('\n')
-  return { simulation, server, connect, lines, limits: current }
+  return { simulation, server, connect, lines, requests, limits: current }
 }
 
 t.test('a bad frame closes that connection with one line; the others notice nothing', async (t) => {
@@ -181,6 +182,23 @@ t.test('a connection that does nothing is closed after connections.max.idle.ms',
   t.equal(idle.isClosed, true)
   t.equal(busy.isClosed, false)
   t.match(lines(), /^\S+ INFO +idle connection closed from=\S+ reason=".*connections.max.idle.ms"$/)
+})
+
+t.test('a producer that is not read from for lack of memory does not count as idle', async (t) => {
+  const { simulation, connect, requests } = await world(t, { maxIdleMs: 1000 })
+  const producer = await connect()
+  requests.chargeUnwritten(requests.limit)
+  producer.connection.write([prefixed(1)])
+  await simulation.run(100)
+  producer.connection.write([prefixed(2)])
+  await simulation.run(10_000)
+  t.same(producer.received, [...prefixed(1)], 'the second request waits in the socket')
+  requests.releaseUnwritten(requests.limit)
+  await simulation.run(100)
+  t.same(producer.received, [...prefixed(1), ...prefixed(2)])
+  t.equal(producer.isClosed, false)
+  await simulation.run(3_000)
+  t.equal(producer.isClosed, true, 'its idle time begins when it is read from again')
 })
 
 t.test('a flood of refused connections is logged in a few lines that count them all', async (t) => {
