@@ -92,8 +92,15 @@ export const flow: Flow = async ({ visit, step }) => {
       await untilTier((tier) => tier.error)
       await admin.open('/')
       const uploads = page.locator('.problem').filter({ hasText: 'Uploads to the bucket fail' })
-      // Once the bucket's maintenance has failed too, it heads the entry, and both give this reason.
-      await uploads.getByText(`the directory ${bucket} does not exist`).first().waitFor()
+      const reason = uploads.getByText(`the directory ${bucket} does not exist`).filter({ visible: true })
+      // Once the bucket's maintenance has failed too, it heads the entry, and the uploads are a closed consequence.
+      // The maintenance gives another reason if the directory went away in the middle of its call.
+      const isShown = async () => {
+        const closed = uploads.locator('details:not([open]) > summary').filter({ hasText: 'Uploads to the bucket' })
+        if (await closed.isVisible()) await closed.click()
+        return (await reason.count()) > 0
+      }
+      await until('the overview shows the reason', isShown, { limitMs: 45_000, pollMs: 200 })
       await admin.inspect('overview')
       await admin.open('/topics/events/partitions')
       await page.locator('.notice').getByText(`the directory ${bucket} does not exist`).waitFor()
