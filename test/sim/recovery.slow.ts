@@ -11,6 +11,10 @@ await t.test('the recovery of the metadata satisfies a node whose position is ah
   await t.resolves(runRecovery(304196462))
 })
 
+await t.test('the command takes a newer copy that a recovery at the start has not known of', async (t) => {
+  t.equal((await runRecovery(790563496)).fetchedLateCopy, 1)
+})
+
 await t.test('an operator gets the internal topics back when their last copies in sync are lost', async (t) => {
   for (const known of [649630603, 649630657]) {
     t.ok((await runRecovery(known, ['beyondModel'])).givenUpPartitions > 0, `seed ${known}`)

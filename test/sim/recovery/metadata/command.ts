@@ -3,7 +3,11 @@
 import { strict as assert } from 'node:assert'
 import { basename } from 'node:path/posix'
 import { ConfigError } from '../../../../broker/assembly/options.ts'
-import { type RecoveryOptions, recoverMetadata } from '../../../../broker/assembly/recover-metadata.ts'
+import {
+  type RecoveryOptions,
+  type RecoveryReport,
+  recoverMetadata,
+} from '../../../../broker/assembly/recover-metadata.ts'
 import { StoppedDisk } from '../../stopped-disk.ts'
 import type { DiskHook } from '../audited-cluster.ts'
 import { halt } from '../copy-faults.ts'
@@ -14,9 +18,17 @@ import { storedCopies } from './stamps.ts'
 const MAX_ATTEMPTS = 12
 const INTERRUPTED = 'interrupted'
 
-/** All nodes are down, before and after. With `interruptions`, the command is also repeated after its success. */
-export async function useCommand(run: Run, { unawareIds, absentId }: Incident, interruptions: number): Promise<void> {
+/**
+ * All nodes are down, before and after. With `interruptions`, the command is also repeated after its success. Resolves
+ * to the last plan that the command has shown.
+ */
+export async function useCommand(run: Run, { unawareIds, absentId }: Incident, interruptions: number) {
   const { cluster, random } = run
+  let plan: RecoveryReport | undefined
+  const review = async (reports: readonly RecoveryReport[]) => {
+    cluster.note(`the command plans ${JSON.stringify(reports)}`)
+    plan = reports[0]
+  }
   const isOnEtcd = cluster.etcd !== null
   const awareIds = cluster.nodeIds.filter((id) => !unawareIds.has(id) && id !== absentId)
   if (isOnEtcd && random.chance(0.5)) {
@@ -27,10 +39,10 @@ export async function useCommand(run: Run, { unawareIds, absentId }: Incident, i
   let options: RecoveryOptions = isOnEtcd ? {} : { copyPaths: fetchCopies(run, absentId) }
   const visitedIds = new Set([absentId])
   for (let attempts = 0, left = interruptions; ; attempts++) {
-    const refusal = await runOn(run, id, options, left > 0)
+    const refusal = await runOn(run, id, { ...options, review }, left > 0)
     assert.ok(attempts < MAX_ATTEMPTS, `the command keeps refusing: ${refusal}`)
     if (refusal === null || refusal === INTERRUPTED) {
-      if (left-- === 0) return
+      if (left-- === 0) return plan
       continue
     }
     const valuesOf = (option: string) =>
@@ -91,11 +103,10 @@ async function runOn(run: Run, id: number, options: RecoveryOptions, mayInterrup
   cluster.diskHooks.add(hook)
   if (etcd !== null) etcd.onRequest = (body) => (body.includes('request_put') ? step() : undefined)
   cluster.note(`the command runs on node ${id} with ${JSON.stringify(options)}`)
-  const review = async (reports: unknown) => cluster.note(`the command plans ${JSON.stringify(reports)}`)
   const properties = Object.fromEntries(
     Object.entries(cluster.propertiesOf(id)).map(([name, value]) => [name, String(value)]),
   )
-  recoverMetadata(cluster.node(id).restart(), properties, { ...options, review }).then(
+  recoverMetadata(cluster.node(id).restart(), properties, options).then(
     () => outcome.resolve(null),
     (error) => (error instanceof ConfigError ? outcome.resolve(error.message) : outcome.reject(error)),
   )

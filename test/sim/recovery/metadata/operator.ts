@@ -22,7 +22,7 @@ await loadOperatorCalls()
 const PATIENCE_MS = 2000
 
 /** All nodes are down at the call. */
-export const OPERATORS: Choices<(run: Run, incident: Incident) => Promise<void>> = {
+export const OPERATORS: Choices<(run: Run, incident: Incident) => Promise<unknown>> = {
   command: [2, (run, incident) => useCommand(run, incident, 0)],
   interruptedCommand: [2, (run, incident) => useCommand(run, incident, run.random.between(1, 3))],
   commandWithoutNode: [1, commandWithoutNode],
@@ -37,7 +37,14 @@ async function commandWithoutNode(run: Run, incident: Incident): Promise<void> {
   const absentId = random.pick(ids.filter((id) => ids.some((other) => other !== id && !unawareIds.has(other))))
   const others = cluster.nodeIds.filter((id) => id !== absentId)
   incident.absentId = absentId
-  await useCommand(run, incident, 0)
+  const plan = await useCommand(run, incident, 0)
+  // A start has recovered the metadata by itself, so the command has given up no copy. The absent node would rightly
+  // refuse that metadata if its copy is newer. The command names that node, and the operator fetches its copy.
+  if (plan?.isNeeded === false && plan.missingIds.includes(absentId)) {
+    incident.absentId = undefined
+    run.count('fetchedLateCopy')
+    await useCommand(run, incident, 0)
+  }
   await tryStart(run, others)
   await pass(run, 2000)
 }
