@@ -67,8 +67,9 @@ const SHARING_FOLDERS = [
 ]
 /** The same for slow files. */
 const SHARING_SLOW_FOLDERS = [
-  ...['test/broker/controller', 'test/broker/replication', 'test/broker/tiering'],
-  ...['test/service/queues', 'test/storage'],
+  ...['api', 'controller', 'coordinator', 'delivery', 'mirror'].map((folder) => `test/broker/${folder}`),
+  ...['network', 'problems', 'replication', 'tiering'].map((folder) => `test/broker/${folder}`),
+  ...['test/service/queues', 'test/sim', 'test/storage'],
 ]
 /** The signs of a file that uses the real machine, or changes the process or tap's root test. */
 const NEEDS_OWN_PROCESS = [

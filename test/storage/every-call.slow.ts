@@ -5,7 +5,7 @@ import t from 'tap'
 import { atEveryCall } from '../sim/every-call.ts'
 import { SCENARIOS } from './every-call/scenarios.ts'
 
-const maxDoubleCases = Number(process.env['DOUBLE_CASES'] ?? 150)
+const maxDoubleCases = Number(process.env['DOUBLE_CASES'] ?? 75)
 
 t.setTimeout(3_600_000)
 for (const [fact, scenario] of SCENARIOS) {

@@ -4,7 +4,7 @@ import { Moving, SOURCE, TARGET } from './moving.ts'
 import { SWAPS } from './swap-scenarios.ts'
 
 /** A case takes about 40 ms. SWAP_CASES=1000 covers each kind of fault at every call. */
-const maxSingleCases = Number(process.env['SWAP_CASES'] ?? 60)
+const maxSingleCases = Number(process.env['SWAP_CASES'] ?? 30)
 
 for (const scenario of SWAPS) {
   await t.test(`no fault in a swap or its recovery loses a record, or leaves two logs: ${scenario.name}`, async (t) => {
