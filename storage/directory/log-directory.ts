@@ -170,9 +170,8 @@ export class LogDirectory {
     return this.hasLostRecords(topic, partition) || recoveryPoint > logStartOffset
   }
 
-  /** The log is missing and may return, so its journal entries and the note of its loss outlast the start. */
-  awaitLog(topic: string, topicId: string, partition: number): void {
-    this.#state.journal.opening(topicId, partition)
+  /** The log is missing and may return, so the note of its loss outlasts the start. */
+  awaitLog(topic: string, partition: number): void {
     this.#opener.awaited.add(partitionDirectoryName(topic, partition))
   }
 

@@ -118,6 +118,13 @@ export class LogPlacement {
 
   /** undefined: the replica is unavailable, and requests for it fail with KAFKA_STORAGE_ERROR. */
   *openLog(topic: TopicImage, index: number, config: LogConfig): Coroutine<Log | undefined> {
+    const log = yield* this.#findAndOpen(topic, index, config)
+    // A journal may have the only copy of the last records, so it keeps them for every replica that stays unavailable.
+    if (log === undefined) for (const { journal } of this.directories) journal.opening(topic.id, index)
+    return log
+  }
+
+  *#findAndOpen(topic: TopicImage, index: number, config: LogConfig): Coroutine<Log | undefined> {
     const key = keyOf(topic.id, index)
     if (this.#offline.has(key)) return undefined
     const { moved } = this.missing
@@ -250,11 +257,7 @@ export class LogPlacement {
     if (isAssigned && wanted !== undefined) return wanted
     const former = online.find((directory) => directory.hasLostRecords(topic.name, index))
     if (former !== undefined && assigned === DIRECTORY.lost) return former
-    if (this.offlinePaths.length > 0 && (isAssigned || !this.#hasStarted)) {
-      // The journals keep their entries of this log for the next start.
-      if (!isAssigned) for (const { journal } of online) journal.opening(topic.id, index)
-      return undefined
-    }
+    if (this.offlinePaths.length > 0 && (isAssigned || !this.#hasStarted)) return undefined
     const withEntries = online.find(({ journal }) => journal.has(topic.id, index))
     return withEntries ?? former ?? this.moves.preferred(topic.name, index) ?? this.#leastLoaded(online)
   }

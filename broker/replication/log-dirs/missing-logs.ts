@@ -78,7 +78,7 @@ export class MissingLogs {
     if (isHere && !(absentId === recorded && this.#isSuperseded(topic, index, directory))) return
     // The next start cannot tell any more that the directory has been away.
     if (isHere) directory.noteLostRecords(name, index, 1)
-    directory.awaitLog(name, topicId, index)
+    directory.awaitLog(name, index)
     this.#logs.set(`${topicId}-${index}`, { topic: name, topicId, index, hasOlderCopy: isHere, isLossAccepted: false })
     if (absentId !== recorded) assign(topicId, index, absentId ?? DIRECTORY.lost)
     if (!this.#warnings.take()) return

@@ -116,7 +116,7 @@ export class Journal implements PreallocationOwner {
     return this.entriesOf(topicId, partition).length > 0
   }
 
-  /** The log belongs to this directory. Its entries are kept until `opened` is called for it. */
+  /** The log may belong to this directory. Its entries are kept until `opened` is called for it. */
   opening(topicId: string, partition: number): void {
     this.#recovery.opening(topicId, partition)
   }

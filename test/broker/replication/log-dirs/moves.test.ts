@@ -95,3 +95,20 @@ t.test('a sample of faults in a move loses no record', async (t) => {
   const scenario = SWAPS.find(({ name }) => name === 'absentTarget')!
   t.equal((await atEveryCall(scenario, { draws: 1, maxSingleCases: 6, maxDoubleCases: 2 })).cases, 8)
 })
+
+t.test('the journal keeps the records of a log whose start fails on the other disk', async (t) => {
+  const moving = await Moving.with({ log: 'young' })
+  await moving.move()
+  await moving.untilMoved()
+  for (const key of ['first', 'second', 'third']) t.ok(await moving.put(key))
+  moving.node.kill()
+  // The start has to withdraw the note of the move before it opens the log.
+  moving.node.disk.fault = (call, path) =>
+    call === 'rename' && path.startsWith(`${SOURCE}/.milena-moved-logs`) ? 'failed' : null
+  await moving.start()
+  t.equal(moving.partition, undefined)
+  moving.node.crash()
+  moving.node.disk.fault = null
+  await moving.start()
+  await moving.checkRecords()
+})

@@ -441,7 +441,7 @@ t.test('entries behind a gap are not replayed later, when other records have fil
   const log = second.log(0)
   t.same(valuesOf(log), ['first', 'second', 'third'])
   // The journal is kept for the other log.
-  second.directory.awaitLog('topic', id, 1)
+  second.directory.journal.opening(id, 1)
   await simulation.complete(second.directory.whenRecovered())
   // A follower appends in the epoch of its leader's batches, which need not be a later one.
   append(log, 'other')
