@@ -13,6 +13,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import { Retries } from '../../client/retries.ts'
 import { within } from '../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { describeAsKafka, PARTITION_FILTERS } from './topic-description.ts'
 
 const FLAG = { type: 'boolean' } as const
@@ -164,7 +165,8 @@ async function actOnExisting(action: Action, options: Options): Promise<void> {
   const pattern = patternOf(topic ?? '.*')
   const client = await connect(options, 'listTopics')
   const all = await listTopics(client, { includeInternal: !options['exclude-internal'] })
-  const names = all.map(({ name }) => name).filter((name) => pattern.test(name))
+  // A broker lists the catalog for Milena's own client, but not for Kafka's tool.
+  const names = all.map(({ name }) => name).filter((name) => name !== CATALOG_TOPIC && pattern.test(name))
   if (action === 'list') return print(names.join('\n'))
   if (names.length === 0) {
     if (topic === undefined || options['if-exists']) return
