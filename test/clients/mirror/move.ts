@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { callMirrors } from '../../../client/admin/mirrors.ts'
 import { createTopic, describeTopic } from '../../../client/admin/topics.ts'
 import { eventually } from '../../harness/until.ts'
-import { assertNone, checkRecords, checkTransactions, missing, PARTITIONS } from '../cluster/history.ts'
+import { assertNone, type Content, checkRecords, checkTransactions, missing, PARTITIONS } from '../cluster/history.ts'
 import { untilInSync } from '../cluster/servers.ts'
 import { expect, refuse, sleep } from '../harness.ts'
 import type { Run } from './case.ts'
@@ -96,6 +96,10 @@ export async function move(run: Run, { version, source, target, options = ['--so
       assert.equal((await describeTopic(target.client, topic)).replicationFactor, target.nodes.length)
     })
   }
+  // After kill -9, Kafka 4.4 can end a transaction without writing its markers, and the next marker then decides it. So
+  // the transactions up to here must have the outcomes that the source shows, and not those that the client was told.
+  const copied = await contentOf(source, TRANSACTIONS)
+  load.history.committedTransactions.length = 0
   await step('the producers go on at the target, also after kill -9', async () => {
     load.start('producers', target.bootstrap)
     await load.untilProgress()
@@ -103,11 +107,11 @@ export async function move(run: Run, { version, source, target, options = ['--so
     await load.untilProgress()
     await load.stop('producers')
   })
-  await verify(run, load, target)
+  await verify(run, load, target, copied)
   return topics
 }
 
-async function verify({ report }: Run, load: Movers, target: Target): Promise<void> {
+async function verify({ report }: Run, load: Movers, target: Target, copied: Content): Promise<void> {
   const { history } = load
   await report.check('every acknowledged record is stored once, and none is read again after its commit', async () => {
     await load.until('reads all records', () => missing(history.acknowledged, history.read).length === 0)
@@ -122,6 +126,9 @@ async function verify({ report }: Run, load: Movers, target: Target): Promise<vo
       const content = await contentOf(target, TRANSACTIONS)
       return content.every((values) => [...values.values()].includes(last)) && content
     })
-    checkTransactions(history, log)
+    const before = log.map((values, partition) => new Map([...values].slice(0, copied[partition]!.size)))
+    const after = log.map((values, partition) => new Map([...values].slice(copied[partition]!.size)))
+    assert.deepEqual(before, copied)
+    checkTransactions(history, after)
   })
 }
