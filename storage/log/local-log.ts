@@ -27,7 +27,6 @@ import { Segment } from '../segment/segment.ts'
 import {
   deleteSegment,
   markLogFileDeleted,
-  newSegment,
   removeSegmentFiles,
   removeSegments,
   sideFiles,
@@ -85,6 +84,8 @@ export class LocalLog implements SyncedLog {
   readonly spendsReserve: ReserveUse | null
   #hasDirectory: boolean
   #hasTopicId: boolean
+  /** `startAnewAt` has failed, so the only segment has no file, and the removal of the old ones is not durable. */
+  #lacksFile = false
   #rollJitterMs = 0
   /** No record below this offset is deferred. */
   #deferredFromOffset = 0
@@ -141,6 +142,14 @@ export class LocalLog implements SyncedLog {
     this.#hasDirectory = true
     this.#directoryCreated()
     this.#writeTopicId()
+  }
+
+  #prepareFiles(): void {
+    this.#makeDirectory()
+    if (!this.#lacksFile) return
+    this.writing.makeFile()
+    this.#environment.host.disk.syncDirectory(this.directory)
+    this.#lacksFile = false
   }
 
   #directoryCreated(): void {
@@ -267,7 +276,7 @@ export class LocalLog implements SyncedLog {
   }
 
   #writeAll(): void {
-    if (this.hasUnwritten) this.#makeDirectory()
+    if (this.hasUnwritten) this.#prepareFiles()
     while (this.#pendingSegments.length > 0) {
       this.#writePending(this.writing)
       this.#finishRolled()
@@ -316,7 +325,7 @@ export class LocalLog implements SyncedLog {
    * the caller must call `rollBackUnwritten`.
    */
   startWrite(done: (error: DiskError | null) => void): number {
-    this.#makeDirectory()
+    this.#prepareFiles()
     this.#finishRolled()
     const segment = this.writing
     const size = segment.unwrittenSize
@@ -457,13 +466,26 @@ export class LocalLog implements SyncedLog {
     this.#truncated(point.offset)
   }
 
+  /** If the new segment cannot be created, the old ones are gone already, and the log is left empty at offset 0. */
   startAnewAt(offset: number): void {
     this.#beginTruncation()
     this.#makeDirectory()
     this.#pendingSegments = NO_SEGMENTS
     this.sync.recordsRemoved(this.logEndOffset)
     removeSegmentFiles(this.#environment, this.segments)
-    this.segments = [newSegment(this.#environment, this.directory, offset)]
+    const segment = new Segment(this.#environment, this.directory, offset)
+    try {
+      segment.create()
+    } catch (error) {
+      this.segments = [new Segment(this.#environment, this.directory, 0)]
+      this.active.begin()
+      this.#lacksFile = true
+      this.#truncated(0)
+      removeSegmentFiles(this.#environment, [segment])
+      throw error
+    }
+    this.segments = [segment]
+    this.#lacksFile = false
     this.sync.entriesAdded(false)
     this.#truncated(offset)
   }
