@@ -6,6 +6,6 @@ export interface Inspection {
    * as they are. Also true if a simulated fault has removed it.
    */
   isDurable(path: string, position?: number, end?: number): boolean
-  /** The one instance of the class that all machines share. It outlasts their processes. */
+  /** The one instance of the class that all machines of a cluster share. It outlasts their processes. */
   shared<T>(kind: new () => T): T
 }

@@ -26,6 +26,8 @@ export interface NodeOptions {
   readonly directories?: readonly string[]
   /** The simulation's when not given. */
   readonly bucket?: SimulatedBucket
+  /** Assertions compare only the machines of one cluster, because a restore repeats its source's ids and epochs. */
+  readonly cluster?: string
 }
 
 /** 2026-01-01T00:00:00Z: a run does not depend on the day. */
@@ -41,6 +43,7 @@ const defaultDisk: DiskOptions = {
 
 export class SimulatedNode {
   readonly name: string
+  readonly cluster: string
   readonly disk: SimulatedDisk
   readonly logger: SimulatedLogger
   readonly bucket: SimulatedBucket | undefined
@@ -56,6 +59,7 @@ export class SimulatedNode {
 
   constructor(time: VirtualTime, network: SimulatedFabric, name: string, random: SeededRandom, options: NodeOptions) {
     this.name = name
+    this.cluster = options.cluster ?? ''
     this.bucket = options.bucket
     this.clockSkewMs = options.clockSkewMs ?? 0
     this.#time = time
@@ -160,7 +164,7 @@ export class SimulatedHost extends SimulatedLoop implements Host {
     this.#time = time
     this.random = random
     this.logger = node.logger
-    this.#inspection = inspectionOf(node.disk, time)
+    this.#inspection = inspectionOf(node.disk, time, node.cluster)
     this.clock = { now: () => node.wallClockMs(), monotonic: () => this.nowMs }
     this.boot = () => node.boot
     const whileAlive = (run: () => void) => () => this.dispatch(run)

@@ -74,14 +74,21 @@ let failed = 0
 let onUnhandled: (error: unknown) => void = () => {}
 process.on('unhandledRejection', (error) => onUnhandled(error))
 
+/** Such a run cannot be stopped, and its further failures would be blamed on the next seeds. */
+let hasAbandonedRun = false
+
 function orUnhandled<T>(run: Promise<T>): Promise<T> {
   const unhandled = new Promise<never>((_, reject) => {
-    onUnhandled = reject
+    onUnhandled = (error) => {
+      hasAbandonedRun = true
+      reject(error)
+    }
   })
   return Promise.race([run, unhandled])
 }
 
 for (const kind of chosen) {
+  if (hasAbandonedRun) break
   // A run that is killed must still say which seeds it had.
   if (isTimed) print(`${kind}: seeds from ${first}`)
   const run = kinds[kind]!
@@ -89,7 +96,8 @@ for (const kind of chosen) {
   const sums: Record<string, number> = {}
   let failedOfKind = 0
   let count = 0
-  const isOver = () => performance.now() - start >= budgetOfKindMs || (values.bail && failedOfKind > 0)
+  const isOver = () =>
+    performance.now() - start >= budgetOfKindMs || (values.bail && failedOfKind > 0) || hasAbandonedRun
   do {
     const seed = first + count++
     try {

@@ -90,6 +90,10 @@ export class Rehearsals {
 
 /** Its clients have a machine of their own, because they must not remember its leader epochs in the live cluster. */
 class Rehearsal extends FaultyCluster {
+  override node(id: number) {
+    return this.simulation.node(this.machine(id), { disk: this.diskOptions, cluster: 'rehearsal' })
+  }
+
   override get clientHost() {
     return this.simulation.node('inspector').host
   }
