@@ -7,6 +7,7 @@ import { LOG_SUFFIX, parentOf } from '../../../storage/file-names.ts'
 import type { Outage } from '../faulty-cluster.ts'
 import { CampaignCluster } from '../init/campaign-cluster.ts'
 import { StoppedDisk } from '../stopped-disk.ts'
+import { NO_KEYS } from '../tiered/setting.ts'
 import { type Check, RecordAudit } from './record-audit.ts'
 import { DIRECTORIES, SEGMENT, StoredRecords } from './stored-records.ts'
 import type { Topic, Writer } from './topics.ts'
@@ -19,6 +20,7 @@ export const ERRORS = {
   failingDisk: /input\/output error|its log cannot be loaded yet.*KAFKA_STORAGE_ERROR/,
   lostFiles: /records are missing from the (start|end) of a log|a segment is missing|not all of the journal fits/,
   lostRecords: /log truncated below its high watermark|catalog: its leader has lost entries/,
+  leaderlessCatalog: NO_KEYS,
   lostMetadata: /(is not followed( any more)?|this controller has lost its metadata) .*milena metadata recover/,
 }
 

@@ -53,7 +53,8 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
     simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
     cluster.note(`${sideOf(isWithin)}, ${backend}, a wait of ${waitMs} ms`)
     await cluster.startAll(random.chance(0.25) ? [1, 2, 3, 4] : [1, 2, 3])
-    const errors = [ERRORS.failingDisk, ERRORS.lostFiles, ...(isWithin ? [] : [ERRORS.lostRecords])]
+    const errors = [ERRORS.failingDisk, ERRORS.lostFiles]
+    if (!isWithin) errors.push(ERRORS.lostRecords, ERRORS.leaderlessCatalog)
     for (const id of cluster.nodeIds) for (const pattern of errors) cluster.expectErrors(id, pattern)
     if (isWithin) await grownPartitions(cluster)
     const pace = new BurstPace(simulation)

@@ -142,7 +142,11 @@ function lostFolder({ cluster, random }: Run, id: number): void {
 
 /** No record goes with the checkpoint, so no copy counts as destroyed. */
 function lostEpochs({ cluster, random }: Run, id: number): void {
-  const { partition } = random.pick(cluster.auditsOf(id)).topic
+  const { partition, isCompacted } = random.pick(cluster.auditsOf(id)).topic
+  // Compaction may have removed all batches of an epoch, so a replica that still has them reports a truncation
+  // (docs/internals/durability.md). The audit demands every record nevertheless.
+  const report = new RegExp(`log truncated below its high watermark.* partition=${partition} `)
+  for (const otherId of isCompacted ? cluster.nodeIds : []) cluster.expectErrors(otherId, report)
   const names = random.pick([[''], ['', '.crc']]).map((suffix) => LEADER_EPOCH_CHECKPOINT + suffix)
   cluster.note(`${partition} on node ${id} loses ${names.join(' and ')}`)
   cluster.destroy(id, [], (disk) => {
