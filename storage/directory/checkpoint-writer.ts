@@ -73,6 +73,11 @@ export class CheckpointWriter {
     return this.#writeOf(this.#state.checkpoints.cleanedOffsets)
   }
 
+  /** As `lowerRecoveryPoint`. */
+  lowerLogStart(): IoWait {
+    return this.#writeOf(this.#state.checkpoints.logStartOffsets)
+  }
+
   /** A partition that returns after a crash would take the lines of its deleted log for proof of lost records. */
   async dropDeletedEndOffsets(): Promise<void> {
     const { recoveryPoints, highWatermarks } = this.#state.checkpoints

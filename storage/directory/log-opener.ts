@@ -51,6 +51,7 @@ export class LogOpener {
       lowerRecoveryPoint: (topic, partition, offset) => checkpointWriter.lowerRecoveryPoint(topic, partition, offset),
       lowerHighWatermark: () => checkpointWriter.lowerHighWatermark(),
       lowerCleanedOffset: () => checkpointWriter.lowerCleanedOffset(),
+      lowerLogStart: () => checkpointWriter.lowerLogStart(),
       onDiskFailed: (error) => state.goOffline(error),
     }
   }

@@ -8,7 +8,7 @@
 import { type Disk, DiskError, type DiskFile } from '../../host/disk.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { LOG_SUFFIX, parentOf } from '../file-names.ts'
-import { type DiskSpace, isDiskFailure } from '../limits/disk-space.ts'
+import { type DiskSpace, isDiskFailure, isNoSpace } from '../limits/disk-space.ts'
 import type { NextCheckpoint } from '../log/leader-epoch-cache.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { DirectorySyncs } from './commit/directory-syncs.ts'
@@ -139,7 +139,10 @@ export class SyncRun {
     try {
       return segment.file()
     } catch (error) {
-      return this.#notOpened(error)
+      if (!isNoSpace(error)) return this.#notOpened(error)
+      // The segment is empty and has no file yet.
+      this.postpone(error)
+      return null
     }
   }
 

@@ -182,12 +182,10 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
 
   // Truncation
 
-  /** Rejects with DiskError. A failure of the disk also takes the log offline, because its files are then unknown. */
+  /** Rejects with DiskError. */
   runTruncation(steps: Coroutine): Promise<void> {
     this.truncation?.finish()
-    const onError = (error: unknown): void => {
-      if (error instanceof Error && isDiskFailure(error)) this.onFilesUnknown(error)
-    }
+    const onError = (error: unknown): void => this.onTruncationFailed(error)
     return new Promise((resolve, reject) => {
       const onEnded = (error: unknown): void => {
         this.truncation = null
@@ -198,6 +196,11 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
       this.truncation = new BackgroundRun(steps, onEnded, onError)
       this.truncation.start()
     })
+  }
+
+  /** A failure of the disk takes the log offline, because its files are then unknown. */
+  onTruncationFailed(error: unknown): void {
+    if (error instanceof Error && isDiskFailure(error)) this.onFilesUnknown(error)
   }
 
   // Going offline

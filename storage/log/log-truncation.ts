@@ -50,6 +50,7 @@ export function* restartingAt(
 
 function* truncating(log: LogState, fromOffset: number, removal: Coroutine): Coroutine {
   const { local, cleanedOffset } = log
+  const { logStartOffset } = log.range
   if (fromOffset < local.swapEndOffset) throw new DiskError('exhausted', local.directory, 'a segment is being replaced')
   local.sync.truncatingFrom = fromOffset
   try {
@@ -63,6 +64,8 @@ function* truncating(log: LogState, fromOffset: number, removal: Coroutine): Cor
   }
   // The log ends below `fromOffset` if that was inside a batch or a damaged range.
   yield* lowerRecoveryPoint(log)
+  // After a restart, the former start would hide the new records below it.
+  if (log.range.logStartOffset < logStartOffset && log.directoryListener) yield log.directoryListener.lowerLogStart()
   // After a restart the cleaner would take the new records for compacted, and remove a tombstone but not its record.
   if (log.cleanedOffset !== cleanedOffset && log.directoryListener) yield log.directoryListener.lowerCleanedOffset()
   yield* log.epochs.flush(local.logEndOffset)

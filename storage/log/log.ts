@@ -444,7 +444,12 @@ export class Log {
   #truncateBlocking(steps: Coroutine): void {
     this.#changed()
     this.finishTruncation()
-    runBlocking(steps)
+    try {
+      runBlocking(steps)
+    } catch (error) {
+      this.#state.onTruncationFailed(error)
+      throw error
+    }
     runBlocking(this.producers.loading())
   }
 

@@ -119,9 +119,12 @@ export class LogPlacement {
   /** undefined: the replica is unavailable, and requests for it fail with KAFKA_STORAGE_ERROR. */
   *openLog(topic: TopicImage, index: number, config: LogConfig): Coroutine<Log | undefined> {
     const log = yield* this.#findAndOpen(topic, index, config)
-    // A journal may have the only copy of the last records, so it keeps them for every replica that stays unavailable.
-    if (log === undefined) for (const { journal } of this.directories) journal.opening(topic.id, index)
-    return log
+    if (log !== undefined) return log
+    // A journal may have the only copy of the last records, so it keeps them for every log that stays closed.
+    for (const directory of this.directories) {
+      if (directory.log(topic.name, index)?.topicId !== topic.id) directory.journal.opening(topic.id, index)
+    }
+    return undefined
   }
 
   *#findAndOpen(topic: TopicImage, index: number, config: LogConfig): Coroutine<Log | undefined> {

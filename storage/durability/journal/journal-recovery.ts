@@ -7,6 +7,7 @@ import { type FormerLog, headOfRecords, JournalContents, type JournalEntry } fro
 import type { JournalFile } from './journal-file.ts'
 import type { JournalFiles } from './journal-files.ts'
 import { SECTOR_SIZE } from './journal-layout.ts'
+import { firstOffset } from './journal-replay.ts'
 
 export class JournalRecovery {
   readonly #contents = new JournalContents()
@@ -43,7 +44,8 @@ export class JournalRecovery {
   }
 
   opening(topicId: string, partition: number): void {
-    if (this.entriesOf(topicId, partition).length > 0) this.#unopened.add(`${topicId}-${partition}`)
+    // Entries that a truncation has cancelled are never replayed.
+    if (firstOffset(this.entriesOf(topicId, partition)) !== null) this.#unopened.add(`${topicId}-${partition}`)
   }
 
   opened(topicId: string, partition: number): void {

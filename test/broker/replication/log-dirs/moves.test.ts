@@ -112,3 +112,15 @@ t.test('the journal keeps the records of a log whose start fails on the other di
   await moving.start()
   await moving.checkRecords()
 })
+
+t.test("the old disk's journal is used although the disk to which a log has moved is lost", async (t) => {
+  const moving = await Moving.with({ log: 'young' })
+  await moving.move()
+  await moving.untilMoved()
+  await moving.simulation.run(500)
+  moving.node.crash()
+  moving.node.disk.fault = (_, path) => (`${path}/`.startsWith(`${TARGET}/`) ? 'failed' : null)
+  await moving.start()
+  t.equal(moving.partition, undefined)
+  t.equal(moving.replicas.directories[0]!.journal.problem, null)
+})
