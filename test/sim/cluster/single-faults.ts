@@ -135,7 +135,9 @@ export async function checkCause(
   const { simulation, nodeIds } = cluster
   const partitions = (await cluster.partitions()).filter(({ topic }) => topic === 'liveness')
   // A closed port stops no record unless a follower fetches from it.
-  const id = random.pick(partitions.flatMap(({ leaderId, replicas }) => (name === 'closedPort' ? leaderId : replicas)))
+  const ids = partitions.flatMap(({ leaderId, replicas }) => (name === 'closedPort' ? leaderId : replicas))
+  // An only controller that is cut off fences all other nodes, and cannot tell that they still run.
+  const id = random.pick(name === 'isolatedNode' ? ids.filter((one) => cluster.replaceableNodeIds.includes(one)) : ids)
   const otherId = random.pick(nodeIds.filter((one) => one !== id))
   cluster.note(`the cause is checked: ${name} on node ${id}, beside node ${otherId}`)
   const { fits, repair } = SINGLE_FAULTS[name]!(cluster, id, otherId)

@@ -183,7 +183,7 @@ async function survive(run: Run): Promise<Counts> {
   await awaitInSync()
   const deadNodes = Number(run.choose<boolean>(ENDINGS) && isWithinModel)
   if (deadNodes > 0) await surviveDeadNode(run).then(awaitInSync)
-  if (has.balancing && isWithinModel) await run.pace.easing(fullLoadMs, () => loseNode(run))
+  if (has.balancing && isWithinModel) await loseNode(run)
   await finishing.drain()
   const moved = mirror?.isStandby ? await mirror.awaitCopy() : await mirror?.finish()
   if (has.backups) await awaitCompletePoint(run)

@@ -72,8 +72,8 @@ export function createStage(seed: number, random: SeededRandom, only: readonly s
   const common = {
     ...propertiesOf(has, key, random),
     ...(isDisaster && disasterProperties(random, isBackup)),
-    // The logs grow while a fault lasts, and a new replica would need minutes to copy them with one batch per fetch.
-    ...(only.includes('lastingFaults') && { 'replica.fetch.max.bytes': '1048576' }),
+    // These runs copy long logs from their start, which would take minutes with one batch per fetch.
+    ...((has.balancing || only.includes('lastingFaults')) && { 'replica.fetch.max.bytes': '1048576' }),
     'default.replication.factor': String(replicationFactor),
   }
   const properties = { ...common, ...(has.etcd && ETCD_PROPERTIES) }
