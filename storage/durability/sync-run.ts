@@ -140,7 +140,7 @@ export class SyncRun {
       return segment.file()
     } catch (error) {
       if (!isNoSpace(error)) return this.#notOpened(error)
-      // The segment is empty and has no file yet.
+      // Only the creation of a file needs space, so this segment has no records that could be lost.
       this.postpone(error)
       return null
     }

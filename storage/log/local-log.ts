@@ -144,6 +144,7 @@ export class LocalLog implements SyncedLog {
     this.#writeTopicId()
   }
 
+  /** Before a write: creates what a new log, or a failed `startAnewAt`, has yet to put on the disk. */
   #prepareFiles(): void {
     this.#makeDirectory()
     if (!this.#lacksFile) return

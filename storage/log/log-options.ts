@@ -67,7 +67,7 @@ export interface DirectoryListener {
   lowerHighWatermark(): IoWait
   /** The write that checkpoints the cleaned offset of a log whose truncation has lowered it. */
   lowerCleanedOffset(): IoWait
-  /** The same for the log start offset. */
+  /** The write that checkpoints the log start offset of a log whose truncation has lowered it. */
   lowerLogStart(): IoWait
   /** A write or fsync failed, and not for lack of space: the other logs on that disk are in doubt too. */
   onDiskFailed(error: DiskError): void

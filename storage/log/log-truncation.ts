@@ -10,6 +10,7 @@ import { DiskError } from '../../host/disk.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { syncOfDirectory } from '../durability/sync-files.ts'
 import { parentOf } from '../file-names.ts'
+import { isDiskFailure } from '../limits/disk-space.ts'
 import type { LocalLog } from './local-log.ts'
 import type { LogState } from './log-state.ts'
 import { markStart } from './missing-start.ts'
@@ -49,8 +50,8 @@ export function* restartingAt(
 }
 
 function* truncating(log: LogState, fromOffset: number, removal: Coroutine): Coroutine {
-  const { local, cleanedOffset } = log
-  const { logStartOffset } = log.range
+  const { local } = log
+  const former = { logStartOffset: log.range.logStartOffset, cleanedOffset: log.cleanedOffset }
   if (fromOffset < local.swapEndOffset) throw new DiskError('exhausted', local.directory, 'a segment is being replaced')
   local.sync.truncatingFrom = fromOffset
   try {
@@ -59,16 +60,27 @@ function* truncating(log: LogState, fromOffset: number, removal: Coroutine): Cor
     if (fromOffset < log.range.highWatermark && log.directoryListener) yield log.directoryListener.lowerHighWatermark()
     yield* local.sync.cancelJournalEntries(fromOffset)
     yield* marked(log.environment.host.disk, local.directory, removal)
+  } catch (error) {
+    // The log stays online after such an error, and may have lost its records already.
+    if (error instanceof DiskError && !isDiskFailure(error)) yield* lowerCheckpoints(log, former)
+    throw error
   } finally {
     local.sync.truncatingFrom = Number.POSITIVE_INFINITY
   }
   // The log ends below `fromOffset` if that was inside a batch or a damaged range.
   yield* lowerRecoveryPoint(log)
-  // After a restart, the former start would hide the new records below it.
-  if (log.range.logStartOffset < logStartOffset && log.directoryListener) yield log.directoryListener.lowerLogStart()
-  // After a restart the cleaner would take the new records for compacted, and remove a tombstone but not its record.
-  if (log.cleanedOffset !== cleanedOffset && log.directoryListener) yield log.directoryListener.lowerCleanedOffset()
+  yield* lowerCheckpoints(log, former)
   yield* log.epochs.flush(local.logEndOffset)
+}
+
+/** Checkpoints the offsets that a truncation has lowered, before any record is appended below their former values. */
+function* lowerCheckpoints(log: LogState, former: { logStartOffset: number; cleanedOffset: number | null }): Coroutine {
+  const { directoryListener } = log
+  if (!directoryListener) return
+  // After a restart, the former log start offset would hide the new records below it.
+  if (log.range.logStartOffset < former.logStartOffset) yield directoryListener.lowerLogStart()
+  // After a restart the cleaner would take the new records for compacted, and remove a tombstone but not its record.
+  if (log.cleanedOffset !== former.cleanedOffset) yield directoryListener.lowerCleanedOffset()
 }
 
 function* lowerRecoveryPoint({ directoryListener, topic, local }: LogState): Coroutine {

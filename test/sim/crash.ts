@@ -74,7 +74,7 @@ let failed = 0
 let onUnhandled: (error: unknown) => void = () => {}
 process.on('unhandledRejection', (error) => onUnhandled(error))
 
-/** Such a run cannot be stopped, and its further failures would be blamed on the next seeds. */
+/** A run with an unhandled rejection cannot be stopped, and its further failures would be blamed on the next seeds. */
 let hasAbandonedRun = false
 
 function orUnhandled<T>(run: Promise<T>): Promise<T> {
