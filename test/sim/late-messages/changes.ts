@@ -50,6 +50,12 @@ export const CHANGES = {
     await cluster.sleep(FETCH_MS)
     releaseFollower()
     await cluster.sleep(FETCH_MS)
+    // A slow hand-over outlasts the sessions of the two nodes without metadata. The follower may then have to catch up
+    // before anybody can succeed the successor.
+    await cluster.until('the follower can be elected', () => {
+      const { isr, eligibleLeaderReplicas } = cluster.partitionOf(cluster.subject)
+      return [...isr, ...eligibleLeaderReplicas].includes(FOLLOWER)
+    })
     cluster.takeDown(SUCCESSOR, 'kill')
     await replaced(cluster, SUCCESSOR)
     release()
