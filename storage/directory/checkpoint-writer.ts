@@ -1,7 +1,7 @@
 // When the checkpoints of a log directory are written, and what a failure to write one means.
 
 import type { DiskError } from '../../host/disk.ts'
-import type { IoWait } from '../../host/scheduling/coroutines.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { Log } from '../log/log.ts'
 import type { DirectoryCheckpoint } from './directory-checkpoint.ts'
 import type { DirectoryState } from './directory-state.ts'
@@ -57,25 +57,21 @@ export class CheckpointWriter {
     return error
   }
 
-  /** See DirectoryListener. A failure is reported, and does not stop the truncation, which may free a full disk. */
-  lowerRecoveryPoint(topic: string, partition: number, offset: number): IoWait | null {
-    const { recoveryPoints } = this.#state.checkpoints
-    return recoveryPoints.mayExceed(topic, partition, offset) ? this.#writeOf(recoveryPoints) : null
+  /** See DirectoryListener. */
+  *tryToLowerEnds(topic: string, partition: number): Coroutine {
+    const { recoveryPoints, highWatermarks } = this.#state.checkpoints
+    for (const checkpoint of [recoveryPoints, highWatermarks]) yield* this.#lowering(checkpoint, topic, partition)
   }
 
-  /** As `lowerRecoveryPoint`. */
-  lowerHighWatermark(): IoWait {
-    return this.#writeOf(this.#state.checkpoints.highWatermarks)
-  }
-
-  /** As `lowerRecoveryPoint`. */
-  lowerCleanedOffset(): IoWait {
-    return this.#writeOf(this.#state.checkpoints.cleanedOffsets)
-  }
-
-  /** As `lowerRecoveryPoint`. */
-  lowerLogStart(): IoWait {
-    return this.#writeOf(this.#state.checkpoints.logStartOffsets)
+  /** See DirectoryListener. */
+  *lowerCheckpoints(topic: string, partition: number): Coroutine {
+    const { checkpoints, environment, path } = this.#state
+    const freeSpaceFor = environment.space.spender(path, 'checkpoint')
+    for (const checkpoint of checkpoints.all) {
+      let error = yield* this.#lowering(checkpoint, topic, partition)
+      while (freeSpaceFor(error)) error = yield* this.#lowering(checkpoint, topic, partition)
+      if (error !== null) throw error
+    }
   }
 
   /** A partition that returns after a crash would take the lines of its deleted log for proof of lost records. */
@@ -89,11 +85,22 @@ export class CheckpointWriter {
     return this.#persist(this.#state.checkpoints.recoveryPoints, this.#state.ifOpen(log))
   }
 
-  #writeOf(checkpoint: DirectoryCheckpoint): IoWait {
-    return {
-      inLoop: () => void this.write(checkpoint),
-      inPool: (done) => void this.#persistAfterTurn(checkpoint).then(() => done(null)),
+  /** Writes the checkpoint if it may exceed the log's offset. Returns the error, which has been reported, or null. */
+  *#lowering(checkpoint: DirectoryCheckpoint, topic: string, partition: number): Coroutine<DiskError | null> {
+    const log = this.#state.log(topic, partition)
+    if (log === null || !checkpoint.mayExceed(log)) return null
+    let error: DiskError | null = null
+    yield {
+      inLoop: () => {
+        error = this.write(checkpoint)
+      },
+      inPool: (done) =>
+        void this.#persistAfterTurn(checkpoint).then((failure) => {
+          error = failure
+          done(null)
+        }),
     }
+    return error
   }
 
   /** One write covers all calls of an event-loop turn. */

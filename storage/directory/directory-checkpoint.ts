@@ -90,9 +90,9 @@ export class DirectoryCheckpoint {
   }
 
   /** Whether the file may have a higher offset for this log. */
-  mayExceed(topic: string, partition: number, offset: number): boolean {
+  mayExceed(log: Log): boolean {
     const isFileBehind = this.#writtenVersion > 0 ? this.#version !== this.#writtenVersion : this.#version > 1
-    return isFileBehind || this.offset(topic, partition) > offset
+    return isFileBehind || this.offset(log.topic, log.partition) > (this.#offsetOf(log) ?? 0)
   }
 
   /** Whether the file may still have lines of logs that are gone. */

@@ -48,10 +48,8 @@ export class LogOpener {
     this.#listener = {
       onChanged: (log) => state.visits.onChanged(log),
       onRecordsDeleted: () => checkpointWriter.scheduleLogStartOffsets(),
-      lowerRecoveryPoint: (topic, partition, offset) => checkpointWriter.lowerRecoveryPoint(topic, partition, offset),
-      lowerHighWatermark: () => checkpointWriter.lowerHighWatermark(),
-      lowerCleanedOffset: () => checkpointWriter.lowerCleanedOffset(),
-      lowerLogStart: () => checkpointWriter.lowerLogStart(),
+      tryToLowerEnds: (topic, partition) => checkpointWriter.tryToLowerEnds(topic, partition),
+      lowerCheckpoints: (topic, partition) => checkpointWriter.lowerCheckpoints(topic, partition),
       onDiskFailed: (error) => state.goOffline(error),
     }
   }

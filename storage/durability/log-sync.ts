@@ -20,9 +20,9 @@
 
 import { DiskError } from '../../host/disk.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
-import type { Coroutine } from '../../host/scheduling/coroutines.ts'
+import type { Coroutine, IoWait } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
-import { LOG_SUFFIX, parentOf } from '../file-names.ts'
+import { parentOf } from '../file-names.ts'
 import type { NextCheckpoint } from '../log/leader-epoch-cache.ts'
 import type { Tail } from '../read/tail-cache.ts'
 import type { Segment } from '../segment/segment.ts'
@@ -68,11 +68,13 @@ export interface SyncedLog {
   /** durableEndOffset has moved. */
   onSynced(): void
   onSyncFailed(error: Error): void
+  /** An fsync of the segment's file that is not one of LogSync's runs. Fails with DiskError. */
+  syncOf(segment: Segment): IoWait
 }
 
 export class LogSync implements Syncable, JournaledLog {
   lastSyncMs: number
-  /** A truncation from this offset is under way: it caps the recovery point, and nothing is journaled meanwhile. */
+  /** A truncation from this offset is unfinished: it caps the recovery point, and nothing is journaled meanwhile. */
   truncatingFrom = Number.POSITIVE_INFINITY
   #durableEndOffset: number
   /** The offset up to which the log's own files are durable. */
@@ -404,30 +406,24 @@ export class LogSync implements Syncable, JournaledLog {
     return this.truncatingFrom !== Number.POSITIVE_INFINITY
   }
 
-  /** Cancels the log's journal entries from `offset` on, durably. Throws DiskError. */
+  /**
+   * Cancels the log's journal entries from `offset` on, durably. The log's own files are fsynced first, so its records
+   * stay durable if an error keeps the caller from removing them. Throws DiskError.
+   */
   *cancelJournalEntries(offset: number): Coroutine {
     const { topicId, partition } = this.#log
     const journal = this.#journal
     if (journal === null || topicId === null) return
     if ((this.#entries?.endOffset ?? 0) <= offset && !journal.mayHaveEarlierRuns) return
-    try {
-      yield* journal.truncate(this, topicId, partition, offset)
-    } catch (error) {
-      if (error instanceof DiskError && !this.#isStopped) yield* this.#syncJournaledRecords()
-      throw error
-    }
+    if (this.#fileEndOffset < this.#durableEndOffset || this.#isJournaling) yield* this.#syncJournaledRecords()
+    yield* journal.truncate(this, topicId, partition, offset)
   }
 
-  /**
-   * A cancellation that has failed may still be on the disk, while the log keeps its records. So they must become
-   * durable in its own files: at once if possible, and otherwise by the background fsync, which is retried.
-   */
   *#syncJournaledRecords(): Coroutine {
-    this.syncOwnFile()
-    for (const segment of this.#allUnsynced().segments) {
+    for (const segment of [...this.#allUnsynced().segments]) {
       if (segment.isReleased) continue
       segment.writeDeferred()
-      yield syncOfPath(this.#environment.host.disk, segment.path(LOG_SUFFIX))
+      yield this.#log.syncOf(segment)
     }
     yield* this.syncDirectoryEntries()
   }

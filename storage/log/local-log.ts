@@ -16,7 +16,7 @@
 // rolled or closed.
 
 import { asDiskError, DiskError } from '../../host/disk.ts'
-import { runBlocking } from '../../host/scheduling/coroutines.ts'
+import { type IoWait, runBlocking } from '../../host/scheduling/coroutines.ts'
 import { LogSync, type SyncedLog } from '../durability/log-sync.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { LOG_SUFFIX, parentOf } from '../file-names.ts'
@@ -74,6 +74,8 @@ export class LocalLog implements SyncedLog {
   restoreCount = 0
   /** The end of the segment whose files are being swapped in, or 0. No record below it may be removed meanwhile. */
   swapEndOffset = 0
+  /** An error has left it unknown what the files hold, so the log must go offline. */
+  hasUnknownFiles = false
   readonly topicId: string | null
   readonly partition: number
   readonly #environment: StorageEnvironment
@@ -84,7 +86,7 @@ export class LocalLog implements SyncedLog {
   readonly spendsReserve: ReserveUse | null
   #hasDirectory: boolean
   #hasTopicId: boolean
-  /** `startAnewAt` has failed, so the only segment has no file, and the removal of the old ones is not durable. */
+  /** `startAnewAt` has failed, so the only segment has no file. */
   #lacksFile = false
   #rollJitterMs = 0
   /** No record below this offset is deferred. */
@@ -144,12 +146,10 @@ export class LocalLog implements SyncedLog {
     this.#writeTopicId()
   }
 
-  /** Before a write: creates what a new log, or a failed `startAnewAt`, has yet to put on the disk. */
-  #prepareFiles(): void {
+  /** Creates what a failed `startAnewAt` has yet to put on the disk. Throws DiskError. */
+  createMissingFiles(): void {
     this.#makeDirectory()
-    if (!this.#lacksFile) return
-    this.writing.makeFile()
-    this.#environment.host.disk.syncDirectory(this.directory)
+    if (this.#lacksFile) this.active.makeFile()
     this.#lacksFile = false
   }
 
@@ -277,7 +277,7 @@ export class LocalLog implements SyncedLog {
   }
 
   #writeAll(): void {
-    if (this.hasUnwritten) this.#prepareFiles()
+    if (this.hasUnwritten) this.#makeDirectory()
     while (this.#pendingSegments.length > 0) {
       this.#writePending(this.writing)
       this.#finishRolled()
@@ -326,7 +326,7 @@ export class LocalLog implements SyncedLog {
    * the caller must call `rollBackUnwritten`.
    */
   startWrite(done: (error: DiskError | null) => void): number {
-    this.#prepareFiles()
+    this.#makeDirectory()
     this.#finishRolled()
     const segment = this.writing
     const size = segment.unwrittenSize
@@ -456,39 +456,66 @@ export class LocalLog implements SyncedLog {
     const dropped = this.segments.slice(kept.length)
     this.segments = kept
     this.#truncated(dropped[0]!.baseOffset)
-    removeSegmentFiles(this.#environment, dropped)
+    this.changeFiles(() => removeSegmentFiles(this.#environment, dropped))
   }
 
   /** Removes whole batches from `offset` on. */
   truncateActive(offset: number): void {
     this.#beginTruncation()
     const point = runBlocking(findTruncationPoint(this.active, offset, this.logEndOffset))
-    this.active.truncateAt(point.position, point.offset)
+    this.active.prepareTruncation()
     this.#truncated(point.offset)
+    this.changeFiles(() => this.active.truncateAt(point.position, point.offset))
   }
 
-  /** If the new segment cannot be created, the old ones are gone already, and the log is left empty at offset 0. */
+  /** If the old segments cannot be removed, or the new one cannot be created, the log is left empty at offset 0. */
   startAnewAt(offset: number): void {
     this.#beginTruncation()
     this.#makeDirectory()
     this.#pendingSegments = NO_SEGMENTS
     this.sync.recordsRemoved(this.logEndOffset)
-    removeSegmentFiles(this.#environment, this.segments)
     const segment = new Segment(this.#environment, this.directory, offset)
     try {
+      this.changeFiles(() => removeSegmentFiles(this.#environment, this.segments))
       segment.create()
     } catch (error) {
       this.segments = [new Segment(this.#environment, this.directory, 0)]
       this.active.begin()
       this.#lacksFile = true
       this.#truncated(0)
-      removeSegmentFiles(this.#environment, [segment])
+      if (!this.hasUnknownFiles) this.changeFiles(() => removeSegmentFiles(this.#environment, [segment]))
       throw error
     }
     this.segments = [segment]
     this.#lacksFile = false
     this.sync.entriesAdded(false)
     this.#truncated(offset)
+  }
+
+  /** A failure of this fsync sets `hasUnknownFiles`, because the next one would not report the lost write again. */
+  syncOf(segment: Segment): IoWait {
+    return {
+      inLoop: () => {
+        if (segment.isReleased) return
+        const file = segment.file()
+        this.changeFiles(() => file.syncSync())
+      },
+      inPool: (done) =>
+        segment.file().sync((error) => {
+          this.hasUnknownFiles ||= error !== null
+          done(error)
+        }),
+    }
+  }
+
+  /** Runs a change that cannot be repeated after it has failed halfway. The change must not open a file. */
+  changeFiles(change: () => void): void {
+    try {
+      change()
+    } catch (error) {
+      this.hasUnknownFiles = true
+      throw error
+    }
   }
 
   #beginTruncation(): void {

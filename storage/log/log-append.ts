@@ -15,6 +15,7 @@ import { type AppendResult, appendError, appended } from './append-result.ts'
 import { type AppendOrigin, acceptProduced, isClient } from './append-validator.ts'
 import { quotaError } from './log-quota.ts'
 import type { LogState } from './log-state.ts'
+import { finishFailedTruncation } from './log-truncation.ts'
 import { mirrorError } from './mirrored-log.ts'
 import { findSkippedBatches } from './skipped-batches.ts'
 
@@ -31,6 +32,7 @@ export function appendAsLeader(
   const rejection =
     mirrorError(log.topic, config, origin) ??
     log.gate.check() ??
+    truncationError(log) ??
     limitError(log, records) ??
     (cipher && keyError(log, cipher, records))
   if (rejection !== null) {
@@ -84,7 +86,7 @@ export function isRetry(log: LogState, records: Uint8Array): boolean {
 }
 
 export function appendAsFollower(log: LogState, records: Uint8Array): AppendResult {
-  const rejection = log.gate.check() ?? limitError(log, null)
+  const rejection = log.gate.check() ?? truncationError(log) ?? limitError(log, null)
   if (rejection !== null) return rejection
   const view = batch.viewOf(records)
   const result = followerOffsets(records, view, log.local.logEndOffset)
@@ -99,6 +101,15 @@ export function appendAsFollower(log: LogState, records: Uint8Array): AppendResu
     log.producers.forgetAwaited()
     appendAssigned(log, records, view, result.baseOffset, result.lastOffset)
     return result
+  } catch (error) {
+    return appendFailed(log, error)
+  }
+}
+
+function truncationError(log: LogState): AppendResult | null {
+  try {
+    finishFailedTruncation(log)
+    return null
   } catch (error) {
     return appendFailed(log, error)
   }
@@ -187,6 +198,7 @@ export function roll(log: LogState): void {
   log.gate.finishRollback()
   log.writeNow()
   if (log.local.isActiveEmpty) return
+  finishFailedTruncation(log)
   log.local.roll(log.config, log.producers.snapshotLater())
   // The rolled segment is fsynced in the background, unless an append waits for it.
   log.local.sync.queue()

@@ -67,16 +67,15 @@ export function* leavingJournal(log: LogState): Coroutine {
   const first = local.segments.findLastIndex(({ baseOffset }) => baseOffset <= local.sync.recoveryPoint)
   try {
     for (const segment of local.segments.slice(Math.max(0, first))) {
-      if (local.segments.includes(segment) && disk.exists(segment.path(LOG_SUFFIX))) yield* segment.syncFile()
+      if (local.segments.includes(segment) && disk.exists(segment.path(LOG_SUFFIX))) yield local.syncOf(segment)
     }
+    const topicIds = [join(local.directory, PARTITION_METADATA)].filter((path) => disk.exists(path))
+    yield syncOfAll(disk, topicIds, [local.directory, parentOf(local.directory)])
+    yield* local.sync.cancelJournalEntries(0)
   } catch (error) {
-    // The log's own next fsync would not report the lost write again.
-    if (error instanceof DiskError && error.reason !== 'exhausted') log.onFilesUnknown(error)
+    if (error instanceof DiskError && local.hasUnknownFiles) log.onFilesUnknown(error)
     throw error
   }
-  const topicIds = [join(local.directory, PARTITION_METADATA)].filter((path) => disk.exists(path))
-  yield syncOfAll(disk, topicIds, [local.directory, parentOf(local.directory)])
-  yield* local.sync.cancelJournalEntries(0)
 }
 
 export function abandon(log: LogState): void {

@@ -1,7 +1,7 @@
 // The options for opening a log, and the events that a log reports.
 
 import type { DiskError } from '../../host/disk.ts'
-import type { IoWait } from '../../host/scheduling/coroutines.ts'
+import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import type { Journal } from '../durability/journal/journal.ts'
 import type { JournalEntry } from '../durability/journal/journal-contents.ts'
 import type { StorageEnvironment } from '../environment.ts'
@@ -61,14 +61,17 @@ export interface DirectoryListener {
   onChanged(log: object): void
   /** DeleteRecords is about to move the log start offset, in this event-loop turn. */
   onRecordsDeleted(): void
-  /** The write that brings the log's checkpointed recovery point down to `offset`; null if it is not above. */
-  lowerRecoveryPoint(topic: string, partition: number, offset: number): IoWait | null
-  /** The write that checkpoints the high watermark of a log whose truncation is about to lower it. */
-  lowerHighWatermark(): IoWait
-  /** The write that checkpoints the cleaned offset of a log whose truncation has lowered it. */
-  lowerCleanedOffset(): IoWait
-  /** The write that checkpoints the log start offset of a log whose truncation has lowered it. */
-  lowerLogStart(): IoWait
+  /**
+   * Before a truncation: lowers the log's recovery point and high watermark in their checkpoints, because a start takes
+   * a log that ends below them for incomplete. A failure is only reported, since the truncation may free a full disk.
+   */
+  tryToLowerEnds(topic: string, partition: number): Coroutine
+  /**
+   * After a truncation: lowers all of the log's checkpointed offsets that are too high. After a restart, a former log
+   * start offset would hide new records, and a former cleaned offset would make them pass for compacted.
+   * Throws DiskError.
+   */
+  lowerCheckpoints(topic: string, partition: number): Coroutine
   /** A write or fsync failed, and not for lack of space: the other logs on that disk are in doubt too. */
   onDiskFailed(error: DiskError): void
 }

@@ -49,6 +49,8 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   truncation: BackgroundRun | null = null
   /** Counts the truncations. The rollback of a failed write is none. */
   truncationCount = 0
+  /** A truncation has removed records, and its last step has not succeeded yet (log-truncation.ts). */
+  hasUnfinishedTruncation = false
   /** The segment that compaction or a repair is writing, which is not yet a part of the log. */
   replacement: Segment | null = null
   /** null if the directory has no reserve, or the log may spend it. */
@@ -198,9 +200,9 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
     })
   }
 
-  /** A failure of the disk takes the log offline, because its files are then unknown. */
+  /** The log stays online after a transient error, unless that has left its files unknown. */
   onTruncationFailed(error: unknown): void {
-    if (error instanceof Error && isDiskFailure(error)) this.onFilesUnknown(error)
+    if (error instanceof Error && (isDiskFailure(error) || this.local.hasUnknownFiles)) this.onFilesUnknown(error)
   }
 
   // Going offline

@@ -1,16 +1,18 @@
 // Removing records from a log on request: from its end (a follower that has diverged), or from its start
 // (DeleteRecords). Source: UnifiedLog.truncateTo, truncateFullyAndStartAt, maybeIncrementLogStartOffset.
 //
-//   lower recovery point ──▶ cancel journal entries ──▶ remove later segments ──▶ shorten the last ──▶ write the epochs
+//   lower the checkpointed ends ──▶ cancel journal entries ──▶ remove later segments ──▶ shorten the last
+//     ──▶ lower all checkpoints ──▶ write the epochs
 //
-// Each step is durable before the next begins, and nothing is appended until the last has ended. Between two steps the
-// log is consistent and can be read. The steps throw DiskError; a BackgroundRun runs them without blocking.
+// Each step is durable before the next begins. Between two steps the log is consistent and can be read. Once records
+// have been removed, nothing is appended until the last step has succeeded: after a transient error, such as a full
+// disk, the next append first finishes the truncation. The steps throw DiskError; a BackgroundRun runs them without
+// blocking.
 
 import { DiskError } from '../../host/disk.ts'
-import type { Coroutine } from '../../host/scheduling/coroutines.ts'
-import { syncOfDirectory } from '../durability/sync-files.ts'
+import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
+import { syncOfAll, syncOfDirectory } from '../durability/sync-files.ts'
 import { parentOf } from '../file-names.ts'
-import { isDiskFailure } from '../limits/disk-space.ts'
 import type { LocalLog } from './local-log.ts'
 import type { LogState } from './log-state.ts'
 import { markStart } from './missing-start.ts'
@@ -49,43 +51,41 @@ export function* restartingAt(
   yield* truncating(log, 0, restarting(log, offset, beforeRemoval, producers))
 }
 
-function* truncating(log: LogState, fromOffset: number, removal: Coroutine): Coroutine {
-  const { local } = log
-  const former = { logStartOffset: log.range.logStartOffset, cleanedOffset: log.cleanedOffset }
-  if (fromOffset < local.swapEndOffset) throw new DiskError('exhausted', local.directory, 'a segment is being replaced')
-  local.sync.truncatingFrom = fromOffset
+/** Runs the remaining steps of a truncation that an error has stopped, and removes nothing more. Throws DiskError. */
+export function finishFailedTruncation(log: LogState): void {
+  if (!log.hasUnfinishedTruncation || log.truncation !== null) return
   try {
-    // A checkpoint beyond the log's end would make the next start report lost records.
-    yield* lowerRecoveryPoint(log)
-    if (fromOffset < log.range.highWatermark && log.directoryListener) yield log.directoryListener.lowerHighWatermark()
-    yield* local.sync.cancelJournalEntries(fromOffset)
-    yield* marked(log.environment.host.disk, local.directory, removal)
+    runBlocking(truncating(log, log.local.logEndOffset, null))
   } catch (error) {
-    // The log stays online after such an error, and may have lost its records already.
-    if (error instanceof DiskError && !isDiskFailure(error)) yield* lowerCheckpoints(log, former)
+    log.onTruncationFailed(error)
     throw error
-  } finally {
-    local.sync.truncatingFrom = Number.POSITIVE_INFINITY
   }
-  // The log ends below `fromOffset` if that was inside a batch or a damaged range.
-  yield* lowerRecoveryPoint(log)
-  yield* lowerCheckpoints(log, former)
-  yield* log.epochs.flush(local.logEndOffset)
 }
 
-/** Checkpoints the offsets that a truncation has lowered, before any record is appended below their former values. */
-function* lowerCheckpoints(log: LogState, former: { logStartOffset: number; cleanedOffset: number | null }): Coroutine {
-  const { directoryListener } = log
-  if (!directoryListener) return
-  // After a restart, the former log start offset would hide the new records below it.
-  if (log.range.logStartOffset < former.logStartOffset) yield directoryListener.lowerLogStart()
-  // After a restart the cleaner would take the new records for compacted, and remove a tombstone but not its record.
-  if (log.cleanedOffset !== former.cleanedOffset) yield directoryListener.lowerCleanedOffset()
+function* truncating(log: LogState, fromOffset: number, removal: Coroutine | null): Coroutine {
+  const { local, directoryListener, topic, partition } = log
+  if (fromOffset < local.swapEndOffset) throw new DiskError('exhausted', local.directory, 'a segment is being replaced')
+  local.sync.truncatingFrom = Math.min(local.sync.truncatingFrom, fromOffset)
+  try {
+    if (directoryListener) yield* directoryListener.tryToLowerEnds(topic, partition)
+    yield* local.sync.cancelJournalEntries(fromOffset)
+    yield* marked(log.environment.host.disk, local.directory, removingDurably(log, removal))
+    if (directoryListener) yield* directoryListener.lowerCheckpoints(topic, partition)
+    yield* log.epochs.flush(local.logEndOffset)
+    log.hasUnfinishedTruncation = false
+  } finally {
+    if (!log.hasUnfinishedTruncation) local.sync.truncatingFrom = Number.POSITIVE_INFINITY
+  }
 }
 
-function* lowerRecoveryPoint({ directoryListener, topic, local }: LogState): Coroutine {
-  const write = directoryListener?.lowerRecoveryPoint(topic, local.partition, local.sync.recoveryPoint)
-  if (write) yield write
+/** A removal ends with its own fsyncs. An earlier one may have failed before any of them, so they are then repeated. */
+function* removingDurably(log: LogState, removal: Coroutine | null): Coroutine {
+  const { local, hasUnfinishedTruncation: hasFailedBefore } = log
+  if (removal !== null) yield* removal
+  if (!hasFailedBefore) return
+  local.createMissingFiles()
+  yield local.syncOf(local.active)
+  yield syncOfAll(log.environment.host.disk, [], [local.directory, parentOf(local.directory)])
 }
 
 function* shortening(log: LogState, offset: number, beforeRemoval: () => void): Coroutine {
@@ -98,7 +98,7 @@ function* shortening(log: LogState, offset: number, beforeRemoval: () => void): 
   const { active } = local
   if (log.setAside) yield* log.setAside.unlinking(log.topicId, log.partition, active)
   removeRecords(log, beforeRemoval, () => local.truncateActive(offset))
-  yield* active.syncFile()
+  yield local.syncOf(active)
 }
 
 function* restarting(log: LogState, offset: number, beforeRemoval: () => void, producers?: Uint8Array): Coroutine {
@@ -124,6 +124,7 @@ function* restarting(log: LogState, offset: number, beforeRemoval: () => void, p
 function removeRecords(log: LogState, beforeRemoval: () => void, remove: () => void): void {
   beforeRemoval()
   log.truncationCount++
+  log.hasUnfinishedTruncation = true
   log.listener.onChanged?.()
   try {
     remove()
@@ -131,7 +132,7 @@ function removeRecords(log: LogState, beforeRemoval: () => void, remove: () => v
     log.range.truncated()
     // The records that replace the removed ones may not be compacted.
     if (log.cleanedOffset !== null) log.cleanedOffset = Math.min(log.cleanedOffset, log.local.logEndOffset)
-    log.producers.truncated(log.range.highWatermark)
+    log.local.changeFiles(() => log.producers.truncated(log.range.highWatermark))
   }
 }
 

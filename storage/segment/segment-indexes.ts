@@ -7,6 +7,7 @@
 //   none      there are no files
 //   stale     the files are from an earlier run, or cannot be trusted: they are not read, and will be overwritten
 
+import { runBlocking } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../file-names.ts'
 import { OffsetIndex } from './offset-index.ts'
@@ -86,6 +87,13 @@ export class SegmentIndexes {
   isFull(size: number): boolean {
     if (this.#files !== 'current' && this.#offset === null) return false
     return this.offset.isFull(size) || this.time.isFull(size)
+  }
+
+  /** Reads all entries on the event loop. Throws DiskError. */
+  load(): void {
+    runBlocking(this.offset.load('all'))
+    runBlocking(this.time.load('all'))
+    this.transactions.load()
   }
 
   /** Removes entries for `offset` and higher. */

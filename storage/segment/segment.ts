@@ -339,11 +339,17 @@ export class Segment {
 
   // Truncation and recovery
 
-  /** Removes the batches from a boundary on that `findTruncationPoint` has found. `syncFile` must follow. */
+  /** Opens and reads what `truncateAt` needs, so that a lack of file descriptors cannot stop it. Throws DiskError. */
+  prepareTruncation(): void {
+    this.indexes.load()
+    this.file()
+  }
+
+  /** Removes the batches from a boundary on that `findTruncationPoint` has found. An fsync must follow. */
   truncateAt(position: number, offset: number): void {
     this.#size = position
-    this.#shortenFile()
     this.forgetFrom(offset)
+    this.#shortenFile()
   }
 
   *truncateFile(size: number): Coroutine {

@@ -90,20 +90,3 @@ t.test('a log that has started anew at a lower offset keeps its new records thro
   node.restart()
   t.same(readAllOffsets(openDirectory(node).openLog('topic', TOPIC_ID, 0, config)), [0])
 })
-
-t.test('a log that a full disk has left empty keeps its new records through a power failure', async (t) => {
-  const simulation = simulate(1)
-  const node = simulation.node('a')
-  const config = { ...defaultLogConfig, flushMessages: 1 }
-  const directory = openDirectory(node)
-  const log = directory.openLog('topic', TOPIC_ID, 0, config)
-  log.truncateFullyAndStartAt(1000)
-  directory.checkpoint()
-  node.disk.fault = (call, path) => (call === 'open' && path.endsWith(nameOf(500)) ? 'full' : null)
-  await t.rejects(simulation.complete(log.restartLater(500, () => {})), { reason: 'full' })
-  append(log, 'new')
-  await simulation.runUntil(() => log.durableEndOffset === 1)
-  node.crash()
-  node.restart()
-  t.same(readAllOffsets(openDirectory(node).openLog('topic', TOPIC_ID, 0, config)), [0])
-})
