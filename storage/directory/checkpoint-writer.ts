@@ -65,11 +65,8 @@ export class CheckpointWriter {
 
   /** See DirectoryListener. */
   *lowerCheckpoints(topic: string, partition: number): Coroutine {
-    const { checkpoints, environment, path } = this.#state
-    const freeSpaceFor = environment.space.spender(path, 'checkpoint')
-    for (const checkpoint of checkpoints.all) {
-      let error = yield* this.#lowering(checkpoint, topic, partition)
-      while (freeSpaceFor(error)) error = yield* this.#lowering(checkpoint, topic, partition)
+    for (const checkpoint of this.#state.checkpoints.all) {
+      const error = yield* this.#lowering(checkpoint, topic, partition)
       if (error !== null) throw error
     }
   }

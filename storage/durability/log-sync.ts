@@ -74,7 +74,7 @@ export interface SyncedLog {
 
 export class LogSync implements Syncable, JournaledLog {
   lastSyncMs: number
-  /** A truncation from this offset is unfinished: it caps the recovery point, and nothing is journaled meanwhile. */
+  /** A truncation from this offset is under way: it caps the recovery point, and nothing is journaled meanwhile. */
   truncatingFrom = Number.POSITIVE_INFINITY
   #durableEndOffset: number
   /** The offset up to which the log's own files are durable. */

@@ -198,7 +198,6 @@ export function roll(log: LogState): void {
   log.gate.finishRollback()
   log.writeNow()
   if (log.local.isActiveEmpty) return
-  finishFailedTruncation(log)
   log.local.roll(log.config, log.producers.snapshotLater())
   // The rolled segment is fsynced in the background, unless an append waits for it.
   log.local.sync.queue()

@@ -55,27 +55,32 @@ export function* restartingAt(
 export function finishFailedTruncation(log: LogState): void {
   if (!log.hasUnfinishedTruncation || log.truncation !== null) return
   try {
-    runBlocking(truncating(log, log.local.logEndOffset, null))
+    runBlocking(finishing(log, null))
   } catch (error) {
     log.onTruncationFailed(error)
     throw error
   }
 }
 
-function* truncating(log: LogState, fromOffset: number, removal: Coroutine | null): Coroutine {
-  const { local, directoryListener, topic, partition } = log
+function* truncating(log: LogState, fromOffset: number, removal: Coroutine): Coroutine {
+  const { local, directoryListener } = log
   if (fromOffset < local.swapEndOffset) throw new DiskError('exhausted', local.directory, 'a segment is being replaced')
-  local.sync.truncatingFrom = Math.min(local.sync.truncatingFrom, fromOffset)
+  local.sync.truncatingFrom = fromOffset
   try {
-    if (directoryListener) yield* directoryListener.tryToLowerEnds(topic, partition)
+    if (directoryListener) yield* directoryListener.tryToLowerEnds(log.topic, log.partition)
     yield* local.sync.cancelJournalEntries(fromOffset)
-    yield* marked(log.environment.host.disk, local.directory, removingDurably(log, removal))
-    if (directoryListener) yield* directoryListener.lowerCheckpoints(topic, partition)
-    yield* log.epochs.flush(local.logEndOffset)
-    log.hasUnfinishedTruncation = false
+    yield* finishing(log, removal)
   } finally {
-    if (!log.hasUnfinishedTruncation) local.sync.truncatingFrom = Number.POSITIVE_INFINITY
+    local.sync.truncatingFrom = Number.POSITIVE_INFINITY
   }
+}
+
+function* finishing(log: LogState, removal: Coroutine | null): Coroutine {
+  const { local, directoryListener } = log
+  yield* marked(log.environment.host.disk, local.directory, removingDurably(log, removal))
+  if (directoryListener) yield* directoryListener.lowerCheckpoints(log.topic, log.partition)
+  yield* log.epochs.flush(local.logEndOffset)
+  log.hasUnfinishedTruncation = false
 }
 
 /** A removal ends with its own fsyncs. An earlier one may have failed before any of them, so they are then repeated. */

@@ -70,7 +70,7 @@ async function failedTruncation(seed, truncate, { reason, calls }, skipCount) {
     const { directory, log } = open()
     return { offsets: readAllOffsets(log), hasLostRecords: directory.hasLostRecords('topic', 0) }
   }
-  return count > skipCount ? { simulation, node, log, appendDurably, afterPowerFailure } : null
+  return count > skipCount ? { simulation, node, directory, log, open, appendDurably, afterPowerFailure } : null
 }
 
 async function atEachCall(t, truncate, error, check) {
@@ -88,7 +88,7 @@ for (const [kind, truncate] of Object.entries(TRUNCATIONS)) {
   for (const [cause, error] of Object.entries(ERRORS)) {
     t.test(`after ${cause} in a truncation ${kind}, new records survive a power failure`, (t) =>
       atEachCall(t, truncate, error, async ({ simulation, log, appendDurably, afterPowerFailure }, place) => {
-        // The reserve of a full disk is refilled, and a failed checkpoint is not due yet.
+        // The periodic checkpoints are not due yet.
         await simulation.run(1000)
         const kept = readAllOffsets(log)
         if (log.isOffline) return assert.ok(error.mayGoOffline, place)
@@ -118,3 +118,30 @@ t.test('appends are refused while a checkpoint would hide them, and accepted onc
   await appendDurably(1)
   t.same(afterPowerFailure(), { offsets: [500], hasLostRecords: false })
 })
+
+t.test('a log whose truncation waits for space can still free its last segment', async (t) => {
+  const truncate = TRUNCATIONS['within the last segment']
+  const { simulation, node, directory, log } = await failedTruncation(
+    1,
+    truncate,
+    { reason: 'full', calls: ['rename'] },
+    0,
+  )
+  node.disk.fault = (call, path) => (call === 'write' && path.includes('replication-offset') ? 'full' : null)
+  t.equal(append(log), ErrorCode.KAFKA_STORAGE_ERROR)
+  log.deleteRecordsBefore(log.logEndOffset)
+  for (let pass = 0; pass < 10; pass++) {
+    directory.applyRetention()
+    await simulation.run(2000)
+  }
+  t.equal(log.size, 0)
+})
+
+t.test('records that are deleted after a failed truncation stay deleted through a clean stop', (t) =>
+  atEachCall(t, TRUNCATIONS['of several segments'], ERRORS['a lack of file descriptors'], async (outcome, place) => {
+    const { simulation, directory, log, open } = outcome
+    const start = log.deleteRecordsBefore(log.logEndOffset)
+    await simulation.complete(directory.close(1))
+    assert.equal(open().log.logStartOffset, start, place)
+  }),
+)
