@@ -240,8 +240,8 @@ async function loseAndRestore(run: Run, endSlowBarriers: () => void): Promise<Co
 /** Records that nobody consumes are a problem, so the groups that have stopped get their consumers back. */
 async function checkHealed({ problems, mirror }: Run, stopped: Run['workloads']): Promise<void> {
   for (const workload of stopped) await workload.consume?.()
-  const stopReader = mirror?.consume()
+  const endBehaving = mirror?.behave()
   await problems?.checkHealed()
-  stopReader?.()
+  endBehaving?.()
   for (const workload of stopped) workload.stop()
 }

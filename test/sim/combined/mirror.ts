@@ -118,10 +118,14 @@ export class Mirror {
     return await target.runUntilSettled(checkMove(this.#move, await target.partitions()))
   }
 
-  /** Once the move is done, its group reads at the target. Returns the function that ends that. */
-  consume(): () => void {
+  /**
+   * Keeps the target's applications from causing problems: once the move is done, their group reads, and until then,
+   * they send no writes for the mirror to refuse. Returns the function that ends that.
+   */
+  behave(): () => void {
     const { world, phase, atTarget } = this.#move
-    let isReading = phase === 'done'
+    if (phase !== 'done') return atTarget.holdProducers()
+    let isReading = true
     const commitEnd = async (client: KafkaClient): Promise<void> => {
       if (!isReading) return
       const { end: offset } = (await offsetRanges(client, [EVENTS]))[0]!

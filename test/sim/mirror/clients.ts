@@ -64,6 +64,7 @@ export class Applications {
   readonly #cluster: FaultyCluster
   readonly #loops: Promise<void>[] = []
   #isStopping = false
+  #held: Promise<void> | null = null
 
   constructor(world: World, cluster: FaultyCluster) {
     this.#world = world
@@ -76,6 +77,16 @@ export class Applications {
     await Promise.all(this.#loops)
   }
 
+  /** The producers of `producer` send nothing, not even retries, until the returned function is called. */
+  holdProducers(): () => void {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.#held = promise
+    return () => {
+      this.#held = null
+      resolve()
+    }
+  }
+
   /** Resolves to a function that sends one batch of an idempotent producer until it is acknowledged. */
   async producer(): Promise<(place: TopicPartition) => Promise<void>> {
     const session = new Session(this.#world, this.#cluster)
@@ -84,6 +95,7 @@ export class Applications {
     return async (place) => {
       const writes = this.#next(place, false)
       await session.run(async () => {
+        if (this.#held !== null) await this.#held
         const baseSequence = sequences.get(place) ?? 0
         const result = await this.#produce(session, writes, { ...identity, baseSequence })
         if (result.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {
