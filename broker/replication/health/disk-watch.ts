@@ -48,7 +48,9 @@ export class DiskWatch {
     for (const partition of replicas.active.list()) {
       const { directory, isOffline, writeFailure } = partition.log
       const waitingAt = positionWaitingForDisk(partition.log, commits)
-      if (waitingAt !== null && stalls.isStalled(partition, waitingAt)) yield ['disk_hung', directory]
+      const isStalled = waitingAt !== null && stalls.isStalled(partition, waitingAt)
+      // On a full disk, a log waits for the space for its side files.
+      if (isStalled && !full.includes(parentOf(directory))) yield ['disk_hung', directory]
       if (!isOffline && writeFailure === null) continue
       // Nothing is gained by moving other partitions if the broken log has no replica that could take over.
       if (!isReplicated(image, partition)) continue

@@ -153,6 +153,22 @@ for (const [name, [, inject, configs]] of Object.entries(DISK_FAULTS)) {
   })
 }
 
+await t.test('an fsync that waits for space is reported as a full disk, and not as a hung one', async (t) => {
+  // The fsync of a rolled segment also writes the leader epochs.
+  const cluster = await start({ 'milena.journal.size': '0' }, { 'segment.ms': '1' })
+  const { disk } = cluster.node(2)
+  disk.fault = (call, path) => {
+    if (call !== 'write' || !path.includes('leader-epoch')) return null
+    disk.options.capacity = disk.usedSize
+    return 'full'
+  }
+  await write(cluster)
+  await cluster.simulation.run(20_000)
+  t.match(cluster.logLines(2).join('\n'), 'an fsync could not be completed and will be retried')
+  const metrics = await get(cluster, 2, '/metrics')
+  t.same(metrics.match(/(?<=^milena_broker_unhealthy\{fault=")\w+(?="\} 1)/gm), ['disk_full'])
+})
+
 await t.test('a log that an fsync has taken offline moves its leadership', async (t) => {
   const cluster = await start({ 'milena.journal.size': '0' })
   const end = failing('sync', 'full')(cluster, 2)
