@@ -240,8 +240,8 @@ async function loseAndRestore(run: Run, endSlowBarriers: () => void): Promise<Co
 /** Records that nobody consumes are a problem, so the groups that have stopped get their consumers back. */
 async function checkHealed({ problems, mirror }: Run, stopped: Run['workloads']): Promise<void> {
   for (const workload of stopped) await workload.consume?.()
-  const endBehaving = mirror?.behave()
+  const resume = mirror?.avoidProblems()
   await problems?.checkHealed()
-  endBehaving?.()
+  resume?.()
   for (const workload of stopped) workload.stop()
 }

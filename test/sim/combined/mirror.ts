@@ -122,7 +122,7 @@ export class Mirror {
    * Keeps the target's applications from causing problems: once the move is done, their group reads, and until then,
    * they send no writes for the mirror to refuse. Returns the function that ends that.
    */
-  behave(): () => void {
+  avoidProblems(): () => void {
     const { world, phase, atTarget } = this.#move
     if (phase !== 'done') return atTarget.holdProducers()
     let isReading = true

@@ -66,7 +66,8 @@ export function createStage(seed: number, random: SeededRandom, only: readonly s
     draw(narrowed(choices, only) ?? without(choices, isWithin ? BEYOND_ROWS : []), random)[1]
   // The balancer needs a spare node.
   const [nodeIds, replicationFactor] = [has.balancing ? SIZES['fourNodes']![1] : choose(SIZES), choose(REPLICAS)]
-  const isInit = usesInit(seed, only)
+  // Without `init`, nodes get the key as text, like the brokers of instances. That does not seal a queue's schedules.
+  const isInit = usesInit(seed, only) || (has.queues && has.encryption)
   const key = needsMasterKey(has) || random.chance(0.3) || isInit ? MASTER_KEY : null
   const isBackup = has.backups && (!isDisaster || choose(MODES) || has.queues)
   const common = {
