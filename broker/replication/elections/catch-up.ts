@@ -39,7 +39,7 @@ export async function catchUp(calls: PrivateCalls, partition: Partition, source:
       if (response?.errorCode !== ErrorCode.NONE) return null
       return { epoch: response.divergingEpoch, endOffset: response.divergingEndOffset }
     }
-    const epochs = await fetchEpochHistory(source.lastEpoch, endOf, oldestEpoch)
+    const epochs = await fetchEpochHistory(partition.log.config.mirror, source.lastEpoch, endOf, oldestEpoch)
     return epochs && { epochs, endOffset: source.endOffset, purgedOffset }
   })
   for (;;) {

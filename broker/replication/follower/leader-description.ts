@@ -49,7 +49,8 @@ export async function describeLeader(
   if (purged !== UNKNOWN_CALL && purged?.errorCode !== ErrorCode.NONE) return null
   const purgedOffset = purged === UNKNOWN_CALL ? Number.POSITIVE_INFINITY : Number(purged.purgedOffset)
   const endOf = (epoch: number) => askEpochEnd(peers, leadership, epochOnWire(epoch))
-  const epochs = await fetchEpochHistory(leaderEpoch, endOf, oldestEpoch)
+  const mirror = peers.replicas.partition(leadership.topic, index)?.log.config.mirror ?? null
+  const epochs = await fetchEpochHistory(mirror, leaderEpoch, endOf, oldestEpoch)
   // Earlier leaders may have committed records up to the start of this leader's epoch, beyond its high watermark.
   return epochs && { epochs, endOffset: epochs.at(-1)?.startOffset ?? 0, purgedOffset }
 }

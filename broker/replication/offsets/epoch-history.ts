@@ -1,7 +1,9 @@
 // The leader epochs of another replica's log. A copy cannot take them from its batches, because compaction may have
 // removed the first records of an epoch, or all of them.
 
+import { NO_LEADER_EPOCH } from '../../../protocol/records/layout.ts'
 import type { EpochEntry } from '../../../storage/log/leader-epoch-cache.ts'
+import type { LogConfig } from '../../../storage/log/log-config.ts'
 
 /** As OffsetForLeaderEpoch: the highest epoch of a log that is not above the given one, and where it ends. */
 export interface EpochEnd {
@@ -14,13 +16,15 @@ export interface EpochEnd {
  * of NO_LEADER_EPOCH is where the first epoch begins. Resolves to null if `endOf` does.
  */
 export async function fetchEpochHistory(
+  mirror: LogConfig['mirror'],
   latestEpoch: number,
   endOf: (epoch: number) => Promise<EpochEnd | null>,
   oldestEpoch = 0,
 ): Promise<EpochEntry[] | null> {
   const entries: EpochEntry[] = []
   for (let epoch = latestEpoch; epoch >= 0 && entries[0]?.startOffset !== 0; ) {
-    const before = await endOf(epoch - 1)
+    // A mirror's lower epochs are those of its source, whose ends are meant for consumers (mirrored-log.ts).
+    const before = await endOf(epoch > (mirror?.firstEpoch ?? 0) ? epoch - 1 : NO_LEADER_EPOCH)
     if (before === null) return null
     // Every epoch before the first one of a log ends where that log starts.
     if (before.endOffset < 0 || before.endOffset >= (entries[0]?.startOffset ?? Number.POSITIVE_INFINITY)) break
