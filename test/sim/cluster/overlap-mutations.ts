@@ -8,6 +8,7 @@ export const OVERLAP_MUTATIONS = {
     original: "while (this.#inFlight[0]?.state === 'ended') this.#inFlight.shift()!.report()",
     broken: 'slot.report()',
     ...inCrashes,
+    test: 'test/storage/durability/overlapping-syncs.test.ts',
   },
   'overlapping journal records are fsynced through separate handles': {
     file: 'storage/durability/journal/journal-file.ts',

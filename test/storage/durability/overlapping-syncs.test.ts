@@ -1,14 +1,14 @@
-// Several fsyncs of one log's own files in flight, on a slow disk: their order, and their failures.
+// Several fsyncs of one log's files or of the journal in flight, on a slow disk: their order, and their failures.
 
 import t from 'tap'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { append, losePower, open, valuesOf } from './journal/journaled-logs.ts'
 
-/** A log with two durable records, in a directory without a journal. */
-async function start(fsyncMs: number) {
+/** A log with two durable records, by default in a directory without a journal. */
+async function start(fsyncMs: number, storage: object = { journalSize: 0 }) {
   const simulation = simulate(1)
   const node = simulation.node('a', { disk: { syncLatencyMs: [fsyncMs, fsyncMs] } })
-  const opened = open(node, { journalSize: 0 })
+  const opened = open(node, storage)
   const log = opened.log(0)
   await simulation.complete(opened.directory.whenRecovered())
   for (const value of ['first', 'second']) {
@@ -69,6 +69,20 @@ t.test('an fsync that overtakes an earlier one counts after it', async (t) => {
   const { simulation, log } = await startTwo(2)
   await simulation.run(5)
   t.equal(log.durableEndOffset, 2)
+  await simulation.run(5)
+  t.equal(log.durableEndOffset, 4)
+})
+
+t.test('a journal record that overtakes an earlier one counts after it', async (t) => {
+  const { simulation, node, log, directory } = await start(10, { journalAfterSyncs: 0 })
+  await simulation.run(1000)
+  const before = directory.journal.recordCount
+  append(log, 'one')
+  await simulation.run(3)
+  node.disk.options.syncLatencyMs = [2, 2]
+  append(log, 'two')
+  await simulation.run(5)
+  t.same([directory.journal.recordCount - before, log.durableEndOffset], [2, 2])
   await simulation.run(5)
   t.equal(log.durableEndOffset, 4)
 })
