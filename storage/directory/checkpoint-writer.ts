@@ -57,13 +57,13 @@ export class CheckpointWriter {
     return error
   }
 
-  /** See DirectoryListener. */
+  /** Before a truncation. A failed write is reported, and does not stop the truncation, which may free a full disk. */
   *tryToLowerEnds(topic: string, partition: number): Coroutine {
     const { recoveryPoints, highWatermarks } = this.#state.checkpoints
     for (const checkpoint of [recoveryPoints, highWatermarks]) yield* this.#lowering(checkpoint, topic, partition)
   }
 
-  /** See DirectoryListener. */
+  /** After a truncation, so that no checkpointed offset of the log stays too high. Throws DiskError. */
   *lowerCheckpoints(topic: string, partition: number): Coroutine {
     for (const checkpoint of this.#state.checkpoints.all) {
       const error = yield* this.#lowering(checkpoint, topic, partition)

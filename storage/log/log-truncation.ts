@@ -83,7 +83,7 @@ function* finishing(log: LogState, removal: Coroutine | null): Coroutine {
   log.hasUnfinishedTruncation = false
 }
 
-/** A removal ends with its own fsyncs. An earlier one may have failed before any of them, so they are then repeated. */
+/** Runs `removal`, which ends with its own fsyncs. If an earlier truncation has failed, also repeats its fsyncs. */
 function* removingDurably(log: LogState, removal: Coroutine | null): Coroutine {
   const { local, hasUnfinishedTruncation: hasFailedBefore } = log
   if (removal !== null) yield* removal

@@ -49,7 +49,7 @@ export class DiskWatch {
       const { directory, isOffline, writeFailure } = partition.log
       const waitingAt = positionWaitingForDisk(partition.log, commits)
       const isStalled = waitingAt !== null && stalls.isStalled(partition, waitingAt)
-      // On a full disk, a log waits for the space for its side files.
+      // On a full disk, an fsync is retried until the log's indexes and leader epochs fit, so the disk is not hung.
       if (isStalled && !full.includes(parentOf(directory))) yield ['disk_hung', directory]
       if (!isOffline && writeFailure === null) continue
       // Nothing is gained by moving other partitions if the broken log has no replica that could take over.

@@ -23,7 +23,8 @@ export async function fetchEpochHistory(
 ): Promise<EpochEntry[] | null> {
   const entries: EpochEntry[] = []
   for (let epoch = latestEpoch; epoch >= 0 && entries[0]?.startOffset !== 0; ) {
-    // A mirror's lower epochs are those of its source, whose ends are meant for consumers (mirrored-log.ts).
+    // In a mirrored topic, the epochs below the first belong to the source cluster. The leader responds to those with
+    // the log's end, for consumers that have moved here (mirrored-log.ts), and not with the start of its first epoch.
     const before = await endOf(epoch > (mirror?.firstEpoch ?? 0) ? epoch - 1 : NO_LEADER_EPOCH)
     if (before === null) return null
     // Every epoch before the first one of a log ends where that log starts.
