@@ -15,7 +15,8 @@ const RELEASES = {
   third: 'e62d87cf52d6ae53ee9f6379a37ea26b2521b542',
   fourth: '76336c245c74d31978df4476cc407e4a28598314',
   fifth: '22333f4b95a4e305ede3dc7cad03c2728c4bda94',
-  latest: '7ec110cd80375a8823a6f01559c84dafa9f3e75a',
+  sixth: '7ec110cd80375a8823a6f01559c84dafa9f3e75a',
+  latest: 'c0f2fb89c40675f224ca71093b780c2075bab0ba',
 }
 
 export const CURRENT = join(import.meta.dirname, '..', '..')
