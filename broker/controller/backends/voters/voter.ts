@@ -1,5 +1,5 @@
 // A node that is one of several controller.quorum.voters. It gets its etcd member a place in the quorum (rule.ts),
-// keeps that member running, and carries its traffic.
+// has that member run (member/), and carries its traffic.
 //
 //   member ─ Unix socket ─▶ this node ══ controller listener ══▶ other voter ─ Unix socket ─▶ its member
 
@@ -8,8 +8,6 @@ import type { Host } from '../../../../host/host.ts'
 import type { EtcdProgram, LocalEtcd, SocketDirectory } from '../../../../host/local-etcd.ts'
 import { type Connection, NetworkError } from '../../../../host/network.ts'
 import { randomUuid } from '../../../../host/random/random-uuid.ts'
-import { Backoff } from '../../../../host/scheduling/backoff.ts'
-import { sleep } from '../../../../host/scheduling/sleep.ts'
 import { Task } from '../../../../host/scheduling/task.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { VoterEntry } from '../../../config/controllers.ts'
@@ -20,20 +18,14 @@ import { EtcdError } from '../etcd/etcd-error.ts'
 import { endpointOf, type VoterAccess } from './access.ts'
 import { type Description, stateOf } from './calls.ts'
 import { otherVotersText, type VoterDirectory } from './directory.ts'
-import { Maintenance } from './maintenance.ts'
-import { CLIENT_SOCKET, MemberProcess, peerSocket, peerUrl } from './member-process.ts'
+import { peerUrl } from './member/member-process.ts'
+import { Supervisor } from './member/supervisor.ts'
 import { OtherVoters } from './other-voters.ts'
 import { type Founding, nextStep } from './rule.ts'
 import { Tunnels } from './tunnels.ts'
 
 const POLL_INTERVAL_MS = 100
 const WAIT_LOG_MS = 5000
-const START_POLL_MS = 20
-const RESTART = { firstMs: 100, maxMs: 5000 }
-/** A member that has run for this long is restarted at once, and its earlier failures no longer count. */
-const STABLE_MS = 30_000
-/** A member is replaced when this many runs in a row have found it unusable. */
-const MAX_UNUSABLE_RUNS = 3
 
 export interface VoterOptions {
   readonly host: Host
@@ -55,6 +47,7 @@ type Launch =
 export class Voter {
   readonly others: OtherVoters
   readonly tunnels: Tunnels
+  readonly member: Supervisor
   /** See `Description`. */
   beginsRestore = false
   /** Why this voter can never join with its settings. */
@@ -62,21 +55,25 @@ export class Voter {
   readonly #options: VoterOptions
   readonly #task: Task
   readonly #wait: OutageLog
-  readonly #restarts = new Backoff(RESTART)
   /** Identifies this process to a sponsor while the directory's nonce is spent. */
   readonly #processNonce: string
-  #member: { readonly child: MemberProcess; readonly maintenance: Maintenance } | null = null
-  /** The voters with whose members the member may talk: all, or during a first start only these. */
-  #allowedIds: 'all' | readonly number[] = []
-  #lastEnd: string | null = null
-  #unusableRuns = 0
 
   constructor(options: VoterOptions) {
-    const { host, config, voters } = options
+    const { host, config, voters, directory } = options
     this.#options = options
     this.#processNonce = randomUuid(host.random)
     this.others = new OtherVoters(voters.filter(({ nodeId }) => nodeId !== config.nodeId))
     this.tunnels = new Tunnels(host)
+    this.member = new Supervisor({
+      ...options,
+      tunnels: this.tunnels,
+      dataPath: directory.memberPath,
+      voters: {
+        own: () => voters.find(({ nodeId }) => nodeId === config.nodeId)!,
+        others: () => this.others.entries,
+        openTunnel: (nodeId, isPeer) => this.others.openTunnel(nodeId, directory.founding!.id, isPeer),
+      },
+    })
     this.#task = new Task(host, () => this.#step())
     this.#wait = new OutageLog(host, {
       failing: 'waiting to join the voters',
@@ -87,29 +84,22 @@ export class Voter {
 
   /** Needs `others.connectAs`. Rejects with NetworkError. */
   async start(): Promise<void> {
-    const { sockets, directory } = this.#options
-    for (const { nodeId } of this.others.entries) {
-      await sockets.listen(peerSocket(nodeId), (local) => {
-        if (this.#allowedIds !== 'all' && !this.#allowedIds.includes(nodeId)) local.destroy()
-        else this.tunnels.forward(local, this.others.openTunnel(nodeId, directory.founding!.id, true))
-      })
-    }
+    await this.member.listen()
     this.#task.wake()
   }
 
   async stop(): Promise<void> {
     this.#task.stop()
-    await this.#member?.child.stop()
+    await this.member.stop()
     this.tunnels.close()
     this.others.close()
   }
 
   /** Why the member does not serve; null if it does. */
   get problem(): string | null {
-    if (this.#member?.maintenance.isServing) return null
-    if (this.#member !== null && this.#allowedIds === 'all') return 'it has no contact with a majority of the voters'
-    const failure = this.#lastEnd && `its etcd process has stopped (${this.#lastEnd})`
-    return [this.refusal ?? this.#wait.problem ?? [], failure ?? []].flat().join('; ') || 'it is starting'
+    const { isOpen, problem } = this.member
+    if (isOpen) return problem
+    return [this.refusal ?? this.#wait.problem ?? [], problem ?? []].flat().join('; ') || 'it is starting'
   }
 
   /** null until the voter belongs to a quorum. */
@@ -118,7 +108,7 @@ export class Voter {
     const { founding, nonce } = directory
     if (founding === null || nonce !== null) return null
     const remote = this.others.entries.map((voter) => this.#endpointAt(voter, founding))
-    return { voters, founding, endpoints: [this.#ownEndpoint, ...remote] }
+    return { voters, founding, endpoints: [this.member.endpoint, ...remote] }
   }
 
   describe(): Description {
@@ -127,7 +117,7 @@ export class Voter {
       ...holdings(),
       nodeId: config.nodeId,
       voters: [...voters],
-      nonce: directory.nonce ?? (this.#isUnusable ? this.#processNonce : null),
+      nonce: directory.nonce ?? (this.member.isUnusable ? this.#processNonce : null),
       foundings: directory.founding === null ? [] : [directory.founding],
       isServing: this.problem === null,
       beginsRestore: this.beginsRestore,
@@ -151,26 +141,12 @@ export class Voter {
       throw refuse('it belongs to another quorum: check its address and its disk, or restart a broker after a recovery')
     }
     if (this.tunnels.isFull) throw refuse('it has too many connections to its etcd process')
-    return this.#connectLocally(isPeer ? peerSocket(toId) : CLIENT_SOCKET)
-  }
-
-  get #isUnusable(): boolean {
-    return this.#unusableRuns >= MAX_UNUSABLE_RUNS
-  }
-
-  get #ownEndpoint(): EtcdEndpoint {
-    const { voters, config } = this.#options
-    return endpointOf(voters.find(({ nodeId }) => nodeId === config.nodeId)!, () => this.#connectLocally(CLIENT_SOCKET))
+    if (!this.member.isOpen) throw refuse(`it does not vote (${this.problem})`)
+    return this.member.connect(isPeer)
   }
 
   #endpointAt(voter: VoterEntry, { id }: Founding): EtcdEndpoint {
     return endpointOf(voter, () => this.others.openTunnel(voter.nodeId, id, false))
-  }
-
-  async #connectLocally(name: string): Promise<Connection> {
-    const { etcd, sockets } = this.#options
-    if (this.#allowedIds !== 'all') throw new NetworkError('refused', `it does not vote (${this.problem})`)
-    return etcd.connect(`${sockets.path}/${name}`)
   }
 
   /** Lasts for one run of the member. Returns the delay until the next attempt. */
@@ -183,7 +159,7 @@ export class Voter {
       if (!(error instanceof DiskError || error instanceof NetworkError || error instanceof EtcdError)) throw error
       if (!this.#task.isStopped) this.#wait.failed(error.message)
     }
-    return this.#restarts.next()
+    return this.member.restarts.next()
   }
 
   /** null: the voter has to wait. */
@@ -192,7 +168,7 @@ export class Voter {
     directory.renewIfLost()
     const { founding, nonce } = directory
     if (founding !== null && nonce !== null) return { as: 'founder', founding }
-    if (founding !== null && !this.#isUnusable) return { as: 'member', founding }
+    if (founding !== null && !this.member.isUnusable) return { as: 'member', founding }
     const statuses = await this.others.pollStatus()
     const own = { ...stateOf(this.describe()), nonce: nonce ?? this.#processNonce }
     const responses = [...statuses.values()].flatMap((found) => (typeof found === 'string' ? [] : stateOf(found)))
@@ -223,51 +199,25 @@ export class Voter {
   }
 
   async #run(launch: Launch): Promise<void> {
-    const { host, directory, voters, sockets } = this.#options
+    const { directory, voters } = this.#options
     const { founding } = launch
     if (launch.as === 'founder') directory.prepareFounding(founding)
     if (launch.as === 'successor') {
       directory.setMemberAside()
       directory.spendNonce(founding)
-      this.#unusableRuns = 0
-      // A new member asks any other for its id, and one that lags would tell it the id of its predecessor.
-      this.#allowedIds = [launch.sponsorId]
+      this.member.onReplaced()
     }
     this.#wait.succeeded()
-    const startMs = host.clock.monotonic()
-    const member = new MemberProcess({
-      ...this.#options,
-      dataPath: directory.memberPath,
-      socketPath: sockets.path,
+    await this.member.run({
       memberIds: launch.as === 'successor' ? launch.ids : voters.map(({ nodeId }) => nodeId),
       foundingId: founding.id,
       isFounder: launch.as === 'founder',
-    })
-    const maintenance = new Maintenance(host, new EtcdAdmin(host, this.#ownEndpoint))
-    this.#member = { child: member, maintenance }
-    try {
-      while (member.isRunning && !(await member.hasOpenedLog())) await sleep(host.timers, START_POLL_MS)
-      if (member.isRunning && !this.#task.isStopped) {
+      // A new member asks any other for its id, and one that lags would tell it the id of its predecessor.
+      earlyIds: launch.as === 'successor' ? [launch.sponsorId] : [],
+      onOpened: () => {
         directory.syncMemberFolders()
         if (launch.as === 'founder') directory.spendNonce(founding)
-        this.#allowedIds = 'all'
-      }
-      this.#onEnd(await member.ended, host.clock.monotonic() - startMs)
-    } finally {
-      this.#allowedIds = []
-      maintenance.stop()
-      await member.stop()
-      this.#member = null
-    }
-  }
-
-  #onEnd({ reason, isUnusable }: Awaited<MemberProcess['ended']>, runMs: number): void {
-    if (this.#task.isStopped) return
-    if (runMs >= STABLE_MS || reason !== this.#lastEnd) {
-      this.#options.host.logger.error("the voter's etcd process has stopped, and is started again", { reason })
-    }
-    if (runMs >= STABLE_MS) this.#restarts.reset()
-    this.#unusableRuns = isUnusable && runMs < STABLE_MS ? this.#unusableRuns + 1 : 0
-    this.#lastEnd = reason
+      },
+    })
   }
 }

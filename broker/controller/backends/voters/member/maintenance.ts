@@ -1,10 +1,10 @@
 // Watches a voter's own etcd member, and does what the operator of a separate etcd would: it discards old revisions,
 // and gives their space back if the database is large or full. Source: etcd's guide to maintenance.
 
-import type { Host } from '../../../../host/host.ts'
-import { Task } from '../../../../host/scheduling/task.ts'
-import type { EtcdAdmin, MemberStatus } from '../etcd/admin.ts'
-import { EtcdError } from '../etcd/etcd-error.ts'
+import type { Host } from '../../../../../host/host.ts'
+import { Task } from '../../../../../host/scheduling/task.ts'
+import type { EtcdAdmin, MemberStatus } from '../../etcd/admin.ts'
+import { EtcdError } from '../../etcd/etcd-error.ts'
 
 const POLL_MS = 1000
 const STARTING_POLL_MS = 50

@@ -1,12 +1,12 @@
 // One run of a voter's etcd member. It listens only on two Unix sockets. Its URLs name sockets in its working
 // directory, where those of the other members are tunnels, so etcd never learns an address and none can go stale.
 
-import type { Host } from '../../../../host/host.ts'
-import type { EtcdProcess, EtcdProgram, LocalEtcd } from '../../../../host/local-etcd.ts'
-import { NetworkError } from '../../../../host/network.ts'
-import { within } from '../../../../host/scheduling/sleep.ts'
-import type { BrokerConfig } from '../../../config/broker-config.ts'
-import { parseObject } from '../etcd/response.ts'
+import type { Host } from '../../../../../host/host.ts'
+import type { EtcdProcess, EtcdProgram, LocalEtcd } from '../../../../../host/local-etcd.ts'
+import { NetworkError } from '../../../../../host/network.ts'
+import { within } from '../../../../../host/scheduling/sleep.ts'
+import type { BrokerConfig } from '../../../../config/broker-config.ts'
+import { parseObject } from '../../etcd/response.ts'
 
 const ELECTION_TIMEOUT = 'controller.quorum.election.timeout.ms'
 /** A leader that dies is replaced after one to two of these. The upper bound is etcd's. */
