@@ -3,6 +3,7 @@
 import { relative } from 'node:path'
 import { Broker } from '../broker/assembly/broker.ts'
 import { ConfigError } from '../broker/assembly/options.ts'
+import { roleOf } from '../broker/config/node-role.ts'
 import { type Properties, printable } from '../broker/config/properties.ts'
 import { SUPERVISED_VARIABLE } from '../host/broker-process.ts'
 import { DiskError, type DiskErrorReason } from '../host/disk.ts'
@@ -88,7 +89,7 @@ function configure(command: ServeCommand, parent?: Parent): { host: Host; proper
     host.logger.info(`environment variable ${isUsed ? 'used' : 'overridden'}`, { variable, property })
   }
   // A further core inherits variables of which the first core has warned.
-  if (properties['milena.core.role'] === undefined) for (const warning of warnings) host.logger.warn(warning)
+  if (!roleOf(properties).isFurtherCore) for (const warning of warnings) host.logger.warn(warning)
   return { host, properties }
 }
 
@@ -100,7 +101,7 @@ const WEB_LISTENERS = [
 
 /** A listener that is open logs its own address. */
 function logClosedListeners({ logger }: Host, properties: Properties): void {
-  if (properties['process.roles']?.trim() === 'controller') return
+  if (roleOf(properties).isControllerOnly) return
   for (const [property, subject, option] of WEB_LISTENERS) {
     if (!properties[property]?.trim()) logger.info(`${subject} off; if needed, add ${option}, or set ${property}`)
   }

@@ -11,7 +11,7 @@ import { Dispatch } from '../api/dispatch.ts'
 import { controllerHandlersOf } from '../api/handlers/table.ts'
 import { BROKER, type LocalClient } from '../api/local-client/local-client.ts'
 import type { Services } from '../api/services.ts'
-import { isControllerOnly, isVoter } from '../config/controllers.ts'
+import { roleOf } from '../config/node-role.ts'
 import type { Properties } from '../config/properties.ts'
 import { unusableSettings } from '../config/unusable-settings.ts'
 import { ControlPlane, chooseBackend } from '../controller/backends/control-plane.ts'
@@ -100,7 +100,7 @@ export async function assemble(
 ): Promise<BrokerFacts> {
   const ownership = new RestoreOwnership()
   const diskLoss = new AbortController()
-  const voter = isVoter(properties) ? new (await import('./voter.ts')).VoterRole() : null
+  const voter = roleOf(properties).isVoter ? new (await import('./voter.ts')).VoterRole() : null
   try {
     for (;;) {
       ownership.isSuperseded = false
@@ -165,11 +165,11 @@ async function startParts(
   const failure = Promise.race(failures)
   await node.tls?.watch()
   await node.sasl?.applyDynamicSettings()
-  const controllerDispatch = () => new Dispatch(controlServices, controllerHandlersOf(properties))
+  const controllerDispatch = () => new Dispatch(controlServices, controllerHandlersOf(node.config.role))
   if (voter === null) ports.controller?.serve(controllerDispatch())
   else voter.serve(node, ports, controllerDispatch(), controlServices)
   refuseIgnoredRestore(node, control)
-  if (isControllerOnly(node.properties)) {
+  if (node.config.role.isControllerOnly) {
     await expireSetAside(node, storage, control)
     return { ...(await serveAsController(node, storage, ports, control, http)), httpListeners }
   }
@@ -216,7 +216,7 @@ async function startParts(
   // A rehearsal must not reach the sources of the live cluster's mirrors.
   if (!node.config.get('milena.remote.read.only')) startMirrors(node, services, localClient)
   // Fetched ahead, so that new idempotent producers can start while etcd is down.
-  if (node.config.isOnEtcd) void services.producerIds.replenish()
+  if (node.config.role.isOnEtcd) void services.producerIds.replenish()
   sendClientsAwayWhenIsolated(node, ports, control, replication)
   const servers = ports.controller === null ? [ports.clients] : [ports.clients, ports.controller]
   const settingProblems = () => unusableSettings(node.config, control.metadata.image)
@@ -251,7 +251,7 @@ async function startParts(
     control,
     events,
   })
-  if (node.config.get('milena.core.role') !== null) await http.reportToFirstCore(services.privateCalls)
+  if (node.config.role.isFurtherCore) await http.reportToFirstCore(services.privateCalls)
   return {
     clusterId: storage.clusterId,
     nodeId: node.nodeId,
@@ -273,7 +273,7 @@ export async function readSettings(
   shutdownHooks: ShutdownHook[],
   options: SetupOptions,
 ) {
-  const layout = isControllerOnly(properties) ? null : await planCores(machine, properties)
+  const layout = roleOf(properties).isControllerOnly ? null : await planCores(machine, properties)
   const node = await setUpNode(machine, layout?.first ?? properties, shutdownHooks, options)
   checkRegistrySettings(node)
   return { layout, node, applyResources: await readResources(node) }

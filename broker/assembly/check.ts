@@ -5,8 +5,7 @@
 import type { Host } from '../../host/host.ts'
 import { randomUuid } from '../../host/random/random-uuid.ts'
 import { refuseOtherNode } from '../../storage/directory/meta-properties.ts'
-import { isVoter } from '../config/controllers.ts'
-import { etcdEndpoints, usesEtcd } from '../config/etcd.ts'
+import { etcdEndpoints } from '../config/etcd.ts'
 import { logDirPaths } from '../config/log-dir-path.ts'
 import type { Properties } from '../config/properties.ts'
 import { parseHttpListener } from '../metrics/endpoints/operator-http.ts'
@@ -34,12 +33,12 @@ export async function checkSettings(host: Host, properties: Properties): Promise
     const { node, layout } = await readSettings(host, properties, shutdownHooks, { isOffline: true })
     const { config } = node
     for (const url of config.get('milena.http.listeners') ?? []) parseHttpListener(url)
-    if (usesEtcd(properties) && etcdEndpoints(config.get('milena.etcd.endpoints')).some(({ isTls }) => isTls)) {
+    if (config.role.home === 'etcd' && etcdEndpoints(config.get('milena.etcd.endpoints')).some(({ isTls }) => isTls)) {
       await node.openEtcdTls()
     }
     warnOfIneffectiveSettings(node)
     checkDirectories(node)
-    if (isVoter(properties)) await (await import('./voter.ts')).checkVoter(node)
+    if (config.role.isVoter) await (await import('./voter.ts')).checkVoter(node)
     checkBucket(node)
     for (const name of httpsListeners(config)) await NodeTls.ofHttps(node.hostOf('service'), config, name)
     if (layout !== null) await checkFurtherCore(host, layout, shutdownHooks)

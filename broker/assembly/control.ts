@@ -3,7 +3,6 @@
 import { servedApis } from '../api/handlers/handler.ts'
 import { controllerHandlersOf } from '../api/handlers/table.ts'
 import type { ControlServices } from '../api/services.ts'
-import { isControllerOnly } from '../config/controllers.ts'
 import { LOGGERS } from '../config/loggers.ts'
 import type { NodeEndpoints } from '../controller/backends/backend.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
@@ -123,7 +122,7 @@ export function createControlServices(
     advertised: ports.advertised,
     controllerListener,
     voters: control.etcd?.voters ?? [],
-    pulledCalls: isControllerOnly(node.properties) ? new PulledCalls(node.host, metadata) : null,
-    servedApis: servedApis(controllerHandlersOf(node.properties)),
+    pulledCalls: node.config.role.isControllerOnly ? new PulledCalls(node.host, metadata) : null,
+    servedApis: servedApis(controllerHandlersOf(node.config.role)),
   }
 }

@@ -22,7 +22,7 @@ export function watchDisks(
       onOffline?.(directory, error)
       if (directories.some(({ isOffline }) => !isOffline)) return
       diskLoss.abort(error)
-      if (config.isInstanceBroker && metadata.image.brokers.size > 1) failure.resolve(error)
+      if (config.role.isInstanceBroker && metadata.image.brokers.size > 1) failure.resolve(error)
     }
   }
   return failure.promise

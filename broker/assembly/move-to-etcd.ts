@@ -6,8 +6,8 @@ import { KeyUnavailable } from '../../storage/log-cipher.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
 import { DEFAULTS_BEFORE_KAFKA_4, harmfulChanges, isComparable, type SettingChange } from '../config/client-settings.ts'
-import { isVoter, votersOf } from '../config/controllers.ts'
-import { usesEtcd } from '../config/etcd.ts'
+import { votersOf } from '../config/controllers.ts'
+import { roleOf } from '../config/node-role.ts'
 import type { Properties } from '../config/properties.ts'
 import { EtcdError } from '../controller/backends/etcd/etcd-error.ts'
 import { connectEtcd } from '../controller/backends/etcd-backend.ts'
@@ -57,7 +57,7 @@ export async function moveToEtcd(
   lostIds: readonly number[] = [],
   previous = properties,
 ): Promise<MoveResult> {
-  const isToVoters = !usesEtcd(properties)
+  const isToVoters = roleOf(properties).home !== 'etcd'
   if (isToVoters && votersOf(properties).length < 2) {
     throw new ConfigError('the settings name no etcd: set milena.etcd.endpoints, or several controller.quorum.voters')
   }
@@ -71,7 +71,7 @@ export async function moveToEtcd(
     // Listeners, keys and logins that would stop the broker's start have to fail while there is a way back.
     if ((isBroker || isToVoters) && action !== 'undo') {
       await checkHosts(host.network, (await setUpNode(host, properties, shutdownHooks)).listeners)
-      if (isVoter(properties)) await findEtcd(host)
+      if (config.role.isVoter) await findEtcd(host)
     }
     const connect = () => connectEtcd({ ...context, openEtcdTls: () => openEtcdTls(context, new Map()) })
     const move = isToVoters ? new MoveToVoters(host, config, node) : new Move(host, node, (await connect()).moves)
@@ -100,8 +100,8 @@ function compareSettings(node: LeavingNode, previous: Properties, next: Properti
   const own = { ...Object.fromEntries(given), 'node.id': String(node.nodeId) }
   const before = new BrokerConfig({ ...(isOld && DEFAULTS_BEFORE_KAFKA_4), ...own })
   const after = new BrokerConfig(next)
-  after.useEtcd()
-  if (next === previous && !usesEtcd(next)) before.useEtcd()
+  after.followVoters()
+  if (next === previous && roleOf(next).home !== 'etcd') before.followVoters()
   if (image !== undefined) for (const config of [before, after]) config.apply(image.configs, null)
   return harmfulChanges(before, after)
 }

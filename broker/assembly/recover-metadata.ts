@@ -9,8 +9,6 @@ import { readMetaProperties } from '../../storage/directory/meta-properties.ts'
 import { LOCK } from '../../storage/file-names.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
-import { isBrokerOnly, isVoter } from '../config/controllers.ts'
-import { usesEtcd } from '../config/etcd.ts'
 import { instanceClusterName, instanceLogDirs } from '../config/instance-dirs.ts'
 import { logDirPaths } from '../config/log-dir-path.ts'
 import type { Properties } from '../config/properties.ts'
@@ -88,14 +86,15 @@ export async function recoverMetadata(host: Host, properties: Properties, option
   const context = { host, config, properties, shutdownHooks, hostOf: () => host }
   try {
     const etcdOptions = { ...context, openEtcdTls: () => openEtcdTls(context, new Map()) }
-    const hasVoters = isVoter(properties) || (isBrokerOnly(properties) && findMarker(host.disk, config, ['voters']))
+    const { role } = config
+    const hasVoters = role.isVoter || (role.isBrokerOnly && findMarker(host.disk, config, ['voters']))
     const voters = hasVoters
       ? await findVoters(await setUpNode(host, properties, shutdownHooks, { isOffline: true }))
       : null
-    const isOnEtcd = voters !== null || usesEtcd(properties)
+    const isOnEtcd = voters !== null || role.isOnEtcd
     const client = isOnEtcd ? (await connectEtcd(etcdOptions, undefined, voters?.endpoints)).client : null
     if (client === null && options.instanceId === undefined) {
-      if (isBrokerOnly(properties)) throw new RecoveryError("this node is only a broker: run this on the controller's")
+      if (role.isBrokerOnly) throw new RecoveryError("this node is only a broker: run this on the controller's")
       refuseMarkedDirectories(host.disk, config)
     }
     return await recover({ ...context, client }, options)

@@ -1,7 +1,6 @@
 // The steps of a start that concern milena.resources.file. A node without that property loads nothing for them.
 
 import type { StartingNode } from '../../service/api/declared/at-start.ts'
-import { isControllerOnly } from '../config/controllers.ts'
 import { hasClusterId } from '../replication/log-dirs/open-log-dirs.ts'
 import { ConfigError } from './options.ts'
 import type { NodeSetup } from './setup.ts'
@@ -11,7 +10,7 @@ type ApplyResources = (parts: Omit<StartingNode, 'shutdownHooks' | 'isNew'>) => 
 /** Reads the file early, so that a mistake in it stops the node before it joins its cluster. Throws ConfigError. */
 export async function readResources(node: NodeSetup): Promise<ApplyResources | null> {
   const path = node.config.get('milena.resources.file')
-  if (path === null || isControllerOnly(node.properties)) return null
+  if (path === null || node.config.role.isControllerOnly) return null
   const { readAtStart, applyAtStart, isFileError } = await import('../../service/api/declared/at-start.ts')
   const refuse = (error: unknown): never => {
     throw isFileError(error) ? new ConfigError(`milena.resources.file cannot be applied: ${error.message}`) : error

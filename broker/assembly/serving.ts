@@ -138,8 +138,7 @@ export async function openRestService(
 ) {
   const serviceFamilies: (Family | (() => Promise<Family[]>))[] = []
   if ((config.get('milena.service.listeners') ?? []).length === 0) {
-    const isOnlyNode = () =>
-      config.get('milena.core.role') === null && countNodesOf(services.metadata.image.brokers) === 1
+    const isOnlyNode = () => !config.role.isFurtherCore && countNodesOf(services.metadata.image.brokers) === 1
     shutdownHooks.push(reconcileOnDemand({ ...services, host: hostOf('service') }, localClient, isOnlyNode))
     return { serviceUrls: [], serviceFamilies, serviceLogins: null, service: null }
   }

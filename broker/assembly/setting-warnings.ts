@@ -39,7 +39,7 @@ const FEATURES: readonly Feature[] = [
 export function warnOfIneffectiveSettings(node: NodeSetup): void {
   const { properties, config, host } = node
   // A further core has its node's properties, and the first core has warned of them.
-  if (config.get('milena.core.role') !== null) return
+  if (config.role.isFurtherCore) return
   for (const { names, isOn, reason } of FEATURES) {
     const given = names.filter((name) => properties[name]?.trim())
     if (given.length > 0 && !isOn(node)) host.logger.warn(`Without effect, because ${reason}: ${given.join(', ')}`)

@@ -7,7 +7,6 @@ import { watchedLogger } from '../../host/logging/watched-logger.ts'
 import { Failures } from '../../host/scheduling/failures.ts'
 import { Starvation } from '../../host/scheduling/starvation.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
-import { isBrokerOnly } from '../config/controllers.ts'
 import { createLoggers, LOGGERS } from '../config/loggers.ts'
 import type { Properties } from '../config/properties.ts'
 import type { NodeContext } from '../controller/backends/backend.ts'
@@ -56,7 +55,7 @@ export async function setUpNode(
   const failures = new Failures(clock)
   const host: Host = { ...machine, clock, failures, logger: watchedLogger(machine.logger, failures) }
   const config = new BrokerConfig(properties)
-  const listeners = readListeners(config, isBrokerOnly(properties) && config.get('milena.core.listener.key') === null)
+  const listeners = readListeners(config, config.role.isBrokerOnly && config.get('milena.core.listener.key') === null)
   const loggers = createLoggers(host.logger, config.get('milena.log.levels'))
   shutdownHooks.push(() => loggers.close())
   const hostOf: NodeContext['hostOf'] = (part) => ({ ...host, logger: loggers.named(LOGGERS[part]) })

@@ -7,7 +7,7 @@ import { LogTrimmer } from '../../storage/cleaner/log-trimmer.ts'
 import { createStorageEnvironment } from '../../storage/environment.ts'
 import { Scrubber } from '../../storage/scrub/scrubber.ts'
 import { cleanerSettings } from '../config/cleaner-settings.ts'
-import { isVoter, votersOf } from '../config/controllers.ts'
+import { votersOf } from '../config/controllers.ts'
 import { scrubSettings } from '../config/scrub-settings.ts'
 import type { MetadataBackend, NodeStorage } from '../controller/backends/backend.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
@@ -71,8 +71,8 @@ export function openStorage(
 /** Stops the logs of all cores before they fill a voter's disk. Without a quorum, no topic could be deleted. */
 export function leaveRoomForVoter({ properties, config, nodeId }: NodeSetup, storage: LogStorage): void {
   const isCoreOfVoter =
-    config.get('milena.core.role') !== null && votersOf(properties).some((voter) => voter.nodeId === nodeOf(nodeId))
-  if (!isVoter(properties) && !isCoreOfVoter) return
+    config.role.isFurtherCore && votersOf(properties).some((voter) => voter.nodeId === nodeOf(nodeId))
+  if (!config.role.isVoter && !isCoreOfVoter) return
   for (const { path } of storage.directories) storage.environment.space.reserveOf(path)?.leaveFree(VOTER_HEADROOM_SIZE)
 }
 

@@ -6,7 +6,6 @@ import { every } from '../../host/scheduling/every.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { BROKER, type LocalClient } from '../api/local-client/local-client.ts'
 import type { Services } from '../api/services.ts'
-import { isControllerOnly } from '../config/controllers.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { Catalog } from '../coordinator/catalog/catalog.ts'
 import { CatalogUnavailable } from '../coordinator/catalog/entries.ts'
@@ -76,7 +75,7 @@ const wantsRestore = (config: NodeSetup['config']): boolean =>
 /** A node that ignored the request would look like the restored cluster, and have none of its records. */
 export function refuseIgnoredRestore(node: NodeSetup, { metadata: { image } }: ControlPlane): void {
   if (!node.config.get('milena.remote.restore') || restoreProgress(image) !== null || wasRestored(image)) return
-  if (isControllerOnly(node.properties))
+  if (node.config.role.isControllerOnly)
     throw new RestoreError('a restore needs a node that is both a broker and the controller')
   if (image.topics.size === 0) return
   const advice =

@@ -54,7 +54,7 @@ export class VoterRole {
 
   /** Binds all ports, serves the other voters, and resolves when this one belongs to their quorum. */
   async join(node: NodeSetup): Promise<{ ports: BoundPorts; voters: VoterAccess }> {
-    const { host, config, properties, sasl } = node
+    const { host, config, sasl } = node
     const checked = this.#voter === null ? await checkVoter(node) : null
     const ports = await takePorts(node)
     if (checked !== null) this.#voter = await this.#create(node, checked)
@@ -66,7 +66,7 @@ export class VoterRole {
       const { copy } = readBrokerFiles(host, logDirPaths(config.get('log.dirs')), null)
       if (copy !== null) sasl.useCopy(imageOf(copy))
     }
-    const apis = servedApis(controllerHandlersOf(properties))
+    const apis = servedApis(controllerHandlersOf(config.role))
     const access = () => this.#access!
     this.#dispatch = new VoterDispatch({
       host: node.hostOf('network'),

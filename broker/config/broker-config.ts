@@ -28,15 +28,14 @@ import {
 import { usesBucket } from './bucket.ts'
 import { type ConfigRow, configFault, parseConfig, splitList } from './config-row.ts'
 import { Confirmation, type Subject } from './confirmation.ts'
-import { isControllerOnly, isVoter } from './controllers.ts'
 import { isCordoned } from './cordoned-log-dirs.ts'
 import { derivedLogConfig } from './derived-log-config.ts'
-import { usesEtcd } from './etcd.ts'
 import { limitedLogConfig } from './limited-log-config.ts'
 import type { ListenerBound } from './listener-configs.ts'
 import { type TopicConfigValues, toLogConfig, topicConfigValues } from './log-configs.ts'
 import { logDirPath, logDirPaths } from './log-dir-path.ts'
 import { mirroredLogConfig } from './mirrored-log-config.ts'
+import { followingVoters, type NodeRole, roleOf } from './node-role.ts'
 import type { Properties } from './properties.ts'
 import type { ReplicationRateName } from './replication-quotas.ts'
 
@@ -53,7 +52,7 @@ export class BrokerConfig {
   )
   readonly #staticValues: Map<string, string>
   readonly #givenNames: ReadonlySet<string>
-  #isOnEtcd = false
+  #role: NodeRole
   #configs = new ConfigsImage()
   readonly #values = new Map<string, unknown>()
   readonly #logConfigs = new Map<string, LogConfig>()
@@ -63,6 +62,7 @@ export class BrokerConfig {
 
   /** `properties` have passed checkProperties. */
   constructor(properties: Properties = {}) {
+    this.#role = roleOf(properties)
     const values = new Map(Object.entries(shippedProperties))
     // The older names count when only they are set.
     if (properties['log.dir'] !== undefined && properties['log.dirs'] === undefined) values.delete('log.dirs')
@@ -73,7 +73,7 @@ export class BrokerConfig {
     if (values.get('log.dirs') === undefined) values.set('log.dirs', values.get('log.dir')!)
     // As in Kafka, a node that is only a controller has no use for another directory than that of its metadata.
     const metadataDir = values.get('metadata.log.dir')?.trim()
-    if (metadataDir && isControllerOnly(properties)) values.set('log.dirs', metadataDir)
+    if (metadataDir && this.#role.isControllerOnly) values.set('log.dirs', metadataDir)
     const responseBytes = values.get('milena.queued.max.response.bytes') ?? values.get('milena.queued.max.answer.bytes')
     if (responseBytes !== undefined) {
       values.set('milena.queued.max.response.bytes', responseBytes)
@@ -85,22 +85,20 @@ export class BrokerConfig {
     this.#staticValues = values
     this.#givenNames = new Set(Object.keys(properties))
     this.nodeId = Number(nodeId)
-    if (usesEtcd(properties) || isVoter(properties)) this.useEtcd()
+    if (this.#role.isOnEtcd) this.#useEtcdDefaults()
   }
 
-  /** Whether this is a broker of a dedicated instance. Only the service gives a broker an operator's listener. */
-  get isInstanceBroker(): boolean {
-    return this.get('milena.operator.listener') !== null
+  get role(): NodeRole {
+    return this.#role
   }
 
-  /** Whether the metadata is in etcd, be it a separate one or that of the voters. */
-  get isOnEtcd(): boolean {
-    return this.#isOnEtcd
+  /** For a node that is only a broker. Only its controllers can tell it that they are voters, early in its start. */
+  followVoters(): void {
+    this.#role = followingVoters(this.#role)
+    this.#useEtcdDefaults()
   }
 
-  /** A node that is only a broker learns this from its controllers, early in its start. */
-  useEtcd(): void {
-    this.#isOnEtcd = true
+  #useEtcdDefaults(): void {
     for (const [name, value] of Object.entries(shippedEtcdProperties)) {
       if (!this.#givenNames.has(name)) this.#staticValues.set(name, value)
       this.#values.delete(name)
@@ -164,7 +162,7 @@ export class BrokerConfig {
   /** A further core also has its node's TLS and SASL settings, so that its ports admit nobody whom the node refuses. */
   dynamicValuesIn(configs: ConfigsImage): ReadonlyMap<string, string> {
     const own = configs.of(RESOURCE.broker, String(this.nodeId))
-    if (!this.#staticValues.has('milena.core.role')) return own
+    if (!this.#role.isFurtherCore) return own
     const ofNode = [...configs.of(RESOURCE.broker, String(nodeOf(this.nodeId)))]
     return new Map([...ofNode.filter(([key]) => SECURITY_KEY.test(key)), ...own])
   }

@@ -1,7 +1,6 @@
 // How the properties of tiered storage, backups and restores depend on each other.
 
-import { isVoter } from './controllers.ts'
-import { usesEtcd } from './etcd.ts'
+import { roleOf } from './node-role.ts'
 
 type Properties = Readonly<Record<string, string>>
 
@@ -24,10 +23,11 @@ export function* bucketErrors(properties: Properties): Iterable<string> {
     yield 'milena.remote.access.key and milena.remote.secret.key must be set together'
   }
   const isRehearsal = isOn(properties, 'milena.remote.read.only')
-  if (isRehearsal && usesEtcd(properties)) {
+  const { home } = roleOf(properties)
+  if (isRehearsal && home === 'etcd') {
     yield 'milena.remote.read.only is for a node of its own; with etcd it would join the cluster there'
   }
-  if (isRehearsal && isVoter(properties)) {
+  if (isRehearsal && home === 'voters') {
     yield 'milena.remote.read.only is for a node of its own; as one of several voters it would join their cluster'
   }
   if (!isRehearsal && properties['milena.remote.restore.topics']?.trim()) {

@@ -1,8 +1,8 @@
-// Which roles this node has, and where the controllers are.
+// Where the controllers are.
 //
 //   controller.quorum.bootstrap.servers=HOST:PORT,…     controller.quorum.voters=ID@HOST:PORT,…
 
-import { splitList } from './config-row.ts'
+import { entriesOf, roleOf } from './node-role.ts'
 
 const ROLES = 'process.roles'
 const VOTERS = 'controller.quorum.voters'
@@ -22,19 +22,6 @@ export interface ControllerEntry {
 
 export type VoterEntry = Required<ControllerEntry>
 
-const entries = (properties: Texts, name: string) => splitList(properties[name] ?? '').filter((entry) => entry !== '')
-
-export function isBrokerOnly(properties: Texts): boolean {
-  const roles = entries(properties, ROLES)
-  return roles.length > 0 && !roles.includes('controller')
-}
-
-export const isControllerOnly = (properties: Texts): boolean => entries(properties, ROLES).join() === 'controller'
-
-/** Whether this node is one of several voters, and so runs an etcd member. */
-export const isVoter = (properties: Texts): boolean =>
-  !isBrokerOnly(properties) && entries(properties, VOTERS).length > 1
-
 /** In the order of their ids. */
 export function votersOf(properties: Texts): VoterEntry[] {
   const voters = controllersOf(properties).flatMap(({ nodeId, ...address }) =>
@@ -45,7 +32,7 @@ export function votersOf(properties: Texts): VoterEntry[] {
 
 /** The bootstrap servers, then the voters. */
 export function controllersOf(properties: Texts): ControllerEntry[] {
-  return [SERVERS, VOTERS].flatMap((name) => entries(properties, name).flatMap((entry) => parse(name, entry) ?? []))
+  return [SERVERS, VOTERS].flatMap((name) => entriesOf(properties, name).flatMap((entry) => parse(name, entry) ?? []))
 }
 
 function parse(name: string, entry: string): ControllerEntry | null {
@@ -58,14 +45,14 @@ function parse(name: string, entry: string): ControllerEntry | null {
 
 /** One line for each reason why the roles and the controllers' addresses do not fit together. */
 export function* roleErrors(properties: Texts, nodeId: number): Iterable<string> {
-  if (isBrokerOnly(properties)) return yield* brokerOnlyErrors(properties, nodeId)
-  const voters = entries(properties, VOTERS)
+  if (roleOf(properties).isBrokerOnly) return yield* brokerOnlyErrors(properties, nodeId)
+  const voters = entriesOf(properties, VOTERS)
   const ids = voters.map((voter) => Number(voter.split('@')[0]))
   if (voters.length > 0 && !ids.includes(nodeId)) {
     const advice = `correct node.id, or set ${ROLES}=broker if this node is to join those controllers`
     yield `${VOTERS} names ${voters.join(',')}, but not node ${nodeId}, which is a controller: ${advice}`
   }
-  const { length } = entries(properties, SERVERS)
+  const { length } = entriesOf(properties, SERVERS)
   // A voter that led its metadata log alone would fork the cluster.
   if (length > 1 && voters.length <= 1) {
     const advice = `name them all in ${VOTERS}, as ID@HOST:PORT; to join them as a broker, set ${ROLES}=broker`
@@ -79,11 +66,11 @@ export function* roleErrors(properties: Texts, nodeId: number): Iterable<string>
 }
 
 function* brokerOnlyErrors(properties: Texts, nodeId: number): Iterable<string> {
-  if (entries(properties, SERVERS).length + entries(properties, VOTERS).length === 0) {
+  if (entriesOf(properties, SERVERS).length + entriesOf(properties, VOTERS).length === 0) {
     yield `${ROLES}=broker needs the address of a controller: set ${SERVERS}=HOST:PORT`
   }
   for (const name of [SERVERS, VOTERS]) {
-    for (const entry of entries(properties, name)) {
+    for (const entry of entriesOf(properties, name)) {
       const parsed = parse(name, entry)
       if (parsed === null) yield `${name}: '${entry}' is not ${name === VOTERS ? 'ID@' : ''}HOST:PORT`
       else if (parsed.nodeId === nodeId) yield `node.id ${nodeId} belongs to the controller ${entry}: choose another`

@@ -184,7 +184,7 @@ export function describeBroker(config: BrokerConfig): DescribedConfig[] {
   for (const name of config.dynamicValues().keys()) names.add(name)
   names.delete(NOTES)
   const entries: DescribedConfig[] = []
-  const hasTenants = config.isInstanceBroker
+  const hasTenants = config.role.isInstanceBroker
   for (const name of names) {
     // The etcd and the bucket of an instance also hold the data of other projects.
     if (hasTenants && /^milena\.(etcd|remote)\./.test(name)) continue

@@ -1,9 +1,10 @@
-// Whether the metadata is kept in etcd, and where that is.
+// Where a separate etcd is.
 //
 //   milena.etcd.endpoints=http://HOST:PORT,https://HOST:PORT,…
 
 import { type Connection, formatAddress } from '../../host/network.ts'
-import { type ConfigTable, splitList } from './config-row.ts'
+import type { ConfigTable } from './config-row.ts'
+import { entriesOf } from './node-role.ts'
 import { etcdConfigs } from './tables/etcd.ts'
 
 const ENDPOINTS = 'milena.etcd.endpoints'
@@ -23,10 +24,6 @@ export interface EtcdEndpoint {
   readonly voterId?: number
   readonly connect?: () => Promise<Connection>
 }
-
-const entries = (text: string | undefined) => splitList(text ?? '').filter((entry) => entry !== '')
-
-export const usesEtcd = (properties: Texts): boolean => entries(properties[ENDPOINTS]).length > 0
 
 export const etcdEndpoints = (urls: readonly string[]): EtcdEndpoint[] => urls.flatMap((url) => parse(url) ?? [])
 
@@ -52,11 +49,11 @@ export function* etcdErrors(properties: Texts): Iterable<string> {
   const names = Object.keys(rows).filter(
     (name) => name !== ENDPOINTS && isSet(name) && properties[name]!.trim() !== rows[name]!.default,
   )
-  if (!usesEtcd(properties)) {
+  const urls = entriesOf(properties, ENDPOINTS)
+  if (urls.length === 0) {
     if (names.length > 0) yield `${names[0]} is set, but ${ENDPOINTS} names no etcd`
     return
   }
-  const urls = entries(properties[ENDPOINTS])
   for (const url of urls) {
     // A URL with an @ may hold a password.
     if (url.includes('@')) yield `${ENDPOINTS} takes no login: set milena.etcd.user and milena.etcd.password`
@@ -72,7 +69,7 @@ export function* etcdErrors(properties: Texts): Iterable<string> {
   for (const name of ['controller.quorum.bootstrap.servers', 'controller.quorum.voters']) {
     if (isSet(name)) yield `${name} and ${ENDPOINTS} both say where the metadata is: keep the one that the cluster uses`
   }
-  if (isSet('process.roles') && entries(properties['process.roles']).sort().join() !== 'broker,controller') {
+  if (isSet('process.roles') && entriesOf(properties, 'process.roles').sort().join() !== 'broker,controller') {
     yield 'with etcd every node is a broker and may become the controller: remove process.roles'
   }
 }

@@ -7,9 +7,10 @@ import { perIpFault } from './connections-per-ip.ts'
 import { roleErrors } from './controllers.ts'
 import { CORDONED_LOG_DIRS, cordonFault } from './cordoned-log-dirs.ts'
 import { reservedIdFault } from './cores.ts'
-import { etcdErrors, usesEtcd } from './etcd.ts'
+import { etcdErrors } from './etcd.ts'
 import { actsOfListener, baseOfListener, saslRowOfListener } from './listener-configs.ts'
 import { logDirPath } from './log-dir-path.ts'
+import { roleOf } from './node-role.ts'
 import { oidcErrors } from './tables/oidc.ts'
 import { RACK_AWARE_SELECTOR } from './tables/replication.ts'
 import { URL_ENCODE } from './tables/sasl.ts'
@@ -152,7 +153,7 @@ function* nodeId(properties: Properties): Iterable<Finding> {
 
 /** Only a warning, because Kafka and release 0.2 take any id. */
 function* reservedId(properties: Properties): Iterable<Finding> {
-  const fault = properties['milena.core.role'] === undefined ? reservedIdFault(nodeIdOf(properties)) : null
+  const fault = roleOf(properties).isFurtherCore ? null : reservedIdFault(nodeIdOf(properties))
   if (fault !== null) yield warning(`${fault}, so it gets no replica of the catalog and no instance: prefer another id`)
 }
 
@@ -169,7 +170,7 @@ function* combinations(properties: Properties): Iterable<string> {
 
 function* backendErrors(properties: Properties): Iterable<string> {
   yield* etcdErrors(properties)
-  if (!usesEtcd(properties)) yield* roleErrors(properties, nodeIdOf(properties))
+  if (roleOf(properties).home !== 'etcd') yield* roleErrors(properties, nodeIdOf(properties))
 }
 
 function nodeIdOf(properties: Properties): number {

@@ -1,8 +1,7 @@
 // Settings that were written for a cluster, but name neither controllers nor etcd. Each node would become a cluster of
 // its own, and clients that know all the addresses would scatter a topic over those clusters without any error.
 
-import { splitList } from './config-row.ts'
-import { isBrokerOnly } from './controllers.ts'
+import { entriesOf, roleOf } from './node-role.ts'
 import type { Finding } from './unknown-keys.ts'
 
 type Texts = Readonly<Record<string, string>>
@@ -21,11 +20,9 @@ const NAME_THE_VOTERS =
   'controller.listener.names=CONTROLLER, the entry CONTROLLER://HOST:PORT in listeners (on a trusted network, or ' +
   'secured), and the same controller.quorum.voters=ID@HOST:PORT,... with the ids and those addresses of all nodes'
 
-const entries = (properties: Texts, name: string) => splitList(properties[name] ?? '').filter((entry) => entry !== '')
-
 /** Whether nothing says where the metadata is, so that the node keeps its own. */
 export const namesNoCluster = (properties: Texts): boolean =>
-  !isBrokerOnly(properties) && METADATA_ADDRESSES.every((name) => entries(properties, name).length === 0)
+  !roleOf(properties).isBrokerOnly && METADATA_ADDRESSES.every((name) => entriesOf(properties, name).length === 0)
 
 /** A setting that a single broker is unlikely to have, as `name=value`. */
 export function signOfOtherBrokers(get: (name: string) => string | undefined): string | null {
@@ -47,7 +44,7 @@ export function splitClusterFinding(properties: Texts, isNew: () => boolean): Fi
     const remedy = isNew() ? NAME_THE_VOTERS : 'To merge several such clusters, see docs/guides/mirrors.md'
     return { isError: false, message: `${cause}, so this node is a cluster of its own. ${remedy}` }
   }
-  const zooKeepers = entries(properties, ZOOKEEPER_CONNECT)
+  const zooKeepers = entriesOf(properties, ZOOKEEPER_CONNECT)
   if (zooKeepers.length > 0) {
     const sign = signOfZooKeeperCluster(properties, zooKeepers.length)
     if (sign !== null && isNew()) return { isError: true, message: zooKeeperRefusal(ZOOKEEPER_CONNECT, sign) }

@@ -65,13 +65,13 @@ export function topicConfigError(state: ControllerState, topic: string, values: 
   }
   // Any other instance has a master key only while the operator backs it up.
   const isOrdered = state.config.get('milena.encryption.enable')
-  if (state.config.isInstanceBroker && config['milena.encryption.enable'] !== isOrdered) {
+  if (state.config.role.isInstanceBroker && config['milena.encryption.enable'] !== isOrdered) {
     return invalid(isOrdered ? 'All topics of this instance are encrypted.' : 'This instance has no disk encryption.')
   }
   if (own.has('milena.encryption.enable') && config['milena.encryption.enable']) {
     const sources = ['milena.encryption.key.file', 'milena.encryption.transit.url'] as const
     if (!mayBeEncrypted(topic)) return invalid('An internal topic cannot be encrypted.')
-    const isBroker = state.config.get('process.roles')?.includes('broker')
+    const isBroker = !state.config.role.isControllerOnly
     if (isBroker && [...sources, 'milena.encryption.key' as const].every((name) => state.config.get(name) === null)) {
       return invalid(`milena.encryption.enable needs a master key: set ${sources.join(' or ')} on every node.`)
     }

@@ -195,7 +195,7 @@ export class Controller {
     this.#probes = new Probes({
       host: options.host,
       nodeId: this.quorum.nodeId,
-      isBroker: this.#config.get('process.roles')?.join() !== 'controller',
+      isBroker: !this.#config.role.isControllerOnly,
       listenerName: (
         this.#config.get('inter.broker.listener.name') ?? this.#config.get('security.inter.broker.protocol')
       ).toUpperCase(),

@@ -183,7 +183,7 @@ export class MirrorOperations {
   async #run<Result>(operation: () => Promise<Result>): Promise<Result> {
     const { config, catalog, host } = this.#context
     // A tenant could make the brokers connect to any address in the operator's network.
-    if (config.isInstanceBroker) throw refused('a dedicated instance cannot have mirrors')
+    if (config.role.isInstanceBroker) throw refused('a dedicated instance cannot have mirrors')
     try {
       await catalog.sync()
       return await operation()

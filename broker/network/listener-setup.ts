@@ -1,7 +1,7 @@
 // The listeners of a node with their security protocols, read from its configuration once, at the start.
 
 import type { BrokerConfig } from '../config/broker-config.ts'
-import { isControllerOnly, isVoter, votersOf } from '../config/controllers.ts'
+import { votersOf } from '../config/controllers.ts'
 import {
   controllerProtocolOf,
   ListenerError,
@@ -27,10 +27,10 @@ export function readListeners(config: BrokerConfig, isBrokerOnly: boolean): List
   const map = parsePairs(config.get('listener.security.protocol.map').toUpperCase())
   const properties = Object.fromEntries(config.staticValues)
   const given = [config.get('listeners'), config.get('advertised.listeners') ?? [], controllerNames, map] as const
-  const plan = isControllerOnly(properties)
+  const plan = config.role.isControllerOnly
     ? planControllerOnly(...given, config.isGiven('listener.security.protocol.map'))
     : planListeners(...given)
-  if (plan.controller === null && (isVoter(properties) || isControllerOnly(properties))) {
+  if (plan.controller === null && (config.role.isVoter || config.role.isControllerOnly)) {
     const port = votersOf(properties).find(({ nodeId }) => nodeId === config.nodeId)?.port ?? 9093
     const missing = `${controllerNames[0] ?? 'CONTROLLER'}://HOST:${port}`
     throw new ListenerError(
@@ -40,7 +40,7 @@ export function readListeners(config: BrokerConfig, isBrokerOnly: boolean): List
   const opened = plan.controller === null ? plan.clients : [...plan.clients, plan.controller]
   const protocols = new Map(opened.map(({ listen, protocol }) => [listen.name, protocol]))
   const setup = { ...plan, interBroker: interBrokerListener(config, plan), toControllers: null, protocols }
-  if (isVoter(properties)) return { ...setup, toControllers: plan.controller!.listen.name }
+  if (config.role.isVoter) return { ...setup, toControllers: plan.controller!.listen.name }
   if (!isBrokerOnly) return setup
   if (plan.controller !== null) {
     const { name } = plan.controller.listen

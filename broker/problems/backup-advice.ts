@@ -20,7 +20,7 @@ export async function withBackupAdvice<Name extends string>(
   findings: readonly Finding<Name>[],
   names: readonly NoInfer<Name>[],
 ): Promise<readonly Finding<Name>[]> {
-  if (!tiering?.backups || config.isInstanceBroker) return findings
+  if (!tiering?.backups || config.role.isInstanceBroker) return findings
   if (!findings.some(({ name }) => names.includes(name))) return findings
   const saved = await within(host.timers, WAIT_MS, tiering.backups.saved(null).catch(asUnknown), undefined)
   // The damage can name another topic.

@@ -2,8 +2,7 @@
 // and calls no broker.
 
 import { type Command, Option } from 'commander'
-import { isBrokerOnly } from '../../broker/config/controllers.ts'
-import { usesEtcd } from '../../broker/config/etcd.ts'
+import { roleOf } from '../../broker/config/node-role.ts'
 import { missingText } from '../../broker/controller/backends/move/move-record.ts'
 import { parseServe, UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
@@ -51,7 +50,7 @@ async function move(context: Context, settings: readonly string[], options: Opti
   secrets.hideSecretArguments()
   const { properties, warnings } = loadConfiguration(secrets.withSecrets(parseServe({}, settings)), process.env)
   for (const warning of warnings) output.warn(warning)
-  const isToVoters = !usesEtcd(properties)
+  const isToVoters = roleOf(properties).home !== 'etcd'
   const lastChance = isToVoters ? 'Milena has started on all voters' : 'the command has run on the last node'
   const wayBack = `You can go back with --undo until ${lastChance}.`
   if (!undo) await context.confirm(`${wayBack} Take this node away from Kafka's controllers?`)
@@ -80,7 +79,7 @@ async function move(context: Context, settings: readonly string[], options: Opti
   for (const setting of result.endingSettings) {
     output.warn(`this controller's ${setting} applies after the move only if every broker has it`)
   }
-  if (isToVoters && !undo && isBrokerOnly(properties) && properties['authorizer.class.name']?.trim()) {
+  if (isToVoters && !undo && roleOf(properties).isBrokerOnly && properties['authorizer.class.name']?.trim()) {
     output.warn("during the move the voters know no ACLs, so this broker's principal must be in their super.users")
   }
   for (const change of result.changedSettings) output.warn(changeText(change))

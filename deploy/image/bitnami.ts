@@ -2,7 +2,6 @@
 // That image's default password is public, so no user is ever created with it.
 
 import { randomUUID } from 'node:crypto'
-import { isBrokerOnly, isControllerOnly, isVoter } from '../../broker/config/controllers.ts'
 import { UsageError } from '../../cli/arguments.ts'
 import type { ContainerFiles } from './container-files.ts'
 import { controllerListenerOf, type Listener, listenersOf } from './listeners.ts'
@@ -55,7 +54,7 @@ function checkPlaintext(settings: Settings): boolean {
 
 /** Those that the node opens, and the one that it only connects to. */
 const usedListeners = (settings: Settings): Listener[] =>
-  listenersOf(settings).concat(isBrokerOnly(settings.unresolved) ? controllerListenerOf(settings) : [])
+  listenersOf(settings).concat(settings.role.isBrokerOnly ? controllerListenerOf(settings) : [])
 
 function addCertificates(settings: Settings, files: ContainerFiles, take: Take, find: Find): void {
   const type = (take('KAFKA_TLS_TYPE') ?? take('KAFKA_CFG_TLS_TYPE') ?? 'JKS').toUpperCase()
@@ -95,7 +94,7 @@ function addLogins(settings: Settings, take: Take, isPlaintextAllowed: boolean):
   const [broker] = usersOf(take, 'KAFKA_INTER_BROKER_USER', 'KAFKA_INTER_BROKER_PASSWORD', 'user')
   const [controller] = usersOf(take, 'KAFKA_CONTROLLER_USER', 'KAFKA_CONTROLLER_PASSWORD', 'controller_user')
   const listeners = usedListeners(settings).filter(({ protocol }) => protocol.startsWith('SASL_'))
-  const servesClients = !isControllerOnly(settings.unresolved)
+  const servesClients = !settings.role.isControllerOnly
   if (servesClients && clients.length > 0 && listeners.every(({ isController }) => isController)) {
     const fault = 'KAFKA_CLIENT_USERS has no effect, because no listener asks for a login'
     const remedy = 'give one the protocol SASL_PLAINTEXT or SASL_SSL, or set ALLOW_PLAINTEXT_LISTENER=yes'
@@ -132,7 +131,7 @@ function addLogins(settings: Settings, take: Take, isPlaintextAllowed: boolean):
   for (const listener of listeners.filter(({ isController }) => isController)) {
     const mechanism = settings.get('sasl.mechanism.controller.protocol') ?? 'PLAIN'
     // The nodes of a cluster need the same login. The broker reports it if no property has one either.
-    if (controller === undefined && [isVoter, isBrokerOnly].some((holds) => holds(settings.unresolved))) continue
+    if (controller === undefined && (settings.role.isVoter || settings.role.isBrokerOnly)) continue
     if (controller === undefined) settings.warn('KAFKA_CONTROLLER_PASSWORD is not set, so no other node can join')
     const own = controller ?? { name: 'controller_user', password: randomUUID() }
     settings.fill(`listener.name.${listener.name.toLowerCase()}.sasl.enabled.mechanisms`, mechanism)

@@ -1,8 +1,7 @@
 // The listeners that a container gets if the user names none. The broker's own default is loopback, which no published
 // port reaches.
 
-import { isBrokerOnly, isControllerOnly, isVoter, votersOf } from '../../broker/config/controllers.ts'
-import { usesEtcd } from '../../broker/config/etcd.ts'
+import { votersOf } from '../../broker/config/controllers.ts'
 import { actsOfListener, saslRowOfListener } from '../../broker/config/listener-configs.ts'
 import { parsePairs } from '../../broker/network/listeners.ts'
 import { DEFAULT_HTTP_LISTENER } from './health-address.ts'
@@ -39,8 +38,7 @@ export function controllerListenerOf(settings: Settings): Listener {
 }
 
 /** Whether other nodes have to reach this one. */
-export const isInCluster = ({ unresolved }: Settings): boolean =>
-  [usesEtcd, isBrokerOnly, isControllerOnly, isVoter].some((holds) => holds(unresolved))
+export const isInCluster = ({ role }: Settings): boolean => role.home !== 'own log' || role.isControllerOnly
 
 export function addListeners(settings: Settings): void {
   if (!settings.has('listeners')) addKafkaListeners(settings)
@@ -48,9 +46,9 @@ export function addListeners(settings: Settings): void {
 }
 
 export function addKafkaListeners(settings: Settings): void {
-  const { unresolved } = settings
-  if (!isControllerOnly(unresolved)) addClientListeners(settings)
-  if (!isControllerOnly(unresolved) && !isVoter(unresolved)) return
+  const { unresolved, role } = settings
+  if (!role.isControllerOnly) addClientListeners(settings)
+  if (!role.isControllerOnly && !role.isVoter) return
   if (listenersOf(settings).some(({ isController }) => isController)) return
   const ownId = Number(settings.get('node.id') ?? settings.get('broker.id') ?? 1)
   const port = votersOf(unresolved).find(({ nodeId }) => nodeId === ownId)?.port ?? 9093
@@ -108,8 +106,7 @@ export function addWebListeners(settings: Settings): void {
   // A broker that the user has secured or configured in a file gets no second way in that nobody has asked for.
   const isOpen = listenersOf(settings).every(({ protocol, isController }) => isController || protocol === 'PLAINTEXT')
   const isSecured = !isOpen || Boolean(settings.get('authorizer.class.name'))
-  if (isSecured || settings.hasFile || isBrokerOnly(settings.unresolved) || isControllerOnly(settings.unresolved))
-    return
+  if (isSecured || settings.hasFile || settings.role.isBrokerOnly || settings.role.isControllerOnly) return
   for (const [property, url] of Object.entries(WEB_LISTENERS)) {
     if (settings.has(property)) continue
     settings.fill(property, url)

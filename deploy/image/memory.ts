@@ -3,7 +3,6 @@
 
 import { availableParallelism } from 'node:os'
 import { dirname } from 'node:path'
-import { isVoter } from '../../broker/config/controllers.ts'
 import { CORES_DIRECTORY, coreCount, coresFault, MAX_CORES } from '../../broker/config/cores.ts'
 import { UsageError } from '../../cli/arguments.ts'
 import type { ContainerFiles } from './container-files.ts'
@@ -40,7 +39,7 @@ export function fitMemory(settings: Settings, files: ContainerFiles): string[] {
   if (limit < ADVISED_SIZE)
     settings.warn(`${described} is enough only for light loads; allow ${ADVISED_SIZE / MIB} MiB`)
   const cores = fitCores(settings, files, limit)
-  const usable = limit - (isVoter(settings.unresolved) ? MEMBER_SIZE : 0)
+  const usable = limit - (settings.role.isVoter ? MEMBER_SIZE : 0)
   if (usable < FULL_SIZE) {
     for (const [name, size] of Object.entries(BUDGETS)) settings.fill(name, Math.floor(size * (usable / FULL_SIZE)))
   }

@@ -1,6 +1,7 @@
 // The broker's settings while the image completes them: what the user has set, and what the image adds.
 
 import { splitList } from '../../broker/config/config-row.ts'
+import { type NodeRole, roleOf } from '../../broker/config/node-role.ts'
 import type { Properties } from '../../broker/config/properties.ts'
 import { namesOfSetting } from '../../broker/config/unknown-keys.ts'
 import { type ServeCommand, UsageError } from '../../cli/arguments.ts'
@@ -83,6 +84,11 @@ export class Settings {
 
   list(name: string): string[] {
     return splitList(this.get(name) ?? '').filter((entry) => entry !== '')
+  }
+
+  /** By the settings so far. */
+  get role(): NodeRole {
+    return roleOf(this.unresolved)
   }
 
   /** Whether the setting has a value under any of its names, such as log.dir for log.dirs. */

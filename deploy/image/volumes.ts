@@ -1,7 +1,6 @@
 // Puts the data on the user's volume, wherever a Compose file for one of Kafka's images mounts it.
 
 import { resolve } from 'node:path'
-import { isControllerOnly } from '../../broker/config/controllers.ts'
 import { UsageError } from '../../cli/arguments.ts'
 import type { ContainerFiles, Mount } from './container-files.ts'
 import type { Settings } from './settings.ts'
@@ -27,7 +26,7 @@ export function placeData(settings: Settings, files: ContainerFiles): void {
 
   const logDirs = settings.list(settings.get('log.dirs') === undefined ? 'log.dir' : 'log.dirs')
   const metadataDirs = settings.list('metadata.log.dir')
-  const usesLogDirs = metadataDirs.length === 0 || !isControllerOnly(settings.unresolved)
+  const usesLogDirs = metadataDirs.length === 0 || !settings.role.isControllerOnly
   const directories = [...(usesLogDirs ? logDirs : []), ...metadataDirs].map((path) => resolve(path))
   for (const directory of directories) {
     if (!isOnVolume(directory) && offered.length > 0) {

@@ -36,11 +36,9 @@ export interface Demand {
   readonly leaving?: readonly LeavingBroker[]
 }
 
-export const usesEtcd = ({ config }: PlacementServices): boolean => config.isOnEtcd
-
 export function etcdNameOf(services: PlacementServices, instanceId: string): string | null {
   const clusterName = services.config.get('milena.cluster.name').slice(0, MAX_NAME_PREFIX_LENGTH)
-  return usesEtcd(services) ? instanceClusterName(clusterName, instanceId) : null
+  return services.config.role.isOnEtcd ? instanceClusterName(clusterName, instanceId) : null
 }
 
 const zoneOf = ({ config }: PlacementServices, { rack }: BrokerImage): string =>
@@ -73,7 +71,7 @@ export function nodesByZone(services: PlacementServices): Map<string, BrokerImag
 
 /** The most brokers that an instance in these zones can have: one on each node, and only one without etcd. */
 export function maxBrokerCount(services: PlacementServices, zones: readonly string[]): number {
-  return usesEtcd(services) ? nodesIn(services, zones).length : 1
+  return services.config.role.isOnEtcd ? nodesIn(services, zones).length : 1
 }
 
 function nodesIn(services: PlacementServices, zones: readonly string[]): BrokerImage[] {

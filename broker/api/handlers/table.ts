@@ -2,8 +2,7 @@
 // API without a row is not advertised, and a request for it closes its connection. Every row states who may use its
 // API.
 
-import { isControllerOnly, isVoter } from '../../config/controllers.ts'
-import type { Properties } from '../../config/properties.ts'
+import type { NodeRole } from '../../config/node-role.ts'
 import type { ControlServices } from '../services.ts'
 import * as clusterGuards from './authorization/cluster.ts'
 import * as configGuards from './authorization/configs.ts'
@@ -232,7 +231,7 @@ export const controllerHandlers: readonly HandlerRow<ControlServices>[] = [
 ]
 
 /** A controller that is no broker needs the private calls. A voter lists them as a sign for the brokers. */
-export function controllerHandlersOf(properties: Properties): readonly HandlerRow<ControlServices>[] {
-  if (!isControllerOnly(properties) && !isVoter(properties)) return controllerHandlers
+export function controllerHandlersOf(role: NodeRole): readonly HandlerRow<ControlServices>[] {
+  if (!role.isControllerOnly && !role.isVoter) return controllerHandlers
   return [...controllerHandlers, { ...authorized(controllerCall, controllerCallGuard), isExemptFromQuotas: true }]
 }

@@ -4,9 +4,7 @@ import type { Host, Random } from '../../../host/host.ts'
 import { type Address, formatAddress } from '../../../host/network.ts'
 import { brokerIdOf, MAX_NODE_ID } from '../../../protocol/broker-ids.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
-import { isBrokerOnly } from '../../config/controllers.ts'
 import { CORES_DIRECTORY, coreCount, MAX_CORES } from '../../config/cores.ts'
-import { usesEtcd } from '../../config/etcd.ts'
 import { logDirPaths } from '../../config/log-dir-path.ts'
 import type { Properties } from '../../config/properties.ts'
 import { exists } from '../../controller/backends/marker.ts'
@@ -60,8 +58,8 @@ export class CoreLayout {
   constructor({ disk, random, countCpus = () => 1, startBroker }: Host, properties: Properties) {
     const config = new BrokerConfig(properties)
     this.#config = config
-    this.#listeners = readListeners(config, isBrokerOnly(properties))
-    this.#hasOwnController = !isBrokerOnly(properties) && !usesEtcd(properties)
+    this.#listeners = readListeners(config, config.role.isBrokerOnly)
+    this.#hasOwnController = config.role.home === 'own log' || config.role.isVoter
     this.wantedCount = coreCount(config.get('milena.cores'), countCpus)
     this.further = Array.from({ length: MAX_CORES - 1 }, (_, index) => index + 1).filter(
       (core) => core < this.wantedCount || this.directoriesOf(core).some((path) => exists(disk, path)),
@@ -80,8 +78,7 @@ export class CoreLayout {
   /** `controller` is where core 0 takes requests to the controller, if it is the controller for good. */
   propertiesOf(core: number, clusterId: string, controller: Address): Properties {
     const config = this.#config
-    const dropped =
-      this.#hasOwnController && !config.isOnEtcd ? [...OF_FIRST_CORE, 'controller.quorum.voters'] : OF_FIRST_CORE
+    const dropped = config.role.home === 'own log' ? [...OF_FIRST_CORE, 'controller.quorum.voters'] : OF_FIRST_CORE
     const isKept = (name: string) => !dropped.includes(name) && !OF_WEB_LISTENER.test(name)
     const planned = this.#listenersOf(core)
     const text = (all: readonly ListenerAddress[]) => all.map((one) => `${one.name}://${formatAddress(one)}`).join()
@@ -104,7 +101,7 @@ export class CoreLayout {
       'milena.log.format': 'json',
       ...(this.#hasOwnController && {
         'process.roles': 'broker',
-        'controller.quorum.bootstrap.servers': config.isOnEtcd ? '' : formatAddress(controller),
+        'controller.quorum.bootstrap.servers': config.role.isOnEtcd ? '' : formatAddress(controller),
         ...(this.#listeners.controller && { 'controller.listener.names': this.#listeners.controller.listen.name }),
       }),
     }

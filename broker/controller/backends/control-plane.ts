@@ -5,8 +5,6 @@
 // its partitions while it still serves. A single node has nobody to wait for: it is unfenced first and closes its
 // listeners first, so that its clients never see it fenced.
 
-import { isBrokerOnly } from '../../config/controllers.ts'
-import { usesEtcd } from '../../config/etcd.ts'
 import { heartbeatIntervalMs } from '../../config/session-timing.ts'
 import { BrokerLifecycle, RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import { type ControllerChannel, NotCommitted } from '../../metadata/controller-channel.ts'
@@ -34,8 +32,8 @@ const HAND_OVER_MS = 500
 /** `voters` is given on a node that is one of them. */
 export async function chooseBackend(node: NodeContext, voters: VoterAccess | null = null): Promise<MetadataBackend> {
   await refuseUnmigrated(node.host.disk, node.config)
-  if (voters !== null || usesEtcd(node.properties)) return (await import('./etcd-backend.ts')).etcdBackend(node, voters)
-  return isBrokerOnly(node.properties) ? remoteBackend(node) : localBackend(node)
+  if (node.config.role.isOnEtcd) return (await import('./etcd-backend.ts')).etcdBackend(node, voters)
+  return node.config.role.isBrokerOnly ? remoteBackend(node) : localBackend(node)
 }
 
 export class ControlPlane {

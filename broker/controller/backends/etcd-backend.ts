@@ -32,7 +32,6 @@ interface Connected {
 
 export async function etcdBackend(node: NodeContext, voters: VoterAccess | null): Promise<MetadataBackend> {
   const { host, config } = node
-  config.useEtcd()
   const slowdown = new EtcdSlowdown(host.clock, node.starvation)
   const { client, store, moves } = await connectEtcd(node, () => slowdown.factor, voters?.endpoints)
   const join = new EtcdJoin(node, client, store, moves, voters?.founding)

@@ -23,7 +23,6 @@ import { sleep } from '../../../host/scheduling/sleep.ts'
 import { METADATA_COPY, METADATA_LOG } from '../../../storage/file-names.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { isBrokerOnly } from '../../config/controllers.ts'
 import { nameOfAll } from '../../config/etcd.ts'
 import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import type { LogPosition } from '../../metadata/controller-channel.ts'
@@ -157,7 +156,7 @@ export class EtcdJoin {
     const wasMarked = findMarker(host.disk, config, kinds) !== null
     const wasUsed = isOfVoters ? hasMetadata(host.disk, config) : isImport || metadata === null
     // A further core follows its node's first broker, which has passed this check.
-    const isFromKraft = !wasMarked && wasUsed && config.get('milena.core.role') === null
+    const isFromKraft = !wasMarked && wasUsed && !config.role.isFurtherCore
     const ownId = isImport ? metadata!.directoryId : undefined
     let imported: Snapshot | undefined
     await this.#untilSettled(async (state) => {
@@ -282,7 +281,7 @@ export class EtcdJoin {
 
   /** False after a pause: running nodes have not had the time to announce themselves in an etcd that is just back. */
   async #mayCreate(isImport: boolean): Promise<boolean> {
-    const { config, host, properties } = this.#node
+    const { config, host } = this.#node
     const { holderIds = [] } = this.#founding ?? {}
     if (holderIds.length > 0 && !isImport) {
       throw new EtcdError(
@@ -290,7 +289,7 @@ export class EtcdJoin {
         `the metadata has yet to come from ${missingText(holderIds)}; see the log there`,
       )
     }
-    if (isBrokerOnly(properties)) throw new EtcdError('unavailable', 'the voters have not created the cluster yet')
+    if (config.role.isBrokerOnly) throw new EtcdError('unavailable', 'the voters have not created the cluster yet')
     // The service deletes an instance's keys in order to restore it. A broker that still announces itself, or offers
     // its copy, belongs to the cluster that the restore replaces.
     if (config.get('milena.remote.instance') !== null && config.get('milena.remote.restore')) return true

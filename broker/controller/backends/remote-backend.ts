@@ -17,7 +17,7 @@ const RETRY_MS = 100
 export function remoteBackend(node: NodeContext): MetadataBackend {
   const { host, properties, config, nodeId, shutdownHooks } = node
   // A further core follows its node, which has passed this check.
-  const isCore = config.get('milena.core.role') !== null
+  const isCore = config.role.isFurtherCore
   const isOfVoters =
     findMarker(host.disk, config, [isCore && votersOf(properties).length > 1 ? 'etcd' : 'voters']) !== null
   if (!isOfVoters) refuseMarkedDirectories(host.disk, config, ['etcd'])
@@ -70,7 +70,9 @@ export function remoteBackend(node: NodeContext): MetadataBackend {
 /** Resolves to null if the controller is a single one, unless only voters will do. */
 async function joinVoters(node: NodeContext, needsVoters: boolean): Promise<MetadataBackend | null> {
   const voters = await (await import('./voters/access.ts')).waitForVoters(node, needsVoters)
-  return voters && (await import('./etcd-backend.ts')).etcdBackend(node, voters)
+  if (voters === null) return null
+  node.config.followVoters()
+  return (await import('./etcd-backend.ts')).etcdBackend(node, voters)
 }
 
 /** Resolves to the id of their cluster, or to the backend for several voters. */

@@ -39,7 +39,8 @@ const DEAD_LETTER_TOPIC = new RegExp(`g-${UUID}$`)
 export function wantedReplication({ image, config }: ClusterState, topic: string): Replication | null {
   const name = delayTargetOf(image.configs, topic) ?? topic
   // The brokers of an instance keep running when it is extended, so their properties describe its former size.
-  const factorOf = (prefix: PropertyPrefix) => (config.isInstanceBroker ? SAFE.replicas : wantedFactor(config, prefix))
+  const factorOf = (prefix: PropertyPrefix) =>
+    config.role.isInstanceBroker ? SAFE.replicas : wantedFactor(config, prefix)
   switch (name) {
     case CATALOG_TOPIC:
     case MOVES_TOPIC:
@@ -47,11 +48,11 @@ export function wantedReplication({ image, config }: ClusterState, topic: string
     case AUDIT_TOPIC:
       return { replicas: factorOf('offsets.topic'), minIsr: 1 }
     case GROUP_TOPIC:
-      return { replicas: factorOf('offsets.topic'), minIsr: config.isOnEtcd ? 2 : 1 }
+      return { replicas: factorOf('offsets.topic'), minIsr: config.role.isOnEtcd ? 2 : 1 }
     case TRANSACTION_TOPIC:
     case SHARE_TOPIC: {
       const prefix = name === SHARE_TOPIC ? 'share.coordinator.state.topic' : 'transaction.state.log'
-      const isGiven = config.isGiven(`${prefix}.min.isr`) && !config.isInstanceBroker
+      const isGiven = config.isGiven(`${prefix}.min.isr`) && !config.role.isInstanceBroker
       return { replicas: factorOf(prefix), minIsr: isGiven ? config.get(`${prefix}.min.isr`) : SAFE.minIsr }
     }
   }
@@ -59,7 +60,7 @@ export function wantedReplication({ image, config }: ClusterState, topic: string
   if (DEAD_LETTER_TOPIC.test(name) && config.topicConfigs(name).has('errors.deadletterqueue.group.enable')) return SAFE
   const { restoredReplicas } = topicNotes(image.configs, name)
   if (restoredReplicas !== undefined) return { replicas: restoredReplicas, minIsr: 1 }
-  return config.isInstanceBroker ? orderedReplication(image, name) : null
+  return config.role.isInstanceBroker ? orderedReplication(image, name) : null
 }
 
 /**

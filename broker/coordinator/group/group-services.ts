@@ -56,7 +56,7 @@ function topicSettings(config: BrokerConfig, image: MetadataImage) {
   // Kafka has no property for this topic's minimum, and the default of 1 would let one replica acknowledge a commit.
   // With fewer than three replicas, a minimum of two would stop all groups when a broker fails.
   const needsOwnMinimum =
-    config.isOnEtcd && replicationFactor >= SAFE.replicas && config.get('min.insync.replicas') < SAFE.minIsr
+    config.role.isOnEtcd && replicationFactor >= SAFE.replicas && config.get('min.insync.replicas') < SAFE.minIsr
   return {
     partitionCount: config.get('offsets.topic.num.partitions'),
     replicationFactor,

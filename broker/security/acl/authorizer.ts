@@ -91,7 +91,7 @@ export class Authorizer {
   constructor(config: BrokerConfig, metadata: { readonly image: MetadataImage }) {
     this.isEnabled = config.get('authorizer.class.name') !== ''
     this.#metadata = metadata
-    this.#hasTenants = this.isEnabled && config.isInstanceBroker
+    this.#hasTenants = this.isEnabled && config.role.isInstanceBroker
     this.#superUsers = new Set([BROKER_PRINCIPAL, ...parseSuperUsers(config.get('super.users'))])
     const isAllowed = config.get('allow.everyone.if.no.acl.found')
     this.#withoutAcls = { isAllowed, reason: 'resource without ACLs', acl: null }

@@ -246,7 +246,7 @@ export class Sasl {
     const settings = this.#settingsOf(listener)
     if (settings === null) return
     // A node that is its own controller may never meet another. It reports missing credentials when it does.
-    const isNeeded = listeners.toControllers !== null || config.get('milena.core.role') !== null
+    const isNeeded = listeners.toControllers !== null || config.role.isFurtherCore
     const isChosen = settings.has(key)
     const mechanism = settings.get(key)
     if (isChosen) settings.of(mechanism, key)

@@ -64,7 +64,7 @@ export function downloadNotes(
 ): Map<string, DownloadNotes> {
   if (config.get('milena.remote.read.only')) return new Map()
   const nodeCount = config.get('milena.remote.restore.nodes')
-  const expectsNodes = nodeCount > 1 || (config.isOnEtcd && asksForReplicas(config))
+  const expectsNodes = nodeCount > 1 || (config.role.isOnEtcd && asksForReplicas(config))
   const acceptsGaps = config.get('milena.remote.restore.accept.gaps')
   const source = { point: point.id, ...(acceptsGaps && { acceptsGaps }) }
   const fill = nodeCount > 1 ? { ...source, nodeCount } : undefined

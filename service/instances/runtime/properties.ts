@@ -226,7 +226,7 @@ async function etcdProperties(
   { etcdName }: Instance,
 ): Promise<Properties> {
   if (etcdName === null) return {}
-  if (!config.isOnEtcd) throw new Error("the instance's etcd is not configured")
+  if (!config.role.isOnEtcd) throw new Error("the instance's etcd is not configured")
   const isShared = (name: string) =>
     (name.startsWith('milena.etcd.') && name !== 'milena.etcd.restore.offset') || CLUSTER_PROPERTIES.includes(name)
   const shared = [...config.staticValues].filter(([name]) => isShared(name))

@@ -12,14 +12,7 @@ import {
   reportKey,
 } from '../definition.ts'
 import { InstanceError } from '../errors.ts'
-import {
-  etcdNameOf,
-  nodesByZone,
-  type PlacementServices,
-  placeOneMore,
-  usesEtcd,
-  withoutSilentNodes,
-} from '../placement.ts'
+import { etcdNameOf, nodesByZone, type PlacementServices, placeOneMore, withoutSilentNodes } from '../placement.ts'
 import type { BrokerView, InstanceStore } from '../store.ts'
 
 /**
@@ -94,7 +87,7 @@ async function pointOf({ config, tiering }: ServicePort, { id, restore }: Instan
 }
 
 function placement(services: PlacementServices, all: readonly Instance[], instance: Instance, mayWait: boolean) {
-  const former = instance.restore!.brokers.slice(0, usesEtcd(services) ? undefined : 1)
+  const former = instance.restore!.brokers.slice(0, services.config.role.isOnEtcd ? undefined : 1)
   const present = [...nodesByZone(services).keys()]
   const kept = instance.zones.filter((zone) => present.includes(zone))
   const zones = kept.length > 0 || mayWait ? kept : present
