@@ -1,8 +1,8 @@
 // A bucket that the latest release has written: this checkout restores from it, and goes on with it after an upgrade.
 // With --third, the release is 0.3, whose snapshots have format 1. With --fourth it is 0.4, which has no packs.
-// With --fifth it is 0.5.
+// With --fifth it is 0.5, and with --sixth 0.6.
 //
-//   node --conditions=milena-source test/release/bucket.ts [--third | --fourth | --fifth]
+//   node --conditions=milena-source test/release/bucket.ts [--third | --fourth | --fifth | --sixth]
 
 import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'

@@ -19,10 +19,19 @@ const RELEASES = {
   latest: 'c0f2fb89c40675f224ca71093b780c2075bab0ba',
 }
 
+type Release = keyof typeof RELEASES
+const NAMES = Object.keys(RELEASES) as Release[]
+
+/** The options of `parseArgs` for the flags that `flaggedRelease` reads. */
+export const RELEASE_FLAGS = Object.fromEntries(NAMES.map((name) => [name, { type: 'boolean' } as const]))
+
+/** Checks name a release by its number, such as 7 for 0.7, so that they keep their meaning after the next release. */
+export const numberOf = (release: Release): number => NAMES.indexOf(release) + 1
+
 export const CURRENT = join(import.meta.dirname, '..', '..')
 
 /** Resolves to a checkout of the release in the cache, built as `npm start` builds it. */
-export async function buildRelease(release: keyof typeof RELEASES): Promise<string> {
+export async function buildRelease(release: Release): Promise<string> {
   const commit = RELEASES[release]
   const checkout = join(cacheDir(), `release-${commit}`)
   if (existsSync(checkout)) return checkout
@@ -46,17 +55,16 @@ export async function buildRelease(release: keyof typeof RELEASES): Promise<stri
 }
 
 /** The releases that a check covers, by name: the first and the latest, or those on its command line. */
-export async function buildChosenReleases(): Promise<[name: string, checkout: string][]> {
+export async function buildChosenReleases(): Promise<[name: Release, checkout: string][]> {
   const names = process.argv.length > 2 ? process.argv.slice(2) : ['first', 'latest']
   const unknown = names.find((name) => !Object.hasOwn(RELEASES, name))
-  if (unknown !== undefined) throw new Error(`no release is named ${unknown}; choose from ${Object.keys(RELEASES)}`)
-  return await Promise.all(names.map(async (name) => [name, await buildRelease(name as keyof typeof RELEASES)]))
+  if (unknown !== undefined) throw new Error(`no release is named ${unknown}; choose from ${NAMES}`)
+  return await Promise.all((names as Release[]).map(async (name) => [name, await buildRelease(name)]))
 }
 
 /** The release that a flag such as --third names; the latest without such a flag. */
-export function flaggedRelease(): keyof typeof RELEASES {
-  const names = Object.keys(RELEASES) as (keyof typeof RELEASES)[]
-  return names.find((name) => process.argv.includes(`--${name}`)) ?? 'latest'
+export function flaggedRelease(): Release {
+  return NAMES.find((name) => process.argv.includes(`--${name}`)) ?? 'latest'
 }
 
 export async function build(checkout: string): Promise<void> {

@@ -2,8 +2,9 @@
 // is the rule of "Going back" in docs/guides/upgrade.md. rolling.ts and bucket.ts go back with clusters.
 // With --fourth, the release is 0.4, which lacks some properties, packs and the holds after a recovery.
 // With --fifth it is 0.5, which lacks fair queues and declared resources.
+// With --sixth it is 0.6, which lacks pauses, cancellations and schedules.
 //
-//   node --conditions=milena-source test/release/downgrade.ts [--fourth | --fifth] [WORDS OF A CHECK]
+//   node --conditions=milena-source test/release/downgrade.ts [--fourth | --fifth | --sixth] [WORDS OF A CHECK]
 
 import assert from 'node:assert/strict'
 import { existsSync, globSync, mkdirSync, mkdtempSync } from 'node:fs'
@@ -16,15 +17,23 @@ import { expect, run } from '../clients/harness.ts'
 import { runAndExit } from '../clients/mirror/case.ts'
 import { assertServed, type Served } from '../clients/served.ts'
 import { until } from '../harness/until.ts'
-import { build, buildRelease, CURRENT, commandOf, flaggedRelease } from './builds.ts'
+import { build, buildRelease, CURRENT, commandOf, flaggedRelease, numberOf } from './builds.ts'
 import type { Client } from './client.ts'
+import { checkJobControls } from './job-controls.ts'
 import { goBackWithNewerData } from './newer-data.ts'
 import { ServiceData, serviceDataProperties } from './service-data.ts'
 import { ENDINGS, type Ending, withBroker } from './turns.ts'
 import { assertWritten, read, resume, type Sessions, write } from './workload.ts'
 
-const isFourth = flaggedRelease() === 'fourth'
-const isFifth = flaggedRelease() === 'fifth'
+/** The fields of the REST API's responses, by the number of the release that has added them. */
+const ADDED_FIELDS = {
+  5: ['tags_fixed'],
+  6: ['fair', 'expired_messages', 'expired_deadletters'],
+  7: ['sqs_group', 'cancelled_messages', 'paused', 'is_dead_letter_queue'],
+}
+
+const releaseNumber = numberOf(flaggedRelease())
+const isFourth = releaseNumber === 4
 const [filter = ''] = process.argv.slice(2).filter((word) => !word.startsWith('--'))
 const [released] = await Promise.all([buildRelease(flaggedRelease()), build(CURRENT)])
 const milena = (...words: string[]) => run(process.execPath, [commandOf(CURRENT), ...words])
@@ -121,10 +130,9 @@ async function withService(root: string, data: string): Promise<void> {
   }
   const written = await withBroker(CURRENT, data, 'SIGTERM', fill, settings)
   const point = newestPoint()
-  for (const field of ['sqs_group', 'cancelled_messages', 'paused', 'is_dead_letter_queue']) written.forget(field)
-  if (isFourth || isFifth)
-    for (const field of ['fair', 'expired_messages', 'expired_deadletters']) written.forget(field)
-  if (isFourth) written.forget('tags_fixed')
+  for (const [since, fields] of Object.entries(ADDED_FIELDS)) {
+    if (releaseNumber < Number(since)) for (const field of fields) written.forget(field)
+  }
   const check = async (_: Client, bootstrap: string) => {
     await written.check(address, bootstrap)
     await written.resume(address, bootstrap)
@@ -151,5 +159,10 @@ await runAndExit('downgrade', async ({ root, report }) => {
     await afterRecovery(data, settings).finally(() => etcd.stop())
   })
   await check("with the service's data and backups", (data) => withService(root, data))
-  if (isFifth) await check('with what the release does not know', (folder) => goBackWithNewerData(released, folder))
+  if (releaseNumber === 5) {
+    await check('with what the release does not know', (folder) => goBackWithNewerData(released, folder))
+  }
+  if (releaseNumber >= 7) {
+    await check('with a pause, a cancellation and a schedule', (folder) => checkJobControls(CURRENT, released, folder))
+  }
 })

@@ -1,4 +1,4 @@
-// What is stored since release 0.6. This checkout must serve what that release has stored. Release 0.5 must serve it
+// What is stored since release 0.6. This checkout must serve what the releases have stored. Release 0.5 must serve it
 // too, and keep it for the next upgrade, as docs/guides/upgrade.md promises under "Going back to 0.5".
 
 import assert from 'node:assert/strict'
@@ -34,7 +34,7 @@ const milena = (checkout: string, ...words: string[]) => run(process.execPath, [
 const bodiesOf = (received: Json[]): string[] => received.map(({ message }) => message.body)
 
 /** A declared queue, and its only group. */
-async function queueAt(address: string, name: string) {
+export async function queueAt(address: string, name: string) {
   const { url, token, projectId } = await logIn(address)
   const api = new Api(url, token, projectId)
   const [{ id }] = (await api.ok('GET', `/queues?name=${name}`)).queues
@@ -45,6 +45,7 @@ async function queueAt(address: string, name: string) {
     api,
     path,
     group,
+    groupPath,
     topic: `k-${projectId}-${id}`,
     send: (body: string) => api.ok('POST', `${path}/messages`, { messages: [{ body, key: 'tenant' }] }),
     receive: (what = 'messages'): Promise<Json[]> =>

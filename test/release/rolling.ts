@@ -1,11 +1,11 @@
 // Three nodes of the latest release, on etcd, are replaced by the current code one after the other, as the manual says.
 // Four client libraries and two queues are under load throughout, and the service's data is checked at every step.
 // With --jobs, two more queues use renewals, retry delays, keys and de-duplication ids.
-// With --second, the nodes begin as release 0.2, which lacks those features, with --third as 0.3, with --fourth as 0.4,
-// and with --fifth as 0.5.
+// With --second, the nodes begin as release 0.2, which lacks those features, with --third as 0.3, and so on.
+// With --voters, the nodes keep the metadata themselves as controller.quorum.voters, which needs 0.7 or later.
 // With --back, the nodes then return to that release in the same way, and have backups throughout.
 //
-//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second|…|--fifth] [--back]
+//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second|…|--sixth] [--voters] [--back]
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -20,10 +20,10 @@ import { buildClients, Load, untilReplicasAreEqual } from '../clients/cluster/lo
 import { loopback } from '../clients/cluster/network.ts'
 import { QueueLoad } from '../clients/cluster/queue-load.ts'
 import { filesWith } from '../clients/cluster/secure.ts'
-import { activeController, etcdMembers, MilenaNode, untilInSync } from '../clients/cluster/servers.ts'
+import { activeController, etcdMembers, MilenaNode, untilInSync, usePinnedEtcd } from '../clients/cluster/servers.ts'
 import { Report, refuse } from '../clients/harness.ts'
 import { sideAt } from '../clients/mirror/clusters.ts'
-import { buildRelease, CURRENT, commandOf, flaggedRelease } from './builds.ts'
+import { buildRelease, CURRENT, commandOf, flaggedRelease, numberOf, RELEASE_FLAGS } from './builds.ts'
 import { JobLoad } from './job-load.ts'
 import { takePoint } from './mixed-backup.ts'
 import { SECRET, ServiceData, serviceDataProperties } from './service-data.ts'
@@ -32,30 +32,42 @@ const { values } = parseArgs({
   options: {
     seed: { type: 'string', default: '1' },
     jobs: { type: 'boolean' },
-    second: { type: 'boolean' },
-    third: { type: 'boolean' },
-    fourth: { type: 'boolean' },
-    fifth: { type: 'boolean' },
+    voters: { type: 'boolean' },
     back: { type: 'boolean' },
+    ...RELEASE_FLAGS,
   },
 })
+const releaseNumber = numberOf(flaggedRelease())
+if (values.voters && releaseNumber < 7) throw new Error('--voters needs release 0.7 or later')
+if (values.voters) usePinnedEtcd()
 const report = new Report('rolling-upgrade')
 const [release] = await Promise.all([buildRelease(flaggedRelease()), buildClients()])
 const root = mkdtempSync(join(tmpdir(), 'milena-rolling-'))
 const bucket = join(root, 'bucket')
 mkdirSync(bucket)
-const [etcdPort, firstPort] = [await reservePorts(2), await reservePorts(9)]
-const { members, endpoints } = etcdMembers(root, [{ machine: loopback, clientPort: etcdPort, peerPort: etcdPort + 1 }])
+const [metadataPort, firstPort] = [await reservePorts(3), await reservePorts(9)]
+const etcdPlace = { machine: loopback, clientPort: metadataPort, peerPort: metadataPort + 1 }
+const { members, endpoints } = etcdMembers(root, values.voters ? [] : [etcdPlace])
 const addresses = [0, 1, 2].map((index) => `127.0.0.1:${firstPort + 6 + index}`)
 const [oldNodes, newNodes] = [nodesOf([commandOf(release)]), nodesOf(milenaCommand(CURRENT))]
 /** The processes that run now. */
 const nodes = [...oldNodes]
 const down = new Set<string>()
 
+function voterProperties(index: number): string[] {
+  const controllerAt = (at: number) => `127.0.0.1:${metadataPort + at}`
+  return [
+    'process.roles=broker,controller',
+    `controller.quorum.voters=${addresses.map((_, at) => `${at + 1}@${controllerAt(at)}`)}`,
+    'controller.listener.names=CONTROLLER',
+    `listeners=PLAINTEXT://127.0.0.1:${firstPort + index},CONTROLLER://${controllerAt(index)}`,
+  ]
+}
+
 function nodesOf(milena: readonly string[]): MilenaNode[] {
   return addresses.map((address, index) => {
     const properties = [
-      `milena.etcd.endpoints=${endpoints}`,
+      ...(values.voters ? voterProperties(index) : [`milena.etcd.endpoints=${endpoints}`]),
       // A busy machine must not get a node of the release fenced that is only slow.
       'broker.session.timeout.ms=9000',
       ...serviceDataProperties(root, address, firstPort),
@@ -91,12 +103,12 @@ await report.check('the run reaches its end', async () => {
   const data = await ServiceData.write(addresses[0]!, bootstrap.join(), nodes.length)
   const load = await Load.start({ addresses: bootstrap }, root)
   const queues = await QueueLoad.start(addresses, down, new SeededRandom(Number(values.seed)), {
-    hasEarlierRelease: true,
+    hasEarlierRelease: releaseNumber < 4,
   })
   const cluster = {
     upgraded: () =>
       addresses.filter((address, index) => (values.back || nodes[index] === newNodes[index]) && !down.has(address)),
-    mayForgetDelays: () => !!values.second && (down.size > 0 || nodes.some((node) => oldNodes.includes(node))),
+    mayForgetDelays: () => releaseNumber === 2 && (down.size > 0 || nodes.some((node) => oldNodes.includes(node))),
     random: new SeededRandom(Number(values.seed)),
   }
   const jobs = []

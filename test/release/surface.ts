@@ -2,7 +2,7 @@
 // format, routes, metrics and properties are listed in released-surface.ts; the releases must pass these checks too,
 // which shows that the checks describe them. Later releases are asked for their surface (declared-surface.ts).
 //
-//   node --conditions=milena-source test/release/surface.ts [first] [second] [third] [fourth] [fifth] [latest]
+//   node --conditions=milena-source test/release/surface.ts [first] [second] … [sixth] [latest]
 
 import assert from 'node:assert/strict'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

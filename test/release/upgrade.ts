@@ -1,6 +1,6 @@
 // A data directory of each release opens with the current code, however the release's process ended.
 //
-//   node --conditions=milena-source test/release/upgrade.ts [first] [second] [third] [fourth] [fifth] [latest]
+//   node --conditions=milena-source test/release/upgrade.ts [first] [second] … [sixth] [latest]
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -10,8 +10,9 @@ import { RealEtcd } from '../broker/controller/backends/etcd/real-etcd.ts'
 import { reservePorts } from '../clients/brokers.ts'
 import { Report } from '../clients/harness.ts'
 import { assertServed } from '../clients/served.ts'
-import { build, buildChosenReleases, CURRENT, serve } from './builds.ts'
+import { build, buildChosenReleases, CURRENT, numberOf, serve } from './builds.ts'
 import type { Client } from './client.ts'
+import { checkJobControls } from './job-controls.ts'
 import { upgradeWithNewerData } from './newer-data.ts'
 import { OPERATOR_DATA } from './operator-data.ts'
 import { ServiceData, serviceDataProperties } from './service-data.ts'
@@ -25,15 +26,19 @@ try {
   for (const [name, release] of releases) {
     for (const ending of ENDINGS) await report.check(`${name}: after ${ending.name}`, () => upgrade(release, ending))
     await report.check(`${name}: into a cluster on etcd, after kill -9`, () => importIntoEtcd(release))
-    if (name === 'first') continue // It has no service.
+    if (numberOf(name) < 2) continue // It has no service.
     await report.check(`${name}: the service's data, after kill -9`, () => upgradeService(release))
-    if (['second', 'third', 'fourth'].includes(name)) continue // They lack these commands.
+    if (numberOf(name) < 5) continue // They lack these commands.
     for (const [what, check] of Object.entries(OPERATOR_DATA)) {
       await report.check(`${name}: ${what}`, () => check(release, mkdtempSync(join(folder, 'case-'))))
     }
-    if (name === 'fifth') continue // It lacks these features.
+    if (numberOf(name) < 6) continue // It lacks these features.
     await report.check(`${name}: declared resources, fair queues and remembered events`, () =>
       upgradeWithNewerData(release, mkdtempSync(join(folder, 'case-'))),
+    )
+    if (numberOf(name) < 7) continue // It lacks these features.
+    await report.check(`${name}: a paused group, cancelled and postponed messages, and a schedule`, () =>
+      checkJobControls(release, CURRENT, mkdtempSync(join(folder, 'case-'))),
     )
   }
 } finally {

@@ -96,7 +96,7 @@ export async function cluster({ report, createProject }: Context): Promise<void>
 }
 
 export async function earlierVolumes({ report, createProject }: Context): Promise<void> {
-  const release = await buildRelease('latest')
+  const release = await buildRelease('sixth')
   const password = `KAFKA_MILENA_SERVICE_ADMIN_PASSWORD=${PASSWORD}`
   const earlier = await readCompose(join(release, 'deploy/compose/cluster.yaml'), password)
   const project = await createProject({ ...earlier, ...(await read('cluster.yaml')) })

@@ -51,7 +51,7 @@ const [image, etcd] = await Promise.all([
   programImage(join(directory, 'etcd'), ['etcd', 'etcdctl']),
   installCompose(),
   names.includes('kafkaTopics') && jars('tools'),
-  names.includes('earlierVolumes') && buildRelease('latest'),
+  names.includes('earlierVolumes') && buildRelease('sixth'),
 ])
 if (!isInside) {
   process.env[DIRECTORY] = directory

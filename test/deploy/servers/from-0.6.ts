@@ -10,7 +10,7 @@ import { ALLOW_LOAD, type Load, startLoad } from './load.ts'
 import { startSite } from './site.ts'
 
 await useRelease('upstream')
-const site = await startSite('from-0.6', HOSTS, { earlier: 'latest' })
+const site = await startSite('from-0.6', HOSTS, { earlier: 'sixth' })
 const { fleet, bash, follow, on, invocations, step } = site
 let load: Load
 
