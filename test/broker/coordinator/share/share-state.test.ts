@@ -15,6 +15,7 @@ import {
   writeState,
 } from '../../../../broker/coordinator/share/share-state-events.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
+import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { NO_REMOVALS } from '../../../../protocol/share-removals.ts'
 import { SUBSCRIBER_IDLE_MS, subscriberId } from '../../../../protocol/subscribers.ts'
 import { seed } from '../../../host/implementations.ts'
@@ -110,6 +111,22 @@ function machineOf(updatesPerSnapshot: number) {
   }
   return { machine, run, log, reloaded, wake }
 }
+
+t.test('a read that is refused, as that of a fenced leader is, writes nothing', async (t) => {
+  const { machine, run, log } = machineOf(5)
+  const key = { groupId: 'a', topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partition: 0 }
+  const read = (leaderEpoch: number, hasPartition = true) =>
+    run((reply) => readState(machine, key, leaderEpoch, () => hasPartition, reply)).errorCode
+  t.equal(read(5), ErrorCode.INVALID_REQUEST, 'the state is not initialized')
+  run((reply) => initializeState(machine, key, { stateEpoch: 0, startOffset: 0 }, () => true, reply))
+  t.equal(read(5), ErrorCode.NONE)
+  const { length } = log
+  t.equal(read(4), ErrorCode.FENCED_LEADER_EPOCH)
+  t.equal(read(-1), ErrorCode.INVALID_REQUEST)
+  t.equal(read(6, false), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+  t.equal(read(5), ErrorCode.NONE)
+  t.equal(log.length, length)
+})
 
 t.test('a log that is cut off before the oldest snapshot that is needed gives the same state', async (t) => {
   const { machine, run, log, reloaded } = machineOf(5)
