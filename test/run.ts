@@ -29,7 +29,7 @@ import {
   type Job,
   runWhile,
 } from './changed/budget.ts'
-import { changedFiles, select } from './changed/selection.ts'
+import { changedFiles, changedLines, select } from './changed/selection.ts'
 import { type Counts, report } from './report.ts'
 import { files as sourceFiles } from './tidy/source-files.ts'
 
@@ -232,7 +232,7 @@ async function runJobs(jobs: readonly Job[], endMs: number): Promise<Counts & { 
 function planOfChange(revision: string | undefined): Plan {
   const changed = changedFiles(revision)
   const code = sourceFiles(['ts']).filter(({ path }) => path.startsWith('test/') || changed.includes(path))
-  const selection = select(changed, code)
+  const selection = select(changed, code, changedLines(revision))
   const jobs = inOrder(selection, sharedFolderOf)
   print(`${changed.length} changed files select ${sizeOf(jobs)}`)
   return { jobs, filter: selection.steps.join('|') }

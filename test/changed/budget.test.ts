@@ -6,16 +6,16 @@ const NOTHING = { nearest: [], near: [], others: [], campaigns: [], steps: [] }
 const alone = (file: string): Job => ({ name: file, files: [file] })
 const namesOf = (jobs: readonly Job[]) => jobs.map((job) => ('files' in job ? job.files.join() : job.campaign))
 
-t.test('nearer files come first and quick ones before slow ones, and campaigns alternate with the near', async (t) => {
+t.test('the nearest files keep their order, other quick ones precede slow ones, and campaigns alternate', async (t) => {
   const selection = {
     ...NOTHING,
-    nearest: ['a.slow.ts', 'a.test.ts'],
+    nearest: ['a.slow.ts', 'a.test.ts', 'e.slow.ts', 'e.test.ts'],
     near: ['b.slow.ts', 'c.slow.ts', 'b.test.ts', 'c.test.ts'],
     others: ['d.slow.ts', 'd.test.ts'],
     campaigns: ['log', 'swap', 'txn'],
   }
   t.strictSame(namesOf(inOrder(selection, () => 'shared')), [
-    ...['a.test.ts', 'a.slow.ts', 'b.test.ts,c.test.ts'],
+    ...['a.slow.ts', 'a.test.ts,e.test.ts', 'e.slow.ts', 'b.test.ts,c.test.ts'],
     ...['b.slow.ts', 'log', 'c.slow.ts', 'swap', 'txn', 'd.test.ts', 'd.slow.ts'],
   ])
 })

@@ -14,23 +14,27 @@ const MAX_FILES_OF_PROCESS = 10
 
 export const isSlow = (file: string): boolean => !file.endsWith('.test.ts')
 
-/** The near slow files and the campaigns alternate, so that neither can use up the budget alone. */
+/**
+ * The nearest files keep their order, except that a quick one joins an earlier process that it can share. The near slow
+ * files and the campaigns alternate, so that neither can use up the budget alone.
+ */
 export function inOrder(selection: Selection, sharedFolderOf: (file: string) => string | undefined): Job[] {
-  const quick = (files: readonly string[]): Job[] => {
-    const processes = Map.groupBy(
-      files.filter((file) => !isSlow(file)),
-      (file) => sharedFolderOf(file) ?? file,
-    )
-    return [...processes].flatMap(([name, together]) => {
-      const parts = Map.groupBy(together, (_, index) => Math.floor(index / MAX_FILES_OF_PROCESS))
-      return [...parts.values()].map((part) => ({ name, files: part }))
-    })
+  const jobsOf = (files: readonly string[]): Job[] => {
+    const jobs: { name: string; files: string[] }[] = []
+    for (const file of files) {
+      const name = isSlow(file) ? file : (sharedFolderOf(file) ?? file)
+      const shared = jobs.find((job) => job.name === name && job.files.length < MAX_FILES_OF_PROCESS)
+      if (shared === undefined) jobs.push({ name, files: [file] })
+      else shared.files.push(file)
+    }
+    return jobs
   }
-  const slow = (files: readonly string[]): Job[] => files.filter(isSlow).map((file) => ({ name: file, files: [file] }))
+  const quick = (files: readonly string[]) => jobsOf(files.filter((file) => !isSlow(file)))
+  const slow = (files: readonly string[]) => jobsOf(files.filter(isSlow))
   const { nearest, near, others } = selection
   const campaigns = selection.campaigns.map((campaign) => ({ campaign }))
   return [
-    ...[...quick(nearest), ...slow(nearest)],
+    ...jobsOf(nearest),
     ...[...quick(near), ...alternate(slow(near), campaigns)],
     ...[...quick(others), ...slow(others)],
   ]

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { files } from '../tidy/source-files.ts'
 import { AREAS, FURTHER_RESTORE_FILES, RESTORE } from './areas.ts'
-import { select } from './selection.ts'
+import { selectByRules } from './selection.ts'
 
 const EXAMPLE = Object.entries({
   'test/broker/data/fetch.test.ts': '',
@@ -21,7 +21,7 @@ const RESTORE_TESTS = [
 ]
 
 t.test('a source file selects its namesake and its importers, then the tests of its folder and its row', async (t) => {
-  t.strictSame(select(['storage/log/log.ts'], EXAMPLE), {
+  t.strictSame(selectByRules(['storage/log/log.ts'], EXAMPLE), {
     nearest: ['test/storage/log.slow.ts', 'test/storage/log/c.test.ts'],
     near: ['test/storage/log/b.slow.ts', 'test/storage/a.test.ts'],
     others: ['test/broker/data/fetch.test.ts'],
@@ -31,13 +31,13 @@ t.test('a source file selects its namesake and its importers, then the tests of 
 })
 
 t.test('a helper selects the tests that import it through other helpers', async (t) => {
-  t.strictSame(select(['test/deep.ts'], EXAMPLE).near, ['test/broker/metrics/log.test.ts'])
+  t.strictSame(selectByRules(['test/deep.ts'], EXAMPLE).near, ['test/broker/metrics/log.test.ts'])
 })
 
 t.test("the restore's code selects the restore's tests and campaigns first, in whichever folder it is", async (t) => {
   const paths = ['broker/controller/balance/restored-replicas.ts', 'service/instances/runtime/restoration.ts']
   for (const path of [...paths, ...FURTHER_RESTORE_FILES]) {
-    const { nearest, near, campaigns } = select([path], CODE)
+    const { nearest, near, campaigns } = selectByRules([path], CODE)
     t.strictSame(
       RESTORE_TESTS.filter((test) => ![...nearest, ...near].includes(test)),
       [],
@@ -49,7 +49,7 @@ t.test("the restore's code selects the restore's tests and campaigns first, in w
 
 t.test("code that only imports the restore's selects the restore's tests and campaigns last", async (t) => {
   const path = 'broker/replication/example.ts'
-  const selectFor = (text: string) => select([path], [...CODE, { path, text }])
+  const selectFor = (text: string) => selectByRules([path], [...CODE, { path, text }])
   const { others, campaigns } = selectFor("import { isRestoring } from '../metadata/restore-progress.ts'")
   t.strictSame(
     RESTORE_TESTS.filter((test) => !others.includes(test)),
@@ -61,8 +61,8 @@ t.test("code that only imports the restore's selects the restore's tests and cam
 
 t.test("a guard and the authorizer select the replay of Kafka's verdicts", async (t) => {
   const verdicts = 'test/conformance/acls/verdicts/verdicts.test.ts'
-  t.ok(select(['broker/api/handlers/authorization/offsets.ts'], CODE).near.includes(verdicts))
-  t.ok(select(['broker/security/acl/authorizer.ts'], CODE).near.includes(verdicts))
+  t.ok(selectByRules(['broker/api/handlers/authorization/offsets.ts'], CODE).near.includes(verdicts))
+  t.ok(selectByRules(['broker/security/acl/authorizer.ts'], CODE).near.includes(verdicts))
 })
 
 t.test("the slow test of a file's own feature is among the first, although their names differ", async (t) => {
@@ -72,7 +72,7 @@ t.test("the slow test of a file's own feature is among the first, although their
     ['service/queues/send-unique.ts', 'test/service/queues/deduplication.slow.ts'],
     ['broker/delivery/sessionless/settle.ts', 'test/service/queues/locks.slow.ts'],
   ]) {
-    const slow = select([path], CODE).near.filter((one) => one.endsWith('.slow.ts'))
+    const slow = selectByRules([path], CODE).near.filter((one) => one.endsWith('.slow.ts'))
     t.ok(slow.slice(0, 3).includes(test), path)
   }
 })
