@@ -20,16 +20,8 @@ import { dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import {
-  argumentsOf,
-  commandsFor,
-  DEFAULT_BUDGET_SECONDS,
-  inOrder,
-  isSlow,
-  type Job,
-  runWhile,
-} from './changed/budget.ts'
-import { changedFiles, changedLines, select } from './changed/selection.ts'
+import { argumentsOf, commandsFor, DEFAULT_BUDGET_SECONDS, inOrder, type Job, runWhile } from './changed/budget.ts'
+import { changedFiles, changedLines, isSlow, select } from './changed/selection.ts'
 import { type Counts, report } from './report.ts'
 import { files as sourceFiles } from './tidy/source-files.ts'
 

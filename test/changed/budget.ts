@@ -3,7 +3,7 @@
 
 import { posix } from 'node:path'
 import { SEED_COUNTS } from './areas.ts'
-import type { Selection } from './selection.ts'
+import { isSlow, type Selection } from './selection.ts'
 
 /** Test files that run in one process, or a campaign as areas.ts names it. */
 export type Job = { readonly name: string; readonly files: readonly string[] } | { readonly campaign: string }
@@ -11,8 +11,6 @@ export type Job = { readonly name: string; readonly files: readonly string[] } |
 export const DEFAULT_BUDGET_SECONDS = 300
 /** A process that has started runs all its files, so this bounds how far a run exceeds its budget. */
 const MAX_FILES_OF_PROCESS = 10
-
-export const isSlow = (file: string): boolean => !file.endsWith('.test.ts')
 
 /**
  * The nearest files keep their order, except that a quick one joins an earlier process that it can share. The near slow

@@ -2,7 +2,7 @@
 // The record only orders tests, so an outdated or unreadable line does no harm.
 //
 //   test/storage/scrub.test.ts 1x9k 0.5                  a test file, its id, and its CPU seconds
-//   storage/scrub/pass.ts 1x9k,07ab 1:begin,end 3:step   a source file, its tests, and its functions, grouped by a
+//   storage/log/log.ts 1x9k,07ab 1:close,roll 3:append   a source file, its tests, and its functions, grouped by a
 //                                                        hexadecimal mask in which bit N stands for the Nth test
 
 import { createHash } from 'node:crypto'

@@ -5,7 +5,6 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { posix } from 'node:path'
 import { importsOf, root, type SourceFile } from '../tidy/source-files.ts'
 import { areaOf, isOfRestore, RESTORE } from './areas.ts'
-import { isSlow } from './budget.ts'
 import { type Coverage, rankedTests, readCoverage } from './coverage.ts'
 import { functionsByLine } from './functions.ts'
 import { relevanceTo } from './relevance.ts'
@@ -28,6 +27,7 @@ const MAX_MEASURED_TESTS = 24
 
 const git = (...args: string[]) => execFileSync('git', args, { cwd: root, encoding: 'utf8', maxBuffer: 2 ** 30 })
 const isTest = (path: string) => /\.(test|slow)\.ts$/.test(path)
+export const isSlow = (file: string): boolean => !file.endsWith('.test.ts')
 const unique = <T>(items: readonly T[]) => [...new Set(items)]
 
 /** A branch that has never been pushed is compared with the branch that it is meant for. */
