@@ -116,6 +116,8 @@ export interface Timings {
 }
 
 export interface Heap {
+  /** The size of the old generation at which the process ends, in bytes. */
+  maxSize(): number
   /** Bytes outside the young generation, garbage included. */
   oldSize(): number
   /** Collects all garbage, and blocks meanwhile. */

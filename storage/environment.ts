@@ -12,6 +12,7 @@ import { DiskSpace } from './limits/disk-space.ts'
 import { FileRemovals } from './limits/file-removal.ts'
 import { IndexMemory } from './limits/index-memory.ts'
 import { OpenFiles } from './limits/open-files.ts'
+import { ProducerLimit } from './limits/producer-limit.ts'
 import type { LogCiphers } from './log-cipher.ts'
 import { ReadPolicy } from './read/read-policy.ts'
 import { TailCache } from './read/tail-cache.ts'
@@ -31,6 +32,8 @@ export interface StorageOptions {
   readonly poolWriteFromSize: number
   /** producer.id.expiration.ms, which may change while the logs are open. */
   producerIdExpirationMs: number
+  /** milena.max.producer.ids; null for no limit. */
+  readonly maxProducerIds: number | null
   /** milena.set.aside.retention.ms, which may change too; -1 for no limit. */
   setAsideRetentionMs: number
   /** milena.erasure.delay.ms, which may change too. */
@@ -53,6 +56,7 @@ const defaultStorageOptions: StorageOptions = {
   slowWriteMs: 10,
   poolWriteFromSize: 128 * 1024,
   producerIdExpirationMs: 86_400_000,
+  maxProducerIds: null,
   setAsideRetentionMs: -1,
   erasureDelayMs: 86_400_000,
   journalSize: 0,
@@ -85,6 +89,7 @@ export interface StorageEnvironment {
   readonly options: StorageOptions
   readonly files: OpenFiles
   readonly indexMemory: IndexMemory
+  readonly producerLimit: ProducerLimit
   readonly tailCache: TailCache
   /** null if every write goes through the page cache. */
   readonly direct: DirectIo | null
@@ -127,6 +132,7 @@ export function createStorageEnvironment(
     options,
     files: new OpenFiles(options.maxOpenFiles),
     indexMemory: new IndexMemory(options.indexMemorySize),
+    producerLimit: new ProducerLimit(host.clock, options.maxProducerIds ?? Number.POSITIVE_INFINITY),
     tailCache: new TailCache(options.tailCacheSize),
     direct,
     deferralBuffers: new DeferralBuffers(direct, host.disk.direct?.blockSize),

@@ -20,6 +20,7 @@ import { replicationFamilies } from './replication-families.ts'
 import { requestFamilies } from './request-families.ts'
 import { scrubFamilies } from './scrub-families.ts'
 import type { MetricSources } from './sources.ts'
+import { stateFamilies } from './state-families.ts'
 import { tieringFamilies } from './tiering-families.ts'
 
 /** Kafka's BrokerState.RUNNING. */
@@ -55,6 +56,7 @@ export function brokerFamilies(sources: MetricSources, ranges: LogRanges): Famil
     ),
     ...logFamilies(sources),
     ...partitionFamilies(sources),
+    ...stateFamilies(sources),
     ...scrubFamilies(sources),
     ...tieringFamilies(sources.tiering),
     ...mirrorFamilies(sources.mirrors.loaded),

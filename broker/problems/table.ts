@@ -15,6 +15,7 @@
 
 import { brokers } from './checks/brokers.ts'
 import { bucket } from './checks/bucket.ts'
+import { clientState } from './checks/client-state.ts'
 import { crashes } from './checks/crashes.ts'
 import { damage } from './checks/damage.ts'
 import { disks } from './checks/disks.ts'
@@ -58,6 +59,7 @@ export const CHECKS: readonly Check[] = [
   holds,
   erasure,
   jobs,
+  clientState,
   refusals,
   quotas,
   evictions,

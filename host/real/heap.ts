@@ -1,9 +1,18 @@
-// V8's heap. Its modules are loaded on first use, which only a broker with a limit for its heap makes.
+// V8's heap. Its modules are loaded on first use, which only a broker makes.
 
 import type { Heap } from '../host.ts'
 import { setV8Flag } from './v8-flags.ts'
 
+const MEBIBYTE = 1024 * 1024
+const SIZE_OPTION = /--max[-_]old[-_]space[-_]size[= ](\d+)/g
+
 export const realHeap: Heap = {
+  maxSize() {
+    // V8's figure includes the young generation, which can be larger than a small old one.
+    const total = process.getBuiltinModule('node:v8').getHeapStatistics().heap_size_limit
+    const given = [...`${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`.matchAll(SIZE_OPTION)].at(-1)
+    return Math.min(total, Number(given?.[1]) * MEBIBYTE || total)
+  },
   oldSize() {
     const spaces = process.getBuiltinModule('node:v8').getHeapSpaceStatistics()
     return spaces.reduce((size, space) => size + (space.space_name.startsWith('new_') ? 0 : space.space_used_size), 0)

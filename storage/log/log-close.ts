@@ -35,6 +35,7 @@ export function finishClose(log: LogState, prepared: PreparedClose | null): read
   const directories = isClean ? commit(log, prepared) : []
   log.gate.isClosing = true
   log.isClosed = true
+  log.producers.close()
   log.local.release()
   if (isClean) log.environment.unclosed.delete(log.local.directory)
   return directories
@@ -86,5 +87,6 @@ export function abandon(log: LogState): void {
   environment.unclosed.delete(local.directory)
   environment.space.offlineLogs.delete(local.directory)
   log.replacement?.abandon()
+  log.producers.close()
   local.abandon()
 }

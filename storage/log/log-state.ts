@@ -75,7 +75,7 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
     this.#reserve = options.spendsReserve ? null : environment.space.reserveOf(parentOf(directory))
     this.gate = new AppendGate(environment.host.clock, this, this.#reserve)
     this.writes = new LogWrites(environment.writer, this.local, this)
-    this.producers = new PartitionProducers(environment, this.local, loaded, this.range.highWatermark)
+    this.producers = new PartitionProducers(environment, this.topic, this.local, loaded, this.range.highWatermark)
   }
 
   get isOffline(): boolean {

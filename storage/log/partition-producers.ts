@@ -5,7 +5,14 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as batch from '../../protocol/records/batch.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
 import type { StorageEnvironment } from '../environment.ts'
-import { entryBelow, firstSequence, lastOffsetOf, type ProducerKey, producerKey } from '../producers/producer-entry.ts'
+import { mayBeRetry } from '../producers/evicted-producers.ts'
+import {
+  entryBelow,
+  firstSequenceFrom,
+  lastOffsetOf,
+  type ProducerKey,
+  producerKey,
+} from '../producers/producer-entry.ts'
 import { encodeSnapshot } from '../producers/producer-snapshot.ts'
 import type { ProducerSnapshots } from '../producers/producer-snapshots.ts'
 import type { ActiveProducer, ProducerState } from '../producers/producer-state.ts'
@@ -15,6 +22,7 @@ import { type AppendResult, appendError } from './append-result.ts'
 import { type AppendOrigin, isClient } from './append-validator.ts'
 import type { LocalLog } from './local-log.ts'
 import type { LoadedLog } from './recovery.ts'
+import { RetrySearches, SEARCHING } from './retry-searches.ts'
 
 /** Bounds `#awaited` while a disk or a coordinator fails. An evicted producer may start with any sequence. */
 const MAX_AWAITED = 1000
@@ -31,10 +39,12 @@ interface AwaitedBatch {
 
 export class PartitionProducers {
   readonly #environment: StorageEnvironment
+  readonly #topic: string
   readonly #local: LocalLog
   readonly #snapshots: ProducerSnapshots
   /** null until the log is appended to or asked for its last stable offset. */
-  #state: ProducerState | null
+  #state: ProducerState | null = null
+  #isClosed = false
   /** The state at an offset, cached between failed writes: a full disk must not cost a replay each time. */
   #beforeFailure: { readonly state: ProducerState; readonly writtenEndOffset: number } | null = null
   #highWatermark: number
@@ -45,17 +55,20 @@ export class PartitionProducers {
    * VerificationStateEntry.
    */
   #awaited: Map<ProducerKey, AwaitedBatch> | null = null
+  #searches: RetrySearches | null = null
 
   constructor(
     environment: StorageEnvironment,
+    topic: string,
     local: LocalLog,
     { snapshots, producers }: Pick<LoadedLog, 'snapshots' | 'producers'>,
     highWatermark: number,
   ) {
     this.#environment = environment
+    this.#topic = topic
     this.#local = local
     this.#snapshots = snapshots
-    this.#state = producers
+    this.#setState(producers)
     this.#highWatermark = highWatermark
     // Recovery has replayed markers that were committed long ago, and the high watermark may never move again.
     producers?.onHighWatermark(highWatermark)
@@ -95,8 +108,21 @@ export class PartitionProducers {
     this.#loaded(state)
   }
 
-  #loaded(state: ProducerState): ProducerState {
+  /** The log's producers no longer count towards the broker's limit. */
+  close(): void {
+    this.#isClosed = true
+    this.#setState(this.#state)
+  }
+
+  #setState(state: ProducerState | null): void {
+    this.#searches?.clear()
+    this.#state?.detach()
     this.#state = state
+    if (!this.#isClosed) state?.attach(this.#topic)
+  }
+
+  #loaded(state: ProducerState): ProducerState {
+    this.#setState(state)
     state.onHighWatermark(this.#highWatermark)
     state.settle(this.#local.logEndOffset)
     // The next sequence of a known producer is checked anyway.
@@ -109,9 +135,44 @@ export class PartitionProducers {
    */
   check(bytes: Uint8Array, view: DataView, origin: AppendOrigin): AppendResult | null {
     const response = this.checkSequence(bytes, view, origin)
-    if (response !== null || this.#awaited === null || !this.#isAhead(view, origin, this.#awaited)) return response
-    const text = `producer ${producerKey(view, 0)}: the previous batch was rejected and must be resent first`
-    return appendError(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, text)
+    if (response !== null) {
+      // A producer that was evicted and has written again lacks its earlier batches.
+      const isOutOfOrder = response.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+      return (isOutOfOrder ? this.#checkEvicted(bytes, view) : null) ?? response
+    }
+    if (this.#awaited !== null && this.#isAhead(view, origin, this.#awaited)) {
+      const text = `producer ${producerKey(view, 0)}: the previous batch was rejected and must be resent first`
+      return appendError(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, text)
+    }
+    const key = producerKey(view, 0)
+    const isUnknown = isClient(origin) && !this.state.knows(key)
+    const refusal = isUnknown ? (this.#checkRoom(bytes, view) ?? this.#checkEvicted(bytes, view)) : null
+    if (refusal === null) this.#searches?.onAppend(key)
+    return refusal
+  }
+
+  /** Refuses a new producer at the limit. One that may have written to this log before is never refused. */
+  #checkRoom(bytes: Uint8Array, view: DataView): AppendResult | null {
+    const { state } = this
+    const limit = this.#environment.producerLimit
+    const key = producerKey(view, 0)
+    const isNew = batch.batchBaseSequence(view, 0) === 0 && key > (state.evicted?.maxId ?? -1)
+    if (!isNew || limit.admits(state)) return null
+    this.refused(bytes)
+    const awaited = this.#awaited?.get(key)
+    limit.onRefused(() => this.#awaited?.get(key) === awaited && this.#awaited?.delete(key))
+    const text = `the broker has ${limit.maxCount} active producers (milena.max.producer.ids); reuse producers`
+    return appendError(ErrorCode.THROTTLING_QUOTA_EXCEEDED, text)
+  }
+
+  /** Returns null if the batch is not the retry of an evicted producer. */
+  #checkEvicted(bytes: Uint8Array, view: DataView): AppendResult | null {
+    const { evicted } = this.state
+    if (evicted === null || !mayBeRetry(evicted, producerKey(view, 0), batch.batchMaxTimestamp(view, 0))) return null
+    this.#searches ??= new RetrySearches(this.#local)
+    const result = this.#searches.resultFor(view, evicted.lastOffset)
+    if (result === SEARCHING) this.refused(bytes)
+    return result
   }
 
   /** As `check`, but only against the batches that are stored. */
@@ -150,6 +211,7 @@ export class PartitionProducers {
   /** The log follows another leader, which may have taken the batches that were refused here. */
   forgetAwaited(): void {
     this.#awaited = null
+    this.#searches?.clear()
   }
 
   /** The log replaces another, so the batches that were refused there still have to come first. */
@@ -220,7 +282,7 @@ export class PartitionProducers {
 
   /** Captures the state at a roll, where recovery will start. The returned function writes it, without an fsync. */
   snapshotLater(): () => void {
-    const bytes = encodeSnapshot(this.state.entries())
+    const bytes = encodeSnapshot(this.state.snapshotEntries())
     const { logEndOffset } = this.#local
     this.#snapshotSize = bytes.length
     return this.lacksSequences ? () => {} : () => this.#snapshots.writeEncoded(bytes, logEndOffset)
@@ -272,7 +334,7 @@ export class PartitionProducers {
   truncated(highWatermark: number): void {
     this.#highWatermark = highWatermark
     this.#beforeFailure = null
-    this.#state = null
+    this.#setState(null)
     this.#snapshots.truncateTo(this.#local.logEndOffset)
   }
 
@@ -286,13 +348,14 @@ export class PartitionProducers {
       this.#restore(before?.state.clone() ?? current?.before(writtenEndOffset) ?? null, highWatermark)
     } catch (error) {
       // The rollback is retried before the next append. For readers the old state is good enough.
-      this.#state = current
+      this.#setState(current)
       this.#beforeFailure = before
       throw error
     }
     this.#beforeFailure = before ?? { state: this.state.clone(), writtenEndOffset }
     for (const entry of current?.entries() ?? []) {
-      const sequence = firstSequence(entry)
+      // A producer with written batches may be unknown too, because it was evicted.
+      const sequence = firstSequenceFrom(entry, writtenEndOffset)
       if (!this.state.knows(entry.key)) this.#await(entry.key, entry.epoch, sequence)
     }
   }
@@ -301,7 +364,7 @@ export class PartitionProducers {
     this.#highWatermark = highWatermark
     this.#snapshots.truncateTo(this.#local.logEndOffset)
     this.#beforeFailure = null
-    this.#state = state
+    this.#setState(state)
     // Loads the state, because appends rely on it. A restored state does not know which markers have become visible.
     this.state.onHighWatermark(highWatermark)
   }

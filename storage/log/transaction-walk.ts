@@ -55,8 +55,9 @@ export class TransactionWalk {
   }
 
   #beginReplay() {
-    const { mayHaveGaps, snapshots } = this.#log
-    const known = mayHaveGaps ? null : this.#baseOffset === 0 ? new ProducerState() : snapshots.at(this.#baseOffset)
-    return { producers: known ?? new ProducerState(), isExact: known !== null }
+    const { mayHaveGaps, snapshots, environment } = this.#log
+    const empty = new ProducerState(environment.producerLimit)
+    const known = mayHaveGaps ? null : this.#baseOffset === 0 ? empty : snapshots.at(this.#baseOffset)
+    return { producers: known ?? empty, isExact: known !== null }
   }
 }

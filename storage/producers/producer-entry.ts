@@ -14,7 +14,7 @@ const MAX_SEQUENCE = 0x7fffffff
 /** Sequences wrap, so only this half of them counts as behind the last one. A batch in the other half follows a gap. */
 export const MAX_STORED_COUNT = 2 ** 30
 /** How much newer than its producer's last batch a retry may be: timestamps need not rise with the sequences. */
-const MAX_RETRY_LEAD_MS = 120_000
+export const MAX_RETRY_LEAD_MS = 120_000
 
 export function producerKey(view: DataView, position: number): ProducerKey {
   const id = getInt64(view, position + PRODUCER_ID)
@@ -31,6 +31,8 @@ export interface ProducerEntry {
   lastTimestamp: number
   /** When the producer was last seen writing records with such old timestamps; -1 if never. */
   seenMs: number
+  /** When the producer last wrote, which decides the order of eviction. A replay has only the records' timestamps. */
+  activeMs: number
   /** The producer has written since the last expiry check. */
   hasWritten: boolean
   /** -1: no open transaction. */
@@ -58,6 +60,7 @@ export function createEntry(key: ProducerKey, sinceOffset = NONE): ProducerEntry
     coordinatorEpoch: NONE,
     lastTimestamp: NONE,
     seenMs: NONE,
+    activeMs: NONE,
     hasWritten: true,
     currentTransactionFirstOffset: NONE,
     lastMarkerOffset: NONE,
@@ -104,9 +107,12 @@ export function entryBelow(entry: ProducerEntry, offset: number): ProducerEntry 
   return batches.length === 0 ? null : below
 }
 
-/** The first sequence of the oldest retained batch; -1 if there is none. */
-export function firstSequence({ batches }: ProducerEntry): number {
-  return batches.length === 0 ? NO_SEQUENCE : firstOf(batches[0]!, batches[2]!)
+/** The first sequence of the oldest retained batch at `offset` or above; -1 if there is none. */
+export function firstSequenceFrom({ batches }: ProducerEntry, offset: number): number {
+  for (let index = 0; index < batches.length; index += STRIDE) {
+    if (batches[index + 1]! >= offset) return firstOf(batches[index]!, batches[index + 2]!)
+  }
+  return NO_SEQUENCE
 }
 
 export function firstOf(last: number, delta: number): number {

@@ -95,8 +95,8 @@ function hasCountEntry({ batches, storedCount }: ProducerEntry): boolean {
   return batches.length > STRIDE || (batches.length > 0 && storedCount > batches.at(-2)! + 1)
 }
 
-/** What is wrong with the snapshot, as text, or its entries. */
-export function decodeSnapshot(bytes: Uint8Array): ProducerEntry[] | string {
+/** What is wrong with the snapshot, as text, or its entries. They come one at a time, because not all may fit. */
+export function decodeSnapshot(bytes: Uint8Array): Generator<ProducerEntry> | string {
   if (bytes.length < HEADER_SIZE) return `has ${bytes.length} bytes`
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const version = view.getInt16(0)
@@ -104,8 +104,12 @@ export function decodeSnapshot(bytes: Uint8Array): ProducerEntry[] | string {
   if (view.getUint32(CRC_POSITION) !== crc32c(bytes, COUNT_POSITION)) return 'fails its checksum'
   const count = view.getInt32(COUNT_POSITION)
   if (bytes.length !== HEADER_SIZE + count * ENTRY_SIZE) return `states ${count} entries in ${bytes.length} bytes`
-  const entries: ProducerEntry[] = []
-  for (let position = HEADER_SIZE; position < bytes.length; position += ENTRY_SIZE) {
+  return decodeEntries(view)
+}
+
+function* decodeEntries(view: DataView): Generator<ProducerEntry> {
+  let last: ProducerEntry | undefined
+  for (let position = HEADER_SIZE; position < view.byteLength; position += ENTRY_SIZE) {
     const id = getInt64(view, position)
     const entry = createEntry(Number.isSafeInteger(id) ? id : view.getBigInt64(position))
     entry.hasWritten = false
@@ -114,7 +118,8 @@ export function decodeSnapshot(bytes: Uint8Array): ProducerEntry[] | string {
     entry.coordinatorEpoch = view.getInt32(position + 34)
     entry.currentTransactionFirstOffset = getInt64(view, position + 38)
     const lastOffset = getInt64(view, position + 14)
-    const previous = entries.at(-1)?.key === entry.key ? entries.pop() : undefined
+    const previous = last?.key === entry.key ? last : undefined
+    if (last !== undefined && previous === undefined) yield last
     if (previous !== undefined) entry.batches.push(...previous.batches.slice(-(BATCHES_KEPT - 1) * STRIDE))
     // A producer that only ended transactions has no batch.
     if (lastOffset >= 0) {
@@ -124,7 +129,7 @@ export function decodeSnapshot(bytes: Uint8Array): ProducerEntry[] | string {
       const storedDelta = view.getInt32((hasCount ? position - ENTRY_SIZE : position) + 22)
       entry.storedCount = lastSequence(entry) < 0 ? 0 : Math.min(storedDelta + 1, MAX_STORED_COUNT)
     }
-    entries.push(entry)
+    last = entry
   }
-  return entries
+  if (last !== undefined) yield last
 }

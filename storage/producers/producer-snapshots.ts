@@ -58,7 +58,7 @@ export class ProducerSnapshots {
 
   /** Does nothing if the state is incomplete. */
   write(producers: ProducerState, offset: number): void {
-    if (!this.isIncomplete(producers)) this.writeEncoded(encodeSnapshot(producers.entries()), offset)
+    if (!this.isIncomplete(producers)) this.writeEncoded(encodeSnapshot(producers.snapshotEntries()), offset)
   }
 
   /** Does not fsync: the fsync of the segment that ends at `offset` covers the file. */
@@ -90,7 +90,7 @@ export class ProducerSnapshots {
     const bytes = readFile(this.#environment.host.disk, this.#path(offset))
     const entries = bytes === null ? 'is missing' : decodeSnapshot(bytes)
     if (typeof entries === 'string') return entries
-    const producers = new ProducerState()
+    const producers = new ProducerState(this.#environment.producerLimit)
     producers.load(entries)
     return producers
   }
@@ -148,7 +148,7 @@ export class ProducerSnapshots {
    * does not keep. A producer's batches in flight are seldom further back.
    */
   recent(segments: readonly Segment[]): ProducerState {
-    const producers = new ProducerState()
+    const producers = new ProducerState(this.#environment.producerLimit)
     let first = segments.length - 1
     let left = MAX_RECALLED_SIZE - (segments[first]?.writtenSize ?? 0)
     while (first > 0 && left > 0) left -= segments[--first]!.writtenSize
@@ -173,7 +173,7 @@ export class ProducerSnapshots {
       this.#offsets.splice(index, 1)
       this.#remove(offset)
     }
-    return { producers: new ProducerState(), offset: beginOffset }
+    return { producers: new ProducerState(this.#environment.producerLimit), offset: beginOffset }
   }
 
   #path(offset: number): string {

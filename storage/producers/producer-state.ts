@@ -10,14 +10,17 @@
 //   last stable offset = min(high watermark, first offset of either kind)
 //
 // Invariants: first offsets in #ongoing are those of the entries with currentTransactionFirstOffset ≥ 0, one for one.
+// Under a ProducerLimit, #entries is in the order in which the producers last wrote, and the first ones may be evicted.
 // Producer ids are keyed as numbers, the few that are no safe integers as bigint: a Map of numbers costs a third.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as batch from '../../protocol/records/batch.ts'
 import { controlTypeOf, markerCoordinatorEpoch } from '../../protocol/records/control.ts'
 import { readBatch } from '../../protocol/records/record.ts'
+import { ACTIVITY_STEP_MS, type ProducerHolder, type ProducerLimit } from '../limits/producer-limit.ts'
 import type { AbortedTransaction } from '../segment/transaction-index.ts'
 import { StorageFault } from '../storage-fault.ts'
+import { type EvictedProducers, evictionEntry, isEvictionEntry, withEvicted } from './evicted-producers.ts'
 import {
   BATCHES_KEPT,
   checkExpired,
@@ -103,7 +106,7 @@ const verdict: ProducerVerdict = {
   timestamp: 0,
 }
 
-export class ProducerState {
+export class ProducerState implements ProducerHolder<ProducerEntry> {
   /** The end of the last damaged batches that the replay has passed over, or 0. Their sequences are unknown. */
   skippedEndOffset = 0
   #entries: Map<ProducerKey, ProducerEntry> = NO_ENTRIES
@@ -115,6 +118,19 @@ export class ProducerState {
   #undos: MarkerUndo[] = NO_UNDOS
   /** The offset of the last marker that can no longer be undone. */
   #settledOffset = NONE
+  readonly #limit: ProducerLimit | null
+  /** The state is a log's current one, and counts towards the limit. Any other may hold up to the whole limit. */
+  #isLive = false
+  #evicted: EvictedProducers | null = null
+
+  constructor(limit: ProducerLimit | null = null) {
+    this.#limit = limit
+  }
+
+  /** null if no producer was evicted. */
+  get evicted(): EvictedProducers | null {
+    return this.#evicted
+  }
 
   get size(): number {
     return this.#entries.size
@@ -133,13 +149,45 @@ export class ProducerState {
     return this.#entries.values()
   }
 
-  load(entries: readonly ProducerEntry[]): void {
-    for (const entry of entries) this.#remember(entry)
-    this.#findOngoing(entries)
+  *snapshotEntries(): Generator<ProducerEntry> {
+    if (this.#evicted !== null) yield evictionEntry(this.#evicted)
+    yield* this.#entries.values()
   }
 
-  #findOngoing(entries: readonly ProducerEntry[]): void {
-    const open = entries.filter((entry) => entry.currentTransactionFirstOffset !== NONE)
+  load(entries: Iterable<ProducerEntry>): void {
+    for (const entry of entries) {
+      if (isEvictionEntry(entry)) this.#noteEvicted(entry)
+      else this.#add(entry, entry.lastTimestamp)
+    }
+    this.#findOngoing()
+  }
+
+  /** The state has become the current one of a log of this topic. */
+  attach(topic: string): void {
+    this.#isLive = true
+    this.#limit?.add(this, topic)
+  }
+
+  detach(): void {
+    this.#isLive = false
+    this.#limit?.remove(this)
+  }
+
+  *evictable(): Generator<ProducerEntry, undefined> {
+    for (const entry of this.#entries.values()) if (entry.currentTransactionFirstOffset === NONE) yield entry
+  }
+
+  evict(entry: ProducerEntry): void {
+    this.#forget(entry.key)
+    this.#noteEvicted(entry)
+  }
+
+  #noteEvicted(entry: ProducerEntry): void {
+    this.#evicted = withEvicted(this.#evicted, entry, this.#limit?.clock.now() ?? entry.lastTimestamp)
+  }
+
+  #findOngoing(): void {
+    const open = [...this.#entries.values()].filter((entry) => entry.currentTransactionFirstOffset !== NONE)
     open.sort((a, b) => a.currentTransactionFirstOffset - b.currentTransactionFirstOffset)
     for (const entry of open) this.#began(entry.currentTransactionFirstOffset, entry.key)
   }
@@ -150,12 +198,13 @@ export class ProducerState {
 
   /** An independent copy, to restore after a failed write. */
   clone(): ProducerState {
-    const copy = new ProducerState()
+    const copy = new ProducerState(this.#limit)
     for (const entry of this.#entries.values()) copy.#remember(copyOf(entry))
     for (const [firstOffset, key] of this.#ongoing) copy.#began(firstOffset, key)
     for (const [firstOffset, lastOffset] of this.#unreplicated) copy.#decided(firstOffset, lastOffset)
     copy.#undos = this.#undos.length === 0 ? NO_UNDOS : [...this.#undos]
     copy.#settledOffset = this.#settledOffset
+    copy.#evicted = this.#evicted
     copy.skippedEndOffset = this.skippedEndOffset
     return copy
   }
@@ -179,7 +228,7 @@ export class ProducerState {
       }
       if (batches.length === kept) continue
       if (entry.sinceOffset >= endOffset) {
-        earlier.#entries.delete(entry.key)
+        earlier.#forget(entry.key)
         continue
       }
       if (batches.length === 0) {
@@ -211,12 +260,12 @@ export class ProducerState {
         undos.push(undo)
         break
       }
-      if (undo.before === null) this.#entries.delete(undo.key)
+      if (undo.before === null) this.#forget(undo.key)
       else this.#remember(copyOf(undo.before))
     }
     for (const [first, last] of this.#unreplicated) if (last >= endOffset) this.#unreplicated.delete(first)
     this.#ongoing = NO_TRANSACTIONS
-    this.#findOngoing([...this.#entries.values()])
+    this.#findOngoing()
   }
 
   /**
@@ -287,9 +336,9 @@ export class ProducerState {
     if (!batch.hasProducerId(view, position)) return null
     if (batch.isControl(view, position)) return this.#applyMarker(bytes, view, position)
     const baseOffset = batch.batchBaseOffset(view, position)
-    const entry = this.#entry(producerKey(view, position), baseOffset)
     const delta = batch.batchLastOffsetDelta(view, position)
     const timestamp = batch.batchMaxTimestamp(view, position)
+    const entry = this.#writingEntry(producerKey(view, position), baseOffset, timestamp)
     setEpoch(entry, batch.batchProducerEpoch(view, position))
     countStored(entry, batch.batchBaseSequence(view, position), delta)
     if (entry.batches.length === BATCHES_KEPT * STRIDE) entry.batchBefore = entry.batches.splice(0, STRIDE)
@@ -358,9 +407,10 @@ export class ProducerState {
     let count = 0
     for (const [key, entry] of this.#entries) {
       if (!checkExpired(entry, now, expirationMs)) continue
-      this.#entries.delete(key)
+      this.#forget(key)
       count++
     }
+    if (this.#evicted !== null && now - this.#evicted.sinceMs >= expirationMs) this.#evicted = null
     return count
   }
 
@@ -393,7 +443,7 @@ export class ProducerState {
     const offset = batch.batchBaseOffset(view, position)
     const key = producerKey(view, position)
     this.#keepUndo(offset, key)
-    const entry = this.#entry(key, offset)
+    const entry = this.#writingEntry(key, offset, marker.timestamp)
     setEpoch(entry, batch.batchProducerEpoch(view, position))
     if (entry.batches.length === 0) entry.batchBefore = NO_BATCH
     entry.coordinatorEpoch = marker.coordinatorEpoch
@@ -427,6 +477,10 @@ export class ProducerState {
     this.#entries.set(entry.key, entry)
   }
 
+  #forget(key: ProducerKey): void {
+    if (this.#entries.delete(key) && this.#isLive) this.#limit?.onResized(-1)
+  }
+
   #began(firstOffset: number, key: ProducerKey): void {
     if (this.#ongoing === NO_TRANSACTIONS) this.#ongoing = new Map()
     this.#ongoing.set(firstOffset, key)
@@ -437,12 +491,39 @@ export class ProducerState {
     this.#unreplicated.set(firstOffset, markerOffset)
   }
 
-  #entry(key: ProducerKey, offset: number): ProducerEntry {
-    let entry = this.#entries.get(key)
-    if (entry === undefined) {
-      entry = createEntry(key, offset)
-      this.#remember(entry)
+  /** The entry of a producer that writes at `offset`. */
+  #writingEntry(key: ProducerKey, offset: number, timestamp: number): ProducerEntry {
+    const entry = this.#entries.get(key)
+    if (entry === undefined) return this.#add(createEntry(key, offset), timestamp)
+    const activeMs = this.#activeMs(timestamp)
+    if (activeMs - entry.activeMs >= ACTIVITY_STEP_MS) {
+      entry.activeMs = activeMs
+      this.#entries.delete(key)
+      this.#entries.set(key, entry)
     }
+    return entry
+  }
+
+  #activeMs(timestamp: number): number {
+    if (this.#limit === null) return NONE
+    const nowMs = this.#limit.clock.now()
+    return this.#isLive ? nowMs : Math.min(nowMs, timestamp)
+  }
+
+  #add(entry: ProducerEntry, timestamp: number): ProducerEntry {
+    const limit = this.#limit
+    if (this.#isLive) {
+      limit?.makeRoom()
+      limit?.onResized(1)
+    } else if (limit !== null && this.size >= limit.maxCount && this.size % limit.roundCount === 0) {
+      // The size is tested only now and then, because open transactions may keep it above the limit.
+      for (const idle of this.evictable()) {
+        if (this.size <= limit.maxCount - limit.roundCount) break
+        this.evict(idle)
+      }
+    }
+    entry.activeMs = this.#activeMs(timestamp)
+    this.#remember(entry)
     return entry
   }
 }

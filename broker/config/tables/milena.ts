@@ -72,6 +72,10 @@ export const milenaConfigs = {
     internal: true,
     doc: 'From so many bytes on, what waits for the journal is synced beside the record under way: by default a batch.',
   }),
+  'milena.max.producer.ids': int(null, {
+    min: 1,
+    doc: 'Producers that a broker remembers, counted once for each partition. The default is one per 2 KiB of heap.',
+  }),
   'milena.tail.cache.max.bytes': int(67_108_864, {
     // The controller replays its newest records from this cache, before they are written.
     min: 65_536,

@@ -16,6 +16,7 @@ const RETRIABLE: ReadonlySet<number> = new Set([
   ErrorCode.NOT_ENOUGH_REPLICAS,
   ErrorCode.KAFKA_STORAGE_ERROR,
   ErrorCode.REQUEST_TIMED_OUT,
+  ErrorCode.THROTTLING_QUOTA_EXCEEDED,
 ])
 
 interface Refusal {

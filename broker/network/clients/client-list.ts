@@ -8,6 +8,7 @@ import type { Peer } from '../dispatcher.ts'
 import { SECURITY_PROTOCOLS } from '../security-protocol.ts'
 import { ANONYMOUS, Client, type ClientRefusal, claimsToBeBroker } from './client.ts'
 import { ClientHistory } from './client-history.ts'
+import { Creators } from './creators.ts'
 import { type Refusal, RefusalStreaks } from './refusal-streaks.ts'
 import type { Traffic } from './traffic.ts'
 
@@ -35,6 +36,8 @@ export class ClientList {
   readonly ofUsers = new ClientHistory('user')
   readonly ofStrangers = new ClientHistory('address')
   readonly streaks: RefusalStreaks
+  /** Those that ask this broker for new producer ids. */
+  readonly producerCreators: Creators
   readonly refusalCounts = new Map(REFUSAL_KINDS.map((kind) => [kind, 0]))
   /** A key is the API, its version, the software and its version, separated by spaces. */
   readonly oldVersionCounts = new Map<string, number>()
@@ -45,6 +48,7 @@ export class ClientList {
   constructor(clock: Clock) {
     this.#clock = clock
     this.streaks = new RefusalStreaks(clock)
+    this.producerCreators = new Creators(clock)
   }
 
   onOpen(peer: Peer): void {

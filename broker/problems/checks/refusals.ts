@@ -135,7 +135,7 @@ function streakText({ client, refusal: { subject, message } }: RefusalStreak): s
 }
 
 /** Such as `client "billing" of User:ada at 10.0.0.7 on CLIENTS`. */
-function clientText(client: ClientIdentity): string {
+export function clientText(client: ClientIdentity): string {
   const { clientId, user, address, listener } = client
   const id = clientId === null ? 'a client' : `client ${JSON.stringify(clientId)}`
   return `${id}${isLoggedIn(client) ? ` of ${user}` : ''}${address && ` at ${address}`} on ${listener}`

@@ -10,7 +10,9 @@ export function keepLastBatches(node: SimulatedNode, offset: number): void {
   const path = `${DIRECTORY}/${String(offset).padStart(20, '0')}.snapshot`
   const entries = decodeSnapshot(node.disk.bytes(path))
   if (typeof entries === 'string') throw new Error(entries)
-  const bytes = encodeSnapshot(entries.map((one) => ({ ...one, batches: one.batches.slice(-STRIDE), storedCount: 0 })))
+  const bytes = encodeSnapshot(
+    Array.from(entries, (one) => ({ ...one, batches: one.batches.slice(-STRIDE), storedCount: 0 })),
+  )
   const file = node.host.disk.open(path, 'write')
   file.truncate(bytes.length)
   file.writeSync([bytes], 0)

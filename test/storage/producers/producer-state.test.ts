@@ -235,7 +235,7 @@ t.test('a snapshot has the earlier batches of the 10,000 producers that wrote la
   for (const sequence of [0, 1]) for (let id = 10_001n; id >= 0n; id--) producers.send({ id, sequence })
   const entries = decodeSnapshot(encodeSnapshot(producers.state.entries()))
   if (typeof entries === 'string') throw new Error(entries)
-  const shortened = entries.filter(({ batches }) => batches.length === 4)
+  const shortened = [...entries].filter(({ batches }) => batches.length === 4)
   t.strictSame(
     shortened.map(({ key, storedCount }) => [key, storedCount]),
     [

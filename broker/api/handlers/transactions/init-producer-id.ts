@@ -9,15 +9,16 @@ import { handler } from '../handler.ts'
 const NO_PRODUCER = { producerId: -1n, producerEpoch: -1 }
 const FENCED_SINCE = 4
 
-export const initProducerId = handler('InitProducerId', async (services, request, { apiVersion }) => {
+export const initProducerId = handler('InitProducerId', async (services, request, context) => {
   const { transactionalId, transactionTimeoutMs, producerId, producerEpoch } = request
   // Either both of the id and the epoch to be continued are given, or neither.
   if ((producerId === -1n) !== (producerEpoch === -1)) return { errorCode: ErrorCode.INVALID_REQUEST, ...NO_PRODUCER }
+  if (producerId === -1n) services.clientList.producerCreators.add(context)
   if (transactionalId !== null) {
     const current = producerId === -1n ? null : { producerId, producerEpoch }
     const init = { transactionalId, timeoutMs: transactionTimeoutMs, current }
     const response = await services.transactions.initProducerId(init)
-    const isOld = apiVersion < FENCED_SINCE && response.errorCode === ErrorCode.PRODUCER_FENCED
+    const isOld = context.apiVersion < FENCED_SINCE && response.errorCode === ErrorCode.PRODUCER_FENCED
     return isOld ? { ...response, errorCode: ErrorCode.INVALID_PRODUCER_EPOCH } : response
   }
   const next = await services.producerIds.next()

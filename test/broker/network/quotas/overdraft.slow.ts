@@ -149,7 +149,8 @@ t.test('a full heap refuses records and state, but garbage does not', async (t) 
   const nodes = new Nodes()
   const heap = { liveSize: 0, garbageSize: 0 }
   const collect = () => Object.assign(heap, { garbageSize: 0 })
-  Object.assign(nodes.node(1).host, { heap: { oldSize: () => heap.liveSize + heap.garbageSize, collect } })
+  const oldSize = () => heap.liveSize + heap.garbageSize
+  Object.assign(nodes.node(1).host, { heap: { maxSize: () => 2 ** 30, oldSize, collect } })
   await nodes.start(1, { ...LIMITED, 'milena.limit.heap.bytes': '1000000', 'offsets.topic.replication.factor': '1' })
   const client = await nodes.connect(1)
   await client.createTopic('a')

@@ -1,0 +1,51 @@
+// How much of its limit each kind of state takes that clients make this broker keep.
+
+import { type Family, family, single } from '../../host/metrics/exposition.ts'
+import type { Creators } from '../network/clients/creators.ts'
+import type { MetricSources } from './sources.ts'
+
+export interface StateUse {
+  /** A label of the metrics, and the part of a problem. */
+  readonly kind: string
+  /** The fraction of the limit that is used. It can exceed 1. */
+  readonly usage: number
+  readonly refusalCount: number
+  readonly creators: Creators
+}
+
+export function stateUses({ environment, clientList }: MetricSources): StateUse[] {
+  const { count, maxCount, refusalCount } = environment.producerLimit
+  return [{ kind: 'producers', usage: count / maxCount, refusalCount, creators: clientList.producerCreators }]
+}
+
+export function stateFamilies(sources: MetricSources): Family[] {
+  const { producerLimit } = sources.environment
+  const byKind = (value: (use: StateUse) => number) => () =>
+    stateUses(sources).map((use) => ({ labels: { kind: use.kind }, value: value(use) }))
+  return [
+    single(
+      'kafka_server_replicamanager_produceridcount',
+      'gauge',
+      'Number of producers that this broker remembers, counted once for each partition.',
+      () => producerLimit.count,
+    ),
+    single(
+      'milena_producer_evictions_total',
+      'counter',
+      'Producers that were forgotten before they expired, to stay within milena.max.producer.ids.',
+      () => producerLimit.evictionCount,
+    ),
+    family(
+      'milena_client_state_usage_ratio',
+      'gauge',
+      'The fraction of its limit that a kind of state of clients takes.',
+      byKind(({ usage }) => usage),
+    ),
+    family(
+      'milena_client_state_refusals_total',
+      'counter',
+      'Requests that were refused because a kind of state of clients was at its limit.',
+      byKind(({ refusalCount }) => refusalCount),
+    ),
+  ]
+}
