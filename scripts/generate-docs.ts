@@ -14,6 +14,7 @@ import { protocolSections } from './doc-generators/protocol.ts'
 import { queueSettingSections } from './doc-generators/queue-settings.ts'
 import { restRouteSections } from './doc-generators/rest-routes.ts'
 import { runbookSections } from './doc-generators/runbook.ts'
+import { startRuleSections } from './doc-generators/start-rule.ts'
 
 const fileOf = (page: string): URL => new URL(`../${page}`, import.meta.url)
 
@@ -29,6 +30,7 @@ export async function generatedPages(): Promise<Map<string, string>> {
     'docs/reference/performance.md': benchmarks.performance,
     'docs/reference/properties.md': propertySections(),
     'docs/reference/queues.md': queueSettingSections(),
+    'docs/reference/start.md': startRuleSections(),
     'docs/reference/kafka-apis.md': protocolSections(),
     'docs/reference/clients.md': clientSections(),
     'docs/reference/rest-routes.md': await restRouteSections(),

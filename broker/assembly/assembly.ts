@@ -15,6 +15,7 @@ import { roleOf } from '../config/node-role.ts'
 import type { Properties } from '../config/properties.ts'
 import { unusableSettings } from '../config/unusable-settings.ts'
 import { ControlPlane, chooseBackend } from '../controller/backends/control-plane.ts'
+import { checkStart } from '../controller/backends/start/check.ts'
 import { serveNodeReports } from '../metrics/node-report.ts'
 import { checkHosts, type OpenListener } from '../network/listeners.ts'
 import { refuseUnmounted } from '../replication/log-dirs/known-dirs.ts'
@@ -140,11 +141,12 @@ async function startParts(
   const { http, httpListeners } = await openHttp(node)
   await checkHosts(machine.network, node.listeners)
   refuseUnmounted(machine.disk, node.config)
+  const facts = await checkStart(node)
   // The metadata of voters is in reach only once they serve each other, so a voter binds its ports first.
   const joined = voter && (await voter.join(node))
   if (ownership.owesPause) await pauseForRestorer(node)
   ownership.owesPause = false
-  const backend = await chooseBackend(node, joined?.voters)
+  const backend = await chooseBackend(node, facts, joined?.voters)
   // Directories that have an id are opened without the controllers, so that their errors are reported at once.
   const isFormatted = backend.asksOthersForClusterId && hasClusterId(machine.disk, node.config)
   const storage = openStorage(node, backend, isFormatted ? null : await backend.clusterIdForNewDirectories())

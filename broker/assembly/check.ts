@@ -8,6 +8,7 @@ import { refuseOtherNode } from '../../storage/directory/meta-properties.ts'
 import { etcdEndpoints } from '../config/etcd.ts'
 import { logDirPaths } from '../config/log-dir-path.ts'
 import type { Properties } from '../config/properties.ts'
+import { checkStart } from '../controller/backends/start/check.ts'
 import { parseHttpListener } from '../metrics/endpoints/operator-http.ts'
 import { refuseUnmounted } from '../replication/log-dirs/known-dirs.ts'
 import { checkLogDirs, identityOf } from '../replication/log-dirs/open-log-dirs.ts'
@@ -37,6 +38,8 @@ export async function checkSettings(host: Host, properties: Properties): Promise
       await node.openEtcdTls()
     }
     warnOfIneffectiveSettings(node)
+    refuseUnmounted(host.disk, config)
+    await checkStart(node)
     checkDirectories(node)
     if (config.role.isVoter) await (await import('./voter.ts')).checkVoter(node)
     checkBucket(node)
@@ -50,7 +53,6 @@ export async function checkSettings(host: Host, properties: Properties): Promise
 }
 
 function checkDirectories({ host: { disk }, config, nodeId }: NodeSetup): void {
-  refuseUnmounted(disk, config)
   checkLogDirs(disk, config, null)
   for (const path of logDirPaths(config.get('log.dirs'))) {
     const identity = identityOf(disk, path)

@@ -16,7 +16,6 @@ import type { EtcdClient } from '../controller/backends/etcd/client.ts'
 import { EtcdError } from '../controller/backends/etcd/etcd-error.ts'
 import { LogStore } from '../controller/backends/etcd/store.ts'
 import { connectEtcd } from '../controller/backends/etcd-backend.ts'
-import { hasOwnMetadata } from '../controller/backends/etcd-join.ts'
 import { exists, findMarker, isMarked, refuseMarkedDirectories } from '../controller/backends/marker.ts'
 import { EtcdCopies, instancesOnEtcd, mayOffer, offerCopies } from '../controller/backends/recovery/etcd-copies.ts'
 import { findEtcdLog } from '../controller/backends/recovery/etcd-log.ts'
@@ -30,6 +29,7 @@ import {
   statesIn,
   withOwn,
 } from '../controller/backends/recovery/sources.ts'
+import { hasOwnMetadata } from '../controller/backends/start/directories.ts'
 import { findVoters } from '../controller/backends/voters/access.ts'
 import { ListenerError } from '../network/listeners.ts'
 import { openEtcdTls } from '../security/tls/etcd-tls.ts'

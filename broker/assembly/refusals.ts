@@ -1,14 +1,11 @@
 // How a start, and the check of its settings, report what the operator can correct.
 
-import type { Disk } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
-import { META_PROPERTIES } from '../../storage/file-names.ts'
 import { KeyUnavailable } from '../../storage/log-cipher.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
-import { logDirPaths } from '../config/log-dir-path.ts'
 import { checkProperties, type Properties } from '../config/properties.ts'
 import { splitClusterFinding } from '../config/split-cluster.ts'
-import { exists } from '../controller/backends/marker.ts'
+import { isFormatted } from '../controller/backends/start/directories.ts'
 import { RegistrationError } from '../metadata/broker-lifecycle.ts'
 import { RestoreError } from '../metadata/restore-progress.ts'
 import { ListenerError } from '../network/listeners.ts'
@@ -18,16 +15,10 @@ import { ConfigError } from './options.ts'
 export function acceptProperties({ disk, logger }: Host, properties: Properties): void {
   const { errors, warnings } = checkProperties(properties, (path) => disk.exists(path))
   if (errors.length > 0) throw new ConfigError(errors.join('; '))
-  const split = splitClusterFinding(properties, () => isUnformatted(disk, new BrokerConfig(properties)))
-  if (split?.isError) throw new ConfigError(split.message)
+  const split = splitClusterFinding(properties, () => !isFormatted(disk, new BrokerConfig(properties)))
   for (const warning of warnings) logger.warn(warning)
-  if (split !== null) logger.warn(split.message)
-}
-
-/** The directories of a Kafka with ZooKeeper count as formatted: a later step refuses them with its own advice. */
-function isUnformatted(disk: Disk, config: BrokerConfig): boolean {
-  const paths = [...logDirPaths(config.get('log.dirs')), config.metadataDirPath]
-  return !paths.some((path) => exists(disk, `${path}/${META_PROPERTIES}`))
+  // The rule for the start reports the error.
+  if (split !== null && !split.isError) logger.warn(split.message)
 }
 
 /** Turns the errors of the broker's parts into ConfigError, and returns any other error as it is. */

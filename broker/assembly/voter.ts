@@ -10,11 +10,10 @@ import { VoterDispatch } from '../api/voter-dispatch.ts'
 import { votersOf } from '../config/controllers.ts'
 import { logDirPaths } from '../config/log-dir-path.ts'
 import { imageOf, readBrokerFiles } from '../controller/backends/metadata-copy.ts'
+import { hasMetadata } from '../controller/backends/start/directories.ts'
 import type { VoterAccess } from '../controller/backends/voters/access.ts'
 import { readRecord, VoterDirectory } from '../controller/backends/voters/directory.ts'
-import { hasMetadata, refuseSharedLog } from '../controller/backends/voters/holdings.ts'
 import { Voter } from '../controller/backends/voters/voter.ts'
-import { refuseUnmigrated } from '../controller/backends/zookeeper.ts'
 import { MetadataImage } from '../metadata/image.ts'
 import type { RequestDispatcher } from '../network/dispatcher.ts'
 import { checkLogDirs, identityOf } from '../replication/log-dirs/open-log-dirs.ts'
@@ -31,13 +30,11 @@ import { until } from './until.ts'
 /** Writes nothing. Resolves to what runs the member. Rejects with ConfigError or StorageFault. */
 export async function checkVoter({ host, config, properties, nodeId }: NodeSetup) {
   const { disk } = host
-  await refuseUnmigrated(disk, config)
   const clusterId = checkLogDirs(disk, config, null)
   for (const path of [...logDirPaths(config.get('log.dirs')), config.metadataDirPath]) {
     const identity = identityOf(disk, path)
     if (identity !== null) refuseOtherNode(path, identity, nodeId)
   }
-  refuseSharedLog(disk, config)
   const voterIds = votersOf(properties).map((voter) => voter.nodeId)
   readRecord(disk, config, voterIds)
   return { ...(await findEtcd(host)), voterIds, clusterId }

@@ -23,17 +23,22 @@ import type {
 } from './backend.ts'
 import { localBackend } from './local-backend.ts'
 import { remoteBackend } from './remote-backend.ts'
+import type { NodeFacts } from './start/facts.ts'
 import type { VoterAccess } from './voters/access.ts'
-import { refuseUnmigrated } from './zookeeper.ts'
 
 /** For the image to show the new leaders after a controlled shutdown, so that error responses can name them. */
 const HAND_OVER_MS = 500
 
 /** `voters` is given on a node that is one of them. */
-export async function chooseBackend(node: NodeContext, voters: VoterAccess | null = null): Promise<MetadataBackend> {
-  await refuseUnmigrated(node.host.disk, node.config)
-  if (node.config.role.isOnEtcd) return (await import('./etcd-backend.ts')).etcdBackend(node, voters)
-  return node.config.role.isBrokerOnly ? remoteBackend(node) : localBackend(node)
+export async function chooseBackend(
+  node: NodeContext,
+  facts: NodeFacts,
+  voters: VoterAccess | null = null,
+): Promise<MetadataBackend> {
+  const { home } = facts.settings.role
+  if (home === 'own log') return localBackend(node, facts)
+  if (home === 'controllers') return remoteBackend(node, facts)
+  return (await import('./etcd-backend.ts')).etcdBackend(node, facts, voters)
 }
 
 export class ControlPlane {

@@ -18,9 +18,11 @@ import { StaleReports } from './etcd/stale-reports.ts'
 import { EtcdStatusPoll } from './etcd/status-poll.ts'
 import { LogStore } from './etcd/store.ts'
 import { Survivor } from './etcd/survivors.ts'
-import { EtcdJoin, hasOwnMetadata, lossIn, restoreAdvice } from './etcd-join.ts'
+import { EtcdJoin, lossIn } from './etcd-join.ts'
 import { MoveStore } from './move/move-store.ts'
-import { SeenMetadata } from './seen-metadata.ts'
+import { restoreAdvice, SeenMetadata } from './seen-metadata.ts'
+import { hasOwnMetadata } from './start/directories.ts'
+import type { NodeFacts } from './start/facts.ts'
 import { shareVoters, type VoterAccess } from './voters/access.ts'
 
 interface Connected {
@@ -30,11 +32,15 @@ interface Connected {
   readonly voters: VoterAccess | null
 }
 
-export async function etcdBackend(node: NodeContext, voters: VoterAccess | null): Promise<MetadataBackend> {
+export async function etcdBackend(
+  node: NodeContext,
+  facts: NodeFacts,
+  voters: VoterAccess | null,
+): Promise<MetadataBackend> {
   const { host, config } = node
   const slowdown = new EtcdSlowdown(host.clock, node.starvation)
   const { client, store, moves } = await connectEtcd(node, () => slowdown.factor, voters?.endpoints)
-  const join = new EtcdJoin(node, client, store, moves, voters?.founding)
+  const join = new EtcdJoin({ node, facts, client, store, moves, founding: voters?.founding ?? null })
   return {
     isLocal: hasOwnMetadata(host.disk, config),
     asksOthersForClusterId: true,
@@ -148,7 +154,7 @@ function open(
       shareVoters: voters === null ? undefined : shareVoters(node, voters),
       statusPoll: new EtcdStatusPoll(host.clock, client, store.keys.staleReport),
       problem: () => election.problem,
-      lossAdvice: () => restoreAdvice(seen),
+      lossAdvice: () => restoreAdvice(seen.copied?.endOffset ?? null),
       start(loader) {
         metadata = loader
         loader.subscribe((image, { from }) => {

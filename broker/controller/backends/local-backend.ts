@@ -12,17 +12,19 @@ import { Controller } from '../controller.ts'
 import { LocalQuorum } from '../local-quorum.ts'
 import { hasMetadataLog } from '../log-check.ts'
 import type { MetadataBackend, NodeContext, NodeEndpoints, NodeStorage, OpenBackend } from './backend.ts'
-import { exists, refuseMarkedDirectories } from './marker.ts'
+import { exists } from './marker.ts'
 import { readCopyFile, replacedName } from './metadata-copy.ts'
 import { findLocalLog, finishReplacement, isBeingReplaced } from './recovery/local-log.ts'
 import { recoverAtStart } from './recovery/plan.ts'
 import { statesOfNode } from './recovery/sources.ts'
 import { SeenMetadata } from './seen-metadata.ts'
-import { beforeFirstRecord, refuseSuperseded, StartupCheck } from './startup-check.ts'
+import { refusalError } from './start/case.ts'
+import type { NodeFacts } from './start/facts.ts'
+import { decideStart } from './start/rule.ts'
+import { beforeFirstRecord, isSuperseded, StartupCheck } from './startup-check.ts'
 
-export async function localBackend(node: NodeContext): Promise<MetadataBackend> {
+export async function localBackend(node: NodeContext, facts: NodeFacts): Promise<MetadataBackend> {
   const { host, config } = node
-  refuseMarkedDirectories(host.disk, config)
   const path = config.metadataDirPath
   const placedId = exists(host.disk, `${path}/${METADATA_COPY}`) ? await restorePlacedCopy(node) : null
   if (isBeingReplaced(host.disk, path)) {
@@ -36,7 +38,7 @@ export async function localBackend(node: NodeContext): Promise<MetadataBackend> 
   return {
     isLocal: true,
     clusterIdForNewDirectories: async () => placedId,
-    open: (storage, endpoints) => open(node, storage, endpoints),
+    open: (storage, endpoints) => open(node, facts, storage, endpoints),
   }
 }
 
@@ -85,14 +87,21 @@ export function openLocalQuorum(
   })
 }
 
-async function open(node: NodeContext, storage: NodeStorage, endpoints: NodeEndpoints): Promise<OpenBackend> {
+async function open(
+  node: NodeContext,
+  facts: NodeFacts,
+  storage: NodeStorage,
+  endpoints: NodeEndpoints,
+): Promise<OpenBackend> {
   const { host, config, properties, hostOf, shutdownHooks, starvation } = node
   const { clusterId } = storage
   const { path } = storage.metadata!
   const { controllerListener: listener } = endpoints
   const directory = `${path}/${METADATA_LOG}`
-  refuseSuperseded(host.disk, directory)
-  if (listener !== null && !hasMetadataLog(host.disk, directory)) beforeFirstRecord(host.disk, directory)
+  const log = { exists: hasMetadataLog(host.disk, directory), isSuperseded: isSuperseded(host.disk, directory) }
+  const step = decideStart(facts, { kind: 'own log', ...log })
+  if (step.action === 'refuse') throw refusalError(step)
+  if (step.action === 'create' && listener !== null) beforeFirstRecord(host.disk, directory)
   const seen = new SeenMetadata(node, storage, true)
   let peers: PrivateCalls | null = null
   const startController = (): Controller => {

@@ -29,25 +29,32 @@ const MARKERS = {
   },
 } as const
 
-type Kind = keyof typeof MARKERS
+export type MarkerKind = keyof typeof MARKERS
 
 /** A directory with one of these files may have the later ones too. */
-const KINDS: readonly Kind[] = ['voters', 'etcd', 'brokerOnly']
+export const MARKER_KINDS: readonly MarkerKind[] = ['voters', 'etcd', 'brokerOnly']
 
-export function mark(disk: Disk, directory: string, kind: Kind): void {
+/** Why a directory with this marker cannot start with other settings. */
+export const markerRefusal = (kind: MarkerKind): string => MARKERS[kind].refusal
+
+export function mark(disk: Disk, directory: string, kind: MarkerKind): void {
   const { file, text } = MARKERS[kind]
   if (!disk.exists(`${directory}/${file}`)) replaceFile(disk, directory, file, text)
 }
 
-export function unmark(disk: Disk, directory: string, kind: Kind): void {
+export function unmark(disk: Disk, directory: string, kind: MarkerKind): void {
   disk.remove(`${directory}/${MARKERS[kind].file}`)
   disk.syncDirectory(directory)
 }
 
-export const isMarked = (disk: Disk, directory: string, kind: Kind): boolean =>
+export const isMarked = (disk: Disk, directory: string, kind: MarkerKind): boolean =>
   exists(disk, `${directory}/${MARKERS[kind].file}`)
 
-export function findMarker(disk: Disk, config: BrokerConfig, kinds = KINDS): { path: string; kind: Kind } | null {
+export function findMarker(
+  disk: Disk,
+  config: BrokerConfig,
+  kinds = MARKER_KINDS,
+): { path: string; kind: MarkerKind } | null {
   for (const kind of kinds) {
     const path = logDirPaths(config.get('log.dirs')).find((one) => isMarked(disk, one, kind))
     if (path !== undefined) return { path, kind }
@@ -55,10 +62,10 @@ export function findMarker(disk: Disk, config: BrokerConfig, kinds = KINDS): { p
   return null
 }
 
-/** @throws {StorageFault} */
-export function refuseMarkedDirectories(disk: Disk, config: BrokerConfig, kinds = KINDS): void {
-  const found = findMarker(disk, config, kinds)
-  if (found !== null) throw new StorageFault(found.path, MARKERS[found.kind].refusal)
+/** For a command that takes the node for the only controller. @throws {StorageFault} */
+export function refuseMarkedDirectories(disk: Disk, config: BrokerConfig): void {
+  const found = findMarker(disk, config)
+  if (found !== null) throw new StorageFault(found.path, markerRefusal(found.kind))
 }
 
 /** Looks in all directories, because a new order of log.dirs changes which one is meant for the metadata. */

@@ -3,24 +3,22 @@
 // controllers turn out to be several Milena voters, the etcd backend takes over.
 
 import { sleep } from '../../../host/scheduling/sleep.ts'
-import { StorageFault } from '../../../storage/storage-fault.ts'
-import { controllersOf, votersOf } from '../../config/controllers.ts'
+import { controllersOf } from '../../config/controllers.ts'
 import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import { ControllerUnavailable } from '../../metadata/controller-channel.ts'
 import { OutageLog } from '../../metadata/outage-log.ts'
 import { RemoteChannel } from '../../network/peers/remote-channel.ts'
 import type { MetadataBackend, NodeContext } from './backend.ts'
-import { findMarker, mark, refuseMarkedDirectories } from './marker.ts'
+import { mark } from './marker.ts'
+import { refusalError } from './start/case.ts'
+import type { NodeFacts } from './start/facts.ts'
+import { hasFollowedVoters } from './start/node-cases.ts'
+import { decideStart } from './start/rule.ts'
 
 const RETRY_MS = 100
 
-export function remoteBackend(node: NodeContext): MetadataBackend {
+export function remoteBackend(node: NodeContext, facts: NodeFacts): MetadataBackend {
   const { host, properties, config, nodeId, shutdownHooks } = node
-  // A further core follows its node, which has passed this check.
-  const isCore = config.role.isFurtherCore
-  const isOfVoters =
-    findMarker(host.disk, config, [isCore && votersOf(properties).length > 1 ? 'etcd' : 'voters']) !== null
-  if (!isOfVoters) refuseMarkedDirectories(host.disk, config, ['etcd'])
   const controllers = controllersOf(properties)
   const requestTimeoutMs = config.get('controller.quorum.request.timeout.ms')
   const { toControllers, interBroker } = node.listeners
@@ -33,7 +31,9 @@ export function remoteBackend(node: NodeContext): MetadataBackend {
   shutdownHooks.push(() => channel.close())
   let asked: Promise<string | MetadataBackend> | undefined = known && Promise.resolve(known.clusterId)
   const ask = () => {
-    asked ??= isOfVoters ? joinVoters(node, true).then((found) => found!) : waitForControllers(node, channel)
+    asked ??= hasFollowedVoters(facts)
+      ? joinVoters(node, facts, true).then((found) => found!)
+      : waitForControllers(node, facts, channel)
     return asked
   }
   return {
@@ -50,10 +50,11 @@ export function remoteBackend(node: NodeContext): MetadataBackend {
         return theirs.open(storage, endpoints)
       }
       const copy = new (await import('./broker-copy.ts')).BrokerCopy(node, channel, storage)
-      if (theirs !== storage.clusterId) {
-        const found = `belongs to cluster ${storage.clusterId}, but the controllers are those of cluster ${theirs}`
+      const opened = { path: storage.first.path, clusterId: storage.clusterId }
+      const step = decideStart(facts, { kind: 'controllers', clusterId: theirs, opened })
+      if (step.action === 'refuse') {
         const advice = (await copy.reportIfFollowed()) ?? 'name its own controllers, or use an empty directory'
-        throw new StorageFault(storage.first.path, `${found}: ${advice}`)
+        throw refusalError({ ...step, message: `${step.message}: ${advice}` })
       }
       for (const { path } of storage.directories) mark(host.disk, path, 'brokerOnly')
       return {
@@ -68,16 +69,20 @@ export function remoteBackend(node: NodeContext): MetadataBackend {
 }
 
 /** Resolves to null if the controller is a single one, unless only voters will do. */
-async function joinVoters(node: NodeContext, needsVoters: boolean): Promise<MetadataBackend | null> {
+async function joinVoters(node: NodeContext, facts: NodeFacts, needsVoters: boolean): Promise<MetadataBackend | null> {
   const voters = await (await import('./voters/access.ts')).waitForVoters(node, needsVoters)
   if (voters === null) return null
   node.config.followVoters()
-  return (await import('./etcd-backend.ts')).etcdBackend(node, voters)
+  return (await import('./etcd-backend.ts')).etcdBackend(node, facts, voters)
 }
 
 /** Resolves to the id of their cluster, or to the backend for several voters. */
-async function waitForControllers(node: NodeContext, channel: RemoteChannel): Promise<string | MetadataBackend> {
-  const { config, hostOf, startup, shutdownHooks } = node
+async function waitForControllers(
+  node: NodeContext,
+  facts: NodeFacts,
+  channel: RemoteChannel,
+): Promise<string | MetadataBackend> {
+  const { hostOf, startup, shutdownHooks } = node
   const host = hostOf('metadata')
   const outage = new OutageLog(host, { failing: 'waiting for a controller', recovered: 'a controller was reached' })
   let isStopped = false
@@ -93,7 +98,7 @@ async function waitForControllers(node: NodeContext, channel: RemoteChannel): Pr
         if (isStopped || !(error instanceof ControllerUnavailable)) throw error
         outage.failed(error.message)
       }
-      const found = (channel.mayBeVoters ? await joinVoters(node, false) : null) ?? clusterId
+      const found = (channel.mayBeVoters ? await joinVoters(node, facts, false) : null) ?? clusterId
       if (found !== null) return found
       await sleep(host.timers, RETRY_MS)
     }
@@ -101,8 +106,7 @@ async function waitForControllers(node: NodeContext, channel: RemoteChannel): Pr
   const clusterId = await startup.wait('a controller', () => outage.problem, ask())
   outage.succeeded()
   if (typeof clusterId !== 'string') return clusterId
-  const wanted = config.get('milena.cluster.id') ?? clusterId
-  if (wanted === clusterId) return clusterId
-  const found = `the controllers are those of cluster ${clusterId}, but CLUSTER_ID or milena.cluster.id is ${wanted}`
-  throw new RegistrationError(`${found}: correct or unset it`)
+  const step = decideStart(facts, { kind: 'controllers', clusterId, opened: null })
+  if (step.action === 'refuse') throw refusalError(step)
+  return clusterId
 }

@@ -34,6 +34,15 @@ const RETRY_MS = 10_000
 
 export const RECOVER = 'run milena metadata recover, as docs/guides/recover-the-metadata.md says'
 
+/** `endOffset` is that of a node's copy, or null if it has none. */
+export const copyText = (endOffset: number | null): string =>
+  endOffset === null
+    ? 'this node has no copy of the metadata'
+    : `this node's copy of the metadata ends at offset ${endOffset}`
+
+export const restoreAdvice = (endOffset: number | null): string =>
+  `${copyText(endOffset)}; ${endOffset === null ? '' : 'to write it back, '}${RECOVER}, and then restart this node`
+
 interface Node {
   readonly nodeId: number
   readonly hostOf: (part: 'metadata') => Host
@@ -87,8 +96,7 @@ export class SeenMetadata implements Seen {
 
   /** For the operator. */
   get description(): string {
-    if (this.copied === null) return 'this node has no copy of the metadata'
-    return `this node's copy of the metadata ends at offset ${this.copied.endOffset}`
+    return copyText(this.copied?.endOffset ?? null)
   }
 
   /** The metadata continues a copy that the broker had before its start, and that was once confirmed. */

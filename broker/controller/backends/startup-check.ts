@@ -42,15 +42,10 @@ export function beforeFirstRecord(disk: Disk, directory: string): void {
 
 export const isSuperseded = (disk: Disk, directory: string): boolean => disk.exists(`${directory}/${SUPERSEDED_FILE}`)
 
-/** @throws {StorageFault} */
-export function refuseSuperseded(disk: Disk, directory: string): void {
-  if (isSuperseded(disk, directory)) throw supersededFault(directory, 'a broker')
-}
-
-function supersededFault(directory: string, caller: string): StorageFault {
+export function supersededReason(caller: string): string {
   const found = `lacks the metadata that ${caller} has had from this controller, so it was replaced or set back`
   const ifRight = `delete ${SUPERSEDED_FILE} in it only if the caller is no broker of this cluster`
-  return new StorageFault(directory, `${found}: mount its disk, or ${RECOVER}; ${ifRight}`)
+  return `${found}: mount its disk, or ${RECOVER}; ${ifRight}`
 }
 
 export interface StartupCheckOptions {
@@ -165,7 +160,7 @@ export class StartupCheck {
 
   #fail(caller: string): void {
     const { host, directory } = this.#options
-    const fault = supersededFault(directory, caller)
+    const fault = new StorageFault(directory, supersededReason(caller))
     this.#end()
     this.#tryWrite(() => {
       replaceFile(host.disk, directory, SUPERSEDED_FILE, `${fault.message}\n`)

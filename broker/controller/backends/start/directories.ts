@@ -1,0 +1,80 @@
+// Reads what a node's directories hold. Nothing here writes, so Kafka can still open directories that are refused.
+
+import { type Disk, DiskError } from '../../../../host/disk.ts'
+import { META_PROPERTIES, METADATA_LOG, parsePartitionDirectory } from '../../../../storage/file-names.ts'
+import type { BrokerConfig } from '../../../config/broker-config.ts'
+import { logDirPaths } from '../../../config/log-dir-path.ts'
+import { isKafka } from '../../../metadata/features.ts'
+import { hasMetadataLog } from '../../log-check.ts'
+import { exists, findMarker, MARKER_KINDS } from '../marker.ts'
+import { Seal } from '../move/seal.ts'
+import { findUnmigrated } from '../zookeeper.ts'
+import type { Directories } from './facts.ts'
+
+/** @throws {StorageFault} if a metadata log that has to be read is damaged. */
+export async function readDirectories(disk: Disk, config: BrokerConfig): Promise<Directories> {
+  const unmigrated = await findUnmigrated(disk, config)
+  return {
+    ...readUse(disk, config),
+    logPath: `${config.metadataDirPath}/${METADATA_LOG}`,
+    isFormatted: isFormatted(disk, config),
+    unmigrated,
+    hasSharedLog: config.role.isVoter && unmigrated === null && (await hasSharedLog(disk, config)),
+  }
+}
+
+/** The part that the command for a move can change while the node waits for other nodes. */
+export function readUse(disk: Disk, config: BrokerConfig): Pick<Directories, 'wasUsed' | 'markers'> {
+  const found = MARKER_KINDS.flatMap((kind) => findMarker(disk, config, [kind]) ?? [])
+  return {
+    wasUsed: unlessFailed(() => hasMetadata(disk, config), true),
+    markers: Object.fromEntries(found.map(({ kind, path }) => [kind, path])),
+  }
+}
+
+export function isFormatted(disk: Disk, config: BrokerConfig): boolean {
+  const paths = [...logDirPaths(config.get('log.dirs')), config.metadataDirPath]
+  return paths.some((path) => exists(disk, `${path}/${META_PROPERTIES}`))
+}
+
+/** Whether the directories have been those of a cluster. Those that Kafka's tool has only formatted have not. */
+export function hasMetadata(disk: Disk, config: BrokerConfig): boolean {
+  const seal = new Seal(disk, config)
+  if (seal.exists || findMarker(disk, config) !== null || hasMetadataLog(disk, seal.logPath)) return true
+  // The metadata log may be on a disk that is not mounted, or that the settings no longer name.
+  return logDirPaths(config.get('log.dirs')).some((path) => unlessFailed(() => hasLogs(disk, path), false))
+}
+
+/** Whether the directories are opened as a single node's: they were never a member's, or an import is unfinished. */
+export function hasOwnMetadata(disk: Disk, config: BrokerConfig): boolean {
+  const seal = new Seal(disk, config)
+  // A broker's directory may still have the copy of the log that Kafka kept there.
+  if (seal.exists || findMarker(disk, config, ['brokerOnly']) !== null) return false
+  return findMarker(disk, config) === null || hasMetadataLog(disk, seal.logPath)
+}
+
+function hasLogs(disk: Disk, path: string): boolean {
+  const isLog = (name: string) =>
+    name === METADATA_LOG ? hasMetadataLog(disk, `${path}/${name}`) : Boolean(parsePartitionDirectory(name))
+  if (!disk.exists(`${path}/${META_PROPERTIES}`)) return false
+  return disk.list(path).some(({ name, isDirectory }) => isDirectory && isLog(name))
+}
+
+async function hasSharedLog(disk: Disk, config: BrokerConfig): Promise<boolean> {
+  const seal = new Seal(disk, config)
+  if (seal.exists || findMarker(disk, config) !== null) return false
+  const stored = (await import('../../stored-log.ts')).readStoredLog(disk, seal.logPath)
+  if (stored === null) return false
+  const brokerIds = [...stored.image.brokers.values()].filter(isKafka).map(({ id }) => id)
+  return [...stored.voters.map(({ nodeId }) => nodeId), ...brokerIds].some((id) => id !== config.nodeId)
+}
+
+/** Opening a directory that cannot be read fails as well, and reports it. */
+function unlessFailed<Result>(read: () => Result, otherwise: Result): Result {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof DiskError) return otherwise
+    throw error
+  }
+}
