@@ -90,10 +90,10 @@ export interface ControlServices {
   readonly clientList: ClientList
   /** The addresses that this broker registers for its clients. */
   readonly advertised: readonly ListenerAddress[]
-  /** The listener on which tools reach the controller directly; null if there is none. */
-  readonly controllerListener: { readonly name: string; readonly host: string; readonly port: number } | null
-  /** Empty unless the cluster has several Milena voters. */
-  readonly voters: readonly VoterEntry[]
+  /** The listeners on which tools reach the controller directly. Other nodes use the first. */
+  readonly controllerListeners: readonly ListenerAddress[]
+  /** At their addresses for the first controller listener. Empty unless the cluster has several Milena voters. */
+  readonly voters: () => readonly VoterEntry[]
   /** null on a node that is a broker. */
   readonly pulledCalls: PulledCalls | null
   /** What ApiVersions lists. */

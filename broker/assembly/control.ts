@@ -24,8 +24,9 @@ export interface BoundPorts extends NodeEndpoints {
   readonly clients: Server
   readonly clientList: ClientList
   readonly listeners: readonly OpenListener[]
-  /** null on a node without a controller listener. */
+  /** Serves all of `controllerListeners`; null on a node that has none. */
   readonly controller: Server | null
+  readonly controllerListeners: readonly OpenListener[]
 }
 
 /** The controller and the registration need the bound addresses. Nothing is read before `serve`. */
@@ -59,12 +60,16 @@ export async function takePorts(node: NodeSetup): Promise<BoundPorts> {
   const clients = createServer()
   const listeners: OpenListener[] = []
   for (const planned of plan.clients) listeners.push(await open(clients, planned))
-  const controller = plan.controller === null ? null : createServer(true)
-  const controllerListener = plan.controller && controller && (await open(controller, plan.controller)).advertised
-  const advertised = listeners.flatMap((one) => one.advertised ?? [])
-  config.setAdvertisedPorts((name) => [...advertised, controllerListener].find((one) => one?.name === name)?.port)
-  return { quotas, clients, clientList, listeners, advertised, controller, controllerListener }
+  const controller = plan.controllers.length === 0 ? null : createServer(true)
+  const controllerListeners: OpenListener[] = []
+  for (const planned of plan.controllers) controllerListeners.push(await open(controller!, planned))
+  const all = advertisedOf([...listeners, ...controllerListeners])
+  config.setAdvertisedPorts((name) => all.find((one) => one.name === name)?.port)
+  const endpoints = { advertised: advertisedOf(listeners), controllerListener: controllerListeners[0]?.advertised ?? null }
+  return { ...endpoints, quotas, clients, clientList, listeners, controller, controllerListeners }
 }
+
+const advertisedOf = (listeners: readonly OpenListener[]) => listeners.flatMap(({ advertised }) => advertised ?? [])
 
 /** What the controller's listener needs, and the settings that follow the image. */
 export function createControlServices(
@@ -76,7 +81,7 @@ export function createControlServices(
 ): ControlServices {
   const { config, nodeId, loggers, hostOf, sasl, logins } = node
   const { environment, clusterId } = storage
-  const { quotas, controllerListener } = ports
+  const { quotas } = ports
   const { metadata, lifecycle } = control
   if (sasl !== null) metadata.subscribe((image, delta) => sasl.apply(image, delta))
   const telemetry = new ClientTelemetry(hostOf('handlers'), {
@@ -120,8 +125,8 @@ export function createControlServices(
     requestMetrics: new RequestMetrics(),
     clientList: ports.clientList,
     advertised: ports.advertised,
-    controllerListener,
-    voters: control.etcd?.voters ?? [],
+    controllerListeners: advertisedOf(ports.controllerListeners),
+    voters: () => control.etcd?.voters ?? [],
     pulledCalls: node.config.role.isControllerOnly ? new PulledCalls(node.host, metadata) : null,
     servedApis: servedApis(controllerHandlersOf(node.config.role)),
   }

@@ -8,9 +8,9 @@ import type { NodeSetup } from './setup.ts'
 import type { LogStorage } from './storage.ts'
 
 export async function serveAsController(
-  { host, nodeId, certificates, listeners, shutdownHooks }: NodeSetup,
+  { host, nodeId, certificates, shutdownHooks }: NodeSetup,
   { clusterId, directories }: LogStorage,
-  { clients, controllerListener }: BoundPorts,
+  { clients, controllerListeners }: BoundPorts,
   control: ControlPlane,
   http: OperatorHttp,
 ) {
@@ -21,15 +21,11 @@ export async function serveAsController(
   const sources = { host, nodeId, certificates, metadata, controller: channel, activeController }
   http.serveController(reasons, () => controllerOnlyFamilies(sources))
   shutdownHooks.push(() => http.stopping())
-  const address = {
-    ...listeners.controller!.listen,
-    port: listeners.controller!.listen.port || controllerListener!.port,
-  }
   const logDirs = directories.map(({ path }) => path)
   return {
     clusterId,
     nodeId,
-    listeners: [{ address, advertised: controllerListener }],
+    listeners: controllerListeners,
     serviceUrls: [],
     registryUrls: [],
     logDirs,

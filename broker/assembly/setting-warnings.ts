@@ -2,6 +2,7 @@
 
 import type { BrokerConfigName } from '../config/broker-configs.ts'
 import { outrankedSettings, overriddenSettings } from '../config/overridden-settings.ts'
+import { ignoredListenerSettings } from '../network/ignored-listeners.ts'
 import { httpsListeners } from '../security/tls/open-tls.ts'
 import type { NodeSetup } from './setup.ts'
 
@@ -44,6 +45,7 @@ export function warnOfIneffectiveSettings(node: NodeSetup): void {
     const given = names.filter((name) => properties[name]?.trim())
     if (given.length > 0 && !isOn(node)) host.logger.warn(`Without effect, because ${reason}: ${given.join(', ')}`)
   }
+  for (const line of ignoredListenerSettings(config, node.listeners)) host.logger.warn(line)
   for (const line of [...outrankedSettings(properties), ...overriddenSettings(properties, config)]) {
     host.logger.warn(line)
   }

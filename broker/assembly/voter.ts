@@ -95,7 +95,7 @@ export class VoterRole {
   ): void {
     const dispatch = this.#dispatch!
     // The metadata may have withdrawn a user or an authority that was accepted until now. The members connect again.
-    this.#early.isRevoked = listeners.controller!.protocol !== 'PLAINTEXT'
+    this.#early.isRevoked = listeners.controllers.some(({ protocol }) => protocol !== 'PLAINTEXT')
     if (this.#early.isRevoked) ports.controller!.disconnectAll()
     this.#early = { isRevoked: false }
     // A cluster with topics is never restored, and the node's further cores must not wait for that.

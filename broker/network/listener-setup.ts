@@ -30,24 +30,25 @@ export function readListeners(config: BrokerConfig, isBrokerOnly: boolean): List
   const plan = config.role.isControllerOnly
     ? planControllerOnly(...given, config.isGiven('listener.security.protocol.map'))
     : planListeners(...given)
-  if (plan.controller === null && (config.role.isVoter || config.role.isControllerOnly)) {
+  const [controller] = plan.controllers
+  if (controller === undefined && (config.role.isVoter || config.role.isControllerOnly)) {
     const port = votersOf(properties).find(({ nodeId }) => nodeId === config.nodeId)?.port ?? 9093
     const missing = `${controllerNames[0] ?? 'CONTROLLER'}://HOST:${port}`
     throw new ListenerError(
       `listeners lacks the controller listener, at which the other nodes reach this one: add ${missing}`,
     )
   }
-  const opened = plan.controller === null ? plan.clients : [...plan.clients, plan.controller]
+  const opened = [...plan.clients, ...plan.controllers]
   const protocols = new Map(opened.map(({ listen, protocol }) => [listen.name, protocol]))
   const setup = { ...plan, interBroker: interBrokerListener(config, plan), toControllers: null, protocols }
-  if (config.role.isVoter) return { ...setup, toControllers: plan.controller!.listen.name }
+  if (config.role.isVoter) return { ...setup, toControllers: controller!.listen.name }
   if (!isBrokerOnly) return setup
-  if (plan.controller !== null) {
-    const { name } = plan.controller.listen
+  if (controller !== undefined) {
+    const { name } = controller.listen
     throw new ListenerError(`listeners has the controller listener ${name}, but this node is only a broker: remove it`)
   }
   const [toControllers = 'CONTROLLER'] = controllerNames
-  protocols.set(toControllers, controllerProtocolOf(toControllers, map, plan.clients))
+  protocols.set(toControllers, controllerProtocolOf(toControllers, map, [...protocols.values()]))
   return { ...setup, toControllers }
 }
 

@@ -57,13 +57,13 @@ export interface PlannedListener {
 export interface ListenerPlan {
   /** At least one is advertised, unless the node is only a controller. */
   readonly clients: readonly PlannedListener[]
-  /** Where tools reach the controller directly; null if there is no such listener. */
-  readonly controller: PlannedListener | null
+  /** Where nodes and tools reach the controller, in the order of controller.listener.names. Nodes use the first. */
+  readonly controllers: readonly PlannedListener[]
 }
 
 /**
- * Plans the client listeners and the optional controller listener. A broker and a controller in one process need no
- * listener between them. If `advertised` is empty, the bound addresses are advertised. `securityProtocols` is
+ * Plans the client listeners and the controller listeners, if any. A broker and a controller in one process need
+ * no listener between them. If `advertised` is empty, the bound addresses are advertised. `securityProtocols` is
  * listener.security.protocol.map.
  */
 export function planListeners(
@@ -96,11 +96,9 @@ export function planListeners(
   }
   const first = clients.map(advertiseOf).find((one) => one !== null)
   if (first === undefined) throw new ListenerError(`advertised.listeners names no listener for clients; add ${known}`)
-  const controller = all.find((one) => !isClient(one))
-  if (controller === undefined) return { clients: planned, controller: null }
-  const advertise = withUsableHost(advertiseOf(controller) ?? controller, first)
-  const protocol = controllerProtocolOf(controller.name, securityProtocols, planned)
-  return { clients: planned, controller: { listen: controller, advertise, protocol } }
+  const own = controllerListenersOf(all, controllerNames)
+  const inUse = planned.map(({ protocol }) => protocol)
+  return { clients: planned, controllers: planControllers(own, advertisedAll, first.host, securityProtocols, inUse) }
 }
 
 /** The plan of a node that is only a controller. It opens none of the listeners for clients that it may name. */
@@ -112,18 +110,34 @@ export function planControllerOnly(
   isMapGiven: boolean,
 ): ListenerPlan {
   const all = parseListeners('listeners', listeners)
-  const listen = all.find(({ name }) => controllerNames.includes(name))
-  if (listen === undefined) return { clients: [], controller: null }
-  const named = parseListeners('advertised.listeners', advertised).find(({ name }) => name === listen.name) ?? listen
-  const others = all.filter((one) => one !== listen).map(({ name }) => protocolOf(name, securityProtocols))
+  const own = controllerListenersOf(all, controllerNames)
+  if (own.length === 0) return { clients: [], controllers: [] }
+  checkPorts(own)
+  const advertisedAll = parseListeners('advertised.listeners', advertised)
+  const others = all.filter((one) => !own.includes(one)).map(({ name }) => protocolOf(name, securityProtocols))
   // Without other listeners, only the map shows whether the cluster is meant to be secured.
   const inUse = others.length === 0 && isMapGiven ? [...securityProtocols.values()] : others
-  const protocol = controllerProtocolOf(
-    listen.name,
-    securityProtocols,
-    inUse.map((one) => ({ protocol: one })),
-  )
-  return { clients: [], controller: { listen, advertise: withUsableHost(named, { ...named, host: '' }), protocol } }
+  return { clients: [], controllers: planControllers(own, advertisedAll, '', securityProtocols, inUse) }
+}
+
+const controllerListenersOf = (all: readonly ListenerAddress[], controllerNames: readonly string[]) =>
+  [...new Set(controllerNames)].flatMap((wanted) => all.filter(({ name }) => name === wanted))
+
+/** A listener without a usable host is advertised under `defaultHost`. `inUse` has the other listeners' protocols. */
+function planControllers(
+  listeners: readonly ListenerAddress[],
+  advertised: readonly ListenerAddress[],
+  defaultHost: string,
+  securityProtocols: ReadonlyMap<string, string>,
+  inUse: readonly string[],
+): PlannedListener[] {
+  const ofControllers = listeners.flatMap(({ name }) => namedProtocolOf(name, securityProtocols) ?? [])
+  return listeners.map((listen) => {
+    const named = advertised.find(({ name }) => name === listen.name) ?? listen
+    const advertise = named.host === '' || isWildcard(named.host) ? { ...named, host: defaultHost } : named
+    const protocol = controllerProtocolOf(listen.name, securityProtocols, [...inUse, ...ofControllers])
+    return { listen, advertise, protocol }
+  })
 }
 
 /** Two listeners may share a port only on different hosts. */
@@ -141,8 +155,8 @@ function checkPorts(listeners: readonly ListenerAddress[]): void {
  * Binds each host on a free port for a moment, so that a name that does not resolve, or the address of another
  * machine, stops the start before a data directory is formatted. Rejects with NetworkError.
  */
-export async function checkHosts(network: Network, { clients, controller }: ListenerPlan): Promise<void> {
-  for (const { listen } of controller === null ? clients : [...clients, controller]) {
+export async function checkHosts(network: Network, { clients, controllers }: ListenerPlan): Promise<void> {
+  for (const { listen } of [...clients, ...controllers]) {
     const { name, host } = listen
     if (host === '' || host === '127.0.0.1' || isWildcard(host)) continue
     try {
@@ -164,20 +178,18 @@ export function protocolOf(name: string, securityProtocols: ReadonlyMap<string, 
   throw new ListenerError(`${PROTOCOL_MAP} lacks ${name}; add ${name}:PLAINTEXT, or another of ${choices}`)
 }
 
-/** As in Kafka, a controller listener that the map omits is PLAINTEXT only if all listeners for clients are. */
+const namedProtocolOf = (name: string, securityProtocols: ReadonlyMap<string, string>): string | undefined =>
+  securityProtocols.get(name) ?? (isSecurityProtocol(name) ? name : undefined)
+
+/** As in Kafka, a controller listener that the map omits is PLAINTEXT only if all protocols that are `inUse` are. */
 export function controllerProtocolOf(
   name: string,
   securityProtocols: ReadonlyMap<string, string>,
-  clients: readonly { readonly protocol: string }[],
+  inUse: readonly string[],
 ): SecurityProtocol {
-  const isOmitted = !securityProtocols.has(name) && !isSecurityProtocol(name)
-  if (isOmitted && clients.every(({ protocol }) => protocol === 'PLAINTEXT')) return 'PLAINTEXT'
+  const isOmitted = namedProtocolOf(name, securityProtocols) === undefined
+  if (isOmitted && inUse.every((protocol) => protocol === 'PLAINTEXT')) return 'PLAINTEXT'
   return protocolOf(name, securityProtocols)
-}
-
-/** A controller listener without a usable host is advertised under the broker's host. */
-function withUsableHost(controller: ListenerAddress, { host }: ListenerAddress): ListenerAddress {
-  return controller.host === '' || isWildcard(controller.host) ? { ...controller, host } : controller
 }
 
 /** `A:1,B:2`, the form of several properties. */

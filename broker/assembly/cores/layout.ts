@@ -82,6 +82,7 @@ export class CoreLayout {
     const isKept = (name: string) => !dropped.includes(name) && !OF_WEB_LISTENER.test(name)
     const planned = this.#listenersOf(core)
     const text = (all: readonly ListenerAddress[]) => all.map((one) => `${one.name}://${formatAddress(one)}`).join()
+    const [toController] = this.#listeners.controllers
     const cordoned = config.get('cordoned.log.dirs') ?? []
     return {
       ...Object.fromEntries(Object.entries(this.first).filter(([name]) => isKept(name))),
@@ -102,7 +103,7 @@ export class CoreLayout {
       ...(this.#hasOwnController && {
         'process.roles': 'broker',
         'controller.quorum.bootstrap.servers': config.role.isOnEtcd ? '' : formatAddress(controller),
-        ...(this.#listeners.controller && { 'controller.listener.names': this.#listeners.controller.listen.name }),
+        ...(toController && { 'controller.listener.names': toController.listen.name }),
       }),
     }
   }
@@ -113,19 +114,19 @@ export class CoreLayout {
       const whole = name === 'queued.max.request.bytes' ? requestMemory(config) : Number(config.text(name))
       return [name, String(Math.max(Math.min(whole, least), Math.floor(whole / (this.further.length + 1))))]
     })
-    const sharesListener = this.#hasOwnController && this.#listeners.controller === null
+    const sharesListener = this.#hasOwnController && this.#listeners.controllers.length === 0
     const key = sharesListener && {
       'milena.core.listener.key': Buffer.from(random.fill(new Uint8Array(KEY_SIZE))).toString('hex'),
     }
     return { ...Object.fromEntries(shares), ...key }
   }
 
-  /** With etcd, every core may become the controller, and so has that listener too. Port 0 stays 0. */
+  /** With etcd, every core may become the controller, and so has its listeners too. Port 0 stays 0. */
   #listenersOf(core: number): PlannedListener[] {
-    const { clients, controller } = this.#listeners
+    const { clients, controllers } = this.#listeners
     const offset = core * this.#config.get('milena.cores.port.step')
     const shift = (address: ListenerAddress) => ({ ...address, port: address.port && address.port + offset })
-    const planned = controller === null || (this.#hasOwnController && core > 0) ? clients : [...clients, controller]
+    const planned = this.#hasOwnController && core > 0 ? clients : [...clients, ...controllers]
     return planned.map((one) => ({
       ...one,
       listen: shift(one.listen),

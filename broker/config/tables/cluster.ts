@@ -20,7 +20,7 @@ export const clusterConfigs = {
   }),
   'controlled.shutdown.enable': boolean(true),
   'controller.listener.names': list(null, {
-    doc: 'Listeners of the controller; the first of them in listeners is opened.',
+    doc: 'Listeners of the controllers. A controller opens all of them, and nodes connect with the first.',
   }),
   'controller.performance.always.log.threshold.ms': long(2000, { min: 0, internal: true }),
   'controller.performance.sample.period.ms': long(60_000, { min: 100, internal: true }),

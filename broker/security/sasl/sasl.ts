@@ -172,8 +172,8 @@ export class Sasl {
   }
 
   #openedListeners(): string[] {
-    const { clients, controller } = this.#options.listeners
-    return (controller === null ? clients : [...clients, controller]).map(({ listen }) => listen.name)
+    const { clients, controllers } = this.#options.listeners
+    return [...clients, ...controllers].map(({ listen }) => listen.name)
   }
 
   /** null if the listener does not use SASL. */
@@ -228,14 +228,15 @@ export class Sasl {
    */
   #accountsOf(listener: string, entries: readonly JaasEntry[]): FindAccount {
     const { host, config, listeners } = this.#options
-    if (listener !== listeners.interBroker && listener !== listeners.controller?.listen.name) return this.#findAccount
+    const isOfController = listeners.controllers.some(({ listen }) => listen.name === listener)
+    if (listener !== listeners.interBroker && !isOfController) return this.#findAccount
     const names = entries.flatMap(({ options }) => options.get('username') ?? [])
     // A controller needs no login of its own, and then does not know the name of its brokers.
     const isOnlyForNodes = names.length === 0 && listener !== listeners.interBroker
     const hasPeers = () => [...this.#image.brokers.values()].some(({ id }) => id !== config.nodeId)
     const isOfNodes = (user: string) => (isOnlyForNodes || names.includes(user)) && hasPeers()
     const stored = scramAccounts(host, () => this.#image, tokenSecretOf(config), isOfNodes)
-    if (listener !== listeners.toControllers) return stored
+    if (!isOfController || listeners.toControllers === null) return stored
     // A voter without the metadata or a copy of it has to admit the others, and knows only its own login.
     const configured = configuredAccounts(host, entries)
     return (...wanted) => (this.#image.offset < 0 ? configured : stored)(...wanted)

@@ -28,7 +28,7 @@ const RULES = 'ssl.principal.mapping.rules'
 type DynamicValues = (key: string) => string | undefined
 
 type TlsListeners = Pick<ListenerSetup, 'protocols' | 'interBroker' | 'toControllers'> &
-  Partial<Pick<ListenerSetup, 'controller'>>
+  Partial<Pick<ListenerSetup, 'controllers'>>
 
 /** The registered brokers, as the metadata image has them. */
 interface Brokers {
@@ -99,11 +99,15 @@ export class NodeTls {
 
   /** A voter both opens the controller listener and connects to it. */
   #isOnlyClient(name: string): boolean {
-    return name === this.#setup.toControllers && name !== this.#setup.controller?.listen.name
+    return name === this.#setup.toControllers && !this.#isOfController(name)
+  }
+
+  #isOfController(name: string): boolean {
+    return this.#setup.controllers?.some(({ listen }) => listen.name === name) ?? false
   }
 
   #useOf(name: string): EndpointUse {
-    const { interBroker, toControllers, controller } = this.#setup
+    const { interBroker, toControllers } = this.#setup
     const connects = name === interBroker || name === toControllers
     // The service changes the stores of all brokers of an instance together, after a leak without an overlap. A broker
     // that waited for its peers to accept the new ones would wait for ever.
@@ -114,7 +118,7 @@ export class NodeTls {
         ...(this.#isOnlyClient(name) ? [] : ['server' as const]),
         ...(connects && server.clientAuth !== 'none' ? ['client' as const] : []),
       ],
-      isBetweenNodes: connects || name === controller?.listen.name,
+      isBetweenNodes: connects || this.#isOfController(name),
       hasOtherNodes: () => !isChangedTogether && (this.#brokers.size > 1 || toControllers !== null),
       peers: () => {
         if (name === toControllers) {

@@ -14,7 +14,8 @@ const SSL_OF_LISTENER = /^listener\.name\.[^.]+\.ssl\./
 export async function openTls(host: Host, config: BrokerConfig, setup: ListenerSetup): Promise<NodeTls | null> {
   refusePrincipalBuilders(config, setup)
   const names = [...setup.protocols].flatMap(([name, protocol]) => (SECURITY_PROTOCOLS[protocol].usesTls ? name : []))
-  const ofNodes = [setup.clients.length > 0 ? setup.interBroker : [], setup.controller?.listen.name ?? []].flat()
+  const ofControllers = setup.controllers.map(({ listen }) => listen.name)
+  const ofNodes = setup.clients.length > 0 ? [setup.interBroker, ...ofControllers] : ofControllers
   const withoutTls = ofNodes.find((name) => !names.includes(name))
   if (withoutTls !== undefined && config.get('milena.node.certificate.host') !== null) {
     throw new TlsConfigError(`milena.node.certificate.host needs TLS on the listener ${withoutTls}`)

@@ -82,7 +82,7 @@ export async function reviewListeners(broker: ConfiguredBroker, examiner: Examin
     // A controller's listener that the map omits is PLAINTEXT.
     const protocol = protocols.get(name) ?? name
     if (!protocol.endsWith('SSL')) {
-      if (name === controllerListenerOf(broker)) return [openController(subject, listener, protocol)]
+      if (controllerListenersOf(broker).includes(name)) return [openController(subject, listener, protocol)]
       const message = protocol === 'SASL_PLAINTEXT' ? 'it is not encrypted' : 'it has neither a login nor encryption'
       const cure =
         `Map ${name} to SASL_SSL in listener.security.protocol.map; milena init writes a complete example. ` +
@@ -123,14 +123,16 @@ function reviewLogin(listener: Endpoint, protocol: string, found: Probe): Findin
   return exposed(listener)(subject, 'open-listener', 'it serves clients without a login or a certificate', cure)
 }
 
-const controllerListenerOf = (broker: ConfiguredBroker): string =>
-  listOf(broker, 'controller.listener.names')[0]?.toUpperCase() ?? 'CONTROLLER'
+function controllerListenersOf(broker: ConfiguredBroker): string[] {
+  const names = listOf(broker, 'controller.listener.names').map((name) => name.toUpperCase())
+  return names.length === 0 ? ['CONTROLLER'] : names
+}
 
 function openController(subject: string, listener: Endpoint, protocol: string): Finding {
   const open = 'it has neither a login nor encryption, and all metadata passes through it'
   const cure =
-    `Map ${listener.name} to SASL_SSL, or to SSL with client certificates, in listener.security.protocol.map. ` +
-    'That locks out the nodes with the old setting, so restart all nodes together.'
+    `Replace ${listener.name} by a listener with SASL_SSL, or with SSL and client certificates. ` +
+    'docs/guides/security.md says how to do that while the cluster runs.'
   return exposed(listener)(subject, 'open-listener', protocol === 'SASL_PLAINTEXT' ? 'it is not encrypted' : open, cure)
 }
 
@@ -144,7 +146,7 @@ export async function reviewControllers(brokers: readonly ConfiguredBroker[], ex
   )
   const reviewed = Array.from(new Map(named), async ([where, { address, broker }]): Promise<Finding[]> => {
     const subject = `controller at ${where}`
-    const name = controllerListenerOf(broker)
+    const name = controllerListenersOf(broker)[0]!
     const protocol = parsePairs(textOf(broker, 'listener.security.protocol.map').toUpperCase()).get(name) ?? name
     const listener = { ...address, name }
     if (!protocol.endsWith('SSL')) return [openController(subject, listener, protocol)]

@@ -19,14 +19,14 @@ t.test('listeners are read as Kafka reads them', async (t) => {
   t.match(parseListeners('listeners', ['PLAIN-9092://:9092']), [{ name: 'PLAIN-9092' }])
   t.match(plan('PLAINTEXT://:0,CONTROLLER://127.0.0.1:1'), {
     clients: [{ listen: { port: 0 }, advertise: { host: '' } }],
-    controller: { listen: { port: 1 }, advertise: { host: '127.0.0.1' } },
+    controllers: [{ listen: { port: 1 }, advertise: { host: '127.0.0.1' } }],
   })
   t.match(plan('INSIDE://:9092,CONTROLLER://:9093,OUTSIDE://:9094', 'OUTSIDE://example.com:443,INSIDE://kafka:9092'), {
     clients: [
       { listen: { name: 'INSIDE' }, advertise: { host: 'kafka', port: 9092 } },
       { listen: { name: 'OUTSIDE' }, advertise: { host: 'example.com', port: 443 } },
     ],
-    controller: { advertise: { host: 'kafka', port: 9093 } },
+    controllers: [{ advertise: { host: 'kafka', port: 9093 } }],
   })
   t.match(plan('INSIDE://:9092,OUTSIDE://:9094', 'OUTSIDE://example.com:9094').clients, [{ advertise: null }, {}])
 })

@@ -25,7 +25,7 @@ export const apiVersions = controlHandler('ApiVersions', (services, request, con
   if ((clusterId === null) !== (nodeId === -1)) return { errorCode: ErrorCode.INVALID_REQUEST, apiKeys: [] }
   const isOurs = clusterId === null || (clusterId === services.clusterId && nodeId === services.nodeId)
   // Kafka's controllers do not look at it.
-  if (!isOurs && context.listener !== services.controllerListener?.name) {
+  if (!isOurs && !services.controllerListeners.some(({ name }) => name === context.listener)) {
     return { errorCode: ErrorCode.REBOOTSTRAP_REQUIRED, apiKeys: [] }
   }
   const listed = services.servedApis.filter(({ name }) => services.telemetry.isAdvertised || !TELEMETRY.has(name))

@@ -17,26 +17,40 @@ const NAMES: Readonly<Record<number, string>> = { [BROKERS]: 'BROKER', [CONTROLL
 export const describeCluster = controlHandler('DescribeCluster', (services, request, context) => {
   const { listener, apiVersion } = context
   const { endpointType } = request
-  const { controllerListener } = services
-  const own = listener === controllerListener?.name ? CONTROLLERS : BROKERS
+  const own = services.controllerListeners.some(({ name }) => name === listener) ? CONTROLLERS : BROKERS
   if (endpointType !== own) return wrongType(own, endpointType, apiVersion)
+  const nodes =
+    own === CONTROLLERS
+      ? controllersOf(services, listener)
+      : {
+          controllerId: shownControllerId(services, listener),
+          brokers: brokersOf(services, context, request.includeFencedBrokers),
+        }
   return {
     throttleTimeMs: 0,
     errorCode: ErrorCode.NONE,
     errorMessage: null,
     endpointType,
     clusterId: services.clusterId,
-    controllerId: own === CONTROLLERS ? services.controller.controllerId : shownControllerId(services, listener),
-    brokers: own === CONTROLLERS ? controllersOf(services) : brokersOf(services, context, request.includeFencedBrokers),
+    ...nodes,
     clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
       ? new Access(services, context, 'DescribeCluster').clusterOperations()
       : OPERATIONS_NOT_ASKED,
   }
 })
 
-function controllersOf({ voters, controllerListener, nodeId }: ControlServices) {
-  const controllers = voters.length > 0 ? voters : [{ ...controllerListener!, nodeId }]
-  return controllers.map(({ nodeId: brokerId, host, port }) => ({ brokerId, host, port, rack: null, isFenced: false }))
+/**
+ * A node knows the other voters' addresses only for its first controller listener. At any other it names itself as the
+ * controller, as a broker does, and passes the requests on.
+ */
+function controllersOf({ voters, controllerListeners, controller, nodeId }: ControlServices, listener: string) {
+  const own = controllerListeners.find(({ name }) => name === listener)!
+  const isFirst = own === controllerListeners[0]
+  const known = isFirst && voters().length > 0 ? voters() : [{ ...own, nodeId }]
+  return {
+    controllerId: isFirst ? controller.controllerId : nodeId,
+    brokers: known.map(({ nodeId: brokerId, host, port }) => ({ brokerId, host, port, rack: null, isFenced: false })),
+  }
 }
 
 function brokersOf({ metadata }: ControlServices, context: RequestContext, includeFenced: boolean) {

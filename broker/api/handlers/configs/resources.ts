@@ -90,10 +90,11 @@ function valuesFault({ configs }: AlteredResource): ApiError | null {
 
 export async function kindProblem(
   resource: AlteredResource,
-  { config, nodeId, tls, sasl, metadata, controllerListener }: ControlServices,
+  { config, nodeId, tls, sasl, metadata, controllerListeners }: ControlServices,
   { isForwarded, listener }: RequestContext,
 ): Promise<ApiError | null> {
   const { resourceType, resourceName } = resource
+  const isAtController = controllerListeners.some(({ name }) => name === listener)
   switch (resourceType) {
     case RESOURCE.topic:
     case RESOURCE.clientMetrics:
@@ -105,8 +106,8 @@ export async function kindProblem(
     case RESOURCE.broker:
       // These checks depend on the broker that the client asked.
       if (isForwarded) return null
-      // The controller also changes another broker, which may be stopped. It cannot see that one's files or properties.
-      if (listener === controllerListener?.name && /^\d+$/.test(resourceName) && Number(resourceName) !== nodeId) {
+      // The controller also changes another node, which may be stopped. It cannot see that one's files or properties.
+      if (isAtController && /^\d+$/.test(resourceName) && Number(resourceName) !== nodeId) {
         const own = metadata.image.configs.of(resourceType, resourceName)
         return brokerValuesFault(resource, own) ?? connectionsFault(resource)
       }
