@@ -138,6 +138,7 @@ async function startParts(
   // `diskLoss` aborts only the waits of `node.startup`. A node that gets past them without a disk still serves reads.
   const waits = { signal: signal === undefined ? diskLoss.signal : AbortSignal.any([signal, diskLoss.signal]) }
   const { layout, node, applyResources } = await readSettings(machine, properties, shutdownHooks, waits)
+  node.tls?.watch()
   const { http, httpListeners } = await openHttp(node)
   await checkHosts(machine.network, node.listeners)
   refuseUnmounted(machine.disk, node.config)
@@ -165,7 +166,7 @@ async function startParts(
     watchDisks(node, storage, control, diskLoss),
   ]
   const failure = Promise.race(failures)
-  await node.tls?.watch()
+  await node.tls?.applyDynamicSettings()
   await node.sasl?.applyDynamicSettings()
   const controllerDispatch = () => new Dispatch(controlServices, controllerHandlersOf(node.config.role))
   if (voter === null) ports.controller?.serve(controllerDispatch())

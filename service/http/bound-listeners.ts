@@ -76,7 +76,7 @@ export class BoundListeners {
     if (this.#tls === null) {
       const { NodeTls } = await import('../../broker/security/tls/node-tls.ts')
       this.#tls = await NodeTls.ofHttps(host, config, this.#name)
-      await this.#tls.watch()
+      await this.#tls.applyDynamicSettings()
       for (const [name, expiry] of this.#tls.expiries()) certificates.set(name, expiry)
     }
     return this.#tls.securityOf(this.#name, logins)!.options

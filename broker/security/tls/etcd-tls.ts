@@ -11,10 +11,10 @@ import { underPrefix } from './settings.ts'
 
 /** The options follow changes of the stores' files. Rejects with TlsConfigError. */
 export async function openEtcdTls(
-  node: Pick<NodeContext, 'config' | 'properties' | 'hostOf' | 'shutdownHooks'>,
+  node: Pick<NodeContext, 'config' | 'properties' | 'hostOf' | 'shutdownHooks'> & Partial<Pick<NodeContext, 'startup'>>,
   certificates: CertificateExpiries,
 ): Promise<() => TlsClientOptions> {
-  const { config, properties, hostOf, shutdownHooks } = node
+  const { config, properties, hostOf, shutdownHooks, startup } = node
   const host = hostOf('network')
   const tls = await ListenerTls.load({
     host,
@@ -30,7 +30,7 @@ export async function openEtcdTls(
     allowsAlternativeNameChange: true,
   })
   certificates.set('etcd', tls.expiresAtMs)
-  const timer = every(host.timers, RENEWAL_CHECK_MS, () => void tls.renew(false))
+  const timer = every(host.timers, RENEWAL_CHECK_MS, () => void tls.renew(startup?.waitingFor ? 'waiting' : 'running'))
   shutdownHooks.push(() => timer.cancel())
   return tls.clientOptions
 }

@@ -34,9 +34,20 @@ export interface ListenerTlsOptions extends RenewalPolicy, EndpointUse {
   advertisedHost(): string | undefined
 }
 
+/**
+ * Where the node is in its life when it reads the stores again:
+ *
+ *   waiting   It has no metadata yet, perhaps because of its stores. It takes new ones as a restart would.
+ *   loaded    The dynamic configuration of an earlier run replaces the static one, and need not be compatible with it.
+ *   running   New stores are used only if they break no connection that works.
+ */
+export type RenewalPhase = 'waiting' | 'loaded' | 'running'
+
 /** Options that could be read, and are not in use. Time or a change at a peer may make them acceptable. */
 interface Candidate {
   readonly options: EndpointOptions
+  /** The trust settings that they were loaded from. */
+  readonly trust: string
   isBeingChecked: boolean
 }
 
@@ -53,8 +64,8 @@ export class ListenerTls {
   /** The last one logged for this fingerprint. */
   #refusal: string | null = null
   readonly #staticProperties: string
-  /** The trust settings of the properties, until the dynamic configuration has been applied once; then null. */
-  #staticTrust: string | null
+  /** The trust settings of the current options, until the dynamic configuration has been applied once; then null. */
+  #startingTrust: string | null
 
   /** Rejects with TlsConfigError. */
   static async load(options: ListenerTlsOptions): Promise<ListenerTls> {
@@ -73,7 +84,7 @@ export class ListenerTls {
     this.#current = first
     this.#fingerprint = fingerprint
     this.#staticProperties = propertiesOf(options.settings)
-    this.#staticTrust = trustSettingsOf(options.settings)
+    this.#startingTrust = trustSettingsOf(options.settings)
   }
 
   readonly clientOptions = (): TlsClientOptions => this.#current.client
@@ -89,7 +100,7 @@ export class ListenerTls {
 
   /** Dynamic trust settings could not be loaded, so the current options may trust an authority that was removed. */
   get hasStaleTrust(): boolean {
-    return this.#staticTrust !== null && this.#staticTrust !== trustSettingsOf(this.#options.settings)
+    return this.#startingTrust !== null && this.#startingTrust !== trustSettingsOf(this.#options.settings)
   }
 
   /** Why a renewal with these settings would be refused; null if it would not. */
@@ -105,48 +116,55 @@ export class ListenerTls {
     }
   }
 
-  /**
-   * Loads the stores again if a property or a file has changed, and otherwise checks refused ones again. `isStarting`:
-   * the dynamic configuration of an earlier run replaces the static one, and need not be compatible with it.
-   */
-  async renew(isStarting: boolean): Promise<void> {
-    const renewal = this.#renew(isStarting)
+  /** Loads the stores again if a property or a file has changed, and otherwise checks refused ones again. */
+  async renew(phase: RenewalPhase): Promise<void> {
+    // The listeners serve next, so the options that an earlier renewal is still loading have to be in use by then.
+    if (phase === 'loaded') await this.#renewals
+    const renewal = this.#renew(phase)
     this.#renewals = Promise.allSettled([this.#renewals, renewal]).then(() => {})
     await renewal
   }
 
-  async #renew(isStarting: boolean): Promise<void> {
+  async #renew(phase: RenewalPhase): Promise<void> {
     const { host, name, side } = this.#options
     const settings = withCurrentFiles(host, this.#options.settings)
     const fingerprint = fingerprintOf(host, settings)
-    if (!this.hasStaleTrust) this.#staticTrust = null
+    const trust = trustSettingsOf(this.#options.settings)
+    if (phase !== 'waiting' && !this.hasStaleTrust) this.#startingTrust = null
     if (this.#refusal !== null) host.failures?.repeated(`renewing the TLS stores of ${name}`, this.#refusal)
-    if (fingerprint === this.#fingerprint) return this.#tryCandidate()
+    if (fingerprint === this.#fingerprint) return this.#tryCandidate(phase)
     this.#fingerprint = fingerprint
     this.#candidate = null
     this.#refusal = null
     try {
       const options = await loadOptions(host, settings, side)
       if (fingerprint !== this.#fingerprint) return
-      const isDynamic = isStarting && propertiesOf(this.#options.settings) !== this.#staticProperties
-      if (isDynamic || this.hasStaleTrust) return this.#use(options)
-      this.#candidate = { options, isBeingChecked: false }
+      const isDynamic = phase === 'loaded' && propertiesOf(this.#options.settings) !== this.#staticProperties
+      if (isDynamic || this.hasStaleTrust) return this.#use({ options, trust }, phase)
+      this.#candidate = { options, trust, isBeingChecked: false }
     } catch (error) {
       if (!(error instanceof TlsConfigError)) throw error
       return this.#refuse(error.message)
     }
-    await this.#tryCandidate()
+    await this.#tryCandidate(phase)
   }
 
-  async #tryCandidate(): Promise<void> {
+  async #tryCandidate(phase: RenewalPhase): Promise<void> {
     const candidate = this.#candidate
     if (candidate === null || candidate.isBeingChecked) return
     candidate.isBeingChecked = true
-    const problem = await this.#problemOf(candidate.options)
+    const problem = await (phase === 'waiting' ? this.#lapseOf(candidate.options) : this.#problemOf(candidate.options))
     candidate.isBeingChecked = false
     if (candidate !== this.#candidate) return
-    if (problem === null) this.#use(candidate.options)
+    if (problem === null) this.#use(candidate, phase)
     else this.#refuse(problem)
+  }
+
+  /** Why `next` would replace a certificate that is valid now by one that is not; null if it would not. */
+  #lapseOf(next: EndpointOptions): string | null {
+    const { host, side } = this.#options
+    const nowMs = host.clock.now()
+    return validityProblem(this.#current[side], nowMs) === null ? validityProblem(next[side], nowMs) : null
   }
 
   async #problemOf(next: EndpointOptions): Promise<string | null> {
@@ -172,13 +190,13 @@ export class ListenerTls {
     host.logger.error('the TLS renewal failed; the previous settings stay', { listener: name, reason })
   }
 
-  #use(next: EndpointOptions): void {
+  #use({ options: next, trust }: Pick<Candidate, 'options' | 'trust'>, phase: RenewalPhase): void {
     const { host, name, side } = this.#options
     this.#current = next
     this.#expiresAtMs = null
     this.#candidate = null
     this.#refusal = null
-    this.#staticTrust = null
+    this.#startingTrust = phase === 'waiting' ? trust : null
     const [certificate] = certificatesOf(next[side])
     const details = certificate && {
       subject: subjectOf(certificate.raw),

@@ -15,7 +15,7 @@ import type { TlsSecurity } from '../../network/server.ts'
 import type { ListenerLogins } from '../logins.ts'
 import { certificateLogin } from './certificate-login.ts'
 import type { CertificateExpiries } from './expiries.ts'
-import { ListenerTls } from './listener-tls.ts'
+import { ListenerTls, type RenewalPhase } from './listener-tls.ts'
 import { type PrincipalRules, parsePrincipalRules } from './principal-rules.ts'
 import type { EndpointUse } from './renewal-proof.ts'
 import { choiceOf, listenerPrefix, TlsConfigError, type TlsSettings, underPrefix } from './settings.ts'
@@ -46,7 +46,8 @@ export class NodeTls {
   /** As of the last renewal. */
   #dynamicValues: ReadonlyMap<string, string> | null = null
   #brokers: Brokers = { size: 0, endpoints: () => [] }
-  #watch: Timer | null = null
+  #phase: RenewalPhase = 'waiting'
+  #timer: Timer | null = null
 
   /** Reads the stores of the REST API's or the schema registry's listeners. Rejects with TlsConfigError. */
   static async ofHttps(host: Host, config: BrokerConfig, name: string): Promise<NodeTls> {
@@ -179,22 +180,30 @@ export class NodeTls {
   /** Called for every new metadata image. */
   onImage(brokers: Brokers): void {
     this.#brokers = brokers
-    if (this.#watch !== null && this.#config.dynamicValues() !== this.#dynamicValues) void this.#renew(false)
+    if (this.#phase === 'running' && this.#config.dynamicValues() !== this.#dynamicValues) void this.#renew()
   }
 
   /** Takes over changed properties and files. */
-  async #renew(isStarting: boolean): Promise<void> {
+  async #renew(): Promise<void> {
     this.#dynamicValues = this.#config.dynamicValues()
-    await Promise.all(Array.from(this.#listeners.values(), (listener) => listener.renew(isStarting)))
+    await Promise.all(Array.from(this.#listeners.values(), (listener) => listener.renew(this.#phase)))
   }
 
-  /** Called once the metadata is loaded: applies the dynamic configuration, and starts to check the files. */
-  async watch(): Promise<void> {
-    await this.#renew(true)
-    this.#watch = every(this.#host.timers, RENEWAL_CHECK_MS, () => void this.#renew(false))
+  /** Starts to check the files. A node does so before it waits for others, which may refuse its present stores. */
+  watch(): void {
+    this.#timer = every(this.#host.timers, RENEWAL_CHECK_MS, () => void this.#renew())
+  }
+
+  /** Called once the metadata is loaded, and before the listeners serve. The files are checked from then on too. */
+  async applyDynamicSettings(): Promise<void> {
+    this.#timer?.cancel()
+    this.#phase = 'loaded'
+    await this.#renew()
+    this.#phase = 'running'
+    this.watch()
   }
 
   close(): void {
-    this.#watch?.cancel()
+    this.#timer?.cancel()
   }
 }

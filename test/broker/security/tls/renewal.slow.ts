@@ -41,13 +41,13 @@ async function listener(first: Credentials, use: Partial<ListenerTlsOptions> = {
   const lines: string[] = []
   const properties = { ...pemProperties(first), ...more }
   const tls = await load(properties, { host: realHost({ writeLog: (line) => lines.push(line) }), ...use })
-  await tls.renew(true)
+  await tls.renew('loaded')
   /** Resolves to what is logged. */
   return async (next: Credentials): Promise<string> => {
     const before = tls.serverOptions()
     lines.length = 0
     Object.assign(properties, pemProperties(next))
-    await tls.renew(false)
+    await tls.renew('running')
     t.equal(tls.serverOptions() !== before, lines.join('').includes('TLS settings renewed'))
     return lines.join('')
   }
@@ -135,9 +135,9 @@ t.test('a change is judged after the one before it, which may still be being pro
   const first = root.issue('CN=node')
   const properties = pemProperties(first)
   const tls = await load(properties, {})
-  await tls.renew(true)
+  await tls.renew('loaded')
   Object.assign(properties, pemProperties({ ...first, authority: BOTH }))
-  const renewals = [tls.renew(false), tls.renew(false)]
+  const renewals = [tls.renew('running'), tls.renew('running')]
   t.equal(await tls.problemWith(underPrefix(pemProperties({ ...other.issue('CN=node'), authority: BOTH }), '')), null)
   await Promise.all(renewals)
 })
