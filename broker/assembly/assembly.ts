@@ -52,6 +52,7 @@ import {
   startReporting,
   watchHealth,
 } from './serving.ts'
+import { warnOfIgnoredListeners } from './setting-warnings.ts'
 import { type SetupOptions, setUpNode } from './setup.ts'
 import { type ShutdownHook, shutDown } from './shutdown.ts'
 import {
@@ -279,5 +280,6 @@ export async function readSettings(
   const layout = roleOf(properties).isControllerOnly ? null : await planCores(machine, properties)
   const node = await setUpNode(machine, layout?.first ?? properties, shutdownHooks, options)
   checkRegistrySettings(node)
+  warnOfIgnoredListeners(node)
   return { layout, node, applyResources: await readResources(node) }
 }

@@ -65,7 +65,10 @@ export async function takePorts(node: NodeSetup): Promise<BoundPorts> {
   for (const planned of plan.controllers) controllerListeners.push(await open(controller!, planned))
   const all = advertisedOf([...listeners, ...controllerListeners])
   config.setAdvertisedPorts((name) => all.find((one) => one.name === name)?.port)
-  const endpoints = { advertised: advertisedOf(listeners), controllerListener: controllerListeners[0]?.advertised ?? null }
+  const endpoints = {
+    advertised: advertisedOf(listeners),
+    controllerListener: controllerListeners[0]?.advertised ?? null,
+  }
   return { ...endpoints, quotas, clients, clientList, listeners, controller, controllerListeners }
 }
 

@@ -36,6 +36,12 @@ const FEATURES: readonly Feature[] = [
   },
 ]
 
+/** These come before any wait for other nodes, which they may explain. */
+export function warnOfIgnoredListeners({ config, host, listeners }: NodeSetup): void {
+  if (config.role.isFurtherCore) return
+  for (const line of ignoredListenerSettings(config, listeners)) host.logger.warn(line)
+}
+
 /** Dynamic values count only once the node has loaded the metadata. */
 export function warnOfIneffectiveSettings(node: NodeSetup): void {
   const { properties, config, host } = node
@@ -45,7 +51,6 @@ export function warnOfIneffectiveSettings(node: NodeSetup): void {
     const given = names.filter((name) => properties[name]?.trim())
     if (given.length > 0 && !isOn(node)) host.logger.warn(`Without effect, because ${reason}: ${given.join(', ')}`)
   }
-  for (const line of ignoredListenerSettings(config, node.listeners)) host.logger.warn(line)
   for (const line of [...outrankedSettings(properties), ...overriddenSettings(properties, config)]) {
     host.logger.warn(line)
   }

@@ -1,5 +1,8 @@
 import t from 'tap'
-import { ListenerError, parseListeners, planListeners } from '../../../broker/network/listeners.ts'
+import { BrokerConfig } from '../../../broker/config/broker-config.ts'
+import { ignoredListenerSettings } from '../../../broker/network/ignored-listeners.ts'
+import { readListeners } from '../../../broker/network/listener-setup.ts'
+import { ListenerError, parseListeners, planControllerOnly, planListeners } from '../../../broker/network/listeners.ts'
 
 const INSIDE = new Map([
   ['INSIDE', 'PLAINTEXT'],
@@ -44,5 +47,45 @@ t.test('a mistake in the listeners is one line that says what to do', async (t) 
     ['INSIDE://:1', 'CONTROLLER://a:1', /no listener for clients; add INSIDE/],
   ] as const) {
     t.throws(() => plan(listeners, advertised), { constructor: ListenerError, message })
+  }
+})
+
+t.test('controller listeners are planned in the order of their names, each with its own protocol', async (t) => {
+  const listeners = ['OUTSIDE://a:2', 'SECRET://a:3']
+  const names = ['SECRET', 'OUTSIDE']
+  const controllers = [
+    { listen: { port: 3 }, protocol: 'SSL' },
+    { listen: { port: 2 }, protocol: 'PLAINTEXT' },
+  ]
+  t.match(planListeners(['INSIDE://a:1', ...listeners], [], names, INSIDE), { clients: [{}], controllers })
+  t.match(planControllerOnly(listeners, [], names, INSIDE, true), { clients: [], controllers })
+  const beside = () => planListeners(['INSIDE://a:1', 'SECRET://a:3', 'OTHER://a:4'], [], ['SECRET', 'OTHER'], INSIDE)
+  t.throws(beside, /map lacks OTHER/, 'one that the map omits is not opened as PLAINTEXT beside a secured one')
+})
+
+t.test('settings of listeners that have no effect are named', async (t) => {
+  const voter = {
+    'node.id': '1',
+    'process.roles': 'broker,controller',
+    listeners: 'PLAINTEXT://a:1,OLD://a:2,NEW://a:3',
+    'controller.listener.names': 'OLD,NEW',
+    'controller.quorum.voters': '1@a:2,2@b:2,3@c:2',
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,OLD:PLAINTEXT,NEW:SASL_SSL',
+    'listener.name.new.plain.sasl.jaas.config': 'any',
+  }
+  const linesOf = (more) => {
+    const config = new BrokerConfig({ ...voter, ...more })
+    return [...ignoredListenerSettings(config, readListeners(config, false))]
+  }
+  t.same(linesOf({}), [])
+  for (const [more, line] of [
+    [{ 'controller.listener.names': 'NEW,OLD' }, /port for OLD, but nodes connect with NEW/],
+    [{ 'controller.listener.names': 'OLD,NEW,THIRD' }, /entries of controller.listener.names: THIRD$/],
+    [{ 'process.roles': 'controller' }, /opens no listener for clients: PLAINTEXT$/],
+    [{ 'process.roles': 'controller', listeners: 'OLD://a:2,NEW://a:3', 'advertised.listeners': 'X://a:1' }, /: X$/],
+    [{ 'listener.name.old.plain.sasl.jaas.config': 'any' }, /no SASL listener .*: listener.name.old.plain/],
+    [{ 'sasl.mechanism.controller.protocol': 'PLAIN' }, /at OLD, which has no SASL/],
+  ]) {
+    t.match(linesOf(more), [line])
   }
 })

@@ -8,10 +8,24 @@ import { Report } from '../harness.ts'
 import { cores, fullDisk, instances, restore } from './features.ts'
 import { lifeCycle } from './life-cycle.ts'
 import { growth, recovery } from './metadata.ts'
+import { renewal } from './renewal.ts'
 import { oneController, secured } from './secured.ts'
+import { securing } from './securing.ts'
 import { Site } from './site.ts'
 
-const SUITES = { lifeCycle, secured, oneController, growth, recovery, cores, instances, restore, fullDisk }
+const SUITES = {
+  lifeCycle,
+  secured,
+  securing,
+  renewal,
+  oneController,
+  growth,
+  recovery,
+  cores,
+  instances,
+  restore,
+  fullDisk,
+}
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { path: { type: 'boolean' } } })
 if (!values.path) usePinnedEtcd()
 

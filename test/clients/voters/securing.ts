@@ -1,0 +1,158 @@
+// Turns on TLS and logins in a running cluster under load, as docs/guides/security.md says.
+
+import assert from 'node:assert/strict'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Kafka, logLevel } from 'kafkajs'
+import { VoterClient } from '../../../broker/controller/backends/voters/voter-client.ts'
+import { scramClient } from '../../../client/connection/sasl/client.ts'
+import { SCRAM_HASHES } from '../../../client/connection/sasl/scram-keys.ts'
+import { Authority, clientOptions, pemProperties } from '../../harness/certificates.ts'
+import { eventually } from '../../harness/until.ts'
+import { reservePorts } from '../brokers.ts'
+import { refuse } from '../harness.ts'
+import { host, type Site, sparePort, WAIT } from './site.ts'
+
+const IDS = [1, 2, 3]
+const PASSWORD = 'node-secret'
+const JAAS = `org.apache.kafka.common.security.scram.ScramLoginModule required username="node" password="${PASSWORD}";`
+const authority = new Authority()
+const votersPorts = await reservePorts(IDS.length + 1)
+const votersPort = (id: number) => votersPorts + id
+const tls = () => clientOptions(authority)
+const sasl = (password = PASSWORD) => scramClient(host, SCRAM_HASHES[0]!, { user: 'node', password })
+const LOGIN = {
+  ssl: { ca: [authority.certificate] },
+  sasl: { mechanism: 'scram-sha-256', username: 'node', password: PASSWORD },
+}
+
+/** The properties of a node after each round. */
+function roundsOf(site: Site, id: number) {
+  const open = `INSIDE://127.0.0.1:${site.clientPort(id)},CONTROLLER://127.0.0.1:${site.controllerPort(id)}`
+  const secured = `SECURE://127.0.0.1:${sparePort(id)},VOTERS://127.0.0.1:${votersPort(id)}`
+  const opened = {
+    ...pemProperties(authority.issue(`CN=node-${id}`)),
+    listeners: `${open},${secured}`,
+    'listener.security.protocol.map': 'INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_SSL,VOTERS:SASL_SSL',
+    'controller.listener.names': 'CONTROLLER,VOTERS',
+    'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
+    'sasl.jaas.config': JAAS,
+  }
+  const used = {
+    ...opened,
+    'controller.listener.names': 'VOTERS,CONTROLLER',
+    'controller.quorum.voters': IDS.map((one) => `${one}@127.0.0.1:${votersPort(one)}`).join(),
+    'inter.broker.listener.name': 'SECURE',
+    'sasl.mechanism.controller.protocol': 'SCRAM-SHA-256',
+    'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-256',
+  }
+  return { opened, used, closed: { ...used, listeners: secured, 'controller.listener.names': 'VOTERS' } }
+}
+
+/** Writes with acks=all, and with the retries of an ordinary producer. The result stops it, and rejects if one failed. */
+async function startLoad(portOf: (id: number) => number, login: object, acknowledged: string[]) {
+  const brokers = IDS.map((id) => `127.0.0.1:${portOf(id)}`)
+  const retry = { retries: 60, initialRetryTime: 50, maxRetryTime: 500 }
+  const producer = new Kafka({ brokers, logLevel: logLevel.NOTHING, retry, ...login }).producer({ retry })
+  await producer.connect()
+  let isStopped = false
+  const write = async () => {
+    // One record at a time: KafkaJS does not repeat a request's records for a broker that has taken its other ones.
+    while (!isStopped) {
+      const message = { value: String(acknowledged.length), partition: acknowledged.length % IDS.length }
+      await producer.send({ topic: 'load', acks: -1, messages: [message] })
+      acknowledged.push(message.value)
+      await sleep(5)
+    }
+  }
+  const failure = write().catch((error) => error)
+  return async () => {
+    isStopped = true
+    assert.ifError(await failure)
+    await producer.disconnect()
+  }
+}
+
+export const securing = (site: Site) => {
+  const acknowledged: string[] = []
+  let stopLoad = async () => {}
+  const roll = async (round: keyof ReturnType<typeof roundsOf>) => {
+    for (const id of IDS) {
+      await site.stop('SIGTERM', id)
+      const node = site.launch(id, roundsOf(site, id)[round])
+      await site.ready(id)
+      refuse(node.output, /Without effect|nodes connect with/)
+      const count = acknowledged.length
+      await site.write(`${round}-${id}`)
+      await site.checkWhole()
+      await site.admin(async (admin) => {
+        const [{ partitions }] = (await admin.fetchTopicMetadata({ topics: ['load'] })).topics
+        assert.ok(partitions.every(({ isr }) => isr.length === IDS.length))
+      })
+      await eventually('the load goes on', () => acknowledged.length > count, WAIT)
+    }
+  }
+  const voterAt = (port: number, security: object) =>
+    new VoterClient(
+      { host, listeners: { toControllers: '' }, peerSecurity: () => security },
+      { host: '127.0.0.1', port },
+    )
+  const checkListeners = async () => {
+    const { id } = (await voterAt(site.controllerPort(1), {}).describe()).foundings[0]!
+    for (const security of [{}, { tls }, { tls, sasl: sasl('wrong') }]) {
+      await assert.rejects(voterAt(votersPort(1), security).describe())
+      await assert.rejects(voterAt(votersPort(1), security).openTunnel(1, id, false))
+    }
+    const open = () => voterAt(votersPort(1), { tls, sasl: sasl() }).openTunnel(1, id, false)
+    ;(await eventually('a tunnel', open, WAIT)).destroy()
+  }
+
+  return {
+    'a first round opens the secured listeners': async () => {
+      await site.start(...IDS)
+      await site.admin((admin) => admin.createTopics({ topics: [{ topic: 'load', numPartitions: IDS.length }] }))
+      const bootstrap = ['--bootstrap', `127.0.0.1:${site.clientPort(1)}`]
+      await site.command([...bootstrap, 'users', 'create', 'node'], { input: PASSWORD })
+      stopLoad = await startLoad(site.clientPort, {}, acknowledged)
+      await roll('opened')
+    },
+    'each controller listener has its own security, and gives tools an address of its own kind': async () => {
+      await checkListeners()
+      const request = { includeClusterAuthorizedOperations: false, endpointType: 2, includeFencedBrokers: false }
+      const portsAt = async (port: number, security = {}) =>
+        (await site.send(port, 'DescribeCluster', request, security)).brokers.map((one) => one.port)
+      assert.deepEqual(await portsAt(site.controllerPort(1)), IDS.map(site.controllerPort))
+      assert.deepEqual(await portsAt(votersPort(1), { tls, sasl: sasl() }), [votersPort(1)])
+    },
+    'a second round makes the nodes use them': () => roll('used'),
+    'a third round closes the open ones, and no write has failed or is lost': async () => {
+      await stopLoad()
+      stopLoad = await startLoad(sparePort, LOGIN, acknowledged)
+      const { clientPort } = site
+      Object.assign(site, { clientPort: sparePort, login: LOGIN })
+      await roll('closed')
+      await stopLoad()
+      const missing = new Set(acknowledged)
+      await site.withClient(
+        (kafka) => kafka.consumer({ groupId: 'reader', maxWaitTimeInMs: 100 }),
+        async (consumer) => {
+          await consumer.subscribe({ topic: 'load', fromBeginning: true })
+          await consumer.run({ eachMessage: async ({ message }) => missing.delete(String(message.value)) })
+          await eventually('every acknowledged record is read', () => missing.size === 0, WAIT)
+        },
+      )
+      await assert.rejects(voterAt(site.controllerPort(1), {}).describe(), /ECONNREFUSED/)
+      site.clientPort = clientPort
+    },
+    'a further listener keeps its security while the voter has no metadata': async () => {
+      await site.stop('SIGKILL', ...IDS)
+      site.launch(1, roundsOf(site, 1).opened)
+      await eventually('voter 1 responds', () => voterAt(site.controllerPort(1), {}).describe(), WAIT)
+      await checkListeners()
+      await site.stop('SIGKILL', 1)
+      site.wipe(1)
+      await site.launch(1, roundsOf(site, 1).opened).printed(/waiting to join the voters/)
+      assert.equal((await voterAt(votersPort(1), { tls, sasl: sasl() }).describe()).nodeId, 1)
+      await assert.rejects(voterAt(votersPort(1), { tls, sasl: sasl('wrong') }).describe(), /login failed/)
+    },
+  }
+}
