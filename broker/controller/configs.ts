@@ -185,11 +185,13 @@ function changesError(state: ControllerState, type: number, name: string, change
   )
 }
 
-function missingError({ image }: ControllerState, type: number, name: string): ApiError | null {
+function missingError({ image, quorum }: ControllerState, type: number, name: string): ApiError | null {
   if (type === RESOURCE.topic && image.topics.byName(name) === undefined) {
     return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `The topic '${name}' does not exist.`)
   }
-  if (type === RESOURCE.broker && name !== '' && !image.brokers.has(Number(name))) {
+  // KIP-919: a node that is only a controller has configs too, although it never registers as a broker.
+  const isNode = (id: number) => image.brokers.has(id) || quorum.voters.voters.some(({ voterId }) => voterId === id)
+  if (type === RESOURCE.broker && name !== '' && !isNode(Number(name))) {
     return apiError(ErrorCode.BROKER_ID_NOT_REGISTERED, `No broker with id ${name} found.`)
   }
   return null

@@ -12,7 +12,6 @@ import {
 } from '../../client/admin/configs.ts'
 import { nullIfUnsupported } from '../../client/errors.ts'
 import { UsageError } from '../arguments.ts'
-import { checkSetting } from '../connection/settings.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { examples, integer, keyValue, once, repeated } from '../options.ts'
@@ -26,6 +25,7 @@ import {
   printChanges,
   printConfigs,
 } from './config-changes.ts'
+import { explainController, openController } from './config-controllers.ts'
 import { withDryRun } from './dry-run.ts'
 import { warnOfHeldLimits } from './held-effects.ts'
 
@@ -36,9 +36,6 @@ interface ResourceOptions {
   readonly group?: string
   readonly clientMetrics?: string
   readonly logger?: number
-}
-
-interface ChangeOptions extends ResourceOptions {
   readonly bootstrapController?: string
 }
 
@@ -62,7 +59,7 @@ export function register(configs: Command, context: Context): void {
   )
     .description('Change configs, and leave the others as they are')
     .argument('<name=value...>', 'The new values', repeated(keyValue))
-    .action((pairs: [string, string][], options: ChangeOptions) => change(context, options, changesOf(pairs)))
+    .action((pairs: [string, string][], options: ResourceOptions) => change(context, options, changesOf(pairs)))
 
   examples(
     withChangeOptions(configs.command('unset').alias('delete')),
@@ -70,23 +67,21 @@ export function register(configs: Command, context: Context): void {
   )
     .description('Return configs to their defaults')
     .argument('<names...>')
-    .action((names: string[], options: ChangeOptions) => change(context, options, changesOf([], names)))
+    .action((names: string[], options: ResourceOptions) => change(context, options, changesOf([], names)))
 }
 
 function withResource(command: Command): Command {
   return command
     .option('--topic <topic>', 'Of a topic', once(String))
-    .option('--broker <id>', 'Of one broker', once(integer(0)))
+    .option('--broker <id>', 'Of one broker or controller', once(integer(0)))
     .option('--cluster', 'The defaults of all brokers')
     .option('--group <group>', 'Of a group', once(String))
     .option('--client-metrics <name>', 'Of a client metrics subscription', once(String))
-    .option('--logger <id>', "The levels of one broker's loggers", once(integer(0)))
+    .option('--logger <id>', "The levels of one node's loggers", once(integer(0)))
+    .option('--bootstrap-controller <host:port>', "A controller's listener, for a controller or a stopped broker")
 }
 
-function withChangeOptions(command: Command): Command {
-  const summary = "With --broker: change it at the controller's listener, even if it is stopped"
-  return withDryRun(withResource(command).option('--bootstrap-controller <host:port>', summary))
-}
+const withChangeOptions = (command: Command): Command => withDryRun(withResource(command))
 
 function resourceOf(options: ResourceOptions): ConfigResource {
   const named = [
@@ -105,10 +100,14 @@ function resourceOf(options: ResourceOptions): ConfigResource {
 async function describe(context: Context, names: string[], options: ResourceOptions & { changed?: boolean }) {
   const { output } = context
   const resource = resourceOf(options)
-  const found = await describeConfigs(await context.kafka(), resource, {
+  const { bootstrapController } = options
+  const isAtController = bootstrapController !== undefined
+  const client = await (isAtController ? openController(context, bootstrapController, resource, true) : context.kafka())
+  const found = await describeConfigs(client, resource, {
     keys: names.length === 0 ? undefined : names,
     includeDocumentation: output.isJson,
-  })
+    isAtController,
+  }).catch((error: unknown) => explainController(client, resource, error))
   const missing = names.filter((name) => !found.some((entry) => entry.name === name))
   if (missing.length > 0) {
     throw new CommandFailure(`${subjectOf(resource)} has no config ${missing.join(', ')}`, ExitCode.NOT_FOUND)
@@ -117,7 +116,7 @@ async function describe(context: Context, names: string[], options: ResourceOpti
   output.result(snakeCase(entries), () => printConfigs(output, entries, `No config is set on ${subjectOf(resource)}.`))
 }
 
-async function change(context: Context, options: ChangeOptions, wanted: ConfigChanges): Promise<void> {
+async function change(context: Context, options: ResourceOptions, wanted: ConfigChanges): Promise<void> {
   const { output, isDryRun } = context
   const resource = resourceOf(options)
   const changes = await (options.bootstrapController === undefined
@@ -132,7 +131,7 @@ async function change(context: Context, options: ChangeOptions, wanted: ConfigCh
 async function changeAtBroker(context: Context, resource: ConfigResource, wanted: ConfigChanges) {
   const { output, isDryRun } = context
   const client = await context.kafka()
-  const changes = await previewChanges(client, resource, wanted)
+  const changes = await previewChanges(client, resource, wanted).catch((error: unknown) => explainController(client, resource, error))
   // A group need not exist yet, so the broker accepts any name.
   const mistake = resource.type === 'group' ? nameMistake(resource.name) : null
   if (mistake !== null) output.warn(`the group '${resource.name}' ${mistake}`)
@@ -145,16 +144,14 @@ async function changeAtBroker(context: Context, resource: ConfigResource, wanted
   return changes
 }
 
-/** Only a broker describes its own configs, so the old values stay unknown. */
+/** The node may be stopped, and only it describes its own configs, so the old values stay unknown. */
 async function changeAtController(
   context: Context,
   bootstrap: string,
   resource: ConfigResource,
   wanted: ConfigChanges,
 ) {
-  if (resource.type !== 'broker' || resource.name === '') throw new UsageError('--bootstrap-controller needs --broker')
-  if (context.options.bootstrap !== undefined) throw new UsageError('give --bootstrap or --bootstrap-controller')
-  const client = await context.openKafka({ bootstrap: checkSetting('bootstrap', bootstrap, '--bootstrap-controller') })
+  const client = await openController(context, bootstrap, resource, resource.type === 'broker-logger')
   await alterConfigs(client, resource, wanted, { validateOnly: context.isDryRun, isAtController: true })
   return describeChanges(wanted, new Map())
 }

@@ -60,7 +60,7 @@ export interface ConfigEntry {
   readonly documentation: string | null
 }
 
-export interface DescribeConfigsOptions {
+export interface DescribeConfigsOptions extends Pick<AlterConfigsOptions, 'isAtController'> {
   /** Absent: all. */
   readonly keys?: readonly string[] | undefined
   readonly includeDocumentation?: boolean | undefined
@@ -74,7 +74,7 @@ export interface ChangeOptions {
 }
 
 export interface AlterConfigsOptions extends ChangeOptions {
-  /** The client's bootstrap address is a controller's listener, which also changes a broker that is stopped. */
+  /** The client's bootstrap address is a controller's listener, which also changes a node that is stopped. */
   readonly isAtController?: boolean
 }
 
@@ -106,7 +106,7 @@ export async function describeConfigs(
   options: DescribeConfigsOptions = {},
 ): Promise<ConfigEntry[]> {
   const request = describeRequest([resource], options)
-  const brokerId = brokerOf(resource)
+  const brokerId = options.isAtController ? null : brokerOf(resource)
   const response = await (brokerId === null
     ? client.send('DescribeConfigs', request, versionsFor(options))
     : client.toBroker(brokerId, 'DescribeConfigs', request, versionsFor(options)))

@@ -5,6 +5,7 @@
 import { parseArgs } from 'node:util'
 import { usePinnedEtcd } from '../cluster/servers.ts'
 import { Report } from '../harness.ts'
+import { controllerConfigs } from './controller-configs.ts'
 import { cores, fullDisk, instances, restore } from './features.ts'
 import { lifeCycle } from './life-cycle.ts'
 import { growth, recovery } from './metadata.ts'
@@ -19,6 +20,7 @@ const SUITES = {
   securing,
   renewal,
   oneController,
+  controllerConfigs,
   growth,
   recovery,
   cores,
