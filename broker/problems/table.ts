@@ -28,6 +28,7 @@ import { jobs } from './checks/jobs.ts'
 import { loneStart } from './checks/lone-start.ts'
 import { machine } from './checks/machine.ts'
 import { mirrors } from './checks/mirrors.ts'
+import { newerMetadata } from './checks/newer-metadata.ts'
 import { partitions } from './checks/partitions.ts'
 import { quotas } from './checks/quotas.ts'
 import { refusals } from './checks/refusals.ts'
@@ -40,6 +41,7 @@ import type { Check } from './condition.ts'
 
 /** Problems of one severity are listed in this order, so the more basic ones come first. */
 export const CHECKS: readonly Check[] = [
+  newerMetadata,
   voters,
   etcd,
   brokers,

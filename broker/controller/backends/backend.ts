@@ -20,6 +20,7 @@ import type { ListenerAddress } from '../../network/listeners.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { Controller } from '../controller.ts'
 import type { EtcdStatusPoll } from './etcd/status-poll.ts'
+import type { CopyMark } from './metadata-copy.ts'
 import type { SeenMetadata } from './seen-metadata.ts'
 import type { Startup } from './startup.ts'
 import type { StartupCheck } from './startup-check.ts'
@@ -116,6 +117,8 @@ export interface ElectedBackend extends MetadataCopy {
   readonly statusPoll: EtcdStatusPoll
   /** Why this node cannot use the store; null if it can. */
   readonly problem: () => string | null
+  /** How far the nodes that refuse the stored metadata have seen it. Rejects with EtcdError. */
+  readonly offeredPositions: () => Promise<CopyMark[]>
   /** To be called once the listener serves. */
   onReachable(): void
   /** Leaves the controller's role to the other nodes. The channel fails from here on. */

@@ -129,7 +129,7 @@ export class ControlPlane {
   }
 
   /** Undefined unless the metadata is in etcd. */
-  get etcd(): Pick<ElectedBackend, 'statusPoll' | 'problem' | 'voters' | 'shareVoters'> | undefined {
+  get etcd(): Pick<ElectedBackend, 'statusPoll' | 'problem' | 'voters' | 'shareVoters' | 'offeredPositions'> | undefined {
     return this.#backend.elected
   }
 

@@ -20,6 +20,7 @@ import { LogStore } from './etcd/store.ts'
 import { Survivor } from './etcd/survivors.ts'
 import { EtcdJoin, lossIn } from './etcd-join.ts'
 import { MoveStore } from './move/move-store.ts'
+import { EtcdCopies } from './recovery/etcd-copies.ts'
 import { restoreAdvice, SeenMetadata } from './seen-metadata.ts'
 import { hasOwnMetadata } from './start/directories.ts'
 import type { NodeFacts } from './start/facts.ts'
@@ -155,6 +156,7 @@ function open(
       statusPoll: new EtcdStatusPoll(host.clock, client, store.keys.staleReport),
       problem: () => election.problem,
       lossAdvice: () => restoreAdvice(seen.copied?.endOffset ?? null),
+      offeredPositions: () => new EtcdCopies(client, config.get('milena.cluster.name')).positions(),
       start(loader) {
         metadata = loader
         loader.subscribe((image, { from }) => {

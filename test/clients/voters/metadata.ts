@@ -1,8 +1,11 @@
 // Directories that have metadata never become an empty cluster.
 
 import assert from 'node:assert/strict'
-import { expect } from '../harness.ts'
-import type { Site } from './site.ts'
+import { cpSync, renameSync } from 'node:fs'
+import { MilenaProcess } from '../../harness/milena-process.ts'
+import { eventually } from '../../harness/until.ts'
+import { expect, refuse } from '../harness.ts'
+import { type Site, WAIT } from './site.ts'
 
 const SINGLE = { 'controller.quorum.voters': undefined, 'default.replication.factor': '1', 'min.insync.replicas': '1' }
 const clusterId = async (site: Site) => (await site.admin((admin) => admin.describeCluster())).clusterId
@@ -73,6 +76,54 @@ export const recovery = (site: Site) => {
       assert.equal(await clusterId(site), ownId)
       await site.write('after')
       await site.checkWhole()
+    },
+  }
+}
+
+export const rollback = (site: Site) => {
+  const bootstrap = ['--bootstrap', `127.0.0.1:${site.clientPort(2)}`]
+  const problems = async () => {
+    const child = new MilenaProcess([...bootstrap, 'problems', '--all'], { cwd: site.root, env: { HOME: site.root } })
+    await child.exited()
+    return child.output
+  }
+  const produce = (value: string) =>
+    site.withClient(
+      (kafka) => kafka.producer(),
+      (producer) => producer.send({ topic: 'orders', messages: [{ value }] }),
+    )
+  return {
+    'a node that stays out of a cluster that was rolled back is a critical problem': async () => {
+      await site.start(1, 2, 3)
+      await site.write('orders')
+      await site.checkWhole()
+      await site.stop('SIGKILL', 1, 2, 3)
+      cpSync(site.path(3), site.path(9), { recursive: true })
+      await site.start(1, 3)
+      await site.write('newer')
+      await produce('before-the-rollback')
+      await site.stop('SIGTERM', 1, 3)
+      site.wipe(3)
+      renameSync(site.path(9), site.path(3))
+      await site.start(2, 3)
+      await produce('since-the-rollback')
+      site.launch(1)
+      const listed = async () => /CRITICAL node_has_newer_metadata.*\n(.*\n)*? +node 1\b/i.test(await problems())
+      await eventually('node 1 is listed', listed, WAIT)
+      await site.stop('SIGKILL', 1)
+      assert.ok(await listed(), 'it stays listed while it is down')
+    },
+    'its remedy brings the newer metadata and the acknowledged records back': async () => {
+      await site.stop('SIGTERM', 2, 3)
+      for (const id of site.voterIds) site.wipe(id, 'milena-quorum')
+      await Promise.all(site.voterIds.map((id) => site.launch(id).printed(/the voters lack metadata/)))
+      await site.command(['metadata', 'recover', site.file(1), '--from', '1', '--yes'])
+      await site.ready(1, 2, 3)
+      await site.checkWhole()
+      const records = await site.command([...bootstrap, 'consume', 'orders', '--until', 'end'])
+      expect(records, /before-the-rollback/)
+      refuse(records, /since-the-rollback/)
+      refuse(await problems(), /node_has_newer_metadata/)
     },
   }
 }

@@ -8,7 +8,7 @@ import { Report } from '../harness.ts'
 import { controllerConfigs } from './controller-configs.ts'
 import { cores, fullDisk, instances, restore } from './features.ts'
 import { lifeCycle } from './life-cycle.ts'
-import { growth, recovery } from './metadata.ts'
+import { growth, recovery, rollback } from './metadata.ts'
 import { renewal } from './renewal.ts'
 import { oneController, secured } from './secured.ts'
 import { securing } from './securing.ts'
@@ -23,6 +23,7 @@ const SUITES = {
   controllerConfigs,
   growth,
   recovery,
+  rollback,
   cores,
   instances,
   restore,
