@@ -10,6 +10,7 @@
 import type { Host } from '../../host/host.ts'
 import type { BackupStatus, PointSummary } from '../../protocol/backups.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
+import type { VoterEntry } from '../config/controllers.ts'
 import type { Catalog } from '../coordinator/catalog/catalog.ts'
 import type { ShareStateClient } from '../coordinator/share/share-state-client.ts'
 import type { BrokerProducer } from '../data/produce/broker-producer.ts'
@@ -95,6 +96,8 @@ export interface ServicePort {
   readonly metadata: MetadataLoader
   /** Names the active controller. */
   readonly controller: Pick<ControllerChannel, 'controllerId'>
+  /** Empty unless the cluster has several Milena voters. */
+  readonly voters: () => readonly VoterEntry[]
   /** The replicated store for everything that KRaft has no record for: users, keys, queues and instances. */
   readonly catalog: Catalog
   /** Finds the leader of a partition, and sends requests to it. */

@@ -1,4 +1,4 @@
-// All brokers, and how the partitions are spread over them.
+// All brokers, how the partitions are spread over them, and the voters.
 
 import type { Broker, Cluster, Result } from '../../../service/api/milena/cluster/schemas.ts'
 import { api } from '../../core/api.ts'
@@ -12,6 +12,7 @@ import { Page, Row } from '../../ui/layout.tsx'
 import { ErrorNotice, Loaded, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { addressOf, DiskUse, fillOf, StateBadge, toastResult, useCluster } from './cluster.tsx'
+import { Voters } from './voters.tsx'
 
 export function Brokers() {
   const cluster = useCluster()
@@ -32,6 +33,7 @@ export function Brokers() {
             <Summary {...data} />
             {data.unpreferred_leaders > 0 && <Election count={data.unpreferred_leaders} onDone={cluster.reload} />}
             <BrokerTable {...data} />
+            {data.voters?.length > 0 && <Voters voters={data.voters} />}
           </>
         )}
       </Loaded>

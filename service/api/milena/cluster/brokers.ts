@@ -5,6 +5,7 @@ import { faultTextsOf, kindsOf } from '../../../../broker/api/service-port.ts'
 import type { BrokerImage, MetadataImage } from '../../../../broker/metadata/image.ts'
 import { describeConfigs } from '../../../../client/admin/configs.ts'
 import { describeLogDirs, type LogDir } from '../../../../client/admin/log-dirs.ts'
+import { knownVoters } from '../../../../client/admin/voters.ts'
 import type { ProblemKind } from '../../../../protocol/messages/cluster/list-problems.ts'
 import { faultsOfBroker } from '../../../../protocol/problem-entries.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
@@ -14,20 +15,23 @@ import { type AdminContext, authorize } from '../context.ts'
 import { MAX_AGE_MS } from '../problems/views.ts'
 import { partitionsOf } from './layout.ts'
 import { Cluster, Config } from './schemas.ts'
+import { votersOf } from './voters.ts'
 
 export const brokerRoutes = (context: AdminContext): Route[] => [
   route({
     method: 'GET',
     paths: ['/milena/v1/brokers'],
-    summary: 'Lists the brokers, with their zones, states, disks, leaders and replicas',
+    summary: 'Lists the brokers, with their zones, states, disks, leaders and replicas, and the voters',
     access: 'domain:read-only',
     responses: { 200: Cluster },
     audit: null,
     handle: async ({ caller }) => {
       authorize(context, caller, 'describe', 'cluster')
       const { metadata, controller, clusterId, problems } = context.services
-      const [{ logDirs, failures }, kinds] = await Promise.all([
-        describeLogDirs(context.localClient.as(caller)),
+      const client = context.localClient.as(caller)
+      const [{ logDirs, failures }, quorum, kinds] = await Promise.all([
+        describeLogDirs(client),
+        knownVoters(client),
         problems.ofCluster(MAX_AGE_MS).then(kindsOf),
       ])
       const { totals, byBroker } = count(metadata.image)
@@ -46,6 +50,7 @@ export const brokerRoutes = (context: AdminContext): Route[] => [
         controller_id: controller.controllerId < 0 ? null : controller.controllerId,
         ...totals,
         brokers: brokers.sort((a, b) => a.id - b.id),
+        voters: votersOf(context.services, quorum, kinds),
       })
     },
   }),

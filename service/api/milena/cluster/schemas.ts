@@ -31,6 +31,18 @@ const Broker = Type.Object({
 })
 export type Broker = Static<typeof Broker>
 
+const Voter = Type.Object({
+  id: Type.Integer(),
+  state: Type.Enum(['leader', 'follower', 'down', 'unknown'], {
+    description: 'The leader is the active controller. unknown: no controller responds',
+  }),
+  is_broker: Type.Boolean({ description: 'false: the node is only a controller' }),
+  listener: nullable(
+    Type.Object({ host: Type.String(), port: Type.Integer() }, { description: "Known for several of Milena's voters" }),
+  ),
+})
+export type Voter = Static<typeof Voter>
+
 export const Cluster = Type.Object({
   cluster_id: Type.String(),
   controller_id: nullable(
@@ -41,6 +53,7 @@ export const Cluster = Type.Object({
   unpreferred_leaders: Type.Integer({ description: 'Partitions that their first replica does not lead' }),
   reassignments: Type.Integer(),
   brokers: Type.Array(Broker),
+  voters: Type.Array(Voter, { description: 'Empty with a separate etcd, or if a broker is the only controller' }),
 })
 export type Cluster = Static<typeof Cluster>
 
