@@ -21,7 +21,12 @@ const isOfNode = ({ type, name }: ConfigResource): boolean => type.startsWith('b
  * Connects to the controller whose resource this is, because only that node can describe it and check its files. Any
  * controller stores the configs of a broker or of a stopped controller, so `bootstrap` serves unless `needsOwner`.
  */
-export async function openController(context: Context, bootstrap: string, resource: ConfigResource, needsOwner: boolean) {
+export async function openController(
+  context: Context,
+  bootstrap: string,
+  resource: ConfigResource,
+  needsOwner: boolean,
+) {
   if (!isOfNode(resource)) throw new UsageError(`${OPTION} needs --broker or --logger`)
   if (context.options.bootstrap !== undefined) throw new UsageError(`give --bootstrap or ${OPTION}`)
   const given = await context.openKafka({ bootstrap: checkSetting('bootstrap', bootstrap, OPTION) })
@@ -34,7 +39,9 @@ export async function openController(context: Context, bootstrap: string, resour
   if (owner === undefined || brokers.length === 1) return given
   const own = await context.openKafka({ bootstrap: formatAddress(owner) })
   if (needsOwner) return own
-  return (await own.send('DescribeCluster', CONTROLLERS, PROBE).catch(asClientError)) instanceof ClientError ? given : own
+  return (await own.send('DescribeCluster', CONTROLLERS, PROBE).catch(asClientError)) instanceof ClientError
+    ? given
+    : own
 }
 
 /** Rethrows a broker's error, with the remedy if the resource is that of a controller which no broker knows. */
@@ -44,5 +51,8 @@ export async function explainController(client: KafkaClient, resource: ConfigRes
   const voter = voters instanceof ClientError ? undefined : voters.find(({ id }) => String(id) === resource.name)
   if (voter === undefined || voter.state === 'down') throw error
   const advice = `give the address of a controller's listener with ${OPTION}`
-  throw new CommandFailure(`node ${resource.name} is a controller, and no running broker: ${advice}`, ExitCode.NOT_FOUND)
+  throw new CommandFailure(
+    `node ${resource.name} is a controller, and no running broker: ${advice}`,
+    ExitCode.NOT_FOUND,
+  )
 }

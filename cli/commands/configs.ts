@@ -131,7 +131,9 @@ async function change(context: Context, options: ResourceOptions, wanted: Config
 async function changeAtBroker(context: Context, resource: ConfigResource, wanted: ConfigChanges) {
   const { output, isDryRun } = context
   const client = await context.kafka()
-  const changes = await previewChanges(client, resource, wanted).catch((error: unknown) => explainController(client, resource, error))
+  const changes = await previewChanges(client, resource, wanted).catch((error: unknown) =>
+    explainController(client, resource, error),
+  )
   // A group need not exist yet, so the broker accepts any name.
   const mistake = resource.type === 'group' ? nameMistake(resource.name) : null
   if (mistake !== null) output.warn(`the group '${resource.name}' ${mistake}`)

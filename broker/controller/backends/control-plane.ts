@@ -129,7 +129,9 @@ export class ControlPlane {
   }
 
   /** Undefined unless the metadata is in etcd. */
-  get etcd(): Pick<ElectedBackend, 'statusPoll' | 'problem' | 'voters' | 'shareVoters' | 'offeredPositions'> | undefined {
+  get etcd():
+    | Pick<ElectedBackend, 'statusPoll' | 'problem' | 'voters' | 'shareVoters' | 'offeredPositions'>
+    | undefined {
     return this.#backend.elected
   }
 

@@ -33,7 +33,7 @@ export const controllerConfigs = (site: Site) => {
       await site.stop('SIGTERM', 2)
       await configs('set --broker 2 max.connections.per.ip=700')
       await site.start(2)
-      await shows('--broker 2 --changed', /^max\.connections +800 [^]*^max\.connections\.per\.ip +700 /m)
+      await shows('--broker 2 --changed', /^max\.connections +800 .*^max\.connections\.per\.ip +700 /ms)
     },
     'kafka-configs does the same': async () => {
       const tools = await KafkaTools.resolve()

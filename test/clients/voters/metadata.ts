@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { cpSync, renameSync } from 'node:fs'
 import { MilenaProcess } from '../../harness/milena-process.ts'
-import { eventually } from '../../harness/until.ts'
+import { retried } from '../../harness/until.ts'
 import { expect, refuse } from '../harness.ts'
 import { type Site, WAIT } from './site.ts'
 
@@ -108,10 +108,10 @@ export const rollback = (site: Site) => {
       await site.start(2, 3)
       await produce('since-the-rollback')
       site.launch(1)
-      const listed = async () => /CRITICAL node_has_newer_metadata.*\n(.*\n)*? +node 1\b/i.test(await problems())
-      await eventually('node 1 is listed', listed, WAIT)
+      const checkListed = async () => expect(await problems(), /CRITICAL node_has_newer_metadata.*broker 1\b/s)
+      await retried(checkListed, WAIT)
       await site.stop('SIGKILL', 1)
-      assert.ok(await listed(), 'it stays listed while it is down')
+      await checkListed()
     },
     'its remedy brings the newer metadata and the acknowledged records back': async () => {
       await site.stop('SIGTERM', 2, 3)

@@ -17,7 +17,10 @@ export const flow: Flow = async ({ visit, step }) => {
   usePinnedEtcd()
   const site = new Site()
   site.brokerIds = [1]
-  const service = { 'milena.service.listeners': `http://127.0.0.1:${sparePort(1)}`, 'milena.service.admin.password': ADMIN_PASSWORD }
+  const service = {
+    'milena.service.listeners': `http://127.0.0.1:${sparePort(1)}`,
+    'milena.service.admin.password': ADMIN_PASSWORD,
+  }
   site.settings = (id) => ({
     'default.replication.factor': '1',
     'offsets.topic.replication.factor': '1',
@@ -35,7 +38,9 @@ export const flow: Flow = async ({ visit, step }) => {
       assert.equal(await voters.getByText('Leader').count(), 1)
       await row(1).getByText('Broker and controller').waitFor()
       await row(3).getByText('Controller only').waitFor()
-      await row(3).getByText(`127.0.0.1:${site.controllerPort(3)}`).waitFor()
+      await row(3)
+        .getByText(`127.0.0.1:${site.controllerPort(3)}`)
+        .waitFor()
     })
 
     await step('a voter that is killed is shown as down', async () => {
