@@ -5,7 +5,6 @@ import { faultTextsOf, kindsOf } from '../../../../broker/api/service-port.ts'
 import type { BrokerImage, MetadataImage } from '../../../../broker/metadata/image.ts'
 import { describeConfigs } from '../../../../client/admin/configs.ts'
 import { describeLogDirs, type LogDir } from '../../../../client/admin/log-dirs.ts'
-import { knownVoters } from '../../../../client/admin/voters.ts'
 import type { ProblemKind } from '../../../../protocol/messages/cluster/list-problems.ts'
 import { faultsOfBroker } from '../../../../protocol/problem-entries.ts'
 import { jsonResponse } from '../../../http/json-response.ts'
@@ -15,7 +14,7 @@ import { type AdminContext, authorize } from '../context.ts'
 import { MAX_AGE_MS } from '../problems/views.ts'
 import { partitionsOf } from './layout.ts'
 import { Cluster, Config } from './schemas.ts'
-import { votersOf } from './voters.ts'
+import { askController, votersOf } from './voters.ts'
 
 export const brokerRoutes = (context: AdminContext): Route[] => [
   route({
@@ -31,7 +30,7 @@ export const brokerRoutes = (context: AdminContext): Route[] => [
       const client = context.localClient.as(caller)
       const [{ logDirs, failures }, quorum, kinds] = await Promise.all([
         describeLogDirs(client),
-        knownVoters(client),
+        askController(context.services, client),
         problems.ofCluster(MAX_AGE_MS).then(kindsOf),
       ])
       const { totals, byBroker } = count(metadata.image)

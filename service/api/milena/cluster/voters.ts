@@ -1,25 +1,35 @@
 // The voters that keep the cluster's metadata, for the list of brokers.
 
 import type { ServicePort } from '../../../../broker/api/service-port.ts'
-import { type VoterDescription, withListedFaults } from '../../../../client/admin/voters.ts'
+import { knownVoters, type VoterDescription, withListedFaults } from '../../../../client/admin/voters.ts'
 import { ClientError } from '../../../../client/errors.ts'
+import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { within } from '../../../../host/scheduling/sleep.ts'
 import type { ProblemKind } from '../../../../protocol/messages/cluster/list-problems.ts'
 import type { Voter } from './schemas.ts'
 
-/** `quorum` is the controller's view. Without it, the node's own list and the problems still tell who is down. */
+/** A local request waits far longer for a controller, and the list of brokers is needed most when there is none. */
+const CONTROLLER_WAIT_MS = 2000
+
+/** The controller's view of the voters; null if it does not respond. */
+export async function askController({ host }: Pick<ServicePort, 'host'>, client: KafkaClient) {
+  const found = await within(host.timers, CONTROLLER_WAIT_MS, knownVoters(client), null)
+  return found instanceof ClientError ? null : found
+}
+
+/** Without the controller's view in `quorum`, the node's own list and the problems still tell who is down. */
 export function votersOf(
   { voters, metadata }: Pick<ServicePort, 'voters' | 'metadata'>,
-  quorum: readonly VoterDescription[] | ClientError,
+  quorum: readonly VoterDescription[] | null,
   kinds: readonly ProblemKind[],
 ): Voter[] {
   const known = voters()
-  const isUnheard = quorum instanceof ClientError
-  const described = isUnheard ? known.map(({ nodeId }) => ({ id: nodeId, state: 'follower' as const })) : quorum
+  const described = quorum ?? known.map(({ nodeId }) => ({ id: nodeId, state: 'follower' as const }))
   const listed = withListedFaults(described, kinds).map(({ id, state }): Voter => {
     const address = known.find(({ nodeId }) => nodeId === id)
     return {
       id,
-      state: isUnheard && state !== 'down' ? 'unknown' : state,
+      state: quorum === null && state !== 'down' ? 'unknown' : state,
       is_broker: metadata.image.brokers.has(id),
       listener: address === undefined ? null : { host: address.host, port: address.port },
     }
