@@ -33,7 +33,8 @@ export async function openController(
   const { brokers } = checked(await given.send('DescribeCluster', CONTROLLERS, { minVersion: 1 }), 'the controllers')
   const owner = brokers.find(({ brokerId }) => String(brokerId) === resource.name)
   if (owner === undefined && needsOwner) {
-    const found = `node ${resource.name} is none of the controllers ${brokers.map(({ brokerId }) => brokerId).join(', ')}`
+    const ids = brokers.map(({ brokerId }) => brokerId)
+    const found = `node ${resource.name} is none of the controllers ${ids.join(', ')}`
     throw new CommandFailure(`${found}; for a broker, leave out ${OPTION}`, ExitCode.NOT_FOUND)
   }
   if (owner === undefined || brokers.length === 1) return given

@@ -1,5 +1,5 @@
-// Nodes that refuse the cluster's metadata because they have seen changes that it lacks. Such a node may have exited, and
-// cannot be asked. It has left its position in etcd, which it removes once it accepts the metadata again.
+// Nodes that refuse the cluster's metadata because they have seen changes that it lacks. Such a node may have exited,
+// and cannot be asked. It has left its position in etcd, which it removes once it accepts the metadata again.
 
 import { within } from '../../../host/scheduling/sleep.ts'
 import { nodeOf } from '../../../protocol/broker-ids.ts'

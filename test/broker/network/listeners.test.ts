@@ -58,7 +58,7 @@ t.test('controller listeners are planned in the order of their names, each with 
     { listen: { port: 2 }, protocol: 'PLAINTEXT' },
   ]
   t.match(planListeners(['INSIDE://a:1', ...listeners], [], names, INSIDE), { clients: [{}], controllers })
-  t.match(planControllerOnly(listeners, [], names, INSIDE, true), { clients: [], controllers })
+  t.match(planControllerOnly(listeners, [], names, INSIDE, true), { clients: { length: 0 }, controllers })
   const beside = () => planListeners(['INSIDE://a:1', 'SECRET://a:3', 'OTHER://a:4'], [], ['SECRET', 'OTHER'], INSIDE)
   t.throws(beside, /map lacks OTHER/, 'one that the map omits is not opened as PLAINTEXT beside a secured one')
 })

@@ -80,7 +80,8 @@ export const recovery = (site: Site) => {
   }
 }
 
-export const rollback = (site: Site) => {
+/** `keptId` is the node whose history the recovery keeps. Node 1 has the newer metadata. */
+export const rollback = (site: Site, keptId = 1) => {
   const bootstrap = ['--bootstrap', `127.0.0.1:${site.clientPort(2)}`]
   const problems = async () => {
     const child = new MilenaProcess([...bootstrap, 'problems', '--all'], { cwd: site.root, env: { HOME: site.root } })
@@ -100,7 +101,7 @@ export const rollback = (site: Site) => {
       await site.stop('SIGKILL', 1, 2, 3)
       cpSync(site.path(3), site.path(9), { recursive: true })
       await site.start(1, 3)
-      await site.write('newer')
+      await site.admin((admin) => admin.createTopics({ topics: [{ topic: 'newer', replicationFactor: 2 }] }))
       await produce('before-the-rollback')
       await site.stop('SIGTERM', 1, 3)
       site.wipe(3)
@@ -113,16 +114,17 @@ export const rollback = (site: Site) => {
       await site.stop('SIGKILL', 1)
       await checkListed()
     },
-    'its remedy brings the newer metadata and the acknowledged records back': async () => {
+    [`its remedy keeps the metadata and the records of node ${keptId}`]: async () => {
       await site.stop('SIGTERM', 2, 3)
       for (const id of site.voterIds) site.wipe(id, 'milena-quorum')
       await Promise.all(site.voterIds.map((id) => site.launch(id).printed(/the voters lack metadata/)))
-      await site.command(['metadata', 'recover', site.file(1), '--from', '1', '--yes'])
+      await site.command(['metadata', 'recover', site.file(1), '--from', String(keptId), '--yes'])
       await site.ready(1, 2, 3)
+      const topics = await site.admin((admin) => admin.listTopics())
+      assert.equal(topics.includes('newer'), keptId === 1)
       await site.checkWhole()
       const records = await site.command([...bootstrap, 'consume', 'orders', '--until', 'end'])
-      expect(records, /before-the-rollback/)
-      refuse(records, /since-the-rollback/)
+      assert.deepEqual([...new Set(records.match(/\w+(?=-the-rollback)/g))], [keptId === 1 ? 'before' : 'since'])
       refuse(await problems(), /node_has_newer_metadata/)
     },
   }

@@ -24,6 +24,7 @@ const SUITES = {
   growth,
   recovery,
   rollback,
+  rollbackKept: (site: Site) => rollback(site, 2),
   cores,
   instances,
   restore,

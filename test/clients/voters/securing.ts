@@ -48,7 +48,7 @@ function roundsOf(site: Site, id: number) {
   return { opened, used, closed: { ...used, listeners: secured, 'controller.listener.names': 'VOTERS' } }
 }
 
-/** Writes with acks=all, and with the retries of an ordinary producer. The result stops it, and rejects if one failed. */
+/** Writes with acks=all and a producer's usual retries. The result stops that, and rejects if a write has failed. */
 async function startLoad(portOf: (id: number) => number, login: object, acknowledged: string[]) {
   const brokers = IDS.map((id) => `127.0.0.1:${portOf(id)}`)
   const retry = { retries: 60, initialRetryTime: 50, maxRetryTime: 500 }

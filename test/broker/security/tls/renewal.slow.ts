@@ -110,25 +110,22 @@ t.test('the authority changes in three steps, or in one on a single node', async
   t.match(await (await listener(first, { hasOtherNodes: () => false }))(second), /renewed/)
 })
 
-t.test(
-  'a node that waits at its start takes any stores, unless its certificate would no longer be valid',
-  async (t) => {
-    const properties = pemProperties(root.issue('CN=node'))
-    const tls = await load(properties, {})
-    const isTaken = async (next: Credentials) => {
-      const before = tls.clientOptions()
-      Object.assign(properties, pemProperties(next))
-      await tls.renew('waiting')
-      return tls.clientOptions() !== before
-    }
-    t.equal(await isTaken(other.issue('CN=renamed')), true)
-    t.equal(await isTaken(other.issue('CN=renamed', { validity: EXPIRED })), false)
-    t.equal(tls.hasStaleTrust, false)
-    properties['ssl.truststore.certificates'] = 'not a certificate'
-    await tls.renew('loaded')
-    t.equal(tls.hasStaleTrust, true, 'dynamic trust settings that cannot be loaded still close the listener')
-  },
-)
+t.test('a starting node that waits takes any stores, but keeps a certificate that is valid', async (t) => {
+  const properties = pemProperties(root.issue('CN=node'))
+  const tls = await load(properties, {})
+  const isTaken = async (next: Credentials) => {
+    const before = tls.clientOptions()
+    Object.assign(properties, pemProperties(next))
+    await tls.renew('waiting')
+    return tls.clientOptions() !== before
+  }
+  t.equal(await isTaken(other.issue('CN=renamed')), true)
+  t.equal(await isTaken(other.issue('CN=renamed', { validity: EXPIRED })), false)
+  t.equal(tls.hasStaleTrust, false)
+  properties['ssl.truststore.certificates'] = 'not a certificate'
+  await tls.renew('loaded')
+  t.equal(tls.hasStaleTrust, true, 'dynamic trust settings that cannot be loaded still close the listener')
+})
 
 t.test('an expired certificate does not block its renewal', async (t) => {
   const renew = await listener(root.issue('CN=node', { validity: EXPIRED }))
