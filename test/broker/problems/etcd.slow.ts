@@ -97,3 +97,23 @@ await t.test('behind a load balancer, a healthy etcd is no problem, and a dead m
   balanced.etcd.learners.clear()
   t.strictSame(await listedAfter(0, balanced), [])
 })
+
+await t.test('a node with newer metadata than a restored etcd is listed until it starts without it', async (t) => {
+  const rolledBack = await EtcdCluster.withTopic()
+  const { store } = rolledBack.etcd
+  await rolledBack.stop(1)
+  await rolledBack.stop(2)
+  await rolledBack.simulation.run(5000)
+  const backup = store.backup()
+  await rolledBack.create('newer', 3, 1)
+  await rolledBack.stop(3)
+  store.restore(backup)
+  await rolledBack.startAll([1, 2])
+  const listed = async () => (await listedAfter(15, rolledBack)).filter((line) => line.includes('newer_metadata'))
+  t.strictSame(await listed(), [])
+  await t.rejects(rolledBack.start(3), /milena metadata recover/)
+  t.strictSame(await listed(), ['node_has_newer_metadata 3'])
+  await rolledBack.start(3, { 'log.dirs': '/data/new' })
+  await rolledBack.stop(3)
+  t.strictSame(await listed(), [])
+})

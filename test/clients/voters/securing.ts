@@ -1,4 +1,5 @@
-// Turns on TLS and logins in a running cluster under load, as docs/guides/security.md says.
+// Turns on TLS and logins in a running cluster under load, as docs/guides/security.md says. Node 1 is only a
+// controller, nodes 2 and 3 have both roles, and node 4 is only a broker.
 
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -12,7 +13,10 @@ import { reservePorts } from '../brokers.ts'
 import { refuse } from '../harness.ts'
 import { host, type Site, sparePort, WAIT } from './site.ts'
 
-const IDS = [1, 2, 3]
+const IDS = [1, 2, 3, 4]
+const VOTER_IDS = [1, 2, 3]
+const BROKER_IDS = [2, 3, 4]
+const PARTITION_COUNT = 3
 const PASSWORD = 'node-secret'
 const JAAS = `org.apache.kafka.common.security.scram.ScramLoginModule required username="node" password="${PASSWORD}";`
 const authority = new Authority()
@@ -27,8 +31,10 @@ const LOGIN = {
 
 /** The properties of a node after each round. */
 function roundsOf(site: Site, id: number) {
-  const open = `INSIDE://127.0.0.1:${site.clientPort(id)},CONTROLLER://127.0.0.1:${site.controllerPort(id)}`
-  const secured = `SECURE://127.0.0.1:${sparePort(id)},VOTERS://127.0.0.1:${votersPort(id)}`
+  const isBroker = BROKER_IDS.includes(id)
+  const byRole = (broker: string, voter: string) => [isBroker ? broker : [], VOTER_IDS.includes(id) ? voter : []].flat()
+  const open = byRole(`INSIDE://127.0.0.1:${site.clientPort(id)}`, `CONTROLLER://127.0.0.1:${site.controllerPort(id)}`)
+  const secured = byRole(`SECURE://127.0.0.1:${sparePort(id)}`, `VOTERS://127.0.0.1:${votersPort(id)}`).join()
   const opened = {
     ...pemProperties(authority.issue(`CN=node-${id}`)),
     listeners: `${open},${secured}`,
@@ -40,17 +46,24 @@ function roundsOf(site: Site, id: number) {
   const used = {
     ...opened,
     'controller.listener.names': 'VOTERS,CONTROLLER',
-    'controller.quorum.voters': IDS.map((one) => `${one}@127.0.0.1:${votersPort(one)}`).join(),
-    'inter.broker.listener.name': 'SECURE',
+    'controller.quorum.voters': VOTER_IDS.map((one) => `${one}@127.0.0.1:${votersPort(one)}`).join(),
+    'inter.broker.listener.name': isBroker ? 'SECURE' : undefined,
     'sasl.mechanism.controller.protocol': 'SCRAM-SHA-256',
     'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-256',
   }
-  return { opened, used, closed: { ...used, listeners: secured, 'controller.listener.names': 'VOTERS' } }
+  const closed = { ...used, listeners: secured, 'controller.listener.names': 'VOTERS' }
+  const authorizer = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
+  return {
+    opened,
+    used,
+    closed,
+    guarded: { ...closed, 'authorizer.class.name': authorizer, 'super.users': 'User:node' },
+  }
 }
 
 /** Writes with acks=all and a producer's usual retries. The result stops that, and rejects if a write has failed. */
 async function startLoad(portOf: (id: number) => number, login: object, acknowledged: string[]) {
-  const brokers = IDS.map((id) => `127.0.0.1:${portOf(id)}`)
+  const brokers = BROKER_IDS.map((id) => `127.0.0.1:${portOf(id)}`)
   const retry = { retries: 60, initialRetryTime: 50, maxRetryTime: 500 }
   const producer = new Kafka({ brokers, logLevel: logLevel.NOTHING, retry, ...login }).producer({ retry })
   await producer.connect()
@@ -58,7 +71,7 @@ async function startLoad(portOf: (id: number) => number, login: object, acknowle
   const write = async () => {
     // One record at a time: KafkaJS does not repeat a request's records for a broker that has taken its other ones.
     while (!isStopped) {
-      const message = { value: String(acknowledged.length), partition: acknowledged.length % IDS.length }
+      const message = { value: String(acknowledged.length), partition: acknowledged.length % PARTITION_COUNT }
       await producer.send({ topic: 'load', acks: -1, messages: [message] })
       acknowledged.push(message.value)
       await sleep(5)
@@ -73,6 +86,7 @@ async function startLoad(portOf: (id: number) => number, login: object, acknowle
 }
 
 export const securing = (site: Site) => {
+  site.brokerIds = BROKER_IDS
   const acknowledged: string[] = []
   let stopLoad = async () => {}
   const roll = async (round: keyof ReturnType<typeof roundsOf>) => {
@@ -86,7 +100,7 @@ export const securing = (site: Site) => {
       await site.checkWhole()
       await site.admin(async (admin) => {
         const [{ partitions }] = (await admin.fetchTopicMetadata({ topics: ['load'] })).topics
-        assert.ok(partitions.every(({ isr }) => isr.length === IDS.length))
+        assert.ok(partitions.every(({ isr }) => isr.length === BROKER_IDS.length))
       })
       await eventually('the load goes on', () => acknowledged.length > count, WAIT)
     }
@@ -109,8 +123,8 @@ export const securing = (site: Site) => {
   return {
     'a first round opens the secured listeners': async () => {
       await site.start(...IDS)
-      await site.admin((admin) => admin.createTopics({ topics: [{ topic: 'load', numPartitions: IDS.length }] }))
-      const bootstrap = ['--bootstrap', `127.0.0.1:${site.clientPort(1)}`]
+      await site.admin((admin) => admin.createTopics({ topics: [{ topic: 'load', numPartitions: PARTITION_COUNT }] }))
+      const bootstrap = ['--bootstrap', `127.0.0.1:${site.clientPort(2)}`]
       await site.command([...bootstrap, 'users', 'create', 'node'], { input: PASSWORD })
       stopLoad = await startLoad(site.clientPort, {}, acknowledged)
       await roll('opened')
@@ -120,29 +134,31 @@ export const securing = (site: Site) => {
       const request = { includeClusterAuthorizedOperations: false, endpointType: 2, includeFencedBrokers: false }
       const portsAt = async (port: number, security = {}) =>
         (await site.send(port, 'DescribeCluster', request, security)).brokers.map((one) => one.port)
-      assert.deepEqual(await portsAt(site.controllerPort(1)), IDS.map(site.controllerPort))
+      assert.deepEqual(await portsAt(site.controllerPort(1)), VOTER_IDS.map(site.controllerPort))
       assert.deepEqual(await portsAt(votersPort(1), { tls, sasl: sasl() }), [votersPort(1)])
     },
     'a second round makes the nodes use them': () => roll('used'),
-    'a third round closes the open ones, and no write has failed or is lost': async () => {
-      await stopLoad()
-      stopLoad = await startLoad(sparePort, LOGIN, acknowledged)
-      const { clientPort } = site
-      Object.assign(site, { clientPort: sparePort, login: LOGIN })
-      await roll('closed')
-      await stopLoad()
-      const missing = new Set(acknowledged)
-      await site.withClient(
-        (kafka) => kafka.consumer({ groupId: 'reader', maxWaitTimeInMs: 100 }),
-        async (consumer) => {
-          await consumer.subscribe({ topic: 'load', fromBeginning: true })
-          await consumer.run({ eachMessage: async ({ message }) => missing.delete(String(message.value)) })
-          await eventually('every acknowledged record is read', () => missing.size === 0, WAIT)
-        },
-      )
-      await assert.rejects(voterAt(site.controllerPort(1), {}).describe(), /ECONNREFUSED/)
-      site.clientPort = clientPort
-    },
+    'a third round closes the open ones, a fourth adds the authorizer, and no write has failed or is lost':
+      async () => {
+        await stopLoad()
+        stopLoad = await startLoad(sparePort, LOGIN, acknowledged)
+        const { clientPort } = site
+        Object.assign(site, { clientPort: sparePort, login: LOGIN })
+        await roll('closed')
+        await roll('guarded')
+        await stopLoad()
+        const missing = new Set(acknowledged)
+        await site.withClient(
+          (kafka) => kafka.consumer({ groupId: 'reader', maxWaitTimeInMs: 100 }),
+          async (consumer) => {
+            await consumer.subscribe({ topic: 'load', fromBeginning: true })
+            await consumer.run({ eachMessage: async ({ message }) => missing.delete(String(message.value)) })
+            await eventually('every acknowledged record is read', () => missing.size === 0, WAIT)
+          },
+        )
+        await assert.rejects(voterAt(site.controllerPort(1), {}).describe(), /ECONNREFUSED/)
+        site.clientPort = clientPort
+      },
     'a further listener keeps its security while the voter has no metadata': async () => {
       await site.stop('SIGKILL', ...IDS)
       site.launch(1, roundsOf(site, 1).opened)

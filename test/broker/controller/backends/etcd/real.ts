@@ -248,6 +248,21 @@ async function secured(): Promise<void> {
     })
     const distrusting = { ...properties, 'milena.etcd.ssl.truststore.certificates': new Authority().certificate }
     await nodes.waitsFor(/waiting for etcd.*certificate/, distrusting)
+    const install = (credentials) => {
+      writeFileSync(join(folder, 'keys'), credentials.key + credentials.chain)
+      writeFileSync(join(folder, 'trusted'), credentials.authority)
+    }
+    install(new Authority('CN=Former authority').issue('O=former'))
+    nodes.lines.length = 0
+    const waiting = nodes.start(2, {
+      'milena.etcd.ssl.keystore.type': 'PEM',
+      'milena.etcd.ssl.keystore.location': join(folder, 'keys'),
+      'milena.etcd.ssl.truststore.type': 'PEM',
+      'milena.etcd.ssl.truststore.location': join(folder, 'trusted'),
+    })
+    await nodes.logs(/waiting for etcd.*certificate/)
+    install(authority.issue('O=milena'))
+    assert.ok((await topicsOf(await waiting)).includes('secured'))
   }).finally(() => rmSync(folder, { recursive: true }))
 }
 
@@ -346,7 +361,7 @@ await report.check('one of three members may freeze or die', () => withEtcd({ me
 await report.check('every member is replaced through a learner, which a starting node asks first', () =>
   withEtcd({ members: 3, flags: ['--strict-reconfig-check=false'] }, membersReplaced),
 )
-await report.check("TLS with a client certificate, and the expiry of etcd's own", secured)
+await report.check("TLS with a client certificate, the expiry of etcd's own, and a renewal during a start", secured)
 await report.check('a user with a password and a role for one prefix', () =>
   withEtcd({ flags: ['--bcrypt-cost=4'] }, loggedIn),
 )
