@@ -1,5 +1,6 @@
-# Runs the steps of .ci/run and .ci/long, and adds up their results. A failed step does not stop the others.
+# Runs the steps of the scripts in this folder, and adds up their results. A failed step does not stop the others.
 
+! declare -F step >/dev/null || return 0 # .ci/long sources this file twice
 results="$(mktemp -d)"
 trap 'rm -rf "$results"' EXIT
 step_limit_seconds=900 # a hung step fails instead of blocking the run
@@ -7,6 +8,12 @@ deadline_seconds=$((24 * 3600)) # no step runs beyond this time from the start
 selected_steps='' # a regular expression; a step whose name does not match is skipped
 max_jobs=2
 TIMEFORMAT='%U %S'
+
+# refuse MESSAGE: ends the script because of a mistake on its command line.
+refuse() {
+  printf '%s: %s\n' "$0" "$1" >&2
+  exit 2
+}
 
 # step NAME COMMAND…: prints the command's output when it has ended, so that concurrent steps do not interleave.
 step() {
@@ -86,7 +93,8 @@ print_times() {
   sort -k2,2nr "$results/times" | awk '{ print; wall += $2; cpu += $3 } END { printf "%15d %7d  all steps\n", wall, cpu }'
 }
 
-# Waits for the queue and prints `N passed, N failed`. Fails if a step or a check failed, or if no check ran.
+# summarize [REPORT]: waits for the queue, runs the command REPORT, and prints `N passed, N failed`. Fails if a step or a
+# check failed, or if no check ran.
 summarize() {
   wait
   local counts='^([a-z0-9 .-]+: )?[0-9]+ passed, [0-9]+ failed'
@@ -94,6 +102,7 @@ summarize() {
   grep -hE "$counts" "$results"/*.log
   print_times
   [ ! -e "$results/failed" ] || cat "$results/failed"
+  "$@"
   printf 'in %s s\n' "$SECONDS"
   grep -hoE "$counts" "$results"/*.log | sed 's/^[^:]*: //' | awk '
     { passed += $1; failed += $3 }

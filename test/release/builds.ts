@@ -9,7 +9,7 @@ import type { Child } from '../harness/child.ts'
 import { MilenaProcess } from '../harness/milena-process.ts'
 
 /** Programs written against these commits keep working, and their data opens. A new release becomes `latest`. */
-const RELEASES = {
+export const RELEASES = {
   first: 'b6b70f591475dc25128cc93b090db89faeaf1331',
   second: '898b9a1e308ed229322b30f420336f248c915e85',
   third: 'e62d87cf52d6ae53ee9f6379a37ea26b2521b542',

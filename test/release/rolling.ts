@@ -5,7 +5,8 @@
 // With --voters, the nodes keep the metadata themselves as controller.quorum.voters, which needs 0.7 or later.
 // With --back, the nodes then return to that release in the same way, and have backups throughout.
 //
-//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second|…|--sixth] [--voters] [--back]
+//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second|…|--sixth] [--voters]
+//     [--back]
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'

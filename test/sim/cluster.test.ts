@@ -1,9 +1,10 @@
 // One run of the cluster campaign for each workload, every other one on etcd. More of them: test/sim/crash.ts.
 
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import t from 'tap'
 import { seed } from '../host/implementations.ts'
 import { FAULTS, runCampaign, WORKLOADS } from './cluster/campaign.ts'
+import { CHECKERS, rulesAffectedBy } from './cluster/changed-rules.ts'
 import { MUTATIONS, mutate } from './cluster/mutations.ts'
 import { COMBINED_ROWS } from './combined/campaign.ts'
 import { RECOVERY_ROWS } from './recovery/campaign.ts'
@@ -43,4 +44,23 @@ await t.test('every mutation of break-rules.ts still applies, and names rows of 
     const [workloads, faults] = [rows ?? WORKLOADS, rows ?? FAULTS]
     t.ok(mutation.workloads.every((name) => name in workloads) && mutation.faults.every((name) => name in faults))
   }
+})
+
+await t.test('a broken rule runs again after a change to its code, its table or its checker', async (t) => {
+  const rule = 'an old retry is a duplicate'
+  for (const file of [MUTATIONS[rule].file, 'test/sim/cluster/mutations.ts', 'test/sim/cluster/retries.ts']) {
+    t.ok(rulesAffectedBy([file]).includes(rule), file)
+  }
+  t.notOk(rulesAffectedBy(['test/sim/cluster/delay.ts', 'test/sim/recovery/record-audit.ts']).includes(rule))
+  const [tested, { test }] = Object.entries(MUTATIONS).find(([, mutation]) => mutation.test !== undefined)!
+  t.ok(rulesAffectedBy([test]).includes(tested))
+  t.strictSame(rulesAffectedBy(['README.md']), [])
+})
+
+await t.test('the table of checkers has each workload, and names only files that exist', async (t) => {
+  const missing = [
+    ...Object.keys(WORKLOADS).filter((name) => !(name in CHECKERS)),
+    ...Object.values(CHECKERS).flatMap((paths) => paths.filter((path) => !existsSync(new URL(path, import.meta.url)))),
+  ]
+  t.strictSame(missing, [])
 })

@@ -46,8 +46,9 @@ t.test('the folders, campaigns and steps of each row exist', async (t) => {
   t.strictSame(unknown, [])
 })
 
-t.test('the files that .ci/long runs exist, since nothing else notices when one moves', async (t) => {
-  const paths = readFileSync(join(root, '.ci/long'), 'utf8').match(/\b(test|bench|scripts)\/[\w./-]+\.m?[jt]s\b/g)!
+t.test('the files that the long run names exist, since nothing else notices when one moves', async (t) => {
+  const scripts = ['.ci/campaigns', '.ci/release'].map((path) => readFileSync(join(root, path), 'utf8')).join('\n')
+  const paths = scripts.match(/\b(test|bench|scripts)\/[\w./-]+\.m?[jt]s\b/g)!
   t.strictSame(
     paths.filter((path) => !existsSync(join(root, path))),
     [],

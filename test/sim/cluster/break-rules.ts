@@ -2,8 +2,10 @@
 // pass with the rule intact. A module hook changes the source as it loads, so no file is written. A rule that names
 // a test file must make that fail instead.
 //
-//   node --conditions=milena-source test/sim/cluster/break-rules.ts [--seeds 3000] [--seconds N] [words of a rule …]
+//   node --conditions=milena-source test/sim/cluster/break-rules.ts [--since REVISION] [--seeds 3000] [--seconds N]
+//     [words of a rule …]
 //
+// With --since, only the rules run whose code or checker has changed since that revision (changed-rules.ts).
 // With --seconds, the rules come in a random order, and those for which the time does not suffice are left out.
 
 import { spawnSync } from 'node:child_process'
@@ -12,6 +14,7 @@ import { registerHooks } from 'node:module'
 import { setImmediate } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
+import { changedFiles, rulesAffectedBy } from './changed-rules.ts'
 import { MUTATIONS, type Mutation, mutate } from './mutations.ts'
 
 /** Names the rule to break in the process that runs its test. */
@@ -89,15 +92,21 @@ if (testedRule !== undefined) {
   breakOnLoad(testedRule)
   await import(`../../../${testedRule.test}`)
 } else if (isMainThread) {
-  const options = { seeds: { type: 'string', default: '3000' }, seconds: { type: 'string' } } as const
+  const text = { type: 'string' } as const
+  const options = { seeds: { ...text, default: '3000' }, seconds: text, since: text }
   const { values, positionals } = parseArgs({ options, allowPositionals: true })
   const counts = { passed: 0, failed: 0 }
   const isNamed = (rule: string) => positionals.length === 0 || positionals.some((words) => rule.includes(words))
-  const waiting = Object.keys(MUTATIONS).filter(isNamed)
+  const named = Object.keys(MUTATIONS).filter(isNamed)
+  const affected = values.since === undefined ? named : rulesAffectedBy(changedFiles(values.since))
+  const waiting = named.filter((rule) => affected.includes(rule))
+  if (values.since !== undefined) {
+    process.stdout.write(`${waiting.length} of ${named.length} rules have changed since ${values.since}\n`)
+  }
   const finish = () => {
     if (waiting.length > 0) process.stdout.write(`there was no time for ${waiting.length} rules\n`)
     process.stdout.write(`broken-rules: ${counts.passed} passed, ${counts.failed} failed\n`)
-    process.exit(counts.failed > 0 || counts.passed + waiting.length === 0 ? 1 : 0)
+    process.exit(counts.failed > 0 || named.length === 0 ? 1 : 0)
   }
   if (values.seconds !== undefined) setTimeout(finish, 1000 * Number(values.seconds))
   while (waiting.length > 0) {
