@@ -182,10 +182,13 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment> imple
 const wrongEpoch = ({ classic }: ConsumerMember): number =>
   classic === null ? ErrorCode.STALE_MEMBER_EPOCH : ErrorCode.ILLEGAL_GENERATION
 
+/** The name breaks a tie. The order of `counts` must not, since each heartbeat changes that order. */
 export function mostWanted(counts: ReadonlyMap<string, number>): string | null {
   let winner: string | null = null
   let most = 0
-  for (const [name, wanted] of counts) if (wanted >= most) [winner, most] = [name, wanted]
+  for (const [name, wanted] of counts) {
+    if (wanted > most || (wanted === most && name > (winner ?? ''))) [winner, most] = [name, wanted]
+  }
   return winner
 }
 

@@ -123,6 +123,24 @@ t.test('requests that cannot be right are refused with words', async (t) => {
   ])
 })
 
+for (const assignors of [
+  ['range', 'uniform'],
+  ['uniform', 'range'],
+]) {
+  t.test(`a group settles although its two members ask for the assignors ${assignors.join(' and ')}`, async (t) => {
+    const world = await start()
+    const members = assignors.map((assignor) => new Consumer(world, 'g', assignor, { assignor }))
+    await settle(world, members, 4)
+    const { groupEpoch, groupState, assignorName } = await describeConsumers(world, 'g')
+    t.strictSame([groupState, assignorName], ['Stable', 'uniform'])
+    await settle(world, members, 2)
+    t.strictSame(
+      members.map(({ epoch }) => epoch),
+      [groupEpoch, groupEpoch],
+    )
+  })
+}
+
 t.test('a group takes as many members as group.consumer.max.size', async (t) => {
   const world = await start()
   world.config['group.consumer.max.size'] = 1
