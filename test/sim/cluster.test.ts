@@ -21,6 +21,7 @@ const EVIDENCE = {
   delayed: 'released',
   retries: 'records',
   compacted: 'compactions',
+  groups: 'memberCommits',
 }
 
 for (const [index, [name, count]] of Object.entries(EVIDENCE).entries()) {

@@ -58,6 +58,11 @@ const DESTINATIONS: { readonly [Name in ApiName]?: (request: RequestInputOf<Name
   TxnOffsetCommit: ({ groupId }) => coordinator(GROUP, groupId),
   OffsetCommit: ({ groupId }) => coordinator(GROUP, groupId),
   OffsetFetch: ({ groupId, groups }) => coordinator(GROUP, groups?.[0]?.groupId ?? groupId),
+  JoinGroup: ({ groupId }) => coordinator(GROUP, groupId),
+  SyncGroup: ({ groupId }) => coordinator(GROUP, groupId),
+  Heartbeat: ({ groupId }) => coordinator(GROUP, groupId),
+  LeaveGroup: ({ groupId }) => coordinator(GROUP, groupId),
+  ConsumerGroupHeartbeat: ({ groupId }) => coordinator(GROUP, groupId),
   ShareGroupHeartbeat: ({ groupId }) => coordinator(GROUP, groupId),
   DescribeShareGroupOffsets: ({ groups }) => coordinator(GROUP, groups?.[0]?.groupId),
 }

@@ -30,6 +30,7 @@ import {
 } from './etcd-faults.ts'
 import { startExpiry } from './expiry.ts'
 import * as faults from './faults.ts'
+import { startGroups } from './groups/workload.ts'
 import { Liveness } from './liveness.ts'
 import { startMixedAcks } from './mixed-acks.ts'
 import { startOffsets } from './offsets.ts'
@@ -70,6 +71,7 @@ export const WORKLOADS: Choices<StartWorkload> = {
   queue: [1, startQueue],
   delayed: [3, startDelay],
   compacted: [4, startCompacted],
+  groups: [4, startGroups],
 }
 
 export const FAULTS: Choices<faults.Fault> = {

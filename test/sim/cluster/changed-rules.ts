@@ -22,6 +22,7 @@ export const CHECKERS: Readonly<Record<string, readonly string[]>> = {
   trimmed: ['cluster/records.ts', 'cluster/record-deleter.ts', 'producer.ts', 'consumer.ts'],
   retries: ['cluster/retries.ts'],
   offsets: ['cluster/offsets.ts'],
+  groups: ['cluster/groups/'],
   transactions: ['cluster/transactions.ts', 'chain-workload.ts', 'chain.ts', 'committed-consumer.ts'],
   share: ['cluster/share.ts', '../broker/delivery/share/share-workload.ts'],
   queue: ['cluster/queue.ts', 'queues/workload.ts', 'queues/history.ts'],

@@ -6,6 +6,7 @@ import { BACKUP_MUTATIONS } from './backup-mutations.ts'
 import { CLOCK_MUTATIONS } from './clock-mutations.ts'
 import { DIRECT_MUTATIONS } from './direct-mutations.ts'
 import { FENCING_MUTATIONS } from './fencing-mutations.ts'
+import { GROUP_MUTATIONS } from './group-mutations.ts'
 import { MIRROR_MUTATIONS } from './mirror-mutations.ts'
 import { OVERLAP_MUTATIONS } from './overlap-mutations.ts'
 import { PROBLEM_MUTATIONS } from './problem-mutations.ts'
@@ -263,6 +264,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   ...BACKUP_MUTATIONS,
   ...MIRROR_MUTATIONS,
   ...QUEUE_MUTATIONS,
+  ...GROUP_MUTATIONS,
   ...WAKE_UP_MUTATIONS,
   ...PROBLEM_MUTATIONS,
   ...ACCESS_MUTATIONS,
