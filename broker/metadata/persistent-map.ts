@@ -3,9 +3,10 @@
 // image can be published for every commit. Iteration is in no particular order, but the same for the same history of
 // edits.
 
+import { INITIAL_SIZES } from '../../host/memory/initial-sizes.ts'
+
 type Bucket<V> = ReadonlyMap<string, V>
 
-const FIRST_SIZE = 16
 /** Entries per bucket, on average, before the table doubles. */
 const FILL = 8
 
@@ -111,7 +112,7 @@ export class MapEdit<V> {
 
   #grow(): void {
     const old = this.#buckets!
-    const size = Math.max(FIRST_SIZE, old.length * 2)
+    const size = Math.max(INITIAL_SIZES.persistentMapBuckets, old.length * 2)
     this.#buckets = new Array(size)
     this.#owned.clear()
     for (const bucket of old) {

@@ -12,6 +12,7 @@
 //
 // A frame's memory grows with the bytes received, not with the size that it announces.
 
+import { INITIAL_SIZES } from '../../host/memory/initial-sizes.ts'
 import { isPooled, MAX_CUT_SIZE, release, type SlabPool } from '../../host/memory/slab.ts'
 
 const SIZE_LENGTH = 4
@@ -20,7 +21,6 @@ const PRODUCE_API_KEY = 0
 
 /** A frame's buffer is at most this multiple of the bytes received, so a frame that is never sent costs little. */
 const GROWTH = 16
-const MIN_CAPACITY = 4096
 /** From this size on, the rest of a frame is received in place. Below it, copying is cheaper. */
 const MIN_TARGET_SIZE = 128 * 1024
 /** The most that one read receives, and so about the most by which it can exceed a memory budget. */
@@ -167,7 +167,7 @@ export class FrameAssembler {
 
   /** Allocates a buffer for a frame of which `arrived` bytes have been received. */
   #memory(arrived: number): Uint8Array {
-    const capacity = Math.min(this.#size, Math.max(MIN_CAPACITY, GROWTH * arrived))
+    const capacity = Math.min(this.#size, Math.max(INITIAL_SIZES.frameBytes, GROWTH * arrived))
     // Node allocates small buffers from a shared 8 KiB pool.
     return this.#apiKey === PRODUCE_API_KEY ? this.#slabs.cut(capacity) : Buffer.allocUnsafe(capacity)
   }

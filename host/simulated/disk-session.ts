@@ -33,7 +33,10 @@ import { find, parts } from './paths.ts'
 const INVALID_ON_WINDOWS = /[<>:"|?*]|[. ]$|^(con|prn|aux|nul|com\d|lpt\d)(\.|$)|.{256}/i
 
 /** What a session needs of its disk (disk.ts). */
-type Media = Pick<FileSession, 'mediumOf' | 'directWriteCounts'> & { readonly options: DiskOptions }
+type Media = Pick<FileSession, 'mediumOf' | 'directWriteCounts'> & {
+  readonly options: DiskOptions
+  readonly lacksDescriptor: (() => boolean) | null
+}
 
 export class DiskSession implements Disk, FileSession {
   readonly direct: DirectIo | undefined
@@ -70,6 +73,7 @@ export class DiskSession implements Disk, FileSession {
 
   open(path: string, mode: 'read' | 'write'): DiskFile {
     this.check('open', path)
+    this.#checkDescriptor(path)
     const node = find(this.#root, path)
     if (node instanceof Directory) throw diskError('denied', path)
     if (node !== undefined) return new OpenFile(path, this, node, mode)
@@ -111,6 +115,7 @@ export class DiskSession implements Disk, FileSession {
 
   list(path: string): DirectoryEntry[] {
     this.check(null, path)
+    this.#checkDescriptor(path)
     const directory = this.#directory(path)
     return directory.names().map((name) => ({ name, isDirectory: directory.get(name) instanceof Directory }))
   }
@@ -179,6 +184,7 @@ export class DiskSession implements Disk, FileSession {
 
   syncDirectory(path: string): void {
     this.check('sync', path)
+    this.#checkDescriptor(path)
     if (this.#disk.options.hasWindowsRules) throw diskError('denied', path)
     this.#directory(path).sync()
     this.block('sync', this.mediumOf(path))
@@ -189,6 +195,7 @@ export class DiskSession implements Disk, FileSession {
     const complete = node instanceof Directory ? node.beginSync() : null
     this.later('sync', this.mediumOf(path), () => {
       if (this.#disk.options.hasWindowsRules) return done(diskError('denied', path))
+      if (this.#disk.lacksDescriptor?.()) return done(diskError('exhausted', path))
       const error = complete === null ? diskError('missing', path) : this.attempt('sync', path)
       if (error === null) complete?.()
       done(error)
@@ -269,6 +276,10 @@ export class DiskSession implements Disk, FileSession {
     if (name === undefined) throw diskError('denied', path)
     this.#checkName(path, name)
     return { directory: this.#directory(names.join('/')), name }
+  }
+
+  #checkDescriptor(path: string): void {
+    if (this.#disk.lacksDescriptor?.()) throw diskError('exhausted', path)
   }
 
   #checkOneMedium(from: string, to: string): void {

@@ -16,6 +16,8 @@ import type { SeededRandom } from './random.ts'
 
 export class SimulatedDisk extends Medium {
   readonly directWriteCounts = { plain: 0, durable: 0 }
+  /** Asked by each call that needs a file descriptor. If it returns true, the call fails and has no effect. */
+  lacksDescriptor: (() => boolean) | null = null
   readonly #root: Directory
   readonly #unlinkedPaths = new Set<string>()
   /** By their paths without a leading slash. */

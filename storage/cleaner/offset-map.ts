@@ -9,13 +9,13 @@
 // much in JavaScript. Source: SkimpyOffsetMap.
 
 import type { Random } from '../../host/host.ts'
+import { INITIAL_SIZES } from '../../host/memory/initial-sizes.ts'
 
 const SLOT_SIZE = 24
 const HASH_WORDS = 4
 const TABLE_COUNT = 64
 /** A table is chosen by the upper bits of the second word, a slot by the first. */
 const TABLE_SHIFT = 26
-const INITIAL_SLOTS = 64
 
 const C1 = 0x239b961b
 const C2 = 0xab0e9789
@@ -74,7 +74,7 @@ class Table {
     this.#maxSlots = maxSlots
     this.#loadFactor = loadFactor
     this.maxCount = Math.max(1, Math.min(maxSlots - 1, Math.floor(maxSlots * loadFactor)))
-    this.#slotCount = Math.min(INITIAL_SLOTS, maxSlots)
+    this.#slotCount = Math.min(INITIAL_SIZES.offsetMapSlots, maxSlots)
     this.#growAt = this.#limitOf(this.#slotCount)
     this.#hashes = new Uint32Array(this.#slotCount * HASH_WORDS)
     this.#offsets = new Float64Array(this.#slotCount)

@@ -14,6 +14,7 @@
 // `bytes`, `view` and `at` (where the current batch begins in them) are valid until the next call.
 
 import { DiskError, type DiskFile } from '../../host/disk.ts'
+import { INITIAL_SIZES } from '../../host/memory/initial-sizes.ts'
 import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
 import {
   batchLastOffset,
@@ -29,7 +30,6 @@ import * as layout from '../../protocol/records/layout.ts'
 import { reading } from './file-reads.ts'
 import type { TimeEntry } from './time-index.ts'
 
-const READ_SIZE = 128 * 1024
 /** Each read of whole batches doubles in size up to this limit, which saves round trips to the thread pool. */
 const MAX_READ_SIZE = 2 * 1024 * 1024
 /** A batch beyond this is damage: message.max.bytes is an int32, and so is a segment. */
@@ -65,7 +65,7 @@ export class SegmentScanner {
     this.position = from
     this.#end = to
     this.#whole = whole
-    this.bytes = spare?.deref() ?? new Uint8Array(READ_SIZE)
+    this.bytes = spare?.deref() ?? new Uint8Array(INITIAL_SIZES.scanBytes)
     spare = null
     this.view = viewOf(this.bytes)
   }
@@ -152,7 +152,7 @@ export class SegmentScanner {
 
   *#read(): Coroutine {
     const grownSize = this.#whole ? Math.min(this.#length * 2, MAX_READ_SIZE) : 0
-    const size = Math.min(Math.max(READ_SIZE, grownSize, this.#neededSize), this.#end - this.position)
+    const size = Math.min(Math.max(INITIAL_SIZES.scanBytes, grownSize, this.#neededSize), this.#end - this.position)
     if (size > this.bytes.length) {
       this.bytes = new Uint8Array(Math.max(size, this.bytes.length * 2))
       this.view = viewOf(this.bytes)

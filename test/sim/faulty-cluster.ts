@@ -33,7 +33,8 @@ interface LogEntry {
 export const MIXED_ACKS_TOPIC = 'mixed-acks'
 
 const NO_SPACE = /no space left|the (disk|database) is full/
-const IO_ERROR = 'input/output error'
+/** A fault that injects one of these has to say so with `expectErrors`. */
+const INJECTED = ['input/output error', 'too many open files']
 /** A disk that fails keeps a log that has moved to the node's other disk. */
 const SECOND_LOG = /two log directories: one is set aside/
 /** The errors that injected faults explain. */
@@ -60,6 +61,7 @@ export class FaultyCluster extends SimulatedCluster {
   refusals: Map<number, string> | null = null
   /** The nodes on which a disk has been full, has failed, or has damaged files. */
   readonly faultyDiskIds = new Set<number>()
+  readonly faultListeners = new Set<() => void>()
   readonly #states = new Map<number, 'starting' | 'running' | 'stopping' | 'down'>()
   readonly #failures: unknown[] = []
   readonly #log: LogEntry[] = []
@@ -146,7 +148,9 @@ export class FaultyCluster extends SimulatedCluster {
   }
 
   /** A campaign calls this when it has injected a fault. */
-  onFault(): void {}
+  onFault(): void {
+    for (const listener of this.faultListeners) listener()
+  }
 
   /** A node that is starting or stopping is killed instead of being stopped cleanly. */
   takeDown(id: number, outage: Outage): void {
@@ -253,7 +257,7 @@ export class FaultyCluster extends SimulatedCluster {
 
   /** A full disk, or one that is expected to fail, may fail a start or a clean stop, which ends the process. */
   #onExit(id: number, error: unknown): void {
-    const isInjected = String(error).includes(IO_ERROR) && this.#isExpected(id, IO_ERROR)
+    const isInjected = INJECTED.some((text) => String(error).includes(text) && this.#isExpected(id, text))
     const isRefusal = error instanceof ConfigError || error instanceof StorageFault
     if (this.refusals !== null && isRefusal) this.refusals.set(id, error.message)
     else if (!isInjected && !NO_SPACE.test(String(error))) this.#fail(error)

@@ -14,9 +14,12 @@ export function unhindered<Result>({ disk }: SimulatedNode, run: () => Result): 
       if (capacity !== undefined) options.capacity = capacity
     }
   })
+  const { lacksDescriptor } = disk
+  disk.lacksDescriptor = null
   try {
     return run()
   } finally {
+    disk.lacksDescriptor = lacksDescriptor
     for (const restore of restores) restore()
   }
 }

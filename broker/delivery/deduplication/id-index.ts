@@ -4,9 +4,9 @@
 // A link is the distance back to the previous entry of the same bucket. Entries leave only at the ring's old end, so a
 // chain simply ends where it reaches past that, and removing an entry changes no link but that of its bucket.
 
+import { INITIAL_SIZES } from '../../../host/memory/initial-sizes.ts'
 import type { SignedId } from './signed-id.ts'
 
-const MIN_CAPACITY = 16
 /** The three words of a fingerprint, and the link. */
 const WORDS = 4
 const LINK = 3
@@ -28,10 +28,10 @@ export class IdIndex {
   count = 0
   /** The slot of the oldest entry. */
   #start = 0
-  #words = new Uint32Array(MIN_CAPACITY * WORDS)
-  #numbers = new Float64Array(MIN_CAPACITY * NUMBERS)
+  #words = new Uint32Array(INITIAL_SIZES.deduplicationIds * WORDS)
+  #numbers = new Float64Array(INITIAL_SIZES.deduplicationIds * NUMBERS)
   /** The slot of each bucket's newest entry. There are as many buckets as slots, a power of two. */
-  #buckets = new Int32Array(MIN_CAPACITY).fill(NONE)
+  #buckets = new Int32Array(INITIAL_SIZES.deduplicationIds).fill(NONE)
 
   /** The entry that was added last for the fingerprint. */
   find(fingerprint: string): First | null {
@@ -59,7 +59,7 @@ export class IdIndex {
   expire(untilMs: number): void {
     while (this.count > 0 && this.#numbers[this.#start * NUMBERS]! <= untilMs) this.#shift()
     let capacity = this.#buckets.length
-    while (capacity > MIN_CAPACITY && this.count <= capacity / 4) capacity /= 2
+    while (capacity > INITIAL_SIZES.deduplicationIds && this.count <= capacity / 4) capacity /= 2
     if (capacity < this.#buckets.length) this.#resize(capacity)
   }
 

@@ -1,5 +1,6 @@
 // The newest entries of an inlet's index: a binary min-heap in one typed array, so that an entry is not an object.
 
+import { INITIAL_SIZES } from '../../../host/memory/initial-sizes.ts'
 import type { Cursor } from '../../coordinator/moves/progress.ts'
 
 export interface DueEntry {
@@ -9,7 +10,6 @@ export interface DueEntry {
 }
 
 const FIELDS = 3
-const INITIAL_ENTRIES = 16
 
 export function isBefore(a: Pick<DueEntry, 'due' | 'offset'>, b: Pick<DueEntry, 'due' | 'offset'>): boolean {
   return a.due < b.due || (a.due === b.due && a.offset < b.offset)
@@ -21,7 +21,7 @@ export function isMoved(cursor: Cursor, entry: Pick<DueEntry, 'due' | 'offset'>)
 
 export class DueHeap {
   count = 0
-  #values = new Float64Array(INITIAL_ENTRIES * FIELDS)
+  #values = new Float64Array(INITIAL_SIZES.dueHeapEntries * FIELDS)
 
   get first(): DueEntry | null {
     const values = this.#values

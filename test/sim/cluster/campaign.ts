@@ -7,7 +7,7 @@ import { strict as assert } from 'node:assert'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { WORKLOAD_PROPERTIES } from '../../broker/delivery/share/share-workload.ts'
 import { directCounts, diskOfSeed } from '../direct-io.ts'
-import { type FaultyCluster, type PartitionState, withCluster } from '../faulty-cluster.ts'
+import type { FaultyCluster, PartitionState } from '../faulty-cluster.ts'
 import { CampaignCluster, SET_UPS, usesInit } from '../init/campaign-cluster.ts'
 import { isWithinModel, SIDES, sideOf } from '../model.ts'
 import { rotatingPlacement } from '../placement.ts'
@@ -37,6 +37,7 @@ import { startOffsets } from './offsets.ts'
 import { BurstPace } from './pace.ts'
 import { ProblemAudit, WATCHES } from './problem-audit.ts'
 import { startQueue } from './queue.ts'
+import { MODE_ROWS, modeProperties, withRareModes } from './rare-modes.ts'
 import { startRecords, startTrimmedRecords } from './records.ts'
 import { type CommittedLogs, ReplicaAudit } from './replica-audit.ts'
 import { startRetries } from './retries.ts'
@@ -141,7 +142,7 @@ export function without<T>(choices: Choices<T>, names: readonly string[]): Choic
 export function onlyRows(names: readonly string[]): CampaignOptions {
   const unknown = names.filter(
     (name) =>
-      ![SIDES, BACKENDS, SET_UPS, BALANCING, ACKS, ENDINGS, WATCHES, WORKLOADS, FAULTS_WITH_ETCD].some(
+      ![SIDES, MODE_ROWS, BACKENDS, SET_UPS, BALANCING, ACKS, ENDINGS, WATCHES, WORKLOADS, FAULTS_WITH_ETCD].some(
         (table) => name in table,
       ),
   )
@@ -185,12 +186,13 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
     ...brokerProperties(random),
     ...(etcdMembers > 0 ? ETCD_PROPERTIES : {}),
     ...(isBalanced && balancerProperties(aside)),
+    ...modeProperties(seed, only),
     ...start.properties,
     ...options.properties,
   }
   const cluster = new CampaignCluster(properties, seed, { etcdMembers, isInit: usesInit(seed, only) })
   cluster.diskOptions = diskOfSeed(seed)
-  return withCluster(cluster, options.onLog, async () => {
+  return withRareModes(cluster, only, options.onLog, async () => {
     const { simulation } = cluster
     simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
     await cluster.startAll(random.chance(0.15) || isBalanced ? [1, 2, 3, 4] : [1, 2, 3])

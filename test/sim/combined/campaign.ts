@@ -24,10 +24,11 @@ import { type Choices, grownPartitions, injectFaults, retry, whyNotInSync } from
 import { ENDINGS, surviveDeadNode } from '../cluster/dead-node.ts'
 import { Liveness } from '../cluster/liveness.ts'
 import { ProblemAudit, WATCHES } from '../cluster/problem-audit.ts'
+import { MODE_ROWS, withRareModes } from '../cluster/rare-modes.ts'
 import type { ReplicaAudit } from '../cluster/replica-audit.ts'
 import type { Workload } from '../cluster/workload.ts'
 import { directCounts } from '../direct-io.ts'
-import { type PartitionState, withCluster } from '../faulty-cluster.ts'
+import type { PartitionState } from '../faulty-cluster.ts'
 import { INSTANCE_ROWS, runInstanceRestore } from '../instances/restore.ts'
 import { sideOf } from '../model.ts'
 import type { TieredPartition } from '../tiered/topics.ts'
@@ -54,6 +55,7 @@ export const COMBINED_ROWS = {
   ...SAMPLES,
   ...WATCHES,
   ...ENDINGS,
+  ...MODE_ROWS,
 }
 
 const FULL_LOAD_MS = 20_000
@@ -99,7 +101,7 @@ export async function runCombined(seed: number, { only = [], onLog, meetings }: 
   const stage = createStage(seed, new SeededRandom(-seed).fork(), only)
   const features = FEATURE_NAMES.filter((name) => stage.has[name])
   const run = () => withFrequentMerges(seed, () => play(stage, only))
-  const counts = await withCluster(stage.cluster, onLog, run).catch((cause: Error): Counts => {
+  const counts = await withRareModes(stage.cluster, only, onLog, run).catch((cause: Error): Counts => {
     throw new Error(`${sideOf(stage.isWithinModel)}, with ${features}: ${cause.stack}`, { cause })
   })
   meetings?.add(features.filter((name) => !(name in EVIDENCE) || counts[EVIDENCE[name]!]! > 0))

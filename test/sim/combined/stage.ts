@@ -5,6 +5,7 @@ import type { BackupStage } from '../backup/workload.ts'
 import { ACKS, type Choices, draw, narrowed, WITHIN_ROWS, without } from '../cluster/campaign.ts'
 import { ETCD_PROPERTIES } from '../cluster/etcd-faults.ts'
 import { BurstPace } from '../cluster/pace.ts'
+import { modeProperties } from '../cluster/rare-modes.ts'
 import { CampaignCluster, SET_UPS, usesInit } from '../init/campaign-cluster.ts'
 import { MASTER_KEY } from '../init/settings.ts'
 import { isWithinModel, SIDES } from '../model.ts'
@@ -72,6 +73,7 @@ export function createStage(seed: number, random: SeededRandom, only: readonly s
   const isBackup = has.backups && (!isDisaster || choose(MODES) || has.queues)
   const common = {
     ...propertiesOf(has, key, random),
+    ...modeProperties(seed, only),
     ...(isDisaster && disasterProperties(random, isBackup)),
     // These runs copy long logs from their start, which would take minutes with one batch per fetch.
     ...((has.balancing || only.includes('lastingFaults')) && { 'replica.fetch.max.bytes': '1048576' }),

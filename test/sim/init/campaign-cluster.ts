@@ -96,6 +96,7 @@ export class CampaignCluster extends FaultyCluster {
   }
 
   override onFault(): void {
+    super.onFault()
     this.#access?.onFault()
   }
 

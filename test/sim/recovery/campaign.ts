@@ -11,7 +11,7 @@ import { brokerProperties, type Choices, draw, grownPartitions, narrowed, withou
 import { ETCD_PROPERTIES } from '../cluster/etcd-faults.ts'
 import { shuffled } from '../cluster/faults.ts'
 import { BurstPace } from '../cluster/pace.ts'
-import { withCluster } from '../faulty-cluster.ts'
+import { MODE_ROWS, modeProperties, withRareModes } from '../cluster/rare-modes.ts'
 import { SET_UPS, usesInit } from '../init/campaign-cluster.ts'
 import { isWithinModel, SIDES, sideOf } from '../model.ts'
 import { AuditedCluster, ERRORS } from './audited-cluster.ts'
@@ -24,7 +24,7 @@ import { createTopic, type Topic, Writer } from './topics.ts'
 
 const BACKENDS: Choices<number> = { oneController: [1, 0], oneEtcd: [1, 1] }
 const REPLICA_ROWS = { replicas: null, withinModel: null, ...FAULTS, ...DESTRUCTIONS, ...STRIKES }
-export const RECOVERY_ROWS = { ...SIDES, ...BACKENDS, ...SET_UPS, ...REPLICA_ROWS, ...METADATA_ROWS }
+export const RECOVERY_ROWS = { ...SIDES, ...MODE_ROWS, ...BACKENDS, ...SET_UPS, ...REPLICA_ROWS, ...METADATA_ROWS }
 
 /** Returns counts of what happened. Throws if a check fails. `only` narrows each table of which it names a row. */
 export function runRecovery(seed: number, only: readonly string[] = [], onLog?: (line: string) => void) {
@@ -39,6 +39,7 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
   const waitMs = random.pick([1000, 1000, 1000, 2000, 4000])
   const properties = {
     ...brokerProperties(random),
+    ...modeProperties(seed, only),
     ...(etcdMembers > 0 && ETCD_PROPERTIES),
     'milena.replica.recovery.wait.ms': String(isWithin ? -1 : waitMs),
     // The audits expect each replica to stay on its node.
@@ -48,7 +49,7 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
   }
   const cluster = new AuditedCluster(properties, seed, { etcdMembers, isInit: usesInit(seed, only) })
   const counts: Record<string, number> = { [sideOf(isWithin)]: 1, [backend]: 1 }
-  return withCluster(cluster, onLog, async () => {
+  return withRareModes(cluster, only, onLog, async () => {
     const { simulation } = cluster
     simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
     cluster.note(`${sideOf(isWithin)}, ${backend}, a wait of ${waitMs} ms`)

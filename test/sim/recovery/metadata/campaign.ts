@@ -4,9 +4,9 @@
 import { SeededRandom } from '../../../../host/simulated/random.ts'
 import { brokerProperties, type Choices, draw, narrowed } from '../../cluster/campaign.ts'
 import { BurstPace } from '../../cluster/pace.ts'
+import { modeProperties, withRareModes } from '../../cluster/rare-modes.ts'
 import { sickMedium } from '../../cluster/sick-medium.ts'
 import { SEVERAL_DISKS } from '../../cluster/stored-logs.ts'
-import { withCluster } from '../../faulty-cluster.ts'
 import { usesInit } from '../../init/campaign-cluster.ts'
 import { AuditedCluster, ERRORS } from '../audited-cluster.ts'
 import { commitMore, converge } from '../convergence.ts'
@@ -47,13 +47,14 @@ export function runMetadataLoss(
   const directories = SEVERAL_DISKS.slice(0, drawCounted(DISKS))
   const properties = {
     ...brokerProperties(random),
+    ...modeProperties(seed, only),
     'log.dirs': directories.join(),
     'log.cleaner.backoff.ms': '1000',
     'milena.scrub.period.ms': '60000',
     'milena.replica.recovery.wait.ms': random.pick(['-1', '300000']),
   }
   const cluster = new AuditedCluster(properties, seed, { etcdMembers, isInit: usesInit(seed, only) })
-  return withCluster(cluster, onLog, async () => {
+  return withRareModes(cluster, only, onLog, async () => {
     const { simulation } = cluster
     simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
     await cluster.startAll(random.chance(0.15) ? [1, 2, 3, 4] : [1, 2, 3])
