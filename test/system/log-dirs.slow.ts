@@ -186,6 +186,19 @@ t.test('a log that the disk does not give at the start is served once it does, w
   }
 })
 
+t.test('a lack of file descriptors fails the start, and takes no sound directory offline', async (t) => {
+  const world = await SimulatedBroker.start(t, TWO)
+  await world.stop()
+  world.node.disk.fault = (operation, path) => (operation === 'open' && path.startsWith('/b/') ? 'exhausted' : null)
+  await t.rejects(world.restart(), { reason: 'exhausted' })
+  world.node.disk.fault = null
+  await world.restart()
+  const client = await world.connect()
+  await client.createTopic('t', 2)
+  t.ok((await placesOf(client, 't')).includes('/b'))
+  await world.stop()
+})
+
 t.test('an unclean election does not make a leader of a replica in a failed directory', async (t) => {
   const world = await SimulatedBroker.start(t, TWO)
   const client = await world.connect()

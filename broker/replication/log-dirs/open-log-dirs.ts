@@ -1,6 +1,6 @@
 // Opens log.dirs. A directory that cannot be opened is logged and marked offline, and the broker serves the rest. The
 // start fails if that directory holds the metadata log, or if another process or cluster owns a directory, which is an
-// operator's mistake.
+// operator's mistake. It fails for a lack of file descriptors too, which says nothing about the directory.
 //
 // The start also fails if there are partitions but no metadata log: a new one would mark them all as stray, and clients
 // would find an empty broker. (Kafka does that with a static quorum, and waits for ever with a dynamic one.) Source:
@@ -49,7 +49,8 @@ export function openLogDirs(
       online.push(directory)
       onOpen(directory)
     } catch (error) {
-      const isFatal = !(error instanceof DiskError) || error.reason === 'locked' || path === metadataPath
+      const isFatal =
+        !(error instanceof DiskError) || ['locked', 'exhausted'].includes(error.reason) || path === metadataPath
       if (isFatal || paths.length === 1) throw error
       environment.host.logger.error('a log directory is offline', { path, error: error.message })
       offlineReasons.set(path, error.message)
