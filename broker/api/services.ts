@@ -6,6 +6,7 @@ import type { Loggers, NamedLogger } from '../../host/logging/loggers.ts'
 import type { ApiName } from '../../protocol/apis.ts'
 import type { UnwrittenMemory } from '../../storage/durability/commit/write-coalescer.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
+import type { ElectedBackend } from '../controller/backends/backend.ts'
 import type { VoterEntry } from '../config/controllers.ts'
 import type { Controller } from '../controller/controller.ts'
 import type { Catalog } from '../coordinator/catalog/catalog.ts'
@@ -94,6 +95,7 @@ export interface ControlServices {
   readonly controllerListeners: readonly ListenerAddress[]
   /** At their addresses for the first controller listener. Empty unless the cluster has several Milena voters. */
   readonly voters: () => readonly VoterEntry[]
+  readonly checkVoters: ElectedBackend['checkVoters']
   /** null on a node that is a broker. */
   readonly pulledCalls: PulledCalls | null
   /** What ApiVersions lists. */

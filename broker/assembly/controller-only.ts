@@ -22,7 +22,8 @@ export async function serveAsController(
   warnOfIneffectiveSettings(node)
   const reasons = () => [metadata.haltReason ?? channel.fault ?? etcd?.problem() ?? metadata.problem ?? []].flat()
   const sources = { host, nodeId, certificates, metadata, controller: channel, activeController }
-  http.serveController(reasons, () => controllerOnlyFamilies(sources))
+  const checkVoters = etcd?.checkVoters ?? (async () => [])
+  http.serveController(reasons, () => controllerOnlyFamilies(sources), { nodeId, checkVoters })
   shutdownHooks.push(() => http.stopping())
   const logDirs = directories.map(({ path }) => path)
   return {

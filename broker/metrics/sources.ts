@@ -5,6 +5,7 @@ import type { Family } from '../../host/metrics/exposition.ts'
 import type { LogCleaner } from '../../storage/cleaner/log-cleaner.ts'
 import type { StorageEnvironment } from '../../storage/environment.ts'
 import type { Scrubber } from '../../storage/scrub/scrubber.ts'
+import type { ElectedBackend } from '../controller/backends/backend.ts'
 import type { MemberState } from '../controller/backends/etcd/status-poll.ts'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts'
 import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts'
@@ -50,6 +51,7 @@ export interface MetricSources {
   readonly controller: Pick<ControllerChannel, 'fault' | 'controllerId'>
   readonly activeController: () => { readonly upkeep: { readonly unplacedCount: number } } | null
   readonly etcdMembers: () => readonly MemberState[]
+  readonly checkVoters: ElectedBackend['checkVoters']
   readonly metadata: MetadataLoader
   readonly router: PeerRouter
   readonly replicas: ReplicaManager

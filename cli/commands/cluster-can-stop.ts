@@ -4,7 +4,7 @@ import type { Command } from 'commander'
 import { liveBrokerIds } from '../../client/admin/cluster.ts'
 import { knownProblems } from '../../client/admin/problems.ts'
 import { partitionsNeeding } from '../../client/admin/stopping.ts'
-import { knownVoters, withListedFaults } from '../../client/admin/voters.ts'
+import { checkVoters, knownVoters, listedFaults, withFaults } from '../../client/admin/voters.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Context } from '../context.ts'
@@ -13,6 +13,7 @@ import { duration, examples, integer } from '../options.ts'
 import { countOf } from '../output/units.ts'
 
 const POLL_MS = 1000
+const NO_QUORUM = "the voters' quorum does not respond"
 
 export function registerCanStop(cluster: Command, context: Context): void {
   examples(cluster.command('can-stop'), 'milena cluster can-stop 2 --wait 5m && systemctl restart milena')
@@ -45,22 +46,44 @@ async function partitionsObstacle(client: KafkaClient, id: number) {
   }
 }
 
-/** While all other voters serve, waiting gains nothing, so even one of two may stop. */
 async function quorumObstacle(client: KafkaClient, id: number) {
+  const liveIds = await liveBrokerIds(client)
+  // What counts is the voters that the remaining nodes reach.
+  const otherIds = liveIds.filter((one) => one !== id)
+  const checked = await checkVoters(client, otherIds.length > 0 ? otherIds : liveIds)
+  if (checked === null || checked.ids.length === 0) return reportedObstacle(client, id, liveIds)
+  const downIds = checked.faults.map((fault) => fault.id)
+  const reasons = checked.faults.map(({ problem }) => problem)
+  return majorityObstacle(id, checked.ids, downIds, reasons)
+}
+
+/** For Kafka's controllers, and for brokers that cannot test the voters. */
+async function reportedObstacle(client: KafkaClient, id: number, liveIds: readonly number[]) {
   const quorum = await knownVoters(client)
   const isUnknown = quorum instanceof ClientError
   if (!isUnknown && (quorum.length < 2 || quorum.every((voter) => voter.id !== id))) return null
-  const listed = await knownProblems(client, await liveBrokerIds(client))
+  const listed = await knownProblems(client, liveIds)
   const problems = listed instanceof ClientError ? [] : listed
   if (isUnknown) {
     const failure = problems.find(({ name }) => name === 'quorum_unavailable' || name === 'voter_down')
-    return failure === undefined ? null : { problem: "the voters' quorum does not respond", hint: failure.remedy }
+    return failure === undefined ? null : { problem: NO_QUORUM, hint: failure.remedy }
   }
-  const downIds = withListedFaults(quorum, problems).flatMap((voter) => (voter.state === 'down' ? voter.id : []))
-  const keepsMajority = 2 * (quorum.length - downIds.length - 1) > quorum.length
-  if (keepsMajority || downIds.length === 0 || downIds.includes(id)) return null
-  return {
-    problem: `without node ${id}, the voters would have no majority`,
-    hint: `Voters that are down: ${downIds.join(', ')}`,
-  }
+  const voterIds = quorum.map((voter) => voter.id)
+  const down = withFaults(quorum, listedFaults(problems)).filter(({ state }) => state === 'down')
+  return majorityObstacle(id, voterIds, down.map((voter) => voter.id))
+}
+
+/** While all other voters serve, waiting gains nothing, so even one of two may stop. */
+export function majorityObstacle(
+  id: number,
+  voterIds: readonly number[],
+  downIds: readonly number[],
+  reasons: readonly string[] = [],
+) {
+  const hint = [`Voters that are down: ${downIds.join(', ')}`, ...reasons].join('; ')
+  const servingCount = voterIds.length - downIds.length
+  // Without a controller, no broker can hand over its leaderships or register again.
+  if (2 * servingCount <= voterIds.length) return { problem: NO_QUORUM, hint }
+  const isNeeded = voterIds.includes(id) && !downIds.includes(id) && 2 * (servingCount - 1) <= voterIds.length
+  return isNeeded && downIds.length > 0 ? { problem: `without node ${id}, the voters would have no majority`, hint } : null
 }

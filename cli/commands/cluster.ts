@@ -5,7 +5,7 @@ import { describeCluster, unregisterBroker } from '../../client/admin/cluster.ts
 import { describeLogDirs, type LogDir } from '../../client/admin/log-dirs.ts'
 import { knownProblems } from '../../client/admin/problems.ts'
 import { isOffline, isUnderReplicated, listTopics, type PartitionDescription } from '../../client/admin/topics.ts'
-import { knownVoters, withListedFaults } from '../../client/admin/voters.ts'
+import { checkVoters, knownVoters, listedFaults, withFaults } from '../../client/admin/voters.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { formatAddress } from '../../host/network.ts'
@@ -62,14 +62,16 @@ async function describe(context: Context): Promise<void> {
   const client = await context.kafka()
   const { clusterId, brokers: registered } = await describeCluster(client)
   const liveIds = registered.filter(({ isFenced }) => !isFenced).map(({ id }) => id)
-  const [topics, { logDirs, failures }, problems] = await Promise.all([
+  const [topics, { logDirs, failures }, problems, checked] = await Promise.all([
     listTopics(client, { includeInternal: true }),
     describeLogDirs(client),
     knownProblems(client, liveIds),
+    checkVoters(client, liveIds),
   ])
   const listed = problems instanceof ClientError ? [] : problems
   const quorum = listed.some(({ name }) => name === 'no_controller') ? [] : await knownVoters(client)
-  const voters = quorum instanceof ClientError || quorum.length < 2 ? null : withListedFaults(quorum, listed)
+  const voterFaults = checked?.faults ?? listedFaults(listed)
+  const voters = quorum instanceof ClientError || quorum.length < 2 ? null : withFaults(quorum, voterFaults)
   const partitions = topics.flatMap((topic) => topic.partitions)
   // Kafka before 4.0 does not list the brokers that are down, but their replicas name them.
   const ids = new Set([...registered.map(({ id }) => id), ...partitions.flatMap(({ replicas }) => replicas)])

@@ -61,7 +61,7 @@ async function listAt(client: KafkaClient, brokerId: number, timeoutMs: number):
 }
 
 /** A caller who may not read the broker's properties has to try the call. */
-async function refuseKafka(client: KafkaClient, brokerId: number): Promise<void> {
+export async function refuseKafka(client: KafkaClient, brokerId: number): Promise<void> {
   try {
     if (await hasProperty(client, brokerId, MARK)) return
   } catch (error) {

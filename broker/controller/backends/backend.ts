@@ -21,6 +21,7 @@ import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { Controller } from '../controller.ts'
 import type { EtcdStatusPoll } from './etcd/status-poll.ts'
 import type { CopyMark } from './metadata-copy.ts'
+import type { VoterCheck } from './voters/member/check.ts'
 import type { SeenMetadata } from './seen-metadata.ts'
 import type { Startup } from './startup.ts'
 import type { StartupCheck } from './startup-check.ts'
@@ -114,6 +115,8 @@ export interface ElectedBackend extends MetadataCopy {
   readonly voters: readonly VoterEntry[]
   /** Present if they do; see voters/access.ts. */
   readonly shareVoters: (() => Promise<string>) | undefined
+  /** Asks now whether each voter votes, or only the one with this id. Empty if there is no such voter. */
+  readonly checkVoters: (nodeId?: number) => Promise<VoterCheck[]>
   readonly statusPoll: EtcdStatusPoll
   /** Why this node cannot use the store; null if it can. */
   readonly problem: () => string | null

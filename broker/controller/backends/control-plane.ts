@@ -130,7 +130,7 @@ export class ControlPlane {
 
   /** Undefined unless the metadata is in etcd. */
   get etcd():
-    | Pick<ElectedBackend, 'statusPoll' | 'problem' | 'voters' | 'shareVoters' | 'offeredPositions'>
+    | Pick<ElectedBackend, 'statusPoll' | 'problem' | 'voters' | 'shareVoters' | 'checkVoters' | 'offeredPositions'>
     | undefined {
     return this.#backend.elected
   }

@@ -25,6 +25,7 @@ import { restoreAdvice, SeenMetadata } from './seen-metadata.ts'
 import { hasOwnMetadata } from './start/directories.ts'
 import type { NodeFacts } from './start/facts.ts'
 import { shareVoters, type VoterAccess } from './voters/access.ts'
+import { checkVoters } from './voters/member/check.ts'
 
 interface Connected {
   readonly client: EtcdClient
@@ -153,6 +154,7 @@ function open(
       listenerName: endpoint?.name ?? null,
       voters: voters?.voters ?? [],
       shareVoters: voters === null ? undefined : shareVoters(node, voters),
+      checkVoters: (id) => checkVoters(host, client.endpoints, id),
       statusPoll: new EtcdStatusPoll(host.clock, client, store.keys.staleReport),
       problem: () => election.problem,
       lossAdvice: () => restoreAdvice(seen.copied?.endOffset ?? null),

@@ -3,7 +3,7 @@
 //   /metrics   Prometheus text (scrapes.ts)
 //   /healthz   200 as long as the event loop turns: any response means that a restart would not help
 //   /readyz    200 while clients are served; otherwise 503 with `starting`, `stopping` or a line for each problem
-//   /in-sync   200 if this node's replicas are in sync, which a rolling restart waits for; otherwise 503 likewise
+//   /in-sync   200 if this node's replicas are in sync and its voter votes, which a rolling restart waits for
 
 import type { Host } from '../../../host/host.ts'
 import {
@@ -23,7 +23,7 @@ import { brokerFamilies, clientFamilies, serviceFamilies } from '../families.ts'
 import { groupRanges } from '../group-positions.ts'
 import type { MetricSources } from '../sources.ts'
 import type { CoreReports, Probe } from './core-reports.ts'
-import { reasonsNotInSync } from './in-sync.ts'
+import { reasonsNotInSync, reasonsNotVoting } from './in-sync.ts'
 import { type ScrapeSource, Scrapes } from './scrapes.ts'
 
 const LIMITS: HttpLimits = {
@@ -106,9 +106,16 @@ export class OperatorHttp implements HttpService {
     this.#serve(scrapeSource(sources), (probe) => PROBES[probe](sources))
   }
 
-  /** For a node that is only a controller. It has no replicas, so it is in sync whenever it is ready. */
-  serveController(reasonsNotReady: () => string[], families: () => Family[]): void {
-    this.#serve({ brokerFamilies: families, clientFamilies: () => [] }, async () => reasonsNotReady())
+  /** For a node that is only a controller. It has no replicas, so it is in sync whenever it is ready and votes. */
+  serveController(
+    reasonsNotReady: () => string[],
+    families: () => Family[],
+    voter: Parameters<typeof reasonsNotVoting>[0],
+  ): void {
+    this.#serve({ brokerFamilies: families, clientFamilies: () => [] }, async (probe) => [
+      ...reasonsNotReady(),
+      ...(probe === 'in sync' ? await reasonsNotVoting(voter) : []),
+    ])
   }
 
   #serve(source: ScrapeSource, probe: Serving['probe']): void {

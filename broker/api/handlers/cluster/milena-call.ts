@@ -50,6 +50,7 @@ const OPERATOR_CALLS = [
   'DescribeClients',
   'DescribeHolds',
   'FindRestUser',
+  'CheckVoters',
 ]
 const CLIENT_CALLS: ReadonlySet<string> = new Set([CONFIRM_CLOCK, DESCRIBE_TIERS, NAME_QUEUES, ...OPERATOR_CALLS])
 

@@ -11,6 +11,7 @@ import type { Services } from '../../services.ts'
 import type { HandlerResponse, RequestContext } from '../handler.ts'
 import { backupCalls } from './backups.ts'
 import { asRefusal, type Caller, Refusal, requireOnCluster } from './call.ts'
+import { checkVoters } from './check-voters.ts'
 import { serveDropDamage } from './damage.ts'
 import { describeClients } from './describe-clients.ts'
 import { describeHolds } from './describe-holds.ts'
@@ -36,6 +37,7 @@ const CALLS = [
   describeClients,
   describeHolds,
   findRestUser,
+  checkVoters,
 ]
 
 export async function serveOperatorCall(

@@ -2,7 +2,7 @@
 
 import { isObject } from '../../../../protocol/json.ts'
 import type { EtcdEndpoint } from '../../../config/etcd.ts'
-import { alarmsIn, objectsIn, stringsIn } from './client.ts'
+import { ABSENT, alarmsIn, base64, objectsIn, stringsIn } from './client.ts'
 import { EtcdError } from './etcd-error.ts'
 import { Gateway } from './gateway.ts'
 import type { EtcdHost } from './member.ts'
@@ -44,6 +44,12 @@ export class EtcdAdmin {
       usedSize: Number(dbSizeInUse),
       isFull: alarmsIn(errors).includes('NOSPACE'),
     }
+  }
+
+  /** A read through the quorum. Resolves to the revision at which the key was last changed. */
+  async revisionOf(key: string, timeoutMs?: number): Promise<string> {
+    const { kvs } = await this.#call('kv/range', { key: base64(key) }, timeoutMs)
+    return String(objectsIn(kvs)[0]?.mod_revision ?? ABSENT)
   }
 
   /** Gives this URL to a new member with a new id, and resolves to the peer URLs of all members. */

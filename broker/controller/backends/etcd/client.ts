@@ -186,7 +186,7 @@ function stretched(limits: CallLimits, factor: number): CallLimits {
   return { ...limits, resendMs: limits.resendMs * factor, timeoutMs: Math.round(limits.timeoutMs * factor) }
 }
 
-const base64 = (value: string | Uint8Array): string => Buffer.from(value).toString('base64')
+export const base64 = (value: string | Uint8Array): string => Buffer.from(value).toString('base64')
 
 function encodeCompare(compare: Compare): Json {
   const target =
