@@ -20,6 +20,8 @@ export interface HttpClient {
   readonly isOpen: boolean
   /** The headers include Host. `maxSize` limits the bytes of the response's body. Rejects with NetworkError. */
   post(path: string, headers: Readonly<Record<string, string>>, body: string, maxSize: number): Promise<HttpReply>
+  /** As `post`. With a body, the headers include Content-Length. */
+  get(path: string, headers: Readonly<Record<string, string>>, body: string, maxSize: number): Promise<HttpReply>
   /** Fails the request in flight. */
   close(): void
 }

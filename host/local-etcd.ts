@@ -4,11 +4,12 @@
 import type { Connection } from './network.ts'
 
 export interface LocalEtcd {
-  findProgram(): Promise<EtcdProgram | { readonly problem: string }>
+  /** The first one that `fits`, and otherwise the first one. */
+  findProgram(fits?: (version: string) => boolean): Promise<EtcdProgram | { readonly problem: string }>
   /** The process ends when this one does, in whatever way. */
   start(program: EtcdProgram, args: readonly string[], directory: string, onLine: (line: string) => void): EtcdProcess
-  /** Rejects with NetworkError. */
-  createSocketDirectory(): Promise<SocketDirectory>
+  /** Replaces what is at `path`. Where that cannot hold sockets, it is temporary. Rejects with NetworkError. */
+  createSocketDirectory(path: string): Promise<SocketDirectory>
   /** Rejects with NetworkError. */
   connect(path: string): Promise<Connection>
 }
@@ -26,7 +27,7 @@ export interface EtcdProcess {
   kill(): void
 }
 
-/** A temporary directory that only this user can enter. */
+/** A directory that only this user can enter. If it or a socket of `listen` is deleted, it is made again. */
 export interface SocketDirectory {
   readonly path: string
   /** Rejects with NetworkError. */

@@ -4,8 +4,8 @@ import type { Host } from '../../host/host.ts'
 import { ConfigError } from './options.ts'
 
 const GET_ETCD =
-  "Milena's archive and image contain it; otherwise put etcd 3.4.23 or later on the PATH, " +
-  'for example with apt install etcd-server or brew install etcd'
+  "For production, use Milena's archive or image, which contain it. To try Milena out, put etcd 3.4.23 or later " +
+  'on the PATH, for example with apt install etcd-server or brew install etcd'
 
 /** Rejects with ConfigError. */
 export async function findEtcd({ openLocalEtcd }: Host) {

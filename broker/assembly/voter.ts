@@ -121,12 +121,12 @@ export class VoterRole {
   async #create(node: NodeSetup, checked: Awaited<ReturnType<typeof checkVoter>>): Promise<Voter> {
     const { config, properties } = node
     const host = node.hostOf('controller')
-    const sockets = await checked.etcd.createSocketDirectory().catch((error: unknown) => {
+    const directory = new VoterDirectory(host, config, checked.voterIds)
+    this.#shutdownHooks.push(() => directory.close())
+    const sockets = await checked.etcd.createSocketDirectory(`${directory.path}/sockets`).catch((error: unknown) => {
       throw error instanceof NetworkError ? new ConfigError(error.message) : error
     })
     this.#shutdownHooks.push(() => sockets.close())
-    const directory = new VoterDirectory(host, config, checked.voterIds)
-    this.#shutdownHooks.push(() => directory.close())
     const holdings = () => ({ clusterId: checked.clusterId, hasMetadata: hasMetadata(host.disk, config) })
     const voter = new Voter({ ...checked, host, config, voters: votersOf(properties), directory, sockets, holdings })
     this.#shutdownHooks.push(() => voter.stop())

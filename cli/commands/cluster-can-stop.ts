@@ -70,7 +70,11 @@ async function reportedObstacle(client: KafkaClient, id: number, liveIds: readon
   }
   const voterIds = quorum.map((voter) => voter.id)
   const down = withFaults(quorum, listedFaults(problems)).filter(({ state }) => state === 'down')
-  return majorityObstacle(id, voterIds, down.map((voter) => voter.id))
+  return majorityObstacle(
+    id,
+    voterIds,
+    down.map((voter) => voter.id),
+  )
 }
 
 /** While all other voters serve, waiting gains nothing, so even one of two may stop. */
@@ -85,5 +89,7 @@ export function majorityObstacle(
   // Without a controller, no broker can hand over its leaderships or register again.
   if (2 * servingCount <= voterIds.length) return { problem: NO_QUORUM, hint }
   const isNeeded = voterIds.includes(id) && !downIds.includes(id) && 2 * (servingCount - 1) <= voterIds.length
-  return isNeeded && downIds.length > 0 ? { problem: `without node ${id}, the voters would have no majority`, hint } : null
+  return isNeeded && downIds.length > 0
+    ? { problem: `without node ${id}, the voters would have no majority`, hint }
+    : null
 }

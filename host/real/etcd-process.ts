@@ -22,13 +22,27 @@ const WATCHDOG = `exec 3<&0
 wait $member; code=$?
 kill -9 $watcher; wait; exit $code`
 
-/** The archive and the image have their etcd beside Node. */
-export const findProgram: LocalEtcd['findProgram'] = () => findOnPath(dirname(process.execPath))
+type Found = Awaited<ReturnType<LocalEtcd['findProgram']>>
 
-export async function findOnPath(...preferredDirectories: string[]): ReturnType<LocalEtcd['findProgram']> {
+/** The archive and the image have their etcd beside Node. */
+export const findProgram: LocalEtcd['findProgram'] = (fits) => findOnPath([dirname(process.execPath)], fits)
+
+export async function findOnPath(
+  preferredDirectories: readonly string[] = [],
+  fits?: (version: string) => boolean,
+): Promise<Found> {
   const directories = [...preferredDirectories, ...(process.env['PATH'] ?? '').split(delimiter).filter(isAbsolute)]
-  const path = directories.map((one) => join(one, process.platform === 'win32' ? 'etcd.exe' : 'etcd')).find(existsSync)
-  if (path === undefined) return { problem: 'etcd is not installed' }
+  const paths = directories.map((one) => join(one, process.platform === 'win32' ? 'etcd.exe' : 'etcd'))
+  let first: Found | undefined
+  for (const path of new Set(paths.filter(existsSync))) {
+    const found = await programAt(path)
+    if (fits === undefined || ('version' in found && fits(found.version))) return found
+    first ??= found
+  }
+  return first ?? { problem: 'etcd is not installed' }
+}
+
+async function programAt(path: string): Promise<Found> {
   try {
     const options = { env: etcdEnvironment(), timeout: VERSION_TIMEOUT_MS }
     const { stdout } = await promisify(execFile)(path, ['--version'], options)
@@ -61,7 +75,21 @@ export const start: LocalEtcd['start'] = ({ path }, args, directory, onLine) => 
   // A shell that has ended makes the write fail, and `ended` says why.
   child.stdin.on('error', () => {})
   for (const output of [child.stdout, child.stderr]) readLines(output, onLine)
-  return { ended, stop: () => void child.stdin.write('\n'), kill: () => void child.stdin.destroy() }
+  const kill = () => {
+    child.stdin.destroy()
+    // The shell may have been stopped together with etcd.
+    if (child.exitCode === null && child.signalCode === null) continueGroup(child.pid!)
+  }
+  return { ended, stop: () => void child.stdin.write('\n'), kill }
+}
+
+function continueGroup(leaderPid: number): void {
+  try {
+    process.kill(-leaderPid, 'SIGCONT')
+  } catch (error) {
+    // The group has just ended. macOS reports that as EPERM.
+    if (!['ESRCH', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
+  }
 }
 
 /** The other variables stay behind: ETCD_* could open a port, and a proxy's would divert the members' traffic. */

@@ -65,7 +65,7 @@ export function realHost(options: RealHostOptions = {}): Host {
     async openLocalEtcd() {
       const { findProgram, start } = await import('./etcd-process.ts')
       const { connect, createSocketDirectory } = await import('./unix-sockets.ts')
-      return { findProgram, start, connect, createSocketDirectory: () => createSocketDirectory(logger) }
+      return { findProgram, start, connect, createSocketDirectory: (path) => createSocketDirectory(path, logger) }
     },
   }
 }

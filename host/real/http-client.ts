@@ -104,7 +104,15 @@ export class HttpClientConnection implements HttpClient, ConnectionEvents {
     return this.#isOpen
   }
 
-  async post(path: string, headers: Readonly<Record<string, string>>, body: string, maxSize: number) {
+  post(path: string, headers: OutgoingRequest['headers'], body: string, maxSize: number): Promise<HttpReply> {
+    return this.#send('POST', path, headers, body, maxSize)
+  }
+
+  get(path: string, headers: OutgoingRequest['headers'], body: string, maxSize: number): Promise<HttpReply> {
+    return this.#send('GET', path, headers, body, maxSize)
+  }
+
+  async #send(method: string, path: string, headers: OutgoingRequest['headers'], body: string, maxSize: number) {
     if (this.#stream !== null) throw new Error('assertion: a second request on one HTTP connection')
     if (!this.#isOpen) throw closed()
     const stream = new Duplex({
@@ -116,7 +124,7 @@ export class HttpClientConnection implements HttpClient, ConnectionEvents {
     })
     // Not import(), which evaluates every export of the module and thereby loads Node's WebSocket client.
     const request = process.getBuiltinModule('node:http').request({
-      method: 'POST',
+      method,
       path,
       headers: { ...headers, Connection: 'keep-alive' },
       createConnection: () => stream,

@@ -21,10 +21,10 @@ import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { Controller } from '../controller.ts'
 import type { EtcdStatusPoll } from './etcd/status-poll.ts'
 import type { CopyMark } from './metadata-copy.ts'
-import type { VoterCheck } from './voters/member/check.ts'
 import type { SeenMetadata } from './seen-metadata.ts'
 import type { Startup } from './startup.ts'
 import type { StartupCheck } from './startup-check.ts'
+import type { VoterCheck } from './voters/member/check.ts'
 
 export interface NodeContext {
   readonly host: Host

@@ -44,14 +44,25 @@ const conditions = {
     title: 'Voters do not serve',
     meaning: 'If the voters lose their majority, the next failure of a node stops writes.',
     remedy:
-      'Read their logs, and start them, or repair their disks or the way to their controller listeners. A voter ' +
-      'whose metadata is lost or damaged copies it from the others by itself. Stop no other voter until all of them ' +
-      'serve again.',
+      'Start them, or correct what the reason names, such as their disks or the way to their controller listeners. ' +
+      'A voter whose metadata is lost or damaged copies it from the others by itself. Stop no other voter until all ' +
+      'of them serve again.',
     afterMs: 5000,
     isSeenByAll: true,
     isObservation: true,
     service: ({ subject }) => voterService(subject.id),
     needs: [votersMachine, votersDisks, itsEtcd],
+  },
+  voter_copies_differ: {
+    ...COMMON,
+    severity: 'warning',
+    title: "The voters' copies of the metadata differ",
+    meaning: 'A copy is damaged, and has not been replaced. A voter with a new disk could copy the damage.',
+    remedy:
+      'Start every voter and upgrade it to this release, and the damaged one takes a new copy. If the problem stays, ' +
+      'most copies are damaged or a machine keeps damaging its copy: replace no disk, and recover the metadata.',
+    afterMs: 30_000,
+    isSeenByAll: true,
   },
   voter_nearly_full: {
     ...COMMON,
@@ -87,6 +98,8 @@ export const voters = check({
         const detail = fullness(member)
         if (detail !== null) found.push({ name: 'voter_nearly_full', subject, detail })
       }
+      const difference = statusPoll.members.find((member) => member.difference)?.difference
+      if (difference) found.push({ name: 'voter_copies_differ', subject: QUORUM, detail: difference })
       // A node that has refused the metadata no longer polls the quorum, and is listed for that.
       const error = metadata.haltReason === null ? problem() : null
       if (error === null) return found

@@ -10,12 +10,17 @@ import { cores, fullDisk, instances, restore } from './features.ts'
 import { lifeCycle } from './life-cycle.ts'
 import { growth, recovery, rollback } from './metadata.ts'
 import { renewal } from './renewal.ts'
+import { health, repairs } from './repairs.ts'
 import { oneController, secured } from './secured.ts'
 import { securing } from './securing.ts'
 import { Site } from './site.ts'
+import { versions } from './versions.ts'
 
 const SUITES = {
   lifeCycle,
+  health,
+  repairs,
+  versions,
   secured,
   securing,
   renewal,

@@ -63,10 +63,11 @@ export class Site {
     return path
   }
 
-  launch(id: number, more: Settings = {}, env = {}): MilenaProcess {
+  launch(id: number, more: Settings = {}, env = {}, options = {}): MilenaProcess {
     const node = new MilenaProcess(['serve', this.file(id, more)], {
       cwd: this.root,
       env: { TMPDIR: this.root, ...env },
+      ...options,
     })
     this.nodes.set(id, node)
     return node
@@ -123,7 +124,7 @@ export class Site {
 
   /** Calls a voter's member at its socket, as the user of its node can. */
   async etcd(id: number, path: string, body = {}) {
-    const words = ['-sSf', '-m', '20', '--unix-socket', `${this.socketDirectory(id)}/client:0`, '-d', '@-']
+    const words = ['-sSf', '-m', '20', '--unix-socket', `/proc/${this.memberPid(id)}/cwd/client:0`, '-d', '@-']
     return JSON.parse(await run('curl', [...words, `http://localhost/v3/${path}`], { input: JSON.stringify(body) }))
   }
 

@@ -11,11 +11,13 @@ import type { Json } from './response.ts'
 const TIMEOUT_MS = 10_000
 /** For calls that read or write the whole database. */
 const LONG_TIMEOUT_MS = 120_000
+/** A member counts as hung if it serves nothing after this, so it allows for a slow disk. */
+const DEFRAGMENT_TIMEOUT_MS = 600_000
 
 export interface MemberStatus {
-  readonly hasLeader: boolean
   readonly isLeader: boolean
   readonly revision: string
+  readonly appliedIndex: string
   /** Of the database's file, and of the pages in it that hold data. */
   readonly size: number
   readonly usedSize: number
@@ -33,13 +35,14 @@ export class EtcdAdmin {
     this.#gateway = new Gateway(host, [endpoint], {})
   }
 
-  async status(): Promise<MemberStatus> {
-    const { header, leader, dbSize, dbSizeInUse, errors } = await this.#call('maintenance/status')
+  async status(timeoutMs?: number): Promise<MemberStatus> {
+    const status = await this.#call('maintenance/status', {}, timeoutMs)
+    const { header, leader, raftAppliedIndex, dbSize, dbSizeInUse, errors } = status
     const { member_id, revision }: Json = isObject(header) ? header : {}
     return {
-      hasLeader: leader !== undefined,
       isLeader: leader === member_id,
       revision: String(revision),
+      appliedIndex: String(raftAppliedIndex),
       size: Number(dbSize),
       usedSize: Number(dbSizeInUse),
       isFull: alarmsIn(errors).includes('NOSPACE'),
@@ -50,6 +53,17 @@ export class EtcdAdmin {
   async revisionOf(key: string, timeoutMs?: number): Promise<string> {
     const { kvs } = await this.#call('kv/range', { key: base64(key) }, timeoutMs)
     return String(objectsIn(kvs)[0]?.mod_revision ?? ABSENT)
+  }
+
+  /** The first key from `from` up to but not including `to`. */
+  async firstKey(from: string, to: string): Promise<string | null> {
+    const request = { key: base64(from), range_end: base64(to), limit: '1', keys_only: true }
+    const [found] = objectsIn((await this.#call('kv/range', request)).kvs)
+    return found === undefined ? null : Buffer.from(String(found.key), 'base64').toString()
+  }
+
+  async put(key: string, value: string): Promise<void> {
+    await this.#call('kv/put', { key: base64(key), value: base64(value) })
   }
 
   /** Gives this URL to a new member with a new id, and resolves to the peer URLs of all members. */
@@ -68,7 +82,7 @@ export class EtcdAdmin {
   }
 
   async defragment(): Promise<void> {
-    await this.#call('maintenance/defragment', {}, LONG_TIMEOUT_MS)
+    await this.#call('maintenance/defragment', {}, DEFRAGMENT_TIMEOUT_MS)
   }
 
   async clearSpaceAlarms(): Promise<void> {

@@ -131,12 +131,13 @@ export class EtcdClient {
     }))
   }
 
-  /** Reads a key at one endpoint, and returns the id of the member there. */
-  async readAt(endpoint: EtcdEndpoint, key: string): Promise<string> {
+  /** Reads a key at one endpoint, and returns its value with the id of the member there. */
+  async readAt(endpoint: EtcdEndpoint, key: string): Promise<{ id: string; value: string }> {
     const body = JSON.stringify({ key: base64(key) })
-    const { header } = await this.#callAt(endpoint, (member, attempt) => member.call('/v3/kv/range', body, attempt))
+    const response = await this.#callAt(endpoint, (member, attempt) => member.call('/v3/kv/range', body, attempt))
+    const { header } = response
     if (!isObject(header)) throw new EtcdError('refused', `the response of ${endpoint.url} is not etcd's`)
-    return String(header.member_id)
+    return { id: String(header.member_id), value: keyValuesIn(response)[0]?.value.toString() ?? '' }
   }
 
   async statusAt(endpoint: EtcdEndpoint): Promise<{ size: number; alarms: string[] }> {

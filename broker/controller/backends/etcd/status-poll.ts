@@ -8,6 +8,7 @@
 import { expiryOf } from '../../../../host/certificate-chain.ts'
 import type { Clock } from '../../../../host/host.ts'
 import type { EtcdEndpoint } from '../../../config/etcd.ts'
+import { comparisonKey } from '../voters/member/copies.ts'
 import type { EtcdClient, ListedMember, MemberMetrics } from './client.ts'
 import { EtcdError } from './etcd-error.ts'
 import { diskFaultBetween } from './member-disk.ts'
@@ -34,6 +35,8 @@ export interface MemberState {
   /** Set if its disk seems to be why it does not serve. */
   readonly diskFault?: string
   readonly alarms: readonly string[]
+  /** How the voters' copies differ, as its voter has last found; empty if they do not. */
+  readonly difference?: string
   /** Of its database. Both are NaN if it does not tell them, and -1 if those of a load balancer stand for them. */
   readonly size: number
   readonly quota: number
@@ -120,14 +123,17 @@ export class EtcdStatusPoll {
     const address = endpoint.url
     const startMs = this.#clock.monotonic()
     try {
-      const id = await this.#client.readAt(endpoint, this.#key)
+      const { voterId } = endpoint
+      const key = voterId === undefined ? this.#key : comparisonKey(voterId)
+      const { id, value } = await this.#client.readAt(endpoint, key)
       this.servedAtMs.set(address, this.#clock.now())
       this.#stalled.delete(endpoint)
       // Some releases tell their status only to etcd's root user.
       const status = await this.#client.statusAt(endpoint).catch(asUnknown)
       const { size, quota } = await this.#metricsAt(endpoint, METRICS_INTERVAL_MS)
       if (endpoint.isTls) await this.#readCertificate(endpoint)
-      return { id, address, problem: null, alarms: status?.alarms ?? [], size: status?.size ?? size, quota }
+      const served = { id, address, problem: null, alarms: status?.alarms ?? [], size: status?.size ?? size, quota }
+      return voterId === undefined ? served : { ...served, difference: value }
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error
       // It may come back with another quota.

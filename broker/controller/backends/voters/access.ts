@@ -2,8 +2,11 @@
 
 import { type Connection, formatAddress, NetworkError } from '../../../../host/network.ts'
 import { sleep } from '../../../../host/scheduling/sleep.ts'
+import { makeDurably } from '../../../../storage/durability/sync-files.ts'
 import { type ControllerEntry, controllersOf, type VoterEntry, votersOf } from '../../../config/controllers.ts'
 import type { EtcdEndpoint } from '../../../config/etcd.ts'
+import { instancesRoot } from '../../../config/instance-dirs.ts'
+import { logDirPaths } from '../../../config/log-dir-path.ts'
 import { OutageLog } from '../../../metadata/outage-log.ts'
 import type { NodeContext } from '../backend.ts'
 import type { Founding } from './rule.ts'
@@ -86,15 +89,23 @@ export function waitForVoters(node: NodeContext, needsVoters: boolean): Promise<
  * The brokers of dedicated instances keep their metadata in the same etcd, and get no login of the node. So they use
  * sockets that lead to the voters. The function opens those once, and returns them as milena.etcd.endpoints.
  */
-export function shareVoters({ host, shutdownHooks }: NodeContext, { endpoints }: VoterAccess): () => Promise<string> {
+export function shareVoters(
+  { host, config, shutdownHooks }: NodeContext,
+  { endpoints }: VoterAccess,
+): () => Promise<string> {
   const closing: (() => void)[] = []
   shutdownHooks.push(() => {
     for (const close of closing) close()
   })
   const open = async (): Promise<string> => {
-    const sockets = await (await host.openLocalEtcd!()).createSocketDirectory()
+    const root = instancesRoot(config, logDirPaths(config.get('log.dirs'))[0]!)
+    if (!host.disk.exists(root)) makeDurably(host, root)
+    const sockets = await (await host.openLocalEtcd!()).createSocketDirectory(`${root}/sockets`)
     const tunnels = new Tunnels(host)
-    closing.push(sockets.close, () => tunnels.close())
+    closing.push(
+      () => sockets.close(),
+      () => tunnels.close(),
+    )
     for (const { voterId, connect } of endpoints) {
       await sockets.listen(`voter-${voterId}`, (local) => tunnels.forward(local, connect!()))
     }

@@ -22,6 +22,8 @@ const description = {
   isServing: bool(),
   /** It is to restore the cluster from a bucket, and has to be the first controller for that. */
   beginsRestore: bool(),
+  /** Of the etcd that it runs, or would run. Release 0.7 leaves it empty. */
+  etcdVersion: string({ tag: 0 }),
 }
 export type Description = Body<typeof description>
 

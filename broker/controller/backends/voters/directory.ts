@@ -3,6 +3,7 @@
 //   milena-quorum/voter.json       VoterRecord
 //   milena-quorum/etcd/            the data directory of its etcd member
 //   milena-quorum/etcd.replaced/   that of the last member which was damaged, or which the quorum had removed
+//   milena-quorum/sockets/         the member's working directory while the node runs
 
 import type { Disk, DiskLock } from '../../../../host/disk.ts'
 import type { Host } from '../../../../host/host.ts'

@@ -57,6 +57,8 @@ export class Voter {
   readonly #wait: OutageLog
   /** Identifies this process to a sponsor while the directory's nonce is spent. */
   readonly #processNonce: string
+  /** Of the quorum for which the member is started. The directory has it only once the member may start. */
+  #foundingId = ''
 
   constructor(options: VoterOptions) {
     const { host, config, voters, directory } = options
@@ -71,7 +73,12 @@ export class Voter {
       voters: {
         own: () => voters.find(({ nodeId }) => nodeId === config.nodeId)!,
         others: () => this.others.entries,
-        openTunnel: (nodeId, isPeer) => this.others.openTunnel(nodeId, directory.founding!.id, isPeer),
+        openTunnel: (nodeId, isPeer) => this.others.openTunnel(nodeId, this.#foundingId, isPeer),
+        etcdVersionOf: async (nodeId) => {
+          const found = await this.others.describe(nodeId)
+          return typeof found === 'string' ? '' : found.etcdVersion
+        },
+        waitReason: () => this.problem ?? '',
       },
     })
     this.#task = new Task(host, () => this.#step())
@@ -121,6 +128,7 @@ export class Voter {
       foundings: directory.founding === null ? [] : [directory.founding],
       isServing: this.problem === null,
       beginsRestore: this.beginsRestore,
+      etcdVersion: this.member.etcdVersion,
     }
   }
 
@@ -141,7 +149,6 @@ export class Voter {
       throw refuse('it belongs to another quorum: check its address and its disk, or restart a broker after a recovery')
     }
     if (this.tunnels.isFull) throw refuse('it has too many connections to its etcd process')
-    if (!this.member.isOpen) throw refuse(`it does not vote (${this.problem})`)
     return this.member.connect(isPeer)
   }
 
@@ -190,6 +197,7 @@ export class Voter {
 
   async #replace(founding: Founding, sponsorId: number, nonce: string): Promise<Launch> {
     const { host, config, voters } = this.#options
+    await this.#chooseProgram(founding)
     await this.others.verifyAt(sponsorId, config.nodeId, nonce)
     const admin = new EtcdAdmin(host, this.#endpointAt(voters.find(({ nodeId }) => nodeId === sponsorId)!, founding))
     const urls = await admin.replaceMember(peerUrl(config.nodeId)).finally(() => admin.close())
@@ -198,9 +206,16 @@ export class Voter {
     return { as: 'successor', founding, sponsorId, ids }
   }
 
+  #chooseProgram({ id }: Founding): Promise<void> {
+    this.#foundingId = id
+    return this.member.chooseProgram()
+  }
+
   async #run(launch: Launch): Promise<void> {
     const { directory, voters } = this.#options
     const { founding } = launch
+    if (launch.as !== 'successor') await this.#chooseProgram(founding)
+    if (this.#task.isStopped) return
     if (launch.as === 'founder') directory.prepareFounding(founding)
     if (launch.as === 'successor') {
       directory.setMemberAside()

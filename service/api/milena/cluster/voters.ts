@@ -1,7 +1,7 @@
 // The voters that keep the cluster's metadata, for the list of brokers.
 
 import type { ServicePort } from '../../../../broker/api/service-port.ts'
-import { knownVoters, type VoterDescription, withListedFaults } from '../../../../client/admin/voters.ts'
+import { knownVoters, listedFaults, type VoterDescription, withFaults } from '../../../../client/admin/voters.ts'
 import { ClientError } from '../../../../client/errors.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { within } from '../../../../host/scheduling/sleep.ts'
@@ -25,7 +25,7 @@ export function votersOf(
 ): Voter[] {
   const known = voters()
   const described = quorum ?? known.map(({ nodeId }) => ({ id: nodeId, state: 'follower' as const }))
-  const listed = withListedFaults(described, kinds).map(({ id, state }): Voter => {
+  const listed = withFaults(described, listedFaults(kinds)).map(({ id, state }): Voter => {
     const address = known.find(({ nodeId }) => nodeId === id)
     return {
       id,

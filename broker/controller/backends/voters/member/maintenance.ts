@@ -1,13 +1,13 @@
-// Watches a voter's own etcd member, and does what the operator of a separate etcd would: it discards old revisions,
-// and gives their space back if the database is large or full. Source: etcd's guide to maintenance.
+// Does for a voter's own etcd member what the operator of a separate etcd would: it discards old revisions, and
+// gives their space back if the database is large or full. Source: etcd's guide to maintenance.
 
 import type { Host } from '../../../../../host/host.ts'
 import { Task } from '../../../../../host/scheduling/task.ts'
 import type { EtcdAdmin, MemberStatus } from '../../etcd/admin.ts'
 import { EtcdError } from '../../etcd/etcd-error.ts'
+import { isForTrials } from './versions.ts'
 
 const POLL_MS = 1000
-const STARTING_POLL_MS = 50
 /** No read names a revision, so the history is of no use. */
 const COMPACT_INTERVAL_MS = 60_000
 /** A member serves nothing while it is defragmented, so a smaller gain is not worth it. The quota is 2 GiB. */
@@ -15,17 +15,27 @@ const MIN_UNUSED_SIZE = 256 * 1024 * 1024
 /** A database that is full of live data fills again at once. */
 const HEAL_INTERVAL_MS = 10_000
 
+export interface MaintenanceOptions {
+  readonly host: Host
+  /** Calls only the voter's own member. */
+  readonly admin: EtcdAdmin
+  readonly version: string
+  readonly isServing: () => boolean
+  readonly onDefragmented: () => void
+}
+
 export class Maintenance {
-  /** The member runs, and knows a leader. */
-  isServing = false
+  isDefragmenting = false
+  readonly #options: MaintenanceOptions
   readonly #host: Host
   readonly #admin: EtcdAdmin
   readonly #task: Task
   #compacted: { readonly revision: string; readonly atMs: number }
   #healedMs = Number.NEGATIVE_INFINITY
 
-  /** `admin` calls only the voter's own member. */
-  constructor(host: Host, admin: EtcdAdmin) {
+  constructor(options: MaintenanceOptions) {
+    const { host, admin } = options
+    this.#options = options
     this.#host = host
     this.#admin = admin
     this.#compacted = { revision: '', atMs: host.clock.monotonic() }
@@ -38,21 +48,23 @@ export class Maintenance {
   }
 
   stop(): void {
-    this.isServing = false
     this.#task.stop()
     this.#admin.close()
   }
 
   async #step(): Promise<number> {
+    const { isServing, version } = this.#options
+    if (!isServing()) return POLL_MS
     const status = await this.#admin.status().catch((error: unknown) => {
       // Every node's status poll of the voters reports this one.
       if (error instanceof EtcdError) return null
       throw error
     })
-    this.isServing = status?.hasLeader === true && !this.#task.isStopped
-    if (status === null || !this.isServing) return STARTING_POLL_MS
+    if (status === null) return POLL_MS
     const nowMs = this.#host.clock.monotonic()
-    const needsRoom = status.isFull || status.size - status.usedSize >= MIN_UNUSED_SIZE
+    // An old etcd must not receive a snapshot meanwhile. It gets none while it is up to date and nothing is written.
+    const isWasteful = status.size - status.usedSize >= MIN_UNUSED_SIZE && !isForTrials(version)
+    const needsRoom = status.isFull || isWasteful
     const isHistoryOld = nowMs - this.#compacted.atMs >= COMPACT_INTERVAL_MS
     if (needsRoom && nowMs - this.#healedMs >= HEAL_INTERVAL_MS) await this.#heal(status)
     else if (status.isLeader && isHistoryOld && status.revision !== this.#compacted.revision)
@@ -69,8 +81,12 @@ export class Maintenance {
   async #heal(status: MemberStatus): Promise<void> {
     this.#healedMs = this.#host.clock.monotonic()
     await this.#compact(status)
-    await this.#admin.defragment()
+    this.isDefragmenting = true
+    await this.#admin.defragment().finally(() => {
+      this.isDefragmenting = false
+    })
     await this.#admin.clearSpaceAlarms()
+    this.#options.onDefragmented()
     this.#host.logger.info("the voter's database has been shrunk", { formerSize: status.size, wasFull: status.isFull })
   }
 }

@@ -3,10 +3,10 @@
 
 import type { Host } from '../../../../../host/host.ts'
 import type { EtcdProcess, EtcdProgram, LocalEtcd } from '../../../../../host/local-etcd.ts'
-import { NetworkError } from '../../../../../host/network.ts'
 import { within } from '../../../../../host/scheduling/sleep.ts'
 import type { BrokerConfig } from '../../../../config/broker-config.ts'
 import { parseObject } from '../../etcd/response.ts'
+import { getFromMember } from './peer-http.ts'
 
 const ELECTION_TIMEOUT = 'controller.quorum.election.timeout.ms'
 /** A leader that dies is replaced after one to two of these. The upper bound is etcd's. */
@@ -16,7 +16,6 @@ const HEARTBEATS_PER_ELECTION = 5
 /** A leader hands over within milliseconds, but would wait for seconds if the others stop at the same time. */
 const STOP_MS = 1000
 const MAX_REASON_LENGTH = 400
-const MAX_RESPONSE_SIZE = 4096
 
 /** The last words of a member that another start cannot help, as etcd 3.4 to 3.7 have them. */
 const UNUSABLE = /permanently removed|crc|corrupt|checksum|database|snap|\bwal|proto:|panic|fatal error: fault/i
@@ -54,6 +53,7 @@ export class MemberProcess {
   readonly #options: MemberOptions
   readonly #child: EtcdProcess
   #fatal: string | null = null
+  #stopReason: string | undefined
 
   constructor(options: MemberOptions) {
     const { host, etcd, program, socketPath } = options
@@ -64,26 +64,27 @@ export class MemberProcess {
     this.#child = etcd.start(program, args, socketPath, (line) => this.#onLine(line))
     this.ended = this.#child.ended.then((exit) => {
       this.isRunning = false
+      if (this.#stopReason !== undefined) return { reason: this.#stopReason, isUnusable: false }
       const reason = this.#fatal ?? exit
       const words = reason.replaceAll(options.dataPath, '')
       return { reason, isUnusable: UNUSABLE.test(words) && !OF_MACHINE.test(words) }
     })
   }
 
-  /** etcd responds to other members only once it has opened or created its log, so any response will do. */
-  async hasOpenedLog(): Promise<boolean> {
+  /** etcd responds to other members once it has opened or created its log. At this path it needs no disk for that. */
+  async isResponsive(): Promise<boolean> {
     const { host, etcd, config, socketPath } = this.#options
-    try {
-      const client = host.http.clientOn(await etcd.connect(`${socketPath}/${peerSocket(config.nodeId)}`))
-      await client.post('/version', { Host: 'localhost' }, '', MAX_RESPONSE_SIZE).finally(() => client.close())
-      return true
-    } catch (error) {
-      if (error instanceof NetworkError) return false
-      throw error
-    }
+    const connecting = etcd.connect(`${socketPath}/${peerSocket(config.nodeId)}`)
+    return (await getFromMember(host, connecting, '/raft/probing')) !== null
   }
 
-  async stop(): Promise<void> {
+  get hasClientSocket(): boolean {
+    return this.#options.host.disk.exists(`${this.#options.socketPath}/${CLIENT_SOCKET}`)
+  }
+
+  /** `reason` stands for whatever the process says at its end. */
+  async stop(reason?: string): Promise<void> {
+    this.#stopReason ??= reason
     this.#child.stop()
     await within(this.#options.host.timers, STOP_MS, this.ended, null)
     this.#child.kill()

@@ -1,5 +1,10 @@
 // Runs a voter's etcd member, one process after another, and owns the local sockets through which it is reached. How
 // the member gets its place in the quorum is the voter's concern (../voter.ts).
+//
+//   before a run   program-choice.ts   an etcd that fits the quorum
+//   during it      health.ts           whether the member serves, and the end of one that hangs
+//                  comparison.ts       the end of one whose data is damaged
+//                  maintenance.ts      the size of its database
 
 import type { Host } from '../../../../../host/host.ts'
 import type { EtcdProgram, LocalEtcd, SocketDirectory } from '../../../../../host/local-etcd.ts'
@@ -12,8 +17,12 @@ import type { EtcdEndpoint } from '../../../../config/etcd.ts'
 import { EtcdAdmin } from '../../etcd/admin.ts'
 import { endpointOf } from '../access.ts'
 import type { Tunnels } from '../tunnels.ts'
+import { Comparison } from './comparison.ts'
+import { HangWatch } from './hang-watch.ts'
+import { Health } from './health.ts'
 import { Maintenance } from './maintenance.ts'
 import { CLIENT_SOCKET, type MemberEnd, MemberProcess, peerSocket } from './member-process.ts'
+import { ProgramChoice } from './program-choice.ts'
 
 const START_POLL_MS = 20
 const RESTART = { firstMs: 100, maxMs: 5000 }
@@ -21,6 +30,8 @@ const RESTART = { firstMs: 100, maxMs: 5000 }
 const STABLE_MS = 30_000
 /** A member is replaced when this many runs in a row have found it unusable. */
 const MAX_UNUSABLE_RUNS = 3
+/** The limits on a hang double, up to this factor, with each run that has hung before it served. */
+const MAX_PATIENCE = 16
 
 /** The voters as the supervisor needs them. Each function is called at the time of use, because voters change. */
 export interface Voters {
@@ -28,12 +39,17 @@ export interface Voters {
   others(): readonly VoterEntry[]
   /** To that voter's member. Rejects with NetworkError. */
   openTunnel(nodeId: number, isPeer: boolean): Promise<Connection>
+  /** As that voter describes itself; empty if it does not. */
+  etcdVersionOf(nodeId: number): Promise<string>
+  /** Why this voter's member is not open, for its callers. */
+  waitReason(): string
 }
 
 export interface SupervisorOptions {
   readonly host: Host
   readonly config: BrokerConfig
   readonly etcd: LocalEtcd
+  /** The first one that was found. */
   readonly program: EtcdProgram
   readonly sockets: SocketDirectory
   readonly tunnels: Tunnels
@@ -57,20 +73,26 @@ export class Supervisor {
   readonly restarts = new Backoff(RESTART)
   readonly #options: SupervisorOptions
   readonly #listening = new Set<number>()
-  #member: { readonly child: MemberProcess; readonly maintenance: Maintenance } | null = null
+  readonly #choice: ProgramChoice
+  #member: { readonly child: MemberProcess; readonly health: Health } | null = null
   /** The voters with whose members the member may talk: all, or during a first start only these. */
   #allowedIds: 'all' | readonly number[] = []
   #lastEnd: string | null = null
   #unusableRuns = 0
+  #isDamaged = false
+  /** The member has replaced a damaged one, and has not been equal to the others yet. Another copy would not help. */
+  #isSecondCopy = false
+  #patience = 1
   #isStopped = false
 
   constructor(options: SupervisorOptions) {
     this.#options = options
+    this.#choice = new ProgramChoice(options)
   }
 
-  /** The member runs, and knows a leader. */
+  /** The member serves reads through the quorum. */
   get isServing(): boolean {
-    return this.#member?.maintenance.isServing === true
+    return this.#member?.health.isServing === true
   }
 
   /** The member runs, and has opened its log. */
@@ -80,14 +102,19 @@ export class Supervisor {
 
   /** The member is damaged, or the quorum has removed it, so the voter needs a new one. */
   get isUnusable(): boolean {
-    return this.#unusableRuns >= MAX_UNUSABLE_RUNS
+    return this.#isDamaged || this.#unusableRuns >= MAX_UNUSABLE_RUNS
   }
 
   /** Why the member does not serve; null if it does, or has not run yet. */
   get problem(): string | null {
     if (this.isServing) return null
     if (this.isOpen) return 'it has no contact with a majority of the voters'
+    if (this.#member !== null && this.#lastEnd === null) return 'it is loading its data'
     return this.#lastEnd && `its etcd process has stopped (${this.#lastEnd})`
+  }
+
+  get etcdVersion(): string {
+    return this.#choice.program.version
   }
 
   get endpoint(): EtcdEndpoint {
@@ -101,7 +128,7 @@ export class Supervisor {
       if (this.#listening.has(nodeId)) continue
       await sockets.listen(peerSocket(nodeId), (local) => {
         if (this.#allowedIds !== 'all' && !this.#allowedIds.includes(nodeId)) local.destroy()
-        else tunnels.forward(local, voters.openTunnel(nodeId, true))
+        else tunnels.forward(local, voters.openTunnel(nodeId, true), true)
       })
       this.#listening.add(nodeId)
     }
@@ -109,26 +136,43 @@ export class Supervisor {
 
   /** To the member's socket for other members, or to that for clients. Rejects with NetworkError. */
   async connect(isPeer: boolean): Promise<Connection> {
-    const { config, etcd, sockets } = this.#options
-    if (!this.isOpen) throw new NetworkError('refused', `it does not vote (${this.problem ?? 'it is starting'})`)
+    const { config, etcd, sockets, voters } = this.#options
+    if (!this.isOpen) throw new NetworkError('refused', `it does not vote (${voters.waitReason()})`)
     return etcd.connect(`${sockets.path}/${isPeer ? peerSocket(config.nodeId) : CLIENT_SOCKET}`)
+  }
+
+  /**
+   * Has to precede each run, and any change of the quorum's members that is made for it. Rejects with EtcdError if no
+   * etcd on this machine fits the quorum, or with DiskError.
+   */
+  chooseProgram(): Promise<void> {
+    return this.#choice.choose()
   }
 
   /** The member's data has been set aside, so what was known of it no longer holds. */
   onReplaced(): void {
+    this.#isSecondCopy ||= this.#isDamaged
     this.#unusableRuns = 0
+    this.#lastEnd = null
   }
 
   /** Resolves when the process has ended. Rejects with DiskError, or with what `onOpened` throws. */
   async run(run: Run): Promise<void> {
     const { host, sockets } = this.#options
+    if (this.#isStopped) return
     const startMs = host.clock.monotonic()
-    const child = new MemberProcess({ ...this.#options, ...run, socketPath: sockets.path })
-    const maintenance = new Maintenance(host, new EtcdAdmin(host, this.endpoint))
-    this.#member = { child, maintenance }
+    const child = new MemberProcess({
+      ...this.#options,
+      ...run,
+      program: this.#choice.program,
+      socketPath: sockets.path,
+    })
+    // A damaged member that runs again is compared again, because the others may have come to need it.
+    this.#isDamaged = false
     this.#allowedIds = run.earlyIds
+    const stopWatching = this.#watch(child)
     try {
-      while (child.isRunning && !(await child.hasOpenedLog())) await sleep(host.timers, START_POLL_MS)
+      while (child.isRunning && !(await child.isResponsive())) await sleep(host.timers, START_POLL_MS)
       if (child.isRunning && !this.#isStopped) {
         run.onOpened()
         this.#allowedIds = 'all'
@@ -136,7 +180,7 @@ export class Supervisor {
       this.#onEnd(await child.ended, host.clock.monotonic() - startMs)
     } finally {
       this.#allowedIds = []
-      maintenance.stop()
+      stopWatching()
       await child.stop()
       this.#member = null
     }
@@ -147,10 +191,62 @@ export class Supervisor {
     await this.#member?.child.stop()
   }
 
+  /** Returns the function that ends the watch. */
+  #watch(child: MemberProcess): () => void {
+    const { host, config, voters } = this.#options
+    const members = {
+      own: this.endpoint,
+      others: () => voters.others().map((voter) => endpointOf(voter, () => voters.openTunnel(voter.nodeId, false))),
+      connectAsPeer: (id: number) => (id === config.nodeId ? this.connect(true) : voters.openTunnel(id, true)),
+    }
+    const hangs = new HangWatch(this.#patience)
+    const health = new Health({
+      host,
+      members,
+      hangs,
+      localSymptoms: async () => ({
+        isOpen: this.isOpen,
+        isDefragmenting: maintenance.isDefragmenting,
+        isResponsive: this.isOpen && (await child.isResponsive()) && child.hasClientSocket,
+      }),
+      onHang: (reason) => {
+        health.stop()
+        this.#patience = hangs.hasServed ? 1 : Math.min(2 * this.#patience, MAX_PATIENCE)
+        void child.stop(`it was ended, because ${reason}`)
+      },
+    })
+    const shared = { host, isServing: () => health.isServing }
+    const comparison = new Comparison({
+      ...shared,
+      members,
+      admin: new EtcdAdmin(host, members.own),
+      onEqual: () => {
+        this.#isSecondCopy = false
+      },
+      onDamaged: (detail) => {
+        if (this.#isSecondCopy) return
+        this.#isDamaged = true
+        void child.stop(`its copy of the metadata is damaged: ${detail}`)
+      },
+    })
+    const maintenance = new Maintenance({
+      ...shared,
+      admin: new EtcdAdmin(host, members.own),
+      version: this.etcdVersion,
+      onDefragmented: () => comparison.wake(),
+    })
+    this.#member = { child, health }
+    return () => {
+      for (const part of [health, comparison, maintenance]) part.stop()
+    }
+  }
+
   #onEnd({ reason, isUnusable }: MemberEnd, runMs: number): void {
     if (this.#isStopped) return
     if (runMs >= STABLE_MS || reason !== this.#lastEnd) {
-      this.#options.host.logger.error("the voter's etcd process has stopped, and is started again", { reason })
+      // A service manager may send SIGTERM to all processes of the node, and reach this one first.
+      const level = /SIGTERM|exit code 143/.test(reason) ? 'info' : 'error'
+      this.#options.host.logger[level]("the voter's etcd process has stopped, and is started again", { reason })
     }
     if (runMs >= STABLE_MS) this.restarts.reset()
     this.#unusableRuns = isUnusable && runMs < STABLE_MS ? this.#unusableRuns + 1 : 0

@@ -1,0 +1,56 @@
+// Chooses the etcd for the next run of a voter's member (versions.ts). The programs are looked up each time, because a
+// package may be installed or upgraded while the node runs.
+
+import type { EtcdProgram } from '../../../../../host/local-etcd.ts'
+import { EtcdError } from '../../etcd/etcd-error.ts'
+import { parseObject } from '../../etcd/response.ts'
+import { getFromMember } from './peer-http.ts'
+import { storedQuorumVersion } from './stored-version.ts'
+import type { SupervisorOptions } from './supervisor.ts'
+import { ETCD_MANUAL, isForTrials, type KnownVersions, quorumVersionIn, refusalOf } from './versions.ts'
+
+export class ProgramChoice {
+  /** The last choice, or the program that was refused. */
+  program: EtcdProgram
+  readonly #options: SupervisorOptions
+  #hasWarned = false
+
+  constructor(options: SupervisorOptions) {
+    this.#options = options
+    this.program = options.program
+  }
+
+  /** Rejects with EtcdError, which names the versions and the remedy, or with DiskError. */
+  async choose(): Promise<void> {
+    const { host, etcd, dataPath } = this.#options
+    const stored = storedQuorumVersion(host.disk, dataPath)
+    const known = stored === null ? await this.#askOthers() : { quorum: stored, others: new Map() }
+    // An existing quorum keeps its etcd when the node gets a much newer one. A new quorum never settles for an old one.
+    const fits = (version: string) => refusalOf({ version, path: '' }, known) === null
+    const found = await etcd.findProgram(known.quorum === null ? undefined : fits)
+    if ('problem' in found) throw new EtcdError('refused', found.problem)
+    this.program = found
+    const refusal = refusalOf(found, known)
+    if (refusal !== null) throw new EtcdError('refused', refusal)
+    if (this.#hasWarned || !isForTrials(found.version)) return
+    this.#hasWarned = true
+    const advice = `production uses the etcd of Milena's archive or image; see ${ETCD_MANUAL}`
+    host.logger.warn(`this voter's etcd is old, and only for trying Milena out: ${advice}`, { ...found })
+  }
+
+  /** The first member that knows the quorum's version settles it, so a dead voter delays only a new cluster. */
+  #askOthers(): Promise<KnownVersions> {
+    const { host, voters } = this.#options
+    const others = new Map<number, string>()
+    return new Promise((resolve, reject) => {
+      const ask = async ({ nodeId }: { nodeId: number }) => {
+        const told = parseObject((await getFromMember(host, voters.openTunnel(nodeId, true), '/version')) ?? '')
+        const quorum = quorumVersionIn(told?.etcdcluster)
+        if (quorum !== null) return resolve({ quorum, others })
+        const version = told?.etcdserver ?? (await voters.etcdVersionOf(nodeId))
+        if (typeof version === 'string' && version !== '') others.set(nodeId, version)
+      }
+      Promise.all(voters.others().map(ask)).then(() => resolve({ quorum: null, others }), reject)
+    })
+  }
+}
