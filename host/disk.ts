@@ -7,6 +7,9 @@
 //
 // New files and directories are for their owner only, because the metadata, the catalog and the journal hold secrets.
 
+/** The unit in which Linux caches a file on the usual file systems, and reads it before a write that changes a part. */
+export const PAGE_SIZE = 4096
+
 export interface Disk {
   /** Why fsynced data may not survive a power failure on this platform; absent where it does. */
   readonly durabilityGap?: string | undefined
@@ -89,6 +92,8 @@ export interface DiskFile {
   readonly isLinked: boolean
   /** The modification time when the file was opened. A disk in memory keeps none. */
   readonly modifiedMs?: number | undefined
+  /** A read through this handle is in the thread pool. On XFS, a write of the file waits for it. */
+  readonly isBeingRead?: boolean
   /** Bytes, as last written or truncated through this handle (or as found at open). */
   size(): number
   /** Asks the file system, and so sees what other processes have done. null: the file has been removed. */

@@ -16,6 +16,7 @@ import { ProducerLimit } from './limits/producer-limit.ts'
 import type { LogCiphers } from './log-cipher.ts'
 import { ReadPolicy } from './read/read-policy.ts'
 import { TailCache } from './read/tail-cache.ts'
+import { LastPageReads } from './segment/last-page-reads.ts'
 
 export interface StorageOptions {
   /** The most bytes of recently appended batches kept for consumers at the end of a log. */
@@ -95,6 +96,7 @@ export interface StorageEnvironment {
   readonly direct: DirectIo | null
   readonly deferralBuffers: DeferralBuffers
   readonly reads: ReadPolicy
+  readonly lastPages: LastPageReads
   /** Separate queues, because a search by time may read a gigabyte and must not delay a fetch's index load. */
   readonly indexLoads: CoroutineQueue
   readonly timeSearches: CoroutineQueue
@@ -127,16 +129,18 @@ export function createStorageEnvironment(
   const affordableSyncs = Math.ceil((host.descriptors?.limit ?? Number.POSITIVE_INFINITY) / DESCRIPTORS_PER_SYNC)
   const commits = new GroupCommit(host.timers, Math.min(options.maxConcurrentSyncs, affordableSyncs))
   const direct = options.usesDirectIo ? (host.disk.direct ?? null) : null
+  const lastPages = new LastPageReads(host.disk)
   return {
     host,
     options,
     files: new OpenFiles(options.maxOpenFiles),
-    indexMemory: new IndexMemory(options.indexMemorySize),
     producerLimit: new ProducerLimit(host.clock, options.maxProducerIds ?? Number.POSITIVE_INFINITY),
+    indexMemory: new IndexMemory(options.indexMemorySize, lastPages),
     tailCache: new TailCache(options.tailCacheSize),
     direct,
     deferralBuffers: new DeferralBuffers(direct, host.disk.direct?.blockSize),
     reads: new ReadPolicy(host),
+    lastPages,
     indexLoads: new CoroutineQueue(new TimeBudget(host, 'bulk', 'loading an index')),
     timeSearches: new CoroutineQueue(new TimeBudget(host, 'bulk', 'search by time')),
     writer: new WriteCoalescer(commits, host, options, unwritten),

@@ -1,9 +1,8 @@
 // What O_DIRECT needs from the platform: Linux, pages and blocks of at most 4 KiB, and aligned memory.
 
 import { constants, statfsSync } from 'node:fs'
-import type { DirectIo, DirectMode } from '../disk.ts'
+import { type DirectIo, type DirectMode, PAGE_SIZE } from '../disk.ts'
 
-const BLOCK_SIZE = 4096
 const WASM_PAGE_SIZE = 64 * 1024
 
 declare const WebAssembly: { Memory: new (pages: { initial: number; maximum: number }) => { buffer: ArrayBuffer } }
@@ -20,14 +19,14 @@ function allocate(size: number): Uint8Array | null {
 }
 
 export const directIo: DirectIo | undefined =
-  process.platform === 'linux' ? { blockSize: BLOCK_SIZE, allocate } : undefined
+  process.platform === 'linux' ? { blockSize: PAGE_SIZE, allocate } : undefined
 
 /**
  * A larger unit of caching would hold bytes of both direct and buffered writes. /proc reports the kernel's page size,
  * and ZFS and NFS report their far larger records.
  */
 export function hasSmallBlocks(path: string): boolean {
-  return statfsSync('/proc').bsize <= BLOCK_SIZE && statfsSync(path).bsize <= BLOCK_SIZE
+  return statfsSync('/proc').bsize <= PAGE_SIZE && statfsSync(path).bsize <= PAGE_SIZE
 }
 
 export function directFlags(mode: DirectMode): number {

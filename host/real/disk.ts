@@ -41,6 +41,7 @@ import {
   type DiskErrorReason,
   type DiskFile,
   type DiskLock,
+  PAGE_SIZE,
   type Space,
 } from '../disk.ts'
 import type { Logger } from '../host.ts'
@@ -50,6 +51,7 @@ import { descriptors } from './descriptors.ts'
 import { directFlags, directIo, hasSmallBlocks } from './direct-io.ts'
 import { FailedCloses } from './failed-closes.ts'
 import { lockFile } from './lock.ts'
+import { ReadLimit } from './read-limit.ts'
 import { realClock, realTimers } from './time.ts'
 
 /** IOV_MAX of Linux and macOS: one writev takes no more buffers. */
@@ -139,6 +141,11 @@ const DEFAULT_THREAD_COUNT = 4
 /** The calls on open files that are in the thread pool. All brokers of a process share it. */
 let pooledCount = 0
 
+const threadCount = (): number => Number(process.env['UV_THREADPOOL_SIZE'] ?? DEFAULT_THREAD_COUNT)
+
+/** For reads of more than a page. The first of them creates it, when the size of the pool has been set. */
+let largeReads: ReadLimit | null = null
+
 export function realDisk(logger: Logger): Disk {
   const disk = new RealDisk(logger)
   return process.platform === 'win32' ? windowsDisk(disk, realTimers, block) : disk
@@ -154,14 +161,14 @@ export class RealDisk implements Disk {
     : `Milena does not know whether an fsync on ${process.platform} empties the cache of the drive`
   readonly direct = directIo
   readonly #failedCloses: FailedCloses
-  readonly #threadCount = Number(process.env['UV_THREADPOOL_SIZE'] ?? DEFAULT_THREAD_COUNT)
+  readonly #threadCount = threadCount()
 
   constructor(logger: Logger) {
     this.#failedCloses = new FailedCloses(logger)
   }
 
   hasSpareThreads(): boolean {
-    return pooledCount + 1 <= 0.75 * this.#threadCount
+    return pooledCount - (largeReads?.waitingCount ?? 0) + 1 <= 0.75 * this.#threadCount
   }
 
   open(path: string, mode: 'read' | 'write'): DiskFile {
@@ -319,6 +326,7 @@ class RealFile implements DiskFile {
   #size: number
   /** Calls in the thread pool. The descriptor is closed only after the last, since an open may reuse its number. */
   #pending = 0
+  #readCount = 0
   #isClosed = false
   readonly #failedCloses: FailedCloses
   /** The inode number and the creation time, because inode numbers are reused. */
@@ -341,6 +349,10 @@ class RealFile implements DiskFile {
     this.#size = size
     this.isLinked = nlink > 1
     this.#hasLinkCount = nlink > 0
+  }
+
+  get isBeingRead(): boolean {
+    return this.#readCount > 0
   }
 
   size(): number {
@@ -368,6 +380,9 @@ class RealFile implements DiskFile {
 
   read(target: Uint8Array, position: number, done: (error: DiskError | null, readSize: number) => void): void {
     this.#begin()
+    this.#readCount++
+    largeReads ??= new ReadLimit(threadCount())
+    const limit = target.length > PAGE_SIZE ? largeReads : null
     let readSize = 0
     const next = (): void => {
       read(this.#descriptor, target, readSize, target.length - readSize, position + readSize, (error, got) => {
@@ -375,11 +390,14 @@ class RealFile implements DiskFile {
           readSize += got
           if (got > 0 && readSize < target.length) return next()
         }
+        limit?.end()
+        this.#readCount--
         this.#end()
         done(error === null ? null : diskError(this.path, error), readSize)
       })
     }
-    next()
+    if (limit === null) next()
+    else limit.begin(next)
   }
 
   writeSync(chunks: readonly Uint8Array[], position: number): void {

@@ -17,6 +17,7 @@ export class OpenFile implements DiskFile {
   readonly #mode: 'read' | 'write'
   #isClosed = false
   #pooledCount = 0
+  #readCount = 0
   /** The file's failed syncs that this handle has reported, or that preceded its open. */
   #reportedFailureCount: number
 
@@ -29,6 +30,10 @@ export class OpenFile implements DiskFile {
     this.#mode = mode
     this.#onClose = session.opened(content)
     this.#reportedFailureCount = content.failureCount
+  }
+
+  get isBeingRead(): boolean {
+    return this.#readCount > 0
   }
 
   size(): number {
@@ -55,7 +60,9 @@ export class OpenFile implements DiskFile {
 
   read(target: Uint8Array, position: number, done: (error: DiskError | null, readSize: number) => void): void {
     this.#checkOpen()
+    this.#readCount++
     this.#later('read', () => {
+      this.#readCount--
       const error = this.#session.attempt('read', this.path) ?? this.#sectorError(position, target.length)
       done(error, error === null ? this.#content.read(target, position) : 0)
     })

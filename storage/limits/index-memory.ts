@@ -2,11 +2,15 @@
 // recently are unloaded. One active index alone can take segment.index.bytes.
 
 import { DiskError } from '../../host/disk.ts'
+import type { LastPageReads } from '../segment/last-page-reads.ts'
 
 /** An index whose memory can be reclaimed. */
 export interface Unloadable {
   /** Bytes held in memory. */
   readonly memorySize: number
+  readonly path: string
+  readonly isFlushed: boolean
+  readonly endsInPage: boolean
   /** Writes the entries that exist only in memory, and frees the memory. Throws DiskError. */
   unload(): void
 }
@@ -14,10 +18,14 @@ export interface Unloadable {
 export class IndexMemory {
   readonly #limit: number
   readonly #sizes = new Map<Unloadable, number>()
+  readonly #lastPages: LastPageReads
+  /** Indexes that are unloaded as soon as their last page has been read. They no longer count. */
+  readonly #leaving = new Set<Unloadable>()
   #size = 0
 
-  constructor(limit: number) {
+  constructor(limit: number, lastPages: LastPageReads) {
     this.#limit = limit
+    this.#lastPages = lastPages
   }
 
   get size(): number {
@@ -25,32 +33,46 @@ export class IndexMemory {
   }
 
   touch(index: Unloadable): void {
-    const before = this.#sizes.get(index)
-    if (before !== undefined) {
-      this.#sizes.delete(index)
-      this.#size -= before
-    }
-    this.#sizes.set(index, index.memorySize)
-    this.#size += index.memorySize
+    this.forget(index)
+    this.#add(index)
     if (this.#size <= this.#limit) return
-    for (const [oldest, size] of this.#sizes) {
+    for (const oldest of this.#sizes.keys()) {
       if (this.#size <= this.#limit || oldest === index) break
-      try {
-        oldest.unload()
-      } catch (error) {
-        // On a full disk the unwritten entries stay in memory, above the limit, until they can be written.
-        if (!(error instanceof DiskError)) throw error
-        break
-      }
-      this.#sizes.delete(oldest)
-      this.#size -= size
+      if (!oldest.isFlushed && oldest.endsInPage) this.#unloadAfterRead(oldest)
+      else if (unload(oldest)) this.forget(oldest)
+      else break
     }
   }
 
+  #add(index: Unloadable): void {
+    this.#sizes.set(index, index.memorySize)
+    this.#size += index.memorySize
+  }
+
+  #unloadAfterRead(index: Unloadable): void {
+    this.forget(index)
+    this.#leaving.add(index)
+    this.#lastPages.readPath(index.path, () => {
+      if (this.#leaving.delete(index) && !unload(index)) this.#add(index)
+    })
+  }
+
   forget(index: Unloadable): void {
+    this.#leaving.delete(index)
     const size = this.#sizes.get(index)
     if (size === undefined) return
     this.#sizes.delete(index)
     this.#size -= size
+  }
+}
+
+/** Returns false on a full disk. The entries then stay in memory, above the limit, until they can be written. */
+function unload(index: Unloadable): boolean {
+  try {
+    index.unload()
+    return true
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error
+    return false
   }
 }

@@ -295,6 +295,15 @@ export class LocalLog implements SyncedLog {
     this.writtenEndOffset = this.#pendingSegments[0]?.segment.baseOffset ?? this.logEndOffset
   }
 
+  /** Whether the next write may have to read a page, which `readLastPages` prevents. */
+  needsRead(nowMs: number): boolean {
+    return this.writing.needsRead(nowMs, this.#pendingSegments.length > 0)
+  }
+
+  readLastPages(done: () => void): void {
+    this.writing.readLastPages(this.#pendingSegments.length > 0, done)
+  }
+
   noteFileRead(): void {
     this.tail.noteMiss()
     this.#keepCachedUntilMs = Math.floor(this.#environment.host.clock.monotonic()) + KEEP_CACHED_MS
@@ -313,7 +322,7 @@ export class LocalLog implements SyncedLog {
     const size = active.unwrittenSize
     // The first write creates the files, and a roll needs them complete.
     if (size === 0 || active.writtenSize === 0 || this.#pendingSegments.length > 0) return false
-    if (!this.sync.expectsJournal(size) && !this.expectsPool) return false
+    if (!this.sync.expectsJournal(size) && !this.expectsPool && !this.needsRead(nowMs)) return false
     if (!active.deferPending(nowMs >= this.#keepCachedUntilMs)) return false
     this.#deferredFromOffset = undeferredEndOffset
     this.sync.written(active, size)

@@ -32,6 +32,7 @@ export function* expire(log: LogState, now: number): Coroutine<RetentionLimit | 
     expired?.count === local.segments.length || (range.logStartOffset === local.logEndOffset && !local.isActiveEmpty)
   if (applies()) yield* loadTimes(local, now, localLimits(log.config))
   if (local.sync.needsDirectorySync && isAllGone(expiry())) yield* local.sync.syncDirectoryEntries()
+  if (isAllGone(expiry())) yield* readingLastPages(log)
   const expired = expiry()
   if (isAllGone(expired)) rollIfPossible(log)
   if (expired === null) return log.environment.appliesRetention(place) ? null : 'leader'
@@ -41,6 +42,12 @@ export function* expire(log: LogState, now: number): Coroutine<RetentionLimit | 
   if (baseOffset <= range.logStartOffset) return null
   log.advanceLogStart(baseOffset)
   return expired.limit
+}
+
+/** A roll appends to the index files on the event loop. */
+function* readingLastPages({ local: { active }, environment }: LogState): Coroutine {
+  if (!active.needsRead(environment.host.clock.monotonic(), true)) return
+  yield { inLoop() {}, inPool: (done) => active.readLastPages(true, () => done(null)) }
 }
 
 function localLimits(config: LogConfig): Limits {

@@ -21,6 +21,10 @@
 // A busy log whose appends wait for the journal or an fsync defers its writes. The thread pool writes them whether or
 // not the device is slow, a step at a time (storage/segment/deferred-writer.ts), because the event loop's time bounds a
 // busy broker. The event loop writes what is too little for a step after MAX_DEFERRAL_MS.
+//
+// The event loop makes no write that could wait for a read. The thread pool first reads the last page of a log that has
+// been idle (storage/segment/last-page-reads.ts), and it writes a file that it is reading, because XFS locks that file.
+// Appends that can use the journal are deferred meanwhile, so their commit does not wait either.
 
 import type { CoalescedLog, WriteCoalescer } from '../durability/commit/write-coalescer.ts'
 import type { LocalLog } from './local-log.ts'
@@ -64,6 +68,7 @@ export class LogWrites implements CoalescedLog {
   /** The end position of the bytes that were deferred when the timer was set. */
   #timedEnd = 0
   #awaitsDeferred = false
+  #awaitsRead = false
 
   constructor(writer: WriteCoalescer, local: LocalLog, log: WrittenLog) {
     this.#writer = writer
@@ -118,11 +123,14 @@ export class LogWrites implements CoalescedLog {
   #write(): boolean {
     const local = this.#local
     const nowMs = this.#writer.policy.now()
+    if (this.#waitsForRead(nowMs)) return !this.#isQueued && this.#log.mayDefer(nowMs) && local.defer(nowMs)
+    const { output } = local.writing
     // A write of deferred bytes does not block the event loop, however slow the disk is.
-    const defersFirst = !this.#isQueued && local.expectsPool
+    const defersFirst = !this.#isQueued && (local.expectsPool || output.isBeingRead)
     if (defersFirst && this.#defer(nowMs)) return true
     if (this.#isLeftToPool()) return false
     if (!defersFirst && this.#defer(nowMs)) return true
+    if (output.isBeingRead) output.startInPool(0)
     if (this.#waitsForDeferred()) return false
     if (this.#deferral === 'due') this.#deferral = 'none'
     local.write()
@@ -130,13 +138,25 @@ export class LogWrites implements CoalescedLog {
     return true
   }
 
+  /** Whether the thread pool is reading the pages that the write continues. The log then gets another turn after it. */
+  #waitsForRead(nowMs: number): boolean {
+    if (!this.#local.needsRead(nowMs)) return false
+    if (this.#awaitsRead) return true
+    this.#awaitsRead = true
+    this.#local.readLastPages(() => {
+      this.#awaitsRead = false
+      this.#writeAtEndOfTurn()
+    })
+    return true
+  }
+
   /** Returns false if the unwritten and the deferred bytes must be written now. Throws DiskError. */
   #defer(nowMs: number): boolean {
     const local = this.#local
-    const isBusy = nowMs < this.#busyUntilMs
+    const { output } = local.writing
+    const isBusy = nowMs < this.#busyUntilMs || output.isBeingRead
     this.#busyUntilMs = Math.floor(nowMs) + MAX_DEFERRAL_MS
     if (!isBusy || !this.#log.mayDefer(nowMs)) return false
-    const { output } = local.writing
     if (this.#deferral === 'due') {
       const isOverdue = output.deferred !== null && output.deferred.position < this.#timedEnd
       if (isOverdue && !output.writer?.isWriting && !output.startInPool(OVERDUE_BLOCK_COUNT)) return false
@@ -173,10 +193,11 @@ export class LogWrites implements CoalescedLog {
 
   /** Whether the thread pool writes the pending bytes, now or after its current write. */
   #isLeftToPool(): boolean {
-    const { isWriting, unwrittenSize } = this.#local
+    const { isWriting, unwrittenSize, writing } = this.#local
     if (unwrittenSize === 0) return false
     if (this.#waitsForDeferred() || isWriting || this.#isQueued) return true
-    if (this.#local.spendsReserve || !this.#writer.policy.isPool(unwrittenSize)) return false
+    if (this.#local.spendsReserve) return false
+    if (!writing.output.isBeingRead && !this.#writer.policy.isPool(unwrittenSize)) return false
     this.#isQueued = true
     this.#writer.queue(this)
     return true

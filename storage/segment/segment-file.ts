@@ -2,12 +2,13 @@
 // which may close it at any time unless it is pinned. It also keeps the file's deferred bytes (deferred-bytes.ts),
 // which outlive the handle and go before every append, unless deferred-writer.ts has written them by then.
 
-import { type DiskCallback, DiskError, type DiskFile } from '../../host/disk.ts'
+import { type DiskCallback, DiskError, type DiskFile, PAGE_SIZE } from '../../host/disk.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
 import type { FileHolder } from '../limits/open-files.ts'
 import { DeferredBytes } from './deferred-bytes.ts'
 import { DeferredWriter } from './deferred-writer.ts'
+import { CACHED_FOR_MS } from './last-page-reads.ts'
 import { SegmentView, type ViewedFile } from './segment-view.ts'
 
 /** A busy log checks its file this often, and not at every write: the check is a system call. */
@@ -29,6 +30,8 @@ export class SegmentFile implements FileHolder, ViewedFile {
   #pins = 0
   #whenUnpinned: (() => void) | null = null
   #nextCheckMs = 0
+  /** Until this monotonic time the file's last page counts as cached. */
+  #cachedUntilMs = 0
   #deferred: DeferredBytes | null = null
   /** How the log wants the deferred bytes to be written, once they are many. */
   #route: 'direct' | 'buffered' | 'event loop' = 'event loop'
@@ -62,6 +65,29 @@ export class SegmentFile implements FileHolder, ViewedFile {
 
   get isOpen(): boolean {
     return this.#file !== null
+  }
+
+  get isBeingRead(): boolean {
+    return this.#file?.isBeingRead === true
+  }
+
+  /** Whether a write at `position`, the end of the file, may have to read the page that it continues. */
+  needsRead(position: number, nowMs: number): boolean {
+    return nowMs >= this.#cachedUntilMs && position % PAGE_SIZE !== 0
+  }
+
+  readLastPage(done: () => void): void {
+    const lend = (use: (file: DiskFile) => void): void => {
+      if (!this.#isReleased) use(this.#handle(true))
+    }
+    this.#environment.lastPages.read(lend, () => {
+      this.#noteCached()
+      done()
+    })
+  }
+
+  #noteCached(): void {
+    this.#cachedUntilMs = Math.floor(this.#environment.host.clock.monotonic()) + CACHED_FOR_MS
   }
 
   /**
@@ -121,6 +147,7 @@ export class SegmentFile implements FileHolder, ViewedFile {
     const { deferred } = this
     this.#handle(true).writeSync(this.#toPageCache(chunks, position), deferred?.position ?? position)
     deferred?.dropUpTo(position)
+    this.#noteCached()
   }
 
   /** As `appendSync`, in the thread pool. No other write may be in flight, and nothing be deferred until `done`. */
@@ -132,6 +159,7 @@ export class SegmentFile implements FileHolder, ViewedFile {
     this.#isAppending = true
     file.write(this.#toPageCache(chunks, position), deferred?.position ?? position, (error) => {
       this.#isAppending = false
+      this.#noteCached()
       if (error === null) deferred?.dropUpTo(position)
       deferred?.unpin()
       done(error)
@@ -159,18 +187,23 @@ export class SegmentFile implements FileHolder, ViewedFile {
   }
 
   /**
-   * Starts a write of the deferred bytes in the thread pool, if those below `upTo` fill `blockCount` blocks. Returns
-   * whether it has. Throws DiskError.
+   * Starts a write of the deferred bytes in the thread pool, if those below `upTo` fill `blockCount` blocks, or if
+   * the event loop might wait for a read. Returns whether it has. Throws DiskError.
    */
   startInPool(blockCount: number, upTo = Number.POSITIVE_INFINITY): boolean {
     const { deferred } = this
+    if (deferred === null) return false
     const { blockSize } = this.#environment.deferralBuffers
-    if (deferred === null || Math.min(upTo, deferred.end) - deferred.position < blockCount * blockSize) return false
+    const size = Math.min(upTo, deferred.end) - deferred.position
+    const mayWait = this.isBeingRead || this.needsRead(deferred.position, this.#environment.host.clock.monotonic())
+    if (size < (mayWait ? 1 : blockCount * blockSize)) return false
     if (this.#route === 'event loop' || !this.allowsPool || this.#isAppending || this.#writer?.isWriting) return false
     this.checkIntact(deferred.end)
     const file = this.#handle(true)
     this.#writer ??= new DeferredWriter(this.#environment.host.logger)
-    if (this.#mayWriteDirectly(file, deferred) && this.#writer.openDirect(file)) {
+    // The bytes before the first whole block of a direct write are written on the event loop.
+    const blocksLoop = mayWait && deferred.position % blockSize !== 0
+    if (!blocksLoop && this.#mayWriteDirectly(file, deferred) && this.#writer.openDirect(file)) {
       this.writeDeferredUpTo(deferred.position)
       this.#writer.startDirect(deferred, deferred.end - (deferred.end % blockSize))
     } else {
@@ -178,7 +211,10 @@ export class SegmentFile implements FileHolder, ViewedFile {
       this.#writer.startBuffered(file, deferred)
     }
     this.pin()
-    this.#writer.afterWrite(() => this.unpin())
+    this.#writer.afterWrite(() => {
+      this.#noteCached()
+      this.unpin()
+    })
     return true
   }
 

@@ -10,6 +10,7 @@
 import { runBlocking } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../file-names.ts'
+import { CACHED_FOR_MS } from './last-page-reads.ts'
 import { OffsetIndex } from './offset-index.ts'
 import { TimeIndex } from './time-index.ts'
 import { TransactionIndex } from './transaction-index.ts'
@@ -30,6 +31,8 @@ export class SegmentIndexes {
   #offset: OffsetIndex | null = null
   #time: TimeIndex | null = null
   #transactions: TransactionIndex | null = null
+  /** Until this monotonic time the last pages of the files count as cached. */
+  #cachedUntilMs = 0
 
   constructor(environment: StorageEnvironment, segment: IndexedSegment, isNew: boolean) {
     this.#environment = environment
@@ -101,6 +104,23 @@ export class SegmentIndexes {
     this.offset.truncateTo(offset)
     this.time.truncateTo(offset)
     this.transactions.truncateTo(offset)
+  }
+
+  /** Whether `flush` may have to read a page: the files have entries from before a restart or an unloading. */
+  needsRead(nowMs: number): boolean {
+    return nowMs >= this.#cachedUntilMs && (this.#offset?.endsInPage === true || this.#time?.endsInPage === true)
+  }
+
+  readLastPages(done: () => void): void {
+    const { host, lastPages } = this.#environment
+    const suffixes = [OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX]
+    let leftCount = suffixes.length
+    const ended = (): void => {
+      if (--leftCount > 0) return
+      this.#cachedUntilMs = Math.floor(host.clock.monotonic()) + CACHED_FOR_MS
+      done()
+    }
+    for (const suffix of suffixes) lastPages.readPath(this.#segment.path(suffix), ended)
   }
 
   /** Brings the index files up to date. */

@@ -35,7 +35,14 @@ export interface SegmentObserver {
 
 type SegmentOutput = Pick<
   SegmentFile,
-  'deferred' | 'writer' | 'dirtySize' | 'allowsPool' | 'startInPool' | 'keepOutOfPool' | 'writeDeferredUpTo'
+  | 'deferred'
+  | 'writer'
+  | 'isBeingRead'
+  | 'dirtySize'
+  | 'allowsPool'
+  | 'startInPool'
+  | 'keepOutOfPool'
+  | 'writeDeferredUpTo'
 >
 
 export class Segment {
@@ -192,6 +199,22 @@ export class Segment {
   /** Writes all unwritten bytes on the event loop. After a DiskError, `discardPending` removes a partial write. */
   writePending(): void {
     if (this.#buffer.size > 0) this.#buffer.writeSync(this.#file, this.writtenSize)
+  }
+
+  /** Whether the next write may have to read a page. `isRolled`: that write includes the indexes. */
+  needsRead(nowMs: number, isRolled: boolean): boolean {
+    if (isRolled && this.#indexes?.needsRead(nowMs)) return true
+    const { deferred } = this.#file
+    return (
+      (deferred !== null || this.#buffer.size > 0) &&
+      this.#file.needsRead(deferred?.position ?? this.writtenSize, nowMs)
+    )
+  }
+
+  /** Makes `needsRead` false for a while. */
+  readLastPages(isRolled: boolean, done: () => void): void {
+    if (isRolled) this.indexes.readLastPages(() => this.#file.readLastPage(done))
+    else this.#file.readLastPage(done)
   }
 
   /** Counts the unwritten bytes as written, but keeps them in memory. Returns false if they must be written now. */

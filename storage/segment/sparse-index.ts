@@ -10,7 +10,7 @@
 //
 // Reading an entry that is only on disk blocks the event loop, unless `load` has read it in the thread pool.
 
-import { type Disk, fileSize, withFile } from '../../host/disk.ts'
+import { type Disk, fileSize, PAGE_SIZE, withFile } from '../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
 import type { IndexMemory } from '../limits/index-memory.ts'
 import { readingPath } from './file-reads.ts'
@@ -127,6 +127,11 @@ export abstract class SparseIndex {
     return !this.#opened || (this.#persisted === this.#count && !this.#hasStaleEnd)
   }
 
+  /** The entries in the file end within a page, which Linux has to read before it appends more. */
+  get endsInPage(): boolean {
+    return (this.#persisted * this.entrySize) % PAGE_SIZE !== 0
+  }
+
   /** Brings the file up to date: exactly the entries there are, also when there are none. */
   flush(): void {
     if (!this.#opened) runBlocking(this.#open())
@@ -146,13 +151,15 @@ export abstract class SparseIndex {
     })
   }
 
-  /** Gives the memory back; the entries are read again when needed. */
+  /** Gives the memory back, except for the last entry, which an append needs. The others are read again on demand. */
   unload(): void {
     if (!this.#opened) return
     if (!this.isFlushed) this.flush()
-    this.#buffer = EMPTY
-    this.view = NO_VIEW
-    this.#bufferStart = this.#count
+    const keptFrom = Math.max(this.#bufferStart, this.#count - 1)
+    const start = (keptFrom - this.#bufferStart) * this.entrySize
+    this.#buffer = this.#buffer.slice(start, start + (this.#count - keptFrom) * this.entrySize)
+    this.view = new DataView(this.#buffer.buffer)
+    this.#bufferStart = keptFrom
   }
 
   /** The file has been renamed. */

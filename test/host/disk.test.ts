@@ -4,7 +4,7 @@ import { closeSync, mkdtempSync, readdirSync, readlinkSync, rmSync, symlinkSync 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
-import { DiskError, type DiskFile } from '../../host/disk.ts'
+import { awaitIo, DiskError, type DiskFile } from '../../host/disk.ts'
 import { realHost } from '../../host/real/host.ts'
 import { SimulatedDisk } from '../../host/simulated/disk.ts'
 import { SeededRandom } from '../../host/simulated/random.ts'
@@ -40,6 +40,22 @@ for (const subject of subjects(t)) {
   const { host, directory, complete } = subject
   const { disk } = host
   t.test(`disk, ${subject.name}`, async (t) => {
+    t.test('completes more large reads than the thread pool takes at once, also after the close', async (t) => {
+      const file = disk.open(`${directory}/large`, 'write')
+      file.writeSync([new Uint8Array(10_000)], 0)
+      const read = (position: number) => awaitIo((done) => file.read(new Uint8Array(10_000), position, done))
+      const positions = Array.from({ length: 100 }, (_, index) => index)
+      const reads = Promise.all(positions.map(read))
+      t.equal(file.isBeingRead, true)
+      file.close()
+      t.strictSame(
+        await complete(reads),
+        positions.map((position) => 10_000 - position),
+      )
+      t.equal(file.isBeingRead, false)
+      disk.remove(`${directory}/large`)
+    })
+
     t.test('writes chunks in order, at a position, and reads up to the end', async (t) => {
       const file = disk.open(`${directory}/a`, 'write')
       t.equal(file.size(), 0)

@@ -9,6 +9,7 @@ import {
   withFile,
 } from '../../../host/disk.ts'
 import { decodeHead, encodeHead, type JournalHead, SECTOR_SIZE } from './journal-layout.ts'
+import { JournalPages } from './journal-pages.ts'
 import type { JournalRecord } from './journal-record.ts'
 
 /** Preallocation writes and fsyncs this much at a time, so that no other fsync waits long behind it. */
@@ -26,6 +27,7 @@ export class JournalFile<Log> {
   /** Records written to this file whose result has not been handled. */
   recordsInFlight = 0
   readonly #disk: Disk
+  readonly #pages: JournalPages
   #file: DiskFile | null = null
   /**
    * A separate handle for preallocation. Linux reports a writeback error once per handle, to the first fsync that asks.
@@ -49,6 +51,7 @@ export class JournalFile<Log> {
 
   constructor(disk: Disk, path: string) {
     this.#disk = disk
+    this.#pages = new JournalPages(disk.direct?.blockSize)
     this.path = path
   }
 
@@ -81,8 +84,8 @@ export class JournalFile<Log> {
 
   /** Call it once, at startup. */
   readHead(): void {
-    const bytes = new Uint8Array(SECTOR_SIZE)
-    const head = decodeHead(bytes.subarray(0, this.#open().readSync(bytes, 0)))
+    const { first } = this.#pages
+    const head = decodeHead(first.subarray(0, this.#open().readSync(first, 0)))
     if (head !== null) this.adoptHead(head)
   }
 
@@ -101,8 +104,10 @@ export class JournalFile<Log> {
     return bytes.subarray(0, this.#open().readSync(bytes, 0))
   }
 
-  get #head(): JournalHead {
-    return { generation: this.generation, salt: this.salt, isInUse: this.#isInUse }
+  /** After a crash: the next record goes to `position`. `content` is the result of `readAll`. */
+  continueAt(position: number, content: Uint8Array): void {
+    this.position = position
+    this.#pages.remember(content.subarray(0, position), 0)
   }
 
   /** The file's old records become invalid when the first new record is fsynced. */
@@ -115,11 +120,15 @@ export class JournalFile<Log> {
     this.position = SECTOR_SIZE
     this.#isInUse = true
     this.#isHeadDue = true
+    this.#pages.first.fill(0)
+    this.#pages.remember(encodeHead({ generation, salt, isInUse: true }), 0)
   }
 
   /** Marks all records as invalid, durably. Throws DiskError. */
   invalidate(): void {
-    this.#open().writeSync([encodeHead({ generation: this.generation, salt: this.salt, isInUse: false })], 0)
+    const page = this.#pages.first.slice()
+    page.set(encodeHead({ generation: this.generation, salt: this.salt, isInUse: false }))
+    this.#open().writeSync([page], 0)
     this.#open().syncSync()
     this.position = Number.POSITIVE_INFINITY
     this.#isInUse = false
@@ -161,31 +170,36 @@ export class JournalFile<Log> {
     this.#direct = null
   }
 
-  /** The record for `write`. Direct writes evict pages, and Linux would read a page that is written only in part. */
-  bytesOf(record: JournalRecord): Uint8Array {
-    const size = this.#direct ? record.sizeInBlocks(this.position, 0) : null
-    return record.finish(this.generation, this.salt, size ?? undefined)
-  }
-
   /** Writes a record, and the head if the generation is new. Does not fsync. Throws DiskError. */
   write(record: Uint8Array): void {
     const { position } = this
     this.position += record.length
-    this.#writeHead()
-    this.#open().writeSync([record], position)
+    const { chunks, start } = this.#pages.around(record, position)
+    try {
+      this.#writeHead()
+      this.#open().writeSync(chunks, start)
+    } finally {
+      this.#pages.remember(record, position)
+    }
   }
 
-  /** As `write`, but the record is written in the thread pool. */
+  /**
+   * As `write`, in the thread pool. That write may end after later ones, so it must share no page with them or with the
+   * head: the event loop fills the page that has been begun, and the next record begins a new one.
+   */
   writeLater(record: Uint8Array, done: DiskCallback): void {
-    const { position } = this
-    this.position += record.length
-    this.#writeHead()
-    this.#open().write([record], position, this.#counted(done))
+    const sharedSize = this.#pages.restAt(this.position)
+    if (sharedSize > 0) this.write(record.subarray(0, sharedSize))
+    else this.#writeHead()
+    const rest = record.subarray(sharedSize)
+    const { chunks, start } = this.#pages.around(rest, this.#pages.roundUp(this.position))
+    this.position = this.#pages.roundUp(start + rest.length)
+    this.#open().write(chunks, start, this.#counted(done))
   }
 
   #writeHead(): void {
     if (!this.#isHeadDue) return
-    this.#open().writeSync([encodeHead(this.#head)], 0)
+    this.#open().writeSync([this.#pages.first], 0)
     this.#isHeadDue = false
   }
 
@@ -256,7 +270,7 @@ export class JournalFile<Log> {
     const position = this.size
     this.#preallocator ??= this.#disk.open(this.path, 'write')
     const preallocator = this.#preallocator
-    const zeros = new Uint8Array(Math.min(PART_SIZE, Math.ceil(size / 2), size - position))
+    const zeros = new Uint8Array(Math.min(PART_SIZE, this.#pages.roundUp(size / 2), size - position))
     const synced = (error: DiskError | null): void => {
       if (this.#preallocator !== preallocator) return
       if (error === null) this.#size = position + zeros.length

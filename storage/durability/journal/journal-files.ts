@@ -1,7 +1,7 @@
 // The journal's two files as a pair: which one is being written, how much room it has, and the order in which both
 // are invalidated. Each switch to the other file begins a new generation.
 
-import { DiskError } from '../../../host/disk.ts'
+import { DiskError, PAGE_SIZE } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import { JOURNAL_MARKER, join } from '../../file-names.ts'
 import { JournalFile } from './journal-file.ts'
@@ -30,7 +30,7 @@ export class JournalFiles {
     this.#host = host
     this.directory = directory
     const half = Math.floor(journalSize / 2 / SECTOR_SIZE) * SECTOR_SIZE
-    this.fileSize = half === 0 ? 0 : Math.max(half, MIN_FILE_SIZE)
+    this.fileSize = half === 0 ? 0 : Math.max(half - (half % PAGE_SIZE), MIN_FILE_SIZE)
     this.maxRecordSize = Math.min(MAX_RECORD_SIZE, toSectors(this.fileSize / 4))
     this.#neededSize = this.maxRecordSize + Math.min(RESERVED_SIZE, this.fileSize / 8)
     this.all = JOURNAL_FILES.map((name) => new JournalFile(host.disk, join(directory, name)))

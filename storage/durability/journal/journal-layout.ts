@@ -9,7 +9,7 @@
 //   entry     topic id 22 │ 2 │ partition 4 │ base offset 8 │ size 4 │ batches
 //             size -1: the log was truncated to `base offset` here, which cancels its earlier entries from there on
 //
-// Sectors between records are skipped. A record that is written directly uses that to take whole blocks of its own.
+// Sectors between records are skipped. A write in the thread pool uses that to take whole pages of its own.
 //
 // A record counts only if it has the generation and the random salt of the file's head. So the remains of earlier
 // generations are ignored, and no client can send a batch that passes for a record. Each checksum covers the bytes from

@@ -28,8 +28,9 @@ export class JournalRecovery {
     const { path } = file
     if (file.size % SECTOR_SIZE !== 0) logger.warn('a journal file is truncated', { path, size: file.size })
     if (!file.isInUse) return
-    const { end, damaged } = this.#contents.addFile(file.readAll(), file)
-    file.position = end
+    const bytes = file.readAll()
+    const { end, damaged } = this.#contents.addFile(bytes, file)
+    file.continueAt(end, bytes)
     if (damaged.length === 0) return
     const fields = { path, count: damaged.length, at: damaged[0]! }
     logger.warn('journal records are torn or damaged, and are skipped', fields)

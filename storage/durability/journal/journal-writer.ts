@@ -162,7 +162,7 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
     const { writer, options } = this.#environment
     const { policy } = writer
     file.prepareSync(slot.index)
-    const bytes = file.bytesOf(slot.record)
+    const bytes = slot.record.finish(file.generation, file.salt)
     if (bytes.length >= options.poolWriteFromSize || policy.isPool(bytes.length)) {
       file.writeLater(bytes, (error) => this.#onWritten(slot, file, error))
       return

@@ -19,6 +19,7 @@
 //   it, and it does not hide them.
 // - After an unclean stop no generation begins until every log in the journal is recovered and fsynced.
 // - The folder milena-must-start-first is durable before the first record, and stays while a log depends on a record.
+// - Every write covers whole pages, so that none waits for a read (journal-pages.ts).
 // - A clean stop invalidates the journal.
 //
 // This file holds the state machine (journal-state.ts). Its parts: journal-files.ts, journal-recovery.ts,

@@ -31,11 +31,11 @@ t.test('it writes the small journal records, but not their bytes in the segment'
   const { log, values, add, fileSize, recovered } = await setUp(buffered)
   const sizes = blockingWrites(t)
   for (let count = 0; count < 80; count++) await add(30_000, 2)
-  t.same([sizes().length, Math.max(...sizes()) < 31_000, fileSize() > log.size / 2], [80, true, true])
+  t.same([sizes().length, Math.max(...sizes()) <= 9 * 4096, fileSize() > log.size / 2], [80, true, true])
   t.same(recovered(), values)
 })
 
-t.test('it does not write a large journal record', async (t) => {
+t.test('of a large journal record it writes only the page that an earlier record has begun', async (t) => {
   const { simulation, openLog, directory, log } = await setUp(buffered)
   const logs = [log, ...[1, 2].map((partition) => Object.assign(openLog(partition), { listener: log.listener }))]
   const round = async (size: number) => {
@@ -45,13 +45,13 @@ t.test('it does not write a large journal record', async (t) => {
   for (let count = 0; count < 3; count++) await round(0)
   const [sizes, recordCount] = [blockingWrites(t), directory.journalRecordCount]
   await round(50_000)
-  t.same([sizes(), directory.journalRecordCount - recordCount], [[], 1])
+  t.same([sizes(), directory.journalRecordCount - recordCount], [[4096], 1])
   t.ok(logs.every((each) => each.durableEndOffset === each.logEndOffset))
 })
 
 t.test('a log that is seldom written does not wait for the thread pool', async (t) => {
   const { simulation, log, add } = await setUp(buffered)
-  await simulation.run(1000)
+  await simulation.run(500)
   await add(LARGE, 2)
   t.equal(log.durableEndOffset, log.logEndOffset)
 })

@@ -3,13 +3,14 @@
 import t from 'tap'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { IndexMemory } from '../../../storage/limits/index-memory.ts'
+import { LastPageReads } from '../../../storage/segment/last-page-reads.ts'
 import { OffsetIndex } from '../../../storage/segment/offset-index.ts'
 import { TimeIndex } from '../../../storage/segment/time-index.ts'
 import { TransactionIndex } from '../../../storage/segment/transaction-index.ts'
 
 t.test('an offset index finds the entry at or below, loaded or not', async (t) => {
   const { disk } = simulate(1).node('a').host
-  const memory = new IndexMemory(1 << 20)
+  const memory = new IndexMemory(1 << 20, new LastPageReads(disk))
   const index = new OffsetIndex(disk, memory, '/data/0.index', 1000)
   for (let entry = 1; entry <= 100; entry++) index.append(1000 + entry * 10, entry * 4096)
   for (const when of ['in memory', 'unloaded', 'read again']) {
@@ -22,7 +23,7 @@ t.test('an offset index finds the entry at or below, loaded or not', async (t) =
     t.match(used, { count: 100, lastOffset: 2000, lastPosition: 100 * 4096 })
     index.flush()
     index.unload()
-    t.equal(index.memorySize, 0)
+    t.equal(index.memorySize, 8, 'the last entry stays')
   }
   index.append(2010, 101 * 4096)
   t.equal(index.lookup(2011), 101 * 4096, 'entries in memory follow those on disk')
@@ -36,24 +37,27 @@ t.test('an offset index finds the entry at or below, loaded or not', async (t) =
 t.test('the zeros of a preallocated index are no entries', async (t) => {
   const node = simulate(1).node('a')
   const { disk } = node.host
-  const index = new OffsetIndex(disk, new IndexMemory(1 << 20), '/data/0.index', 0)
+  const index = new OffsetIndex(disk, new IndexMemory(1 << 20, new LastPageReads(disk)), '/data/0.index', 0)
   for (let entry = 1; entry <= 3; entry++) index.append(entry, entry * 100)
   index.flush()
   for (const size of [24, 1000, 10_485_760]) {
     const file = disk.open('/data/0.index', 'write')
     file.truncate(size)
     file.close()
-    t.match(new OffsetIndex(disk, new IndexMemory(0), '/data/0.index', 0), { count: 3, lastPosition: 300 })
+    t.match(new OffsetIndex(disk, new IndexMemory(0, new LastPageReads(disk)), '/data/0.index', 0), {
+      count: 3,
+      lastPosition: 300,
+    })
   }
   const empty = disk.open('/data/1.index', 'write')
   empty.truncate(4096)
   empty.close()
-  t.equal(new OffsetIndex(disk, new IndexMemory(0), '/data/1.index', 0).count, 0)
+  t.equal(new OffsetIndex(disk, new IndexMemory(0, new LastPageReads(disk)), '/data/1.index', 0).count, 0)
 })
 
 t.test('a time index grows with time alone', async (t) => {
   const { disk } = simulate(1).node('a').host
-  const index = new TimeIndex(disk, new IndexMemory(1 << 20), '/data/0.timeindex', 100)
+  const index = new TimeIndex(disk, new IndexMemory(1 << 20, new LastPageReads(disk)), '/data/0.timeindex', 100)
   for (const [timestamp, offset] of [
     [1000, 105],
     [1000, 107],
@@ -73,7 +77,7 @@ t.test('a time index grows with time alone', async (t) => {
 
 t.test('index memory is bounded, and what is unloaded comes back', async (t) => {
   const { disk } = simulate(1).node('a').host
-  const memory = new IndexMemory(1000)
+  const memory = new IndexMemory(1000, new LastPageReads(disk))
   const indexes = Array.from({ length: 10 }, (_, name) => new OffsetIndex(disk, memory, `/data/${name}.index`, 0))
   for (let entry = 1; entry <= 50; entry++) for (const index of indexes) index.append(entry, entry * 10)
   t.ok(memory.size <= 1000)

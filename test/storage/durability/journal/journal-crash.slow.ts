@@ -12,8 +12,10 @@ import { type Simulation, simulate } from '../../../../host/simulated/simulation
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { Syncable } from '../../../../storage/durability/commit/group-commit.ts'
 import { SyncPacer } from '../../../../storage/durability/commit/sync-pacer.ts'
+import { toSectors } from '../../../../storage/durability/journal/journal-layout.ts'
 import { WriteSlot } from '../../../../storage/durability/journal/write-slot.ts'
 import type { Log } from '../../../../storage/log/log.ts'
+import { type WaitingWrite, waitingWrites } from '../page-cache.ts'
 import { open, record, valuesOf } from './journaled-logs.ts'
 
 const firstSeed = Number(process.env['SEED'] ?? 1)
@@ -58,6 +60,7 @@ class Run {
   overlappingSyncs = 0
   #opened: ReturnType<typeof open>
   #logs: Log[] = []
+  #waitingWrites: WaitingWrite[] = []
   /** The partition that the next #deletePartition deletes. */
   #doomed: Log | null = null
 
@@ -69,7 +72,7 @@ class Run {
     const [fastestSync, slowestSync] = random.pick(SYNC_LATENCIES_MS)
     const slowestWrite = random.pick([0.1, 5, 100])
     const disk: DiskOptions = { syncLatencyMs: [fastestSync, slowestSync], writeLatencyMs: [0.05, slowestWrite] }
-    disk.directBlockSize = random.pick([8, 8, 64, 1024])
+    disk.directBlockSize = random.pick([8, 8, 64, 1024, 4096])
     this.node = this.simulation.node('a', { disk })
     this.models = Array.from({ length: random.between(2, 24) }, () => ({ values: [], durableEndOffset: 0 }))
     this.#opened = this.#open()
@@ -77,6 +80,7 @@ class Run {
 
   #open(): ReturnType<typeof open> {
     const { random } = this
+    this.#waitingWrites = waitingWrites(this.node, 0, toSectors(this.node.disk.options.directBlockSize))
     const opened = open(this.node, {
       usesDirectIo: random.chance(0.6),
       journalConcurrentFromSize: random.pick([0, 0, 2000, 16_384]),
@@ -249,6 +253,9 @@ class Run {
     const how = mustCrash ? 'crash' : random.pick(['crash', 'crash', 'kill', 'close'] as const)
     if (how === 'close') await this.simulation.complete(this.#opened.directory.close(1))
     else node[how]()
+    // A power failure may leave a file that ends within a page, where the preallocation continues.
+    const waiting = this.#waitingWrites.find(({ name, isBlocking }) => isBlocking && name.includes('journal'))
+    if (waiting) this.#t.fail(`${this.#where}: a write to ${waiting.name} at ${waiting.position} needs a read`)
     node.restart()
     this.#opened = this.#open()
   }

@@ -80,15 +80,15 @@ t.test('a writeback error during preallocation is also reported to the fsync of 
   const node = simulation.node('a', { disk: { syncLatencyMs: [1, 1], writeLatencyMs: [0.1, 0.1] } })
   const file = new JournalFile(node.host.disk, '/journal')
   const errors: Record<string, DiskError | null> = {}
-  file.preallocate(4096, (error) => {
+  file.preallocate(8192, (error) => {
     errors['first part'] = error
   })
   await simulation.run(5)
-  t.equal(file.size, 2048)
+  t.equal(file.size, 4096)
   file.beginGeneration(1, 7)
   file.prepareSync(0)
   file.write(new Uint8Array(512).fill(1))
-  file.preallocate(4096, (error) => {
+  file.preallocate(8192, (error) => {
     errors['second part'] = error
   })
   file.sync(0, (error) => {
@@ -98,7 +98,7 @@ t.test('a writeback error during preallocation is also reported to the fsync of 
   node.disk.fault = (operation) => (operation === 'sync' && failures-- > 0 ? 'failed' : null)
   await simulation.run(5)
   t.match(errors, { 'first part': null, 'second part': { reason: 'failed' }, record: { reason: 'failed' } })
-  t.equal(file.size, 2048)
+  t.equal(file.size, 4096)
   file.close()
 })
 

@@ -24,7 +24,7 @@ async function setUp(seed: number, logCount: number, options = {}) {
     await simulation.run(100)
   }
   append(opened.log(99), 'makes the journal')
-  await simulation.run(1000)
+  await simulation.run(800)
   return { simulation, node, logs, ...opened }
 }
 

@@ -13,7 +13,7 @@ async function start(seed: number, options = {}, fsyncMs = 10) {
   await simulation.complete(opened.directory.whenRecovered())
   for (const value of ['first', 'second']) {
     for (const log of logs) append(log, value)
-    await simulation.run(1000)
+    await simulation.run(800)
   }
   return { simulation, node, logs, ...opened }
 }
