@@ -307,17 +307,18 @@ function readInPool(
   onError: (error: unknown) => void,
 ): void {
   const { segment } = cold
-  const startMs = place.now()
   const file = segment.file()
+  const startMs = place.startInPool()
   segment.pin()
   file.read(target, cold.position, (error: DiskError | null, readSize: number) => {
     segment.unpin()
+    place.readInPool(segment, readSize, startMs)
     if (error !== null) {
+      place.failed(segment)
       cold.release()
       onError(error)
       return
     }
-    place.readInPool(segment, readSize, startMs)
     segment.noteRead(cold.position, readSize)
     let isComplete = false
     try {

@@ -8,9 +8,12 @@
 //                                                                                 for all segments, for a second
 //
 // Readers move forward to data that was written later, which is normally cached too. If it has been evicted, the event
-// loop blocks for one or two reads. A fetch of many partitions gets about one read per turn on the event loop; the rest
-// go to the pool, which reads while the loop sends. File parts (segment-part.ts) are always read on the event loop, as
-// they are sent. Bytes that were written past the page cache are first read by the pool, whatever this policy says.
+// loop blocks for one or two reads. Those must not queue behind other readers, so the pool also keeps all reads while
+// any of its own is slow. Amid cold data, a quick read only shows that the kernel has read ahead.
+//
+// A fetch of many partitions gets about one read per turn on the event loop; the rest go to the pool, which reads while
+// the loop sends. File parts (segment-part.ts) have no such limit, because they are read as they are sent. Bytes that
+// were written past the page cache are first read by the pool, whatever this policy says.
 
 import type { Clock, Timers } from '../../host/host.ts'
 
@@ -24,14 +27,18 @@ const SLOW_MS = 4
 const SLOW_AGAIN_MS = 2000
 const VERY_SLOW_MS = 20
 const POOL_FOR_MS = 1000
+/** A segment that nobody has read for this long may have left the page cache. */
+const QUICK_FOR_MS = 5000
 /** Bytes read on the event loop per turn: a typical fetch of one partition, or a quarter of a millisecond. */
 const MAX_TURN_SIZE = 1536 * 1024
 
 export class ReadPolicy {
   readonly #clock: Clock
   readonly #timers: Timers
-  /** Segments that were read as fast as memory. */
-  readonly #quick = new WeakSet<object>()
+  /** Segments that were read as fast as memory, each with the time until which that counts. */
+  readonly #quick = new WeakMap<object, number>()
+  /** The start times of the reads in the thread pool, oldest first. */
+  readonly #inPool: number[] = []
   #poolUntilMs = Number.NEGATIVE_INFINITY
   #lastSlowMs = Number.NEGATIVE_INFINITY
   /** Bytes read on the event loop in this turn. */
@@ -44,14 +51,26 @@ export class ReadPolicy {
     this.#timers = host.timers
   }
 
-  /** The start time to pass to `readInLoop` or `readInPool`. */
+  /** The start time to pass to `readInLoop`. */
   now(): number {
     return this.#clock.monotonic()
   }
 
+  /** Returns the start time to pass to `readInPool`, which must follow even if the read fails. */
+  startInPool(): number {
+    const startMs = this.now()
+    this.#inPool.push(startMs)
+    return startMs
+  }
+
+  #isDiskBusy(nowMs: number): boolean {
+    return nowMs < this.#poolUntilMs || nowMs - (this.#inPool[0] ?? nowMs) >= VERY_SLOW_MS
+  }
+
   /** Whether reads of the segment are expected to hit the page cache. */
   isQuick(segment: object): boolean {
-    return this.#quick.has(segment) && this.now() >= this.#poolUntilMs
+    const now = this.now()
+    return now < (this.#quick.get(segment) ?? 0) && !this.#isDiskBusy(now)
   }
 
   /** Whether to read `size` bytes of the segment on the event loop. If so, call `readInLoop` afterwards. */
@@ -69,12 +88,21 @@ export class ReadPolicy {
   readInLoop(segment: object, startMs: number): void {
     const now = this.now()
     const elapsedMs = now - startMs
-    if (elapsedMs < SLOW_MS) return
-    if (elapsedMs >= VERY_SLOW_MS || now - this.#lastSlowMs <= SLOW_AGAIN_MS) {
-      this.#poolUntilMs = now + POOL_FOR_MS
-      this.#quick.delete(segment)
+    if (elapsedMs < SLOW_MS) {
+      this.#wasQuick(segment, now)
+      return
     }
+    if (elapsedMs >= VERY_SLOW_MS || now - this.#lastSlowMs <= SLOW_AGAIN_MS) this.#hasBlocked(segment, now)
     this.#lastSlowMs = now
+  }
+
+  #wasQuick(segment: object, nowMs: number): void {
+    this.#quick.set(segment, Math.floor(nowMs) + QUICK_FOR_MS)
+  }
+
+  #hasBlocked(segment: object, nowMs: number): void {
+    this.#poolUntilMs = nowMs + POOL_FOR_MS
+    this.#quick.delete(segment)
   }
 
   /** A read of the segment has failed. */
@@ -83,6 +111,10 @@ export class ReadPolicy {
   }
 
   readInPool(segment: object, size: number, startMs: number): void {
-    if (this.now() - startMs <= QUICK_MS + size * QUICK_MS_PER_BYTE) this.#quick.add(segment)
+    const now = this.now()
+    this.#inPool.splice(this.#inPool.indexOf(startMs), 1)
+    const extraMs = now - startMs - size * QUICK_MS_PER_BYTE
+    if (extraMs >= VERY_SLOW_MS) this.#hasBlocked(segment, now)
+    else if (extraMs <= QUICK_MS && !this.#isDiskBusy(now)) this.#wasQuick(segment, now)
   }
 }

@@ -154,13 +154,13 @@ class SegmentPart implements FilePart, SegmentObserver {
     const read = { piece: host.slabs.take(size), isRest, isDone: false }
     this.#reads.push(read)
     if (isRest) reads.restSize += size
-    const startMs = reads.now()
+    const startMs = reads.startInPool()
     segment.pin()
     file.read(read.piece, this.#position, (error, readSize) => {
       read.isDone = true
+      reads.readInPool(segment, readSize, startMs)
       if (error !== null) this.#fail(error)
       else if (readSize < size) this.#fail(this.#lost())
-      else reads.readInPool(segment, readSize, startMs)
       if (this.leftSize === 0) release(this.#taken(read))
       segment.unpin()
       const onReady = this.#onReady

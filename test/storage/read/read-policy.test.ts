@@ -26,7 +26,7 @@ function world() {
       for (const run of runs) run()
     },
     inPool: (segment: object, elapsedMs: number) => {
-      const startMs = policy.now()
+      const startMs = policy.startInPool()
       pass(elapsedMs)
       policy.readInPool(segment, 1024, startMs)
     },
@@ -88,4 +88,31 @@ t.test('slow reads far from each other, or one very slow read', async (t) => {
   pass(2001)
   inLoop(segment, 20)
   t.equal(policy.isLoop(segment, 100), false)
+})
+
+t.test('the loop reads nothing while a read of the pool is slow, and for a second after it', async (t) => {
+  const { policy, pass, inPool } = world()
+  const [cached, cold] = [{}, {}]
+  inPool(cached, 0)
+  const startMs = policy.startInPool()
+  t.equal(policy.isQuick(cached), true)
+  pass(30)
+  t.equal(policy.isQuick(cached), false)
+  policy.readInPool(cold, 1024, startMs)
+  pass(900)
+  inPool(cold, 0)
+  t.equal(policy.isQuick(cached), false)
+  pass(101)
+  t.equal(policy.isQuick(cached), true)
+  t.equal(policy.isQuick(cold), false, 'its quick read may have been read ahead')
+})
+
+t.test('a segment stays with the loop only while it is being read', async (t) => {
+  const { policy, pass, inPool, inLoop } = world()
+  const [read, idle] = [{}, {}]
+  for (const segment of [read, idle]) inPool(segment, 0)
+  pass(3000)
+  inLoop(read, 0)
+  pass(3000)
+  t.strictSame([policy.isQuick(read), policy.isQuick(idle)], [true, false])
 })
