@@ -15,6 +15,7 @@ import { markdown, type Table } from './table.ts'
 const usage = `npm run bench                        codec, records, append, and some cases on a fresh broker
 npm run bench -- codec records       some of them; \`broker\` are the cases
 npm run bench -- sustained …         throughput on a cloud's default volume: --minutes N --nodes N --rounds N
+npm run bench -- cold-consumers …    a producer's waits beside consumers of old records on that volume: --rounds N
 npm run bench -- headline [GLOB …]   start, latency, each client's throughput and failover: --rounds N --scale X
 npm run bench -- day [CASE …]        a bystander's latency beside everyday loads: --parts A,B --rounds N --scale X
                                      --against DIR: beside another checkout instead of Kafka
@@ -63,8 +64,9 @@ const cases = [
   'delay-memory/10000000',
 ]
 const scale = 0.3
-/** The time of an fsync on the volumes of `sustained`, unless the command line gives another. */
+/** The time of an fsync on the volumes of these commands, unless the command line gives another. */
 const VOLUME_FSYNC_MS = '1'
+const ON_VOLUMES = ['sustained', 'cold-consumers']
 
 // Suites that run in this process measure the CRC-32C that `milena serve` uses.
 enableSse42Crc(readCpuInfo)
@@ -134,8 +136,10 @@ async function main(words: readonly string[]): Promise<void> {
   const [command = '', ...args] = words
   if (words.includes('--help')) print(usage)
   else if (words.includes(FSYNC_OPTION)) repeatOnSlowDisk(words)
-  else if (command === 'sustained' && addedFsyncMs === 0) repeatOnSlowDisk([...words, FSYNC_OPTION, VOLUME_FSYNC_MS])
+  else if (ON_VOLUMES.includes(command) && addedFsyncMs === 0)
+    repeatOnSlowDisk([...words, FSYNC_OPTION, VOLUME_FSYNC_MS])
   else if (command === 'sustained') await (await import('./sustained/run.ts')).sustained(args)
+  else if (command === 'cold-consumers') await (await import('./sustained/cold-consumers.ts')).coldConsumers(args)
   else if (command === 'headline') await (await import('./headline/run.ts')).headline(args)
   else if (command === 'day') await (await import('./day/run.ts')).day(args)
   else if (command === 'compare') await (await import('./compare/run.ts')).compare(args)

@@ -12,7 +12,7 @@ import { type Deployment, withAdmin } from '../compare/deployment.ts'
 import { cpuSeconds, machineCpuSeconds } from '../sampler.ts'
 import type { Figures } from '../statistics.ts'
 import { figuresBetween, type Sample } from './figures.ts'
-import { VOLUME_LIMITS, type Volume } from './volume.ts'
+import { THROTTLE_TOLERANCE, VOLUME_LIMITS, type Volume } from './volume.ts'
 
 export interface Round {
   /** The path of the client program. */
@@ -33,8 +33,6 @@ const TOPIC_SETTINGS = {
 /** The start of a round does not count, because the page cache and the client's buffer are still filling. */
 const LEAD_IN_SHARE = 0.1
 const CATCH_UP_LIMIT_MS = 30_000
-/** The kernel lets a short burst pass its throttle. */
-const THROTTLE_TOLERANCE = 1.25
 const LATEST_OFFSET = -1n
 
 /** Rejects if a client fails, or if the consumer does not receive exactly as many records as the topic has taken. */

@@ -23,7 +23,7 @@ import { markdown } from '../table.ts'
 import { BATCH_SIZES_KIB, caseName, NODE_COUNTS, type NodeCount } from './figures.ts'
 import { measureRound } from './round.ts'
 import { sustainedTable } from './table.ts'
-import { missingForVolumes, Volume } from './volume.ts'
+import { canUseVolumes, Volume } from './volume.ts'
 
 const MINUTES = 10
 const ROUNDS = 3
@@ -38,14 +38,7 @@ interface Options {
 
 export async function sustained(args: readonly string[]): Promise<void> {
   const { nodeCounts, minutes, rounds } = readOptions(args)
-  const missing = missingForVolumes()
-  if (missing.length > 0) {
-    for (const requirement of missing) process.stderr.write(`bench: sustained needs ${requirement}\n`)
-    process.exitCode = 1
-    return
-  }
-  // The harness turns SIGINT and SIGTERM into an exit, which removes the volumes. A closed terminal must do so too.
-  process.on('SIGHUP', () => process.exit(1))
+  if (!canUseVolumes('sustained')) return
   const program = await buildGoProgram('throughput')
   const file = resultFile('sustained.json', { isPartial: minutes < MINUTES || rounds < ROUNDS })
   const warmUpSeconds = (minutes * 60 * WARM_UP_SHARE) / kinds.length

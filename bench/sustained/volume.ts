@@ -8,6 +8,9 @@ import { basename, join } from 'node:path'
 
 export const VOLUME_LIMITS = { bytesPerSecond: 125e6, operationsPerSecond: 3000 } as const
 
+/** The kernel lets a short burst pass its throttle. */
+export const THROTTLE_TOLERANCE = 1.25
+
 /** A round retains up to 1.5 GiB, and XFS allocates as much again ahead of the growing files. */
 const VOLUME_SIZE = 4 * 2 ** 30
 /** Without a limit on its unwritten pages, the page cache would hide the throttle for the first minute of a round. */
@@ -33,6 +36,16 @@ export function missingForVolumes(): string[] {
       existsSync(`${THROTTLE}.write_bps_device`) && /^\d+:blkio:\/$/m.test(readFileSync('/proc/self/cgroup', 'utf8')),
   }
   return Object.entries(requirements).flatMap(([requirement, isMet]) => (isMet ? [] : [requirement]))
+}
+
+/** Returns false after it has told the user what the command lacks. */
+export function canUseVolumes(command: string): boolean {
+  const missing = missingForVolumes()
+  for (const requirement of missing) process.stderr.write(`bench: ${command} needs ${requirement}\n`)
+  if (missing.length > 0) process.exitCode = 1
+  // The harness turns SIGINT and SIGTERM into an exit, which removes the volumes. A closed terminal must do so too.
+  else process.on('SIGHUP', () => process.exit(1))
+  return missing.length === 0
 }
 
 /** Parses /sys/block/NAME/stat, whose fifth and seventh fields count the completed writes and their sectors. */
@@ -66,6 +79,19 @@ export class Volume {
   /** The device's totals so far. */
   get writes(): Writes {
     return writesOf(readFileSync(`${this.#device}/stat`, 'utf8'))
+  }
+
+  /** Gives reads the same limits as writes. The kernel counts the two separately. */
+  throttleReads(): void {
+    const id = readFileSync(`${this.#device}/dev`, 'utf8').trim()
+    this.#set(`${THROTTLE}.read_bps_device`, `${id} ${VOLUME_LIMITS.bytesPerSecond}`, `${id} 0`)
+    this.#set(`${THROTTLE}.read_iops_device`, `${id} ${VOLUME_LIMITS.operationsPerSecond}`, `${id} 0`)
+  }
+
+  /** Drops the files below `directory` from the page cache, as memory pressure would. Node has no call for that. */
+  evict(directory: string): void {
+    execute('sync', '--file-system', this.directory)
+    execute('find', directory, '-type', 'f', '-exec', 'dd', 'if={}', 'iflag=nocache', 'count=0', ';')
   }
 
   /** Runs the remaining steps if one fails, and then makes the process exit with 1. */
