@@ -63,7 +63,7 @@ async function countOf(operation: () => Promise<void>): Promise<number> {
     for (let done = 0; done < SERIES_LENGTH; done++) await operation()
   }
   await operation()
-  const count = await fsyncsInARow(simulation, machines, series, { fsyncMs: FSYNC_MS, rounds: 1 })
+  const count = await fsyncsInARow(simulation, machines, series, { fsyncMs: FSYNC_MS, rounds: 3 })
   return Math.ceil(count / SERIES_LENGTH - TOLERANCE)
 }
 

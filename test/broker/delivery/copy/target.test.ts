@@ -29,6 +29,7 @@ t.test('exactly the tokens whose writes have succeeded count as stored', async (
     const batch = buildBatch({ timestamp: 1, records: [{ key: null, value: Uint8Array.of(1) }] })
     await call('AppendCopy', { token, batch, isOversized: false })
     tokens.push(token)
+    await simulation.run(10)
     node.disk.fault = () => null
     await simulation.run(30_000)
   }
