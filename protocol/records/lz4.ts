@@ -19,7 +19,7 @@ import { CorruptBatch } from './errors.ts'
 import { freeCopy } from './free-copy.ts'
 import type { OutputLimit } from './output-limit.ts'
 import { MAX_REUSED_SIZE, type ReusedBuffer } from './reused-buffer.ts'
-import { shortXxHash32, XxHash32 } from './xxhash32.ts'
+import { shortXxHash32, XxHash32, xxHash32 } from './xxhash32.ts'
 
 const FRAME_MAGIC = 0x184d2204
 const FLAGS = 4
@@ -27,6 +27,7 @@ const BLOCK_DESCRIPTOR = 5
 const CONTENT_SIZE = 6
 const SHORT_HEADER_SIZE = 7
 const END_MARK_SIZE = 4
+const CONTENT_CHECKSUM_SIZE = 4
 const INDEPENDENT_BLOCKS_FLAG = 0x20
 const BLOCK_CHECKSUM_FLAG = 0x10
 const CONTENT_SIZE_FLAG = 0x08
@@ -51,7 +52,9 @@ interface Blocks {
 }
 
 export function* lz4Chunks(frame: Uint8Array, limit: OutputLimit, target?: ReusedBuffer): Generator<Uint8Array> {
-  const hash = limit.isPortable && (frame[FLAGS]! & CONTENT_CHECKSUM_FLAG) !== 0 ? new XxHash32() : null
+  const isChecked = limit.isPortable && (frame[FLAGS]! & CONTENT_CHECKSUM_FLAG) !== 0
+  let hashOfParts: XxHash32 | null = null
+  let checksum: number | null = null
   let size = 0
   for (const blocks of blocksOfParts(frame, limit)) {
     // Without the package, a node must not accept a batch that it could not read later.
@@ -60,11 +63,19 @@ export function* lz4Chunks(frame: Uint8Array, limit: OutputLimit, target?: Reuse
     const plain = reused ?? decode(frame, blocks)
     limit.addOutput(plain.length)
     if (!reused) limit.isPortable &&= keepEndConditions(frame, blocks)
-    hash?.update(plain)
+    const isOnlyPart = size === 0 && blocks.end + END_MARK_SIZE + CONTENT_CHECKSUM_SIZE === frame.length
+    if (isChecked && isOnlyPart) checksum = xxHash32(plain)
+    else if (isChecked) {
+      hashOfParts ??= new XxHash32()
+      hashOfParts.update(plain)
+    }
     size += plain.length
     yield plain
   }
-  if (hash !== null) limit.isPortable &&= hash.digest() === uint32(frame, frame.length - 4) >>> 0
+  if (isChecked) {
+    checksum ??= (hashOfParts ?? new XxHash32()).digest()
+    limit.isPortable &&= checksum === uint32(frame, frame.length - CONTENT_CHECKSUM_SIZE) >>> 0
+  }
   if ((frame[FLAGS]! & CONTENT_SIZE_FLAG) !== 0) {
     limit.isPortable &&= uint32(frame, CONTENT_SIZE) === size && uint32(frame, CONTENT_SIZE + 4) === 0
   }
@@ -177,7 +188,7 @@ function* blocksOfParts(frame: Uint8Array, limit: OutputLimit): Generator<Blocks
     partStart = position
     partOutputSize = 0
   }
-  const end = position + END_MARK_SIZE + ((flags & CONTENT_CHECKSUM_FLAG) !== 0 ? 4 : 0)
+  const end = position + END_MARK_SIZE + ((flags & CONTENT_CHECKSUM_FLAG) !== 0 ? CONTENT_CHECKSUM_SIZE : 0)
   if (end > frame.length) throw new CorruptBatch('an lz4 frame without its content checksum')
   if (end < frame.length || uint32(frame, position) !== 0) limit.isPortable = false
   if (position > partStart) yield { start: partStart, end: position }

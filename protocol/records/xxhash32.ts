@@ -1,5 +1,7 @@
 /** xxHash-32 with seed 0, the checksum of LZ4 frames. Source: xxHash's "xxhash_spec.md". */
 
+import { loadNativePackage, PackageUnavailable } from '../native-package.ts'
+
 const PRIME_1 = 0x9e3779b1 | 0
 const PRIME_2 = 0x85ebca77 | 0
 const PRIME_3 = 0xc2b2ae3d | 0
@@ -10,6 +12,31 @@ const STRIPE_SIZE = 16
 /** Of fewer than 16 bytes, such as a frame's descriptor. */
 export const shortXxHash32 = (bytes: Uint8Array, start: number, end: number): number =>
   finish(PRIME_5 + end - start, bytes, start, end)
+
+interface NativePackage {
+  xxh32(bytes: Uint8Array): number
+}
+
+/** undefined until it is loaded, and null on a platform without a build. */
+let native: NativePackage | null | undefined
+
+/** The package takes less than half the time of `XxHash32`, which is as slow as decoding the frame. */
+export function xxHash32(bytes: Uint8Array): number {
+  if (native === undefined) loadPackage()
+  if (native) return native.xxh32(bytes)
+  const hash = new XxHash32()
+  hash.update(bytes)
+  return hash.digest()
+}
+
+function loadPackage(): void {
+  try {
+    native = loadNativePackage<NativePackage>('@node-rs/xxhash')
+  } catch (error) {
+    if (!(error instanceof PackageUnavailable)) throw error
+    if (!error.isTemporary) native = null
+  }
+}
 
 export class XxHash32 {
   readonly #lanes = Int32Array.of(PRIME_1 + PRIME_2, PRIME_2, 0, -PRIME_1)

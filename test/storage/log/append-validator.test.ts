@@ -10,7 +10,7 @@ import { lz4Package } from '../../../protocol/records/codec-packages.ts'
 import { compress, decompress } from '../../../protocol/records/compression.ts'
 import { BASE_TIMESTAMP, CODECS, MAX_TIMESTAMP, RECORDS } from '../../../protocol/records/layout.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
-import { XxHash32 } from '../../../protocol/records/xxhash32.ts'
+import { XxHash32, xxHash32 } from '../../../protocol/records/xxhash32.ts'
 import { type Acceptance, acceptIfSmall, acceptInPool, acceptProduced } from '../../../storage/log/append-validator.ts'
 import { defaultLogConfig, type LogConfig, UNLIMITED } from '../../../storage/log/log-config.ts'
 import { lz4Frame, lz4Sequence } from '../../protocol/records/compressed-inputs.ts'
@@ -125,6 +125,7 @@ t.test('a right lz4 content checksum is recognised, wherever the blocks end', as
     )
     const frame = lz4Package().compressFrameSync(plain, { contentChecksum: true })
     t.strictSame(await storedForms(batchOfOne('lz4', frame)), both('unchanged'))
+    t.equal(xxHash32(plain), frame.readUInt32LE(frame.length - 4))
     for (const step of [1, 16, 23, 1000]) {
       const hash = new XxHash32()
       for (let start = 0; start < plain.length; start += step) hash.update(plain.subarray(start, start + step))
