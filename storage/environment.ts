@@ -11,12 +11,12 @@ import { DeferralBuffers } from './limits/deferral-buffers.ts'
 import { DiskSpace } from './limits/disk-space.ts'
 import { FileRemovals } from './limits/file-removal.ts'
 import { IndexMemory } from './limits/index-memory.ts'
+import { LastPageReads } from './limits/last-page-reads.ts'
 import { OpenFiles } from './limits/open-files.ts'
 import { ProducerLimit } from './limits/producer-limit.ts'
 import type { LogCiphers } from './log-cipher.ts'
 import { ReadPolicy } from './read/read-policy.ts'
 import { TailCache } from './read/tail-cache.ts'
-import { LastPageReads } from './segment/last-page-reads.ts'
 
 export interface StorageOptions {
   /** The most bytes of recently appended batches kept for consumers at the end of a log. */

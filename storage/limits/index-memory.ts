@@ -2,7 +2,7 @@
 // recently are unloaded. One active index alone can take segment.index.bytes.
 
 import { DiskError } from '../../host/disk.ts'
-import type { LastPageReads } from '../segment/last-page-reads.ts'
+import type { LastPageReads } from './last-page-reads.ts'
 
 /** An index whose memory can be reclaimed. */
 export interface Unloadable {

@@ -23,7 +23,7 @@
 // busy broker. The event loop writes what is too little for a step after MAX_DEFERRAL_MS.
 //
 // The event loop makes no write that could wait for a read. The thread pool first reads the last page of a log that has
-// been idle (storage/segment/last-page-reads.ts), and it writes a file that it is reading, because XFS locks that file.
+// been idle (storage/limits/last-page-reads.ts), and it writes a file that it is reading, because XFS locks that file.
 // Appends that can use the journal are deferred meanwhile, so their commit does not wait either.
 
 import type { CoalescedLog, WriteCoalescer } from '../durability/commit/write-coalescer.ts'

@@ -5,10 +5,10 @@
 import { type DiskCallback, DiskError, type DiskFile, PAGE_SIZE } from '../../host/disk.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { LOG_SUFFIX } from '../file-names.ts'
+import { CACHED_FOR_MS } from '../limits/last-page-reads.ts'
 import type { FileHolder } from '../limits/open-files.ts'
 import { DeferredBytes } from './deferred-bytes.ts'
 import { DeferredWriter } from './deferred-writer.ts'
-import { CACHED_FOR_MS } from './last-page-reads.ts'
 import { SegmentView, type ViewedFile } from './segment-view.ts'
 
 /** A busy log checks its file this often, and not at every write: the check is a system call. */

@@ -10,7 +10,7 @@
 import { runBlocking } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX } from '../file-names.ts'
-import { CACHED_FOR_MS } from './last-page-reads.ts'
+import { CACHED_FOR_MS } from '../limits/last-page-reads.ts'
 import { OffsetIndex } from './offset-index.ts'
 import { TimeIndex } from './time-index.ts'
 import { TransactionIndex } from './transaction-index.ts'

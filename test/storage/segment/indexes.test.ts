@@ -3,7 +3,7 @@
 import t from 'tap'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { IndexMemory } from '../../../storage/limits/index-memory.ts'
-import { LastPageReads } from '../../../storage/segment/last-page-reads.ts'
+import { LastPageReads } from '../../../storage/limits/last-page-reads.ts'
 import { OffsetIndex } from '../../../storage/segment/offset-index.ts'
 import { TimeIndex } from '../../../storage/segment/time-index.ts'
 import { TransactionIndex } from '../../../storage/segment/transaction-index.ts'

@@ -11,6 +11,8 @@ t.test('exactly the tokens whose writes have succeeded count as stored', async (
   const simulation = simulate(1)
   const node = simulation.node('a')
   const partition = soleReplica(node.host.clock, openLog(node), 0)
+  // A deferred write that fails is repeated, so its batch would be stored after all.
+  partition.mayDefer = () => false
   const handlers = new Map()
   let nextProducerId = 0n
   new CopyTarget({
