@@ -19,7 +19,7 @@ export async function serveAsController(
   const { metadata, etcd, channel, activeController, failure } = control
   await clients.close()
   await control.recordOwnLog()
-  warnOfIneffectiveSettings(node)
+  warnOfIneffectiveSettings({ ...node, host: node.hostOf('controller') })
   const reasons = () => [metadata.haltReason ?? channel.fault ?? etcd?.problem() ?? metadata.problem ?? []].flat()
   const sources = { host, nodeId, certificates, metadata, controller: channel, activeController }
   const checkVoters = etcd?.checkVoters ?? (async () => [])

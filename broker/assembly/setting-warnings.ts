@@ -37,9 +37,9 @@ const FEATURES: readonly Feature[] = [
 ]
 
 /** These come before any wait for other nodes, which they may explain. */
-export function warnOfIgnoredListeners({ config, host, listeners }: NodeSetup): void {
+export function warnOfIgnoredListeners({ config, hostOf, listeners }: NodeSetup): void {
   if (config.role.isFurtherCore) return
-  for (const line of ignoredListenerSettings(config, listeners)) host.logger.warn(line)
+  for (const line of ignoredListenerSettings(config, listeners)) hostOf('network').logger.warn(line)
 }
 
 /** Dynamic values count only once the node has loaded the metadata. */
