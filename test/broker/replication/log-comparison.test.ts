@@ -107,3 +107,14 @@ await t.test('without a wait, an election is unclean only if the log lacks commi
   t.strictSame(decideOn({ knownEndOffset: 10 }), { action: 'lead', mayLose: false, limitMs: null })
   t.strictSame(decideOn({ knownEndOffset: 11 }), { action: 'lead', mayLose: true, limitMs: null })
 })
+
+await t.test('a quorum ends the long wait only if acknowledged records were fsynced', async (t) => {
+  const quorum = {
+    responses: [log(3, 1, 10)],
+    silent: [2],
+    state: { ...state, leader: 1, addingReplicas: [] },
+    quorumSize: 2,
+  }
+  t.equal(verdictOn(quorum.responses, quorum.silent, { ...quorum, isFsyncEvidence: true }), 'unlikely')
+  t.equal(verdictOn(quorum.responses, quorum.silent, { ...quorum, isFsyncEvidence: false }), 'likely')
+})

@@ -487,3 +487,12 @@ t.test('a transaction that is decided stays so when writes fail, and fail again'
   await simulation.run(50)
   t.equal(log.lastStableOffset, 3)
 })
+
+t.test('a roll overtakes the write that is under way although nothing has collected behind it', async (t) => {
+  const { simulation, node, log } = await setUp()
+  append(log, 1)
+  await simulation.run(1)
+  log.roll()
+  const [rolled] = log.segments
+  t.same([rolled.unwrittenSize, node.disk.bytes(rolled.path('.log')).length], [0, rolled.size])
+})

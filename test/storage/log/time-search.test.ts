@@ -145,3 +145,23 @@ t.test(
     }
   },
 )
+
+t.test('the max timestamp is that of a record between the log start and the given end, if there is one', async (t) => {
+  const simulation = simulate(10)
+  const log = openLog(simulation.node('a'))
+  const timestamps = [300, 100, 200, 150, 400]
+  for (const timestamp of timestamps) {
+    if (timestamp === 150) log.roll()
+    log.append(record('a', { timestamp }), 0, 'client')
+  }
+  await simulation.run(10)
+  log.updateHighWatermark(timestamps.length)
+  for (let start = 0; start < timestamps.length; start++) {
+    log.deleteRecordsBefore(start)
+    for (let end = start; end <= timestamps.length; end++) {
+      const found = await simulation.complete(log.offsetOfMaxTimestamp(end))
+      const expected = timestamps.indexOf(Math.max(...timestamps.slice(start, end)))
+      t.equal(found?.offset ?? -1, expected, `from ${start} to ${end}`)
+    }
+  }
+})

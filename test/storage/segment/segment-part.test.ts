@@ -168,3 +168,15 @@ t.test('a disk that fails when the part would be found is told as always', async
   )
   t.equal(errorCode, ErrorCode.KAFKA_STORAGE_ERROR)
 })
+
+t.test('the memory of a rest counts until it is sent, and that of other pieces does not count', async (t) => {
+  const { simulation, log, reads } = await world()
+  await takeAll(simulation, partOf(log).part)
+  t.equal(reads.restSize, 0)
+  const { part } = partOf(log)
+  log.abandon()
+  await simulation.run(1)
+  t.equal(reads.restSize, part.length)
+  await takeAll(simulation, part)
+  t.equal(reads.restSize, 0)
+})

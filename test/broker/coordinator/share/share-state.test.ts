@@ -301,3 +301,17 @@ t.test('a large state is written in parts, and a crash between them loses nothin
     t.ok(JSON.stringify(one.get(key).batches) === JSON.stringify(batches))
   }
 })
+
+t.test("a leader that has read a group's state fences its predecessor for the group's subscribers too", async (t) => {
+  const { machine, run } = machineOf(5)
+  const group = { groupId: 'g', topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partition: 0 }
+  const subscriber = { ...group, groupId: subscriberId('g', 'one') }
+  const there = () => true
+  const read = (key: ShareKey, leaderEpoch: number) =>
+    run((reply) => readState(machine, key, leaderEpoch, there, reply)).errorCode
+  const asked = { stateEpoch: 0, leaderEpoch: 1, startOffset: 1, deliveryCompleteCount: 0, batches: [] }
+  const write = () => run((reply) => writeState(machine, subscriber, asked, there, reply)).errorCode
+  run((reply) => initializeState(machine, group, { stateEpoch: 0, startOffset: 0 }, there, reply))
+  t.strictSame([read(subscriber, 1), write(), read(group, 2)], Array(3).fill(ErrorCode.NONE))
+  t.strictSame([read(subscriber, 1), write()], Array(2).fill(ErrorCode.FENCED_LEADER_EPOCH))
+})

@@ -524,3 +524,16 @@ t.test('an aborted transaction reserves nothing', async (t) => {
   await world.takeOver()
   t.equal(await verifyOffsets(), ErrorCode.TRANSACTION_ABORTABLE)
 })
+
+t.test('only a producer of the epoch just before counts as repeating its EndTxn; older ones are fenced', async (t) => {
+  const world = await start()
+  const first = await world.init()
+  await world.add(first)
+  const second = await world.end(first, true)
+  await world.run(10)
+  await world.add(second)
+  await world.end(second, true)
+  await world.run(10)
+  t.equal((await world.end(second, true)).errorCode, ErrorCode.NONE)
+  t.equal((await world.end(first, true)).errorCode, ErrorCode.PRODUCER_FENCED)
+})

@@ -474,3 +474,13 @@ t.test('acknowledged twice in one request: the message tells whether parts were 
   t.match(records.acknowledge('a', [some, some], 0, []), { errorMessage: /^The offset cannot/ })
   t.match(records.acknowledge('a', [all, all], 0, []), { errorMessage: /^The offset cannot/ })
 })
+
+t.test("a member's own locks do not count as another holder's", async (t) => {
+  const records = make()
+  const otherHolders = () => ['a', 'b'].map((member) => records.hasOtherHolder(member))
+  t.strictSame(otherHolders(), [false, false])
+  acquire(records, fetched(0, 2))
+  t.strictSame(otherHolders(), [false, true])
+  acquire(records, fetched(2, 2), { member: 'b' })
+  t.strictSame(otherHolders(), [true, true])
+})

@@ -199,3 +199,17 @@ t.test('what is held is what is counted, and is given back once', async (t) => {
   }
   if (given === 0) t.ok(answered > 500 && cancelledReads > 50, `${answered} answers, ${cancelledReads} reads cancelled`)
 })
+
+t.test('a wake during an attempt causes one more attempt, after which the fetch waits', async (t) => {
+  const share = new Share({ random: new SeededRandom(1) })
+  share.readableEnd = 0
+  const limits = { memberId: 'member', maxWaitMs: 100, minSize: 1, maxSize: 500, maxRecords: 1, batchSize: 1 }
+  const targets = [new ShareFetchTarget('topic', 0, share)]
+  const fetch = new ShareFetch(targets, limits, { add() {} }, {}, () => 0, t.fail)
+  let attemptCount = 0
+  share.followLogStart = () => {
+    if (++attemptCount === 1) fetch.tryAgain()
+  }
+  fetch.start()
+  t.equal(attemptCount, 2)
+})

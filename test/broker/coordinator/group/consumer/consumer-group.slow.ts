@@ -358,3 +358,15 @@ t.test('who joins without topics gets no partitions, also when somebody else has
     [[], [0, 1, 2, 3]],
   )
 })
+
+t.test('a member can get the former target of a static member that comes back with another assignor', async (t) => {
+  const world = await start()
+  const other = new Consumer(world, 'g', 'other')
+  const first = new Consumer(world, 'g', 'first', { instanceId: 'one' })
+  await settle(world, [other, first], 4)
+  t.same([other.owned, first.owned], [orders(0, 1), orders(2, 3)])
+  await first.leave(-2)
+  const second = new Consumer(world, 'g', 'second', { instanceId: 'one', assignor: 'range' })
+  await settle(world, [second, other], 6)
+  t.same([other.owned, second.owned], [orders(2, 3), orders(0, 1)])
+})
