@@ -30,6 +30,8 @@ export interface Network {
   rehearseTls(client: TlsOptions, server: TlsServerOptions): Promise<string | null>
   /** Resolves a host name or an address to canonical addresses. Rejects with NetworkError if there are none. */
   addressesOf(host: string): Promise<readonly string[]>
+  /** The canonical addresses of this machine's interfaces. Empty if the system does not tell them. */
+  ownAddresses(): readonly string[]
   /** The canonical host name of this machine, as far as the machine can resolve it. */
   ownName(): Promise<string>
 }

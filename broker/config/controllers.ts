@@ -5,8 +5,8 @@
 import { entriesOf, roleOf } from './node-role.ts'
 
 const ROLES = 'process.roles'
-const VOTERS = 'controller.quorum.voters'
-const SERVERS = 'controller.quorum.bootstrap.servers'
+export const VOTERS = 'controller.quorum.voters'
+export const SERVERS = 'controller.quorum.bootstrap.servers'
 /** As in Kafka, a listener's name before the host is ignored. */
 const ENTRY = /^(?:(\d{1,9})@)?(?:[\w.-]+:\/\/)?(\[[0-9a-fA-F:.]+\]|[\w.-]+):(\d{1,5})$/
 const MAX_PORT = 65_535

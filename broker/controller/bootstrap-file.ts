@@ -9,12 +9,14 @@ import { StorageFault } from '../../storage/storage-fault.ts'
 import { statesMetadataVersion } from './bootstrap.ts'
 import { readSnapshotFile } from './snapshot-file.ts'
 
+export const BOOTSTRAP_FILE = 'bootstrap.checkpoint'
+
 /**
  * null if the log directory has no such file. A damaged file throws StorageFault while the metadata log is empty, and
  * is ignored later, when the log holds the feature levels.
  */
 export function readBootstrapFile(disk: Disk, logDirectory: string, isLogEmpty: boolean): Uint8Array | null {
-  const path = `${logDirectory}/bootstrap.checkpoint`
+  const path = `${logDirectory}/${BOOTSTRAP_FILE}`
   const bytes = readFile(disk, path)
   if (bytes === null || (hasValidBatches(bytes) && statesMetadataVersion(bytes))) return bytes
   if (!isLogEmpty) return null

@@ -9,6 +9,12 @@ import type { QuorumVoters } from './quorum.ts'
 
 /** The last set of voters in the batches; null if they contain none. */
 export function readVoters(parts: readonly Uint8Array[]): QuorumVoters | null {
+  const { kraftVersion, voters } = readQuorumRecords(parts)
+  return voters === null ? null : { kraftVersion, voters }
+}
+
+/** The storage tool's option --no-initial-controllers leaves a kraft.version without voters. */
+export function readQuorumRecords(parts: readonly Uint8Array[]) {
   let kraftVersion = 0
   let voters: QuorumVoters['voters'] | null = null
   for (const { bytes, view, position } of eachBatch(parts)) {
@@ -20,5 +26,5 @@ export function readVoters(parts: readonly Uint8Array[]): QuorumVoters | null {
       else if (type === 'kraftVoters') voters = VotersRecord.decode(value, 0).voters
     }
   }
-  return voters === null ? null : { kraftVersion, voters }
+  return { kraftVersion, voters }
 }

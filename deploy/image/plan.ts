@@ -9,7 +9,7 @@ import { addListeners, addWebListeners } from './listeners.ts'
 import { fitMemory } from './memory.ts'
 import { checkOtherVariables, translateLogLevels } from './other-variables.ts'
 import { Settings } from './settings.ts'
-import { leaveZooKeeper } from './topology.ts'
+import { checkInitialControllers, leaveZooKeeper } from './topology.ts'
 import { placeData } from './volumes.ts'
 import { advertiseHostName, declareTopics } from './wurstmeister.ts'
 
@@ -41,5 +41,6 @@ export function planStart(
   checkOtherVariables(settings)
   addWebListeners(settings)
   placeData(settings, files)
+  checkInitialControllers(settings, files)
   return { settings, nodeOptions: fitMemory(settings, files) }
 }

@@ -19,7 +19,7 @@ import {
   Socket,
   type SocketConstructorOpts,
 } from 'node:net'
-import { hostname } from 'node:os'
+import { hostname, networkInterfaces } from 'node:os'
 import { areInMemory, type Chunk, dropChunks } from '../file-part.ts'
 import type { Logger } from '../host.ts'
 import { LogRateLimiter } from '../logging/log-rate-limiter.ts'
@@ -179,6 +179,16 @@ export class RealNetwork implements Network {
       return (await lookup(host, { all: true })).map(({ address }) => canonicalAddress(address))
     } catch (error) {
       throw networkError(error)
+    }
+  }
+
+  ownAddresses(): readonly string[] {
+    try {
+      return Object.values(networkInterfaces()).flatMap((all = []) =>
+        all.map(({ address }) => canonicalAddress(address)),
+      )
+    } catch {
+      return [] // A sandbox may forbid the socket by which Linux lists its interfaces.
     }
   }
 

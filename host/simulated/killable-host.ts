@@ -141,6 +141,7 @@ function killableNetwork(real: Network, resources: Resources): Network {
     checkTls: (options) => resources.settle(real.checkTls(options)),
     rehearseTls: (client, server) => resources.settle(real.rehearseTls(client, server)),
     addressesOf: (name) => resources.settle(real.addressesOf(name)),
+    ownAddresses: () => real.ownAddresses(),
     ownName: () => resources.settle(real.ownName()),
   }
 }

@@ -56,6 +56,7 @@ export class SimulatedFabric implements Wire {
       checkTls: () => Promise.resolve(null),
       rehearseTls: async (client, server) => handshake('', { ...client, verifiesHostName: false }, server).failure,
       addressesOf: (host) => Promise.resolve([host]),
+      ownAddresses: () => [nodeName],
       ownName: () => Promise.resolve(nodeName),
     }
   }

@@ -144,6 +144,7 @@ function withTls(network: Network): Network {
     checkTls: (other) => network.checkTls(other),
     rehearseTls: (client, server) => network.rehearseTls(client, server),
     addressesOf: (host) => network.addressesOf(host),
+    ownAddresses: () => network.ownAddresses(),
     ownName: () => network.ownName(),
   }
 }

@@ -27,7 +27,7 @@ export const clusterConfigs = {
   'controller.quorum.append.linger.ms': int(25, { min: 0 }),
   'controller.quorum.auto.join.enable': boolean(false),
   'controller.quorum.bootstrap.servers': list('', {
-    doc: 'With process.roles=broker: the listeners of the controllers, as HOST:PORT.',
+    doc: 'With process.roles=broker: the listeners of the controllers, as HOST:PORT. Otherwise, at most its own.',
   }),
   'controller.quorum.election.backoff.max.ms': int(1000, { min: 0 }),
   'controller.quorum.election.timeout.ms': int(1000, {

@@ -1,22 +1,35 @@
 // Reads what a node's directories hold. Nothing here writes, so Kafka can still open directories that are refused.
 
 import { type Disk, DiskError } from '../../../../host/disk.ts'
-import { META_PROPERTIES, METADATA_LOG, parsePartitionDirectory } from '../../../../storage/file-names.ts'
+import {
+  META_PROPERTIES,
+  METADATA_COPY,
+  METADATA_LOG,
+  parsePartitionDirectory,
+} from '../../../../storage/file-names.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { logDirPaths } from '../../../config/log-dir-path.ts'
 import { isKafka } from '../../../metadata/features.ts'
+import { BOOTSTRAP_FILE } from '../../bootstrap-file.ts'
 import { hasMetadataLog } from '../../log-check.ts'
+import { readSnapshotFile } from '../../snapshot-file.ts'
+import { readQuorumRecords } from '../../voters.ts'
 import { exists, findMarker, MARKER_KINDS } from '../marker.ts'
 import { Seal } from '../move/seal.ts'
+import { isBeingReplaced } from '../recovery/local-log.ts'
 import { findUnmigrated } from '../zookeeper.ts'
-import type { Directories } from './facts.ts'
+import type { Directories, Format } from './facts.ts'
 
 /** @throws {StorageFault} if a metadata log that has to be read is damaged. */
 export async function readDirectories(disk: Disk, config: BrokerConfig): Promise<Directories> {
   const unmigrated = await findUnmigrated(disk, config)
+  const use = readUse(disk, config)
+  const path = config.metadataDirPath
   return {
-    ...readUse(disk, config),
-    logPath: `${config.metadataDirPath}/${METADATA_LOG}`,
+    ...use,
+    logPath: `${path}/${METADATA_LOG}`,
+    isRecovering: exists(disk, `${path}/${METADATA_COPY}`) || isBeingReplaced(disk, path),
+    format: use.wasUsed ? null : unlessFailed(() => readFormat(disk, path), null),
     isFormatted: isFormatted(disk, config),
     unmigrated,
     hasSharedLog: config.role.isVoter && unmigrated === null && (await hasSharedLog(disk, config)),
@@ -51,6 +64,14 @@ export function hasOwnMetadata(disk: Disk, config: BrokerConfig): boolean {
   // A broker's directory may still have the copy of the log that Kafka kept there.
   if (seal.exists || findMarker(disk, config, ['brokerOnly']) !== null) return false
   return findMarker(disk, config) === null || hasMetadataLog(disk, seal.logPath)
+}
+
+function readFormat(disk: Disk, path: string): Format | null {
+  if (!disk.exists(`${path}/${META_PROPERTIES}`)) return null
+  const snapshot = readSnapshotFile(disk, `${path}/${METADATA_LOG}`, { endOffset: 0, epoch: 0 })
+  if (snapshot === null && !disk.exists(`${path}/${BOOTSTRAP_FILE}`)) return null
+  const { kraftVersion, voters } = readQuorumRecords(snapshot === null ? [] : [snapshot])
+  return { voterIds: (voters ?? []).map(({ voterId }) => voterId), isDynamic: kraftVersion > 0 }
 }
 
 function hasLogs(disk: Disk, path: string): boolean {

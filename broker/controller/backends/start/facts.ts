@@ -3,6 +3,22 @@
 import type { NodeRole } from '../../../config/node-role.ts'
 import type { MarkerKind } from '../marker.ts'
 
+/** An entry of controller.quorum.voters or controller.quorum.bootstrap.servers. */
+export interface NamedController {
+  readonly property: string
+  readonly entry: string
+  /** Only a node that would be the only controller compares the address with its own. */
+  readonly is: 'this node' | 'another node' | 'unknown host' | 'unreadable' | 'not compared'
+}
+
+/** What a storage tool has written for the first start. */
+export interface Format {
+  /** The ids from --initial-controllers, or the node's own from --standalone. */
+  readonly voterIds: readonly number[]
+  /** It states kraft.version 1. Older releases of the tool do that only if there are voters. */
+  readonly isDynamic: boolean
+}
+
 export interface Settings {
   readonly role: NodeRole
   readonly nodeId: number
@@ -10,6 +26,9 @@ export interface Settings {
   readonly clusterId: string | null
   /** The ids in controller.quorum.voters. */
   readonly voterIds: readonly number[]
+  readonly controllers: readonly NamedController[]
+  /** The node rehearses a restore, on its own, and may have the settings of a cluster's node. */
+  readonly isRehearsal: boolean
   /** The error for settings that describe several brokers with ZooKeeper; null for any others. */
   readonly zooKeeperError: string | null
   /** The service has deleted an instance's keys in etcd, and starts this broker to restore the instance. */
@@ -23,6 +42,10 @@ export interface Directories {
   readonly isFormatted: boolean
   /** They have been those of a cluster. Those that Kafka's tool has only formatted have not. */
   readonly wasUsed: boolean
+  /** The operator has given them a broker's copy of the metadata, or a recovery was interrupted. */
+  readonly isRecovering: boolean
+  /** null if they were used, or no storage tool has formatted them. */
+  readonly format: Format | null
   /** The first directory with each marker. */
   readonly markers: Readonly<Partial<Record<MarkerKind, string>>>
   /** Present if their metadata is still in ZooKeeper. */

@@ -71,7 +71,7 @@ t.test('a broker stops when its id was taken over while it was cut off', async (
 
 t.test('a directory of another cluster or node is refused', async (t) => {
   const cluster = await SimulatedCluster.start(1)
-  await cluster.start(2, { 'process.roles': 'broker,controller' })
+  await cluster.start(2, { 'process.roles': 'broker,controller', 'controller.quorum.bootstrap.servers': undefined })
   await cluster.stop(2)
   await t.rejects(cluster.start(2), /belongs to cluster \S+, but the controllers are those of cluster/)
   await t.rejects(cluster.start(2, { 'node.id': '7' }), /belongs to node 2, not 7/)

@@ -27,25 +27,40 @@ const ROLES = [
 ]
 const MARKERS = product({ voters: [undefined, '/d'], etcd: [undefined, '/d'], brokerOnly: [undefined, '/d'] })
 
+const named = (property, is) => ({ property: `controller.quorum.${property}`, entry: 'a:9093', is })
+const LISTS = ['voters', 'bootstrap.servers'].map((property) => [
+  [],
+  ...['this node', 'another node', 'unknown host', 'unreadable'].map((is) => [named(property, is)]),
+])
+const FORMATS = [null, ...product({ voterIds: [[], [1], [2], [1, 2]], isDynamic: BOTH })]
+
 const isMarked = ({ markers }) => Object.values(markers).some(Boolean)
-const nodes = product({
-  settings: product({
-    role: ROLES.map(roleOf),
-    nodeId: [1],
-    clusterId: [null, 'A'],
-    voterIds: [[], [1], [1, 2]],
-    zooKeeperError: [null, 'several brokers'],
-    restoresInstance: BOTH,
-  }),
-  directories: product({
-    logPath: ['/d/log'],
-    isFormatted: BOTH,
-    wasUsed: BOTH,
-    markers: MARKERS,
-    unmigrated: [null, { path: '/d', reason: 'is in ZooKeeper' }],
-    hasSharedLog: BOTH,
-  }).filter((one) => (one.isFormatted || !one.wasUsed) && (one.wasUsed || !(isMarked(one) || one.hasSharedLog))),
+const SETTINGS = product({
+  role: ROLES.map(roleOf),
+  nodeId: [1],
+  clusterId: [null, 'A'],
+  voterIds: [[], [1, 2]],
+  controllers: LISTS[0].flatMap((voters) => LISTS[1].map((servers) => [...voters, ...servers])),
+  isRehearsal: BOTH,
+  zooKeeperError: [null, 'several brokers'],
+  restoresInstance: BOTH,
 })
+const DIRECTORIES = product({
+  logPath: ['/d/log'],
+  isFormatted: BOTH,
+  wasUsed: BOTH,
+  markers: MARKERS,
+  unmigrated: [null, { path: '/d', reason: 'is in ZooKeeper' }],
+  hasSharedLog: BOTH,
+  isRecovering: BOTH,
+  format: FORMATS,
+})
+  .filter((one) => one.format === null || (one.isFormatted && !one.wasUsed))
+  .filter((one) => (one.isFormatted || !one.wasUsed) && (one.wasUsed || !(isMarked(one) || one.hasSharedLog)))
+
+function* nodes() {
+  for (const settings of SETTINGS) for (const directories of DIRECTORIES) yield { settings, directories }
+}
 
 const OPENED = { path: '/d', clusterId: 'A' }
 const openedOnEtcd = product({
@@ -156,6 +171,21 @@ const INVARIANTS = {
     ({ store, step }) => !(store.holderIds !== null && store.history !== null && step.action === 'refuse'),
   ),
   'the rule asks for the history only once': ({ store, step }) => !(step.action === 'read' && store?.history),
+  'a new directory begins no cluster of its own if anything names another node, or cannot be read': (facts) => {
+    const { settings, directories, store, step } = facts
+    const isExempt = directories.wasUsed || directories.isRecovering || settings.isRehearsal
+    if (store?.kind !== 'own log' || !serves(step) || isExempt) return true
+    const { voterIds = [], isDynamic = false } = directories.format ?? {}
+    const isToJoin =
+      isDynamic && voterIds.length === 0 && !settings.controllers.some((one) => /voters/.test(one.property))
+    return settings.controllers.every(({ is }) => is === 'this node') && voterIds.every((id) => id === 1) && !isToJoin
+  },
+  'a new single node that names only itself starts': ({ settings, directories, store, step }) => {
+    const isSingle = settings.role.home === 'own log' && settings.controllers.every(({ is }) => is === 'this node')
+    const isNew = !directories.wasUsed && (directories.format?.voterIds.join() ?? '1') === '1'
+    const hasOtherFault = settings.zooKeeperError !== null || directories.unmigrated !== null || store?.isSuperseded
+    return !(isSingle && isNew) || hasOtherFault || step.action !== 'refuse'
+  },
   'a single node with data starts': ({ settings, directories, store, step }) => {
     const isSingle = settings.role.home === 'own log' && directories.wasUsed && !isMarked(directories)
     return !(isSingle && directories.unmigrated === null && !store?.isSuperseded) || step.action !== 'refuse'
@@ -174,11 +204,12 @@ t.test('the invariants hold for every combination of settings, directories and s
     return step
   }
   const asked = new Set()
-  for (const node of nodes) {
+  for (const node of nodes()) {
     if (check(node, null).action === 'refuse') continue
     // The facts that only the first question uses would multiply the combinations for etcd beyond a test's time.
     const { role, clusterId, restoresInstance } = node.settings
-    const key = JSON.stringify([role, clusterId, restoresInstance, node.directories.wasUsed, node.directories.markers])
+    const { wasUsed, markers } = node.directories
+    const key = [role.home, role.isFurtherCore, clusterId, restoresInstance, wasUsed, MARKERS.indexOf(markers)].join()
     if (role.home !== 'own log' && asked.has(key)) continue
     asked.add(key)
     for (const store of storesOf(role)) {
