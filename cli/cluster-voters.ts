@@ -1,5 +1,5 @@
-// The voters of `milena cluster`. Their list is static, so they are always the first three nodes, whatever --nodes says
-// later. Their controller listeners are on loopback ports that are chosen anew at each start.
+// The voters of `milena cluster`. Their quorum is static, so they are always the first three nodes, whatever --nodes
+// says later. Their controller listeners are on loopback ports that are chosen anew at each start.
 
 import { randomUUID } from 'node:crypto'
 import type { Properties } from '../broker/config/properties.ts'

@@ -15,7 +15,7 @@ import { roleOf } from '../config/node-role.ts'
 import type { Properties } from '../config/properties.ts'
 import { unusableSettings } from '../config/unusable-settings.ts'
 import { ControlPlane, chooseBackend } from '../controller/backends/control-plane.ts'
-import { checkStart } from '../controller/backends/start/check.ts'
+import { checkStart, settleRole } from '../controller/backends/start/check.ts'
 import { serveNodeReports } from '../metrics/node-report.ts'
 import { checkHosts, type OpenListener } from '../network/listeners.ts'
 import { refuseUnmounted } from '../replication/log-dirs/known-dirs.ts'
@@ -96,10 +96,11 @@ export interface BrokerFacts {
 /** Resolves when the broker serves. If it throws, the caller runs `shutdownHooks`, as at a stop. */
 export async function assemble(
   machine: Host,
-  properties: Properties,
+  given: Properties,
   shutdownHooks: ShutdownHook[],
   signal?: AbortSignal,
 ): Promise<BrokerFacts> {
+  const properties = await settleRole(machine, given)
   const ownership = new RestoreOwnership()
   const diskLoss = new AbortController()
   const voter = roleOf(properties).isVoter ? new (await import('./voter.ts')).VoterRole() : null

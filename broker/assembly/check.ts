@@ -8,7 +8,7 @@ import { refuseOtherNode } from '../../storage/directory/meta-properties.ts'
 import { etcdEndpoints } from '../config/etcd.ts'
 import { logDirPaths } from '../config/log-dir-path.ts'
 import type { Properties } from '../config/properties.ts'
-import { checkStart } from '../controller/backends/start/check.ts'
+import { checkStart, settleRole } from '../controller/backends/start/check.ts'
 import { parseHttpListener } from '../metrics/endpoints/operator-http.ts'
 import { refuseUnmounted } from '../replication/log-dirs/known-dirs.ts'
 import { checkLogDirs, identityOf } from '../replication/log-dirs/open-log-dirs.ts'
@@ -31,7 +31,9 @@ export async function checkSettings(host: Host, properties: Properties): Promise
   acceptProperties(host, properties)
   const shutdownHooks: ShutdownHook[] = []
   try {
-    const { node, layout } = await readSettings(host, properties, shutdownHooks, { isOffline: true })
+    const { node, layout } = await readSettings(host, await settleRole(host, properties), shutdownHooks, {
+      isOffline: true,
+    })
     const { config } = node
     for (const url of config.get('milena.http.listeners') ?? []) parseHttpListener(url)
     if (config.role.home === 'etcd' && etcdEndpoints(config.get('milena.etcd.endpoints')).some(({ isTls }) => isTls)) {

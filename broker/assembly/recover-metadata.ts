@@ -29,8 +29,9 @@ import {
   statesIn,
   withOwn,
 } from '../controller/backends/recovery/sources.ts'
+import { settleRole } from '../controller/backends/start/check.ts'
 import { hasOwnMetadata } from '../controller/backends/start/directories.ts'
-import { findVoters } from '../controller/backends/voters/access.ts'
+import { findVoters } from '../controller/backends/voters/follower.ts'
 import { ListenerError } from '../network/listeners.ts'
 import { openEtcdTls } from '../security/tls/etcd-tls.ts'
 import { ConfigError } from './options.ts'
@@ -80,11 +81,12 @@ interface Planned {
  * instance. A further instance whose report has a refusal is left as it is.
  * @throws {ConfigError} for a problem that the operator can correct.
  */
-export async function recoverMetadata(host: Host, properties: Properties, options: RecoveryOptions = {}) {
+export async function recoverMetadata(host: Host, given: Properties, options: RecoveryOptions = {}) {
   const shutdownHooks: ShutdownHook[] = []
-  const config = new BrokerConfig(properties)
-  const context = { host, config, properties, shutdownHooks, hostOf: () => host }
   try {
+    const properties = await settleRole(host, given)
+    const config = new BrokerConfig(properties)
+    const context = { host, config, properties, shutdownHooks, hostOf: () => host }
     const etcdOptions = { ...context, openEtcdTls: () => openEtcdTls(context, new Map()) }
     const { role } = config
     const hasVoters = role.isVoter || (role.isBrokerOnly && findMarker(host.disk, config, ['voters']))

@@ -7,15 +7,17 @@ import { refuseOtherNode } from '../../storage/directory/meta-properties.ts'
 import { servedApis } from '../api/handlers/handler.ts'
 import { controllerHandlersOf } from '../api/handlers/table.ts'
 import { VoterDispatch } from '../api/voter-dispatch.ts'
-import { votersOf } from '../config/controllers.ts'
 import { logDirPaths } from '../config/log-dir-path.ts'
 import { imageOf, readBrokerFiles } from '../controller/backends/metadata-copy.ts'
 import { hasMetadata } from '../controller/backends/start/directories.ts'
 import type { VoterAccess } from '../controller/backends/voters/access.ts'
 import { readRecord, VoterDirectory } from '../controller/backends/voters/directory.ts'
-import { Voter } from '../controller/backends/voters/voter.ts'
+import { type Beginning, readBeginning } from '../controller/backends/voters/intent.ts'
+import { responsesIn } from '../controller/backends/voters/known-voters.ts'
+import { type Holdings, Voter } from '../controller/backends/voters/voter.ts'
 import { MetadataImage } from '../metadata/image.ts'
 import type { RequestDispatcher } from '../network/dispatcher.ts'
+import type { ListenerAddress } from '../network/listeners.ts'
 import { checkLogDirs, identityOf } from '../replication/log-dirs/open-log-dirs.ts'
 import type { AccessServices } from '../security/acl/access.ts'
 import { Authorizer } from '../security/acl/authorizer.ts'
@@ -35,9 +37,10 @@ export async function checkVoter({ host, config, properties, nodeId }: NodeSetup
     const identity = identityOf(disk, path)
     if (identity !== null) refuseOtherNode(path, identity, nodeId)
   }
-  const voterIds = votersOf(properties).map((voter) => voter.nodeId)
+  const beginning = readBeginning(disk, config, properties)
+  const voterIds = beginning.staticVoters.map((voter) => voter.nodeId)
   readRecord(disk, config, voterIds)
-  return { ...(await findEtcd(host)), voterIds, clusterId }
+  return { ...(await findEtcd(host)), beginning, voterIds, clusterId }
 }
 
 /** One for the life of the process. */
@@ -49,14 +52,14 @@ export class VoterRole {
   /** Shared by the logins from before the metadata is loaded. */
   #early = { isRevoked: false }
 
-  /** Binds all ports, serves the other voters, and resolves when this one belongs to their quorum. */
+  /** Binds all ports, serves the other voters, and resolves when this one belongs to their quorum or observes it. */
   async join(node: NodeSetup): Promise<{ ports: BoundPorts; voters: VoterAccess }> {
     const { host, config, sasl } = node
     const checked = this.#voter === null ? await checkVoter(node) : null
     const ports = await takePorts(node)
-    if (checked !== null) this.#voter = await this.#create(node, checked)
+    if (checked !== null) this.#voter = await this.#create(node, checked, ports)
     const voter = this.#voter!
-    const isNew = voter.access === null
+    const isNew = !voter.hasMember
     const metadata = { image: MetadataImage.empty }
     this.#access = { authorizer: new Authorizer(config, metadata), audit: NO_AUDIT, metadata }
     if (sasl !== null) {
@@ -73,15 +76,15 @@ export class VoterRole {
       access,
       early: () => this.#early,
     })
-    voter.others.connectAs(node)
+    voter.known.connectAs(node)
+    if (checked !== null) voter.start()
     ports.controller!.serve(this.#dispatch)
-    if (checked !== null) await voter.start()
     // A new member counts for the majority only once it has the state, so the node is not ready before that.
     const joined = () => {
-      if (voter.refusal !== null) throw new ConfigError(voter.refusal)
-      return isNew && voter.problem !== null ? null : voter.access
+      if (voter.place.refusal !== null) throw new ConfigError(voter.place.refusal)
+      return isNew && voter.place.problem !== null ? null : voter.access
     }
-    const voters = await until(node, 'the other voters', joined, () => voter.problem)
+    const voters = await until(node, 'the other voters', joined, () => voter.place.problem)
     if (!hasMetadata(host.disk, config)) await awaitRestorer(node, voter)
     return { ports, voters }
   }
@@ -118,8 +121,8 @@ export class VoterRole {
     return shutDown(host, this.#shutdownHooks)
   }
 
-  async #create(node: NodeSetup, checked: Awaited<ReturnType<typeof checkVoter>>): Promise<Voter> {
-    const { config, properties } = node
+  async #create(node: NodeSetup, checked: Awaited<ReturnType<typeof checkVoter>>, ports: BoundPorts): Promise<Voter> {
+    const { config } = node
     const host = node.hostOf('controller')
     const directory = new VoterDirectory(host, config, checked.voterIds)
     this.#shutdownHooks.push(() => directory.close())
@@ -127,12 +130,39 @@ export class VoterRole {
       throw error instanceof NetworkError ? new ConfigError(error.message) : error
     })
     this.#shutdownHooks.push(() => sockets.close())
-    const holdings = () => ({ clusterId: checked.clusterId, hasMetadata: hasMetadata(host.disk, config) })
-    const voter = new Voter({ ...checked, host, config, voters: votersOf(properties), directory, sockets, holdings })
+    const holdings = holdingsReader(node, checked.clusterId)
+    const endpoints = ownEndpoints(node, checked.beginning, ports)
+    const voter = new Voter({ ...checked, host, config, endpoints, directory, sockets, holdings })
     this.#shutdownHooks.push(() => voter.stop())
     voter.beginsRestore = config.get('milena.remote.restore')
     return voter
   }
+}
+
+/** Every other node asks once a second, and nothing changes once the directories belong to a cluster. */
+function holdingsReader({ host: { disk }, config }: NodeSetup, wantedClusterId: string | null): () => Holdings {
+  let last: Holdings | null = null
+  return () => {
+    if (last?.hasMetadata && last.directoryId !== null) return last
+    const paths = [config.metadataDirPath, ...logDirPaths(config.get('log.dirs'))]
+    const identity = paths.map((path) => identityOf(disk, path)).find((one) => one !== null)
+    last = {
+      clusterId: identity?.clusterId ?? wantedClusterId,
+      directoryId: identity?.directoryId ?? null,
+      hasMetadata: hasMetadata(disk, config),
+    }
+    return last
+  }
+}
+
+/** A static voter's own entry in controller.quorum.voters is what the others have, whatever it advertises. */
+function ownEndpoints({ nodeId }: NodeSetup, { staticVoters }: Beginning, ports: BoundPorts): ListenerAddress[] {
+  const own = staticVoters.find((voter) => voter.nodeId === nodeId)
+  return ports.controllerListeners.flatMap(({ advertised }, at) => {
+    if (advertised === null) return []
+    const { name, host, port } = advertised
+    return { name, host: own?.host ?? host, port: at === 0 ? (own?.port ?? port) : port }
+  })
 }
 
 /**
@@ -140,13 +170,16 @@ export class VoterRole {
  * one that has been asked to restore, also while it is down after a failed attempt.
  */
 async function awaitRestorer(node: NodeSetup, voter: Voter): Promise<void> {
-  const responses = [voter.describe(), ...(await voter.others.pollStatus()).values()]
-  const ids = responses.flatMap((found) => (typeof found !== 'string' && found.beginsRestore ? found.nodeId : []))
+  const responses = [voter.describe(), ...responsesIn(await voter.known.poll())]
+  const voterIds = voter.access!.voters.map(({ nodeId }) => nodeId)
+  const ids = responses.flatMap(({ nodeId, beginsRestore }) =>
+    beginsRestore && voterIds.includes(nodeId) ? nodeId : [],
+  )
   const restorerId = Math.min(...ids)
   if (ids.length === 0 || restorerId === node.nodeId) return
   node.host.logger.info('restore: this node waits until another voter has begun it', { restorerId })
   await until(node, `voter ${restorerId} to begin the restore`, async () => {
-    const found = await voter.others.describe(restorerId)
+    const found = await voter.known.describe(restorerId)
     return typeof found !== 'string' && !found.beginsRestore
   })
 }

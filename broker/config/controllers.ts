@@ -10,7 +10,7 @@ export const SERVERS = 'controller.quorum.bootstrap.servers'
 /** As in Kafka, a listener's name before the host is ignored. */
 const ENTRY = /^(?:(\d{1,9})@)?(?:[\w.-]+:\/\/)?(\[[0-9a-fA-F:.]+\]|[\w.-]+):(\d{1,5})$/
 const MAX_PORT = 65_535
-const MAX_VOTERS = 15
+export const MAX_VOTERS = 15
 
 type Texts = Readonly<Record<string, string>>
 
@@ -54,9 +54,12 @@ export function* roleErrors(properties: Texts, nodeId: number): Iterable<string>
   }
   const { length } = entriesOf(properties, SERVERS)
   // A voter that led its metadata log alone would fork the cluster.
-  if (length > 1 && voters.length <= 1) {
-    const advice = `name them all in ${VOTERS}, as ID@HOST:PORT; to join them as a broker, set ${ROLES}=broker`
-    yield `${SERVERS} names ${length} controllers, but Milena's list of voters is static: ${advice}`
+  if (length > 1 && voters.length === 1) {
+    yield `${SERVERS} names ${length} controllers, but ${VOTERS} only one: remove the latter, or name them all in it`
+  }
+  if (length > 1 && voters.length === 0 && properties[ROLES] === undefined) {
+    const advice = `set ${ROLES}=broker,controller to be one of them, or ${ROLES}=broker to join them as a broker`
+    yield `${SERVERS} names ${length} controllers, but this node has no role: ${advice}`
   }
   if (voters.length <= 1) return
   for (const entry of voters) if (parse(VOTERS, entry) === null) yield `${VOTERS}: '${entry}' is not ID@HOST:PORT`

@@ -17,7 +17,7 @@ export interface NodeRole {
   readonly home: MetadataHome
   readonly isBrokerOnly: boolean
   readonly isControllerOnly: boolean
-  /** Whether this node is one of several voters, and so runs an etcd member. */
+  /** Whether this node is a controller among voters. It runs an etcd member while their list has it. */
   readonly isVoter: boolean
   /** Whether the metadata is in etcd, be it a separate one or that of the voters. */
   readonly isOnEtcd: boolean
@@ -26,6 +26,9 @@ export interface NodeRole {
   /** Whether this is a broker of a dedicated instance. Only the service gives a broker an operator's listener. */
   readonly isInstanceBroker: boolean
 }
+
+/** A single bootstrap server leaves the role open. The start then decides it, and sets this (start/check.ts). */
+export const JOINS_VOTERS = 'milena.joins.voters'
 
 /** The entries of a property that is a list. */
 export const entriesOf = (properties: Texts, name: string): string[] =>
@@ -50,7 +53,10 @@ export function roleOf(properties: Texts): NodeRole {
 function homeOf(properties: Texts, isBrokerOnly: boolean): MetadataHome {
   if (entriesOf(properties, 'milena.etcd.endpoints').length > 0) return 'etcd'
   if (isBrokerOnly) return 'controllers'
-  return entriesOf(properties, 'controller.quorum.voters').length > 1 ? 'voters' : 'own log'
+  const voterCount = entriesOf(properties, 'controller.quorum.voters').length
+  if (voterCount > 0) return voterCount > 1 ? 'voters' : 'own log'
+  const namesSeveral = entriesOf(properties, 'controller.quorum.bootstrap.servers').length > 1
+  return namesSeveral || properties[JOINS_VOTERS] === 'true' ? 'voters' : 'own log'
 }
 
 /** The settings of a node that is only a broker are the same for Kafka's controllers and for Milena's voters. */

@@ -315,7 +315,7 @@ export class Controller {
     // are none, no write shows that this controller has not been deposed.
     const isCommitted = this.image.offset < this.quorum.highWatermark
     await (isCommitted ? this.quorum.confirmLeadership?.() : this.#whenCommitted(this.image.offset))
-    return response
+    return decision.finish === undefined ? response : await decision.finish()
   }
 
   #state(mutations: Mutations): ControllerState {

@@ -32,7 +32,10 @@ export interface ControllerState {
   readonly config: BrokerConfig
   readonly sessions: Sessions
   /** The offsets and the voters of the metadata log. */
-  readonly quorum: Pick<Quorum, 'nodeId' | 'leaderEpoch' | 'logEndOffset' | 'highWatermark' | 'voters' | 'isExternal'>
+  readonly quorum: Pick<
+    Quorum,
+    'nodeId' | 'leaderEpoch' | 'logEndOffset' | 'highWatermark' | 'voters' | 'voterChanges' | 'isExternal'
+  >
   readonly observers: Observers
   /** The client's quota for creating and deleting partitions. */
   readonly mutations: Mutations
@@ -58,6 +61,8 @@ export interface Decision<Response> {
   readonly divisible?: true
   /** The voters move from the static configuration into the log (kraft.version 1). */
   readonly statesVoters?: boolean
+  /** A change outside the log. It begins once the records are committed, and its result replaces `response`. */
+  readonly finish?: () => Promise<Response>
   /** How long the leaders that it replaces get to hand over, if not HAND_OVER_LIMIT_MS. It is 0 after a failure. */
   readonly handOverLimitMs?: number
   /** Undoes what the decider has changed in memory, because the decision will be made again after a hand-over. */

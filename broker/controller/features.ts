@@ -3,7 +3,7 @@
 
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { FEATURES, KRAFT_VERSION, METADATA_CHANGES, METADATA_VERSION } from '../metadata/features.ts'
+import { FEATURES, KRAFT_VERSION, METADATA_CHANGES, METADATA_VERSION, predates } from '../metadata/features.ts'
 import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { ELR_VERSION, MIN_ISR } from './bootstrap.ts'
@@ -20,10 +20,10 @@ export function updateFeatures(state: ControllerState, request: RequestOf<'Updat
   const records: MetadataRecord[] = []
   // If a feature is named twice, the last update counts.
   const updates = new Map(request.featureUpdates.map((update) => [update.feature, update]))
-  // An upgrade to a release names all features, and must not fail for the one that has no meaning in etcd.
+  // An upgrade to a release names all features, and must not turn on the one from which there is no way back.
   if (state.quorum.isExternal && updates.has(METADATA_VERSION)) updates.delete(KRAFT_VERSION)
   /** The level after all updates: `kafka-features upgrade --release-version` sends interdependent ones together. */
-  const levelOf = (name: string): number => updates.get(name)?.maxVersionLevel ?? state.image.features.get(name)
+  const levelOf = (name: string): number => updates.get(name)?.maxVersionLevel ?? currentLevel(state, name)
   for (const { feature, maxVersionLevel, upgradeType } of updates.values()) {
     const error = updateError(state, feature, maxVersionLevel, upgradeType, levelOf)
     if (error !== null) return refuse(error)
@@ -35,11 +35,26 @@ export function updateFeatures(state: ControllerState, request: RequestOf<'Updat
     }
     records.push(make('FeatureLevelRecord', { name: feature, featureLevel: maxVersionLevel }))
   }
-  const statesVoters = levelOf(KRAFT_VERSION) > state.image.features.get(KRAFT_VERSION)
+  const statesVoters = levelOf(KRAFT_VERSION) > currentLevel(state, KRAFT_VERSION)
   // Kafka sends the message "NONE" with each result; its tools do not show it.
   const results = request.featureUpdates.map(({ feature }) => ({ feature, errorCode: 0, errorMessage: 'NONE' }))
   const response: Response = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null, results }
-  return request.validateOnly ? { records: [], response } : { records, response, statesVoters }
+  const { voterChanges } = state.quorum
+  if (!statesVoters || voterChanges === undefined) {
+    return request.validateOnly ? { records: [], response } : { records, response, statesVoters }
+  }
+  // The list of voters is not in the log, so its change cannot be atomic with any other.
+  const invalid = (why: string) => refuse(`Invalid update version 1 for feature ${KRAFT_VERSION}. ${why}`)
+  if (updates.size > 1) return invalid('Upgrade it in a request of its own.')
+  const finish = async () => {
+    const reason = await voterChanges.makeDynamic(request.validateOnly)
+    return reason === null ? response : invalid(reason).response
+  }
+  return { records: [], response, finish }
+}
+
+function currentLevel({ image, quorum }: Pick<ControllerState, 'image' | 'quorum'>, name: string): number {
+  return name === KRAFT_VERSION && quorum.voterChanges ? quorum.voters.kraftVersion : image.features.get(name)
 }
 
 /** Eligible leader replicas need one min.insync.replicas for all. Source: maybeGenerateElrSafetyRecords. */
@@ -71,7 +86,7 @@ function updateError(
     return invalid('The controller does not support the given upgrade type.')
   }
   if (level < 0) return invalid('A feature version cannot be less than 0.')
-  const current = image.features.get(name)
+  const current = currentLevel({ image, quorum }, name)
   const feature = FEATURES.find((one) => one.name === name)
   if (feature === undefined) {
     return invalid(
@@ -93,7 +108,10 @@ function updateError(
     return invalid(`It depends on ${needs.feature} of level ${needs.level} at least.`)
   }
   if (name === KRAFT_VERSION && level > current && quorum.isExternal) {
-    return invalid(quorum.voters.voters.length > 1 ? 'The list of voters is static.' : 'The metadata is kept in etcd.')
+    if (quorum.voterChanges === undefined) return invalid('The metadata is kept in etcd.')
+    const older = [...image.brokers.values()].find((broker) => predates(broker, 'changingVoters'))
+    if (older !== undefined)
+      return invalid(`Broker ${older.id} runs release 0.7, which cannot follow a change of voters.`)
   }
   if (name === KRAFT_VERSION && level < current) return invalid("Can't downgrade the version of this feature.")
   return name === METADATA_VERSION ? metadataError(current, level, how) : null

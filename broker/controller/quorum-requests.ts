@@ -1,4 +1,4 @@
-// Admin requests about the quorum: it is described, and its voters cannot change. The error messages are
+// Admin requests about the quorum: it is described, and its voters change if it is dynamic. The error messages are
 // Kafka's, because kafka-metadata-quorum prints them. Source: KafkaRaftClient, AddVoterHandler, RemoveVoterHandler,
 // ClusterControlManager.
 
@@ -10,9 +10,11 @@ import { ZERO_UUID } from '../../protocol/wire.ts'
 import { controllerKey } from '../metadata/keyed-records.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 import type { Observers } from './observers.ts'
+import { duplicateVoter, type ReplicaKey, voterNotFound, voterNotReady } from './voter-errors.ts'
 
 type Described = ResponseInputOf<'DescribeQuorum'>
 type DescribedPartition = Described['topics'][number]['partitions'][number]
+type Replica = DescribedPartition['observers'][number]
 
 const OFFSETS_UNKNOWN = { leaderId: 0, leaderEpoch: 0, highWatermark: 0n, currentVoters: [], observers: [] }
 
@@ -55,7 +57,7 @@ function logState(quorum: ControllerState['quorum'], observers: Observers, now: 
     currentVoters: quorum.voters.voters.map(({ voterId, voterDirectoryId }) => {
       const leads = voterId === nodeId
       const fetcher = fetchers.find(({ replicaId }) => replicaId === voterId)
-      if (fetcher !== undefined && !leads) return fetcher
+      if (fetcher !== undefined && !leads) return { ...fetcher, replicaDirectoryId: voterDirectoryId }
       const heard = leads ? BigInt(now) : -1n
       return {
         replicaId: voterId,
@@ -65,8 +67,19 @@ function logState(quorum: ControllerState['quorum'], observers: Observers, now: 
         lastCaughtUpTimestamp: heard,
       }
     }),
-    observers: fetchers.filter(({ replicaId }) => !isVoter(replicaId)),
+    observers: withControllers(fetchers, quorum.voterChanges?.observers() ?? []).filter(
+      ({ replicaId }) => !isVoter(replicaId),
+    ),
   }
+}
+
+/** A controller is added and removed by its directory id, also one that has not fetched the log. */
+function withControllers(fetchers: readonly Replica[], controllers: readonly ReplicaKey[]): Replica[] {
+  const byId = new Map(fetchers.map((fetcher) => [fetcher.replicaId, fetcher]))
+  for (const { nodeId, directoryId } of controllers) {
+    byId.set(nodeId, { replicaId: nodeId, logEndOffset: -1n, ...byId.get(nodeId), replicaDirectoryId: directoryId })
+  }
+  return [...byId.values()].sort((left, right) => left.replicaId - right.replicaId)
 }
 
 function refused<Response extends ApiError>(error: ApiError): Decision<Response & { readonly throttleTimeMs: number }> {
@@ -78,15 +91,20 @@ function clusterError(own: string, given: string | null): ApiError | null {
   return apiError(ErrorCode.INCONSISTENT_CLUSTER_ID, `The given id "${given}" doesn't match the cluster id "${own}"`)
 }
 
-const keyOf = (id: number, directoryId: string): string => `ReplicaKey(id=${id}, directoryId=${directoryId})`
-
-function voterKeys({ quorum }: ControllerState): string {
-  return `[${quorum.voters.voters.map((one) => keyOf(one.voterId, one.voterDirectoryId)).join(', ')}]`
+function keysOf({ quorum }: ControllerState): ReplicaKey[] {
+  return quorum.voters.voters.map(({ voterId, voterDirectoryId }) => ({
+    nodeId: voterId,
+    directoryId: voterDirectoryId,
+  }))
 }
 
-/** The voters of a static quorum can be changed only in the properties. */
+function changing(change: () => Promise<ApiError>): Decision<ApiError & { readonly throttleTimeMs: number }> {
+  const response = { throttleTimeMs: 0, ...NO_ERROR }
+  return { records: [], response, finish: async () => ({ ...response, ...(await change()) }) }
+}
+
 function staticError({ quorum }: ControllerState, change: string): ApiError | null {
-  if (quorum.isExternal && quorum.voters.voters.length === 1) {
+  if (quorum.isExternal && quorum.voterChanges === undefined) {
     return apiError(ErrorCode.UNSUPPORTED_VERSION, 'The metadata is kept in etcd: change its members with etcdctl')
   }
   const { kraftVersion } = quorum.voters
@@ -95,7 +113,6 @@ function staticError({ quorum }: ControllerState, change: string): ApiError | nu
   return apiError(ErrorCode.UNSUPPORTED_VERSION, message)
 }
 
-/** A new voter would have to catch up as a replica of the log, which this quorum does not support. */
 export function addRaftVoter(
   state: ControllerState,
   request: RequestOf<'AddRaftVoter'>,
@@ -113,12 +130,13 @@ export function addRaftVoter(
   }
   const unable = staticError(state, 'adding')
   if (unable !== null) return refused(unable)
-  if (voters.some((one) => one.voterId === voterId)) {
-    const message = `The voter id for ${keyOf(voterId, voterDirectoryId)} is already part of the set of voters`
-    return refused(apiError(ErrorCode.DUPLICATE_VOTER, `${message} ${voterKeys(state)}.`))
-  }
-  const message = `New voter ${keyOf(voterId, voterDirectoryId)} is not ready: it has not caught up with the leader.`
-  return refused(apiError(ErrorCode.REQUEST_TIMED_OUT, message))
+  const key = { nodeId: voterId, directoryId: voterDirectoryId }
+  const { voterChanges } = state.quorum
+  if (voterChanges !== undefined)
+    return changing(() => voterChanges.add(key, request.timeoutMs, request.ackWhenCommitted))
+  if (voters.some((one) => one.voterId === voterId)) return refused(duplicateVoter(key, keysOf(state)))
+  // A log on one node's disk has no replicas.
+  return refused(voterNotReady(key, 'it has not caught up with the leader'))
 }
 
 export function removeRaftVoter(
@@ -133,8 +151,11 @@ export function removeRaftVoter(
   }
   const unable = staticError(state, 'removing')
   if (unable !== null) return refused(unable)
-  const message = `Cannot remove voter ${keyOf(voterId, voterDirectoryId)} from the set of voters ${voterKeys(state)}`
-  return refused(apiError(ErrorCode.VOTER_NOT_FOUND, message))
+  const key = { nodeId: voterId, directoryId: voterDirectoryId }
+  const { voterChanges } = state.quorum
+  return voterChanges === undefined
+    ? refused(voterNotFound(key, keysOf(state)))
+    : changing(() => voterChanges.remove(key))
 }
 
 export function unregisterController(

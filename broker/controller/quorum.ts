@@ -1,10 +1,12 @@
 // The controller's interface to the metadata log: appended records get offsets and are committed in order.
 // local-quorum.ts implements it on one node's disk, and etcd/etcd-quorum.ts in etcd.
 
+import type { ApiError } from '../../protocol/api-error.ts'
 import type { VotersRecord } from '../../protocol/messages/control-records.ts'
 import type { Input } from '../../protocol/schema.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
+import type { ReplicaKey } from './voter-errors.ts'
 
 export interface SnapshotId {
   /** The snapshot covers all records below this offset. */
@@ -17,6 +19,17 @@ export interface SnapshotId {
 export interface QuorumVoters {
   readonly kraftVersion: number
   readonly voters: Input<typeof VotersRecord>['voters']
+}
+
+/** Changes a list of voters that is kept beside the log, and not in it. */
+export interface VoterChanges {
+  /** The nodes with the role controller that do not vote: one that is joining, and those that could be added. */
+  observers(): ReplicaKey[]
+  /** Without `waitsForVote`, it resolves as soon as the change has begun. */
+  add(voter: ReplicaKey, timeoutMs: number, waitsForVote: boolean): Promise<ApiError>
+  remove(voter: ReplicaKey): Promise<ApiError>
+  /** Raises kraft.version to 1. Resolves to the reason if it cannot. */
+  makeDynamic(isOnlyChecked: boolean): Promise<string | null>
 }
 
 export interface QuorumListener {
@@ -41,6 +54,8 @@ export interface Quorum {
   readonly latestSnapshot: SnapshotId | null
   /** The voters and their endpoints. */
   readonly voters: QuorumVoters
+  /** Present if the log is in the etcd of voters. */
+  readonly voterChanges?: VoterChanges | undefined
   /** The batches that the storage tool wrote when it formatted the cluster; null if unknown. */
   readonly bootstrapSnapshot: Uint8Array | null
   /** The log is kept by another service: it has no voters of its own, and any node may lead next. */

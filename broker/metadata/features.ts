@@ -50,7 +50,7 @@ export const FEATURES: readonly Feature[] = [
 ]
 
 /** Listed in a broker's registration and never finalized: it tells Milena brokers from Kafka's in a mixed cluster. */
-export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 4 }
+export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 5 }
 
 /** Listed in the same way by a broker with remote.log.storage.system.enable. */
 export const TIERING_FEATURE: Feature = { name: 'milena.tiering', min: 0, max: 3 }
@@ -101,6 +101,7 @@ const CAPABILITIES = {
   schedules: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
   sharingHandles: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
   jobControl: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
+  changingVoters: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
 } as const
 
 type Capability = keyof typeof CAPABILITIES

@@ -23,6 +23,7 @@ import { registerElect } from './cluster-elect.ts'
 import { registerMove } from './cluster-move.ts'
 import { registerPlans } from './cluster-plans.ts'
 import { registerReassignments } from './cluster-reassignments.ts'
+import { registerVoters } from './cluster-voters.ts'
 import { reportErrors } from './partial-failure.ts'
 
 const LOCAL_CLUSTER_HELP = `
@@ -41,6 +42,7 @@ export function register(cluster: Command, context: Context): void {
   registerConfirmClock(cluster, context)
   registerReassignments(cluster, context)
   registerCanStop(cluster, context)
+  registerVoters(cluster, context)
   registerElect(cluster, context)
   registerMove(cluster, context)
 

@@ -23,7 +23,14 @@ export const SEED_COUNTS: Readonly<Record<string, number>> = {
 }
 
 const KAFKA_CLIENTS = ['conformance', 'Java tools', 'Streams', 'native clients', 'old clients']
-const REAL_CLUSTERS = ['faults in a cluster', 'power failure', 'milena cluster', 'voters', 'rolling upgrade']
+const REAL_CLUSTERS = [
+  'faults in a cluster',
+  'power failure',
+  'milena cluster',
+  'voters',
+  'changes of voters',
+  'rolling upgrade',
+]
 const RELEASES = ['package', 'released', 'rolling upgrade']
 const SECURITY = ['logins', 'TLS', 'secured cluster']
 const REST = ['REST clients', 'SQS clients', 'console', 'released surface']

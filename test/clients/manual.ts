@@ -41,6 +41,7 @@ const PAGES = [
   'docs/start/first-instance.md',
   'docs/guides/audit.md',
   'docs/guides/balancing.md',
+  'docs/guides/change-voters.md',
   'docs/guides/cluster.md',
   'docs/guides/configure.md',
   'docs/guides/encryption.md',

@@ -52,8 +52,9 @@ export class Cores {
   constructor(options: CoresOptions) {
     const { node, layout, services, controller } = options
     this.#options = options
+    const voters = services.canVotersChange() ? services.voters() : []
     this.#processes = layout.further.map((core) => {
-      const properties = layout.propertiesOf(core, services.clusterId, controller)
+      const properties = layout.propertiesOf(core, services.clusterId, controller, voters)
       return new CoreProcess(node.host, core, layout.directoriesOf(core)[0]!, properties)
     })
     // A leaving core counts only while it has replicas, so that its removal does not make the node unready.

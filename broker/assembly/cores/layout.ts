@@ -35,6 +35,7 @@ const OF_FIRST_CORE = [
   'milena.cores',
   'milena.etcd.restore.offset',
   'milena.instances.dir',
+  'milena.joins.voters',
   'milena.known.dirs.file',
   'milena.remote.restore',
   'milena.resources.file',
@@ -75,8 +76,11 @@ export class CoreLayout {
     return logDirPaths(logDirs).map((path) => `${path}/${CORES_DIRECTORY}/${core}`)
   }
 
-  /** `controller` is where core 0 takes requests to the controller, if it is the controller for good. */
-  propertiesOf(core: number, clusterId: string, controller: Address): Properties {
+  /**
+   * `controller` is where core 0 takes requests to the controller, if it is the controller for good or runs among
+   * voters. `voters` are those of a dynamic quorum, which the settings may no longer name.
+   */
+  propertiesOf(core: number, clusterId: string, controller: Address, voters: readonly Address[] = []): Properties {
     const config = this.#config
     const dropped = config.role.home === 'own log' ? [...OF_FIRST_CORE, 'controller.quorum.voters'] : OF_FIRST_CORE
     const isKept = (name: string) => !dropped.includes(name) && !OF_WEB_LISTENER.test(name)
@@ -104,6 +108,10 @@ export class CoreLayout {
         'process.roles': 'broker',
         'controller.quorum.bootstrap.servers': config.role.isOnEtcd ? '' : formatAddress(controller),
         ...(toController && { 'controller.listener.names': toController.listen.name }),
+      }),
+      ...(voters.length > 0 && {
+        'controller.quorum.bootstrap.servers': this.#hasOwnController ? '' : voters.map(formatAddress).join(),
+        'controller.quorum.voters': this.#hasOwnController ? `${config.nodeId}@${formatAddress(controller)}` : '',
       }),
     }
   }

@@ -25,9 +25,11 @@ export const clusterConfigs = {
   'controller.performance.always.log.threshold.ms': long(2000, { min: 0, internal: true }),
   'controller.performance.sample.period.ms': long(60_000, { min: 100, internal: true }),
   'controller.quorum.append.linger.ms': int(25, { min: 0 }),
-  'controller.quorum.auto.join.enable': boolean(false),
+  'controller.quorum.auto.join.enable': boolean(false, {
+    doc: 'A controller that is no voter of a dynamic quorum adds itself, unless an operator has removed it.',
+  }),
   'controller.quorum.bootstrap.servers': list('', {
-    doc: 'With process.roles=broker: the listeners of the controllers, as HOST:PORT. Otherwise, at most its own.',
+    doc: 'The listeners of the controllers that a node asks first, as HOST:PORT. New ones begin a dynamic quorum.',
   }),
   'controller.quorum.election.backoff.max.ms': int(1000, { min: 0 }),
   'controller.quorum.election.timeout.ms': int(1000, {
@@ -43,7 +45,7 @@ export const clusterConfigs = {
   }),
   'controller.quorum.retry.backoff.ms': int(20, { min: 0 }),
   'controller.quorum.voters': list('', {
-    doc: 'The controllers, as ID@HOST:PORT. Their addresses may change later, but not their ids.',
+    doc: 'The controllers of a static quorum, as ID@HOST:PORT. Their addresses may change later, but not their ids.',
   }),
   'controller.quota.window.num': int(11, {
     min: 1,

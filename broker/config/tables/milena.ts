@@ -72,6 +72,10 @@ export const milenaConfigs = {
     internal: true,
     doc: 'From so many bytes on, what waits for the journal is synced beside the record under way: by default a batch.',
   }),
+  'milena.joins.voters': boolean(false, {
+    internal: true,
+    doc: 'Set by a node whose only bootstrap server is another node, or whose directories belong to voters.',
+  }),
   'milena.max.producer.ids': int(null, {
     min: 1,
     doc: 'Producers that a broker remembers, counted once for each partition. The default is one per 2 KiB of heap.',

@@ -24,6 +24,7 @@ import type { CopyMark } from './metadata-copy.ts'
 import type { SeenMetadata } from './seen-metadata.ts'
 import type { Startup } from './startup.ts'
 import type { StartupCheck } from './startup-check.ts'
+import type { VoterAccess } from './voters/access.ts'
 import type { VoterCheck } from './voters/member/check.ts'
 
 export interface NodeContext {
@@ -113,7 +114,8 @@ export interface ElectedBackend extends MetadataCopy {
   readonly listenerName: string | null
   /** Empty unless voters run the etcd. */
   readonly voters: readonly VoterEntry[]
-  /** Present if they do; see voters/access.ts. */
+  /** These two are present if they do. */
+  readonly voterAccess: VoterAccess | undefined
   readonly shareVoters: (() => Promise<string>) | undefined
   /** Asks now whether each voter votes, or only the one with this id. Empty if there is no such voter. */
   readonly checkVoters: (nodeId?: number) => Promise<VoterCheck[]>

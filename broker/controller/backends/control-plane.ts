@@ -130,7 +130,10 @@ export class ControlPlane {
 
   /** Undefined unless the metadata is in etcd. */
   get etcd():
-    | Pick<ElectedBackend, 'statusPoll' | 'problem' | 'voters' | 'shareVoters' | 'checkVoters' | 'offeredPositions'>
+    | Pick<
+        ElectedBackend,
+        'statusPoll' | 'problem' | 'voters' | 'voterAccess' | 'shareVoters' | 'checkVoters' | 'offeredPositions'
+      >
     | undefined {
     return this.#backend.elected
   }

@@ -1,7 +1,7 @@
 // The metadata is in etcd. With a separate etcd any node may become the controller, and otherwise any of the voters.
 
 import { BrokerConfig } from '../../config/broker-config.ts'
-import { type EtcdEndpoint, etcdEndpoints } from '../../config/etcd.ts'
+import { etcdEndpoints } from '../../config/etcd.ts'
 import { sessionTimeoutMs } from '../../config/session-timing.ts'
 import { RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
@@ -13,6 +13,7 @@ import { EtcdChannel } from './etcd/channel.ts'
 import { EtcdClient } from './etcd/client.ts'
 import { Election } from './etcd/election.ts'
 import { EtcdSlowdown } from './etcd/etcd-slowdown.ts'
+import type { Endpoints } from './etcd/gateway.ts'
 import { endOf, Keys } from './etcd/layout.ts'
 import { StaleReports } from './etcd/stale-reports.ts'
 import { EtcdStatusPoll } from './etcd/status-poll.ts'
@@ -24,8 +25,10 @@ import { EtcdCopies } from './recovery/etcd-copies.ts'
 import { restoreAdvice, SeenMetadata } from './seen-metadata.ts'
 import { hasOwnMetadata } from './start/directories.ts'
 import type { NodeFacts } from './start/facts.ts'
-import { shareVoters, type VoterAccess } from './voters/access.ts'
+import type { VoterAccess } from './voters/access.ts'
+import { keepSaved } from './voters/follower.ts'
 import { checkVoters } from './voters/member/check.ts'
+import { shareVoters } from './voters/shared-sockets.ts'
 
 interface Connected {
   readonly client: EtcdClient
@@ -58,9 +61,9 @@ export async function etcdBackend(
 export async function connectEtcd(
   { host, config, shutdownHooks, openEtcdTls }: Pick<NodeContext, 'host' | 'config' | 'shutdownHooks' | 'openEtcdTls'>,
   slowdown?: () => number,
-  endpoints: readonly EtcdEndpoint[] = etcdEndpoints(config.get('milena.etcd.endpoints')),
+  endpoints: Endpoints = etcdEndpoints(config.get('milena.etcd.endpoints')),
 ) {
-  const tls = endpoints.some(({ isTls }) => isTls) ? await openEtcdTls() : undefined
+  const tls = typeof endpoints !== 'function' && endpoints.some(({ isTls }) => isTls) ? await openEtcdTls() : undefined
   const [name, password] = [config.get('milena.etcd.user'), config.get('milena.etcd.password')]
   const login = name === null || password === null ? undefined : { name, password }
   const client = new EtcdClient(host, endpoints, { tls, login }, slowdown)
@@ -79,11 +82,11 @@ function open(
   const { properties, config, nodeId, hostOf, shutdownHooks, listeners, starvation } = node
   const host = hostOf('controller')
   const shared = advertised.find(({ name }) => name === listeners.interBroker) ?? advertised[0]!
-  const ownVoter = voters?.voters.find((voter) => voter.nodeId === nodeId)
-  if (ownVoter !== undefined && controllerListener === null) {
+  if (voters?.own === null && voters.voters.some((voter) => voter.nodeId === nodeId)) {
     throw new RegistrationError(`node.id ${nodeId} belongs to one of the cluster's voters: choose another`)
   }
-  const asVoter = ownVoter === undefined ? null : { ...ownVoter, name: controllerListener!.name }
+  if (voters?.own === null) keepSaved(host.disk, first.path, voters.known)
+  const asVoter = voters?.own?.address() ?? null
   const endpoint = voters === null ? (controllerListener ?? shared) : asVoter
   const survivor = new Survivor({ host, config, client, store, clusterId, seen })
   shutdownHooks.push(() => survivor.stop())
@@ -107,7 +110,7 @@ function open(
     nodeId,
     directoryId: first.directoryId,
     endpoint,
-    voters: voters?.voters ?? [],
+    voters,
     bootstrapSnapshot: asVoter && seen.applied === null ? readBootstrap(host.disk, config.metadataDirPath) : null,
     leaseMs: (factor) => sessionTimeoutMs(config, 0, factor),
     slowdown,
@@ -152,7 +155,10 @@ function open(
     },
     elected: {
       listenerName: endpoint?.name ?? null,
-      voters: voters?.voters ?? [],
+      get voters() {
+        return voters?.voters ?? []
+      },
+      voterAccess: voters ?? undefined,
       shareVoters: voters === null ? undefined : shareVoters(node, voters),
       checkVoters: (id) => checkVoters(host, client.endpoints, id),
       statusPoll: new EtcdStatusPoll(host.clock, client, store.keys.staleReport),

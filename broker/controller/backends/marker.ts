@@ -12,7 +12,7 @@ const MARKERS = {
   voters: {
     file: 'milena-voters',
     text: "The metadata of this directory's partitions is kept by the cluster's voters.\n",
-    refusal: 'belongs to a cluster with several voters: start it with its controller.quorum.voters and process.roles',
+    refusal: 'belongs to a cluster with several voters: start it with its process.roles and its list of controllers',
   },
   etcd: {
     file: 'milena-etcd',

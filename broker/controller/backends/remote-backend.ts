@@ -70,7 +70,7 @@ export function remoteBackend(node: NodeContext, facts: NodeFacts): MetadataBack
 
 /** Resolves to null if the controller is a single one, unless only voters will do. */
 async function joinVoters(node: NodeContext, facts: NodeFacts, needsVoters: boolean): Promise<MetadataBackend | null> {
-  const voters = await (await import('./voters/access.ts')).waitForVoters(node, needsVoters)
+  const voters = await (await import('./voters/follower.ts')).waitForVoters(node, needsVoters)
   if (voters === null) return null
   node.config.followVoters()
   return (await import('./etcd-backend.ts')).etcdBackend(node, facts, voters)

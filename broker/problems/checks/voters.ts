@@ -1,7 +1,9 @@
 // Whether the voters serve this node, have room, and would survive the loss of one. They maintain their etcd members
 // themselves, so no text here mentions etcd.
 
-import { type Condition, check, type Finding, type Subject } from '../condition.ts'
+import { formatAddress } from '../../../host/network.ts'
+import type { KnownVoters } from '../../controller/backends/voters/known-voters.ts'
+import { type Condition, check, type Finding, nodeSubject, type Subject } from '../condition.ts'
 import { itsEtcd, SERVICES, voterService, votersDisks, votersMachine } from '../resources.ts'
 import { fullness, refreshPoll } from './etcd.ts'
 
@@ -64,6 +66,19 @@ const conditions = {
     afterMs: 30_000,
     isSeenByAll: true,
   },
+  voter_settings_stale: {
+    ...COMMON,
+    manual: 'guides/change-voters.md#update-the-files',
+    severity: 'warning',
+    title: "Nodes' settings do not name the current voters",
+    meaning:
+      'These nodes find the voters by the list that they have saved. With a new disk, or after a recovery of the ' +
+      'metadata, they have only their settings.',
+    remedy:
+      'Put the addresses that milena cluster voters shows in controller.quorum.bootstrap.servers, or in ' +
+      'controller.quorum.voters if the file has that. The change counts from the next start, which is not urgent.',
+    afterMs: 60_000,
+  },
   voter_nearly_full: {
     ...COMMON,
     severity: 'warning',
@@ -75,11 +90,16 @@ const conditions = {
   },
 } satisfies Record<string, Condition>
 
+function staleSettingsOf({ staleSettings, namesOnlyItself }: KnownVoters): string | null {
+  if (namesOnlyItself) return 'it names only itself, so with a new disk it would begin a cluster of its own'
+  return staleSettings.length === 0 ? null : `nothing responds at ${staleSettings.map(formatAddress).join(', ')}`
+}
+
 export const voters = check({
   what: 'the voters',
   conditions,
   start:
-    ({ host, metadata, control }) =>
+    ({ host, metadata, control, nodeId }) =>
     async () => {
       if (control.etcd === undefined || control.etcd.voters.length === 0) return []
       const { statusPoll, problem } = control.etcd
@@ -100,6 +120,8 @@ export const voters = check({
       }
       const difference = statusPoll.members.find((member) => member.difference)?.difference
       if (difference) found.push({ name: 'voter_copies_differ', subject: QUORUM, detail: difference })
+      const stale = staleSettingsOf(control.etcd.voterAccess!.known)
+      if (stale !== null) found.push({ name: 'voter_settings_stale', subject: nodeSubject(nodeId), detail: stale })
       // A node that has refused the metadata no longer polls the quorum, and is listed for that.
       const error = metadata.haltReason === null ? problem() : null
       if (error === null) return found

@@ -84,7 +84,7 @@ async function reviewMetadata(client: KafkaClient, configured: readonly Configur
   const cure =
     length === 1
       ? 'Name three voters in controller.quorum.voters, as docs/guides/from-kafkas-files.md says.'
-      : 'A majority of two is both of them. The list of voters is static, so create a cluster with three.'
+      : 'A majority of two is both of them. Add a third, as docs/guides/change-voters.md says.'
   return [problem(subject, 'single-controller', message, cure)]
 }
 

@@ -9,7 +9,7 @@
 
 import { apis } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { FEATURES, RESTORE_FEATURE } from '../../../metadata/features.ts'
+import { FEATURES, KRAFT_VERSION, RESTORE_FEATURE } from '../../../metadata/features.ts'
 import { controlHandler } from '../handler.ts'
 
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
@@ -36,6 +36,8 @@ export const apiVersions = controlHandler('ApiVersions', (services, request, con
   }))
   const { image } = services.metadata
   const finalized = [...image.features].filter(([name]) => name !== RESTORE_FEATURE.name)
+  // Voters keep this level in their list, and not in the log.
+  if (services.canVotersChange()) finalized.push([KRAFT_VERSION, 1])
   return {
     errorCode: ErrorCode.NONE,
     apiKeys,

@@ -15,6 +15,8 @@ const LONG_TIMEOUT_MS = 120_000
 const DEFRAGMENT_TIMEOUT_MS = 600_000
 
 export interface MemberStatus {
+  readonly memberId: string
+  readonly isLearner: boolean
   readonly isLeader: boolean
   readonly revision: string
   readonly appliedIndex: string
@@ -40,6 +42,8 @@ export class EtcdAdmin {
     const { header, leader, raftAppliedIndex, dbSize, dbSizeInUse, errors } = status
     const { member_id, revision }: Json = isObject(header) ? header : {}
     return {
+      memberId: String(member_id),
+      isLearner: status.isLearner === true,
       isLeader: leader === member_id,
       revision: String(revision),
       appliedIndex: String(raftAppliedIndex),
@@ -66,13 +70,32 @@ export class EtcdAdmin {
     await this.#call('kv/put', { key: base64(key), value: base64(value) })
   }
 
-  /** Gives this URL to a new member with a new id, and resolves to the peer URLs of all members. */
-  async replaceMember(peerUrl: string): Promise<string[]> {
-    for (const { ID, peerURLs } of objectsIn((await this.#call('cluster/member/list')).members)) {
-      if (stringsIn(peerURLs).includes(peerUrl)) await this.#call('cluster/member/remove', { ID })
-    }
-    const { members } = await this.#call('cluster/member/add', { peerURLs: [peerUrl] })
-    return objectsIn(members).flatMap(({ peerURLs }) => stringsIn(peerURLs))
+  /** As far as this member has applied the log. */
+  async members(): Promise<{ id: string; peerUrl: string; isLearner: boolean }[]> {
+    return objectsIn((await this.#call('cluster/member/list')).members).map(({ ID, peerURLs, isLearner }) => ({
+      id: String(ID),
+      peerUrl: stringsIn(peerURLs)[0] ?? '',
+      isLearner: isLearner === true,
+    }))
+  }
+
+  /** The new member gets a new id. */
+  async addLearner(peerUrl: string): Promise<void> {
+    await this.#call('cluster/member/add', { peerURLs: [peerUrl], isLearner: true })
+  }
+
+  /** etcd refuses this until the learner has caught up. */
+  async promote(memberId: string): Promise<void> {
+    await this.#call('cluster/member/promote', { ID: memberId })
+  }
+
+  async removeMember(memberId: string): Promise<void> {
+    await this.#call('cluster/member/remove', { ID: memberId })
+  }
+
+  /** This member has to be the leader. */
+  async handOverTo(memberId: string): Promise<void> {
+    await this.#call('maintenance/transfer-leadership', { targetID: memberId })
   }
 
   async compact(revision: string): Promise<void> {

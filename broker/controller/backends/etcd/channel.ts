@@ -20,7 +20,7 @@ import {
 import { RemoteChannel } from '../../../network/peers/remote-channel.ts'
 import { LocalChannel } from '../../channel.ts'
 import type { Controller } from '../../controller.ts'
-import type { LeaderRecord } from './layout.ts'
+import { isSameLeader, type LeaderRecord } from './layout.ts'
 
 const DEFAULT_TIMEOUT_MS = 30_000
 /** Longer than an election, so that a fetch fails, and is logged, only when something is wrong. */
@@ -47,7 +47,7 @@ export class EtcdChannel implements ControllerChannel {
   readonly #waiting = new Set<() => void>()
   #target: LocalChannel | RemoteChannel | null = null
   /** The leadership that a remote target belongs to. */
-  #writer: string | null = null
+  #leader: LeaderRecord | null = null
 
   constructor(options: EtcdChannelOptions) {
     this.#options = options
@@ -72,10 +72,10 @@ export class EtcdChannel implements ControllerChannel {
   /** null: there is no controller. */
   follow(leader: LeaderRecord | null): void {
     if (leader === null) this.#switchTo(null, null)
-    else if (leader.writer !== this.#writer && this.fault === null) {
+    else if (!isSameLeader(leader, this.#leader) && this.fault === null) {
       const controllers = [{ host: leader.host, port: leader.port, nodeId: leader.nodeId }]
       const known = { clusterId: this.#options.clusterId, leaderEpoch: leader.epoch }
-      this.#switchTo(new RemoteChannel({ ...this.#options, controllers, known }), leader.writer)
+      this.#switchTo(new RemoteChannel({ ...this.#options, controllers, known }), leader)
     }
   }
 
@@ -118,7 +118,7 @@ export class EtcdChannel implements ControllerChannel {
     for (let problem: string | null = null; this.fault === null; ) {
       const target = this.#target
       try {
-        const leadershipId = this.#writer
+        const leadershipId = this.#leader?.writer ?? null
         if (target !== null) {
           const fetched = await target.fetch(position, highWatermark, wait)
           this.fetchCount++
@@ -148,10 +148,10 @@ export class EtcdChannel implements ControllerChannel {
     return this.#options.problem() ?? 'no controller is elected'
   }
 
-  #switchTo(target: LocalChannel | RemoteChannel | null, writer: string | null): void {
+  #switchTo(target: LocalChannel | RemoteChannel | null, leader: LeaderRecord | null): void {
     const previous = this.#target
     this.#target = target
-    this.#writer = writer
+    this.#leader = leader
     if (previous instanceof RemoteChannel) previous.close()
     if (target !== null) this.#wake()
   }

@@ -5,7 +5,7 @@
 import { isObject } from '../../../../protocol/json.ts'
 import type { EtcdEndpoint } from '../../../config/etcd.ts'
 import { EtcdError } from './etcd-error.ts'
-import { type CallLimits, Gateway, type MemberCall } from './gateway.ts'
+import { type CallLimits, type Endpoints, Gateway, type MemberCall } from './gateway.ts'
 import type { EtcdHost, EtcdSecurity } from './member.ts'
 import type { Json } from './response.ts'
 
@@ -62,13 +62,15 @@ export interface MemberMetrics {
 export class EtcdClient {
   /** Stretches the time limits of each call. */
   readonly slowdown: () => number
-  readonly endpoints: readonly EtcdEndpoint[]
   readonly #gateway: Gateway
 
-  constructor(host: EtcdHost, endpoints: readonly EtcdEndpoint[], security: EtcdSecurity = {}, slowdown = () => 1) {
+  constructor(host: EtcdHost, endpoints: Endpoints, security: EtcdSecurity = {}, slowdown = () => 1) {
     this.slowdown = slowdown
-    this.endpoints = endpoints
     this.#gateway = new Gateway(host, endpoints, security)
+  }
+
+  get endpoints(): readonly EtcdEndpoint[] {
+    return this.#gateway.endpoints
   }
 
   async txn(

@@ -10,7 +10,6 @@ import type { Host } from '../../../../host/host.ts'
 import type { Address } from '../../../../host/network.ts'
 import { randomUuid } from '../../../../host/random/random-uuid.ts'
 import { Task } from '../../../../host/scheduling/task.ts'
-import type { VoterEntry } from '../../../config/controllers.ts'
 import { nameOfAll } from '../../../config/etcd.ts'
 import type { LogPosition } from '../../../metadata/controller-channel.ts'
 import type { BrokersImage } from '../../../metadata/image.ts'
@@ -18,13 +17,14 @@ import { OutageLog } from '../../../metadata/outage-log.ts'
 import { firstTieredTopic } from '../../../metadata/unsupported-features.ts'
 import type { Controller, Tenure } from '../../controller.ts'
 import { Probe } from '../../probes.ts'
+import type { VoterAccess } from '../voters/access.ts'
 import type { EtcdChannel } from './channel.ts'
 import type { EtcdClient } from './client.ts'
 import { ControllerInquiry, type Peers } from './controller-inquiry.ts'
 import { EtcdError } from './etcd-error.ts'
 import { EtcdQuorum } from './etcd-quorum.ts'
 import type { EtcdSlowdown } from './etcd-slowdown.ts'
-import type { LeaderRecord } from './layout.ts'
+import { isSameLeader, type LeaderRecord } from './layout.ts'
 import { Lease, MIN_TTL_SECONDS } from './lease.ts'
 import { LeaseBackoff } from './lease-backoff.ts'
 import type { ClusterState, LogStore } from './store.ts'
@@ -56,8 +56,8 @@ export interface ElectionOptions {
   readonly directoryId: string
   /** Where other nodes reach this one as the controller; null if it only follows the election. */
   readonly endpoint: (Address & { readonly name: string }) | null
-  /** Empty unless voters run the etcd. Each node reaches them at the addresses in its own settings. */
-  readonly voters: readonly VoterEntry[]
+  /** null unless voters run the etcd. Only a voter takes over, and each node reaches it where it knows it to be. */
+  readonly voters: VoterAccess | null
   /** What Kafka's storage tool has written for a new cluster. */
   readonly bootstrapSnapshot: Uint8Array | null
   /** For how long a silent controller keeps its role. */
@@ -169,7 +169,9 @@ export class Election {
   }
 
   async #act({ leader, leaderRevision, head }: ClusterState): Promise<number> {
-    const { host, channel, endpoint } = this.#options
+    const { host, channel, voters } = this.#options
+    const endpoint = voters?.mayLead === false ? null : this.#options.endpoint
+    if (endpoint === null) void this.#resign(this.#leadership, null)
     if (this.#leadership !== null && this.#leadership.claim.writer !== leader?.writer) {
       void this.#resign(this.#leadership, leader === null ? 'its lease has expired' : `node ${leader.nodeId} took over`)
     }
@@ -209,7 +211,7 @@ export class Election {
   }
 
   #asKnownHere(leader: LeaderRecord): LeaderRecord {
-    return { ...leader, ...this.#options.voters.find(({ nodeId }) => nodeId === leader.nodeId) }
+    return { ...leader, ...this.#options.voters?.voters.find(({ nodeId }) => nodeId === leader.nodeId) }
   }
 
   /** The lease that suits the load on this node and on etcd. */
@@ -237,7 +239,7 @@ export class Election {
   }
 
   #watch(leader: LeaderRecord | null): void {
-    if (this.#holder?.leader.writer === leader?.writer) return
+    if (isSameLeader(this.#holder?.leader ?? null, leader)) return
     this.#holder?.probe.stop()
     this.#holder = null
     if (leader === null) return

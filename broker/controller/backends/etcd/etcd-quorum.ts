@@ -8,13 +8,13 @@ import { sleep } from '../../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
-import type { VoterEntry } from '../../../config/controllers.ts'
 import { NotCommitted, TooManyRecords } from '../../../metadata/controller-channel.ts'
 import type { MetadataImage } from '../../../metadata/image.ts'
 import type { MetadataRecord } from '../../../metadata/records.ts'
 import { batchesOf, leaderChangeRecord, MAX_BATCH_SIZE } from '../../batches.ts'
-import type { Quorum, QuorumListener, QuorumVoters, ReadMetadata, SnapshotId } from '../../quorum.ts'
+import type { Quorum, QuorumListener, QuorumVoters, ReadMetadata, SnapshotId, VoterChanges } from '../../quorum.ts'
 import { encodeSnapshot } from '../../snapshot-file.ts'
+import type { VoterAccess } from '../voters/access.ts'
 import { EtcdError } from './etcd-error.ts'
 import type { Head, LeaderRecord } from './layout.ts'
 import type { MemoryLog } from './memory-log.ts'
@@ -32,7 +32,7 @@ export interface EtcdQuorumOptions {
   /** The listener that the claim's address belongs to. */
   readonly listenerName: string
   /** Without voters, the controller is shown as the only one. */
-  readonly voters?: readonly VoterEntry[]
+  readonly voters?: VoterAccess | null
   readonly bootstrapSnapshot?: Uint8Array | null
   /** Stretches the limit on a write. */
   readonly slowdown: () => number
@@ -45,7 +45,7 @@ export interface EtcdQuorumOptions {
 export class EtcdQuorum implements Quorum {
   readonly nodeId: number
   readonly leaderEpoch: number
-  readonly voters: QuorumVoters
+  readonly voterChanges: VoterChanges | undefined
   readonly bootstrapSnapshot: Uint8Array | null
   readonly isExternal = true
   listener: QuorumListener = { onCommit() {}, onFailed() {} }
@@ -87,13 +87,19 @@ export class EtcdQuorum implements Quorum {
     this.nodeId = options.claim.nodeId
     this.bootstrapSnapshot = options.bootstrapSnapshot ?? null
     this.leaderEpoch = head.epoch
-    const voters = (options.voters?.length ? options.voters : [options.claim]).map(({ nodeId, host, port }) => ({
-      voterId: nodeId,
+    this.voterChanges = options.voters?.own?.changes()
+  }
+
+  get voters(): QuorumVoters {
+    const { voters, claim, listenerName } = this.#options
+    if (voters) return voters.quorumVoters
+    const only = {
+      voterId: claim.nodeId,
       voterDirectoryId: ZERO_UUID,
-      endpoints: [{ name: options.listenerName, host, port }],
+      endpoints: [{ name: listenerName, host: claim.host, port: claim.port }],
       kraftVersionFeature: { minSupportedVersion: 0, maxSupportedVersion: 0 },
-    }))
-    this.voters = { kraftVersion: 0, voters }
+    }
+    return { kraftVersion: 0, voters: [only] }
   }
 
   get logSize(): number {

@@ -21,25 +21,36 @@ export interface CallLimits {
 
 export type MemberCall<Result> = (member: Member, attempt: Attempt) => Promise<Result>
 
+/** A function is for members that change. It returns the same array, and the same endpoints, until they do. */
+export type Endpoints = readonly EtcdEndpoint[] | (() => readonly EtcdEndpoint[])
+
 export class Gateway {
   readonly #host: EtcdHost
-  readonly #members: readonly Member[]
+  readonly #endpointsNow: () => readonly EtcdEndpoint[]
+  readonly #security: EtcdSecurity
   readonly #calls = new Set<(error: EtcdError) => void>()
-  #preferred = 0
+  #endpoints: readonly EtcdEndpoint[] = []
+  #members: readonly Member[] = []
+  #preferred: Member | null = null
   #isClosed = false
 
-  constructor(host: EtcdHost, endpoints: readonly EtcdEndpoint[], security: EtcdSecurity) {
+  constructor(host: EtcdHost, endpoints: Endpoints, security: EtcdSecurity) {
     this.#host = host
-    this.#members = endpoints.map((endpoint) => new Member(host, endpoint, security))
+    this.#endpointsNow = typeof endpoints === 'function' ? endpoints : () => endpoints
+    this.#security = security
+  }
+
+  get endpoints(): readonly EtcdEndpoint[] {
+    return this.#endpointsNow()
   }
 
   /** Rejects with EtcdError. */
   call(path: string, request: Json, { resendMs, timeoutMs, attemptsPerMember }: CallLimits): Promise<Json> {
     if (this.#isClosed) return Promise.reject(closed())
     const { timers } = this.#host
-    const members = this.#members
+    const members = this.#currentMembers()
     const body = JSON.stringify(request)
-    const first = this.#preferred
+    const first = Math.max(0, members.indexOf(this.#preferred!))
     const inFlight = members.map(() => new Set<Attempt>())
     const problems = new Map<number, string>()
     const { promise, resolve, reject } = Promise.withResolvers<Json>()
@@ -68,7 +79,7 @@ export class Gateway {
       members[index]!.call(path, body, attempt).then(
         (response) => {
           if (attempt.isAbandoned) return
-          this.#preferred = index
+          this.#preferred = members[index]!
           finish()
           resolve(response)
         },
@@ -94,7 +105,8 @@ export class Gateway {
   /** Makes one attempt at one member. Rejects with EtcdError. */
   callAt<Result>(endpoint: EtcdEndpoint, timeoutMs: number, call: MemberCall<Result>): Promise<Result> {
     if (this.#isClosed) return Promise.reject(closed())
-    const member = this.#members.find((one) => one.endpoint === endpoint)!
+    const member = this.#currentMembers().find((one) => one.endpoint === endpoint)
+    if (member === undefined) return Promise.reject(new EtcdError('unavailable', `${nameOf(endpoint)} has changed`))
     const attempt = new Attempt()
     const { promise, resolve, reject } = Promise.withResolvers<Result>()
     const limit = this.#host.timers.after(timeoutMs, () => {
@@ -115,6 +127,17 @@ export class Gateway {
     this.#isClosed = true
     for (const fail of [...this.#calls]) fail(closed())
     for (const member of this.#members) member.close()
+  }
+
+  #currentMembers(): readonly Member[] {
+    const { endpoints } = this
+    if (endpoints === this.#endpoints) return this.#members
+    const before = this.#members
+    const memberAt = (endpoint: EtcdEndpoint) => before.find((one) => one.endpoint === endpoint)
+    this.#endpoints = endpoints
+    this.#members = endpoints.map((endpoint) => memberAt(endpoint) ?? new Member(this.#host, endpoint, this.#security))
+    for (const member of before) if (!endpoints.includes(member.endpoint)) member.close()
+    return this.#members
   }
 }
 

@@ -42,6 +42,11 @@ export interface LeaderRecord {
   readonly epoch: number
 }
 
+/** A node may learn of a voter's new address only after that voter has become the controller. */
+export function isSameLeader(left: LeaderRecord | null, right: LeaderRecord | null): boolean {
+  return left?.writer === right?.writer && left?.host === right?.host && left?.port === right?.port
+}
+
 /** The end of the committed log. Every write compares it. */
 export interface Head extends LogPosition {
   readonly writer: string

@@ -22,6 +22,8 @@ export interface Format {
 export interface Settings {
   readonly role: NodeRole
   readonly nodeId: number
+  /** process.roles has it. Without that property, a node is a controller only as a single node is. */
+  readonly hasControllerRole: boolean
   /** milena.cluster.id */
   readonly clusterId: string | null
   /** The ids in controller.quorum.voters. */

@@ -9,8 +9,8 @@ import type { Case } from './case.ts'
 import type { NamedController, NodeFacts } from './facts.ts'
 
 const TO_JOIN =
-  `For several controllers, name them all in ${VOTERS}, as ID@HOST:PORT, because Milena's list of voters is static; ` +
-  'to join them as a broker, set process.roles=broker'
+  `For several controllers, name them all in ${SERVERS}, and set ` +
+  'process.roles=broker,controller; to join them as a broker, set process.roles=broker'
 
 const isNew = ({ directories }: NodeFacts): boolean => !directories.wasUsed && !directories.isRecovering
 
@@ -36,6 +36,26 @@ function hasNoInitialControllers({ settings: { controllers }, directories: { for
   return !names(VOTERS) && (format.isDynamic || names(SERVERS))
 }
 
+const hasOtherInitialControllers = ({ settings, directories }: NodeFacts): boolean =>
+  (directories.format?.voterIds ?? []).some((id) => id !== settings.nodeId)
+
+/** It comes before all other cases. A node to which it applies becomes a voter, and asks again as such. */
+export const JOINING_CASE = {
+  name: 'joins voters',
+  action: 'join',
+  when:
+    `A controller has one address in \`${SERVERS}\`, and is no single node: its directories have been with voters, ` +
+    "or they are new, and that address or Kafka's format names other nodes. It starts as one of the voters.",
+  applies(node) {
+    const { role, hasControllerRole, controllers, isRehearsal } = node.settings
+    const hasOnlyServers = controllers.length > 0 && controllers.every(({ property }) => property === SERVERS)
+    if (role.home !== 'own log' || !hasControllerRole || !hasOnlyServers || isRehearsal) return false
+    if (unreadableOf(node) !== undefined) return false
+    const namesOthers = otherOf(node) !== undefined || hasOtherInitialControllers(node) || hasNoInitialControllers(node)
+    return node.directories.markers.voters !== undefined || (isNew(node) && namesOthers)
+  },
+} as const satisfies Case<null>
+
 export const NEW_NODE_CASES = [
   {
     name: 'unreadable controller',
@@ -59,13 +79,12 @@ export const NEW_NODE_CASES = [
     name: 'other initial controllers',
     action: 'refuse',
     when: "It would be the only controller, but Kafka's tool has formatted it with other `--initial-controllers`.",
-    applies: (node) =>
-      wouldBeginAlone(node) && (node.directories.format?.voterIds ?? []).some((id) => id !== node.settings.nodeId),
+    applies: (node) => wouldBeginAlone(node) && hasOtherInitialControllers(node),
     explain: ({ directories: { logPath, format } }) => ({
       path: logPath,
       message:
         `was formatted for the quorum of nodes ${format!.voterIds.join(', ')}, ` +
-        `which Milena does not form through ${SERVERS}. ${TO_JOIN}`,
+        `but this node would become a cluster of its own. ${TO_JOIN}`,
     }),
   },
   {

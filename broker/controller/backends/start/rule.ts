@@ -9,11 +9,11 @@ import type { Case, Step } from './case.ts'
 import { CONTROLLERS_CASES, OWN_LOG_CASES } from './controller-cases.ts'
 import { ETCD_CASES } from './etcd-cases.ts'
 import type { NodeFacts, Store } from './facts.ts'
-import { NEW_NODE_CASES } from './new-node-cases.ts'
+import { JOINING_CASE, NEW_NODE_CASES } from './new-node-cases.ts'
 import { NODE_CASES } from './node-cases.ts'
 
 export const CASES = {
-  node: [...NODE_CASES, ...NEW_NODE_CASES],
+  node: [JOINING_CASE, ...NODE_CASES, ...NEW_NODE_CASES],
   'own log': OWN_LOG_CASES,
   controllers: CONTROLLERS_CASES,
   etcd: ETCD_CASES,
@@ -23,8 +23,8 @@ export type StartStep = Step<(typeof CASES)[keyof typeof CASES][number]['name'] 
 
 /** `store` is null until the node has asked it. */
 export function decideStart(node: NodeFacts, store: Store | null): StartStep {
-  const refusal = firstOf(CASES.node, node, null)
-  if (refusal !== null) return refusal
+  const early = firstOf(CASES.node, node, null)
+  if (early !== null) return early
   if (store === null) return { name: 'store unread', action: 'read', message: '' }
   // The last case for each store always applies.
   if (store.kind === 'own log') return firstOf(OWN_LOG_CASES, node, store)!

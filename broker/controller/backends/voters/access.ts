@@ -1,26 +1,23 @@
-// How the etcd backend reaches the members that voters run.
+// How the etcd backend reaches the members that voters run. Voters come, go and move, so everything here is read anew.
 
-import { type Connection, formatAddress, NetworkError } from '../../../../host/network.ts'
-import { sleep } from '../../../../host/scheduling/sleep.ts'
-import { makeDurably } from '../../../../storage/durability/sync-files.ts'
-import { type ControllerEntry, controllersOf, type VoterEntry, votersOf } from '../../../config/controllers.ts'
+import { type Connection, formatAddress } from '../../../../host/network.ts'
+import { ZERO_UUID } from '../../../../protocol/wire.ts'
+import type { ControllerEntry, VoterEntry } from '../../../config/controllers.ts'
 import type { EtcdEndpoint } from '../../../config/etcd.ts'
-import { instancesRoot } from '../../../config/instance-dirs.ts'
-import { logDirPaths } from '../../../config/log-dir-path.ts'
-import { OutageLog } from '../../../metadata/outage-log.ts'
-import type { NodeContext } from '../backend.ts'
+import type { ListenerAddress } from '../../../network/listeners.ts'
+import type { QuorumVoters, VoterChanges } from '../../quorum.ts'
+import type { KnownVoters } from './known-voters.ts'
+import { idsIn, type VoterList, voterIn } from './list/list.ts'
 import type { Founding } from './rule.ts'
-import { Tunnels } from './tunnels.ts'
-import { NO_VOTER, VoterClient } from './voter-client.ts'
 
-const RETRY_MS = 100
-
-export interface VoterAccess {
-  /** At the addresses by which this node knows them. */
-  readonly voters: readonly VoterEntry[]
-  readonly founding: Founding
-  /** One for each voter. The first is asked first. */
-  readonly endpoints: readonly EtcdEndpoint[]
+/** What only a node with the role controller has. */
+export interface OwnPart {
+  readonly nodeId: number
+  /** Where the others reach this node, unless they know better. */
+  readonly address: () => ListenerAddress
+  /** To this node's member. Rejects with NetworkError. */
+  readonly connect: () => Promise<Connection>
+  readonly changes: () => VoterChanges
 }
 
 export const voterName = (voter: ControllerEntry): string =>
@@ -31,92 +28,68 @@ export function endpointOf(voter: VoterEntry, connect: () => Promise<Connection>
   return { url: `${voterId}@${formatAddress(voter)}`, voterId, host, port, isTls: false, connect }
 }
 
-/**
- * For a process that runs no member: asks the controllers in the settings for their quorum, and takes the first
- * response. Rejects with NetworkError, whose code is NO_VOTER if one of them is no voter.
- */
-export async function findVoters(node: NodeContext): Promise<VoterAccess> {
-  const asked = controllersOf(node.properties).map((entry) => ({ entry, client: new VoterClient(node, entry) }))
-  const ask = async ({ entry, client }: (typeof asked)[number]) => {
-    const { nodeId, voters, foundings, beginsRestore } = await client.describe(entry.nodeId)
-    const [founding] = foundings
-    if (founding === undefined) throw new NetworkError('early', 'it waits for the other voters')
-    if (beginsRestore) throw new NetworkError('early', 'it is about to restore the cluster')
-    const known = [{ ...entry, nodeId }, ...votersOf(node.properties)]
-    return { founding, voters: voters.map((told) => known.find((one) => one.nodeId === told.nodeId) ?? told) }
-  }
-  try {
-    const { founding, voters } = await Promise.any(asked.map(ask))
-    const endpoints = voters.map((voter) => {
-      const client = new VoterClient(node, voter)
-      node.shutdownHooks.push(() => client.close())
-      return endpointOf(voter, () => client.openTunnel(voter.nodeId, founding.id, false))
-    })
-    return { voters, founding, endpoints }
-  } catch (error) {
-    if (!(error instanceof AggregateError) || !error.errors.every((one) => one instanceof NetworkError)) throw error
-    const reasons = error.errors.map(({ message }, index) => `${voterName(asked[index]!.entry)}: ${message}`)
-    const isNoVoter = error.errors.some(({ code }) => code === NO_VOTER)
-    throw new NetworkError(isNoVoter ? NO_VOTER : 'unreachable', reasons.join('; '))
-  } finally {
-    for (const { client } of asked) client.close()
-  }
-}
+/** To be used only while `known` follows a quorum. */
+export class VoterAccess {
+  readonly known: KnownVoters
+  readonly own: OwnPart | null
+  #endpoints: readonly EtcdEndpoint[] = []
 
-/** Repeats `findVoters` for ever. Resolves to null if a controller is no voter, unless only voters will do. */
-export function waitForVoters(node: NodeContext, needsVoters: boolean): Promise<VoterAccess | null> {
-  const host = node.hostOf('metadata')
-  const outage = new OutageLog(host, { failing: 'waiting for the voters', recovered: 'a voter was reached' })
-  const ending = new AbortController()
-  node.shutdownHooks.push(() => ending.abort())
-  const ask = async (): Promise<VoterAccess | null> => {
-    for (; ; await sleep(host.timers, RETRY_MS, ending.signal)) {
-      try {
-        const found = await findVoters(node)
-        outage.succeeded()
-        return found
-      } catch (error) {
-        if (!(error instanceof NetworkError)) throw error
-        if (error.code === NO_VOTER && !needsVoters) return null
-        outage.failed(error.message)
-      }
-    }
+  constructor(known: KnownVoters, own: OwnPart | null) {
+    this.known = known
+    this.own = own
   }
-  return node.startup.wait('the voters', () => outage.problem, ask())
-}
 
-/**
- * The brokers of dedicated instances keep their metadata in the same etcd, and get no login of the node. So they use
- * sockets that lead to the voters. The function opens those once, and returns them as milena.etcd.endpoints.
- */
-export function shareVoters(
-  { host, config, shutdownHooks }: NodeContext,
-  { endpoints }: VoterAccess,
-): () => Promise<string> {
-  const closing: (() => void)[] = []
-  shutdownHooks.push(() => {
-    for (const close of closing) close()
-  })
-  const open = async (): Promise<string> => {
-    const root = instancesRoot(config, logDirPaths(config.get('log.dirs'))[0]!)
-    if (!host.disk.exists(root)) makeDurably(host, root)
-    const sockets = await (await host.openLocalEtcd!()).createSocketDirectory(`${root}/sockets`)
-    const tunnels = new Tunnels(host)
-    closing.push(
-      () => sockets.close(),
-      () => tunnels.close(),
-    )
-    for (const { voterId, connect } of endpoints) {
-      await sockets.listen(`voter-${voterId}`, (local) => tunnels.forward(local, connect!()))
-    }
-    return endpoints.map(({ voterId }) => `unix://${sockets.path}/voter-${voterId}`).join()
+  get founding(): Founding {
+    return this.known.quorum!.founding
   }
-  let opened: Promise<string> | null = null
-  return () => {
-    opened ??= open().catch((error: unknown) => {
-      opened = null
-      throw error
+
+  get list(): VoterList {
+    return this.known.quorum!.list
+  }
+
+  /** At the addresses by which this node knows them, with those that are joining or leaving. */
+  get voters(): VoterEntry[] {
+    return idsIn(this.list).map((nodeId) => this.known.entryOf(nodeId))
+  }
+
+  /** Whether this node may be the controller. A voter that leaves may, so that it can respond to its removal. */
+  get mayLead(): boolean {
+    return this.own !== null && (voterIn(this.list, this.own.nodeId)?.state ?? 'joining') !== 'joining'
+  }
+
+  /** One for each voter, and this node's first. */
+  readonly endpoints = (): readonly EtcdEndpoint[] => {
+    const isOwn = ({ nodeId }: VoterEntry) => nodeId === this.own?.nodeId
+    const voters = this.voters.sort((left, right) => Number(isOwn(right)) - Number(isOwn(left)))
+    const next = voters.map((voter) => {
+      const made = endpointOf(
+        voter,
+        isOwn(voter) ? this.own!.connect : () => this.known.openTunnel(voter.nodeId, false),
+      )
+      return this.#endpoints.find(({ url }) => url === made.url) ?? made
     })
-    return opened
+    const isSame = next.length === this.#endpoints.length && next.every((one, at) => one === this.#endpoints[at])
+    if (!isSame) this.#endpoints = next
+    return this.#endpoints
+  }
+
+  /** As Kafka's tools show them. A static quorum of Kafka's has no directory ids, and a joining node is an observer. */
+  get quorumVoters(): QuorumVoters {
+    const { isDynamic, voters } = this.list
+    const kraftVersion = isDynamic ? 1 : 0
+    const shown = voters.filter(({ state }) => state !== 'joining')
+    return {
+      kraftVersion,
+      voters: shown.map(({ nodeId, directoryId, endpoints }) => {
+        const { host, port } = this.known.entryOf(nodeId)
+        const name = this.known.listenerName
+        return {
+          voterId: nodeId,
+          voterDirectoryId: (isDynamic && directoryId) || ZERO_UUID,
+          endpoints: [{ name, host, port }, ...endpoints.filter((endpoint) => endpoint.name !== name)],
+          kraftVersionFeature: { minSupportedVersion: 0, maxSupportedVersion: kraftVersion },
+        }
+      }),
+    }
   }
 }

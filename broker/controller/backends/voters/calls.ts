@@ -1,18 +1,23 @@
 // The calls that a voter serves on its controller listener, also before it has any metadata. All need ClusterAction.
 
+import { tryJson } from '../../../../protocol/json.ts'
 import { array, bool, int32, string, versions } from '../../../../protocol/schema.ts'
 import { type Body, privateCall } from '../../../network/peers/private-calls.ts'
+import { listFromJson, listToJson, staticList, type VoterList } from './list/list.ts'
 import type { VoterState } from './rule.ts'
 
 /** A connection whose first request has this client id is for these calls alone (api/voter-dispatch.ts). */
 export const VOTER_CLIENT_ID = 'milena-voter'
+
+export const OTHER_QUORUM =
+  'it belongs to another quorum: check its address and its disk, or restart a broker after a recovery'
 
 const FIRST = versions(0, 0, { flexible: 0 })
 const optionalText = () => string({ nullable: true })
 
 const description = {
   nodeId: int32(),
-  /** As its controller.quorum.voters has them, in ascending order. */
+  /** In ascending order, at the addresses that it uses. Until it has a quorum, those of controller.quorum.voters. */
   voters: array({ nodeId: int32(), host: string(), port: int32() }),
   clusterId: optionalText(),
   hasMetadata: bool(),
@@ -22,14 +27,43 @@ const description = {
   isServing: bool(),
   /** It is to restore the cluster from a bucket, and has to be the first controller for that. */
   beginsRestore: bool(),
-  /** Of the etcd that it runs, or would run. Release 0.7 leaves it empty. */
+  /** Of the etcd that it runs, or would run. Release 0.7 leaves this and the following fields empty. */
   etcdVersion: string({ tag: 0 }),
+  /** Random for each start of the node. */
+  processId: string({ tag: 1 }),
+  /** The newest list of its quorum that it knows, as `listText` has it. */
+  list: string({ tag: 2 }),
+  /** The two fields of `Intent`. */
+  intentSource: string({ tag: 3 }),
+  founderIds: array(int32(), { tag: 4 }),
 }
 export type Description = Body<typeof description>
 
-export const DescribeVoter = privateCall('DescribeVoter', FIRST, {}, description)
+/** The request has the caller's list of voters, if it knows any. */
+export const DescribeVoter = privateCall(
+  'DescribeVoter',
+  FIRST,
+  { foundingId: string({ tag: 0 }), list: string({ tag: 1 }) },
+  description,
+)
 
-/** Asks whether the process with this nonce is the one that the receiver reaches at that voter's address. */
+const announcement = {
+  nodeId: int32(),
+  processId: string(),
+  foundingId: string(),
+  directoryId: optionalText(),
+  /** Its controller listeners. */
+  endpoints: array({ name: string(), host: string(), port: int32() }),
+  /** The following two are an observer's: controller.quorum.auto.join.enable, and why it could not vote. */
+  wantsToJoin: bool(),
+  hindrance: optionalText(),
+}
+export type Announcement = Body<typeof announcement>
+
+/** A controller tells a voter where it is. A listed voter is refused unless the receiver then reaches its process. */
+export const AnnounceVoter = privateCall('AnnounceVoter', FIRST, announcement, { refusal: optionalText() })
+
+/** Release 0.7 has this instead of AnnounceVoter: does the receiver find this nonce at that voter's address? */
 export const VerifyVoter = privateCall(
   'VerifyVoter',
   FIRST,
@@ -46,8 +80,23 @@ export const OpenTunnel = privateCall(
   { refusal: optionalText() },
 )
 
-export const stateOf = ({ voters, foundings, ...rest }: Description): VoterState => ({
-  ...rest,
-  voterIds: voters.map(({ nodeId }) => nodeId),
-  founding: foundings[0] ?? null,
-})
+export const listText = (list: VoterList | undefined): string => (list ? JSON.stringify(listToJson(list)) : '')
+export const listIn = (text: string): VoterList | null => (text === '' ? null : listFromJson(tryJson(text)))
+
+export function stateOf(found: Description): VoterState {
+  const { nodeId, clusterId, hasMetadata, nonce, isServing, intentSource } = found
+  const [founding] = found.foundings
+  const voterIds = found.voters.map((voter) => voter.nodeId)
+  const isDynamic = intentSource === 'format' || intentSource === 'addresses'
+  return {
+    nodeId,
+    intent: isDynamic
+      ? { source: intentSource, founderIds: found.founderIds }
+      : { source: 'voters', founderIds: voterIds },
+    clusterId,
+    hasMetadata,
+    nonce,
+    quorum: founding === undefined ? null : { founding, list: listIn(found.list) ?? staticList(voterIds) },
+    isServing,
+  }
+}

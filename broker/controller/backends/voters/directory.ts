@@ -15,18 +15,29 @@ import { LOCK, QUORUM_DIRECTORY } from '../../../../storage/file-names.ts'
 import { StorageFault } from '../../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { findQuorumDirectory } from '../marker.ts'
-import type { Founding } from './rule.ts'
+import { idsIn, listFromJson, listToJson, staticList } from './list/list.ts'
+import type { Founding, KnownQuorum } from './rule.ts'
 
 const FILE = 'voter.json'
-const VERSION = 1
+/**
+ * Release 0.7 reads only version 1, and ignores its list. It knows no dynamic quorum, and takes every record with both
+ * a quorum and a nonce for a founder's.
+ */
+const VERSIONS = { static: 1, dynamic: 2 }
 
 interface VoterRecord {
+  /** null from before the member first talks to another one. Its log then holds promises. */
+  readonly nonce: string | null
+  readonly quorum: KnownQuorum | null
+}
+
+/** The content of voter.json. */
+interface Stored extends Pick<VoterRecord, 'nonce'> {
   readonly version: number
   readonly nodeId: number
   readonly voterIds: readonly number[]
-  /** null from before the member first talks to another one. Its log then holds promises. */
-  readonly nonce: string | null
   readonly founding: Founding | null
+  readonly list?: unknown
 }
 
 /** Every method throws DiskError. */
@@ -35,19 +46,20 @@ export class VoterDirectory {
   readonly memberPath: string
   readonly #host: Host
   readonly #lock: DiskLock
+  readonly #nodeId: number
   #record: VoterRecord
 
   /** Creates the folder if there is none. @throws {StorageFault} */
   constructor(host: Host, config: BrokerConfig, voterIds: readonly number[]) {
     const { disk } = host
     this.#host = host
+    this.#nodeId = config.nodeId
     this.path = findQuorumDirectory(disk, config) ?? `${config.metadataDirPath}/${QUORUM_DIRECTORY}`
     this.memberPath = `${this.path}/etcd`
     if (!disk.exists(this.path)) makeDurably(host, this.path)
     this.#lock = disk.lock(`${this.path}/${LOCK}`)
     try {
-      const { nonce = null, founding = null } = readRecord(disk, config, voterIds) ?? {}
-      this.#record = { version: VERSION, nodeId: config.nodeId, voterIds, nonce, founding }
+      this.#record = readRecord(disk, config, voterIds) ?? { nonce: null, quorum: null }
       this.renewIfLost()
     } catch (error) {
       this.#lock.release()
@@ -59,8 +71,14 @@ export class VoterDirectory {
     return this.#record.nonce
   }
 
-  get founding(): Founding | null {
-    return this.#record.founding
+  /** The quorum in which this node has had a member, or which it observes. */
+  get quorum(): KnownQuorum | null {
+    return this.#record.quorum
+  }
+
+  /** The quorum was founded with this directory, whose member has not talked to another yet. */
+  get isFounder(): boolean {
+    return isOfFounder(this.#record)
   }
 
   /** The test by which etcd itself chooses between a restart and a first start. */
@@ -70,22 +88,29 @@ export class VoterDirectory {
     return disk.exists(path) && disk.list(path).some(({ name }) => name.endsWith('.wal'))
   }
 
-  /** A directory without its log, or without the record of its quorum, begins again as an empty one. */
+  /** A directory without its log, or without the record of its quorum, needs a new member. */
   renewIfLost(): void {
-    if (this.nonce !== null || (this.founding !== null && this.hasLog)) return
+    if (this.nonce === null && !(this.quorum !== null && this.hasLog)) this.giveUpMember()
+  }
+
+  giveUpMember(): void {
     this.setMemberAside()
-    this.#write({ nonce: randomUuid(this.#host.random), founding: null })
+    this.#write({ nonce: randomUuid(this.#host.random), quorum: this.quorum })
   }
 
   /** Precedes each start of a founding member. What an earlier attempt has written was never shown to another. */
-  prepareFounding(founding: Founding): void {
+  prepareFounding(quorum: KnownQuorum): void {
     if (this.nonce === null) throw new Error('assertion: a voter founds a quorum with a spent nonce')
-    this.#write({ nonce: this.nonce, founding })
+    this.save(quorum)
     this.#host.disk.removeDirectory(this.memberPath)
   }
 
-  spendNonce(founding: Founding): void {
-    this.#write({ nonce: null, founding })
+  spendNonce(quorum: KnownQuorum): void {
+    this.#write({ nonce: null, quorum })
+  }
+
+  save(quorum: KnownQuorum): void {
+    if (quorum !== this.quorum) this.#write({ nonce: this.nonce, quorum })
   }
 
   /** etcd fsyncs its files, but not all the folders that it has created above them. */
@@ -108,43 +133,68 @@ export class VoterDirectory {
     this.#lock.release()
   }
 
-  #write(change: Pick<VoterRecord, 'nonce' | 'founding'>): void {
-    const record = { ...this.#record, ...change }
-    replaceFile(this.#host.disk, this.path, FILE, `${JSON.stringify(record)}\n`)
+  #write(record: VoterRecord): void {
+    const { nonce, quorum } = record
+    const isStatic = quorum === null || (!quorum.list.isDynamic && (nonce === null || isOfFounder(record)))
+    const stored: Stored = {
+      version: isStatic ? VERSIONS.static : VERSIONS.dynamic,
+      nodeId: this.#nodeId,
+      voterIds: quorum === null ? [] : idsIn(quorum.list),
+      nonce,
+      founding: quorum?.founding ?? null,
+      list: quorum && listToJson(quorum.list),
+    }
+    replaceFile(this.#host.disk, this.path, FILE, `${JSON.stringify(stored)}\n`)
     this.#record = record
   }
 }
 
-/** Only reads. null if there is no record. @throws {StorageFault} if it does not fit the node and these voters. */
+const isOfFounder = ({ nonce, quorum }: VoterRecord) =>
+  nonce !== null && quorum?.founding.nonces.includes(nonce) === true
+
+/**
+ * Only reads. null if there is no record. `voterIds` are those of controller.quorum.voters.
+ * @throws {StorageFault} if the record does not fit the node, or is that of other static voters.
+ */
 export function readRecord(disk: Disk, config: BrokerConfig, voterIds: readonly number[]): VoterRecord | null {
   const path = findQuorumDirectory(disk, config)
   const text = path && readTextFile(disk, `${path}/${FILE}`)
   if (path === null || text === null) return null
-  const record: unknown = tryJson(text)
-  if (!isRecord(record)) {
+  const stored: unknown = tryJson(text)
+  const list = isStored(stored) ? (stored.list ? listFromJson(stored.list) : staticList(stored.voterIds)) : null
+  if (!isStored(stored) || list === null) {
     const advice = 'if the other voters run, delete it, and this voter copies their state'
     throw new StorageFault(`${path}/${FILE}`, `is damaged, or of a later release: ${advice}`)
   }
-  if (record.nodeId !== config.nodeId) {
-    if (record.founding === null) return null
-    throw new StorageFault(path, `belongs to voter ${record.nodeId}, but node.id is ${config.nodeId}`)
+  const { nodeId, nonce, founding } = stored
+  if (founding === null) return nodeId === config.nodeId ? { nonce, quorum: null } : null
+  if (nodeId !== config.nodeId) {
+    throw new StorageFault(path, `belongs to voter ${nodeId}, but node.id is ${config.nodeId}`)
   }
-  if (record.founding === null || record.voterIds.join() === voterIds.join()) return record
-  throw new StorageFault(path, otherVotersText(record.voterIds, voterIds))
+  // The list of a node without a member may predate the change to a dynamic quorum.
+  const isFixed = !list.isDynamic && voterIds.length > 0 && stored.version === VERSIONS.static
+  if (isFixed && idsIn(list).join() !== voterIds.join())
+    throw new StorageFault(path, otherVotersText(idsIn(list), voterIds))
+  return { nonce, quorum: { founding, list } }
 }
 
 export function otherVotersText(founded: readonly number[], given: readonly number[]): string {
-  const now = given.length > 0 ? `the settings name ${given.join(', ')}` : 'the settings do not make this node a voter'
-  const reason = 'The voters cannot change, because two lists could each elect a controller, but their addresses can'
-  const advice = 'Restore controller.quorum.voters and process.roles; give any further node process.roles=broker'
-  return `belongs to a cluster with the voters ${founded.join(', ')}, but ${now}. ${reason}. ${advice}`
+  const found = `belongs to a cluster with the voters ${founded.join(', ')}, but the settings name ${given.join(', ')}`
+  const reason = 'The settings cannot change the voters, because two lists could each elect a controller'
+  const advice = 'Restore controller.quorum.voters, and add or remove voters as docs/guides/change-voters.md says'
+  return `${found}. ${reason}. ${advice}`
 }
 
-function isRecord(value: unknown): value is VoterRecord {
-  if (!isObject(value) || value.version !== VERSION || !Array.isArray(value.voterIds)) return false
-  const { nonce, founding } = value
-  const isText = (one: unknown) => one === null || typeof one === 'string'
-  if (!isObject(founding)) return isText(nonce) && founding === null
-  const { id, clusterId, nonces, holderIds } = founding
-  return [nonce, clusterId].every(isText) && typeof id === 'string' && [nonces, holderIds].every(Array.isArray)
+function isStored(value: unknown): value is Stored {
+  if (!isObject(value) || !Object.values(VERSIONS).some((version) => version === value.version)) return false
+  const { voterIds, nonce, founding } = value
+  return Array.isArray(voterIds) && isText(nonce) && (founding === null || isFounding(founding))
 }
+
+function isFounding(value: unknown): value is Founding {
+  if (!isObject(value)) return false
+  const { id, clusterId, nonces, holderIds } = value
+  return isText(clusterId) && typeof id === 'string' && [nonces, holderIds].every(Array.isArray)
+}
+
+const isText = (value: unknown) => value === null || typeof value === 'string'

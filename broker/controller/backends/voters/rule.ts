@@ -1,14 +1,17 @@
-// What a voter does if its directory has no log of the quorum, because the directory is new or its disk was replaced.
+// What a controller does if its directory has no log of the quorum, because it is new or its disk was replaced.
 //
 // A voter must never vote under an identity whose log it has lost, because it would break the promises in that log. So
 // each empty directory draws a random nonce, and spends it before its member first talks to another. A quorum is
 // founded for exactly one nonce of each voter. Any other directory needs a new identity, which only a majority of the
 // voters can grant.
 //
-//   a quorum was founded with this nonce         take the founder's place
-//   a majority of the voters serves              replace this voter's old member, and copy the state
-//   all voters respond, and none has a quorum    the voter with the lowest id founds one
-//   otherwise                                    wait
+//   a quorum was founded with this nonce              take the founder's place
+//   a quorum serves, and its list lacks this node     observe: follow the metadata, and run no member
+//   a majority of the listed voters serves            get a new member, and copy the state
+//   all named nodes respond, and none has a quorum    the first of those that intend a quorum founds one
+//   otherwise                                         wait
+
+import { idsIn, type VoterList, voterIn } from './list/list.ts'
 
 /** What the first voter has decided. Every member of the quorum keeps it. */
 export interface Founding {
@@ -17,62 +20,125 @@ export interface Founding {
   readonly nonces: string[]
   /** null: no voter has asked for an id, so the cluster gets a random one. */
   readonly clusterId: string | null
-  /** The voters whose directories had metadata. If there are any, the quorum must not begin an empty cluster. */
+  /** The controllers whose directories had metadata. If there are any, the quorum must not begin an empty cluster. */
   readonly holderIds: number[]
+}
+
+/** A quorum as one node knows it. The list may be out of date. */
+export interface KnownQuorum {
+  readonly founding: Founding
+  readonly list: VoterList
+}
+
+/** With whom a node would begin a cluster. */
+export interface Intent {
+  /**
+   * - `voters`: controller.quorum.voters names them, and the quorum is static.
+   * - `format`: Kafka's storage tool has named them. There are none after --no-initial-controllers.
+   * - `addresses`: they are the nodes at controller.quorum.bootstrap.servers. There are none until all have responded.
+   */
+  readonly source: 'voters' | 'format' | 'addresses'
+  /** In ascending order. A node that is not among them never begins a cluster. */
+  readonly founderIds: readonly number[]
 }
 
 export interface VoterState {
   readonly nodeId: number
-  /** Those in its controller.quorum.voters, in ascending order. */
-  readonly voterIds: readonly number[]
+  readonly intent: Intent
   /** That of its directories or its settings. */
   readonly clusterId: string | null
   /** Its directories have been those of a cluster, of whatever kind. */
   readonly hasMetadata: boolean
   /** null once it is spent. */
   readonly nonce: string | null
-  readonly founding: Founding | null
-  /** Its member runs, and knows a leader. */
+  readonly quorum: KnownQuorum | null
+  /** Its member serves reads through the quorum. */
   readonly isServing: boolean
 }
 
 export type Step =
-  | { readonly action: 'found'; readonly founding: Omit<Founding, 'id'> }
-  | { readonly action: 'follow'; readonly founding: Founding }
-  | { readonly action: 'replace'; readonly founding: Founding; readonly sponsorIds: readonly number[] }
+  | { readonly action: 'found'; readonly founding: Omit<Founding, 'id'>; readonly founderIds: readonly number[] }
+  | { readonly action: 'follow' | 'observe'; readonly quorum: KnownQuorum }
+  | { readonly action: 'replace'; readonly quorum: KnownQuorum; readonly sponsorIds: readonly number[] }
   | { readonly action: 'wait'; readonly forIds: readonly number[]; readonly reason: WaitReason }
-  /** That voter's quorum has another list of voters. */
-  | { readonly action: 'refuse'; readonly other: VoterState }
+  /** That voter's quorum is static and has other voters, or it serves another cluster. */
+  | { readonly action: 'refuse'; readonly other: VoterState; readonly reason: 'other list' | 'other cluster' }
 
-export type WaitReason = 'no majority' | 'no response' | 'other list' | 'other cluster' | 'not founded'
+export type WaitReason =
+  'no majority' | 'being removed' | 'no response' | 'other list' | 'other cluster' | 'not founded' | 'no founder'
 
-/** `responses` are those of the other voters that have responded. */
-export function nextStep(own: VoterState & { readonly nonce: string }, responses: readonly VoterState[]): Step {
-  const { nodeId, voterIds } = own
-  const idsOf = (states: readonly VoterState[]) => states.map((one) => one.nodeId)
-  const allBut = (states: readonly VoterState[]) => voterIds.filter((id) => !idsOf([own, ...states]).includes(id))
-  const wait = (reason: WaitReason, forIds: readonly number[]): Step => ({ action: 'wait', forIds, reason })
+type Own = VoterState & { readonly nonce: string }
 
-  const disagreeing = responses.filter((one) => one.voterIds.join() !== voterIds.join())
-  const other = disagreeing.find(({ founding }) => founding !== null)
-  if (other !== undefined) return { action: 'refuse', other }
+const idsOf = (states: readonly VoterState[]) => states.map((one) => one.nodeId)
+const wait = (reason: WaitReason, forIds: readonly number[]): Step => ({ action: 'wait', forIds, reason })
 
-  const foundings = responses.flatMap(({ founding }) => founding ?? [])
-  const expecting = foundings.find(({ nonces }) => nonces.includes(own.nonce))
-  if (expecting !== undefined) return { action: 'follow', founding: expecting }
-  for (const founding of foundings) {
-    const serving = responses.filter((one) => one.isServing && one.founding?.id === founding.id)
-    if (2 * serving.length > voterIds.length) return { action: 'replace', founding, sponsorIds: idsOf(serving) }
-  }
-  if (foundings.length > 0) return wait('no majority', allBut([]))
+/** `responses` are those of the other nodes. `areAllHeard`: each address in the settings has responded. */
+export function nextStep(own: Own, responses: readonly VoterState[], areAllHeard: boolean): Step {
+  const quorums = responses.flatMap(({ quorum }) => quorum ?? [])
+  if (quorums.length === 0 && own.quorum === null) return stepToBegin(own, responses, areAllHeard)
 
-  if (allBut(responses).length > 0) return wait('no response', allBut(responses))
+  const { source, founderIds } = own.intent
+  const isOtherList = ({ list }: KnownQuorum) => !list.isDynamic && idsIn(list).join() !== founderIds.join()
+  const other = responses.find(({ quorum }) => source === 'voters' && quorum !== null && isOtherList(quorum))
+  if (other !== undefined) return { action: 'refuse', other, reason: 'other list' }
+
+  const expecting = quorums.find(({ founding }) => founding.nonces.includes(own.nonce))
+  if (expecting !== undefined) return { action: 'follow', quorum: expecting }
+
+  const newestFirst = [...quorums, own.quorum ?? []].flat().sort((left, right) => right.list.epoch - left.list.epoch)
+  const distinct = Array.from(Map.groupBy(newestFirst, ({ founding }) => founding.id).values(), (same) => same[0]!)
+  const steps = distinct.map((quorum) => stepToJoin(own, responses, quorum))
+  return steps.find(({ action }) => action !== 'wait') ?? steps[0]!
+}
+
+function stepToJoin(own: Own, responses: readonly VoterState[], quorum: KnownQuorum): Step {
+  const { founding, list } = quorum
+  const votingIds = list.voters.flatMap(({ nodeId, state }) => (state === 'joining' ? [] : nodeId))
+  const serving = responses.filter(
+    (one) => one.isServing && one.quorum?.founding.id === founding.id && votingIds.includes(one.nodeId),
+  )
+  const other = serving.find(({ clusterId }) => clusterId !== null && clusterId !== (own.clusterId ?? clusterId))
+  if (other !== undefined) return { action: 'refuse', other, reason: 'other cluster' }
+  const state = voterIn(list, own.nodeId)?.state
+  if (state === undefined && serving.length > 0) return { action: 'observe', quorum }
+  const hasMajority = 2 * serving.length > votingIds.length
+  if (hasMajority && state !== 'leaving') return { action: 'replace', quorum, sponsorIds: idsOf(serving) }
+  return wait(
+    state === 'leaving' ? 'being removed' : 'no majority',
+    votingIds.filter((id) => id !== own.nodeId),
+  )
+}
+
+function stepToBegin(own: Own, responses: readonly VoterState[], areAllHeard: boolean): Step {
+  const { source, founderIds } = own.intent
+  const silentIds = founderIds.filter((id) => !idsOf([own, ...responses]).includes(id))
+  // A script may format a replaced disk with --standalone again, and any of the named nodes may have the cluster.
+  const needsAll = source === 'addresses' || founderIds.length < 2
+  if (silentIds.length > 0 || (needsAll && !areAllHeard)) return wait('no response', silentIds)
+  if (!intendsQuorum(own)) return wait('no founder', idsOf(responses))
+
+  const isAlike = ({ intent }: VoterState) => intent.source === source && intent.founderIds.join() === founderIds.join()
+  const isNamed = ({ nodeId }: VoterState) => founderIds.includes(nodeId)
+  const byAddresses = ({ intent }: VoterState) => intent.source === 'addresses'
+  // A node that has only addresses leaves the decision to one that knows the founders' ids.
+  const ahead = responses.filter((one) => (byAddresses(one) ? one.intent.founderIds.length === 0 : intendsQuorum(one)))
+  if (byAddresses(own) && ahead.length > 0) return wait('not founded', idsOf(ahead))
+  const disagrees = (one: VoterState) =>
+    byAddresses(own) ? intendsQuorum(one) : !byAddresses(one) && (isNamed(one) || intendsQuorum(one))
+  const disagreeing = responses.filter((one) => !isAlike(one) && disagrees(one))
   if (disagreeing.length > 0) return wait('other list', idsOf(disagreeing))
+
   const all = [own, ...responses]
   const clusterId = all.find((one) => one.clusterId !== null)?.clusterId ?? null
   const foreign = responses.filter((one) => (one.clusterId ?? clusterId) !== clusterId)
   if (foreign.length > 0) return wait('other cluster', idsOf(foreign))
-  if (nodeId !== voterIds[0]) return wait('not founded', voterIds.slice(0, 1))
+
+  const founders = all.filter((one) => isNamed(one) && (intendsQuorum(one) || !byAddresses(own)))
+  const firstId = Math.min(...idsOf(founders.filter(isAlike)))
+  if (own.nodeId !== firstId) return wait('not founded', [firstId])
   const holderIds = idsOf(all.filter(({ hasMetadata }) => hasMetadata))
-  return { action: 'found', founding: { nonces: all.flatMap(({ nonce }) => nonce ?? []), clusterId, holderIds } }
+  const founding = { nonces: founders.flatMap(({ nonce }) => nonce ?? []), clusterId, holderIds }
+  return { action: 'found', founding, founderIds: idsOf(founders).sort((left, right) => left - right) }
 }
+
+const intendsQuorum = ({ nodeId, intent }: VoterState): boolean => intent.founderIds.includes(nodeId)

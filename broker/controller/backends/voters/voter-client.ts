@@ -2,13 +2,25 @@
 
 import { PeerClient } from '../../../../client/connection/peer-client.ts'
 import { PeerError } from '../../../../client/connection/peer-error.ts'
+import type { PeerSecurity } from '../../../../client/connection/peer-security.ts'
+import type { Host } from '../../../../host/host.ts'
 import { type Address, type Connection, formatAddress, NetworkError } from '../../../../host/network.ts'
 import { ErrorCode, errorName } from '../../../../protocol/error-codes.ts'
 import type { Fields } from '../../../../protocol/field.ts'
 import type { MilenaCallResponse } from '../../../../protocol/messages/cluster/milena-call.ts'
 import { decodeOrNull, type PrivateCall, requestOf } from '../../../network/peers/private-calls.ts'
-import type { NodeContext } from '../backend.ts'
-import { DescribeVoter, type Description, OpenTunnel, VerifyVoter, VOTER_CLIENT_ID } from './calls.ts'
+import {
+  type Announcement,
+  AnnounceVoter,
+  DescribeVoter,
+  type Description,
+  listIn,
+  listText,
+  OpenTunnel,
+  VerifyVoter,
+  VOTER_CLIENT_ID,
+} from './calls.ts'
+import type { KnownQuorum } from './rule.ts'
 
 const TIMEOUT_MS = 3000
 const DENIED =
@@ -18,7 +30,11 @@ const DENIED =
 /** The code of the error for a controller that responds, but is not one of several Milena voters. */
 export const NO_VOTER = 'no voter'
 
-export type ClientNode = Pick<NodeContext, 'host' | 'listeners' | 'peerSecurity'>
+export interface ClientNode {
+  readonly host: Host
+  readonly listeners: { readonly toControllers: string | null }
+  readonly peerSecurity: (listener: string) => PeerSecurity
+}
 
 /** Every method rejects with NetworkError, whose message leaves it to the caller to name the voter. */
 export class VoterClient {
@@ -29,16 +45,27 @@ export class VoterClient {
     this.#client = new PeerClient(host, { host: address.host, port: address.port }, VOTER_CLIENT_ID, security)
   }
 
-  /** With `nodeId`, another voter's response is an error. */
-  async describe(nodeId?: number): Promise<Description> {
+  /** With `nodeId`, another voter's response is an error. The receiver learns of the caller's `quorum`. */
+  async describe(nodeId?: number, quorum: KnownQuorum | null = null): Promise<Description> {
     const client = this.#client
     // Any other controller would log the unknown call as an error, at each attempt.
     await client.connect(TIMEOUT_MS).catch(this.#fail)
     if (!client.serves('MilenaCall')) throw noVoter()
-    const sent = client.send('MilenaCall', requestOf(DescribeVoter, {}), { timeoutMs: TIMEOUT_MS })
+    const request = requestOf(DescribeVoter, { foundingId: quorum?.founding.id ?? '', list: listText(quorum?.list) })
+    const sent = client.send('MilenaCall', request, { timeoutMs: TIMEOUT_MS })
     const found = bodyOf(DescribeVoter, await sent.catch(this.#fail))
+    if (found.list !== '' && listIn(found.list) === null) {
+      throw new NetworkError('refused', 'its list of voters is of a later release')
+    }
     if ((nodeId ?? found.nodeId) === found.nodeId) return found
     throw new NetworkError('refused', `voter ${found.nodeId} responds at its address`)
+  }
+
+  /** The receiver may have to wait for silent addresses, and for a write of the list. */
+  async announce(announcement: Announcement): Promise<void> {
+    const options = { timeoutMs: 5 * TIMEOUT_MS, lane: 'announcements' }
+    const sent = this.#client.send('MilenaCall', requestOf(AnnounceVoter, announcement), options)
+    throwIfRefused(bodyOf(AnnounceVoter, await sent.catch(this.#fail)))
   }
 
   async verify(nodeId: number, nonce: string): Promise<void> {

@@ -1,5 +1,5 @@
-// A node that is one of several controller.quorum.voters. It gets its etcd member a place in the quorum (rule.ts),
-// has that member run (member/), and carries its traffic.
+// A node with the role controller in a cluster of voters. While the list of voters has it, it keeps an etcd member
+// running (place.ts, member/) and carries that member's traffic. Otherwise it observes, and can be added (list/).
 //
 //   member ─ Unix socket ─▶ this node ══ controller listener ══▶ other voter ─ Unix socket ─▶ its member
 
@@ -8,134 +8,182 @@ import type { Host } from '../../../../host/host.ts'
 import type { EtcdProgram, LocalEtcd, SocketDirectory } from '../../../../host/local-etcd.ts'
 import { type Connection, NetworkError } from '../../../../host/network.ts'
 import { randomUuid } from '../../../../host/random/random-uuid.ts'
-import { Task } from '../../../../host/scheduling/task.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
-import type { VoterEntry } from '../../../config/controllers.ts'
-import type { EtcdEndpoint } from '../../../config/etcd.ts'
-import { OutageLog } from '../../../metadata/outage-log.ts'
-import { EtcdAdmin } from '../etcd/admin.ts'
+import type { ListenerAddress } from '../../../network/listeners.ts'
+import { EtcdClient } from '../etcd/client.ts'
 import { EtcdError } from '../etcd/etcd-error.ts'
-import { endpointOf, type VoterAccess } from './access.ts'
-import { type Description, stateOf } from './calls.ts'
-import { otherVotersText, type VoterDirectory } from './directory.ts'
-import { peerUrl } from './member/member-process.ts'
+import { endpointOf, VoterAccess } from './access.ts'
+import { type Announcement, type Description, listIn, listText, OTHER_QUORUM } from './calls.ts'
+import type { VoterDirectory } from './directory.ts'
+import type { Beginning } from './intent.ts'
+import { KnownVoters } from './known-voters.ts'
+import { Announcer } from './list/announcer.ts'
+import { ListStore } from './list/list-store.ts'
+import { Reconciler } from './list/reconciler.ts'
+import { VoterRequests } from './list/requests.ts'
 import { Supervisor } from './member/supervisor.ts'
-import { OtherVoters } from './other-voters.ts'
-import { type Founding, nextStep } from './rule.ts'
+import { Place } from './place.ts'
 import { Tunnels } from './tunnels.ts'
 
-const POLL_INTERVAL_MS = 100
-const WAIT_LOG_MS = 5000
+/** An observer looks for an etcd that fits the quorum this often, because that starts a process. */
+const PROGRAM_CHECK_MS = 10_000
+
+export interface Holdings extends Pick<Description, 'clusterId' | 'hasMetadata'> {
+  /** That of the directory for the metadata; null until it is formatted. */
+  readonly directoryId: string | null
+}
 
 export interface VoterOptions {
   readonly host: Host
   readonly config: BrokerConfig
-  readonly voters: readonly VoterEntry[]
+  readonly beginning: Beginning
+  /** This node's controller listeners, as the others are to reach them. */
+  readonly endpoints: readonly ListenerAddress[]
   readonly etcd: LocalEtcd
   readonly program: EtcdProgram
   readonly directory: VoterDirectory
   readonly sockets: SocketDirectory
   /** What the node's directories hold now. */
-  readonly holdings: () => Pick<Description, 'clusterId' | 'hasMetadata'>
+  readonly holdings: () => Holdings
 }
 
-/** How the member is started. */
-type Launch =
-  | { readonly as: 'member' | 'founder'; readonly founding: Founding }
-  | { readonly as: 'successor'; readonly founding: Founding; readonly sponsorId: number; readonly ids: number[] }
-
 export class Voter {
-  readonly others: OtherVoters
+  readonly known: KnownVoters
   readonly tunnels: Tunnels
-  readonly member: Supervisor
+  readonly place: Place
   /** See `Description`. */
   beginsRestore = false
-  /** Why this voter can never join with its settings. */
-  refusal: string | null = null
   readonly #options: VoterOptions
-  readonly #task: Task
-  readonly #wait: OutageLog
-  /** Identifies this process to a sponsor while the directory's nonce is spent. */
-  readonly #processNonce: string
-  /** Of the quorum for which the member is started. The directory has it only once the member may start. */
-  #foundingId = ''
+  readonly #processId: string
+  readonly #member: Supervisor
+  readonly #access: VoterAccess
+  readonly #client: EtcdClient
+  readonly #reconciler: Reconciler
+  readonly #announcer: Announcer
+  readonly #requests: VoterRequests
+  #programCheck = { atMs: Number.NEGATIVE_INFINITY, hindrance: null as string | null }
 
   constructor(options: VoterOptions) {
-    const { host, config, voters, directory } = options
+    const { host, config, beginning, endpoints, directory } = options
+    const { nodeId } = config
     this.#options = options
-    this.#processNonce = randomUuid(host.random)
-    this.others = new OtherVoters(voters.filter(({ nodeId }) => nodeId !== config.nodeId))
+    this.#processId = randomUuid(host.random)
+    const known = new KnownVoters({ host, self: { nodeId, processId: this.#processId }, settings: beginning.addresses })
+    this.known = known
     this.tunnels = new Tunnels(host)
-    this.member = new Supervisor({
+    const member = new Supervisor({
       ...options,
       tunnels: this.tunnels,
       dataPath: directory.memberPath,
       voters: {
-        own: () => voters.find(({ nodeId }) => nodeId === config.nodeId)!,
-        others: () => this.others.entries,
-        openTunnel: (nodeId, isPeer) => this.others.openTunnel(nodeId, this.#foundingId, isPeer),
-        etcdVersionOf: async (nodeId) => {
-          const found = await this.others.describe(nodeId)
+        own: () => ({ ...endpoints[0]!, nodeId }),
+        others: () => known.otherIds.map((id) => known.entryOf(id)),
+        openTunnel: (id, isPeer) => known.openTunnel(id, isPeer),
+        etcdVersionOf: async (id) => {
+          const found = await known.describe(id)
           return typeof found === 'string' ? '' : found.etcdVersion
         },
-        waitReason: () => this.problem ?? '',
+        waitReason: () => this.place.problem ?? 'it is an observer',
       },
     })
-    this.#task = new Task(host, () => this.#step())
-    this.#wait = new OutageLog(host, {
-      failing: 'waiting to join the voters',
-      recovered: 'joining the voters',
-      intervalMs: WAIT_LOG_MS,
+    this.#member = member
+    this.#access = new VoterAccess(known, {
+      nodeId,
+      address: () => endpoints[0]!,
+      connect: () => member.connect(false),
+      changes: () => this.#requests,
+    })
+    this.#client = new EtcdClient(host, this.#access.endpoints)
+    const shared = { host, nodeId, known, store: new ListStore(this.#client, known), isServing: () => member.isServing }
+    const reconciler = new Reconciler({
+      ...shared,
+      member,
+      endpointOf: (id) => endpointOf(known.entryOf(id), () => known.openTunnel(id, false)),
+    })
+    this.#reconciler = reconciler
+    this.#requests = new VoterRequests({ ...shared, obstacle: () => reconciler.problem })
+    this.#announcer = new Announcer({ ...shared, announcement: () => this.#regularAnnouncement() })
+    this.place = new Place({
+      ...options,
+      known,
+      member,
+      reconciler,
+      processId: this.#processId,
+      describe: () => this.describe(),
+      announcement: () => this.#announcement(),
     })
   }
 
-  /** Needs `others.connectAs`. Rejects with NetworkError. */
-  async start(): Promise<void> {
-    await this.member.listen()
-    this.#task.wake()
+  /** Needs `known.connectAs`. */
+  start(): void {
+    const { directory } = this.#options
+    if (directory.quorum !== null) this.known.follow(directory.quorum)
+    this.known.keepSaved((quorum) => {
+      if (quorum.founding.id === directory.quorum?.founding.id) directory.save(quorum)
+    })
+    this.known.onChange(() => this.#reconciler.wake())
+    this.place.start()
+    this.#reconciler.wake()
+    this.#announcer.wake()
   }
 
   async stop(): Promise<void> {
-    this.#task.stop()
-    await this.member.stop()
+    this.#announcer.stop()
+    this.#reconciler.stop()
+    this.#client.close()
+    await this.place.stop()
     this.tunnels.close()
-    this.others.close()
+    this.known.close()
   }
 
-  /** Why the member does not serve; null if it does. */
-  get problem(): string | null {
-    const { isOpen, problem } = this.member
-    if (isOpen) return problem
-    return [this.refusal ?? this.#wait.problem ?? [], problem ?? []].flat().join('; ') || 'it is starting'
+  get hasMember(): boolean {
+    return this.#options.directory.nonce === null
   }
 
-  /** null until the voter belongs to a quorum. */
+  /** null until the node has a member in a quorum, or observes one. */
   get access(): VoterAccess | null {
-    const { voters, directory } = this.#options
-    const { founding, nonce } = directory
-    if (founding === null || nonce !== null) return null
-    const remote = this.others.entries.map((voter) => this.#endpointAt(voter, founding))
-    return { voters, founding, endpoints: [this.member.endpoint, ...remote] }
+    return this.hasMember || this.place.isObserver ? this.#access : null
   }
 
-  describe(): Description {
-    const { config, voters, directory, holdings } = this.#options
+  /** Serves DescribeVoter. */
+  describe(told?: { readonly foundingId: string; readonly list: string }): Description {
+    const { config, beginning, directory, holdings } = this.#options
+    const toldList = listIn(told?.list ?? '')
+    if (told !== undefined && toldList !== null) this.known.adopt(told.foundingId, toldList)
+    const { clusterId, hasMetadata } = holdings()
+    const quorum = directory.quorum && this.known.quorum
+    const { source, founderIds } = this.place.intent
     return {
-      ...holdings(),
       nodeId: config.nodeId,
-      voters: [...voters],
-      nonce: directory.nonce ?? (this.member.isUnusable ? this.#processNonce : null),
-      foundings: directory.founding === null ? [] : [directory.founding],
-      isServing: this.problem === null,
+      voters: quorum === null ? [...beginning.staticVoters] : this.#access.voters,
+      clusterId,
+      hasMetadata,
+      nonce: this.place.nonce,
+      foundings: quorum === null ? [] : [quorum.founding],
+      isServing: this.#member.isServing,
       beginsRestore: this.beginsRestore,
-      etcdVersion: this.member.etcdVersion,
+      etcdVersion: this.#member.etcdVersion,
+      processId: this.#processId,
+      list: listText(quorum?.list),
+      intentSource: source,
+      founderIds: [...founderIds],
     }
+  }
+
+  /** Serves AnnounceVoter. */
+  async onAnnounced(announced: Announcement): Promise<string | null> {
+    return this.access === null
+      ? `voter ${this.#options.config.nodeId} has yet to join`
+      : this.#requests.onAnnounced(announced)
   }
 
   /** Serves VerifyVoter, which keeps a second machine with a voter's node.id from displacing that voter's member. */
   async refusalOf(nodeId: number, nonce: string): Promise<string | null> {
-    const found = await this.others.describe(nodeId)
     const self = `voter ${this.#options.config.nodeId}`
+    if (this.known.quorum?.list.isDynamic) return `the voters of ${self} can change, which needs release 0.8 or later`
+    const found = this.known.otherIds.includes(nodeId)
+      ? await this.known.describe(nodeId)
+      : 'it is none of the other voters'
     if (typeof found === 'string') return `${self} does not reach this node at the address of voter ${nodeId}: ${found}`
     return found.nonce === nonce ? null : `${self} finds another process at the address of voter ${nodeId}`
   }
@@ -145,94 +193,44 @@ export class Voter {
     const { config, directory } = this.#options
     const refuse = (reason: string) => new NetworkError('refused', reason)
     if (toId !== config.nodeId) throw refuse(`voter ${config.nodeId} responds at its address`)
-    if ((directory.founding?.id ?? foundingId) !== foundingId) {
-      throw refuse('it belongs to another quorum: check its address and its disk, or restart a broker after a recovery')
-    }
+    if ((directory.quorum?.founding.id ?? foundingId) !== foundingId) throw refuse(OTHER_QUORUM)
     if (this.tunnels.isFull) throw refuse('it has too many connections to its etcd process')
-    return this.member.connect(isPeer)
+    return this.#member.connect(isPeer)
   }
 
-  #endpointAt(voter: VoterEntry, { id }: Founding): EtcdEndpoint {
-    return endpointOf(voter, () => this.others.openTunnel(voter.nodeId, id, false))
-  }
-
-  /** Lasts for one run of the member. Returns the delay until the next attempt. */
-  async #step(): Promise<number> {
-    try {
-      const launch = await this.#plan()
-      if (launch === null || this.#task.isStopped) return POLL_INTERVAL_MS
-      await this.#run(launch)
-    } catch (error) {
-      if (!(error instanceof DiskError || error instanceof NetworkError || error instanceof EtcdError)) throw error
-      if (!this.#task.isStopped) this.#wait.failed(error.message)
+  #announcement(): Announcement {
+    const { config, endpoints, holdings } = this.#options
+    return {
+      nodeId: config.nodeId,
+      processId: this.#processId,
+      foundingId: this.known.quorum!.founding.id,
+      directoryId: holdings().directoryId,
+      endpoints: [...endpoints],
+      wantsToJoin: false,
+      hindrance: null,
     }
-    return this.member.restarts.next()
   }
 
-  /** null: the voter has to wait. */
-  async #plan(): Promise<Launch | null> {
-    const { host, directory } = this.#options
-    directory.renewIfLost()
-    const { founding, nonce } = directory
-    if (founding !== null && nonce !== null) return { as: 'founder', founding }
-    if (founding !== null && !this.member.isUnusable) return { as: 'member', founding }
-    const statuses = await this.others.pollStatus()
-    const own = { ...stateOf(this.describe()), nonce: nonce ?? this.#processNonce }
-    const responses = [...statuses.values()].flatMap((found) => (typeof found === 'string' ? [] : stateOf(found)))
-    const step = nextStep(own, responses)
-    this.refusal = null
-    if (step.action === 'replace' && (founding ?? step.founding).id === step.founding.id) {
-      return this.#replace(step.founding, step.sponsorIds[host.random.below(step.sponsorIds.length)]!, own.nonce)
-    }
-    // A member that seems unusable gives up its log only if the others do not need it.
-    if (founding !== null) return { as: 'member', founding }
-    if (step.action === 'follow') return { as: 'founder', founding: step.founding }
-    if (step.action === 'found') return { as: 'founder', founding: { ...step.founding, id: randomUuid(host.random) } }
-    if (step.action === 'wait') this.#wait.failed(this.others.waitText(statuses, step.reason, step.forIds))
-    if (step.action === 'refuse') {
-      this.refusal = `voter ${step.other.nodeId} ${otherVotersText(step.other.voterIds, own.voterIds)}`
-    }
-    return null
+  /** A voter without a member announces itself only once a majority serves, which place.ts finds out. */
+  async #regularAnnouncement(): Promise<Announcement | null> {
+    if (this.access === null) return null
+    if (!this.place.isObserver) return this.#announcement()
+    const hindrance = await this.#hindrance()
+    const wantsToJoin = this.#options.config.get('controller.quorum.auto.join.enable')
+    return { ...this.#announcement(), hindrance, wantsToJoin }
   }
 
-  async #replace(founding: Founding, sponsorId: number, nonce: string): Promise<Launch> {
-    const { host, config, voters } = this.#options
-    await this.#chooseProgram(founding)
-    await this.others.verifyAt(sponsorId, config.nodeId, nonce)
-    const admin = new EtcdAdmin(host, this.#endpointAt(voters.find(({ nodeId }) => nodeId === sponsorId)!, founding))
-    const urls = await admin.replaceMember(peerUrl(config.nodeId)).finally(() => admin.close())
-    host.logger.warn('this voter has lost its state, and copies it from the other voters')
-    const ids = voters.map(({ nodeId }) => nodeId).filter((id) => urls.includes(peerUrl(id)))
-    return { as: 'successor', founding, sponsorId, ids }
-  }
-
-  #chooseProgram({ id }: Founding): Promise<void> {
-    this.#foundingId = id
-    return this.member.chooseProgram()
-  }
-
-  async #run(launch: Launch): Promise<void> {
-    const { directory, voters } = this.#options
-    const { founding } = launch
-    if (launch.as !== 'successor') await this.#chooseProgram(founding)
-    if (this.#task.isStopped) return
-    if (launch.as === 'founder') directory.prepareFounding(founding)
-    if (launch.as === 'successor') {
-      directory.setMemberAside()
-      directory.spendNonce(founding)
-      this.member.onReplaced()
-    }
-    this.#wait.succeeded()
-    await this.member.run({
-      memberIds: launch.as === 'successor' ? launch.ids : voters.map(({ nodeId }) => nodeId),
-      foundingId: founding.id,
-      isFounder: launch.as === 'founder',
-      // A new member asks any other for its id, and one that lags would tell it the id of its predecessor.
-      earlyIds: launch.as === 'successor' ? [launch.sponsorId] : [],
-      onOpened: () => {
-        directory.syncMemberFolders()
-        if (launch.as === 'founder') directory.spendNonce(founding)
+  async #hindrance(): Promise<string | null> {
+    const atMs = this.#options.host.clock.monotonic()
+    if (atMs - this.#programCheck.atMs < PROGRAM_CHECK_MS) return this.#programCheck.hindrance
+    const hindrance = await this.#member.chooseProgram().then(
+      () => null,
+      (error: unknown) => {
+        if (error instanceof EtcdError || error instanceof DiskError) return error.message
+        throw error
       },
-    })
+    )
+    this.#programCheck = { atMs, hindrance }
+    return hindrance
   }
 }

@@ -26,6 +26,7 @@ const OF_MACHINE =
 /** etcd 3.4 takes only URLs with a port, which becomes a part of the socket's name. */
 export const peerSocket = (nodeId: number): string => `voter-${nodeId}:0`
 export const peerUrl = (nodeId: number): string => `unix://${peerSocket(nodeId)}`
+export const nodeIdOfPeerUrl = (url: string): number => Number(/^unix:\/\/voter-(\d+):0$/.exec(url)?.[1] ?? -1)
 export const CLIENT_SOCKET = 'client:0'
 
 export interface MemberOptions {

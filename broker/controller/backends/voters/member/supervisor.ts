@@ -66,6 +66,8 @@ export interface Run {
   readonly earlyIds: readonly number[]
   /** Called when the member has opened its log, and before it talks to any other voter. */
   readonly onOpened: () => void
+  /** Whether the voter is being removed, so that the end of its member is no fault. */
+  readonly isLeaving: () => boolean
 }
 
 export class Supervisor {
@@ -177,13 +179,19 @@ export class Supervisor {
         run.onOpened()
         this.#allowedIds = 'all'
       }
-      this.#onEnd(await child.ended, host.clock.monotonic() - startMs)
+      const end = await child.ended
+      if (!run.isLeaving()) this.#onEnd(end, host.clock.monotonic() - startMs)
     } finally {
       this.#allowedIds = []
       stopWatching()
       await child.stop()
       this.#member = null
     }
+  }
+
+  /** Ends the process of the current run, if there is one. */
+  async endRun(): Promise<void> {
+    await this.#member?.child.stop()
   }
 
   async stop(): Promise<void> {

@@ -6,6 +6,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
 import { checkSettings } from '../../../../../broker/assembly/check.ts'
+import { roleOf } from '../../../../../broker/config/node-role.ts'
+import { settleRole } from '../../../../../broker/controller/backends/start/check.ts'
 import { Broker } from '../../../../../broker/index.ts'
 import { NetworkError } from '../../../../../host/network.ts'
 import { realHost } from '../../../../../host/real/host.ts'
@@ -35,6 +37,8 @@ const network = {
   },
 }
 const check = (properties, path = newPath()) => checkSettings({ ...real, network }, { 'log.dirs': path, ...properties })
+const joins = async (properties, path = newPath()) =>
+  roleOf(await settleRole({ ...real, network }, { 'log.dirs': path, ...properties })).isVoter
 
 const at = (host, more = {}) => ({ listeners: `PLAINTEXT://${host}:9092,CONTROLLER://${host}:9093`, ...more })
 const advertising = (text) => at('', { 'advertised.listeners': text })
@@ -45,7 +49,7 @@ const BEHIND_BALANCER = {
   'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:PLAINTEXT,CONTROLLER:PLAINTEXT',
 }
 
-t.test('one bootstrap server that is this node starts, and any other is refused', async (t) => {
+t.test('one bootstrap server that is this node starts alone, and any other is joined or refused', async (t) => {
   const own = [
     ...['localhost', '127.0.0.2', '[::1]', '0.0.0.0', '10.0.0.2', 'kafka', 'box.not-ready'].map((host) => [
       at(''),
@@ -73,17 +77,21 @@ t.test('one bootstrap server that is this node starts, and any other is refused'
   for (const roles of [{}, ROLES]) {
     const node = ([settings, entry]) => ({ 'node.id': '2', ...roles, ...settings, [SERVERS]: entry })
     for (const one of own) await t.resolves(check(node(one)), JSON.stringify(node(one)))
-    for (const one of others) await t.rejects(check(node(one)), { message: SERVERS }, JSON.stringify(node(one)))
+    for (const one of own) t.equal(await joins(node(one)), false, JSON.stringify(node(one)))
+    for (const one of others) {
+      if (roles === ROLES) t.equal(await joins(node(one)), true, JSON.stringify(node(one)))
+      else await t.rejects(check(node(one)), { message: SERVERS }, JSON.stringify(node(one)))
+    }
   }
   const controller = { 'process.roles': 'controller', listeners: 'CONTROLLER://:9093' }
   await t.resolves(check({ ...controller, [SERVERS]: 'kafka:9093' }))
-  await t.rejects(check({ ...controller, [SERVERS]: 'first:9093' }), { message: SERVERS })
+  t.equal(await joins({ ...controller, [SERVERS]: 'first:9093' }), true)
 })
 
 t.test("Kafka's sample file starts without its controller listener, but a joining broker's does not", async (t) => {
   await t.resolves(check({ ...ROLES, [SERVERS]: 'localhost:9093' }))
   await t.resolves(check({ ...ROLES, [VOTERS]: '1@localhost:9093' }))
-  await t.rejects(check({ ...ROLES, [SERVERS]: 'first:9093' }), { message: SERVERS })
+  await t.rejects(check({ ...ROLES, [SERVERS]: 'first:9093' }), { message: 'lacks the controller listener' })
   await t.rejects(check({ [SERVERS]: 'localhost:9093' }), { message: 'set process.roles=broker' })
 })
 
@@ -135,6 +143,14 @@ t.test("a directory that Kafka's tool has formatted for other nodes does not sta
   await t.rejects(check(self, formatted('static', 'bootstrap.checkpoint')), { message: '--no-initial-controllers' })
   for (const settings of [at('', { [VOTERS]: '1@kafka:9093' }), {}])
     await t.resolves(check(settings, formatted('static')))
+})
+
+t.test('with the role controller, such a directory starts among voters', async (t) => {
+  const [self, other] = ['kafka:9093', 'first:9093'].map((entry) => at('', { ...ROLES, [SERVERS]: entry }))
+  t.equal(await joins(self, formatted('standalone')), false)
+  t.equal(await joins(other, formatted('standalone')), true)
+  for (const option of ['initial-controllers', 'no-initial-controllers'])
+    t.equal(await joins(self, formatted(option)), true)
 })
 
 t.test('an embedded broker refuses before it writes', async (t) => {

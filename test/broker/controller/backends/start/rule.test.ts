@@ -38,6 +38,7 @@ const isMarked = ({ markers }) => Object.values(markers).some(Boolean)
 const SETTINGS = product({
   role: ROLES.map(roleOf),
   nodeId: [1],
+  hasControllerRole: BOTH,
   clusterId: [null, 'A'],
   voterIds: [[], [1, 2]],
   controllers: LISTS[0].flatMap((voters) => LISTS[1].map((servers) => [...voters, ...servers])),
@@ -116,14 +117,16 @@ const serves = (step) => ['create', 'import', 'join'].includes(step.action)
 const onEtcd = (holds) => (facts) => facts.store?.kind !== 'etcd' || holds(facts)
 
 const INVARIANTS = {
-  'a node only refuses before it has asked the store': ({ store, step }) =>
-    store !== null || ['read', 'refuse'].includes(step.action),
+  'a node only refuses, or takes the role of a voter, before it has asked the store': ({ store, step }) =>
+    store !== null || ['read', 'refuse'].includes(step.action) || step.name === 'joins voters',
+  'a single node with data never becomes a voter unasked': ({ directories, step }) =>
+    step.name !== 'joins voters' || !directories.wasUsed || directories.markers.voters !== undefined,
   'a node that waits or refuses says why': ({ step }) =>
     !['wait', 'refuse'].includes(step.action) || /^(?!.*\b(undefined|null|false)\b)./.test(step.message),
   'a node that is only a broker begins no cluster': ({ settings, step }) =>
     !(settings.role.isBrokerOnly && begins(step)),
   'directories that ZooKeeper describes are refused': ({ directories, step }) =>
-    directories.unmigrated === null || step.action === 'refuse',
+    directories.unmigrated === null || step.action === 'refuse' || step.name === 'joins voters',
   "a member's directories never serve alone": ({ directories, store, step }) =>
     !(store?.kind === 'own log' && isMarked(directories) && serves(step)),
   "a voter never imports one of several logs of Kafka's": ({ settings, directories, step }) =>
@@ -133,10 +136,10 @@ const INVARIANTS = {
   'a superseded log is not served': ({ store, step }) => !(store?.isSuperseded && serves(step)),
   'no directory serves in another cluster': ({ store, step }) => {
     const theirs = store?.clusterId ?? store?.cluster?.clusterId
-    return !(serves(step) && store.opened && theirs !== undefined && theirs !== store.opened.clusterId)
+    return !(serves(step) && store?.opened && theirs !== undefined && theirs !== store.opened.clusterId)
   },
   'an empty directory takes no other id than the one that is set': ({ settings, store, step }) =>
-    !(step.action === 'join' && store.opened === null && settings.clusterId !== null) ||
+    !(step.action === 'join' && store?.opened === null && settings.clusterId !== null) ||
     settings.clusterId === (store.clusterId ?? store.cluster.clusterId),
   'nothing is begun beside the traces of a cluster, except by the restore of an instance': onEtcd(
     ({ settings, store, step }) =>
@@ -184,7 +187,7 @@ const INVARIANTS = {
     const isSingle = settings.role.home === 'own log' && settings.controllers.every(({ is }) => is === 'this node')
     const isNew = !directories.wasUsed && (directories.format?.voterIds.join() ?? '1') === '1'
     const hasOtherFault = settings.zooKeeperError !== null || directories.unmigrated !== null || store?.isSuperseded
-    return !(isSingle && isNew) || hasOtherFault || step.action !== 'refuse'
+    return !(isSingle && isNew) || hasOtherFault || (step.action !== 'refuse' && step.name !== 'joins voters')
   },
   'a single node with data starts': ({ settings, directories, store, step }) => {
     const isSingle = settings.role.home === 'own log' && directories.wasUsed && !isMarked(directories)
@@ -205,7 +208,7 @@ t.test('the invariants hold for every combination of settings, directories and s
   }
   const asked = new Set()
   for (const node of nodes()) {
-    if (check(node, null).action === 'refuse') continue
+    if (check(node, null).action !== 'read') continue
     // The facts that only the first question uses would multiply the combinations for etcd beyond a test's time.
     const { role, clusterId, restoresInstance } = node.settings
     const { wasUsed, markers } = node.directories

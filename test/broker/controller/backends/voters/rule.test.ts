@@ -1,5 +1,18 @@
 import t from 'tap'
-import { nextStep } from '../../../../../broker/controller/backends/voters/rule.ts'
+import { staticList } from '../../../../../broker/controller/backends/voters/list/list.ts'
+import { nextStep as stepOfRule } from '../../../../../broker/controller/backends/voters/rule.ts'
+
+/** These tests are of a static quorum, in which the settings give both a node's intent and its list. */
+const asStatic = ({ voterIds, founding, ...rest }) => ({
+  ...rest,
+  intent: { source: 'voters', founderIds: voterIds },
+  quorum: founding && { founding, list: staticList(voterIds) },
+})
+
+function nextStep(own, responses) {
+  const step = stepOfRule(asStatic(own), responses.map(asStatic), responses.length === own.voterIds.length - 1)
+  return { founding: step.quorum?.founding, ...step }
+}
 
 const founding = (id, nonces = []) => ({ id, nonces, clusterId: null, holderIds: [] })
 const EMPTY = { clusterId: null, hasMetadata: false, founding: null, isServing: false }
@@ -52,7 +65,7 @@ for (const voterCount of [2, 3, 4, 5]) {
             wait: () => step.forIds.length > 0 && step.forIds.every((id) => otherIds.includes(id)),
             replace: () => step.sponsorIds.every((id) => kinds[otherIds.indexOf(id)].startsWith('serving')),
             follow: () => step.founding.id === 'new',
-            refuse: () => step.other.founding.id === 'x',
+            refuse: () => step.other.quorum.founding.id === 'x',
             found: () =>
               step.founding.nonces.length === voterCount &&
               step.founding.holderIds.join() === holders.map((one) => one.nodeId).join() &&

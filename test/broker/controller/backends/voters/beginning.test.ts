@@ -1,0 +1,123 @@
+// How controllers without a quorum begin one from Kafka's files for a dynamic quorum, and how they join one.
+
+import t from 'tap'
+import { staticList, withVoter } from '../../../../../broker/controller/backends/voters/list/list.ts'
+import { nextStep } from '../../../../../broker/controller/backends/voters/rule.ts'
+
+const IDS = [1, 2, 3]
+const EMPTY = { clusterId: null, hasMetadata: false, quorum: null, isServing: false }
+
+/** What a node can intend. All of them have the three nodes as their bootstrap servers, unless the name says less. */
+const INTENTS = {
+  unformatted: () => ({ source: 'addresses', founderIds: IDS }),
+  'unformatted, and has not reached all': () => ({ source: 'addresses', founderIds: [] }),
+  'unformatted, and names only the others': (id) => ({
+    source: 'addresses',
+    founderIds: IDS.filter((one) => one !== id),
+  }),
+  standalone: (id) => ({ source: 'format', founderIds: [id] }),
+  'initial controllers': () => ({ source: 'format', founderIds: IDS }),
+  'no initial controllers': () => ({ source: 'format', founderIds: [] }),
+  static: () => ({ source: 'voters', founderIds: IDS }),
+}
+const stateOf = (nodeId, kind, more = {}) => ({
+  ...EMPTY,
+  nodeId,
+  nonce: `n${nodeId}`,
+  intent: INTENTS[kind](nodeId),
+  ...more,
+})
+const stepsOf = (states) =>
+  states.map((own) =>
+    nextStep(
+      own,
+      states.filter((one) => one !== own),
+      true,
+    ),
+  )
+const foundersOf = (...kinds) =>
+  stepsOf(kinds.map((kind, at) => stateOf(at + 1, kind))).flatMap((step) =>
+    step.action === 'found' ? [step.founderIds] : [],
+  )
+
+function* clusters() {
+  const kinds = Object.keys(INTENTS)
+  for (const first of kinds) for (const second of kinds) for (const third of kinds) yield [first, second, third]
+}
+
+t.test("each of Kafka's ways to format three nodes begins one quorum", async (t) => {
+  const none = 'no initial controllers'
+  t.strictSame(foundersOf('unformatted', 'unformatted', 'unformatted'), [IDS])
+  t.strictSame(foundersOf('initial controllers', 'initial controllers', 'initial controllers'), [IDS])
+  t.strictSame(foundersOf('standalone', none, none), [[1]])
+  t.strictSame(foundersOf(none, none, 'standalone'), [[3]])
+  t.strictSame(foundersOf('unformatted', 'standalone', 'unformatted'), [[2]])
+  t.strictSame(foundersOf('unformatted', none, none), [[1]], 'as a single node that grows')
+  t.strictSame(foundersOf('unformatted', 'initial controllers', 'initial controllers'), [IDS], 'as after a recovery')
+})
+
+t.test('formats that contradict each other begin none', async (t) => {
+  t.strictSame(foundersOf('standalone', 'standalone', 'standalone'), [])
+  t.strictSame(foundersOf('standalone', 'initial controllers', 'initial controllers'), [])
+  t.strictSame(foundersOf('initial controllers', 'initial controllers', 'no initial controllers'), [])
+  t.strictSame(foundersOf('no initial controllers', 'no initial controllers', 'no initial controllers'), [])
+})
+
+t.test('no three nodes begin two quorums, and none begins one against its format', async (t) => {
+  const wrong = [...clusters()].filter((kinds) => {
+    const found = foundersOf(...kinds)
+    return found.length > 1 || found.flat().some((id) => kinds[id - 1] === 'no initial controllers')
+  })
+  t.strictSame(wrong, [])
+})
+
+t.test('no node begins a quorum while another that it names is silent', async (t) => {
+  const wrong = [...clusters()].filter(
+    ([own, other]) => nextStep(stateOf(1, own), [stateOf(2, other)], false).action !== 'wait',
+  )
+  t.strictSame(wrong, [])
+})
+
+t.test('a new quorum knows of every node that has metadata, also of one that does not vote', async (t) => {
+  const used = { hasMetadata: true, clusterId: 'A' }
+  const [step] = stepsOf([stateOf(1, 'standalone'), stateOf(2, 'unformatted', used), stateOf(3, 'unformatted', used)])
+  t.strictSame(step, {
+    action: 'found',
+    founderIds: [1],
+    founding: { nonces: ['n1'], clusterId: 'A', holderIds: [2, 3] },
+  })
+})
+
+const founding = { id: 'q', nonces: [], clusterId: null, holderIds: [] }
+const dynamicList = (ids, epoch = 1) => ({ ...staticList(ids), isDynamic: true, epoch })
+const member = (nodeId, list, more = {}) =>
+  stateOf(nodeId, 'unformatted', { nonce: null, quorum: { founding, list }, isServing: true, ...more })
+const actionOf = (own, ...responses) => nextStep(own, responses, true).action
+
+t.test('whatever its format, a node never begins a quorum beside one that exists', async (t) => {
+  for (const kind of Object.keys(INTENTS)) {
+    const [own, list] = [stateOf(1, kind), dynamicList(IDS)]
+    t.equal(actionOf(own, member(2, list), member(3, list)), 'replace', kind)
+    t.equal(actionOf(own, member(2, list, { isServing: false }), stateOf(3, 'unformatted')), 'wait', kind)
+    t.equal(actionOf(own, member(2, dynamicList([2, 3]))), 'observe', kind)
+    const observer = { ...own, quorum: { founding, list: dynamicList([4, 5]) } }
+    t.equal(actionOf(observer, stateOf(2, 'unformatted'), stateOf(3, 'unformatted')), 'wait', kind)
+  }
+})
+
+t.test('the newest list decides whether a node may get a member', async (t) => {
+  const [own, old] = [stateOf(1, 'unformatted'), dynamicList(IDS)]
+  const stateIn = (state) => withVoter(dynamicList(IDS, 2), { ...old.voters[0], state })
+  t.equal(actionOf(own, member(2, old), member(3, dynamicList([2, 3], 2))), 'observe')
+  t.equal(actionOf(own, member(2, old), member(3, stateIn('leaving'))), 'wait')
+  t.equal(actionOf(own, member(2, dynamicList([2, 3])), member(3, stateIn('joining'))), 'replace')
+})
+
+t.test("a node with another cluster's directories refuses before it gets a member", async (t) => {
+  const others = [2, 3].map((id) => member(id, dynamicList(IDS), { clusterId: 'A' }))
+  t.match(nextStep(stateOf(1, 'unformatted', { clusterId: 'B' }), others, true), {
+    action: 'refuse',
+    reason: 'other cluster',
+  })
+  t.equal(actionOf(stateOf(1, 'unformatted', { clusterId: 'A' }), ...others), 'replace')
+})
