@@ -1,5 +1,5 @@
-// What a voter concludes from the fingerprints of all members' data. etcd has no checksums in its database, and a member
-// whose data has changed goes on voting and serving it.
+// What a voter concludes from the fingerprints of all members' data. etcd has no checksums in its database, and a
+// member whose data has changed goes on voting and serving it.
 
 export interface Fingerprint {
   /** At which this member has applied the same write as the others. */

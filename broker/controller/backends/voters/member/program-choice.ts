@@ -1,21 +1,34 @@
 // Chooses the etcd for the next run of a voter's member (versions.ts). The programs are looked up each time, because a
 // package may be installed or upgraded while the node runs.
 
-import type { EtcdProgram } from '../../../../../host/local-etcd.ts'
+import type { Host } from '../../../../../host/host.ts'
+import type { EtcdProgram, LocalEtcd } from '../../../../../host/local-etcd.ts'
+import type { Connection } from '../../../../../host/network.ts'
 import { EtcdError } from '../../etcd/etcd-error.ts'
 import { parseObject } from '../../etcd/response.ts'
 import { getFromMember } from './peer-http.ts'
 import { storedQuorumVersion } from './stored-version.ts'
-import type { SupervisorOptions } from './supervisor.ts'
 import { ETCD_MANUAL, isForTrials, type KnownVersions, quorumVersionIn, refusalOf } from './versions.ts'
+
+export interface ProgramChoiceOptions {
+  readonly host: Host
+  readonly etcd: LocalEtcd
+  readonly program: EtcdProgram
+  readonly dataPath: string
+  readonly voters: {
+    others(): readonly { readonly nodeId: number }[]
+    openTunnel(nodeId: number, isPeer: boolean): Promise<Connection>
+    etcdVersionOf(nodeId: number): Promise<string>
+  }
+}
 
 export class ProgramChoice {
   /** The last choice, or the program that was refused. */
   program: EtcdProgram
-  readonly #options: SupervisorOptions
+  readonly #options: ProgramChoiceOptions
   #hasWarned = false
 
-  constructor(options: SupervisorOptions) {
+  constructor(options: ProgramChoiceOptions) {
     this.#options = options
     this.program = options.program
   }
