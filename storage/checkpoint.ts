@@ -120,8 +120,11 @@ function checksumLine(lines: readonly string[]): string {
 
 /** With `lineCount`, an element of `lines` may hold several. */
 export function offsetCheckpointText(lines: readonly string[], lineCount = lines.length): string {
-  return checkpointText(lines.length === 0 ? lines : [...lines, checksumLine(lines)], lineCount + 1)
+  return checkpointText([...lines, checksumLine(lines)], lineCount + 1)
 }
+
+/** Whether Milena has written these bytes of an offset checkpoint. */
+export const hasChecksum = (bytes: Uint8Array): boolean => decoder.decode(bytes).includes(`\n${CHECKSUM_PREFIX}`)
 
 /** Offsets by topic, then partition. */
 export type OffsetCheckpoint = Map<string, Map<number, number>>

@@ -14,6 +14,7 @@
 import { asDiskError, type DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
 import {
+  hasChecksum,
   type OffsetCheckpoint,
   offsetCheckpointText,
   readFile,
@@ -28,6 +29,8 @@ import { StorageFault } from '../storage-fault.ts'
 /** Differs from replaceFile's suffix, because both writes may be in flight. */
 const NEXT_SUFFIX = '.next'
 const METADATA_TOPIC = '__cluster_metadata'
+/** The topic of the line that marks a file as provisional. No such partition exists, so Kafka ignores the line. */
+const PROVISIONAL = '__milena_provisional'
 
 const encoder = new TextEncoder()
 
@@ -49,6 +52,9 @@ export class DirectoryCheckpoint {
   readonly #texts = new Map<string, string>()
   /** False if the file was damaged at startup. */
   isSound = true
+  /** The file at startup was Milena's, and was not provisional. */
+  wasFinal = false
+  #isProvisional = false
   #version = 1
   #writtenVersion = 0
   /** Directory names of deleted logs, with the first version that has no line for them. */
@@ -70,15 +76,28 @@ export class DirectoryCheckpoint {
     const path = join(this.#directory, this.#name)
     try {
       // Kafka creates the file empty at startup, and writes it a minute later or when it has an entry.
-      if (readFile(disk, path)?.length !== 0) return readOffsetCheckpoint(disk, path)
-      this.isSound = false
-      return new Map()
+      const bytes = readFile(disk, path)
+      this.isSound = bytes?.length !== 0
+      if (bytes === null || !this.isSound) return new Map()
+      const offsets = readOffsetCheckpoint(disk, path)
+      this.wasFinal = !offsets.delete(PROVISIONAL) && hasChecksum(bytes)
+      return offsets
     } catch (error) {
       if (!(error instanceof StorageFault)) throw error
       logger.warn('a checkpoint is not used', { path: error.path, reason: error.reason })
       this.isSound = false
       return new Map()
     }
+  }
+
+  get isProvisional(): boolean {
+    return this.#isProvisional
+  }
+
+  /** A provisional file tells the next start that its offsets may have been passed by another broker's work. */
+  set isProvisional(isProvisional: boolean) {
+    if (isProvisional !== this.#isProvisional) this.#version++
+    this.#isProvisional = isProvisional
   }
 
   offset(topic: string, partition: number): number {
@@ -209,8 +228,8 @@ export class DirectoryCheckpoint {
   }
 
   #text(): string {
-    const texts: string[] = []
-    let lineCount = 0
+    const texts = this.#isProvisional ? [`${PROVISIONAL} 0 0`] : []
+    let lineCount = texts.length
     for (const [topic, partitions] of this.#offsets) {
       if (topic === METADATA_TOPIC || partitions.size === 0) continue
       let text = this.#texts.get(topic)

@@ -23,6 +23,8 @@ export async function shutDown(
   const { host, unclosed } = state.environment
   const isMetadataClosed = ![...unclosed].some((directory) => directory.endsWith(`/${METADATA_LOG}`))
   const areClosed = await closeLogs(host, [...state.logs()], () => state.checkpoints.stop())
+  // Kafka may run next, and may be killed while it compacts before it has replaced this checkpoint.
+  if (isRecovered && areClosed) state.checkpoints.recoveryPoints.isProvisional = true
   checkpointWriter.writeAll(areClosed)
   const isClean = isRecovered && isMetadataClosed && areClosed && state.fault === null
   // A directory that has failed attempts nothing more, but must not keep its files open.

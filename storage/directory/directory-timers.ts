@@ -55,8 +55,8 @@ async function checkpointAll(state: DirectoryState, { checkpointWriter, opener }
       log.directoryEntries.requestDirectorySync()
       yield
     }
+    opener.confirmRecoveryPoints()
     for (const checkpoint of all) checkpointWriter.writeLater(checkpoint, [])
-    opener.removeLeftovers()
   }
   await new TimeBudget(state.environment.host, 'background', 'checkpoints').run(
     cancellable(() => !state.isClosed, steps()),

@@ -19,7 +19,7 @@ type CheckpointedLog = Pick<
   LogOptions,
   | 'lostEndOffset'
   | 'recoveryPoint'
-  | 'isRecoveryPointKnown'
+  | 'mayBeCompactedFurther'
   | 'logStartOffset'
   | 'isStartCheckpointed'
   | 'highWatermark'
@@ -32,6 +32,11 @@ export function beginsWithoutEpoch(log: Log): boolean {
 }
 
 export class LogCheckpoints {
+  /**
+   * Milena compacts only below these offsets, and Kafka also beyond them. So they are provisional wherever Kafka may
+   * have had the logs open since: from a clean stop on, and if the file is not Milena's. That ends when the offsets are
+   * known to cover all gaps again (LogOpener.confirmRecoveryPoints).
+   */
   readonly recoveryPoints: DirectoryCheckpoint
   readonly logStartOffsets: DirectoryCheckpoint
   readonly highWatermarks: DirectoryCheckpoint
@@ -57,6 +62,7 @@ export class LogCheckpoints {
     const checkpoint = (name: string, offsetOf: (log: Log) => number | null): DirectoryCheckpoint =>
       new DirectoryCheckpoint(host, directory, name, offsetOf)
     this.recoveryPoints = checkpoint(RECOVERY_POINT_CHECKPOINT, (log) => log.recoveryPoint)
+    this.recoveryPoints.isProvisional = !this.recoveryPoints.wasFinal
     // Kafka omits an offset that equals the first segment's base offset. But a crash may undo the deletion of segments.
     this.logStartOffsets = checkpoint(
       LOG_START_OFFSET_CHECKPOINT,
@@ -128,7 +134,7 @@ export class LogCheckpoints {
     return {
       lostEndOffset: this.lost.get(partitionDirectoryName(topic, partition)) ?? 0,
       recoveryPoint: recoveryPoints.offset(topic, partition),
-      isRecoveryPointKnown: recoveryPoints.isSound,
+      mayBeCompactedFurther: recoveryPoints.isProvisional,
       logStartOffset: this.logStartOffsets.offset(topic, partition),
       isStartCheckpointed: this.logStartOffsets.has(topic, partition),
       highWatermark: this.highWatermarks.offset(topic, partition),

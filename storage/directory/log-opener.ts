@@ -1,5 +1,5 @@
-// Opens the logs of a log directory, and completes their recovery: once everything recovered is durable, the files
-// and journal records that another recovery would have needed are released. Source: LogManager.loadLog.
+// Opens the logs of a log directory, and completes their recovery: once everything recovered is durable, the journal
+// records that another recovery would have needed are released. Source: LogManager.loadLog.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
@@ -32,8 +32,6 @@ export class LogOpener {
   readonly #listener: DirectoryListener
   /** Logs opened after an unclean shutdown whose recovered records may not be durable yet. */
   readonly #recovering: Log[] = []
-  /** Paths of segments that compaction had replaced, with their partition. They are removed after recovery. */
-  readonly #leftovers = new Map<string, string>()
   /** A log has lost its end: the next recovery must not assume that new appends there were fsynced. */
   #isRecoveryPointAhead = false
   /** The names of logs whose fsynced directory was set aside when they were opened. */
@@ -63,6 +61,9 @@ export class LogOpener {
       if (open.topicId !== topicId) throw new Error(`assertion: ${name} is open as ${open.topicId}, not ${topicId}`)
       return open
     }
+    // A clean stop has checkpointed the end of each log. The first log may roll while others are still being opened.
+    const areGapsCovered = partitions.size === 0 || (state.wasCleanShutdown && checkpoints.areEndsKnown)
+    if (areGapsCovered && checkpoints.recoveryPoints.isProvisional) this.#confirm()
     journal.cancelFormerLog(topicId, partition)
     journal.opening(topicId, partition)
     const isTopicIdSound = partitions.has(name) && this.#checkTopicId(topic, topicId, partition)
@@ -83,7 +84,6 @@ export class LogOpener {
       journal,
       setAside: state.setAside,
       ...(topic === CATALOG_TOPIC && environment.space.hasCatalogPart && { spendsReserve: 'catalog' }),
-      removeOnceRecovered: (path) => this.#leftovers.set(path, name),
       directoryListener: this.#listener,
       ...known,
     })
@@ -142,7 +142,6 @@ export class LogOpener {
   async whenRecovered(): Promise<void> {
     const state = this.#state
     const { timers } = state.environment.host
-    const hasRecovered = this.#recovering.length > 0
     for (;;) {
       // Logs are fsynced in this order, so checking the last ones is enough; there may be thousands.
       while (this.#recovering.at(-1)?.isSyncing === false) this.#recovering.pop()
@@ -152,7 +151,7 @@ export class LogOpener {
     }
     // The logs of a failed directory may never have been opened, so the next start needs the journal.
     if (state.fault !== null) return
-    if (hasRecovered) this.removeLeftovers()
+    this.confirmRecoveryPoints()
     if (this.#isRecoveryPointAhead) this.#checkpointWriter.writeAll(true)
     // Kafka leaves no line by which the loss of a first segment of old messages would show.
     const { logStartOffsets } = state.checkpoints
@@ -163,18 +162,16 @@ export class LogOpener {
     if (![...state.logs()].some((log) => log.isOffline)) state.journal.recovered()
   }
 
-  /** Does nothing during recovery. On a full disk the files stay until the next checkpoint interval. */
-  removeLeftovers(): void {
-    const state = this.#state
-    if (this.#recovering.length > 0 || this.#leftovers.size === 0) return
-    // These files distinguish compaction gaps from damage, so the recovery points must first move past the gaps.
-    if (this.#checkpointWriter.write(state.checkpoints.recoveryPoints) !== null || state.fault !== null) return
-    const isWanted = (): boolean => !state.isClosed
-    for (const [path, name] of this.#leftovers) {
-      // A log that could not be opened yet still needs its recovery.
-      if (state.partitions.get(name) === null) continue
-      state.environment.removals.add({ path, isDirectory: false, what: 'a replaced segment', isWanted })
-      this.#leftovers.delete(path)
-    }
+  /** The recovery point of an open log covers its gaps, so the checkpoint is final once no log is left to open. */
+  confirmRecoveryPoints(): void {
+    if (this.#state.checkpoints.recoveryPoints.isProvisional && this.#directories.unopened().length === 0)
+      this.#confirm()
+  }
+
+  /** If the write fails, the next checkpoint makes up for it. */
+  #confirm(): void {
+    const { recoveryPoints } = this.#state.checkpoints
+    recoveryPoints.isProvisional = false
+    this.#checkpointWriter.write(recoveryPoints)
   }
 }

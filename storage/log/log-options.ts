@@ -25,8 +25,8 @@ export interface LogOptions {
   readonly isStaged?: boolean
   /** Everything below this offset is known to be on disk; 0 when unknown. */
   readonly recoveryPoint?: number
-  /** False if the recovery-point checkpoint could not be read. */
-  readonly isRecoveryPointKnown?: boolean
+  /** Compaction may have gone past the recovery point: Kafka may have had the log open, or the checkpoint is lost. */
+  readonly mayBeCompactedFurther?: boolean
   /** The checkpointed end offset of a log whose directory is gone. */
   readonly lostEndOffset?: number
   /** partition.metadata has been read, and holds `topicId`. */
@@ -41,11 +41,6 @@ export interface LogOptions {
   readonly cleanedOffset?: number | null
   /** After a clean shutdown only the tail of the active segment is scanned. */
   readonly cleanShutdown?: boolean
-  /**
-   * Receives files that the next recovery needs if this one is interrupted. They are removed once the recovered log is
-   * durable and checkpointed. Without this option they are removed at once.
-   */
-  readonly removeOnceRecovered?: (path: string) => void
   /** The log directory's journal. A log without a topic id does not use it. */
   readonly journal?: Journal
   /** For a log without a journal: the entries of a former one that recovery replays. */

@@ -13,21 +13,18 @@
 // Damage below the recovery point is not a torn write. If fsynced batches follow it, it is reported and left in place:
 // a truncation would delete acknowledged records and reuse their offsets.
 //
-// Only truncations are fsynced here. Records past the recovery point may be in the page cache alone, so they do not
-// count as durable until the log's first fsync, which follows at once (LogSync.recovered). One fsync after the other
-// takes seven seconds for 5,000 logs.
+// Only truncations and the segments before a gap are fsynced here. Other records past the recovery point may be in the
+// page cache alone, so they do not count as durable until the log's first fsync, which follows at once
+// (LogSync.recovered). One fsync after the other takes seven seconds for 5,000 logs.
 //
-// A gap between two segments past the recovery point is damage too: the first has lost its end at a batch boundary. The
-// exception is a gap made by compaction. A Kafka that was killed while compacting leaves such gaps above all
-// checkpoints; then the batches before the gap lack records too, or the replaced segment still awaits removal. Last,
-// the journal's records past the log end are replayed (journal-replay.ts).
+// A gap between two segments ends the log too, unless compaction has made it (recovery-gaps.ts). Last, the journal's
+// records past the log end are replayed (journal-replay.ts).
 //
 // There may be a gigabyte to scan, so recovery is a coroutine that frees the event loop while the thread pool reads.
 
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { batchCrc, batchLeaderEpoch, statedBaseOffset } from '../../protocol/records/batch.ts'
-import type { JournalEntry } from '../durability/journal/journal-contents.ts'
-import { batchesBehind, firstOffset, holdsOffset, type Replay } from '../durability/journal/journal-replay.ts'
+import { batchesBehind, firstOffset, type Replay } from '../durability/journal/journal-replay.ts'
 import {
   join,
   LOG_SUFFIX,
@@ -45,10 +42,10 @@ import { reportDamage } from '../segment/segment-damage.ts'
 import { newSegment, removeSegments } from '../segment/segment-files.ts'
 import { checkEpochs } from './epoch-check.ts'
 import { type EpochEntry, LeaderEpochCache } from './leader-epoch-cache.ts'
-import type { LogConfig } from './log-config.ts'
 import type { LogOptions } from './log-options.ts'
 import { keepMissingStart } from './missing-start.ts'
 import { readTopicId } from './partition-metadata.ts'
+import { type GapEvidence, isGapOfCompaction, syncUpToLastGap } from './recovery-gaps.ts'
 import { keepEnd, keepUnreplayed, type RecoveredLog } from './recovery-set-aside.ts'
 import { completeSwaps } from './swap-files.ts'
 import { mayBeTorn } from './torn-write.ts'
@@ -75,23 +72,16 @@ export interface RecoveryReport {
   readonly hasChangedSinceStop?: true
 }
 
-interface LoadOptions extends RecoveredLog {
-  readonly config: LogConfig
+interface LoadOptions extends RecoveredLog, GapEvidence {
   readonly epochs: LeaderEpochCache
   readonly snapshots: ProducerSnapshots
   readonly recoveryPoint: number
   readonly logStartOffset: number
   readonly cleanedOffset?: number | null
-  readonly isRecoveryPointKnown?: boolean
-  /** A gap below this offset was made by compaction. */
-  readonly gapsAllowedBelow: number
   readonly cleanShutdown: boolean
   readonly isTopicIdSound?: boolean
   /** Everything below was on disk before this start. */
   readonly syncedOffset: number
-  readonly removeOnceRecovered?: (path: string) => void
-  /** The log's entries in the journal. */
-  readonly journaled: readonly JournalEntry[]
   readonly replicatedEpoch?: number
   /** Set when a batch is read whose leader epoch is not the one in `epochs`. */
   readonly found: { hasEpochMismatch: boolean }
@@ -207,8 +197,7 @@ function* load(options: LoadOptions): Coroutine<LoadedSegments> {
   const { disk } = environment.host
   if (!disk.exists(directory))
     return beginsInJournal(options) ? yield* recreateFromJournal(options, false) : withoutDirectory(options)
-  const removeLater = options.cleanShutdown ? undefined : options.removeOnceRecovered
-  const { names, replaced } = yield* completeSwaps(environment, directory, removeLater)
+  const names = yield* completeSwaps(environment, directory)
   yield* syncIfMarked(disk, directory, names)
   // After a crash partition.metadata may be empty.
   const hasTopicId = options.isTopicIdSound ?? readTopicId(disk, directory) !== null
@@ -248,7 +237,7 @@ function* load(options: LoadOptions): Coroutine<LoadedSegments> {
   const lacking = segments.find(hasNoIndex)
   const recoverFrom = function* (offset: number): Coroutine<LoadedSegments> {
     const recoveryPoint = Math.min(options.recoveryPoint, offset)
-    return { ...(yield* recover(segments, { ...options, recoveryPoint }, replaced)), hasDirectory: true, hasTopicId }
+    return { ...(yield* recover(segments, { ...options, recoveryPoint })), hasDirectory: true, hasTopicId }
   }
   if (lacking !== undefined) {
     // A stop does not sync the index of an active segment that is too short to have entries.
@@ -377,21 +366,19 @@ function* dropBelowLogStart(segments: Segment[], options: LoadOptions): Coroutin
   options.snapshots.removeBelow(segments[0]!.baseOffset)
 }
 
-/**
- * `replaced`: base offsets of segments that compaction has just replaced. If cancelled, recovery leaves no file open.
- */
-function* recover(segments: Segment[], options: LoadOptions, replaced: readonly number[] = []): Coroutine<Loaded> {
+/** If cancelled, recovery leaves no file open. */
+function* recover(segments: Segment[], options: LoadOptions): Coroutine<Loaded> {
   let loaded: Loaded | null = null
   try {
-    loaded = yield* recoverAll(segments, options, replaced)
+    loaded = yield* recoverAll(segments, options)
     return loaded
   } finally {
     if (loaded === null) for (const segment of segments) segment.abandon()
   }
 }
 
-function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readonly number[]): Coroutine<Loaded> {
-  const { environment, directory, snapshots, config } = options
+function* recoverAll(segments: Segment[], options: LoadOptions): Coroutine<Loaded> {
+  const { environment, directory, snapshots } = options
   const first = firstToRecover(segments, options.recoveryPoint)
   const start = segments[first]!.baseOffset
   // Compaction may have taken markers out of the first segment, without which a transaction would seem open for ever.
@@ -400,8 +387,6 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
   // What was written past the recovery point may be torn, or stale from before a truncation.
   snapshots.truncateTo(atPoint === null ? start : options.recoveryPoint)
   let producers = yield* snapshots.rebuild(segments.slice(0, first + 1), start)
-  // Milena checkpoints the recovery point before compaction leaves gaps. If that file was damaged, nothing is known.
-  const isGapDamage = !config.cleanupPolicy.includes('compact') || options.isRecoveryPointKnown !== false
   let next = start
   let position = 0
   let reason: string | null = null
@@ -411,11 +396,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
   for (; count < segments.length && reason === null; count++) {
     const segment = segments[count]!
     if (count > first && segment.baseOffset !== next) {
-      const before = segments[count - 1]!.baseOffset
-      const isCompacted = isSparse || replaced.some((offset) => offset >= before && offset < segment.baseOffset)
-      const isLost = (isGapDamage && !isCompacted) || holdsOffset(options.journaled, next)
-      const isGap = segment.baseOffset > options.gapsAllowedBelow && isLost
-      if (segment.baseOffset < next || isGap) {
+      if (segment.baseOffset < next || !isGapOfCompaction(next, segment.baseOffset, isSparse, options)) {
         reason = `a segment begins at offset ${segment.baseOffset}, the one before ends at ${next}`
         break
       }
@@ -464,7 +445,10 @@ function* recoverAll(segments: Segment[], options: LoadOptions, replaced: readon
   }
   const hasChanged = reason !== null || replayed.count > 0
   if (hasChanged) environment.host.logger.warn('log recovered', { log: directory, ...report })
-  return yield* finish(kept, options, next, producers, report, scanned)
+  const syncedCount = yield* syncUpToLastGap(environment.host.disk, scanned)
+  const unsynced = scanned.slice(syncedCount)
+  const recoveryPoint = Math.max(options.recoveryPoint, syncedCount > 0 ? unsynced[0]!.baseOffset : 0)
+  return yield* finish(kept, { ...options, recoveryPoint }, next, producers, report, unsynced)
 }
 
 /** Appends what the journal holds behind the end of the last segment, which rolls as with any append. */

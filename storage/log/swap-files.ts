@@ -8,32 +8,17 @@ import { DELETED_SUFFIX, join, LOG_SUFFIX, leadingOffset, SWAP_SUFFIX } from '..
 import { SegmentScanner } from '../segment/segment-scanner.ts'
 import { isTemporary, nextSwapStep, type Swap } from './swap-steps.ts'
 
-export interface CompletedSwaps {
-  /** The names of the remaining files. */
-  readonly names: readonly string[]
-  /** Base offsets of segments that were being replaced, or had been in the last minute. */
-  readonly replaced: readonly number[]
-}
-
-/** `removeLater`: LogOptions.removeOnceRecovered. */
-export function* completeSwaps(
-  environment: StorageEnvironment,
-  directory: string,
-  removeLater?: (path: string) => void,
-): Coroutine<CompletedSwaps> {
+/** Returns the names of the remaining files. */
+export function* completeSwaps(environment: StorageEnvironment, directory: string): Coroutine<readonly string[]> {
   const { disk, logger } = environment.host
   const list = (): string[] => disk.list(directory).flatMap((entry) => (entry.isDirectory ? [] : [entry.name]))
   const rename = (from: string, to: string): void => {
-    const isDiscarded = to.endsWith(DELETED_SUFFIX)
-    // A .log.deleted explains a gap to the recovery, which may be interrupted and start again (recovery.ts).
-    const isNeeded = removeLater !== undefined && to.endsWith(LOG_SUFFIX + DELETED_SUFFIX)
-    if (isDiscarded && !isNeeded) disk.remove(join(directory, from))
-    else if (from !== to) disk.rename(join(directory, from), join(directory, to))
-    if (isNeeded) removeLater(join(directory, to))
+    if (to.endsWith(DELETED_SUFFIX)) disk.remove(join(directory, from))
+    else disk.rename(join(directory, from), join(directory, to))
   }
   const names = list()
   const temporary = names.filter((name) => isOurs(name) && isTemporary(name))
-  if (temporary.length === 0) return { names, replaced: [] }
+  if (temporary.length === 0) return names
   for (const name of temporary) if (name.endsWith(DELETED_SUFFIX)) rename(name, name)
   const swap = yield* swapOf(environment, directory, temporary)
   for (;;) {
@@ -44,10 +29,7 @@ export function* completeSwaps(
     for (const [from, to] of step) rename(from, to)
   }
   logger.info('an interrupted compaction or deletion was completed', { log: directory, files: temporary.join(',') })
-  const isReplaced = (name: string): boolean =>
-    name.endsWith(LOG_SUFFIX + DELETED_SUFFIX) || name.endsWith(LOG_SUFFIX + SWAP_SUFFIX)
-  const left = list().filter((name) => !name.endsWith(DELETED_SUFFIX))
-  return { names: left, replaced: temporary.filter(isReplaced).map(leadingOffset) }
+  return list().filter((name) => !name.endsWith(DELETED_SUFFIX))
 }
 
 /** The quorum manages the snapshots of the metadata log, which have their own names. */

@@ -44,8 +44,8 @@ function append(log: Log, key: string, size: number): void {
 }
 
 /** Three segments, [0 a, 1 big, 2 a] [3 a, 4 big, 5 a] …, and an active one; compacted, the first a's are gone. */
-async function compactedLog(simulation: Simulation, node: SimulatedNode): Promise<Opened> {
-  const opened = open(node)
+async function compactedLog(simulation: Simulation, node: SimulatedNode, config = compacted): Promise<Opened> {
+  const opened = open(node, config)
   const { log, cleaner, directory } = opened
   for (const key of ['b0', 'b1', 'b2']) {
     append(log, 'a', 10)
@@ -149,13 +149,7 @@ t.test('and above all checkpoints, also when the broker is killed once more whil
   for (const life of [1, 2, 3]) {
     const { directory, log } = open(node, config)
     t.match(ends(log), { segments: [0, 2, 3], end: 4 }, `life ${life}`)
-    const replaced = () => node.host.disk.list('/data/topic-0').filter(({ name }) => name.endsWith('.deleted')).length
-    if (life === 2) {
-      t.ok(replaced() > 0)
-      await simulation.complete(directory.whenRecovered())
-      await simulation.run(100)
-      t.equal(replaced(), 0)
-    }
+    if (life === 2) await simulation.complete(directory.whenRecovered())
     node.kill()
     node.restart()
   }
@@ -183,6 +177,84 @@ t.test('the same, on a disk that does not give the log at once', async (t) => {
   await simulation.run(1000)
   node.disk.fault = null
   t.match(ends(directory.openLog('topic', TOPIC_ID, 0, config)), { segments: [0, 2, 3], end: 4 })
+})
+
+t.test('the same, if the checkpoint is rewritten before the log is opened', async (t) => {
+  const { simulation, node, config } = await killedAboveCheckpoints(10)
+  const environment = createStorageEnvironment(node.host)
+  const directory = LogDirectory.open({ environment, path: '/data', nodeId: 1, clusterId: null })
+  await simulation.complete(directory.whenRecovered())
+  directory.checkpoint()
+  node.crash()
+  node.restart()
+  t.match(ends(open(node, config).log), { segments: [0, 2, 3], end: 4 })
+})
+
+t.test('the same, if Kafka has not yet replaced the checkpoint of a clean stop', async (t) => {
+  const simulation = simulate(11)
+  const node = simulation.node('a')
+  await simulation.complete(open(node).directory.close(1))
+  const stopped = String(Buffer.from(node.disk.bytes(CHECKPOINTS)))
+  node.restart()
+  await killedWithoutAnEnd(simulation, node, compacted)
+  write(node, CHECKPOINTS, stopped)
+  write(node, CLEANER_CHECKPOINT, '0\n0\n')
+  t.match(ends(open(node).log), { segments: [0, 2, 3], end: 4 })
+})
+
+t.test('the recovery point covers the gaps as soon as the log is open', async (t) => {
+  const { node, config } = await killedAboveCheckpoints(12)
+  const { log } = open(node, config)
+  t.equal(log.recoveryPoint, 2)
+  t.ok(node.disk.isDurable(file(0, '.index'), 0, node.disk.file(file(0, '.index')).size))
+})
+
+/** Appends a batch and rolls. Then the power fails, and takes that batch, but leaves the name of the new segment. */
+function loseBatchBeforeRoll(node: SimulatedNode, log: Log): void {
+  const { size, baseOffset } = log.segments.at(-1)!
+  append(log, 'lost', 10)
+  log.roll()
+  node.kill()
+  node.restart()
+  node.disk.file(file(baseOffset, '.log')).truncate(size)
+}
+
+for (const history of ['new', 'stopped cleanly', 'left by Kafka']) {
+  t.test(
+    `a gap after a mirror's batch without some records ends the log, in a directory that is ${history}`,
+    async (t) => {
+      const simulation = simulate(13)
+      const node = simulation.node('a')
+      if (history !== 'new') {
+        const { directory, log } = open(node)
+        append(log, 'a', 10)
+        await simulation.complete(directory.close(1))
+        node.restart()
+      }
+      if (history === 'left by Kafka') {
+        node.host.disk.remove('/data/.kafka_cleanshutdown')
+        write(node, CHECKPOINTS, '0\n1\ntopic 0 0\n')
+      }
+      const { directory, log } = open(node)
+      await simulation.complete(directory.whenRecovered())
+      const baseOffset = log.logEndOffset
+      const records = [{ key: encoder.encode('b'), value: null }]
+      log.appendAsFollower(buildBatch({ baseOffset, lastOffset: baseOffset + 4, leaderEpoch: 1, records }))
+      t.equal(log.logEndOffset, baseOffset + 5)
+      loseBatchBeforeRoll(node, log)
+      t.strictSame(ends(open(node).log), { segments: [0], end: baseOffset + 5 })
+    },
+  )
+}
+
+t.test('a gap ends the log after a truncation into a segment that compaction has just replaced', async (t) => {
+  const simulation = simulate(14)
+  const node = simulation.node('a')
+  const config = { ...compacted, fileDeleteDelayMs: 60_000 }
+  const { log } = await compactedLog(simulation, node, config)
+  log.truncateTo(8)
+  loseBatchBeforeRoll(node, log)
+  t.strictSame(ends(open(node, config).log), { segments: [0, 3, 6], end: 8 })
 })
 
 t.test('an index that an attempt has left behind does not take the place of the one in use', async (t) => {

@@ -44,7 +44,7 @@ t.test('a compaction that was interrupted is completed or forgotten', async (t) 
     host.disk.makeDirectory('/data/t-0')
     for (const file of before)
       writeFile(host.disk, `/data/t-0/${file}`, file.includes('.log') ? batch(Number(file.slice(0, 20))) : '')
-    t.same(runBlocking(completeSwaps(createStorageEnvironment(host), '/data/t-0')).names, after, name)
+    t.same(runBlocking(completeSwaps(createStorageEnvironment(host), '/data/t-0')), after, name)
     t.same(
       host.disk.list('/data/t-0').map((entry) => entry.name),
       after,

@@ -14,6 +14,8 @@ t.test('a part is preallocated after a few fsyncs, the rest after many; the next
   const made = () => FILES.map((path) => (node.host.disk.exists(path) ? node.disk.bytes(path).length : 0))
   const log = first.log(0)
   await simulation.complete(first.directory.whenRecovered())
+  // The first log of a directory writes a checkpoint, whose fsyncs would delay the first append.
+  await simulation.run(20)
   const appendSome = async (count: number) => {
     for (let appends = 0; appends < count; appends++) {
       append(log, 'a record')
