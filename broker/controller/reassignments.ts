@@ -66,7 +66,7 @@ function reassign(
     return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, `The replication factor ${change}`)
   }
   if (!isOngoing && sameList(wanted, partition.replicas)) return []
-  const set = assignmentFor(image, partition, before, wanted, target === null)
+  const set = assignmentFor(image, partition, before, wanted)
   const { isr, eligibleLeaderReplicas, lastKnownElr } = partition
   const complete = isr.length > 0 ? isr : [...eligibleLeaderReplicas, ...lastKnownElr]
   if (set.addingReplicas.length === 0 && !wanted.some((id) => complete.includes(id))) {
@@ -85,18 +85,18 @@ function reassign(
 }
 
 /**
- * The partition has the old and the wanted replicas until the reassignment completes. Replicas that a replaced
- * reassignment was adding are dropped at once, unless they may have committed records that the others lack.
+ * The partition has the old and the wanted replicas until the reassignment completes. A cancellation is a reassignment
+ * back to the old replicas. Replicas that a replaced reassignment was adding are dropped at once, unless they are
+ * eligible: they may then hold one of the min.insync.replicas copies of a committed record.
  */
 function assignmentFor(
   image: MetadataImage,
   { replicas: current, directories, isr, eligibleLeaderReplicas, lastKnownElr }: PartitionImage,
   original: readonly number[],
   wanted: readonly number[],
-  isCancelled: boolean,
 ) {
   const needed = [...original, ...isr, ...eligibleLeaderReplicas, ...lastKnownElr]
-  const removingReplicas = isCancelled ? [] : current.filter((id) => !wanted.includes(id) && needed.includes(id))
+  const removingReplicas = current.filter((id) => !wanted.includes(id) && needed.includes(id))
   const replicas = [...wanted, ...removingReplicas]
   return {
     replicas,

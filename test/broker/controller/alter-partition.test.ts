@@ -87,11 +87,66 @@ t.test('a reassignment is not cancelled while only a new replica is in sync', as
   model.heartbeat(2)
   model.propose([4, 2])
   t.equal(model.reassign(null), ErrorCode.NONE)
+  t.strictSame(model.partition.removingReplicas, [4])
+  model.heartbeat(1)
+  model.propose([4, 2, 1])
   t.strictSame(
-    [model.partition.replicas, model.roles],
+    [model.partition.replicas, model.partition.isr.toSorted()],
     [
       [1, 2],
-      [2, [2], [], []],
+      [1, 2],
     ],
   )
+})
+
+/** 1, 2 and 3 are being moved to 4, 2 and 3. Only 1 and 4 have the latest records. */
+function movingWithoutTwo(): ControllerModel {
+  const model = new ControllerModel()
+  model.fence(2, 3)
+  model.reassign([4, 2, 3])
+  model.propose([1, 4])
+  return model
+}
+
+const assignmentOf = ({ partition }: ControllerModel) => [
+  partition.replicas.toSorted(),
+  partition.addingReplicas,
+  partition.removingReplicas,
+]
+
+t.test('a cancellation keeps a new replica that has committed records until enough old ones are in sync', async (t) => {
+  const model = movingWithoutTwo()
+  t.equal(model.reassign(null), ErrorCode.NONE)
+  t.strictSame(assignmentOf(model), [[1, 2, 3, 4], [], [4]])
+  model.fence(4)
+  t.strictSame(model.roles, [1, [1], [4], []], 'it stays eligible')
+  model.heartbeat(2)
+  model.propose([1, 2])
+  t.strictSame(assignmentOf(model), [[1, 2, 3], [], []])
+})
+
+t.test(
+  'a cancellation that waits for dead nodes ends with another target, or with a second cancellation',
+  async (t) => {
+    for (const [target, replicas] of [
+      [
+        [1, 4, 2],
+        [1, 2, 4],
+      ],
+      [null, [1, 2, 3, 4]],
+    ]) {
+      const model = movingWithoutTwo()
+      model.reassign(null)
+      t.equal(model.reassign(target), ErrorCode.NONE)
+      t.strictSame(assignmentOf(model), [replicas, [], []])
+    }
+  },
+)
+
+t.test('a cancellation ends at once if the new replica is not eligible, although old ones are dead', async (t) => {
+  const model = new ControllerModel()
+  model.fence(2, 3)
+  model.reassign([4, 2, 3])
+  t.equal(model.reassign(null), ErrorCode.NONE)
+  t.strictSame(assignmentOf(model), [[1, 2, 3], [], []])
 })
