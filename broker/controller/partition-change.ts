@@ -89,16 +89,29 @@ export function isFsyncEvidence(
 }
 
 /**
+ * Counts the nodes of these replicas for a quorum. A replica that is being added and is not eligible does not count:
+ * it may be empty, and then cannot show that another has lost records.
+ */
+export function quorumCount(partition: PartitionImage, ids: readonly number[]): number {
+  return countNodes(ids.filter((id) => !partition.addingReplicas.includes(id) || isEligible(partition, id)))
+}
+
+/**
  * How many nodes with a replica must run before one that has crashed leads. A majority also notices a disk that has
  * silently lost records. With two replicas, min.insync.replicas=1 asks that either serves alone, so one is enough.
+ * One of two is also enough while a reassignment replaces one of them: the rebuild of a dead node's replica would
+ * otherwise have no leader to copy from (balance/plans.ts).
  */
 export function quorumSize(
   image: MetadataImage,
-  { replicas }: PartitionImage,
+  partition: PartitionImage,
   { minInsyncReplicas }: Pick<LogConfig, 'minInsyncReplicas'>,
 ): number {
-  const nodeCount = countNodes(replicas)
-  return nodeCount === 2 && minInsyncReplicas === 1 && isElrEnabled(image) ? 1 : Math.floor(nodeCount / 2) + 1
+  const { replicas, removingReplicas } = partition
+  const nodeCount = quorumCount(partition, replicas)
+  const isBeingReplaced = removingReplicas.length > 0 && countNodes(replicas) > nodeCount
+  const mayServeAlone = isBeingReplaced || (minInsyncReplicas === 1 && isElrEnabled(image))
+  return nodeCount === 2 && mayServeAlone ? 1 : Math.floor(nodeCount / 2) + 1
 }
 
 function isElrEnabled(image: MetadataImage): boolean {
@@ -212,7 +225,7 @@ function withLeader(image: MetadataImage, partition: PartitionImage, change: Cha
     const id = elr.some(hasDisk) ? undefined : firstLive(lastKnownElr.filter(hasDisk).slice(0, 1))
     return id !== undefined && isMilena(brokerOf(id)!) ? id : undefined
   }
-  const hasQuorum = () => countNodes(live) >= quorumSize(image, partition, config)
+  const hasQuorum = () => quorumCount(partition, live) >= quorumSize(image, partition, config)
   const withQuorum = () =>
     hasQuorum() && isFsyncEvidence(image, partition, config) ? firstLive(lastKnownElr) : undefined
   const complete = firstLive(elr.length === 0 ? lastKnownElr.slice(0, 1) : elr) ?? successor() ?? withQuorum()

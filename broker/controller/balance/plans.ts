@@ -71,7 +71,7 @@ export function isMovable(
 
 /**
  * Whether a rebuild will have a leader to copy from. One of two replicas that has crashed is no quorum, even if it has
- * fsynced every committed record. The replica that a rebuild adds completes the quorum, so that the other is elected.
+ * fsynced every committed record. It becomes one when a rebuild begins to replace the other, and is then elected.
  */
 function canBeRebuilt({ image, config }: ClusterState, topic: string, partition: PartitionImage): boolean {
   const { leader, replicas, lastKnownElr } = partition

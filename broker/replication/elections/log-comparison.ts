@@ -13,8 +13,7 @@
 // a loss. It then leads once a quorum of the replicas has compared logs. Any other replica needs the response of a
 // complete one.
 
-import { countNodes } from '../../../protocol/broker-ids.ts'
-import { isEligible } from '../../controller/partition-change.ts'
+import { isEligible, quorumCount } from '../../controller/partition-change.ts'
 import type { PartitionImage } from '../../metadata/image.ts'
 import { compareEnds, endsBeforeEpochs, type LogEnd } from '../../network/peers/log-ends.ts'
 
@@ -105,7 +104,7 @@ function mayCopy({ own, copied, knownEndOffset }: Inquiry, source: OtherLog): bo
 function isVouchedFor({ state, lossReason, responses, isFsyncEvidence, quorumSize }: Inquiry): boolean {
   const compared = responses.filter(({ hasLoss }) => !hasLoss).map(({ brokerId }) => brokerId)
   const isIntact = lossReason === 'crashed' || lossReason === 'torn'
-  return isFsyncEvidence && isIntact && countNodes([state.leader, ...compared]) >= quorumSize
+  return isFsyncEvidence && isIntact && quorumCount(state, [state.leader, ...compared]) >= quorumSize
 }
 
 function limitOf(inquiry: Inquiry, risk: Risk, isComplete: boolean): number {

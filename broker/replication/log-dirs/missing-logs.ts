@@ -59,7 +59,7 @@ export class MissingLogs {
 
   /** To be called at the start for each replica, with the directory in which its log would be opened. */
   examine(topic: TopicImage, index: number, directory: LogDirectory): void {
-    const { nodeId, host, assign, isControllerKafka, isRestored } = this.#options
+    const { nodeId, host, assign, isControllerKafka } = this.#options
     if (this.#hasOtherLeader(topic, index)) return
     const { name, id: topicId } = topic
     const state = topic.partitions[index]!
@@ -72,10 +72,7 @@ export class MissingLogs {
     const hasMoved = this.moved.has(topicId, index)
     // The journal may still have the first records of a log that has moved.
     const holdsLog = () => directory.holdsLog(name, topicId, index) && (!hasMoved || directory.hasLog(name, index))
-    // A replica that a reassignment is adding back has no log yet, like a new one. Only outdated metadata could show it
-    // as being added although it has acknowledged records since.
-    const isReturning = state.addingReplicas.includes(nodeId) && !isEligible(state, nodeId) && !isRestored()
-    const hasHadRecords = (hasMoved && !isReturning) || directory.hasHadRecords(name, index)
+    const hasHadRecords = hasMoved || directory.hasHadRecords(name, index)
     if (absentId === undefined && (!hasHadRecords || holdsLog())) return
     const isHere = holdsLog() && !directory.holdsOtherTopic(name, topicId, index)
     if (isHere && !(absentId === recorded && this.#isSuperseded(topic, index, directory))) return

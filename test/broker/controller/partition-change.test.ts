@@ -179,3 +179,35 @@ t.test('one of two replicas is a quorum only with the ELR and min.insync.replica
   t.equal(sizeIn(new ControllerModel({ ...PAIR, hasElr: false }), 1), 2)
   t.equal(sizeIn(new ControllerModel(), 1), 2)
 })
+
+t.test('replicas that are being added count in a quorum only while they are eligible', async (t) => {
+  const model = new ControllerModel({ areBrokersMilena: true })
+  model.restart(5)
+  model.reassign([2, 4, 5])
+  const sizeOf = (fields) => quorumSize(model.image, { ...model.partition, ...fields }, { minInsyncReplicas: 2 })
+  t.equal(sizeOf({}), 2)
+  t.equal(sizeOf({ isr: [1, 2, 3, 4] }), 3)
+  t.equal(sizeOf({ isr: [1], lastKnownElr: [4, 5] }), 3)
+  for (const id of [4, 5, 3, 2, 1]) model.register(id)
+  const [lastLeader] = model.partition.lastKnownElr
+  const [first, second] = [1, 2, 3].filter((id) => id !== lastLeader).sort((a, b) => a - b)
+  for (const id of [4, 5, first]) model.heartbeat(id)
+  t.equal(model.partition.leader, -1, 'one old replica and two empty ones are no quorum')
+  model.fence(4, 5)
+  model.heartbeat(second)
+  t.equal(model.partition.leader, first, 'two old replicas are one')
+})
+
+t.test(
+  'one of two replicas is a quorum while a reassignment replaces one, but not while it only adds one',
+  async (t) => {
+    for (const [target, size] of [
+      [[1, 3], 1],
+      [[1, 2, 3], 2],
+    ]) {
+      const model = new ControllerModel({ replicas: [1, 2] })
+      model.reassign(target)
+      t.equal(quorumSize(model.image, model.partition, { minInsyncReplicas: 2 }), size)
+    }
+  },
+)

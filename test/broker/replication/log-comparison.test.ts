@@ -3,7 +3,14 @@
 import t from 'tap'
 import { decide } from '../../../broker/replication/elections/log-comparison.ts'
 
-const state = { replicas: [1, 2, 3], isr: [1], eligibleLeaderReplicas: [], lastKnownElr: [2] }
+const state = {
+  replicas: [1, 2, 3],
+  addingReplicas: [],
+  leader: 1,
+  isr: [1],
+  eligibleLeaderReplicas: [],
+  lastKnownElr: [2],
+}
 const own = { lastEpoch: 1, endOffset: 10 }
 
 const log = (brokerId, lastEpoch, endOffset, more = {}) => {
@@ -117,4 +124,11 @@ await t.test('a quorum ends the long wait only if acknowledged records were fsyn
   }
   t.equal(verdictOn(quorum.responses, quorum.silent, { ...quorum, isFsyncEvidence: true }), 'unlikely')
   t.equal(verdictOn(quorum.responses, quorum.silent, { ...quorum, isFsyncEvidence: false }), 'likely')
+})
+
+await t.test('a replica that is being added and may be empty does not vouch for a crashed one', async (t) => {
+  const moving = { ...state, replicas: [1, 2, 3, 4, 5], addingReplicas: [4, 5] }
+  const facts = { state: moving, isFsyncEvidence: true, quorumSize: 2, waitedMs: 2000 }
+  t.equal(verdictOn([log(4, -1, 0), log(5, -1, 0)], [2, 3], facts), 'likely')
+  t.equal(verdictOn([log(3, 1, 5)], [2, 4, 5], facts), 'lead')
 })

@@ -17,7 +17,7 @@ const ALTER_PARTITION = 'broker/controller/alter-partition.ts'
 const LOSS = /is eligible, and has not fsynced an acknowledged record|leads without an acknowledged record/
 const STANDSTILL = /no write is committed while \d stays dead/
 
-const HAS_COMPARED = 'countNodes([state.leader, ...compared]) >= quorumSize'
+const HAS_COMPARED = 'quorumCount(state, [state.leader, ...compared]) >= quorumSize'
 
 const patch = (file: string, original: string, broken: string) => [{ file, original, broken }]
 
@@ -158,7 +158,7 @@ export const WEAKENED_RULES: Readonly<Record<string, WeakenedRule>> = {
     violation: STANDSTILL,
   },
   'one of two replicas serves alone where a write needs both': {
-    patches: patch(PARTITION_CHANGE, 'nodeCount === 2 && minInsyncReplicas === 1', 'nodeCount === 2'),
+    patches: patch(PARTITION_CHANGE, 'minInsyncReplicas === 1 && isElrEnabled', 'isElrEnabled'),
     bounds: {
       records: 1,
       faults: 2,
