@@ -49,9 +49,12 @@ export class LocalChannel implements ControllerChannel {
     return this.#controller.send(name, request, mutations, client?.principal, client?.clientHost)
   }
 
-  async fetch(position: LogPosition, _highWatermark: number, wait: boolean): Promise<FetchedMetadata> {
+  async fetch(position: LogPosition, highWatermark: number, wait: boolean): Promise<FetchedMetadata> {
     this.#controller.onBrokerFetch(this.controllerId, position.endOffset)
-    const limits = { maxWaitMs: wait ? MAX_FETCH_WAIT_MS : 0, maxBytes: MAX_FETCH_BYTES }
+    // A broker that has loaded a snapshot of the whole log cannot start until it learns that nothing follows.
+    const { quorum } = this.#controller
+    const hasNews = highWatermark !== quorum.highWatermark && quorum.highWatermark === quorum.logEndOffset
+    const limits = { maxWaitMs: wait && !hasNews ? MAX_FETCH_WAIT_MS : 0, maxBytes: MAX_FETCH_BYTES }
     return fetchedOf(await fetchMetadataLog(this.#host, this.#controller, position.endOffset, limits))
   }
 

@@ -140,3 +140,14 @@ t.test('a stop during the snapshot at the end of a restore leaves a sound log', 
     t.strictSame([again.latestSnapshot!.endOffset > offset, again.findDamageNow()], [true, null], `after ${waitMs} ms`)
   }
 })
+
+t.test("the controller's own broker does not wait for a record after a snapshot of the whole log", async (t) => {
+  const { machine, running } = await withSnapshots(23, 3)
+  const { simulation } = machine
+  const { channel, quorum } = running
+  const end = { endOffset: quorum.highWatermark, epoch: quorum.leaderEpoch }
+  const answered: number[] = []
+  for (const known of [-1, quorum.highWatermark]) void channel.fetch(end, known, true).then(() => answered.push(known))
+  await simulation.run(100)
+  t.strictSame(answered, [-1], 'only a fetch that knows the high watermark waits')
+})
