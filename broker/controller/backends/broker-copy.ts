@@ -68,7 +68,11 @@ export class BrokerCopy implements MetadataCopy {
 
   /** Compares before each report, because the controller may have been restarted on the right log since. */
   async #reportIfLacking(): Promise<void> {
+    const { applied, accepts } = this.seen
+    // A log that ends just before the last known batch cannot serve it for a comparison, but it lacks its end offset.
+    const end = applied && { endOffset: applied.endOffset, epoch: applied.epoch }
     try {
+      await new MetadataObserver(this.#channel, { applied: end, accepts }).verify()
       await new MetadataObserver(this.#channel, this.seen).verify()
     } catch (error) {
       const isLacking = error instanceof MetadataLost || error instanceof OtherLog
