@@ -19,6 +19,7 @@ export const SEED_COUNTS: Readonly<Record<string, number>> = {
   txn: 5,
   cluster: 8,
   recovery: 10,
+  strikes: 15,
   combined: 3,
 }
 
@@ -39,7 +40,7 @@ const DEPLOYMENT = ['Helm chart', 'alert rules']
 
 const STORAGE = {
   tests: ['storage', 'broker/data', 'broker/replication', 'system', 'clients/kill9.slow.ts'],
-  campaigns: ['log', 'swap', 'compaction', 'broker', 'cluster', 'recovery'],
+  campaigns: ['log', 'swap', 'compaction', 'broker', 'cluster', 'recovery', 'strikes'],
   steps: ['directory swap', 'released data', 'faults in a cluster', 'overload'],
 }
 const TIERING = {
@@ -111,7 +112,7 @@ export const AREAS: Readonly<Record<string, Area>> = {
   },
   'broker/controller': {
     tests: ['broker/controller', 'broker/replication', 'broker/api', 'system'],
-    campaigns: ['cluster', 'recovery', 'cluster balanced'],
+    campaigns: ['cluster', 'recovery', 'strikes', 'cluster balanced'],
     steps: [...REAL_CLUSTERS, 'etcd', 'conformance'],
   },
   'broker/coordinator': {
@@ -162,7 +163,7 @@ export const AREAS: Readonly<Record<string, Area>> = {
   },
   'broker/replication': {
     tests: ['broker/replication', 'broker/data', 'broker/controller', 'system', 'sim'],
-    campaigns: ['cluster', 'recovery', 'combined severalDisks,compaction'],
+    campaigns: ['cluster', 'recovery', 'strikes', 'combined severalDisks,compaction'],
     steps: REAL_CLUSTERS,
   },
   'broker/security': {

@@ -9,7 +9,7 @@ import { shuffled, type Target } from './faults.ts'
 /** Whether a run's faults are followed by this case. */
 export const ENDINGS = { allReturn: [2, false], deadNode: [1, true] } as const
 
-const UNCLEAN = 'unclean leader election: committed records may be missing'
+export const UNCLEAN = 'unclean leader election: committed records may be missing'
 const LIMIT_MS = 20_000
 const ROUND_MS = 500
 /** Long enough for a node to be fenced. */
@@ -39,14 +39,24 @@ export async function surviveDeadNode({ cluster, random, pace }: Target): Promis
     await simulation.run(random.pick([0, GAP_MS]))
   }
   await cluster.startAll(survivors)
+  await serveWithout(cluster, deadId, survivors)
+  await pace.burst(random.between(50, 200))
+  assert.equal(cluster.countLogged(UNCLEAN), uncleanCount, 'no election is unclean')
+  await cluster.startAll()
+}
+
+/** Runs the simulation until the other nodes, which have started, serve every partition. */
+export async function serveWithout(
+  cluster: FaultyCluster,
+  deadId: number,
+  survivors: readonly number[],
+): Promise<void> {
+  const { simulation } = cluster
   for (const endMs = simulation.nowMs + LIMIT_MS; ; await simulation.run(ROUND_MS)) {
     const waiting = await waitingPartitions(cluster, survivors)
     if (waiting.length === 0) break
     assert.ok(simulation.nowMs < endMs, `without node ${deadId}, these wait: ${JSON.stringify(waiting)}`)
   }
-  await pace.burst(random.between(50, 200))
-  assert.equal(cluster.countLogged(UNCLEAN), uncleanCount, 'no election is unclean')
-  await cluster.startAll()
 }
 
 /** A follower joins the ISR only of a leader that serves. */

@@ -42,15 +42,15 @@ export class BurstPace implements Pace {
     this.#easesAtMs = Infinity
   }
 
-  /** Runs the simulation for this many events with all clients at full speed. */
-  async burst(eventCount: number): Promise<void> {
+  /** Runs the simulation for this many events with all clients at full speed, or until `isOver`. */
+  async burst(eventCount: number, isOver = () => false): Promise<void> {
     const simulation = this.#simulation
     this.#maxDelayMs = MAX_BURST_DELAY_MS
     this.wake()
     const [lastEvent, endMs] = [simulation.eventCount + eventCount, simulation.nowMs + MAX_SLOW_DELAY_MS]
     // Only timers of clients run while all brokers are down, and there may be none.
     simulation.schedule(MAX_SLOW_DELAY_MS, () => {})
-    await simulation.runUntil(() => simulation.eventCount >= lastEvent || simulation.nowMs >= endMs)
+    await simulation.runUntil(() => simulation.eventCount >= lastEvent || simulation.nowMs >= endMs || isOver())
     this.#maxDelayMs = MAX_SLOW_DELAY_MS
   }
 }
