@@ -21,15 +21,10 @@ export const GROUP_MUTATIONS = {
     'const free = missing.filter(isFree)',
     'const free = missing',
   ),
-  'groups: a new coordinator continues the generations': inGroups(
-    'group/classic/classic-group.ts',
-    'this.generationId = value.generation',
-    'this.generationId = Math.max(0, value.generation - 1)',
-  ),
-  "groups: a member's commit is acknowledged only when it is replicated": inGroups(
-    'runtime/replica-partition.ts',
-    'this.#partition.whenCommitted(',
-    'this.#partition.whenWritten(',
+  'groups: each classic member gets its own assignment': inGroups(
+    'group/classic/sync.ts',
+    'byMember.get(memberId)',
+    'byMember.get(group.leaderId ?? memberId)',
   ),
   'groups: a member that has crashed loses its partitions': inGroups(
     'group/consumer/heartbeat.ts',

@@ -30,7 +30,6 @@ const MODES: Readonly<Record<string, Mode>> = {
     properties: {
       'log.index.interval.bytes': '1',
       'log.cleaner.io.buffer.size': '1',
-      'milena.tail.cache.max.bytes': '65536',
     },
     begin: shrinkSizes,
   },
