@@ -38,6 +38,7 @@ import type { RequestMetrics } from '../metrics/request-metrics.ts'
 import type { ClientTelemetry } from '../metrics/telemetry/client-telemetry.ts'
 import type { MirrorsOnDemand } from '../mirror/on-demand.ts'
 import type { ClientList } from '../network/clients/client-list.ts'
+import type { LimitedState, StateLimit } from '../network/clients/state-limit.ts'
 import type { ListenerAddress } from '../network/listeners.ts'
 import type { ClusterClock } from '../network/peers/clock/cluster-clock.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
@@ -143,6 +144,9 @@ export interface Services extends ControlServices {
   readonly delay: Delay
   readonly mirrors: MirrorsOnDemand
   readonly coordinators: CoordinatorFinder
+  readonly coordinatorLimit: StateLimit
+  /** Limits the topics that are created automatically. */
+  readonly topicLimit: LimitedState
   readonly groupStalls: GroupStalls
   readonly problems: Problems
   /** The local client, in the name of a caller that this node has authenticated. */

@@ -4,6 +4,7 @@ import { deadLetterTargets } from '../../service/queues/dead-letter-targets.ts'
 import { StorageQuota } from '../../service/queues/storage-quota.ts'
 import { servedApis } from '../api/handlers/handler.ts'
 import { clientHandlers } from '../api/handlers/table.ts'
+import { createTopicLimit } from '../api/handlers/topics/auto-create.ts'
 import { BROKER, LocalClient } from '../api/local-client/local-client.ts'
 import type { ControlServices, Services } from '../api/services.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
@@ -124,6 +125,7 @@ export function createServices(
     problems: new Problems({ host, nodeId, metadata, privateCalls: calls }),
     storageLimit,
     tiering,
+    topicLimit: createTopicLimit({ host, config, replicas }),
     groupStalls: new GroupStalls({
       host,
       config,

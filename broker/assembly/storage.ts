@@ -9,7 +9,7 @@ import { Scrubber } from '../../storage/scrub/scrubber.ts'
 import { cleanerSettings } from '../config/cleaner-settings.ts'
 import { votersOf } from '../config/controllers.ts'
 import { scrubSettings } from '../config/scrub-settings.ts'
-import { maxProducerIds } from '../config/state-limits.ts'
+import { stateLimitOf } from '../config/state-limits.ts'
 import type { MetadataBackend, NodeStorage } from '../controller/backends/backend.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { readSavedTime } from '../network/peers/clock/saved-time.ts'
@@ -39,7 +39,7 @@ export function openStorage(
 ): LogStorage {
   const options = {
     producerIdExpirationMs: config.get('producer.id.expiration.ms'),
-    maxProducerIds: maxProducerIds(config, hostOf('storage')),
+    maxProducerIds: stateLimitOf('milena.max.producer.ids', config, hostOf('storage')),
     erasureDelayMs: config.get('milena.erasure.delay.ms'),
     tailCacheSize: config.get('milena.tail.cache.max.bytes'),
     usesDirectIo: config.get('milena.direct.io.enable'),

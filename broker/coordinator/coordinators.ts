@@ -1,5 +1,7 @@
 // The coordinators of a broker, and where clients find them.
 
+import { stateLimitOf } from '../config/state-limits.ts'
+import { StateLimit } from '../network/clients/state-limit.ts'
 import { createGroupServices, type GroupServices } from './group/group-services.ts'
 import type { CoordinatorDependencies } from './runtime/dependencies.ts'
 import { CoordinatorFinder } from './runtime/find-coordinator.ts'
@@ -12,16 +14,22 @@ export interface Coordinators
     Omit<TransactionServices, 'transactionTopic'>,
     Omit<ShareStateServices, 'shareTopic'> {
   readonly coordinators: CoordinatorFinder
+  readonly coordinatorLimit: StateLimit
 }
+
+type Part = 'groupCoordinator' | 'transactionCoordinator' | 'shareCoordinator'
+
+const LIMIT = 'milena.max.coordinator.bytes'
 
 /** To be called before any replica becomes a leader, because coordinators learn only of later elections. */
 export function createCoordinators(
-  dependenciesOf: (part: 'groupCoordinator' | 'transactionCoordinator' | 'shareCoordinator') => CoordinatorDependencies,
+  partsOf: (part: Part) => Omit<CoordinatorDependencies, 'stateLimit'>,
   allocateBlock: AllocateBlock,
 ): Coordinators {
-  const dependencies = dependenciesOf('groupCoordinator')
-  const { host, metadata } = dependencies
-  const { groupTopic, ...groupServices } = createGroupServices(dependencies)
+  const { host, config, metadata } = partsOf('groupCoordinator')
+  const stateLimit = new StateLimit(host.clock, LIMIT, stateLimitOf(LIMIT, config, host))
+  const dependenciesOf = (part: Part): CoordinatorDependencies => ({ ...partsOf(part), stateLimit })
+  const { groupTopic, ...groupServices } = createGroupServices(dependenciesOf('groupCoordinator'))
   const { transactionTopic, ...transactionServices } = createTransactionServices(
     dependenciesOf('transactionCoordinator'),
     groupServices.groups,
@@ -37,5 +45,5 @@ export function createCoordinators(
       return endPoint === undefined ? undefined : { nodeId: leader, host: endPoint.host, port: endPoint.port }
     },
   })
-  return { ...groupServices, ...transactionServices, ...shareServices, coordinators }
+  return { ...groupServices, ...transactionServices, ...shareServices, coordinators, coordinatorLimit: stateLimit }
 }

@@ -16,6 +16,7 @@ import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
 import type { MirrorsOnDemand } from '../mirror/on-demand.ts'
 import type { ClientList } from '../network/clients/client-list.ts'
+import type { LimitedState, StateLimit } from '../network/clients/state-limit.ts'
 import type { MemoryBudget } from '../network/memory-budget.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
 import type { Server } from '../network/server.ts'
@@ -58,6 +59,8 @@ export interface MetricSources {
   /** What keeps this broker from committing: the names of the faults, and a line for each. */
   readonly health: { readonly faults: readonly string[]; readonly problems: readonly string[] }
   readonly groups: GroupCoordinator
+  readonly coordinatorLimit: StateLimit
+  readonly topicLimit: LimitedState
   readonly groupStalls: GroupStalls
   readonly shareCoordinator: ShareCoordinator
   readonly transactions: TransactionCoordinator

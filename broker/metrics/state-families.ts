@@ -13,9 +13,10 @@ export interface StateUse {
   readonly creators: Creators
 }
 
-export function stateUses({ environment, clientList }: MetricSources): StateUse[] {
+export function stateUses({ environment, clientList, coordinatorLimit, topicLimit }: MetricSources): StateUse[] {
   const { count, maxCount, refusalCount } = environment.producerLimit
-  return [{ kind: 'producers', usage: count / maxCount, refusalCount, creators: clientList.producerCreators }]
+  const producers = { kind: 'producers', usage: count / maxCount, refusalCount, creators: clientList.producerCreators }
+  return [producers, ...coordinatorLimit.kinds, topicLimit]
 }
 
 export function stateFamilies(sources: MetricSources): Family[] {

@@ -76,6 +76,14 @@ export const milenaConfigs = {
     internal: true,
     doc: 'Set by a node whose only bootstrap server is another node, or whose directories belong to voters.',
   }),
+  'milena.max.coordinator.bytes': long(null, {
+    min: 1,
+    doc: 'Heap for groups, members, offsets, transactional ids and share partitions. The default is 40 % of it.',
+  }),
+  'milena.max.partitions.for.auto.create': int(null, {
+    min: 1,
+    doc: 'A broker with this many partitions creates no topic automatically. The default is one per 24 KiB of heap.',
+  }),
   'milena.max.producer.ids': int(null, {
     min: 1,
     doc: 'Producers that a broker remembers, counted once for each partition. The default is one per 2 KiB of heap.',

@@ -12,15 +12,11 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
 import { PackageUnavailable } from '../../../protocol/native-package.ts'
 import { CODECS } from '../../../protocol/records/layout.ts'
+import type { StateLimit } from '../../network/clients/state-limit.ts'
 import { coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
-import {
-  ADDS_STATE,
-  CoordinatorRuntime,
-  coordinatorPartition,
-  type OnError,
-  type RunOptions,
-} from '../runtime/coordinator-runtime.ts'
+import { ADDS_STATE, CoordinatorRuntime, coordinatorPartition, type OnError } from '../runtime/coordinator-runtime.ts'
 import type { Reply } from '../runtime/reply.ts'
+import { GroupAdmission } from './admission.ts'
 import { EMPTY_BYTES, type MemberProtocol } from './classic/classic-member.ts'
 import { type DescribedGroup, describeError, describeGroup } from './classic/describe.ts'
 import { joinError } from './classic/join.ts'
@@ -40,7 +36,7 @@ import { Evictions } from './model/evictions.ts'
 import type { GroupConfig } from './model/group-config.ts'
 import type { GroupMachine, GroupOutcome } from './model/group-machine.ts'
 import { type GroupRecord, groupRecordFormat, oldReadersFormat } from './model/group-records.ts'
-import type { GroupShards } from './model/group-shards.ts'
+import type { GroupRunOptions, GroupShards } from './model/group-shards.ts'
 import { clientOf, type GroupRequestContext } from './model/request-context.ts'
 import type { TopicLookup } from './model/topic-lookup.ts'
 import { loadXxhash } from './modern/xxh3.ts'
@@ -54,6 +50,7 @@ export interface GroupCoordinatorOptions {
   readonly host: Host
   readonly config: GroupConfig
   readonly topics: TopicLookup
+  readonly stateLimit?: StateLimit
   /** As LeadershipCheck, for a partition of the groups' topic. Without it, the leadership is taken for granted. */
   readonly confirmLeadership?: (index: number) => boolean | Promise<boolean>
 }
@@ -66,10 +63,11 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
   readonly topics: TopicLookup
   readonly evictions: Evictions
   readonly #host: Host
+  readonly #admission: GroupAdmission | undefined
   readonly #confirmLeadership: (index: number) => boolean | Promise<boolean>
   readonly #logLimiter: LogRateLimiter
 
-  constructor({ host, config, topics, confirmLeadership = () => true }: GroupCoordinatorOptions) {
+  constructor({ host, config, topics, stateLimit, confirmLeadership = () => true }: GroupCoordinatorOptions) {
     const evictions = new Evictions(host.clock)
     super({
       host,
@@ -84,6 +82,7 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
     this.topics = topics
     this.evictions = evictions
     this.#host = host
+    this.#admission = stateLimit && new GroupAdmission(stateLimit, (size) => this.sumOfShards(size))
     this.#confirmLeadership = confirmLeadership
     this.#logLimiter = new LogRateLimiter(host.clock)
   }
@@ -141,10 +140,14 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
     groupId: string,
     event: (machine: GroupMachine, reply: Reply<T>) => GroupOutcome,
     onError: OnError<T>,
-    options?: RunOptions,
+    options?: GroupRunOptions,
   ): Promise<T> {
     const fail: OnError<T> = (errorCode, message) => onError(coordinatorErrorOf(errorCode), message)
-    return this.runAt(this.partitionOf(groupId), event, fail, options, ({ groups }) => groups.has(groupId))
+    const ifAdmitted: typeof event = (machine, reply) => {
+      const refusal = options?.addsState ? this.#admission?.refusal(machine, groupId, options) : null
+      return refusal ? reply.only(onError(refusal.errorCode, refusal.errorMessage ?? undefined)) : event(machine, reply)
+    }
+    return this.runAt(this.partitionOf(groupId), ifAdmitted, fail, options, ({ groups }) => groups.has(groupId))
   }
 
   joinGroup(context: GroupRequestContext, request: RequestOf<'JoinGroup'>): Promise<ResponseInputOf<'JoinGroup'>> {
@@ -168,11 +171,12 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
       requiresMemberId: apiVersion >= 4,
       canSkipAssignment: apiVersion >= 9,
     }
+    const joiner = memberId === '' ? { memberId, instanceId: request.groupInstanceId } : undefined
     return this.run<ResponseInputOf<'JoinGroup'>>(
       groupId,
       (machine, reply) => joinGroup(machine, join, reply),
       (errorCode) => joinError(errorCode, ''),
-      ADDS_STATE,
+      { ...ADDS_STATE, client: context, joiner },
     ).then(word)
   }
 
@@ -239,7 +243,7 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
             groupId,
             (machine, reply) => commitOffsets(machine, commit, reply),
             (errorCode) => commitError(split.known, errorCode),
-            ADDS_STATE,
+            { ...ADDS_STATE, client: context, commits: split.known },
           )
     return { topics: assembleCommit(request.topics, split, codes) }
   }

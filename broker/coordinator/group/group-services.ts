@@ -20,12 +20,13 @@ export interface GroupServices {
 
 /** To be called before any replica becomes a leader, because coordinators learn only of later elections. */
 export function createGroupServices(dependencies: CoordinatorDependencies): GroupServices {
-  const { host, config, metadata, replicas, leadership, createTopics } = dependencies
+  const { host, config, metadata, replicas, leadership, createTopics, stateLimit } = dependencies
   const topics = new ImageTopics(() => metadata.image)
   const groups = new GroupCoordinator({
     host,
     config: groupConfigOf(config, (groupId) => metadata.image.configs.of(RESOURCE.group, groupId)),
     topics,
+    stateLimit,
     confirmLeadership: (index) => {
       const partition = replicas.partition(GROUP_TOPIC, index)
       return partition !== undefined && leadership.confirm(partition)

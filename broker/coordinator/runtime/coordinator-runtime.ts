@@ -139,6 +139,13 @@ export class CoordinatorRuntime<M extends StateMachine<R>, R> {
     }
   }
 
+  /** Adds up a figure of every loaded shard. */
+  sumOfShards(figure: (machine: M) => number): number {
+    let sum = 0
+    for (const { machine } of this.#shards.values()) if (machine !== undefined) sum += figure(machine)
+    return sum
+  }
+
   close(): void {
     for (const shard of this.#shards.values()) shard.close()
     this.#shards.clear()

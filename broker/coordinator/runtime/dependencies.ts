@@ -4,6 +4,7 @@ import type { Host } from '../../../host/host.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { MetadataDelta } from '../../metadata/delta.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import type { StateLimit } from '../../network/clients/state-limit.ts'
 import type { PeerRouter } from '../../network/peers/router.ts'
 import type { LeadershipCheck } from '../../replication/leader/leadership-check.ts'
 import type { Partition } from '../../replication/partition.ts'
@@ -25,4 +26,6 @@ export interface CoordinatorDependencies {
   readonly router: PeerRouter
   readonly leadership: LeadershipCheck
   readonly createTopics: CreateTopics
+  /** All coordinators of a broker share it. */
+  readonly stateLimit: StateLimit
 }

@@ -32,6 +32,8 @@ export type Schedule<R> = (key: string, delayMs: number, event: () => Outcome<R>
 export interface ShardTimers<R> {
   schedule: Schedule<R>
   cancel(key: string): void
+  /** How many timers are armed. */
+  count(): number
   /**
    * Runs an event at the end of this turn or, with `work`, when the scheduler has time for it, unless the shard has
    * reloaded by then. Can be called from anywhere.
@@ -290,6 +292,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     return this.#options.createMachine({
       schedule: (key, delayMs, event) => this.#timers.schedule(key, delayMs, () => this.#execute(event)),
       cancel: (key) => this.#timers.cancel(key),
+      count: () => this.#timers.size,
       post: (event, work) => this.#post(incarnation, event, work),
       leaderEpoch: this.leaderEpoch,
       isCommitted: (recordOffset) => recordOffset < this.#committedOffset,

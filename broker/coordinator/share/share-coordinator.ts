@@ -10,6 +10,7 @@ import type { ShareRecordInput } from '../../../protocol/messages/share-state/sh
 import type { Codec } from '../../../protocol/records/layout.ts'
 import { CANCELLATIONS_ID } from '../../../protocol/share-record-state.ts'
 import { owningGroup } from '../../../protocol/subscribers.ts'
+import type { LimitedState, StateLimit } from '../../network/clients/state-limit.ts'
 import { coordinatorApiError, coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
 import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
 import { ADDS_STATE, CoordinatorRuntime, type RunOptions } from '../runtime/coordinator-runtime.ts'
@@ -47,6 +48,7 @@ import {
 export interface ShareCoordinatorOptions {
   readonly host: Host
   readonly config: ShareStateConfig
+  readonly stateLimit: StateLimit
   readonly partitionCount: () => number
   readonly hasPartition: PartitionCheck
   /** Whether a topic that the metadata lacks is known to be deleted. */
@@ -57,10 +59,14 @@ export interface ShareCoordinatorOptions {
   readonly compression: () => Codec
 }
 
+/** What the state of a group in one partition takes in the heap while no record is in flight, in bytes. */
+const STATE_SIZE = 640
+
 type Event<T> = (machine: ShareMachine, reply: Reply<T>) => ShareOutcome
 
 export class ShareCoordinator extends CoordinatorRuntime<ShareMachine, ShareRecordInput> {
   readonly #options: ShareCoordinatorOptions
+  readonly #states: LimitedState
   #isRefreshing = false
   isClosed = false
   onClose: (() => void) | null = null
@@ -77,6 +83,8 @@ export class ShareCoordinator extends CoordinatorRuntime<ShareMachine, ShareReco
       compression,
     })
     this.#options = options
+    const size = () => this.sumOfShards(({ states }) => states.size * STATE_SIZE)
+    this.#states = options.stateLimit.add({ name: 'share partitions', size })
   }
 
   override onElected(index: number, partition: CoordinatorPartition): void {
@@ -135,7 +143,11 @@ export class ShareCoordinator extends CoordinatorRuntime<ShareMachine, ShareReco
     const exemptOffset = await firstUnexpired(key)
     const offsetsEpoch = startOffset > 0 ? await epochs.current(key) : UNKNOWN_EPOCH
     const asked = { stateEpoch, startOffset, offsetsEpoch, exemptOffset }
-    const event: Event<StateResponse> = (machine, reply) => initializeState(machine, key, asked, hasPartition, reply)
+    const event: Event<StateResponse> = (machine, reply) => {
+      const refusal = machine.get(key) === undefined ? this.#states.admit() : null
+      if (refusal !== null) return reply.only(failed(ErrorCode.POLICY_VIOLATION, refusal))
+      return initializeState(machine, key, asked, hasPartition, reply)
+    }
     return this.#run(key, event, stateError, ADDS_STATE)
   }
 

@@ -22,7 +22,7 @@ export interface ShareStateServices {
 
 /** Must be called before partitions get their leaders, because it subscribes to leadership changes. */
 export function createShareStateServices(dependencies: CoordinatorDependencies): ShareStateServices {
-  const { host, config, metadata, replicas, router, createTopics } = dependencies
+  const { host, config, metadata, replicas, router, createTopics, stateLimit } = dependencies
   const topic = new InternalTopic(
     SHARE_TOPIC,
     host.logger,
@@ -49,6 +49,7 @@ export function createShareStateServices(dependencies: CoordinatorDependencies):
         return config.get('share.coordinator.cold.partition.snapshot.interval.ms')
       },
     },
+    stateLimit,
     partitionCount: () => metadata.image.topics.byName(SHARE_TOPIC)?.partitions.length ?? 0,
     hasPartition: (topicId, partition) => metadata.image.topics.byId(topicId)?.partitions[partition] !== undefined,
     mayDeleteUnknown: () => config.confirmation.mayDelete('state of unknown topics'),

@@ -5,6 +5,8 @@ import type { Host } from '../../../host/host.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { TRANSACTION_TOPIC } from '../../../protocol/internal-topics.ts'
+import type { CreatingClient } from '../../network/clients/creators.ts'
+import type { LimitedState, StateLimit } from '../../network/clients/state-limit.ts'
 import { coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
 import { ADDS_STATE, CoordinatorRuntime, type RunOptions } from '../runtime/coordinator-runtime.ts'
 import type { Reply } from '../runtime/reply.ts'
@@ -39,6 +41,7 @@ export interface TransactionCoordinatorOptions {
   readonly config: TransactionConfig
   readonly producerIds: ProducerIds
   readonly markers: Pick<MarkerSender, 'writeAll'>
+  readonly stateLimit?: StateLimit
   /** 0 while `__transaction_state` does not exist. */
   readonly partitionCount: () => number
 }
@@ -48,9 +51,12 @@ export interface TransactionCoordinatorOptions {
  * would only come too late to share the fsync of the Complete record.
  */
 const CLIENT_WAIT_FACTOR = 5
+/** What a transactional id of ordinary length takes in the heap, in bytes. */
+const ID_SIZE = 768
 
 export class TransactionCoordinator extends CoordinatorRuntime<TransactionStateMachine, TransactionRecord> {
   readonly #options: TransactionCoordinatorOptions
+  readonly #ids: LimitedState | undefined
 
   constructor(options: TransactionCoordinatorOptions) {
     const { host, config, producerIds, markers, partitionCount } = options
@@ -71,20 +77,25 @@ export class TransactionCoordinator extends CoordinatorRuntime<TransactionStateM
       compression: () => 'none',
     })
     this.#options = options
+    const size = () => this.sumOfShards(({ transactions }) => transactions.size * ID_SIZE)
+    this.#ids = options.stateLimit?.add({ name: 'transactional ids', size })
   }
 
   get config(): TransactionConfig {
     return this.#options.config
   }
 
-  async initProducerId(request: InitRequest): Promise<ProducerResponse> {
+  async initProducerId(request: InitRequest, client?: CreatingClient): Promise<ProducerResponse> {
     const { transactionalId, timeoutMs } = request
     if (transactionalId === '') return failed(ErrorCode.INVALID_REQUEST)
     if (timeoutMs <= 0 || timeoutMs > this.config.get('transaction.max.timeout.ms'))
       return failed(ErrorCode.INVALID_TRANSACTION_TIMEOUT)
     return this.#withProducerIds(
       transactionalId,
-      (machine, reply) => initProducerId(machine, request, reply),
+      (machine, reply) => {
+        const refusal = machine.transactions.has(transactionalId) ? null : this.#ids?.admit(client)
+        return refusal ? reply.only(failed(ErrorCode.POLICY_VIOLATION)) : initProducerId(machine, request, reply)
+      },
       ADDS_STATE,
     )
   }

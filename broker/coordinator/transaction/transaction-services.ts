@@ -31,7 +31,7 @@ export interface TransactionServices {
 
 /** Must be called before partitions get their leaders, because it subscribes to leadership changes. */
 export function createTransactionServices(
-  { host, config, metadata, replicas, router, createTopics }: CoordinatorDependencies,
+  { host, config, metadata, replicas, router, createTopics, stateLimit }: CoordinatorDependencies,
   groups: GroupCoordinator,
   allocateBlock: AllocateBlock,
 ): TransactionServices {
@@ -50,6 +50,7 @@ export function createTransactionServices(
     host,
     config: transactionConfigOf(config, () => metadata.image),
     producerIds,
+    stateLimit,
     markers: new MarkerSender({
       host,
       router,

@@ -13,8 +13,9 @@ const REFUSAL_MS = 60_000
 const COMMON = {
   section: "Clients fill a broker's memory",
   remedy:
-    'Make the named client reuse its producers, instead of creating one for each request. If the load is intended, ' +
-    'give the broker a larger heap.',
+    'Make the named client reuse its producer, transactional id, group or topic, instead of creating one for each ' +
+    'request. Then delete the groups or topics that it has left. If the load is intended, give the broker a larger ' +
+    'heap.',
   manual: 'reference/limits.md#state-of-clients',
 } as const
 

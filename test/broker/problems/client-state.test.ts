@@ -73,3 +73,143 @@ t.test('a new producer for each request is refused and listed, and a follower wi
   const later = await cluster.connect(2, 'web')
   t.equal(await produce(later, 'clicks', batches[50]!), 50, 'a refused producer gets in once others are idle')
 })
+
+const ROOM = 200_000
+const ONE_NODE = {
+  ...METRICS,
+  'milena.max.coordinator.bytes': String(ROOM),
+  'group.initial.rebalance.delay.ms': '0',
+  'offsets.topic.num.partitions': '2',
+  'transaction.state.log.num.partitions': '2',
+  'share.coordinator.state.topic.num.partitions': '2',
+}
+
+async function startNode(properties = {}) {
+  const cluster = await SimulatedCluster.start(1, { ...ONE_NODE, ...properties })
+  const connect = async () => {
+    await cluster.simulation.run(2000)
+    return requestsOf(await cluster.connect(1, 'web'))
+  }
+  const client = await cluster.connect(1)
+  await client.createTopic('a')
+  await client.createTopic('wide', 50)
+  for (const keyType of [0, 1]) await client.request('FindCoordinator', 3, { key: 'any', keyType })
+  return { cluster, connect, web: await connect() }
+}
+
+/** Each request resolves to the name of its error. */
+function requestsOf(client: Client) {
+  const ask = async (api, version, request) => errorName((await client.request(api, version, request)).errorCode)
+  const protocols = [{ name: 'range', metadata: new Uint8Array() }]
+  return {
+    client,
+    async commit(groupId: string, name = 'a', committedMetadata = '') {
+      const topics = [{ name, partitions: [{ partitionIndex: 0, committedOffset: 7n, committedMetadata }] }]
+      const response = await client.request('OffsetCommit', 8, { groupId, memberId: '', topics })
+      return errorName(response.topics[0]!.partitions[0]!.errorCode)
+    },
+    initialize: (transactionalId: string) => ask('InitProducerId', 2, { transactionalId, transactionTimeoutMs: 1000 }),
+    classic: (groupId: string) =>
+      ask('JoinGroup', 5, { groupId, sessionTimeoutMs: 45_000, memberId: '', protocolType: 'consumer', protocols }),
+    consumer: (groupId: string, memberId = 'm') =>
+      ask('ConsumerGroupHeartbeat', 1, {
+        ...{ groupId, memberId, memberEpoch: 0, rebalanceTimeoutMs: 1000 },
+        ...{ subscribedTopicNames: ['a'], topicPartitions: [] },
+      }),
+    share: (groupId: string, topic = 'a') =>
+      ask('ShareGroupHeartbeat', 1, { groupId, memberId: 'm', memberEpoch: 0, subscribedTopicNames: [topic] }),
+    streams: (groupId: string) =>
+      ask('StreamsGroupHeartbeat', 0, {
+        ...{ groupId, memberId: 'm', memberEpoch: 0, rebalanceTimeoutMs: 1000, processId: 'p' },
+        ...{ activeTasks: [], standbyTasks: [], warmupTasks: [], endpointInformationEpoch: 0 },
+        topology: { epoch: 0, subtopologies: [] },
+      }),
+  }
+}
+
+/** Resolves to the number of successes, and to the error that has ended them. */
+async function untilRefused(create: (id: string) => Promise<string>, success = 'NONE') {
+  for (let count = 0; count < 1000; count++) {
+    const error = await create(`request-${count}`)
+    if (error !== success) return [count, error]
+  }
+  return [1000, success]
+}
+
+t.test('a group for each request is refused, and deleting groups makes room', async (t) => {
+  const { cluster, web } = await startNode()
+  t.same(await untilRefused(web.commit), [63, 'POLICY_VIOLATION'])
+  for (const kind of ['classic', 'consumer', 'share', 'streams'] as const) {
+    t.equal(await web[kind]('new'), 'POLICY_VIOLATION', kind)
+  }
+  t.same([await web.commit('request-0'), await web.commit('request-0', 'wide')], ['NONE', 'NONE'])
+  t.same([await web.consumer('request-1'), await web.initialize('new')], ['NONE', 'NONE'])
+  t.match(await listed(cluster), /client_state_refused 1 groups \d+ % of the limit, lately created by client "web" at /)
+  t.equal(await metric(cluster, 1, 'milena_client_state_refusals_total{kind="groups"}'), 5)
+  const groupsNames = Array.from({ length: 61 }, (_, index) => `request-${index + 2}`)
+  await web.client.request('DeleteGroups', 2, { groupsNames })
+  t.same([await web.commit('new'), await listed(cluster)], ['NONE', ''])
+  t.ok((await metric(cluster, 1, 'milena_client_state_usage_ratio{kind="groups"}')) < 0.06)
+})
+
+t.test('a broker that starts far over its limit serves what it has, and refuses further offsets', async (t) => {
+  const { cluster, connect, web } = await startNode()
+  t.equal(await web.initialize('old'), 'NONE')
+  t.same(await untilRefused((id) => web.commit(id, 'a', 'x'.repeat(4000))), [27, 'POLICY_VIOLATION'])
+  await cluster.stop(1)
+  await cluster.start(1, { 'milena.max.coordinator.bytes': '1000' })
+  const again = await connect()
+  const { topics } = await again.client.request('OffsetFetch', 7, { groupId: 'request-26', topics: null })
+  t.equal(topics[0]!.partitions[0]!.committedOffset, 7n)
+  t.same([await again.commit('request-26'), await again.initialize('old')], ['NONE', 'NONE'])
+  const refused = [await again.commit('request-26', 'wide'), await again.commit('new'), await again.initialize('new')]
+  t.same(refused, Array(3).fill('POLICY_VIOLATION'))
+})
+
+t.test('a transactional id for each request is refused until ids expire', async (t) => {
+  const { cluster, web } = await startNode({
+    'transactional.id.expiration.ms': '60000',
+    'transaction.remove.expired.transaction.cleanup.interval.ms': '10000',
+  })
+  t.same(await untilRefused(web.initialize), [254, 'POLICY_VIOLATION'])
+  t.same([await web.initialize('request-0'), await web.commit('new')], ['NONE', 'NONE'])
+  t.match(await listed(cluster), /client_state_refused 1 transactional ids .* by client "web" at /)
+  await cluster.simulation.run(80_000)
+  t.equal(await web.initialize('new'), 'NONE')
+})
+
+for (const [kind, success] of [
+  ['consumer', 'NONE'],
+  ['classic', 'MEMBER_ID_REQUIRED'],
+] as const) {
+  t.test(`a member of a ${kind} group for each request is refused until sessions expire`, async (t) => {
+    const { cluster, web } = await startNode({ 'milena.max.coordinator.bytes': String(2 * ROOM) })
+    await web[kind]('small', 'first')
+    const [count, error] = await untilRefused((id) => web[kind]('crowd', id), success)
+    t.same([count > 140 && count < 160, error], [true, 'GROUP_MAX_SIZE_REACHED'], `${count} members`)
+    t.equal(await web[kind]('small', 'second'), success)
+    if (kind === 'consumer') t.equal(await web.consumer('crowd', 'request-0'), 'NONE', 'a member can join again')
+    t.match(await listed(cluster), /client_state_refused 1 group members .* by client "web" at /)
+    await cluster.simulation.run(50_000)
+    t.equal(await web[kind]('crowd', 'late'), success)
+  })
+}
+
+t.test('a share group for each request is refused when its partitions have no room', async (t) => {
+  const { cluster, web } = await startNode()
+  t.same(await untilRefused((id) => web.share(id, 'wide')), [5, 'POLICY_VIOLATION'])
+  t.equal(await web.share('request-0', 'wide'), 'NONE')
+  t.match(await listed(cluster), /client_state_refused 1 share partitions /)
+})
+
+t.test('a topic for each request is not created beyond the limit, except by hand', async (t) => {
+  const { cluster, web } = await startNode({ 'milena.max.partitions.for.auto.create': '60' })
+  const ask = async (name: string) => {
+    const { topics } = await web.client.request('Metadata', 4, { topics: [{ name }], allowAutoTopicCreation: true })
+    return errorName(topics[0]!.errorCode)
+  }
+  t.same(await untilRefused(ask), [5, 'UNKNOWN_TOPIC_OR_PARTITION'])
+  t.match(await listed(cluster), /client_state_refused 1 topics 100 % of the limit, lately created by client "web" at /)
+  await web.client.createTopic('wanted')
+  t.equal(await ask('wanted'), 'NONE')
+})

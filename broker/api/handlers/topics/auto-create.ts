@@ -9,8 +9,10 @@
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode, errorName } from '../../../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../../../protocol/internal-topics.ts'
+import { stateLimitOf } from '../../../config/state-limits.ts'
 import { createdOrLate } from '../../../metadata/creation-wait.ts'
 import type { TopicImage } from '../../../metadata/image.ts'
+import { type LimitedState, StateLimit } from '../../../network/clients/state-limit.ts'
 import type { ControlServices, Services } from '../../services.ts'
 import { audited } from '../auditing/audited.ts'
 import type { RequestContext } from '../handler.ts'
@@ -18,6 +20,7 @@ import { askController, creatingClient } from './controller-request.ts'
 
 const TIMEOUT_MS = 30_000
 const DEFAULT = -1
+const LIMIT = 'milena.max.partitions.for.auto.create'
 /** The most failed topics of one request that get a log line each. */
 const MAX_LOGGED = 10
 
@@ -50,6 +53,17 @@ function stateOf(services: ControlServices): State {
   const state = states.get(services) ?? { inFlight: new Map(), deleters: new Map() }
   states.set(services, state)
   return state
+}
+
+/** New topics are spread evenly, so the partitions of this broker stand for those of any other. */
+export function createTopicLimit({
+  host,
+  config,
+  replicas,
+}: Pick<Services, 'host' | 'config' | 'replicas'>): LimitedState {
+  const maxCount = config.get('auto.create.topics.enable') ? stateLimitOf(LIMIT, config, host) : null
+  const size = () => replicas.directories.reduce((sum, { logCount }) => sum + logCount, 0)
+  return new StateLimit(host.clock, LIMIT, maxCount).add({ name: 'topics', size })
 }
 
 export function noteDeletion(services: ControlServices, name: string, { connectionId }: RequestContext): void {
@@ -103,6 +117,10 @@ async function create(
   refused: Set<string>,
 ): Promise<void> {
   const { logger } = services.host
+  if (services.topicLimit.admit(context) !== null) {
+    for (const name of names) refused.add(name)
+    return
+  }
   const topics = names.map((name) => ({
     name,
     numPartitions: DEFAULT,

@@ -17,7 +17,7 @@ export const initProducerId = handler('InitProducerId', async (services, request
   if (transactionalId !== null) {
     const current = producerId === -1n ? null : { producerId, producerEpoch }
     const init = { transactionalId, timeoutMs: transactionTimeoutMs, current }
-    const response = await services.transactions.initProducerId(init)
+    const response = await services.transactions.initProducerId(init, context)
     const isOld = context.apiVersion < FENCED_SINCE && response.errorCode === ErrorCode.PRODUCER_FENCED
     return isOld ? { ...response, errorCode: ErrorCode.INVALID_PRODUCER_EPOCH } : response
   }

@@ -6,7 +6,7 @@ import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { GroupConfig } from '../model/group-config.ts'
 import { describedError } from '../model/group-not-found.ts'
-import { describeEach, type GroupShards } from '../model/group-shards.ts'
+import { describeEach, type GroupShards, heartbeatOptions } from '../model/group-shards.ts'
 import { clientOf, type GroupRequestContext, isBlank } from '../model/request-context.ts'
 import { LEAVE_EPOCH, LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
 import { type DescribedConsumerGroup, describeConsumerGroup } from './describe.ts'
@@ -28,8 +28,7 @@ export async function consumerGroupHeartbeat(
     request.groupId,
     (machine, reply) => heartbeat(machine, withClient, reply),
     heartbeatError,
-    // A member can always leave.
-    { addsState: request.memberEpoch >= 0 },
+    heartbeatOptions(context, request),
   )
 }
 

@@ -3,11 +3,34 @@
 import { mapDistinct } from '../../../../host/scheduling/in-windows.ts'
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import type { CreatingClient } from '../../../network/clients/creators.ts'
 import type { OnError, RunOptions } from '../../runtime/coordinator-runtime.ts'
 import type { Reply } from '../../runtime/reply.ts'
+import type { CommitTopic } from './commit-request.ts'
 import type { GroupConfig } from './group-config.ts'
 import type { GroupMachine, GroupOutcome } from './group-machine.ts'
 import type { TopicLookup } from './topic-lookup.ts'
+
+export interface Joiner {
+  readonly memberId: string
+  readonly instanceId: string | null
+}
+
+/** What an event that `addsState` would add to its group. */
+export interface GroupRunOptions extends RunOptions {
+  readonly client?: CreatingClient
+  /** Set if the request asks for a place in the group, which its sender may have already. */
+  readonly joiner?: Joiner | undefined
+  readonly commits?: readonly CommitTopic[]
+}
+
+/** For the groups whose members have epochs. A member can always leave. */
+export function heartbeatOptions(
+  client: CreatingClient,
+  { memberId, memberEpoch, instanceId = null }: { memberId: string; memberEpoch: number; instanceId?: string | null },
+): GroupRunOptions {
+  return { addsState: memberEpoch >= 0, client, joiner: memberEpoch === 0 ? { memberId, instanceId } : undefined }
+}
 
 export interface GroupShards {
   readonly config: GroupConfig
@@ -19,7 +42,7 @@ export interface GroupShards {
     groupId: string,
     event: (machine: GroupMachine, reply: Reply<T>) => GroupOutcome,
     onError: OnError<T>,
-    options?: RunOptions,
+    options?: GroupRunOptions,
   ): Promise<T>
   /** Runs an event on the shard of a partition of `__consumer_offsets`; undefined: there is none. */
   runOn<T>(

@@ -16,6 +16,13 @@ export type TopicOffsets = ReadonlyMap<string, ReadonlyMap<number, CommittedOffs
 type Partitions = Map<number, CommittedOffset>
 type Topics = Map<string, Partitions>
 
+/** What an offset without metadata takes in the heap, and what a group's first offset of a topic adds, in bytes. */
+const OFFSET_SIZE = 200
+const TOPIC_SIZE = 300
+
+const sizeOf = (offset: CommittedOffset | undefined): number =>
+  offset === undefined ? 0 : OFFSET_SIZE + offset.metadata.length
+
 /** Offsets by group, topic and partition; empty levels are dropped. */
 class OffsetTable {
   readonly groups = new Map<string, Topics>()
@@ -23,6 +30,8 @@ class OffsetTable {
   readonly groupsByTopic = new Map<string, Set<string>>()
   /** By group, until its offsets change. */
   readonly revisions = new Map<string, object>()
+  /** An estimate, in bytes. */
+  heapSize = 0
 
   get(groupId: string, topic: string, partition: number): CommittedOffset | undefined {
     return this.groups.get(groupId)?.get(topic)?.get(partition)
@@ -34,8 +43,10 @@ class OffsetTable {
     if (partitions === undefined) {
       partitions = new Map()
       topics.set(topic, partitions)
+      this.heapSize += TOPIC_SIZE
       this.groupsByTopic.set(topic, (this.groupsByTopic.get(topic) ?? new Set<string>()).add(groupId))
     }
+    this.heapSize += sizeOf(offset) - sizeOf(partitions.get(partition))
     partitions.set(partition, offset)
     this.revisions.delete(groupId)
   }
@@ -44,10 +55,12 @@ class OffsetTable {
     const topics = this.groups.get(groupId)
     const partitions = topics?.get(topic)
     if (topics === undefined || partitions === undefined) return
+    this.heapSize -= sizeOf(partitions.get(partition))
     partitions.delete(partition)
     this.revisions.delete(groupId)
     if (partitions.size > 0) return
     topics.delete(topic)
+    this.heapSize -= TOPIC_SIZE
     if (topics.size === 0) this.groups.delete(groupId)
     const groupIds = this.groupsByTopic.get(topic)
     groupIds?.delete(groupId)
@@ -62,6 +75,11 @@ export class OffsetStore {
   readonly #pending = new Map<bigint, OffsetTable>()
   /** Producers with an open transaction that has offsets of the group. */
   readonly #openTransactions = new Map<string, Set<bigint>>()
+
+  /** An estimate in bytes, without the pending offsets: their transactions end soon. */
+  get heapSize(): number {
+    return this.#committed.heapSize
+  }
 
   of(groupId: string): TopicOffsets {
     return this.#committed.groups.get(groupId) ?? NO_OFFSETS

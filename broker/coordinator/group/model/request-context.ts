@@ -1,9 +1,9 @@
 // What a handler's RequestContext has that groups care for, and what is asked of every heartbeat of a modern member.
 
-export interface GroupRequestContext {
+import type { CreatingClient } from '../../../network/clients/creators.ts'
+
+export interface GroupRequestContext extends CreatingClient {
   readonly apiVersion: number
-  readonly clientId: string | null
-  readonly clientHost: string
 }
 
 /** The client as members are described by it; the host in Java's way to print an address that was never a name. */

@@ -54,7 +54,7 @@ export async function commitTransactionalOffsets(
       return { records: [], refused: () => {} }
     },
     refuse,
-    ADDS_STATE,
+    { ...ADDS_STATE, commits: split.known },
   )
   return respondWith(apiVersion >= TOPIC_IDS_SINCE ? codes : codes.map((partitions) => partitions.map(wording)))
 }

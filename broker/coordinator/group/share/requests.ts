@@ -6,7 +6,7 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { coordinatorApiError } from '../../runtime/coordinator-errors.ts'
 import type { ShareStateClient } from '../../share/share-state-client.ts'
 import { describedError } from '../model/group-not-found.ts'
-import { describeEach, type GroupShards } from '../model/group-shards.ts'
+import { describeEach, type GroupShards, heartbeatOptions } from '../model/group-shards.ts'
 import { clientOf, type GroupRequestContext, isBlank } from '../model/request-context.ts'
 import { type DescribedShareGroup, describeShareGroup } from './describe.ts'
 import { shareHeartbeat } from './heartbeat.ts'
@@ -17,6 +17,7 @@ import type { StatePartitions } from './state-topics.ts'
 /** share.auto.offset.reset decides when records are first asked for. */
 const UNDECIDED_OFFSET = -1
 const MAX_MEMBER_ID_LENGTH = 36
+const NO_ROOM = 'A broker has no room for more share partitions; see milena problems.'
 
 export async function shareGroupHeartbeat(
   groups: GroupShards,
@@ -37,14 +38,17 @@ export async function shareGroupHeartbeat(
       request.groupId,
       (machine, reply) => shareHeartbeat(machine, { ...sent, ...clientOf(context) }, reply),
       shareHeartbeatError,
-      // A member can always leave.
-      { addsState: sent.memberEpoch >= 0 },
+      heartbeatOptions(context, sent),
     )
   const senderEpoch = shareState.senderEpoch(request.groupId)
   const { response, toInitialize } = await beat(request)
   if (toInitialize.length === 0) return response
   // Kafka lets the member find out with its next heartbeat, which is five seconds away.
-  if (!(await initialize(groups, shareState, request.groupId, senderEpoch, toInitialize))) return response
+  const errorCode = await initialize(groups, shareState, request.groupId, senderEpoch, toInitialize)
+  // A new member would otherwise wait for its first partitions without learning why.
+  const isNew = request.memberEpoch === 0 && !toInitialize.some(({ areAdded }) => areAdded)
+  if (errorCode === ErrorCode.POLICY_VIOLATION && isNew) return shareHeartbeatError(errorCode, NO_ROOM).response
+  if (errorCode !== ErrorCode.NONE) return response
   // The client may have timed out and changed its subscription meanwhile, so the second heartbeat names none.
   const second = await beat({ ...request, memberEpoch: response.memberEpoch, rackId: null, subscribedTopicNames: null })
   // A topic was created meanwhile. The next heartbeat delivers its partitions.
@@ -55,14 +59,14 @@ export async function shareGroupHeartbeat(
   return { ...second.response, assignment: second.response.assignment ?? response.assignment ?? null }
 }
 
-/** Resolves to whether all is done; if not, the next heartbeat tries again. */
+/** Resolves to the error of a partition that is not done, which the next heartbeat tries again, or to NONE. */
 async function initialize(
   groups: GroupShards,
   shareState: ShareStateClient,
   groupId: string,
   senderEpoch: number,
   topics: readonly StatePartitions[],
-): Promise<boolean> {
+): Promise<number> {
   const added = new Set(topics.flatMap(({ topicId, areAdded }) => (areAdded ? topicId : [])))
   const startOf = (topicId: string) => (added.has(topicId) ? 0 : UNDECIDED_OFFSET)
   const initialized = await initializeState(shareState, groupId, senderEpoch, topics, startOf)
@@ -79,7 +83,8 @@ async function initialize(
     (machine, reply) => stateInitialized(machine, groupId, topics, usable, reply),
     (errorCode) => errorCode,
   )
-  return done.every(isWhole)
+  const codes = topics.flatMap(({ topicId, partitions }) => partitions.map((index) => initialized(topicId, index)))
+  return codes.find((errorCode) => errorCode !== ErrorCode.NONE) ?? ErrorCode.NONE
 }
 
 /** Resolves to what became of each partition. */

@@ -4,7 +4,7 @@
 import { type ApiError, invalidRequest } from '../../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { describeEach, type GroupShards } from '../model/group-shards.ts'
+import { describeEach, type GroupShards, heartbeatOptions } from '../model/group-shards.ts'
 import { clientOf, type GroupRequestContext, isBlank } from '../model/request-context.ts'
 import { LEAVE_STATIC_EPOCH } from '../modern/modern-group.ts'
 import { type DescribedStreamsGroup, describeStreamsGroup, describeStreamsGroupError } from './describe.ts'
@@ -25,8 +25,7 @@ export async function streamsGroupHeartbeat(
     request.groupId,
     (machine, reply) => heartbeat(machine, withClient, reply),
     heartbeatError,
-    // A member can always leave.
-    { addsState: request.memberEpoch >= 0 },
+    heartbeatOptions(context, request),
   )
 }
 
