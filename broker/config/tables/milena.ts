@@ -78,15 +78,15 @@ export const milenaConfigs = {
   }),
   'milena.max.coordinator.bytes': long(null, {
     min: 1,
-    doc: 'Heap for groups, members, offsets, transactional ids and share partitions. The default is 40 % of it.',
+    doc: 'Memory for groups, members, offsets, transactional ids and share partitions. The default follows the heap.',
   }),
   'milena.max.partitions.for.auto.create': int(null, {
     min: 1,
-    doc: 'A broker with this many partitions creates no topic automatically. The default is one per 24 KiB of heap.',
+    doc: 'A broker with this many partitions creates no topic automatically. The default follows the heap.',
   }),
   'milena.max.producer.ids': int(null, {
     min: 1,
-    doc: 'Producers that a broker remembers, counted once for each partition. The default is one per 2 KiB of heap.',
+    doc: 'Producers that a broker remembers, counted once for each partition. The default follows the heap.',
   }),
   'milena.tail.cache.max.bytes': int(67_108_864, {
     // The controller replays its newest records from this cache, before they are written.

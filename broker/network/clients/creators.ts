@@ -2,6 +2,7 @@
 // are counted by user and address, since many draw a new client id at each start.
 
 import type { Clock } from '../../../host/host.ts'
+import { getOrCreate } from '../../../host/memory/maps.ts'
 import { type ClientIdentity, truncated } from './client.ts'
 
 /** A further client replaces the one with the lowest count. */
@@ -18,8 +19,9 @@ export interface CreatingClient {
 }
 
 interface Creator {
-  /** The latest. */
-  readonly client: ClientIdentity
+  /** The one whose client id has a majority, if there is one (the Boyer-Moore vote). */
+  client: ClientIdentity
+  votes: number
   count: number
 }
 
@@ -45,11 +47,13 @@ export class Creators {
       listener,
     }
     const key = `${client.address} ${client.user}`
-    const count = creators.get(key)?.count ?? 0
-    if (count === 0 && creators.size >= MAX_CREATORS) {
+    if (!creators.has(key) && creators.size >= MAX_CREATORS) {
       creators.delete([...creators].reduce((least, one) => (one[1].count < least[1].count ? one : least))[0])
     }
-    creators.set(key, { client, count: count + 1 })
+    const creator = getOrCreate(creators, key, () => ({ client, votes: 0, count: 0 }))
+    if (creator.votes === 0) creator.client = client
+    creator.votes += creator.client.clientId === client.clientId ? 1 : -1
+    creator.count++
   }
 
   /** Those that have created at least a tenth as much as the first, in descending order. */
@@ -65,6 +69,7 @@ export class Creators {
     this.#halvedAtMs += halvings * HALF_LIFE_MS
     for (const [key, creator] of this.#creators) {
       creator.count = Math.floor(creator.count / 2 ** halvings)
+      creator.votes = Math.min(creator.votes, creator.count)
       if (creator.count === 0) this.#creators.delete(key)
     }
   }

@@ -53,6 +53,7 @@ t.test('a new producer for each request is refused and listed, and a follower wi
     batches.push(await firstBatch(client, cluster.node(1).host.clock.now()))
     outcomes.push(await produce(client, 'clicks', batches[count]!))
   }
+  await firstBatch(await cluster.connect(1, 'neighbour'), 0)
   t.same(outcomes.slice(49), [49, 'THROTTLING_QUOTA_EXCEEDED', 'THROTTLING_QUOTA_EXCEEDED'])
   t.match(
     await listed(cluster),
