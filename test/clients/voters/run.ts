@@ -10,6 +10,7 @@ import { controllerConfigs } from './controller-configs.ts'
 import { cores, fullDisk, instances, restore } from './features.ts'
 import { lifeCycle } from './life-cycle.ts'
 import { growth, recovery, rollback } from './metadata.ts'
+import { newMachines } from './new-machines.ts'
 import { renewal } from './renewal.ts'
 import { health, repairs } from './repairs.ts'
 import { oneController, secured } from './secured.ts'
@@ -20,6 +21,7 @@ import { versions } from './versions.ts'
 const SUITES = {
   changes,
   moves,
+  newMachines,
   lifeCycle,
   health,
   repairs,

@@ -2,8 +2,6 @@
 // controller, nodes 2 and 3 have both roles, and node 4 is only a broker.
 
 import assert from 'node:assert/strict'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { Kafka, logLevel } from 'kafkajs'
 import { VoterClient } from '../../../broker/controller/backends/voters/voter-client.ts'
 import { scramClient } from '../../../client/connection/sasl/client.ts'
 import { SCRAM_HASHES } from '../../../client/connection/sasl/scram-keys.ts'
@@ -11,12 +9,12 @@ import { Authority, clientOptions, pemProperties } from '../../harness/certifica
 import { eventually } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
 import { refuse } from '../harness.ts'
+import { Load } from './load.ts'
 import { host, type Site, sparePort, WAIT } from './site.ts'
 
 const IDS = [1, 2, 3, 4]
 const VOTER_IDS = [1, 2, 3]
 const BROKER_IDS = [2, 3, 4]
-const PARTITION_COUNT = 3
 const PASSWORD = 'node-secret'
 const JAAS = `org.apache.kafka.common.security.scram.ScramLoginModule required username="node" password="${PASSWORD}";`
 const authority = new Authority()
@@ -61,48 +59,18 @@ function roundsOf(site: Site, id: number) {
   }
 }
 
-/** Writes with acks=all and a producer's usual retries. The result stops that, and rejects if a write has failed. */
-async function startLoad(portOf: (id: number) => number, login: object, acknowledged: string[]) {
-  const brokers = BROKER_IDS.map((id) => `127.0.0.1:${portOf(id)}`)
-  const retry = { retries: 60, initialRetryTime: 50, maxRetryTime: 500 }
-  const producer = new Kafka({ brokers, logLevel: logLevel.NOTHING, retry, ...login }).producer({ retry })
-  await producer.connect()
-  let isStopped = false
-  const write = async () => {
-    // One record at a time: KafkaJS does not repeat a request's records for a broker that has taken its other ones.
-    while (!isStopped) {
-      const message = { value: String(acknowledged.length), partition: acknowledged.length % PARTITION_COUNT }
-      await producer.send({ topic: 'load', acks: -1, messages: [message] })
-      acknowledged.push(message.value)
-      await sleep(5)
-    }
-  }
-  const failure = write().catch((error) => error)
-  return async () => {
-    isStopped = true
-    assert.ifError(await failure)
-    await producer.disconnect()
-  }
-}
-
 export const securing = (site: Site) => {
   site.brokerIds = BROKER_IDS
-  const acknowledged: string[] = []
-  let stopLoad = async () => {}
+  const load = new Load(site)
   const roll = async (round: keyof ReturnType<typeof roundsOf>) => {
     for (const id of IDS) {
       await site.stop('SIGTERM', id)
       const node = site.launch(id, roundsOf(site, id)[round])
       await site.ready(id)
       refuse(node.output, /Without effect|nodes connect with/)
-      const count = acknowledged.length
       await site.write(`${round}-${id}`)
       await site.checkWhole()
-      await site.admin(async (admin) => {
-        const [{ partitions }] = (await admin.fetchTopicMetadata({ topics: ['load'] })).topics
-        assert.ok(partitions.every(({ isr }) => isr.length === BROKER_IDS.length))
-      })
-      await eventually('the load goes on', () => acknowledged.length > count, WAIT)
+      await load.checkGoesOn()
     }
   }
   const voterAt = (port: number, security: object) =>
@@ -123,10 +91,10 @@ export const securing = (site: Site) => {
   return {
     'a first round opens the secured listeners': async () => {
       await site.start(...IDS)
-      await site.admin((admin) => admin.createTopics({ topics: [{ topic: 'load', numPartitions: PARTITION_COUNT }] }))
+      await load.createTopic()
       const bootstrap = ['--bootstrap', `127.0.0.1:${site.clientPort(2)}`]
       await site.command([...bootstrap, 'users', 'create', 'node'], { input: PASSWORD })
-      stopLoad = await startLoad(site.clientPort, {}, acknowledged)
+      await load.start(BROKER_IDS.map(site.clientPort))
       await roll('opened')
     },
     'each controller listener has its own security, and gives tools an address of its own kind': async () => {
@@ -140,22 +108,14 @@ export const securing = (site: Site) => {
     'a second round makes the nodes use them': () => roll('used'),
     'a third round closes the open ones, a fourth adds the authorizer, and no write has failed or is lost':
       async () => {
-        await stopLoad()
-        stopLoad = await startLoad(sparePort, LOGIN, acknowledged)
+        await load.stop()
+        await load.start(BROKER_IDS.map(sparePort), LOGIN)
         const { clientPort } = site
         Object.assign(site, { clientPort: sparePort, login: LOGIN })
         await roll('closed')
         await roll('guarded')
-        await stopLoad()
-        const missing = new Set(acknowledged)
-        await site.withClient(
-          (kafka) => kafka.consumer({ groupId: 'reader', maxWaitTimeInMs: 100 }),
-          async (consumer) => {
-            await consumer.subscribe({ topic: 'load', fromBeginning: true })
-            await consumer.run({ eachMessage: async ({ message }) => missing.delete(String(message.value)) })
-            await eventually('every acknowledged record is read', () => missing.size === 0, WAIT)
-          },
-        )
+        await load.stop()
+        await load.checkNoneIsLost()
         await assert.rejects(voterAt(site.controllerPort(1), {}).describe(), /ECONNREFUSED/)
         site.clientPort = clientPort
       },
