@@ -99,7 +99,9 @@ export class EtcdStatusPoll {
     const areAllFound = unmatched.length === 0 && (this.#listed?.length ?? 0) >= REDUNDANT_COUNT
     const unreached = unmatched.length > spare.length ? unmatched : []
     const balanced = unreached.length > 0 ? await this.#behindBalancer(probed, this.#listed!) : []
-    this.members = areAllFound ? probed.filter((one) => !spare.includes(one)) : [...probed, ...balanced]
+    // The endpoints of voters come from their list, so one without a member is a voter that has yet to join.
+    const isShown = (one: Probed) => one.voterId !== undefined || !spare.includes(one)
+    this.members = areAllFound ? probed.filter(isShown) : [...probed, ...balanced]
     this.unreached = balanced.length > 0 ? [] : unreached.map(({ urls, id }) => urls[0] ?? id)
   }
 
