@@ -46,6 +46,16 @@ export function voterCluster(site: Site): PowerCluster {
   return { members: [], nodes: nodesOf(site, (machine) => voterProperties(site, machine, 'PLAINTEXT')) }
 }
 
+/** The first three nodes begin a dynamic quorum, and any other observes it. */
+export function dynamicCluster(site: Site): PowerCluster {
+  const servers = site.machines.slice(0, 3).map(({ address }) => `${address}:${PORTS.controllerPort}`)
+  const propertiesOf = (machine: Machine) =>
+    voterProperties(site, machine, 'PLAINTEXT').map((line) =>
+      line.startsWith('controller.quorum.voters=') ? `controller.quorum.bootstrap.servers=${servers}` : line,
+    )
+  return { members: [], nodes: nodesOf(site, propertiesOf) }
+}
+
 /** Kafka's settings for a node that is both broker and controller. */
 export function voterProperties({ machines }: Site, { address }: Machine, protocol: string): string[] {
   const voters = machines.map((machine, index) => `${index + 1}@${machine.address}:${PORTS.controllerPort}`)

@@ -4,13 +4,15 @@
 //
 //   node --conditions=milena-source test/clients/cluster/power-failure.ts [--partitions 1000] [--dead 1,2,3]
 //     [--replicas 3] [--min-isr 2] [--voters | --archives FOLDER] [--new-disks 1,2,3]
-//     [--copiers] [--crashed 2,3,1] [--crash-ms 2000]
+//     [--copiers] [--crashed 2,3,1] [--crash-ms 2000] [--changes all | --changes learner:leader,removed:other]
 //
 //   --voters      the nodes run the members themselves, as controller.quorum.voters
 //   --archives    the same with the secured cluster of archive-cluster.ts; FOLDER is that of `npm run release`
 //   --new-disks   afterwards each of these nodes in turn loses its disk under load, and starts on an empty one
 //   --copiers     librdkafka programs copy the records in transactions, and must resume; needs kcat, and no --archives
 //   --crashed     for each dead node, the one that has crashed already, --crash-ms before the fsyncs begin to hang
+//   --changes     in place of --dead: four nodes have a dynamic quorum, and the power fails while a voter is added or
+//                 removed. Each pair names the moment and the node that stays dead (power-changes.ts). No fsync hangs
 //
 // It prints how long after the start of the second node all partitions take writes. Needs root and gcc.
 
@@ -30,7 +32,8 @@ import { archiveCluster } from './archive-cluster.ts'
 import { COPIES, Copiers } from './copiers.ts'
 import { assertNone } from './history.ts'
 import { isInsidePrivateNetwork, type Machine, PrivateNetwork, rerunInPrivateNetwork } from './network.ts'
-import { etcdCluster, voterCluster } from './power-clusters.ts'
+import { type Interruption, parseInterruptions, prepareChange } from './power-changes.ts'
+import { dynamicCluster, etcdCluster, voterCluster } from './power-clusters.ts'
 import { hangingEnvironment, PowerDisk } from './power-disk.ts'
 import { type MonitoredNode, type Server, untilInSync, usePinnedEtcd } from './servers.ts'
 
@@ -54,10 +57,12 @@ const { values } = parseArgs({
     copiers: { type: 'boolean' },
     crashed: { type: 'string' },
     'crash-ms': { type: 'string', default: '2000' },
+    changes: { type: 'string' },
   },
 })
+const interruptions = values.changes === undefined ? undefined : parseInterruptions(values.changes)
 if (!isInsidePrivateNetwork()) {
-  if (values.voters) usePinnedEtcd()
+  if (values.voters || interruptions) usePinnedEtcd()
   if (values.archives !== undefined) await jars('tools')
   if (values.copiers) await python()
   process.exit(await rerunInPrivateNetwork())
@@ -72,11 +77,11 @@ const report = new Report('power-failure')
 const root = mkdtempSync(join(tmpdir(), 'milena-power-'))
 const network = await PrivateNetwork.create()
 const machines: Machine[] = []
-for (const _ of IDS) machines.push(await network.addMachine())
+for (const _ of interruptions ? [...IDS, 4] : IDS) machines.push(await network.addMachine())
 // Where a write needs every replica, the controller must first rebuild those of the dead node.
 const properties = values['min-isr'] === values.replicas ? REBUILD_PROPERTIES : []
 const site = { root, machines, properties, environment: await hangingEnvironment(root) }
-const ofCheckout = values.voters ? voterCluster : etcdCluster
+const ofCheckout = interruptions ? dynamicCluster : values.voters ? voterCluster : etcdCluster
 const cluster = values.archives === undefined ? ofCheckout(site) : await archiveCluster(site, values.archives)
 const { nodes, members, credentials } = cluster
 const servers = [...nodes, ...members]
@@ -132,7 +137,8 @@ async function underLoad(pauseMs: number, work: () => Promise<void>, partitionLi
 async function cutPower(some: readonly Server[]): Promise<void> {
   const pids = some.flatMap((server) => server.pids)
   const descendants = pids.filter((pid) => !some.some((server) => server.pid === pid))
-  assert.ok(members.length > 0 || some.every((voter) => voter.pids.length > 1), 'each voter runs its member')
+  const memberless = members.length > 0 ? [] : some.filter((voter) => voter.pids.length === 1)
+  assert.ok(memberless.length <= (interruptions ? 1 : 0), 'each voter runs its member')
   for (const pid of pids) process.kill(pid, 'SIGSTOP')
   try {
     for (const server of some) await diskOf(server).cutPower()
@@ -168,8 +174,8 @@ async function checkRecords(at: readonly MonitoredNode[]): Promise<void> {
   )
 }
 
-async function surviveWithout(deadId: number, crashed: Server | undefined): Promise<void> {
-  await failUnderLoad(deadId, crashed)
+/** Restores the power of all machines but one, and resolves to the nodes that then serve. */
+async function serveWithout(deadId: number): Promise<MonitoredNode[]> {
   for (const disk of disks) await disk.restorePower()
   const survivors = nodes.filter(({ id }) => id !== deadId)
   await Promise.all(members.filter((_, index) => index + 1 !== deadId).map((member) => member.start()))
@@ -183,10 +189,32 @@ async function surviveWithout(deadId: number, crashed: Server | undefined): Prom
   print(`all ${partitionCount} partitions take writes after ${((performance.now() - startMs) / 1000).toFixed(1)} s`)
   await checkRecords(survivors)
   await copiers?.check(survivors)
-  await createTopic(kafkaAt(survivors), `without-${deadId}`)
-  await produce(kafkaAt(survivors), `without-${deadId}`, ['new'])
+  const topic = `after-write-${writeCount}`
+  await createTopic(kafkaAt(survivors), topic)
+  await produce(kafkaAt(survivors), topic, ['new'])
+  return survivors
+}
+
+async function startAll(): Promise<void> {
   await Promise.all(servers.map((server) => server.start()))
   await untilInSync(nodes)
+}
+
+async function surviveWithout(deadId: number, crashed: Server | undefined): Promise<void> {
+  await failUnderLoad(deadId, crashed)
+  await serveWithout(deadId)
+  await startAll()
+}
+
+async function surviveChange(interruption: Interruption): Promise<void> {
+  const change = await prepareChange(nodes, interruption)
+  await underLoad(PAUSE_MS, async () => {
+    print(`the power fails: ${await change.interrupt()}`)
+    await cutPower(servers)
+  })
+  await change.checkEnded(await serveWithout(change.deadId))
+  await startAll()
+  await change.checkEnded(nodes)
 }
 
 /** Kafka's operators format a new disk, which Milena does not need. The nodes take turns at the two ways. */
@@ -204,8 +232,7 @@ function replaceDisk(node: MonitoredNode): Promise<void> {
 try {
   for (const disk of disks) await disk.create()
   await Promise.all(nodes.map((node) => cluster.format?.(node)))
-  await Promise.all(servers.map((server) => server.start()))
-  await untilInSync(nodes)
+  await startAll()
   await cluster.checkBefore?.(report)
   await createTopic(kafkaAt(nodes), TOPIC, partitionCount, {
     replicationFactor: Number(values.replicas),
@@ -213,7 +240,11 @@ try {
   })
   if (copiers) await createTopic(kafkaAt(nodes), COPIES, partitionCount)
   await untilInSync(nodes)
-  for (const [round, deadId] of values.dead.split(',').map(Number).entries()) {
+  for (const one of interruptions ?? []) {
+    const fact = `a change of voters survives a power failure at ${one.moment}:${one.victim}`
+    if (!(await report.check(fact, () => surviveChange(one)))) break
+  }
+  for (const [round, deadId] of (interruptions ? [] : values.dead.split(',').map(Number)).entries()) {
     const crashed = nodes.find(({ id }) => String(id) === values.crashed?.split(',')[round])
     if (!(await report.check(`two nodes serve without node ${deadId}`, () => surviveWithout(deadId, crashed)))) break
   }
