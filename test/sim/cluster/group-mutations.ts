@@ -26,6 +26,11 @@ export const GROUP_MUTATIONS = {
     'byMember.get(memberId)',
     'byMember.get(group.leaderId ?? memberId)',
   ),
+  'groups: a new coordinator loads the last commits too': inGroups(
+    'runtime/load.ts',
+    '      replayBatch(chunk, view, cursor.position)',
+    'if (lastOffset < 50 || lastOffset < endOffset - 20) replayBatch(chunk, view, cursor.position)',
+  ),
   'groups: a member that has crashed loses its partitions': inGroups(
     'group/consumer/heartbeat.ts',
     'extendSession(machine, groupId, member)',
