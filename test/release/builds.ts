@@ -8,7 +8,10 @@ import { run } from '../clients/harness.ts'
 import type { Child } from '../harness/child.ts'
 import { MilenaProcess } from '../harness/milena-process.ts'
 
-/** Programs written against these commits keep working, and their data opens. A new release becomes `latest`. */
+/**
+ * Programs written against these commits keep working, and their data opens. A new release becomes `latest`. Its
+ * predecessor then gets an ordinal name, also in .ci/release and in its scenario in test/deploy/servers.
+ */
 export const RELEASES = {
   first: 'b6b70f591475dc25128cc93b090db89faeaf1331',
   second: '898b9a1e308ed229322b30f420336f248c915e85',

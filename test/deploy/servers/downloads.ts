@@ -12,8 +12,15 @@ const which = async (program: string) => realpathSync(await run('sh', ['-c', `co
 export async function download(folder: string, earlier: string | null): Promise<void> {
   const [built, release] = [process.env['MILENA_TEST_RELEASE'], join(folder, 'release')]
   if (built !== undefined) cpSync(built, release, { recursive: true })
-  else await run(process.execPath, [join(CURRENT, 'scripts/release.ts'), '--only', process.arch, release])
-  if (earlier !== null) await packRelease(earlier, join(folder, 'earlier'))
+  else await buildArchive(CURRENT, release)
+  if (earlier === null) return
+  // Release 0.7 is the first whose archive has etcd, and so needs nothing on the servers.
+  const hasWholeArchive = existsSync(join(earlier, 'scripts/etcd.ts'))
+  await (hasWholeArchive ? buildArchive : packRelease)(earlier, join(folder, 'earlier'))
+}
+
+async function buildArchive(checkout: string, folder: string): Promise<void> {
+  await run(process.execPath, [join(checkout, 'scripts/release.ts'), '--only', process.arch, folder])
 }
 
 /** Unlike the real npm package, this one has the native packages too, because the servers reach no registry. */

@@ -19,7 +19,7 @@ const JOURNAL = 'journalctl --no-pager -o short-precise -n 15 -u milena; journal
 const versionIn = (manifest: string): string => JSON.parse(manifest).version
 
 export interface SiteOptions {
-  /** This release's command becomes `earlier-milena`, and its npm package is in earlier/. */
+  /** This release's command becomes `earlier-milena`, and its npm package or archive is in earlier/. */
   readonly earlier?: Parameters<typeof buildRelease>[0]
   readonly tools?: Record<string, readonly string[]>
 }
