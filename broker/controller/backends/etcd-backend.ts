@@ -17,7 +17,7 @@ import type { Endpoints } from './etcd/gateway.ts'
 import { endOf, Keys } from './etcd/layout.ts'
 import { StaleReports } from './etcd/stale-reports.ts'
 import { EtcdStatusPoll } from './etcd/status-poll.ts'
-import { LogStore } from './etcd/store.ts'
+import { type ClusterState, LogStore } from './etcd/store.ts'
 import { Survivor } from './etcd/survivors.ts'
 import { EtcdJoin, lossIn } from './etcd-join.ts'
 import { MoveStore } from './move/move-store.ts'
@@ -28,6 +28,7 @@ import type { NodeFacts } from './start/facts.ts'
 import type { VoterAccess } from './voters/access.ts'
 import { keepSaved } from './voters/follower.ts'
 import { checkVoters } from './voters/member/check.ts'
+import { findWholeState } from './voters/second-opinion.ts'
 import { shareVoters } from './voters/shared-sockets.ts'
 
 interface Connected {
@@ -128,6 +129,12 @@ function open(
     listenerName: listeners.interBroker,
     brokers: () => metadata!.image.brokers,
     applied: () => metadata!.mark,
+    async readState(applied) {
+      const state = await store.readState()
+      const isWhole = (one: ClusterState) => lossIn(one, store, clusterId, applied) === null
+      if (voters === null || isWhole(state)) return state
+      return (await findWholeState(host, voters, config.get('milena.cluster.name'), isWhole)) ?? state
+    },
     accepts(state, applied) {
       staleReports.review(state.staleReport, metadata!.image.brokers)
       const loss = lossIn(state, store, clusterId, applied)

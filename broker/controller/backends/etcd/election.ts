@@ -69,6 +69,8 @@ export interface ElectionOptions {
   readonly brokers: () => BrokersImage
   /** How far this node has applied the log. */
   readonly applied: () => LogPosition
+  /** Reads the state. `applied` is for telling whether the response can be right. Rejects with EtcdError. */
+  readonly readState: (applied: LogPosition) => Promise<ClusterState>
   /** False ends the election on this node. `applied` was taken before `state` was read. */
   readonly accepts: (state: ClusterState, applied: LogPosition) => boolean
 }
@@ -149,12 +151,12 @@ export class Election {
 
   /** Returns the delay until the next poll. */
   async #pollOnce(): Promise<number> {
-    const { store, slowdown, applied, accepts } = this.#options
+    const { readState, slowdown, applied, accepts } = this.#options
     this.#resizeLease()
     this.#inquiry.begin()
     try {
       const before = applied()
-      const state = await slowdown.timed(() => store.readState())
+      const state = await slowdown.timed(() => readState(before))
       this.#inquiry.end()
       if (this.#task.isStopped) return 0
       if (accepts(state, before)) return await this.#act(state)

@@ -18,6 +18,8 @@ export interface OwnPart {
   /** To this node's member. Rejects with NetworkError. */
   readonly connect: () => Promise<Connection>
   readonly changes: () => VoterChanges
+  /** Has this node's member compared with the others now, because some member has given a doubtful response. */
+  readonly compareCopies: () => void
 }
 
 export const voterName = (voter: ControllerEntry): string =>

@@ -92,6 +92,7 @@ export class Voter {
       address: () => endpoints[0]!,
       connect: () => member.connect(false),
       changes: () => this.#requests,
+      compareCopies: () => member.compareNow(),
     })
     this.#client = new EtcdClient(host, this.#access.endpoints)
     const shared = { host, nodeId, known, store: new ListStore(this.#client, known), isServing: () => member.isServing }

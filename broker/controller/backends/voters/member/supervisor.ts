@@ -76,7 +76,7 @@ export class Supervisor {
   readonly #options: SupervisorOptions
   readonly #listening = new Set<number>()
   readonly #choice: ProgramChoice
-  #member: { readonly child: MemberProcess; readonly health: Health } | null = null
+  #member: { readonly child: MemberProcess; readonly health: Health; readonly comparison: Comparison } | null = null
   /** The voters with whose members the member may talk: all, or during a first start only these. */
   #allowedIds: 'all' | readonly number[] = []
   #lastEnd: string | null = null
@@ -189,6 +189,10 @@ export class Supervisor {
     }
   }
 
+  compareNow(): void {
+    this.#member?.comparison.wake()
+  }
+
   /** Ends the process of the current run, if there is one. */
   async endRun(): Promise<void> {
     await this.#member?.child.stop()
@@ -243,7 +247,7 @@ export class Supervisor {
       version: this.etcdVersion,
       onDefragmented: () => comparison.wake(),
     })
-    this.#member = { child, health }
+    this.#member = { child, health, comparison }
     return () => {
       for (const part of [health, comparison, maintenance]) part.stop()
     }
