@@ -18,7 +18,7 @@ await t.test('the command takes a newer copy that a recovery at the start has no
 })
 
 await t.test('an operator gets the internal topics back when their last copies in sync are lost', async (t) => {
-  for (const known of [649630603, 649630657]) {
+  for (const known of [649630618, 649630624]) {
     t.ok((await runRecovery(known, [...PLAIN, 'beyondModel'])).givenUpPartitions > 0, `seed ${known}`)
   }
 })
