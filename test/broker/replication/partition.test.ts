@@ -548,3 +548,18 @@ t.test("a new producer's refused batch still has to come first after its log has
     [ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode.NONE, ErrorCode.NONE],
   )
 })
+
+t.test('a fetch from a follower that has a live session wakes that session, and other fetches do not', async (t) => {
+  const { node, partition } = world(t)
+  const replicas = [1, 2, 3]
+  partition.apply({ leader: 1, leaderEpoch: EPOCH + 1, partitionEpoch: EPOCH + 1, replicas, isr: replicas })
+  partition.leader.setSession(2, { lastFetchMs: 0 })
+  let wakeCount = 0
+  partition.idleWatchers.add({ waitIndex: -1, onProgress: () => wakeCount++ })
+  const wakeCountAfterFetch = (brokerId: number) => {
+    const fetch = { brokerId, brokerEpoch: 1n, fetchOffset: 0, logStartOffset: 0 }
+    partition.leader.onFollowerFetch(fetch, node.host.clock.monotonic())
+    return wakeCount
+  }
+  t.strictSame([3, 2].map(wakeCountAfterFetch), [0, 1])
+})

@@ -104,3 +104,16 @@ t.test('jitter takes at most its share off a delay, also after very many deliver
   t.ok(delays.every((delayMs) => delayMs >= 500 && delayMs <= 1000))
   t.ok(new Set(delays).size > 1)
 })
+
+t.test('hundreds of runs that complete at once behind an open record become one', async (t) => {
+  const records = new InFlightRecords(0, [], () => SETTINGS, host)
+  for (let count = 0; count < 300; count++) acquire(records, 1, 0, 1000 + count)
+  t.equal(records.runs.length, 300)
+  const changed = []
+  records.acknowledge('a', [{ firstOffset: 1, lastOffset: 299, types: [ACCEPT] }], 0, changed)
+  records.settle(changed, true, 0)
+  t.strictSame(
+    records.runs.map(({ first, last }) => `${first}-${last}`),
+    ['0-0', '1-299'],
+  )
+})
