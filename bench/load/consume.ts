@@ -15,6 +15,8 @@ export interface ConsumeOptions {
   readonly seconds: number
   /** Of record batches. */
   readonly maxBytes: number
+  /** A connection ends at the end of its partitions, instead of beginning again. */
+  readonly readsOnce?: boolean
   readonly tls?: TlsTarget | undefined
 }
 
@@ -30,6 +32,7 @@ export async function consume(bootstrap: string, options: ConsumeOptions): Promi
   const lanes = Array.from({ length: options.connections }, async (_, lane) => {
     const mine = new Map([...from].filter(([partition]) => partition % options.connections === lane))
     const request = new FetchRequest(options.topic, mine)
+    const isAtEnd = () => [...request.offsets].every(([partition, offset]) => offset >= (to.get(partition) ?? 0))
     let askedAt = performance.now()
     await new Promise<void>((resolve, reject) => {
       const scanner = new FetchScanner({
@@ -37,12 +40,13 @@ export async function consume(bootstrap: string, options: ConsumeOptions): Promi
           total.bytes += size
           total.records += recordCount
           const end = to.get(partition) ?? 0
-          request.offsets.set(partition, lastOffset + 1 < end ? lastOffset + 1 : (from.get(partition) ?? 0))
+          const beginsAgain = lastOffset + 1 >= end && !options.readsOnce
+          request.offsets.set(partition, beginsAgain ? (from.get(partition) ?? 0) : lastOffset + 1)
         },
         onResponse: () => {
           latencies.add(performance.now() - askedAt)
           askedAt = performance.now()
-          if (goesOn()) return connection?.write(request.next())
+          if (goesOn() && !(options.readsOnce && isAtEnd())) return connection?.write(request.next())
           connection?.close()
           resolve()
         },

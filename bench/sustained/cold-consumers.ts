@@ -5,6 +5,7 @@
 // Needs root, xfsprogs, cgroup v1, gcc, JDK 17 and Maven. It replaces bench/results/fsync-1ms-cold-consumers.json, or,
 // with fewer rounds, a file whose name begins with partial-.
 
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { PARTITIONS } from '../compare/cases.ts'
 import { type Deployment, deploy } from '../compare/deployment.ts'
@@ -27,7 +28,7 @@ const ROUNDS = 5
 const SECONDS = 5
 /** The consumers also cover the producer's own warm-up, which takes up to a second. */
 const CONSUMER_SECONDS = SECONDS + 1.5
-/** More than the volume can read in a round, so that no consumer gets a record twice. */
+/** More than the volume can read in a round. */
 const HISTORY_SIZE = 1.1e9
 const WARM_UP_SECONDS = 8
 
@@ -76,9 +77,9 @@ async function prepare({ addresses, createTopic }: Deployment): Promise<void> {
 
 async function measure({ addresses, root }: Deployment, volume: Volume, connections: number): Promise<Figures> {
   const address = addresses[0]!
-  volume.evict(root)
+  volume.evict(join(root, 'data'))
   const [consumed, produced] = await Promise.all([
-    consume(address, { ...HISTORY, connections, seconds: CONSUMER_SECONDS, maxBytes: HISTORY_SIZE }),
+    consume(address, { ...HISTORY, connections, seconds: CONSUMER_SECONDS, maxBytes: HISTORY_SIZE, readsOnce: true }),
     latency(address, { ...PRODUCER, seconds: SECONDS }),
   ])
   const readRate = consumed.figures['MB/s']!

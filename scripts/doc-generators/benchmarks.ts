@@ -1,4 +1,4 @@
-// The results of `npm run bench -- sustained` and `npm run bench -- headline` for README.md, docs/guides/sizing.md and
+// The results of the benchmarks `sustained`, `cold-consumers` and `headline` for README.md, docs/guides/sizing.md and
 // docs/reference/performance.md.
 
 import { fileURLToPath } from 'node:url'
@@ -9,6 +9,7 @@ import { kinds } from '../../bench/load/broker.ts'
 import { describe } from '../../bench/machine.ts'
 import { median } from '../../bench/statistics.ts'
 import { readCases, type StoredCases, storedRounds } from '../../bench/stored-cases.ts'
+import { coldTable } from '../../bench/sustained/cold-cases.ts'
 import { type BatchSizeKiB, bottleneckOf, caseName, type NodeCount } from '../../bench/sustained/figures.ts'
 import { sustainedTable } from '../../bench/sustained/table.ts'
 import { table } from './markdown.ts'
@@ -27,15 +28,21 @@ const throughput = (nodes: NodeCount, batchKiB: BatchSizeKiB): Figure => [caseNa
 
 const read = (file: string) => readCases(fileURLToPath(new URL(`../../bench/results/${file}`, import.meta.url)))
 
-export function benchmarkSections(headline = read('headline.json'), sustained = read('fsync-1ms-sustained.json')) {
-  const { columns, rows } = sustainedTable(sustained)
+export function benchmarkSections(
+  headline = read('headline.json'),
+  sustained = read('fsync-1ms-sustained.json'),
+  cold = read('fsync-1ms-cold-consumers.json'),
+) {
+  const captioned = ({ columns, rows }: { columns: string[]; rows: string[][] }, cases: StoredCases) =>
+    [table(columns, rows), ...captions(cases)].join('\n\n')
   return {
     readme: { summary: summary({ ...headline, ...sustained }) },
-    sizing: { sustained: [table(columns, rows), ...captions(sustained)].join('\n\n') },
+    sizing: { sustained: captioned(sustainedTable(sustained), sustained) },
     performance: {
       machine: captions(headline).join('\n\n'),
       clients: clientTable(headline),
       latency: figureTable(headline, 'Time until the acknowledgement', { Median: MEDIAN_LATENCY, p99: P99_LATENCY }),
+      cold: captioned(coldTable(cold), cold),
       failover: figureTable(headline, 'The leader', { 'Is killed with kill -9': KILLED, 'Is frozen': FROZEN }),
       start: figureTable(headline, 'One node', {
         'Time to start': START,
