@@ -30,14 +30,15 @@ import { type ShutdownHook, shutDown } from './shutdown.ts'
 import { until } from './until.ts'
 
 /** Writes nothing. Resolves to what runs the member. Rejects with ConfigError or StorageFault. */
-export async function checkVoter({ host, config, properties, nodeId }: NodeSetup) {
+export async function checkVoter(node: NodeSetup) {
+  const { host, config, nodeId } = node
   const { disk } = host
   const clusterId = checkLogDirs(disk, config, null)
   for (const path of [...logDirPaths(config.get('log.dirs')), config.metadataDirPath]) {
     const identity = identityOf(disk, path)
     if (identity !== null) refuseOtherNode(path, identity, nodeId)
   }
-  const beginning = readBeginning(disk, config, properties)
+  const beginning = await readBeginning(node)
   const voterIds = beginning.staticVoters.map((voter) => voter.nodeId)
   readRecord(disk, config, voterIds)
   return { ...(await findEtcd(host)), beginning, voterIds, clusterId }
@@ -85,7 +86,7 @@ export class VoterRole {
       return isNew && voter.place.problem !== null ? null : voter.access
     }
     const voters = await until(node, 'the other voters', joined, () => voter.place.problem)
-    if (!hasMetadata(host.disk, config)) await awaitRestorer(node, voter)
+    if (!hasMetadata(host.disk, config)) await awaitRestorer(node, voter, voters)
     return { ports, voters }
   }
 
@@ -169,9 +170,9 @@ function ownEndpoints({ nodeId }: NodeSetup, { staticVoters }: Beginning, ports:
  * A restore begins on the first node of a cluster, but voters can only start together. So new voters wait for the first
  * one that has been asked to restore, also while it is down after a failed attempt.
  */
-async function awaitRestorer(node: NodeSetup, voter: Voter): Promise<void> {
+async function awaitRestorer(node: NodeSetup, voter: Voter, access: VoterAccess): Promise<void> {
   const responses = [voter.describe(), ...responsesIn(await voter.known.poll())]
-  const voterIds = voter.access!.voters.map(({ nodeId }) => nodeId)
+  const voterIds = access.voters.map(({ nodeId }) => nodeId)
   const ids = responses.flatMap(({ nodeId, beginsRestore }) =>
     beginsRestore && voterIds.includes(nodeId) ? nodeId : [],
   )

@@ -2,6 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, readFileSync } from 'node:fs'
+import { connect, createServer } from 'node:net'
+import { pipeline } from 'node:stream'
 import { eventually } from '../../harness/until.ts'
 import { expect, refuse } from '../harness.ts'
 import { serversOf, useBootstrapServers, votersOf } from './dynamic-site.ts'
@@ -107,6 +109,29 @@ export const changes = (site: Site) => {
       await site.stop('SIGKILL', 1, 2, 3, 4, 5, 6)
       await site.start(4, 5, 6)
       await voters.are(4, 5)
+    },
+  }
+}
+
+export const balancer = (site: Site) => {
+  useBootstrapServers(site)
+  const voters = votersOf(site)
+  const behind = { 'controller.quorum.bootstrap.servers': `127.0.0.1:${sparePort(8)}` }
+  let targetId = 3
+  createServer((socket) => pipeline(socket, connect(site.controllerPort(targetId), '127.0.0.1'), socket, () => {}))
+    .listen(sparePort(8), '127.0.0.1')
+    .unref()
+  return {
+    'a new disk that a load balancer leads to its own node waits, and joins once it is led to another': async () => {
+      await site.start(1, 2, 3)
+      await site.write('first')
+      await site.stop('SIGKILL', 3)
+      site.wipe(3)
+      await site.launch(3, behind).printed(/has led only to this node/)
+      targetId = 1
+      await site.ready(3)
+      await voters.are(1, 2, 3)
+      await site.checkWhole()
     },
   }
 }

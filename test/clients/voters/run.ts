@@ -5,7 +5,7 @@
 import { parseArgs } from 'node:util'
 import { usePinnedEtcd } from '../cluster/servers.ts'
 import { Report } from '../harness.ts'
-import { changes, moves } from './changes.ts'
+import { balancer, changes, moves } from './changes.ts'
 import { controllerConfigs } from './controller-configs.ts'
 import { cores, fullDisk, instances, restore } from './features.ts'
 import { lifeCycle } from './life-cycle.ts'
@@ -21,6 +21,7 @@ import { versions } from './versions.ts'
 const SUITES = {
   changes,
   moves,
+  balancer,
   newMachines,
   lifeCycle,
   health,

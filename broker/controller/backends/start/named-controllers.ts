@@ -31,6 +31,11 @@ export async function readNamedControllers(node: Node): Promise<NamedController[
   return Promise.all(named)
 }
 
+/** For one of the bootstrap servers. */
+export async function isThisNode(node: Node, address: Address): Promise<boolean> {
+  return (await identify(node, SERVERS, address)) === 'this node'
+}
+
 /** Takes all that a listener's address may be, such as an empty host or port 0, which single nodes do use here. */
 function parse(property: string, entry: string): Address | null {
   const [, id, address] = /^(\d+@)?(?:[\w.-]+:\/\/)?(.*)$/.exec(entry) ?? []

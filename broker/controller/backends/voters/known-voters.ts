@@ -63,7 +63,7 @@ export class KnownVoters {
 
   /** To be called at each start of the node's parts, which load the keys and the login anew. */
   connectAs(node: ClientNode): void {
-    this.#closeClients()
+    this.disconnect()
     this.#node = node
   }
 
@@ -236,9 +236,15 @@ export class KnownVoters {
     return this.clientOf(nodeId).openTunnel(nodeId, this.#quorum!.founding.id, isPeer)
   }
 
+  /** Later calls connect again. Open tunnels stay. */
+  disconnect(): void {
+    for (const client of this.#clients.values()) client.close()
+    this.#clients.clear()
+  }
+
   close(): void {
     this.#saving?.stop()
-    this.#closeClients()
+    this.disconnect()
     this.#isClosed = true
   }
 
@@ -281,11 +287,6 @@ export class KnownVoters {
     if (this.#isClosed) client.close()
     else this.#clients.set(key, client)
     return client
-  }
-
-  #closeClients(): void {
-    for (const client of this.#clients.values()) client.close()
-    this.#clients.clear()
   }
 }
 

@@ -157,6 +157,8 @@ export class Place {
     if (step.action === 'replace') return this.#replace(step, poll)
     // A member that seems unusable gives up its log only if the others do not need it.
     if (directory.nonce === null) return this.isObserver ? null : { as: 'member' }
+    // A new connection to the same address may lead to another node.
+    if (step.action === 'wait' && step.reason === 'only itself') known.disconnect()
     if (step.action === 'wait') this.#wait.failed(waitText(known, poll, step.reason, step.forIds))
     else if (step.action === 'refuse') this.refusal = refusalText(step, stateOf(this.#options.describe()))
     else if (step.action === 'found') {
@@ -170,10 +172,11 @@ export class Place {
   }
 
   #decide(poll: Poll): Step {
-    const { describe, processId } = this.#options
+    const { beginning, describe, processId } = this.#options
     const own = stateOf(describe())
     const areAllHeard = poll.isComplete && poll.silent.length === 0
-    return nextStep({ ...own, nonce: own.nonce ?? processId }, responsesIn(poll).map(stateOf), areAllHeard)
+    const responses = responsesIn(poll).map(stateOf)
+    return nextStep({ ...own, nonce: own.nonce ?? processId }, responses, areAllHeard, beginning.mayBeAlone)
   }
 
   /** The addresses are those at which this node has reached the founders. Each stores what it advertises later. */

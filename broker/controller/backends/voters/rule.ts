@@ -65,17 +65,31 @@ export type Step =
   | { readonly action: 'refuse'; readonly other: VoterState; readonly reason: 'other list' | 'other cluster' }
 
 export type WaitReason =
-  'no majority' | 'being removed' | 'no response' | 'other list' | 'other cluster' | 'not founded' | 'no founder'
+  | 'no majority'
+  | 'being removed'
+  | 'no response'
+  | 'only itself'
+  | 'other list'
+  | 'other cluster'
+  | 'not founded'
+  | 'no founder'
 
 type Own = VoterState & { readonly nonce: string }
 
 const idsOf = (states: readonly VoterState[]) => states.map((one) => one.nodeId)
 const wait = (reason: WaitReason, forIds: readonly number[]): Step => ({ action: 'wait', forIds, reason })
 
-/** `responses` are those of the other nodes. `areAllHeard`: each address in the settings has responded. */
-export function nextStep(own: Own, responses: readonly VoterState[], areAllHeard: boolean): Step {
+/**
+ * `responses` are those of the other nodes. `areAllHeard`: each address in the settings has responded.
+ * `mayBeAlone`: the settings have only an address that can lead to no other node.
+ */
+export function nextStep(own: Own, responses: readonly VoterState[], areAllHeard: boolean, mayBeAlone = false): Step {
   const quorums = responses.flatMap(({ quorum }) => quorum ?? [])
-  if (quorums.length === 0 && own.quorum === null) return stepToBegin(own, responses, areAllHeard)
+  if (quorums.length === 0 && own.quorum === null) {
+    // A load balancer, or a name with several addresses, may lead each node to itself.
+    if (areAllHeard && responses.length === 0 && !mayBeAlone) return wait('only itself', [])
+    return stepToBegin(own, responses, areAllHeard)
+  }
 
   const { source, founderIds } = own.intent
   const isOtherList = ({ list }: KnownQuorum) => !list.isDynamic && idsIn(list).join() !== founderIds.join()

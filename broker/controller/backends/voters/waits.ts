@@ -9,6 +9,12 @@ import type { Intent, Step, VoterState, WaitReason } from './rule.ts'
 
 const WAITS: Readonly<Record<WaitReason, { readonly text: string; readonly of: (found: Description) => string }>> = {
   'no response': { text: 'a new cluster needs all voters', of: () => 'it responds' },
+  'only itself': {
+    text:
+      'controller.quorum.bootstrap.servers has led only to this node, but may stand for others too: ' +
+      "name each controller there by its own listener's address",
+    of: () => 'it responds',
+  },
   'not founded': { text: 'the first voter has to reach all others', of: () => 'its log says what it waits for' },
   'no founder': {
     text:

@@ -78,6 +78,14 @@ t.test('no node begins a quorum while another that it names is silent', async (t
   t.strictSame(wrong, [])
 })
 
+t.test('a node that finds only itself begins a quorum only if its address can lead to no other', async (t) => {
+  for (const source of ['addresses', 'format']) {
+    const own = stateOf(1, 'standalone', { intent: { source, founderIds: [1] } })
+    t.match(nextStep(own, [], true, false), { action: 'wait', reason: 'only itself' })
+    t.match(nextStep(own, [], true, true), { action: 'found', founderIds: [1] })
+  }
+})
+
 t.test('a new quorum knows of every node that has metadata, also of one that does not vote', async (t) => {
   const used = { hasMetadata: true, clusterId: 'A' }
   const [step] = stepsOf([stateOf(1, 'standalone'), stateOf(2, 'unformatted', used), stateOf(3, 'unformatted', used)])
