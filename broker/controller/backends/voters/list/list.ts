@@ -6,6 +6,7 @@
 //        └────────────────────────────────── its member is removed ◀────────────────────────────────┘
 
 import { isObject } from '../../../../../protocol/json.ts'
+import { crc32c } from '../../../../../protocol/records/crc32c.ts'
 import type { ListenerAddress } from '../../../../network/listeners.ts'
 
 const VERSION = 1
@@ -62,7 +63,7 @@ export function withoutVoter(list: VoterList, nodeId: number): VoterList {
 }
 
 /** The form in which etcd, the nodes' files and the calls between nodes have the list. */
-export const listToJson = (list: VoterList): object => ({ version: VERSION, ...list })
+export const listToJson = (list: VoterList): object => ({ version: VERSION, ...list, crc: checksumOf(list) })
 
 /** null if the value is damaged, or of a later release. */
 export function listFromJson(value: unknown): VoterList | null {
@@ -71,7 +72,13 @@ export function listFromJson(value: unknown): VoterList | null {
   if (!isId(epoch) || typeof isDynamic !== 'boolean') return null
   if (!isListOf(voters, isVoter) || voters.length === 0) return null
   if (!isListOf(removedIds, isId) || !isListOf(founderIds, isId)) return null
-  return { epoch, isDynamic, voters, removedIds, founderIds }
+  const list = { epoch, isDynamic, voters, removedIds, founderIds }
+  return value.crc === checksumOf(list) ? list : null
+}
+
+/** etcd has no checksums, and one wrong bit in one copy would otherwise spread to all nodes, or remove a voter. */
+function checksumOf({ epoch, isDynamic, voters, removedIds, founderIds }: VoterList): number {
+  return crc32c(Buffer.from(JSON.stringify([epoch, isDynamic, voters, removedIds, founderIds])))
 }
 
 const isId = (value: unknown): value is number => Number.isSafeInteger(value)
