@@ -13,6 +13,7 @@ import type { Founding } from './rule.ts'
 /** What only a node with the role controller has. */
 export interface OwnPart {
   readonly nodeId: number
+  readonly directoryId: () => string | null
   /** Where the others reach this node, unless they know better. */
   readonly address: () => ListenerAddress
   /** To this node's member. Rejects with NetworkError. */
@@ -54,9 +55,14 @@ export class VoterAccess {
     return idsIn(this.list).map((nodeId) => this.known.entryOf(nodeId))
   }
 
-  /** Whether this node may be the controller. A voter that leaves may, so that it can respond to its removal. */
+  /**
+   * Whether this node may be the controller. A voter that leaves may, so that it can respond to its removal. A machine
+   * that has been replaced may not, because the other nodes would look for the controller at its successor.
+   */
   get mayLead(): boolean {
-    return this.own !== null && (voterIn(this.list, this.own.nodeId)?.state ?? 'joining') !== 'joining'
+    const listed = this.own && voterIn(this.list, this.own.nodeId)
+    if (!listed || listed.state === 'joining') return false
+    return listed.directoryId === null || listed.directoryId === this.own!.directoryId()
   }
 
   /** One for each voter, and this node's first. */

@@ -89,6 +89,7 @@ export class Voter {
     this.#member = member
     this.#access = new VoterAccess(known, {
       nodeId,
+      directoryId: () => options.holdings().directoryId,
       address: () => endpoints[0]!,
       connect: () => member.connect(false),
       changes: () => this.#requests,
