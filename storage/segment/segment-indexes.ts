@@ -112,15 +112,17 @@ export class SegmentIndexes {
   }
 
   readLastPages(done: () => void): void {
-    const { host, lastPages } = this.#environment
     const suffixes = [OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TRANSACTION_INDEX_SUFFIX]
     let leftCount = suffixes.length
     const ended = (): void => {
-      if (--leftCount > 0) return
-      this.#cachedUntilMs = Math.floor(host.clock.monotonic()) + CACHED_FOR_MS
-      done()
+      if (--leftCount === 0) done()
     }
-    for (const suffix of suffixes) lastPages.readPath(this.#segment.path(suffix), ended)
+    for (const suffix of suffixes) this.#environment.lastPages.readPath(this.#segment.path(suffix), ended)
+  }
+
+  /** Makes `needsRead` false for a while. */
+  noteCached(): void {
+    this.#cachedUntilMs = Math.floor(this.#environment.host.clock.monotonic()) + CACHED_FOR_MS
   }
 
   /** Brings the index files up to date. */

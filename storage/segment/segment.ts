@@ -213,7 +213,12 @@ export class Segment {
 
   /** Makes `needsRead` false for a while. */
   readLastPages(isRolled: boolean, done: () => void): void {
-    if (isRolled) this.indexes.readLastPages(() => this.#file.readLastPage(done))
+    // The indexes count as cached from the end of the last read. Otherwise slow reads would be repeated for ever.
+    const ended = (): void => {
+      this.#indexes?.noteCached()
+      done()
+    }
+    if (isRolled) this.indexes.readLastPages(() => this.#file.readLastPage(ended))
     else this.#file.readLastPage(done)
   }
 

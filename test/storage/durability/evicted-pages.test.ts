@@ -164,6 +164,14 @@ t.test('a roll appends to index files of an earlier run', async (t) => {
   t.strictSame([log.segments.length, waiting], [2, []])
 })
 
+t.test('a roll goes on even if each read takes longer than a page counts as cached', async (t) => {
+  const { simulation, node, log } = await restarted()
+  node.disk.options.readLatencyMs = [READ_MS, READ_MS]
+  log.append(record('v', 49_000), 0, 'client')
+  await simulation.run(5 * READ_MS)
+  t.strictSame([log.segments.length, log.writtenEndOffset], [2, 21])
+})
+
 t.test('retention rolls a segment with index files of an earlier run', async (t) => {
   const { simulation, node, log, waiting } = await restarted({ retentionMs: 1 })
   log.updateHighWatermark(20)
