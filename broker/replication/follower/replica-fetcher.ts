@@ -113,7 +113,10 @@ export class ReplicaFetcher {
       },
       onFailed: (follower) => {
         const fetched = this.#partitions.get(keyOf(follower))
-        if (fetched?.follower === follower && fetched.retryAtMs !== WHILE_LEFT_OUT) this.#delay(fetched)
+        if (fetched?.follower !== follower || fetched.retryAtMs === WHILE_LEFT_OUT) return
+        // The failure may be that of a copy which was discarded, and the partition may have become idle since.
+        this.#wake(fetched)
+        this.#delay(fetched)
       },
     })
     this.#warnings = new LogRateLimiter(options.host.clock)
