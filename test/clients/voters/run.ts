@@ -5,12 +5,14 @@
 import { parseArgs } from 'node:util'
 import { usePinnedEtcd } from '../cluster/servers.ts'
 import { Report } from '../harness.ts'
+import { besideRelease } from './beside-release.ts'
 import { balancer, changes, moves } from './changes.ts'
 import { controllerConfigs } from './controller-configs.ts'
 import { cores, fullDisk, instances, restore } from './features.ts'
 import { lifeCycle } from './life-cycle.ts'
 import { growth, recovery, rollback } from './metadata.ts'
 import { newMachines } from './new-machines.ts'
+import { dynamicCores, dynamicInstances, dynamicRecovery, problems } from './observers.ts'
 import { renewal } from './renewal.ts'
 import { health, repairs } from './repairs.ts'
 import { oneController, secured } from './secured.ts'
@@ -23,6 +25,11 @@ const SUITES = {
   moves,
   balancer,
   newMachines,
+  besideRelease,
+  problems,
+  dynamicRecovery,
+  dynamicCores,
+  dynamicInstances,
   lifeCycle,
   health,
   repairs,
