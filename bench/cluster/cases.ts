@@ -76,36 +76,51 @@ function throughput(isSynced: boolean): Case {
   }
 }
 
-/** The longest gap between two acknowledgements of one partition. Each node leads one, and follows the other two. */
 export function gap(signal: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP', victim: Victim) {
   return async (cluster: ThreeNodes) => {
-    const topic = `${signal}-${victim}-${randomUUID()}`
-    await cluster.createTopic(topic, 3)
-    const counts = [0, 0, 0]
-    let longestMs = 0
-    const settings = signal === 'SIGSTOP' ? SHORT_TIMEOUTS : []
-    const producer = await startProducer(cluster, topic, settings, (partition, gapMs) => {
-      counts[partition]!++
-      longestMs = Math.max(longestMs, gapMs)
-    })
-    const untilSteady = async () => {
-      const wanted = counts.map((count) => count + STEADY_ACKNOWLEDGEMENTS)
-      const isSteady = () => counts.every((count, partition) => count >= wanted[partition]!)
-      await until('acknowledgements', () => isSteady() || !producer.running)
-      if (!producer.running) throw new Error(`the producer has ended:\n${producer.lines.slice(-10).join('\n')}`)
-    }
-    try {
-      await untilSteady()
-      await untilSteady()
+    const fail = async () => {
       const node = cluster.nodes[await chooseVictim(cluster, victim)]!
-      longestMs = 0
       if (signal === 'SIGSTOP') node.suspend()
       else await node.kill(signal)
-      await untilSteady()
-      return { 'gap s': longestMs / 1000 }
-    } finally {
-      producer.kill('SIGKILL')
     }
+    return { 'gap s': await longestGap(cluster, signal === 'SIGSTOP' ? SHORT_TIMEOUTS : [], fail) }
+  }
+}
+
+/**
+ * The longest gap between two acknowledgements of one partition, in seconds, from `disturb` until writes are steady
+ * again. Each node leads one partition, and follows the other two. The gap that `prepare` causes does not count.
+ */
+export async function longestGap(
+  cluster: ThreeNodes,
+  settings: readonly string[],
+  disturb: () => Promise<unknown>,
+  prepare?: () => Promise<unknown>,
+): Promise<number> {
+  const topic = `gap-${randomUUID()}`
+  await cluster.createTopic(topic, 3)
+  const counts = [0, 0, 0]
+  let longestMs = 0
+  const producer = await startProducer(cluster, topic, settings, (partition, gapMs) => {
+    counts[partition]!++
+    longestMs = Math.max(longestMs, gapMs)
+  })
+  const untilSteady = async () => {
+    const wanted = counts.map((count) => count + STEADY_ACKNOWLEDGEMENTS)
+    const isSteady = () => counts.every((count, partition) => count >= wanted[partition]!)
+    await until('acknowledgements', () => isSteady() || !producer.running)
+    if (!producer.running) throw new Error(`the producer has ended:\n${producer.lines.slice(-10).join('\n')}`)
+  }
+  try {
+    await untilSteady()
+    await prepare?.()
+    await untilSteady()
+    longestMs = 0
+    await disturb()
+    await untilSteady()
+    return longestMs / 1000
+  } finally {
+    producer.kill('SIGKILL')
   }
 }
 
@@ -171,7 +186,7 @@ const manyPartitions: Case = async (cluster, { partitions: count }) => {
 }
 
 /** Waits, for 15 s at most, for a second in which the cluster uses less than half a core. */
-async function settle(cluster: ThreeNodes): Promise<void> {
+export async function settle(cluster: ThreeNodes): Promise<void> {
   for (let second = 0; second < 15; second++) {
     const before = clusterCpuSeconds(cluster)
     await sleep(1000)

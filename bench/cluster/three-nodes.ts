@@ -97,6 +97,10 @@ export class ThreeNodes {
     return work(admin).finally(() => admin.close())
   }
 
+  controllerPort(id: number): number {
+    return this.#port + 3 + id
+  }
+
   async controllerId(): Promise<number> {
     const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
     const { leaderId } = await eventually('there is a controller', async () => {
@@ -190,7 +194,7 @@ export class ThreeNodes {
 
   /** Returns the path of the file. */
   #writeVoterConfig(id: number, settings: readonly string[]): string {
-    const controllerOf = (id: number) => `127.0.0.1:${this.#port + 3 + id}`
+    const controllerOf = (id: number) => `127.0.0.1:${this.controllerPort(id)}`
     const config = join(this.root, `node${id}.properties`)
     const properties = [
       `node.id=${id}`,

@@ -1,4 +1,4 @@
-// Three Milena voters beside Kafka with the same files, and beside Milena on a separate etcd:
+// Three Milena voters beside Kafka with the same files, and beside Milena on a separate etcd, and changes of the voters:
 // npm run bench -- voters [options]
 //
 //   --rounds N    3 by default. A round starts fresh clusters, which take turns at being first
@@ -21,6 +21,7 @@ import { median } from '../statistics.ts'
 import { format, markdown } from '../table.ts'
 import { FULL_LOAD, gap, sum } from './cases.ts'
 import { NODE_IDS, ThreeNodes } from './three-nodes.ts'
+import { type Changes, measureChanges } from './voter-changes.ts'
 
 const POLL = { pollMs: 20 }
 /** The disk's speed drifts, so two clusters take short turns under load. */
@@ -32,7 +33,7 @@ const MAX_BYTES_PER_TURN = 5e8
 /** A figure of the voters, and the same figure of the cluster with which they are compared. */
 type Pair = readonly [voters: number, other: number]
 
-interface Round {
+interface Round extends Changes {
   readonly startSeconds: Pair
   readonly idleMegabytes: Pair
   readonly megabytesPerSecond: Pair
@@ -76,6 +77,7 @@ async function measureRound(index: number, seconds: number): Promise<Round> {
     idleMegabytes: [own.idleMegabytes, kafka.idleMegabytes],
     megabytesPerSecond,
     pauseSeconds: await withCluster('milena', true, pauses),
+    ...(await withCluster('milena', true, measureChanges)),
   }
 }
 
@@ -153,7 +155,7 @@ const mediansOf = (pairs: readonly Pair[]): Pair => [
 const listOf = (values: readonly number[]) => values.map(format).join(', ')
 
 function summaryOf(rounds: readonly Round[]): string {
-  const row = (title: string, beside: string, name: Exclude<keyof Round, 'pauseSeconds'>) => {
+  const row = (title: string, beside: string, name: Exclude<keyof Round, 'pauseSeconds' | keyof Changes>) => {
     const pairs = rounds.map((round) => round[name])
     const ratios = pairs.map(([own, other]) => own / other)
     return [title, beside, ...mediansOf(pairs), median(ratios), listOf(ratios)]
@@ -164,7 +166,18 @@ function summaryOf(rounds: readonly Round[]): string {
     row('Idle memory of a node with its member, MB', 'Kafka', 'idleMegabytes'),
   ]
   const columns = ['figure', 'other', 'of the voters', 'of the other', 'voters ÷ other', 'in each round']
-  const all = rounds.flatMap(({ pauseSeconds }) => pauseSeconds)
-  const longest = `The longest pause of writes after kill -9 of a voter is ${format(Math.max(...all))} s.`
-  return `${markdown({ title: 'Medians', columns, rows })}\n${longest}\nAll pauses, in seconds: ${listOf(all)}.\n`
+  const longest = (title: string, of: (round: Round) => readonly number[]) => {
+    const all = rounds.flatMap(of)
+    return [title, Math.max(...all), listOf(all)]
+  }
+  const times = [
+    longest('Pause of writes after kill -9 of a voter', (round) => round.pauseSeconds),
+    longest('Pause of writes while a voter is added', (round) => round.addPauseSeconds),
+    longest('Pause of writes while a voter is removed', (round) => round.removePauseSeconds),
+    longest('Pause of writes while a dead voter is replaced', (round) => round.replacePauseSeconds),
+    longest('From starting an empty replacement until it votes', (round) => [round.voteSeconds[0]]),
+    longest('The same if the old address is silent', (round) => [round.voteSeconds[1]]),
+  ]
+  const ofTimes = markdown({ title: 'Faults and changes', columns: ['figure', 'longest, s', 'all, s'], rows: times })
+  return `${markdown({ title: 'Medians', columns, rows })}\n${ofTimes}`
 }
