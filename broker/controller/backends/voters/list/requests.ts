@@ -80,7 +80,9 @@ export class VoterRequests implements VoterChanges {
     const { nodeId } = key
     const deadlineMs = this.#deadlineIn(timeoutMs)
     return asApiError(async () => {
-      const isKnown = (list: VoterList) => voterIn(list, nodeId) !== undefined || this.#observer(nodeId) !== undefined
+      // The last announcement may be that of the node's former disk.
+      const isKnown = (list: VoterList) =>
+        voterIn(list, nodeId) !== undefined || this.#observer(nodeId)?.directoryId === key.directoryId
       await this.#until(isKnown, Math.min(deadlineMs, this.#deadlineIn(OBSERVER_WAIT_MS)))
       const added = await this.#begin(key, () => true)
       if (isRefusal(added)) return added
