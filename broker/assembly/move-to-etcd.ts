@@ -6,8 +6,8 @@ import { KeyUnavailable } from '../../storage/log-cipher.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
 import { DEFAULTS_BEFORE_KAFKA_4, harmfulChanges, isComparable, type SettingChange } from '../config/client-settings.ts'
-import { votersOf } from '../config/controllers.ts'
-import { roleOf } from '../config/node-role.ts'
+import { SERVERS, VOTERS } from '../config/controllers.ts'
+import { entriesOf, JOINS_VOTERS, roleOf } from '../config/node-role.ts'
 import type { Properties } from '../config/properties.ts'
 import { EtcdError } from '../controller/backends/etcd/etcd-error.ts'
 import { connectEtcd } from '../controller/backends/etcd-backend.ts'
@@ -38,6 +38,8 @@ const CONTROLLER_SETTINGS = [
   'auto.leader.rebalance.enable',
 ]
 
+const NO_TARGET = `the settings name no etcd: set milena.etcd.endpoints, or several ${SERVERS} or ${VOTERS}`
+
 export interface MoveResult extends MoveProgress, Pick<LeavingNode, 'nodeId' | 'clusterId' | 'isBroker'> {
   /** As `name=value`: the settings that end with a node which is only a controller, unless the brokers have them. */
   readonly endingSettings: readonly string[]
@@ -46,21 +48,24 @@ export interface MoveResult extends MoveProgress, Pick<LeavingNode, 'nodeId' | '
 }
 
 /**
- * `properties` are those with which the node will run on etcd, and `previous` those with which it has run so far. The
- * move does not wait for the nodes in `lostIds`.
+ * The node will run on etcd with `given`, and has run with `previous` so far. The move does not wait for the nodes in
+ * `lostIds`.
  * @throws {ConfigError} for a problem that the operator can correct.
  */
 export async function moveToEtcd(
   host: Host,
-  properties: Properties,
+  given: Properties,
   action: 'check' | 'run' | 'undo',
   lostIds: readonly number[] = [],
-  previous = properties,
+  previous = given,
 ): Promise<MoveResult> {
-  const isToVoters = roleOf(properties).home !== 'etcd'
-  if (isToVoters && votersOf(properties).length < 2) {
-    throw new ConfigError('the settings name no etcd: set milena.etcd.endpoints, or several controller.quorum.voters')
-  }
+  const isToVoters = roleOf(given).home !== 'etcd'
+  const [voterCount, serverCount] = [entriesOf(given, VOTERS).length, entriesOf(given, SERVERS).length]
+  const namesSeveral = (voterCount || serverCount) > 1
+  const hasOneServer = voterCount === 0 && serverCount === 1
+  if (isToVoters && !namesSeveral && !hasOneServer) throw new ConfigError(NO_TARGET)
+  // The seal makes such a node a voter at its start.
+  const properties = roleOf(given).home === 'own log' ? { ...given, [JOINS_VOTERS]: 'true' } : given
   const shutdownHooks: ShutdownHook[] = []
   const config = new BrokerConfig(properties)
   const context = { host, config, properties, shutdownHooks, hostOf: () => host }
@@ -68,6 +73,10 @@ export async function moveToEtcd(
     await refuseUnmigrated(host.disk, config)
     const node = new LeavingNode(context)
     const { nodeId, clusterId, isBroker } = node
+    // One bootstrap server is enough for a dynamic quorum, so only the log tells whether there are several voters.
+    if (isToVoters && hasOneServer && action !== 'undo' && !node.seal.exists) {
+      if ((node.readLog()?.voters.length ?? 0) < 2) throw new ConfigError(NO_TARGET)
+    }
     // Listeners, keys and logins that would stop the broker's start have to fail while there is a way back.
     if ((isBroker || isToVoters) && action !== 'undo') {
       await checkHosts(host.network, (await setUpNode(host, properties, shutdownHooks)).listeners)
@@ -80,7 +89,7 @@ export async function moveToEtcd(
     const endingSettings = ending.map((name) => `${name}=${properties[name]}`)
     const progress = await move[action](lostIds)
     const isCompared = isBroker && action === 'check' && progress.state === 'unchanged'
-    const changedSettings = isCompared ? compareSettings(node, previous, properties) : []
+    const changedSettings = isCompared ? compareSettings(node, previous, given) : []
     return { nodeId, clusterId, isBroker, endingSettings, changedSettings, ...progress }
   } catch (error) {
     if (error instanceof EtcdError) throw new ConfigError(`${error.message}; the command can be repeated`)

@@ -18,7 +18,7 @@ const REPLICATION_FACTORS = [
 const NAME_THE_VOTERS =
   'For a new cluster, give every node its own node.id, process.roles=broker,controller, ' +
   'controller.listener.names=CONTROLLER, the entry CONTROLLER://HOST:PORT in listeners (on a trusted network, or ' +
-  'secured), and the same controller.quorum.voters=ID@HOST:PORT,... with the ids and those addresses of all nodes'
+  'secured), and the same controller.quorum.bootstrap.servers=HOST:PORT,... with those addresses of three nodes'
 
 /** Whether nothing says where the metadata is, so that the node keeps its own. */
 export const namesNoCluster = (properties: Texts): boolean =>
@@ -66,5 +66,5 @@ function forgottenAddress(properties: Texts): string | null {
   if (properties[ETCD_ENDPOINTS] !== undefined) return `${ETCD_ENDPOINTS} is empty`
   const id = Number(properties['node.id'] ?? properties['broker.id'])
   const isForOthers = id > 1 && properties['listeners'] !== undefined
-  return isForOthers ? `Node ${id} has neither controller.quorum.voters nor ${ETCD_ENDPOINTS}` : null
+  return isForOthers ? `Node ${id} names neither controllers nor ${ETCD_ENDPOINTS}` : null
 }

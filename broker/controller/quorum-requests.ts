@@ -136,7 +136,8 @@ export function addRaftVoter(
     return changing(() => voterChanges.add(key, request.timeoutMs, request.ackWhenCommitted))
   if (voters.some((one) => one.voterId === voterId)) return refused(duplicateVoter(key, keysOf(state)))
   // A log on one node's disk has no replicas.
-  return refused(voterNotReady(key, 'it has not caught up with the leader'))
+  const advice = 'restart it with the addresses of all in controller.quorum.bootstrap.servers'
+  return refused(voterNotReady(key, `node ${state.quorum.nodeId} runs as a single controller; ${advice}`))
 }
 
 export function removeRaftVoter(

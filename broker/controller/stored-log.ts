@@ -9,6 +9,7 @@ import { MetadataImage } from '../metadata/image.ts'
 import { MetadataReplay } from '../metadata/replay.ts'
 import { readQuorumState } from './local-quorum.ts'
 import { checkMetadataLog, hasMetadataLog, segmentFiles } from './log-check.ts'
+import type { QuorumVoters } from './quorum.ts'
 import { listSnapshots, readSnapshotFile, snapshotFileName } from './snapshot-file.ts'
 import { readVoters } from './voters.ts'
 
@@ -22,6 +23,8 @@ export interface StoredMetadata {
   /** Lacks the records of an open metadata transaction, which the next controller would abort. */
   readonly image: MetadataImage
   readonly voters: readonly Voter[]
+  /** With their addresses. null in a static quorum, whose log has no record of them. */
+  readonly recordedVoters: QuorumVoters | null
 }
 
 /** null if the directory holds no metadata. @throws {StorageFault} if it is damaged. */
@@ -51,10 +54,11 @@ export function readStoredLog(disk: Disk, directory: string): StoredMetadata | n
     if (isControl(view, at)) withVoters.push(batch)
   }
   const { image } = replay.publish()
+  const recordedVoters = readVoters(withVoters)
   const voters =
-    readVoters(withVoters)?.voters.map((one) => ({ nodeId: one.voterId, directoryId: one.voterDirectoryId })) ??
+    recordedVoters?.voters.map((one) => ({ nodeId: one.voterId, directoryId: one.voterDirectoryId })) ??
     readQuorumState(disk, directory).voterIds.map((nodeId) => ({ nodeId, directoryId: null }))
-  return image.metadataVersion === 0 ? null : { image, voters }
+  return image.metadataVersion === 0 ? null : { image, voters, recordedVoters }
 }
 
 /** Ends at the first fault, which `checkMetadataLog` has found to be a torn tail. */

@@ -1,7 +1,7 @@
 // Finds the settings of listeners that are valid, but do not do what they seem to. Each finding is a line for the log.
 
 import type { BrokerConfig } from '../config/broker-config.ts'
-import { votersOf } from '../config/controllers.ts'
+import { controllersOf, SERVERS, VOTERS } from '../config/controllers.ts'
 import type { ListenerSetup } from './listener-setup.ts'
 import { parseListeners } from './listeners.ts'
 import { SECURITY_PROTOCOLS } from './security-protocol.ts'
@@ -49,10 +49,16 @@ function* unusedLogins({ staticValues }: BrokerConfig, { protocols, toController
 
 /** A voter connects to the others with the security of its first controller listener, whatever ports the list has. */
 function* misdirectedVoters(config: BrokerConfig, { controllers }: ListenerSetup): Iterable<string> {
-  const own = votersOf(Object.fromEntries(config.staticValues)).find(({ nodeId }) => nodeId === config.nodeId)
-  const matching = controllers.filter(({ listen, advertise }) => [listen.port, advertise?.port].includes(own?.port))
-  if (own === undefined || matching.length === 0 || matching[0] === controllers[0]) return
+  const named = controllersOf(Object.fromEntries(config.staticValues))
+  const own = named.find(({ nodeId }) => nodeId === config.nodeId)
+  // Bootstrap servers have no ids, so any of their ports may be this node's.
+  const ports = (own === undefined ? named.filter(({ nodeId }) => nodeId === undefined) : [own]).map(({ port }) => port)
+  const matching = controllers.filter(({ listen, advertise }) =>
+    [listen, advertise ?? listen].some(({ port }) => ports.includes(port)),
+  )
+  if (matching.length === 0 || matching[0] === controllers[0]) return
   const [listed, first] = [matching[0]!.listen.name, controllers[0]!.listen.name]
-  yield `controller.quorum.voters has this node's port for ${listed}, but nodes connect with ${first}, the first of ` +
-    `${NAMES}: list the ports of ${first}, or put ${listed} first`
+  const property = own === undefined ? SERVERS : VOTERS
+  yield `${property} has this node's port for ${listed}, but nodes connect with ${first}, ` +
+    `the first of ${NAMES}: list the ports of ${first}, or put ${listed} first`
 }

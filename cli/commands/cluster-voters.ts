@@ -82,7 +82,10 @@ async function list(context: Context): Promise<void> {
 async function dynamicControllers(client: KafkaClient): Promise<Controllers> {
   const controllers = await describeControllers(client)
   if (controllers.isDynamic) return controllers
-  const hint = `If the cluster has several voters, run milena cluster voters make-dynamic first; see ${GUIDE}.`
+  const hint =
+    controllers.voters.length > 1
+      ? `Run milena cluster voters make-dynamic first; see ${GUIDE}.`
+      : `Only several voters can change. For a single controller or a separate etcd, see ${GUIDE}.`
   throw new CommandFailure("this cluster's voters cannot change", ExitCode.FAILED, hint)
 }
 
@@ -94,7 +97,8 @@ async function add(context: Context, id: number, address: Address | undefined): 
   let found = await dynamicControllers(client)
   for (const untilMs = clock.monotonic() + OBSERVER_WAIT_MS; !isIn([...found.voters, ...found.observers]); ) {
     if (clock.monotonic() >= untilMs) {
-      const hint = `Start it with controller among its process.roles, and with the voters' addresses; see ${GUIDE}.`
+      const restart = found.voters.length === 1 ? ' A single controller has to restart with its address too.' : ''
+      const hint = `Start it with the role controller and the voters' addresses.${restart} See ${GUIDE}.`
       throw new CommandFailure(`no node ${id} has connected to the voters`, ExitCode.NOT_FOUND, hint)
     }
     await client.sleep(POLL_MS, context.interruption())

@@ -17,7 +17,7 @@ import type { Host, Timer } from '../../host/host.ts'
 import { every } from '../../host/scheduling/every.ts'
 import { join } from '../file-names.ts'
 
-const NAME = '.milena-reserve'
+export const RESERVE_FILE = '.milena-reserve'
 /** A metadata record takes some hundred bytes, a checkpoint of 10,000 partitions 300 KB. */
 const SIZE = 1024 * 1024
 /** The catalog's part, and the most that it takes of a disk. Recording the upload of 1 GiB takes up to 1 MiB. */
@@ -76,7 +76,7 @@ export class DiskReserve {
   constructor(host: Host, directory: string, hasCatalogPart: boolean) {
     this.#host = host
     this.directory = directory
-    this.#path = join(directory, NAME)
+    this.#path = join(directory, RESERVE_FILE)
     const { freeSize, totalSize } = this.#space()
     this.#wholeSize = SIZE + (hasCatalogPart ? Math.min(CATALOG_SIZE, Math.floor(totalSize * MAX_CATALOG_FRACTION)) : 0)
     if (freeSize > LARGEST_DISK) return

@@ -81,6 +81,6 @@ export function downloadNotes(
 
 /** The factors for transactions and share groups do not count, because a single node that uses neither leaves them. */
 const asksForReplicas = (config: BrokerConfig): boolean =>
-  (config.get('controller.quorum.voters') ?? []).length > 1 ||
+  config.role.home === 'voters' ||
   config.get('offsets.topic.replication.factor') > 1 ||
   config.get('default.replication.factor') > 1

@@ -1,11 +1,14 @@
 // Reviews the ports of the brokers, the controllers and etcd: whether a stranger gets in, and when certificates expire.
 //
 // A broker does not report the properties of a single listener, so each port with TLS is asked itself, without any
-// credentials. Only addresses that the cluster's own properties name are connected to.
+// credentials. Only addresses that the cluster's own properties or its quorum name are connected to.
 
 import { request } from 'node:https'
 import { controllersOf } from '../../../broker/config/controllers.ts'
 import { parsePairs } from '../../../broker/network/listeners.ts'
+import { describeControllers } from '../../../client/admin/voter-changes.ts'
+import { asClientError, ClientError } from '../../../client/errors.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { expiryOf } from '../../../host/certificate-chain.ts'
 import { isLoopback } from '../../../host/ip-address.ts'
 import { type Address, formatAddress } from '../../../host/network.ts'
@@ -137,10 +140,22 @@ function openController(subject: string, listener: Endpoint, protocol: string): 
 }
 
 /** Of the controllers that are none of the brokers. They are judged by the protocol with which brokers call them. */
-export async function reviewControllers(brokers: readonly ConfiguredBroker[], examiner: Examiner): Promise<Finding[]> {
+export async function reviewControllers(
+  client: KafkaClient,
+  brokers: readonly ConfiguredBroker[],
+  examiner: Examiner,
+): Promise<Finding[]> {
+  // The voters of a dynamic quorum may have changed since the files were written, and bootstrap servers have no ids.
+  const quorum = await describeControllers(client).catch(asClientError)
+  const voters = quorum instanceof ClientError || !quorum.isDynamic ? [] : quorum.voters
+  const current = voters.flatMap(({ id, endpoint }) => (endpoint === null ? [] : { ...endpoint, nodeId: id }))
+  const controllersFor = (broker: ConfiguredBroker) =>
+    current.length > 0
+      ? current
+      : controllersOf(Object.fromEntries(CONTROLLER_LISTS.map((name) => [name, textOf(broker, name)])))
   const hasCombinedNode = brokers.some((broker) => textOf(broker, 'process.roles').trim() !== 'broker')
   const named = brokers.flatMap((broker) =>
-    controllersOf(Object.fromEntries(CONTROLLER_LISTS.map((name) => [name, textOf(broker, name)])))
+    controllersFor(broker)
       .filter(({ nodeId }) => (nodeId === undefined ? !hasCombinedNode : brokers.every(({ id }) => id !== nodeId)))
       .map((address) => [formatAddress(address), { address, broker }] as const),
   )

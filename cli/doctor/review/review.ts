@@ -56,7 +56,7 @@ async function reviewCluster(client: KafkaClient, examiner: Examiner): Promise<F
     onEach(configured, (broker) => reviewSettings(broker, nodeCount)),
     onEach(configured, (broker) => reviewListeners(broker, examiner)),
     reviewBackups(client, configured),
-    reviewControllers(configured, examiner),
+    reviewControllers(client, configured, examiner),
     reviewEtcd(configured, examiner),
   ])
   return parts.flat()
@@ -83,7 +83,7 @@ async function reviewMetadata(client: KafkaClient, configured: readonly Configur
   const message = `with ${countOf(length, length === 1 ? 'controller' : 'voter')}, nothing fails over once one is lost`
   const cure =
     length === 1
-      ? 'Name three voters in controller.quorum.voters, as docs/guides/from-kafkas-files.md says.'
+      ? 'Run three voters, as docs/guides/change-voters.md says.'
       : 'A majority of two is both of them. Add a third, as docs/guides/change-voters.md says.'
   return [problem(subject, 'single-controller', message, cure)]
 }

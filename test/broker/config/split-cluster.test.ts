@@ -22,7 +22,7 @@ t.test('ZooKeeper with a sign of other brokers is an error for a new node, and a
     { 'broker.id': '2', 'controller.quorum.voters': ' ' },
   ]) {
     const properties = { ...ZOOKEEPER, ...sign }
-    t.match(ofNewNode(properties), { isError: true, message: /controller\.quorum\.voters=/ })
+    t.match(ofNewNode(properties), { isError: true, message: /controller\.quorum\.bootstrap\.servers=/ })
     const ofOldNode = splitClusterFinding(properties, () => false)
     t.match(ofOldNode, { isError: false, message: /a cluster of its own/ })
   }

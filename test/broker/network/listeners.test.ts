@@ -80,6 +80,10 @@ t.test('settings of listeners that have no effect are named', async (t) => {
   t.same(linesOf({}), [])
   for (const [more, line] of [
     [{ 'controller.listener.names': 'NEW,OLD' }, /port for OLD, but nodes connect with NEW/],
+    [
+      { 'controller.quorum.voters': '', 'controller.quorum.bootstrap.servers': 'a:3,b:3' },
+      /bootstrap.servers has this node's port for NEW, but nodes connect with OLD/,
+    ],
     [{ 'controller.listener.names': 'OLD,NEW,THIRD' }, /entries of controller.listener.names: THIRD$/],
     [{ 'process.roles': 'controller' }, /opens no listener for clients: PLAINTEXT$/],
     [{ 'process.roles': 'controller', listeners: 'OLD://a:2,NEW://a:3', 'advertised.listeners': 'X://a:1' }, /: X$/],

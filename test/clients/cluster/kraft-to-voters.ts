@@ -1,21 +1,24 @@
 // A Kafka cluster with three voters becomes a Milena cluster from its unchanged files, while Java clients run. A first
 // attempt is undone.
 //
-//   node --conditions=milena-source test/clients/cluster/kraft-to-voters.ts [--separate] [--lost]
+//   node --conditions=milena-source test/clients/cluster/kraft-to-voters.ts [--separate] [--lost] [--dynamic]
 //
 //   --separate   three controllers and two brokers, instead of three nodes with both roles
 //   --lost       there is no first attempt, and one voter loses its directory before the move
+//   --dynamic    Kafka's quorum is dynamic, and its bootstrap servers name only some of the voters
 
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { retried } from '../../harness/until.ts'
 import { expect, run } from '../harness.ts'
 import { jars } from '../java/kafka.ts'
 import * as site from './kraft-site.ts'
 import { usePinnedEtcd } from './servers.ts'
 
-const { separate, lost } = parseArgs({ options: { separate: { type: 'boolean' }, lost: { type: 'boolean' } } }).values
+const FLAG = { type: 'boolean' } as const
+const { separate, lost, dynamic } = parseArgs({ options: { separate: FLAG, lost: FLAG, dynamic: FLAG } }).values
 const BROKERS = separate ? [1, 2] : [1, 2, 3]
 const VOTERS = separate ? [3, 4, 5] : BROKERS
 const NODES = [...new Set([...BROKERS, ...VOTERS])]
@@ -34,7 +37,18 @@ const directoryOf = (id: number) => join(site.root, `node${id}`)
 const move = (id: number, options: readonly string[], exitCode = 0) =>
   site.command(['cluster', 'move-to-etcd', site.configOf(id), ...options], exitCode)
 
+const diskOf = (id: number) => `MilenaPeerDirectory0${id}A`
+const entryOf = (id: number) => `${id}@${site.controllerAddress(id)}`
+
+function formatOptions(id: number): string[] {
+  if (!dynamic) return []
+  if (!VOTERS.includes(id)) return ['--no-initial-controllers']
+  return ['--initial-controllers', VOTERS.map((voter) => `${entryOf(voter)}:${diskOf(voter)}`).join()]
+}
+
 async function startKafka(id: number): Promise<void> {
+  // The first node has a single address, as a single node has.
+  const servers = VOTERS.filter((voter) => voter !== LAST_VOTER).slice(0, id === 1 ? 1 : 2)
   const listeners = {
     ...(BROKERS.includes(id) && { broker: site.brokerListeners(id) }),
     ...(VOTERS.includes(id) && { controller: `CONTROLLER://${site.controllerAddress(id)}` }),
@@ -42,11 +56,13 @@ async function startKafka(id: number): Promise<void> {
   site.configure(id, [
     `process.roles=${Object.keys(listeners)}`,
     `listeners=${Object.values(listeners)}`,
-    `controller.quorum.voters=${VOTERS.map((voter) => `${voter}@${site.controllerAddress(voter)}`)}`,
+    dynamic
+      ? `controller.quorum.bootstrap.servers=${servers.map(site.controllerAddress)}`
+      : `controller.quorum.voters=${VOTERS.map(entryOf)}`,
     'metadata.log.max.record.bytes.between.snapshots=4000',
     ...site.commonProperties(id, BROKERS.length),
   ])
-  await kafka.format(id, '--cluster-id=MilenaPeerKafkaBrokerA')
+  await kafka.format(id, '--cluster-id=MilenaPeerKafkaBrokerA', ...formatOptions(id))
   await kafka.start(id)
 }
 
@@ -106,6 +122,16 @@ const steps = {
     await checkState()
     await clients.verify()
   },
+  ...(dynamic && {
+    async "the quorum is dynamic, and has Kafka's voters"() {
+      const rowOf = (id: number) => {
+        const disk = lost && id === LAST_VOTER ? '' : diskOf(id)
+        return new RegExp(`${id} +${site.controllerAddress(id)} +(leader|follower) +${disk}`)
+      }
+      await retried(async () => expect(await site.admin('cluster voters'), ...VOTERS.map(rowOf)))
+      expect(await site.admin(`cluster voters remove ${LAST_VOTER} --dry-run`), /Would remove/)
+    },
+  }),
   async 'a voter cannot return to Kafka, and the others go on without it'() {
     const id = VOTERS[1]!
     await site.stop(id)

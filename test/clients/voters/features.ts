@@ -46,9 +46,9 @@ export const instances = (site: Site) => ({
   },
 })
 
-export const restore = (site: Site) => ({
+export const restore = (site: Site, quorum = {}) => ({
   'three empty voters that start together restore a backup': async () => {
-    const bucket = { 'milena.backup.enable': 'true', 'milena.remote.url': `file://${site.root}/bucket` }
+    const bucket = { ...quorum, 'milena.backup.enable': 'true', 'milena.remote.url': `file://${site.root}/bucket` }
     mkdirSync(`${site.root}/bucket`)
     site.settings = () => bucket
     await site.start(1, 2, 3)
@@ -56,9 +56,15 @@ export const restore = (site: Site) => ({
     await eventually('a restore point', () => site.command([...at(site, 1), 'backups', 'take']), WAIT)
     await site.stop('SIGKILL', 1, 2, 3)
     for (const id of site.voterIds) site.wipe(id)
-    site.settings = () => ({ ...bucket, 'milena.remote.restore': 'true' })
+    // Only the voters' addresses say that more nodes will come.
+    const single = { 'default.replication.factor': '1', 'offsets.topic.replication.factor': '1' }
+    site.settings = () => ({ ...bucket, ...single, 'min.insync.replicas': '1', 'milena.remote.restore': 'true' })
     await site.start(1, 2, 3)
     await site.command([...at(site, 2), 'backups', 'progress', '--wait'])
+    await site.admin(async (admin) => {
+      const { topics } = await admin.fetchTopicMetadata({ topics: ['saved'] })
+      assert.equal(topics[0].partitions[0].isr.length, 3)
+    })
     expect(await site.command([...at(site, 3), 'consume', 'saved', '--until', 'end']), /^saved$/m)
     await site.write('later')
     await site.stop('SIGKILL', 1, 2, 3)

@@ -5,6 +5,7 @@ import { cpSync, renameSync } from 'node:fs'
 import { MilenaProcess } from '../../harness/milena-process.ts'
 import { retried } from '../../harness/until.ts'
 import { expect, refuse } from '../harness.ts'
+import { useBootstrapServers } from './dynamic-site.ts'
 import { type Site, WAIT } from './site.ts'
 
 const SINGLE = { 'controller.quorum.voters': undefined, 'default.replication.factor': '1', 'min.insync.replicas': '1' }
@@ -48,14 +49,16 @@ export const growth = (site: Site) => {
   }
 }
 
-export const recovery = (site: Site) => {
+export const recovery = (site: Site, observerIds: number[] = []) => {
   let ownId = ''
+  if (observerIds.length > 0) useBootstrapServers(site)
   return {
     'after the loss of two disks, the voters wait': async () => {
-      await site.start(1, 2, 3)
+      await site.start(1, 2, 3, ...observerIds)
       await site.write('before')
       await site.checkWhole()
       ownId = await clusterId(site)
+      await site.stop('SIGKILL', ...observerIds)
       await site.stop('SIGTERM', 1, 2, 3)
       site.wipe(1)
       site.wipe(2, 'milena-quorum')
@@ -64,15 +67,15 @@ export const recovery = (site: Site) => {
     },
     'a new quorum waits for the recovery of the metadata': async () => {
       await site.stop('SIGTERM', 3)
-      site.wipe(3, 'milena-quorum')
-      site.launch(3)
+      for (const id of [3, ...observerIds]) site.wipe(id, 'milena-quorum')
+      for (const id of [3, ...observerIds]) site.launch(id)
       for (const id of [2, 3]) await site.nodes.get(id)!.printed(/the voters lack metadata.*milena metadata recover/)
       await site.nodes.get(1)!.printed(/has yet to come from nodes 2, 3/)
     },
     'milena metadata recover lets the waiting nodes go on': async () => {
       const printed = await site.command(['metadata', 'recover', site.file(3), '--without', '1', '--yes'])
       expect(printed, /belongs in the voters' quorum/, /Recovered the metadata/)
-      await site.ready(1, 2, 3)
+      await site.ready(1, 2, 3, ...observerIds)
       assert.equal(await clusterId(site), ownId)
       await site.write('after')
       await site.checkWhole()

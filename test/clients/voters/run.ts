@@ -8,6 +8,7 @@ import { Report } from '../harness.ts'
 import { besideRelease } from './beside-release.ts'
 import { balancer, changes, moves } from './changes.ts'
 import { controllerConfigs } from './controller-configs.ts'
+import { serversOf } from './dynamic-site.ts'
 import { cores, fullDisk, instances, restore } from './features.ts'
 import { lifeCycle } from './life-cycle.ts'
 import { growth, recovery, rollback } from './metadata.ts'
@@ -41,11 +42,13 @@ const SUITES = {
   controllerConfigs,
   growth,
   recovery,
+  recoveryDynamic: (site: Site) => recovery(site, [4]),
   rollback,
   rollbackKept: (site: Site) => rollback(site, 2),
   cores,
   instances,
   restore,
+  restoreDynamic: (site: Site) => restore(site, serversOf(site, [1, 2, 3])),
   fullDisk,
 }
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { path: { type: 'boolean' } } })

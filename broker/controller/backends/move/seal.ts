@@ -16,6 +16,8 @@ import { exists } from '../marker.ts'
 export const IMPORTED_SUFFIX = '.imported'
 const FILE = 'milena-moved-to-etcd.log'
 const STARTED_FILE = 'milena-started'
+/** See to-voters.ts. */
+export const REPORTED = 'milena-reported'
 
 export class Seal {
   readonly logPath: string

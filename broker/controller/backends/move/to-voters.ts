@@ -15,9 +15,9 @@ import { LeavingNode, nodeIdsOf } from './leaving-node.ts'
 import { Move, type MoveProgress } from './move.ts'
 import { missingText } from './move-record.ts'
 import type { MoveStore } from './move-store.ts'
+import { REPORTED } from './seal.ts'
 
 const WITHOUT = 'milena-without'
-const REPORTED = 'milena-reported'
 
 /** The nodes have no place in which to agree on a random id. */
 const moveIdOf = ({ clusterId }: LeavingNode): string => `voters-${clusterId}`
@@ -83,7 +83,7 @@ export async function reportToVoters(context: NodeContext, store: MoveStore): Pr
   if ((await store.read()).move === null) await store.begin(moveIdOf(node), node.clusterId)
   const { cluster, move } = await store.read()
   if (move?.id !== moveIdOf(node) || (cluster !== null && cluster.importedFrom !== move.id)) {
-    const advice = 'check controller.quorum.voters, or go back with milena cluster move-to-etcd --undo'
+    const advice = "check the voters' addresses in the settings, or go back with milena cluster move-to-etcd --undo"
     throw new StorageFault(node.path, `is sealed for a move, but the voters have other metadata: ${advice}`)
   }
   if (!host.disk.exists(`${logPath}/${REPORTED}`)) replaceFile(host.disk, logPath, REPORTED, '')

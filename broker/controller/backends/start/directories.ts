@@ -7,18 +7,20 @@ import {
   METADATA_LOG,
   parsePartitionDirectory,
 } from '../../../../storage/file-names.ts'
+import { RESERVE_FILE } from '../../../../storage/limits/disk-reserve.ts'
+import { StorageFault } from '../../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
+import { SERVERS } from '../../../config/controllers.ts'
 import { logDirPaths } from '../../../config/log-dir-path.ts'
 import { isKafka } from '../../../metadata/features.ts'
-import { BOOTSTRAP_FILE } from '../../bootstrap-file.ts'
 import { hasMetadataLog } from '../../log-check.ts'
-import { readSnapshotFile } from '../../snapshot-file.ts'
-import { readQuorumRecords } from '../../voters.ts'
+import type { StoredMetadata } from '../../stored-log.ts'
 import { exists, findMarker, MARKER_KINDS } from '../marker.ts'
 import { Seal } from '../move/seal.ts'
 import { isBeingReplaced } from '../recovery/local-log.ts'
 import { findUnmigrated } from '../zookeeper.ts'
 import type { Directories, Format } from './facts.ts'
+import { readFormat } from './format.ts'
 
 /** @throws {StorageFault} if a metadata log that has to be read is damaged. */
 export async function readDirectories(disk: Disk, config: BrokerConfig): Promise<Directories> {
@@ -29,10 +31,10 @@ export async function readDirectories(disk: Disk, config: BrokerConfig): Promise
     ...use,
     logPath: `${path}/${METADATA_LOG}`,
     isRecovering: exists(disk, `${path}/${METADATA_COPY}`) || isBeingReplaced(disk, path),
-    format: use.wasUsed ? null : unlessFailed(() => readFormat(disk, path), null),
+    format: use.wasUsed ? null : unlessFailed(() => formatOf(disk, path), null),
     isFormatted: isFormatted(disk, config),
     unmigrated,
-    hasSharedLog: config.role.isVoter && unmigrated === null && (await hasSharedLog(disk, config)),
+    hasSharedLog: unmigrated === null && (await (config.role.isVoter ? hasSharedLog : hasOtherVoters)(disk, config)),
   }
 }
 
@@ -66,12 +68,9 @@ export function hasOwnMetadata(disk: Disk, config: BrokerConfig): boolean {
   return findMarker(disk, config) === null || hasMetadataLog(disk, seal.logPath)
 }
 
-function readFormat(disk: Disk, path: string): Format | null {
-  if (!disk.exists(`${path}/${META_PROPERTIES}`)) return null
-  const snapshot = readSnapshotFile(disk, `${path}/${METADATA_LOG}`, { endOffset: 0, epoch: 0 })
-  if (snapshot === null && !disk.exists(`${path}/${BOOTSTRAP_FILE}`)) return null
-  const { kraftVersion, voters } = readQuorumRecords(snapshot === null ? [] : [snapshot])
-  return { voterIds: (voters ?? []).map(({ voterId }) => voterId), isDynamic: kraftVersion > 0 }
+function formatOf(disk: Disk, path: string): Format | null {
+  const found = readFormat(disk, path)
+  return found && { voterIds: found.voters.map(({ voterId }) => voterId), isDynamic: found.kraftVersion > 0 }
 }
 
 function hasLogs(disk: Disk, path: string): boolean {
@@ -81,13 +80,34 @@ function hasLogs(disk: Disk, path: string): boolean {
   return disk.list(path).some(({ name, isDirectory }) => isDirectory && isLog(name))
 }
 
-async function hasSharedLog(disk: Disk, config: BrokerConfig): Promise<boolean> {
+async function readOwnLog(disk: Disk, config: BrokerConfig): Promise<StoredMetadata | null> {
   const seal = new Seal(disk, config)
-  if (seal.exists || findMarker(disk, config) !== null) return false
-  const stored = (await import('../../stored-log.ts')).readStoredLog(disk, seal.logPath)
+  if (seal.exists || findMarker(disk, config) !== null) return null
+  return (await import('../../stored-log.ts')).readStoredLog(disk, seal.logPath)
+}
+
+async function hasSharedLog(disk: Disk, config: BrokerConfig): Promise<boolean> {
+  const stored = await readOwnLog(disk, config)
   if (stored === null) return false
   const brokerIds = [...stored.image.brokers.values()].filter(isKafka).map(({ id }) => id)
   return [...stored.voters.map(({ nodeId }) => nodeId), ...brokerIds].some((id) => id !== config.nodeId)
+}
+
+/**
+ * A voter of Kafka's dynamic quorum may have one bootstrap server, as a single node has. Opening its log refuses it
+ * too, but only after the directories have changed. So this reads the log only if Milena has never opened them.
+ */
+async function hasOtherVoters(disk: Disk, config: BrokerConfig): Promise<boolean> {
+  if (config.role.home !== 'own log' || (config.get(SERVERS) ?? []).length === 0) return false
+  if (logDirPaths(config.get('log.dirs')).some((path) => exists(disk, `${path}/${RESERVE_FILE}`))) return false
+  try {
+    const voters = (await readOwnLog(disk, config))?.recordedVoters?.voters ?? []
+    return voters.some(({ voterId }) => voterId !== config.nodeId)
+  } catch (error) {
+    // Opening the log repairs the damage, or reports it.
+    if (error instanceof DiskError || error instanceof StorageFault) return false
+    throw error
+  }
 }
 
 /** Opening a directory that cannot be read fails as well, and reports it. */

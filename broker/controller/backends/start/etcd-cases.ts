@@ -53,7 +53,7 @@ function otherCluster(_: NodeFacts, etcd: Etcd): Explanation {
   const { path, clusterId } = etcd.opened!
   const theirs = etcd.cluster!.clusterId
   if (isOfVoters(etcd)) {
-    const advice = `check controller.quorum.voters and the voters' disks; if they have lost this cluster, ${RECOVER}`
+    const advice = `check the voters' addresses and their disks; if they have lost this cluster, ${RECOVER}`
     return { path, message: `belongs to cluster ${clusterId}, but the voters have ${theirs}: ${advice}` }
   }
   const advice = isImport(etcd)

@@ -52,7 +52,7 @@ export interface Directories {
   readonly markers: Readonly<Partial<Record<MarkerKind, string>>>
   /** Present if their metadata is still in ZooKeeper. */
   readonly unmigrated: { readonly path: string; readonly reason: string } | null
-  /** They have a metadata log that Kafka keeps on other nodes too. Only a voter looks for that. */
+  /** They have a metadata log that Kafka keeps on other nodes too. A single controller counts only other voters. */
   readonly hasSharedLog: boolean
 }
 

@@ -34,8 +34,9 @@ export const NODE_CASES = [
     // The move finds the newest of Kafka's logs, and keeps Kafka from going on with any of them.
     name: 'shared log',
     action: 'refuse',
-    when: 'A voter has the metadata log of a Kafka cluster with several nodes, which has not been moved.',
-    applies: ({ settings, directories }) => settings.role.isVoter && directories.hasSharedLog,
+    when: 'A controller has the metadata log of a Kafka cluster with several nodes, which has not been moved.',
+    applies: ({ settings, directories }) =>
+      (settings.role.isVoter || settings.role.home === 'own log') && directories.hasSharedLog,
     explain: ({ directories }) => ({
       path: directories.logPath,
       message: `has the metadata of a Kafka cluster, which must move first: ${MOVE_TO_VOTERS}`,

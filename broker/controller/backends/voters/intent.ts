@@ -1,17 +1,18 @@
 // What a controller's settings, and the format of its directory, say about the cluster that it may begin.
 
 import { type ControllerEntry, controllersOf, type VoterEntry, votersOf } from '../../../config/controllers.ts'
-import { readBootstrap } from '../../bootstrap-file.ts'
-import { readVoters } from '../../voters.ts'
+import type { QuorumVoters } from '../../quorum.ts'
 import type { NodeContext } from '../backend.ts'
+import { REPORTED, Seal } from '../move/seal.ts'
 import { hasMetadata } from '../start/directories.ts'
+import { readFormat } from '../start/format.ts'
 import { isThisNode } from '../start/named-controllers.ts'
 import type { Intent } from './rule.ts'
 
 export interface Beginning {
   /** Those of controller.quorum.voters, if it names several. */
   readonly staticVoters: readonly VoterEntry[]
-  /** The first voters that Kafka's storage tool has written. null unless it has formatted an unused directory. */
+  /** The first voters, as Kafka's storage tool or the log of a quorum that moves from Kafka names them. */
   readonly formattedIds: readonly number[] | null
   /** Whom the node asks first. */
   readonly addresses: readonly ControllerEntry[]
@@ -21,23 +22,32 @@ export interface Beginning {
 
 type Node = Pick<NodeContext, 'host' | 'config' | 'properties' | 'listeners'>
 
-/** A format says nothing once the directory has been used, because the voters may have changed since. */
 export async function readBeginning(node: Node): Promise<Beginning> {
   const { config, properties } = node
-  const { disk } = node.host
   const listed = votersOf(properties)
   const addresses = controllersOf(properties)
   const mayBeAlone = addresses.length === 1 && (await isThisNode(node, addresses[0]!))
   if (listed.length > 1) return { staticVoters: listed, formattedIds: null, addresses, mayBeAlone }
-  const bootstrap = hasMetadata(disk, config) ? null : readBootstrap(disk, config.metadataDirPath)
-  if (bootstrap === null) return { staticVoters: [], formattedIds: null, addresses, mayBeAlone }
+  const written = await readWrittenVoters(node)
+  if (written === null) return { staticVoters: [], formattedIds: null, addresses, mayBeAlone }
   const [listener] = config.get('controller.listener.names') ?? []
-  const formatted = (readVoters([bootstrap])?.voters ?? []).map(({ voterId, endpoints }) => {
+  const formatted = written.voters.map(({ voterId, endpoints }) => {
     const { host, port } = endpoints.find(({ name }) => name === listener?.toUpperCase()) ?? endpoints[0]!
     return { nodeId: voterId, host, port }
   })
   const formattedIds = formatted.map(({ nodeId }) => nodeId).sort((left, right) => left - right)
   return { staticVoters: [], formattedIds, addresses: [...addresses, ...formatted], mayBeAlone }
+}
+
+/**
+ * A format says nothing once the directory has been used, because the voters may have changed since. A quorum that
+ * moves from Kafka keeps the voters of its log, which its bootstrap servers need not name.
+ */
+async function readWrittenVoters({ host: { disk }, config }: Node): Promise<QuorumVoters | null> {
+  if (!hasMetadata(disk, config)) return readFormat(disk, config.metadataDirPath)
+  const { isPending, logPath } = new Seal(disk, config)
+  if (!isPending || disk.exists(`${logPath}/${REPORTED}`)) return null
+  return (await import('../../stored-log.ts')).readStoredLog(disk, logPath)?.recordedVoters ?? null
 }
 
 /** `namedIds` are those of the nodes at all `addresses`, or none while any of these is silent. */

@@ -159,7 +159,7 @@ export class Place {
     if (directory.nonce === null) return this.isObserver ? null : { as: 'member' }
     // A new connection to the same address may lead to another node.
     if (step.action === 'wait' && step.reason === 'only itself') known.disconnect()
-    if (step.action === 'wait') this.#wait.failed(waitText(known, poll, step.reason, step.forIds))
+    if (step.action === 'wait') this.#wait.failed(waitText(known, poll, step, this.intent))
     else if (step.action === 'refuse') this.refusal = refusalText(step, stateOf(this.#options.describe()))
     else if (step.action === 'found') {
       known.follow({

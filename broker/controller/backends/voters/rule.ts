@@ -34,7 +34,7 @@ export interface KnownQuorum {
 export interface Intent {
   /**
    * - `voters`: controller.quorum.voters names them, and the quorum is static.
-   * - `format`: Kafka's storage tool has named them. There are none after --no-initial-controllers.
+   * - `format`: Kafka's storage tool or Kafka's log names them. There are none after --no-initial-controllers.
    * - `addresses`: they are the nodes at controller.quorum.bootstrap.servers. There are none until all have responded.
    */
   readonly source: 'voters' | 'format' | 'addresses'

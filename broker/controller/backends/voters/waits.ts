@@ -1,11 +1,19 @@
 // The words in which a controller says for whom it waits, or why it refuses to join.
 
+import { SERVERS, VOTERS } from '../../../config/controllers.ts'
 import { voterName } from './access.ts'
 import { type Description, stateOf } from './calls.ts'
 import { otherVotersText } from './directory.ts'
 import type { KnownVoters, Poll } from './known-voters.ts'
 import { idsIn } from './list/list.ts'
 import type { Intent, Step, VoterState, WaitReason } from './rule.ts'
+import { NO_VOTER } from './voter-client.ts'
+
+type Wait = Step & { readonly action: 'wait' }
+
+const TO_GROW =
+  `if that is a single node, restart it with its own address and those of the new controllers in ${SERVERS}, ` +
+  `and without ${VOTERS}`
 
 const WAITS: Readonly<Record<WaitReason, { readonly text: string; readonly of: (found: Description) => string }>> = {
   'no response': { text: 'a new cluster needs all voters', of: () => 'it responds' },
@@ -18,8 +26,8 @@ const WAITS: Readonly<Record<WaitReason, { readonly text: string; readonly of: (
   'not founded': { text: 'the first voter has to reach all others', of: () => 'its log says what it waits for' },
   'no founder': {
     text:
-      'this node only joins a cluster, because it was formatted for that ' +
-      'or is not among its controller.quorum.bootstrap.servers',
+      `this node only joins a cluster, because it was formatted for that or is not among its ${SERVERS}; ` +
+      'docs/guides/change-voters.md says which nodes begin one',
     of: () => 'it has no cluster yet',
   },
   'other list': {
@@ -44,18 +52,27 @@ const WAITS: Readonly<Record<WaitReason, { readonly text: string; readonly of: (
 
 function intentText({ source, founderIds }: Intent): string {
   if (source !== 'format') return `it names ${founderIds.join(', ')}`
-  if (founderIds.length > 1) return `it was formatted with --initial-controllers for ${founderIds.join(', ')}`
+  if (founderIds.length > 1)
+    return `its --initial-controllers, or the voters in Kafka's log, are ${founderIds.join(', ')}`
   return `it was formatted with ${founderIds.length === 0 ? '--no-initial-controllers' : '--standalone'}`
 }
 
-export function waitText(known: KnownVoters, poll: Poll, reason: WaitReason, forIds: readonly number[]): string {
-  const { text, of } = WAITS[reason]
+export function waitText(known: KnownVoters, poll: Poll, { reason, forIds }: Wait, own: Intent): string {
   const details = forIds.map((nodeId) => {
     const found = poll.statuses.get(nodeId) ?? 'it has not responded'
-    return `${voterName(known.entryOf(nodeId))}: ${typeof found === 'string' ? found : of(found)}`
+    return `${voterName(known.entryOf(nodeId))}: ${typeof found === 'string' ? found : WAITS[reason].of(found)}`
   })
-  const silent = reason === 'no response' ? poll.silent.filter(({ entry }) => entry.nodeId === undefined) : []
-  return [...details, ...silent.map(({ entry, error }) => `${voterName(entry)}: ${error.message}`), text].join('; ')
+  if (reason !== 'no response') return [...details, WAITS[reason].text].join('; ')
+  const silent = poll.silent.filter(({ entry }) => entry.nodeId === undefined)
+  const isSingle = silent.some(({ error }) => error.code === NO_VOTER)
+  const unheard = silent.map(({ entry, error }) => `${voterName(entry)}: ${error.message}`)
+  return [...details, ...unheard, isSingle ? TO_GROW : silenceText(own)].join('; ')
+}
+
+function silenceText({ source, founderIds }: Intent): string {
+  if (source !== 'format' || founderIds.length > 1) return WAITS['no response'].text
+  if (founderIds.length === 0) return 'this node was formatted with --no-initial-controllers, and only joins a cluster'
+  return `a single first voter, as after --standalone, waits for all ${SERVERS}, because one may have the cluster`
 }
 
 export function refusalText({ other, reason }: Step & { readonly action: 'refuse' }, own: VoterState): string {

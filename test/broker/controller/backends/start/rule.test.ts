@@ -191,6 +191,7 @@ const INVARIANTS = {
   },
   'a single node with data starts': ({ settings, directories, store, step }) => {
     const isSingle = settings.role.home === 'own log' && directories.wasUsed && !isMarked(directories)
+    if (isSingle && directories.hasSharedLog) return step.action === 'refuse'
     return !(isSingle && directories.unmigrated === null && !store?.isSuperseded) || step.action !== 'refuse'
   },
 }
