@@ -1,9 +1,10 @@
 // The listeners that a container gets if the user names none. The broker's own default is loopback, which no published
 // port reaches.
 
-import { votersOf } from '../../broker/config/controllers.ts'
+import { controllersOf } from '../../broker/config/controllers.ts'
 import { actsOfListener, saslRowOfListener } from '../../broker/config/listener-configs.ts'
 import { parsePairs } from '../../broker/network/listeners.ts'
+import { mayBeVoter } from './first-voters.ts'
 import { DEFAULT_HTTP_LISTENER } from './health-address.ts'
 import type { Settings } from './settings.ts'
 
@@ -38,7 +39,8 @@ export function controllerListenerOf(settings: Settings): Listener {
 }
 
 /** Whether other nodes have to reach this one. */
-export const isInCluster = ({ role }: Settings): boolean => role.home !== 'own log' || role.isControllerOnly
+export const isInCluster = (settings: Settings): boolean =>
+  settings.role.home !== 'own log' || settings.role.isControllerOnly || mayBeVoter(settings)
 
 export function addListeners(settings: Settings): void {
   if (!settings.has('listeners')) addKafkaListeners(settings)
@@ -46,16 +48,27 @@ export function addListeners(settings: Settings): void {
 }
 
 export function addKafkaListeners(settings: Settings): void {
-  const { unresolved, role } = settings
+  const { role } = settings
   if (!role.isControllerOnly) addClientListeners(settings)
-  if (!role.isControllerOnly && !role.isVoter) return
+  if (!role.isControllerOnly && !mayBeVoter(settings)) return
   if (listenersOf(settings).some(({ isController }) => isController)) return
-  const ownId = Number(settings.get('node.id') ?? settings.get('broker.id') ?? 1)
-  const port = votersOf(unresolved).find(({ nodeId }) => nodeId === ownId)?.port ?? 9093
+  const port = controllerPortOf(settings)
   settings.added['listeners'] = [
     ...settings.list('listeners'),
     `${controllerListenerOf(settings).name}://:${port}`,
   ].join()
+}
+
+/** The port at which the settings expect this controller, or else the one that all bootstrap servers have. */
+function controllerPortOf(settings: Settings): number {
+  const { voters = [] } = settings.firstVoters ?? {}
+  const named = [...controllersOf(settings.unresolved), ...(voters === 'standalone' ? [] : voters)]
+  const servers = named.filter(({ nodeId }) => nodeId === undefined)
+  const own =
+    named.find(({ nodeId }) => nodeId === settings.nodeId) ??
+    servers.find(({ host }) => host === settings.variable('HOSTNAME')) ??
+    servers.find((one) => servers.every(({ port }) => port === one.port))
+  return own?.port ?? 9093
 }
 
 function addClientListeners(settings: Settings): void {

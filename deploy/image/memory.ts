@@ -6,6 +6,7 @@ import { dirname } from 'node:path'
 import { CORES_DIRECTORY, coreCount, coresFault, MAX_CORES } from '../../broker/config/cores.ts'
 import { UsageError } from '../../cli/arguments.ts'
 import type { ContainerFiles } from './container-files.ts'
+import { mayBeVoter } from './first-voters.ts'
 import type { Settings } from './settings.ts'
 
 const MIB = 1024 * 1024
@@ -39,7 +40,7 @@ export function fitMemory(settings: Settings, files: ContainerFiles): string[] {
   if (limit < ADVISED_SIZE)
     settings.warn(`${described} is enough only for light loads; allow ${ADVISED_SIZE / MIB} MiB`)
   const cores = fitCores(settings, files, limit)
-  const usable = limit - (settings.role.isVoter ? MEMBER_SIZE : 0)
+  const usable = limit - (mayBeVoter(settings) ? MEMBER_SIZE : 0)
   if (usable < FULL_SIZE) {
     for (const [name, size] of Object.entries(BUDGETS)) settings.fill(name, Math.floor(size * (usable / FULL_SIZE)))
   }

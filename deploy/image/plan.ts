@@ -5,11 +5,12 @@ import type { Environment } from '../../cli/environment.ts'
 import { translateBitnami } from './bitnami.ts'
 import { addFormattedUsers, translateConfluent } from './confluent.ts'
 import { ContainerFiles } from './container-files.ts'
+import { readFirstVoters } from './first-voters.ts'
 import { addListeners, addWebListeners } from './listeners.ts'
 import { fitMemory } from './memory.ts'
 import { checkOtherVariables, translateLogLevels } from './other-variables.ts'
 import { Settings } from './settings.ts'
-import { checkInitialControllers, leaveZooKeeper } from './topology.ts'
+import { leaveZooKeeper } from './topology.ts'
 import { placeData } from './volumes.ts'
 import { advertiseHostName, declareTopics } from './wurstmeister.ts'
 
@@ -30,6 +31,7 @@ export function planStart(
   const command = parseArguments(['serve', ...words])
   if (command.name !== 'serve') return null
   const settings = new Settings(words, command, environment, files)
+  settings.firstVoters = readFirstVoters(settings, files)
   advertiseHostName(settings)
   addListeners(settings)
   leaveZooKeeper(settings)
@@ -41,6 +43,5 @@ export function planStart(
   checkOtherVariables(settings)
   addWebListeners(settings)
   placeData(settings, files)
-  checkInitialControllers(settings, files)
   return { settings, nodeOptions: fitMemory(settings, files) }
 }

@@ -18,6 +18,23 @@ const MOUNTED_FILES = [
   '/opt/bitnami/kafka/config/server.properties',
 ]
 
+export interface FirstVoter {
+  readonly nodeId: number
+  readonly host: string
+  readonly port: number
+  readonly directoryId: string
+}
+
+/** Those of a dynamic quorum. See first-voters.ts. */
+export interface FirstVoters {
+  /** The variable or the program, for messages. */
+  readonly source: string
+  /** Empty after --no-initial-controllers. */
+  readonly voters: readonly FirstVoter[] | 'standalone'
+  /** The one that the program was given. */
+  readonly clusterId: string | null
+}
+
 export class Settings {
   /** The arguments of `milena serve`, without the added properties. */
   readonly words: readonly string[]
@@ -32,6 +49,8 @@ export class Settings {
   /** By the property that names the file. The start writes the file, and then adds the property. */
   readonly generatedFiles = new Map<string, { readonly path: string; readonly text: string }>()
   readonly messages: { readonly level: 'info' | 'warn'; readonly message: string }[] = []
+  /** For which the start formats new directories. */
+  firstVoters: FirstVoters | null = null
   /** Variables that the image has dealt with. */
   readonly #taken = new Set<string>()
   readonly #arguments: Properties
@@ -89,6 +108,10 @@ export class Settings {
   /** By the settings so far. */
   get role(): NodeRole {
     return roleOf(this.unresolved)
+  }
+
+  get nodeId(): number {
+    return Number(this.get('node.id') ?? this.get('broker.id') ?? 1)
   }
 
   /** Whether the setting has a value under any of its names, such as log.dir for log.dirs. */

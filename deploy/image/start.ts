@@ -3,8 +3,10 @@
 
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { ListenerError } from '../../broker/network/listeners.ts'
 import { UsageError } from '../../cli/arguments.ts'
 import { splitSecrets } from '../../cli/secret-arguments.ts'
+import { DiskError } from '../../host/disk.ts'
 import { realHost } from '../../host/real/host.ts'
 import { ContainerFiles } from './container-files.ts'
 import { saveHttpListeners } from './health-address.ts'
@@ -12,12 +14,16 @@ import { planStart } from './plan.ts'
 
 const COMMAND = join(import.meta.dirname, '../cli/milena.js')
 
-function start(words: readonly string[]): never {
+async function start(words: readonly string[]): Promise<never> {
   const plan = planStart(words, process.env)
   if (plan === null) return serve([], words, process.env)
   const { settings, nodeOptions } = plan
-  const { logger } = realHost({ logFormat: settings.get('milena.log.format') === 'json' ? 'json' : 'text' })
+  const host = realHost({ logFormat: settings.get('milena.log.format') === 'json' ? 'json' : 'text' })
+  const { logger } = host
   for (const { level, message } of settings.messages) logger[level](message)
+  if (settings.firstVoters !== null && !words.includes('--check')) {
+    await (await import('./format.ts')).formatDirectories(host, settings, new ContainerFiles())
+  }
   try {
     saveHttpListeners(settings.get('milena.http.listeners') ?? '')
   } catch (error) {
@@ -43,9 +49,9 @@ function serve(nodeOptions: readonly string[], words: readonly string[], env: No
 }
 
 try {
-  start(process.argv.slice(2))
+  await start(process.argv.slice(2))
 } catch (error) {
-  if (!(error instanceof UsageError)) throw error
+  if (!(error instanceof UsageError || error instanceof DiskError || error instanceof ListenerError)) throw error
   process.stderr.write(`milena: ${error.message}\n`)
   process.exitCode = 2
 }

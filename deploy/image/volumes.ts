@@ -24,10 +24,7 @@ export function placeData(settings: Settings, files: ContainerFiles): void {
   const offered = DATA_DIRECTORIES.filter((one) => isOnVolume(one) && volumeOf(one, mounts)?.path !== '/tmp')
   if (!settings.has('log.dirs')) settings.fill('log.dirs', choose(offered, files))
 
-  const logDirs = settings.list(settings.get('log.dirs') === undefined ? 'log.dir' : 'log.dirs')
-  const metadataDirs = settings.list('metadata.log.dir')
-  const usesLogDirs = metadataDirs.length === 0 || !settings.role.isControllerOnly
-  const directories = [...(usesLogDirs ? logDirs : []), ...metadataDirs].map((path) => resolve(path))
+  const directories = directoriesOf(settings)
   for (const directory of directories) {
     if (!isOnVolume(directory) && offered.length > 0) {
       throw new UsageError(
@@ -45,6 +42,14 @@ export function placeData(settings: Settings, files: ContainerFiles): void {
   if (first === undefined || !isOnVolume(first) || settings.list(SERVICE).length === 0) return
   const instances = resolve(settings.get('milena.instances.dir') ?? `${first}-instances`)
   if (!isOnVolume(instances)) guardInstances(settings, instances, files)
+}
+
+/** Those that the node uses, with the log directories first. */
+export function directoriesOf(settings: Settings): string[] {
+  const logDirs = settings.list(settings.get('log.dirs') === undefined ? 'log.dir' : 'log.dirs')
+  const metadataDirs = settings.list('metadata.log.dir')
+  const usesLogDirs = metadataDirs.length === 0 || !settings.role.isControllerOnly
+  return [...(usesLogDirs ? logDirs : []), ...metadataDirs].map((path) => resolve(path))
 }
 
 /** Instances whose directory is on no volume are turned off, unless the user has asked for the REST API or has some. */

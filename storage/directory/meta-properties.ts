@@ -98,7 +98,7 @@ export function refuseOtherNode(directory: string, found: StoredProperties, node
   throw new StorageFault(directory, reason)
 }
 
-function writeMetaProperties(disk: Disk, directory: string, properties: MetaProperties, now: number): void {
+export function writeMetaProperties(disk: Disk, directory: string, properties: MetaProperties, now: number): void {
   const text = [
     '#',
     `#${new Date(now).toUTCString()}`,

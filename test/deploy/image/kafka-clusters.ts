@@ -11,6 +11,8 @@ import { type Context, expectRecords, kcat, produce } from './suite.ts'
 type Variables = Record<string, string>
 
 const VOTERS = [1, 2, 3]
+const COMBINED = [4, 5, 6]
+const CLUSTER_ID = 'MilenaPeerKafkaBrokerA'
 const HOST = 'localhost:9004'
 const nameOf = (id: number) => `node${id}`
 const quorum = (ids: number[]) => ids.map((id) => `${id}@${nameOf(id)}:9093`).join()
@@ -63,6 +65,79 @@ async function expectRecovery(project: Project, name: string): Promise<void> {
 
 export async function kafkaClusters(context: Context): Promise<void> {
   for (const kind of [separateControllers, combinedWithTls, mixedWithLogins]) await (await kind(context)).down()
+}
+
+export async function dynamicQuorums(context: Context): Promise<void> {
+  for (const kind of [initialControllers, formattedByScripts, onlyBootstrapServers]) await (await kind(context)).down()
+}
+
+/** As `settings`, for a combined node of a dynamic quorum. */
+function dynamicSettings(id: number, serverIds: number[]): Variables {
+  const { CONTROLLER_QUORUM_VOTERS: _, ...others } = settings(id, 'broker,controller', [id], 'PLAINTEXT')
+  return { ...others, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: serverIds.map((one) => `${nameOf(one)}:9093`).join() }
+}
+
+async function expectVoters(project: Project, ...patterns: RegExp[]): Promise<void> {
+  const list = () => shell(project.container('node4'), 'milena cluster voters -b node4:19092')
+  await retried(async () => expect(await list(), ...patterns), { limitMs: 60_000 })
+}
+
+async function initialControllers({ report, createProject }: Context): Promise<Project> {
+  const diskOf = (id: number) => `MilenaPeerDirectory0${id}A`
+  const services = nodes(COMBINED, '/bitnami/kafka', (id) => ({
+    environment: {
+      ...prefixed('KAFKA_CFG_', dynamicSettings(id, [4])),
+      KAFKA_INITIAL_CONTROLLERS: COMBINED.map((one) => `${one}@${nameOf(one)}:9093:${diskOf(one)}`).join(),
+      KAFKA_CLUSTER_ID: CLUSTER_ID,
+    },
+  }))
+  const project = await createProject(services)
+  await report.check("Bitnami's initial controllers vote with their directory ids, and start again", async () => {
+    const voters = COMBINED.map((id) => new RegExp(`${id} +${nameOf(id)}:9093 +(leader|follower) +${diskOf(id)}`))
+    await project.up(...Object.keys(services))
+    await expectVoters(project, ...voters)
+    await expectService(3)
+    for (const name of Object.keys(services)) await project.container(name).kill()
+    await project.up(...Object.keys(services))
+    await expectVoters(project, ...voters)
+    await expectRecords(HOST, ['served'])
+  })
+  return project
+}
+
+async function formattedByScripts({ report, createProject }: Context): Promise<Project> {
+  const services = nodes([4, 5], '/var/lib/kafka/data', (id) => {
+    const option = id === 4 ? '--standalone' : '--no-initial-controllers'
+    const format = `kafka-storage format --cluster-id=${CLUSTER_ID} -c /etc/kafka/kafka.properties ${option}`
+    return {
+      environment: prefixed('KAFKA_', { ...dynamicSettings(id, [4, 5]), CONTROLLER_QUORUM_AUTO_JOIN_ENABLE: 'true' }),
+      read_only: false,
+      command: ['bash', '-c', `${format} && exec /etc/confluent/docker/run`],
+    }
+  })
+  const project = await createProject(services)
+  await report.check('a script formats one node as the first voter, and the other joins it', async () => {
+    await project.up(...Object.keys(services))
+    await expectVoters(project, /4 +node4:9093 +(leader|follower)/, /5 +node5:9093 +(leader|follower)/)
+    expect(project.container('node5').output, /this node is being added/, new RegExp(`cluster ${CLUSTER_ID},`))
+    await expectService(2)
+  })
+  return project
+}
+
+async function onlyBootstrapServers({ report, createProject }: Context): Promise<Project> {
+  const services = nodes(COMBINED, '/var/lib/kafka/data', (id) => {
+    const given = dynamicSettings(id, COMBINED)
+    const LISTENERS = given.LISTENERS!.replaceAll('://:', '://0.0.0.0:')
+    return { environment: { ...prefixed('KAFKA_', { ...given, LISTENERS }), CLUSTER_ID } }
+  })
+  const project = await createProject(services)
+  await report.check("Apache's nodes with bootstrap servers and wildcard listeners form one cluster", async () => {
+    await project.up(...Object.keys(services))
+    await expectVoters(project, ...COMBINED.map((id) => new RegExp(`${id} +${nameOf(id)}:9093 +(leader|follower)`)))
+    await expectService(3)
+  })
+  return project
 }
 
 async function separateControllers({ report, createProject }: Context): Promise<Project> {

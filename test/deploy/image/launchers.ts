@@ -135,6 +135,7 @@ export async function launchers({ report, image, directory, network }: Context):
         `${alter} --add-config 'SCRAM-SHA-256=[password=a,iterations=8192]'`,
         'kafka-storage format -c /tmp/other.properties',
         'kafka-storage format --add-scram',
+        'kafka-storage format --standalone --no-initial-controllers',
         'kafka-storage info',
       ]) {
         const { code, stderr } = await container.exec(['sh', '-c', command])

@@ -42,15 +42,6 @@ function start(
   return { properties, nodeOptions, warnings: [...own, ...warnings] }
 }
 
-t.test('a new node whose initial controllers are other nodes is refused, unless they are its voters', async (t) => {
-  const node = { KAFKA_CFG_NODE_ID: '2', KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: 'b:9093' }
-  const several = { ...node, KAFKA_INITIAL_CONTROLLERS: '1@a:9093:one,2@b:9093:two' }
-  t.throws(() => start(several), refusal(/KAFKA_INITIAL_CONTROLLERS names 1@a:9093:one.*QUORUM_VOTERS/))
-  t.doesNotThrow(() => start(several, { files: { '/var/lib/milena/data/meta.properties': '' } }), 'it has data')
-  t.doesNotThrow(() => start({ ...several, KAFKA_CFG_CONTROLLER_QUORUM_VOTERS: '1@a:9093,2@b:9093' }))
-  t.doesNotThrow(() => start({ ...node, KAFKA_INITIAL_CONTROLLERS: '2@b:9093:two' }))
-})
-
 t.test('without settings the broker and the console can be published, and the metrics cannot', async (t) => {
   t.strictSame(start(), {
     properties: {

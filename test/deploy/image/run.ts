@@ -19,14 +19,14 @@ import { installCompose, Project } from '../compose.ts'
 import { assembleImage, buildImage, programImage } from '../image.ts'
 import { alone } from './alone.ts'
 import { cluster, earlierVolumes, single } from './compose-files.ts'
-import { kafkaClusters } from './kafka-clusters.ts'
+import { dynamicQuorums, kafkaClusters } from './kafka-clusters.ts'
 import { kafkaImages } from './kafka-images.ts'
 import { kafkaTopics } from './kafka-topics.ts'
 import { launchers } from './launchers.ts'
 import type { Context } from './suite.ts'
 import { systemd } from './systemd.ts'
 
-const CLUSTERS = { cluster, earlierVolumes, kafkaClusters }
+const CLUSTERS = { cluster, earlierVolumes, kafkaClusters, dynamicQuorums }
 const SUITES: Record<string, (context: Context) => Promise<void>> = {
   alone,
   single,
