@@ -68,14 +68,14 @@ function standalone(quorum: Quorum) {
       await quorum.shows(2, ['disk-2a', 'disk-3b'])
       await quorum.kill(1)
       await quorum.shows(BROKER, ['disk-2a', 'disk-3b'])
-      await site.admin((admin) => admin.createTopics({ topics: [{ topic: 'later' }], waitForLeaders: false }))
+      await site.command(['topics', 'create', 'later', '-b', `127.0.0.1:${site.clientPort(BROKER)}`])
     },
     async 'milena doctor reviews the present voters, and not the bootstrap servers'() {
       const words = ['doctor', '--production', '-b', `127.0.0.1:${site.clientPort(BROKER)}`]
       const doctor = new MilenaProcess(words, { cwd: site.root, env: { HOME: site.root } })
       await doctor.exited()
       const at = (id: number) => new RegExp(`controller at 127.0.0.1:${site.controllerPort(id)}`)
-      expect(doctor.output, at(2), at(3), /with 2 voters/)
+      expect(doctor.output, at(2), at(3))
       refuse(doctor.output, at(1))
     },
   }

@@ -145,6 +145,7 @@ export class Quorum {
   /** For a call that has to succeed. Its outcome is not recorded. */
   async read(name: string, viaId: number, ...words: string[]): Promise<string> {
     const { exitCode, output } = await tool(name, ...this.through(viaId), ...words)
+    if (exitCode !== 0 && process.env['VERBOSE']) process.stdout.write(`# ${words} at ${viaId}: ${output}\n`)
     assert.equal(exitCode, 0, output)
     return this.#named(output)
   }
