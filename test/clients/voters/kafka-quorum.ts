@@ -146,6 +146,7 @@ export class Quorum {
   async read(name: string, viaId: number, ...words: string[]): Promise<string> {
     const { exitCode, output } = await tool(name, ...this.through(viaId), ...words)
     if (exitCode !== 0 && process.env['VERBOSE']) process.stdout.write(`# ${words} at ${viaId}: ${output}\n`)
+    if (/Timed out waiting for a node assignment/.test(output)) this.outcomes.push(`${name} found no node to ask`)
     assert.equal(exitCode, 0, output)
     return this.#named(output)
   }

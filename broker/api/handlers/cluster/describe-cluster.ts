@@ -41,14 +41,19 @@ export const describeCluster = controlHandler('DescribeCluster', (services, requ
 
 /**
  * A node knows the other voters' addresses only for its first controller listener. At any other it names itself as the
- * controller, as a broker does, and passes the requests on.
+ * controller, as a broker does, and passes the requests on. It does the same while no voter is the controller, because
+ * Kafka's admin client would not ask again, and would wait until its call times out.
  */
 function controllersOf({ voters, controllerListeners, controller, nodeId }: ControlServices, listener: string) {
   const own = controllerListeners.find(({ name }) => name === listener)!
   const isFirst = own === controllerListeners[0]
-  const known = isFirst && voters().length > 0 ? voters() : [{ ...own, nodeId }]
+  const listed = isFirst ? voters() : []
+  const isListed = (id: number) => listed.some((voter) => voter.nodeId === id)
+  const namesItself = !isFirst || (listed.length > 0 && !isListed(controller.controllerId))
+  const needsOwn = listed.length === 0 || (namesItself && !isListed(nodeId))
+  const known = needsOwn ? [...listed, { ...own, nodeId }] : listed
   return {
-    controllerId: isFirst ? controller.controllerId : nodeId,
+    controllerId: namesItself ? nodeId : controller.controllerId,
     brokers: known.map(({ nodeId: brokerId, host, port }) => ({ brokerId, host, port, rack: null, isFenced: false })),
   }
 }
