@@ -60,7 +60,13 @@ function standalone(quorum: Quorum) {
       await quorum.format(3, JOINING)
       await quorum.start(3)
       expect(await quorum.remove(3, former, BROKER), /^exit 0: Removed +KRaft controller 3 with directory id disk-3a/)
-      expect(await quorum.add(3, BROKER), /^exit 0: Added controller 3 with directory id disk-3b/)
+      const add = async () => {
+        quorum.outcomes.length = recordedCount
+        expect(await quorum.add(3, BROKER), /^exit 0: Added controller 3 with directory id disk-3b/)
+      }
+      const recordedCount = quorum.outcomes.length
+      // Kafka's leader refuses while it backs off from the node's former process.
+      await (quorum.isKafka ? retried(add, WAIT) : add())
       await quorum.shows(BROKER, ['disk-1a', 'disk-2a', 'disk-3b'])
     },
     async 'the first voter is removed, and the others go on without it'() {

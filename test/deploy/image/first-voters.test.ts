@@ -101,5 +101,5 @@ t.test('the first voters are also read from a snapshot without feature levels, a
   const name = snapshotFileName({ endOffset: 0, epoch: 0 })
   writeFileSync(`${root}${DATA}/__cluster_metadata-0/${name}`, Buffer.concat([...batches]))
   const properties = { 'node.id': '2', 'log.dirs': root + DATA }
-  t.strictSame((await readBeginning(host.disk, new BrokerConfig(properties), properties)).formattedIds, [1, 2])
+  t.strictSame((await readBeginning({ host, config: new BrokerConfig(properties), properties })).formattedIds, [1, 2])
 })
