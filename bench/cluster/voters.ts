@@ -1,4 +1,4 @@
-// Three Milena voters beside Kafka with the same files, and beside Milena on a separate etcd, and changes of the voters:
+// Three Milena voters beside Kafka with the same files and beside Milena on a separate etcd, and changes of voters:
 // npm run bench -- voters [options]
 //
 //   --rounds N    3 by default. A round starts fresh clusters, which take turns at being first

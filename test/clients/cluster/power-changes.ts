@@ -81,7 +81,7 @@ export async function prepareChange(
         await command.stop('SIGKILL')
       }
       const { state, member } = await standingOf(watched, changed.id)
-      return `node ${changed.id} is ${state} and has ${member}, node ${leader.id} has led, and node ${deadId} stays dead`
+      return `node ${changed.id} is ${state} and has ${member}, node ${leader.id} has led, node ${deadId} stays dead`
     },
     async checkEnded(running) {
       if (action === 'add' && !running.includes(changed)) return
