@@ -12,7 +12,7 @@ await t.test('a FIFO queue refuses an earlier handle while it has the message', 
   const queue = await sqs.createQueue('handles.fifo', FIFO)
   await queue.send('a', { MessageGroupId: 'g' })
   const [{ ReceiptHandle }] = await queue.receive({ VisibilityTimeout: 0 })
-  const [current] = await queue.receive()
+  const [current] = await queue.receive({ WaitTimeSeconds: 1 })
   for (const name of ['DeleteMessage', 'ChangeMessageVisibility']) {
     const { body } = await sqs.call(name, { QueueUrl: queue.url, ReceiptHandle, VisibilityTimeout: 0 })
     t.match(body.message, /The receipt handle has expired/)
