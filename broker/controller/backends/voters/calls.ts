@@ -10,7 +10,8 @@ import type { VoterState } from './rule.ts'
 export const VOTER_CLIENT_ID = 'milena-voter'
 
 export const OTHER_QUORUM =
-  'it belongs to another quorum: check its address and its disk, or restart a broker after a recovery'
+  'it belongs to another quorum: check its address and its disk; after a recovery, restart a broker, ' +
+  'and move milena-quorum away on a controller'
 
 const FIRST = versions(0, 0, { flexible: 0 })
 const optionalText = () => string({ nullable: true })
