@@ -4,7 +4,7 @@ import t from 'tap'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { inletName } from '../../../broker/metadata/derived-topics.ts'
 import { startReassignments } from '../../../client/admin/reassignments.ts'
-import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
+import { GROUP_TOPIC, SHARE_TOPIC } from '../../../protocol/internal-topics.ts'
 import { bodies, QueueCluster } from './queue-cluster.ts'
 
 const NOTICE_MS = 45_000
@@ -90,6 +90,10 @@ for (const [queueId, otherId] of [
 await t.test('another node relays when the first one cannot', async (t) => {
   const { cluster, topic, queue, group } = await start(5)
   await placeApart(cluster, topic, 3, 2)
+  // Changes of groups and share state are not relayed, so their coordinators need a replica that node 3 can reach.
+  const moves = [GROUP_TOPIC, SHARE_TOPIC].map((name) => ({ topic: name, partition: 0, to: [5] }))
+  t.same(await cluster.complete(startReassignments(cluster.nodes.localClient(1).as(BROKER), moves)), [])
+  await cluster.nodes.simulation.run(10_000)
   await cut(cluster, [2, 3])
   // The controller must reach every node, so only its requests to the queue's node fail.
   cluster.nodes.simulation.network.block('node1', { host: 'node3', port: 9092 })
