@@ -10,8 +10,10 @@ import {
   removeVoter,
 } from '../../client/admin/voter-changes.ts'
 import { checkVoters, describeVoters, withFaults } from '../../client/admin/voters.ts'
+import { hasCode } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { type Address, formatAddress } from '../../host/network.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { destructive, examples, integer } from '../options.ts'
@@ -20,6 +22,8 @@ import { countOf } from '../output/units.ts'
 
 /** A node tells the voters of itself within a second or two of its start. */
 const OBSERVER_WAIT_MS = 5000
+/** A new controller completes a removal at its next poll of the voters. */
+const LEAVE_WAIT_MS = 5000
 const POLL_MS = 250
 /** Stands for the directory of a voter that has died before it could store its id. Milena then takes any. */
 const ANY_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAAQ'
@@ -50,13 +54,16 @@ function parseAddress(text: string): Address {
   return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port) }
 }
 
-/** Tests each voter now, if the brokers can. */
+/** Where the brokers can test a voter, the test alone decides, because a new controller has not heard from all yet. */
 async function statesOf(client: KafkaClient) {
   const [described, checked] = await Promise.all([
     describeVoters(client),
     liveBrokerIds(client).then((ids) => checkVoters(client, ids)),
   ])
-  return withFaults(described, checked?.faults ?? [])
+  const tested = described.map((voter) =>
+    voter.state === 'down' && checked?.ids.includes(voter.id) ? { ...voter, state: 'follower' as const } : voter,
+  )
+  return withFaults(tested, checked?.faults ?? [])
 }
 
 async function list(context: Context): Promise<void> {
@@ -112,8 +119,20 @@ async function add(context: Context, id: number, address: Address | undefined): 
     await context.confirm(`Add voter ${id}?`)
   }
   const endpoint = { name: found.voters[0]?.endpoint?.name ?? '', host: '', port: 0, ...address }
-  if (!isDryRun) await addVoter(client, { id, directoryId: isIn(found.observers)!.directoryId!, endpoint })
+  if (!isDryRun) await addPresentDisk(client, { id, directoryId: isIn(found.observers)!.directoryId!, endpoint })
   output.result(result, `${isDryRun ? 'Would add' : 'Added'} voter ${id}. ${outcomeText(voterIds, isDryRun)}`)
+}
+
+/** The controller lists a node with its former disk until the node has announced the new one. */
+async function addPresentDisk(client: KafkaClient, voter: Parameters<typeof addVoter>[1]): Promise<void> {
+  try {
+    await addVoter(client, voter)
+  } catch (error) {
+    const { observers } = await describeControllers(client)
+    const directoryId = observers.find(({ id }) => id === voter.id)?.directoryId ?? voter.directoryId
+    if (directoryId === voter.directoryId) throw error
+    await addVoter(client, { ...voter, directoryId })
+  }
 }
 
 async function remove(context: Context, id: number): Promise<void> {
@@ -134,10 +153,26 @@ async function remove(context: Context, id: number): Promise<void> {
     output.warn('The remaining voters would not survive the loss of one. To replace a voter, add the new one first.')
   }
   await context.confirm(`Remove voter ${id}?`)
-  if (!isDryRun) await removeVoter(client, id, named.directoryId ?? ANY_DIRECTORY)
+  try {
+    if (!isDryRun) await removeVoter(client, id, named.directoryId ?? ANY_DIRECTORY)
+  } catch (error) {
+    // When the controller itself is removed, a broker may turn to its successor before the response has come.
+    const mayHaveLeft = voters.includes(named) && hasCode(error, ErrorCode.REQUEST_TIMED_OUT)
+    if (!mayHaveLeft || !(await leavesSoon(context, id))) throw error
+  }
   const voterIds = rest.map((voter) => voter.id)
   const text = `${isDryRun ? 'Would remove' : 'Removed'} voter ${id}. ${outcomeText(voterIds, isDryRun)}`
   output.result({ id, voters: voterIds, dry_run: isDryRun }, text)
+}
+
+async function leavesSoon(context: Context, id: number): Promise<boolean> {
+  const client = await context.kafka()
+  const untilMs = client.host.clock.monotonic() + LEAVE_WAIT_MS
+  while ((await describeVoters(client)).some((voter) => voter.id === id)) {
+    if (client.host.clock.monotonic() >= untilMs) return false
+    await client.sleep(POLL_MS, context.interruption())
+  }
+  return true
 }
 
 function outcomeText(voterIds: readonly number[], isDryRun: boolean): string {

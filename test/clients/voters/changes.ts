@@ -71,7 +71,10 @@ export const changes = (site: Site) => {
       await eventually('it has announced itself', () => directoryOf(5), WAIT)
       await voters.are(1, 2, 3, 4)
     },
-    'an operator can add a removed voter again': async () => {
+    'an operator can add a removed voter again, even while the controller still lists its former disk': async () => {
+      await site.stop('SIGKILL', 5)
+      site.wipe(5)
+      site.launch(5, AUTO_JOIN)
       expect(await voters.command('add', 5), /Added voter 5/)
       await voters.are(1, 2, 3, 4, 5)
     },

@@ -24,7 +24,7 @@ const OBSERVER_EXPIRY_MS = 30_000
 const MAX_OBSERVERS = 1000
 /** A broker that forwards a request waits for 30 s. */
 const MAX_WAIT_MS = 25_000
-/** For an observer that has only just started. */
+/** How long an addition waits for the observer's next announcement. */
 const OBSERVER_WAIT_MS = 5000
 const CHECK_MS = 20
 
@@ -80,9 +80,10 @@ export class VoterRequests implements VoterChanges {
     const { nodeId } = key
     const deadlineMs = this.#deadlineIn(timeoutMs)
     return asApiError(async () => {
-      // The last announcement may be that of the node's former disk.
+      // An announcement from before the request may be that of the node's former process or disk.
+      const earlier = this.#observer(nodeId)
       const isKnown = (list: VoterList) =>
-        voterIn(list, nodeId) !== undefined || this.#observer(nodeId)?.directoryId === key.directoryId
+        voterIn(list, nodeId) !== undefined || (this.#observer(nodeId) ?? earlier) !== earlier
       await this.#until(isKnown, Math.min(deadlineMs, this.#deadlineIn(OBSERVER_WAIT_MS)))
       const added = await this.#begin(key, () => true)
       if (isRefusal(added)) return added
