@@ -1,7 +1,7 @@
 // What else has to work on voters: cores, dedicated instances, a restore, and full disks, which need root.
 
 import assert from 'node:assert/strict'
-import { existsSync, mkdirSync, statfsSync } from 'node:fs'
+import { mkdirSync, readdirSync, statfsSync } from 'node:fs'
 import { eventually } from '../../harness/until.ts'
 import { expect, refuse, run } from '../harness.ts'
 import { type Site, sparePort, WAIT } from './site.ts'
@@ -37,7 +37,8 @@ export const instances = (site: Site) => ({
     const shop = JSON.parse(await site.command(['instances', 'describe', 'shop', '--json']))
     const bootstrap = ['--bootstrap', shop.kafka_private_connect_address]
     assert.equal(bootstrap[1].split(',').length, 3)
-    assert.ok(existsSync(`${site.path(1)}-instances/sockets/voter-3`))
+    const sockets = readdirSync(`${site.path(1)}-instances/sockets`).filter((name) => name.startsWith('voter-'))
+    assert.deepEqual(sockets.sort(), ['voter-0', 'voter-1', 'voter-2'])
     await site.stop('SIGKILL', 2)
     await eventually('a new topic', () => site.command([...bootstrap, 'topics', 'create', 'orders']), WAIT)
     await site.command([...bootstrap, 'produce', 'orders'], { input: 'teapot\n' })
