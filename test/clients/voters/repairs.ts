@@ -124,8 +124,10 @@ export const repairs = (site: Site) => ({
   },
   'a running voter whose revisions drift takes a new copy': async () => {
     await replaces(site, 2, async () => {
+      const head = Buffer.from((await site.etcd(2, 'kv/range', HEAD)).kvs[0].value, 'base64').toString()
+      await eventually('etcd has written its database', () => readFileSync(database(site, 2)).includes(head), WAIT)
       // The transactions that compare this key now fail on this member alone.
-      flipBit(site, 2, Buffer.from((await site.etcd(2, 'kv/range', HEAD)).kvs[0].value, 'base64').toString())
+      flipBit(site, 2, head)
       await site.write('drifting')
     })
     await site.checkWhole()
