@@ -73,6 +73,7 @@ export type WaitReason =
   | 'other cluster'
   | 'not founded'
   | 'no founder'
+  | 'few founders'
 
 type Own = VoterState & { readonly nonce: string }
 
@@ -151,6 +152,10 @@ function stepToBegin(own: Own, responses: readonly VoterState[], areAllHeard: bo
   const firstId = Math.min(...idsOf(founders.filter(isAlike)))
   if (own.nodeId !== firstId) return wait('not founded', [firstId])
   const holderIds = idsOf(all.filter(({ hasMetadata }) => hasMetadata))
+  // The nodes that stay out may be named by another minority too, which would begin a second cluster.
+  if (byAddresses(own) && holderIds.length === 0 && 2 * founders.length <= founderIds.length) {
+    return wait('few founders', idsOf(responses.filter((one) => !founders.includes(one))))
+  }
   const founding = { nonces: founders.flatMap(({ nonce }) => nonce ?? []), clusterId, holderIds }
   return { action: 'found', founding, founderIds: idsOf(founders).sort((left, right) => left - right) }
 }

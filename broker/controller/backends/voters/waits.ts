@@ -30,6 +30,12 @@ const WAITS: Readonly<Record<WaitReason, { readonly text: string; readonly of: (
       'docs/guides/change-voters.md says which nodes begin one',
     of: () => 'it has no cluster yet',
   },
+  'few founders': {
+    text:
+      `a new cluster needs a majority of its ${SERVERS} as first voters: ` +
+      'name the same nodes in every file, or format exactly one node with --standalone',
+    of: () => 'it only joins a cluster',
+  },
   'other list': {
     text: 'the settings and the formats must name the same first voters everywhere',
     of: (found) => intentText(stateOf(found).intent),

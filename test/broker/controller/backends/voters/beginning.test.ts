@@ -52,7 +52,9 @@ t.test("each of Kafka's ways to format three nodes begins one quorum", async (t)
   t.strictSame(foundersOf('standalone', none, none), [[1]])
   t.strictSame(foundersOf(none, none, 'standalone'), [[3]])
   t.strictSame(foundersOf('unformatted', 'standalone', 'unformatted'), [[2]])
-  t.strictSame(foundersOf('unformatted', none, none), [[1]], 'as a single node that grows')
+  const [growing] = stepsOf([stateOf(1, 'unformatted', { hasMetadata: true }), stateOf(2, none), stateOf(3, none)])
+  t.match(growing, { action: 'found', founderIds: [1] }, 'as a single node that grows')
+  t.strictSame(foundersOf('unformatted', none, none), [], 'but not as an empty one')
   t.strictSame(foundersOf('unformatted', 'initial controllers', 'initial controllers'), [IDS], 'as after a recovery')
 })
 
@@ -83,6 +85,19 @@ t.test('a node that finds only itself begins a quorum only if its address can le
     const own = stateOf(1, 'standalone', { intent: { source, founderIds: [1] } })
     t.match(nextStep(own, [], true, false), { action: 'wait', reason: 'only itself' })
     t.match(nextStep(own, [], true, true), { action: 'found', founderIds: [1] })
+  }
+})
+
+t.test('two nodes that each name the same observer do not begin two clusters', async (t) => {
+  const observer = stateOf(2, 'unformatted', { intent: { source: 'format', founderIds: [] } })
+  for (const founderIds of [
+    [1, 2],
+    [2, 3],
+  ]) {
+    const nodeId = founderIds.find((id) => id !== 2)
+    const own = stateOf(nodeId, 'unformatted', { intent: { source: 'addresses', founderIds } })
+    t.strictSame(nextStep(own, [observer], true), { action: 'wait', forIds: [2], reason: 'few founders' })
+    t.match(nextStep({ ...own, hasMetadata: true }, [observer], true), { action: 'found', founderIds: [nodeId] })
   }
 })
 
