@@ -11,6 +11,7 @@ import { controllerConfigs } from './controller-configs.ts'
 import { serversOf } from './dynamic-site.ts'
 import { cores, fullDisk, instances, restore } from './features.ts'
 import { lifeCycle } from './life-cycle.ts'
+import { lostSnapshot } from './lost-snapshot.ts'
 import { growth, recovery, rollback } from './metadata.ts'
 import { newMachines } from './new-machines.ts'
 import { dynamicCores, dynamicInstances, dynamicRecovery, problems } from './observers.ts'
@@ -34,6 +35,7 @@ const SUITES = {
   lifeCycle,
   health,
   repairs,
+  lostSnapshot,
   versions,
   secured,
   securing,

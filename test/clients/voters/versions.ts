@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { mkdirSync, renameSync, symlinkSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { storedQuorumVersion } from '../../../broker/controller/backends/voters/member/stored-version.ts'
+import { storedQuorumVersion } from '../../../broker/controller/backends/voters/member/database-file.ts'
 import { buildEtcd } from '../../../scripts/etcd.ts'
 import { eventually } from '../../harness/until.ts'
 import { buildRelease } from '../../release/builds.ts'

@@ -113,13 +113,9 @@ export class VoterDirectory {
     if (quorum !== this.quorum) this.#write({ nonce: this.nonce, quorum })
   }
 
-  /**
-   * etcd fsyncs its files, but not all the folders that it has created above them, nor the rename by which a received
-   * snapshot becomes its database. After a power failure it would take the former database for that snapshot.
-   */
+  /** etcd fsyncs its files, but not all the folders that it has created above them. */
   syncMemberFolders(): void {
-    const member = `${this.memberPath}/member`
-    for (const path of [`${member}/snap`, member, this.memberPath, this.path]) this.#host.disk.syncDirectory(path)
+    for (const path of [`${this.memberPath}/member`, this.memberPath, this.path]) this.#host.disk.syncDirectory(path)
   }
 
   /** Data without a log, which a failed first start leaves, does not displace what was set aside before. */

@@ -100,7 +100,6 @@ export class Voter {
     const reconciler = new Reconciler({
       ...shared,
       member,
-      directory: options.directory,
       endpointOf: (id) => endpointOf(known.entryOf(id), () => known.openTunnel(id, false)),
     })
     this.#reconciler = reconciler

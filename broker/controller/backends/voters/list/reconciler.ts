@@ -1,6 +1,5 @@
 // Takes the steps of next-change.ts that fall to this voter: those for its own member, and the leader's.
 
-import { DiskError } from '../../../../../host/disk.ts'
 import type { Host } from '../../../../../host/host.ts'
 import { Task } from '../../../../../host/scheduling/task.ts'
 import type { EtcdEndpoint } from '../../../../config/etcd.ts'
@@ -8,7 +7,6 @@ import { OutageLog } from '../../../../metadata/outage-log.ts'
 import { EtcdAdmin } from '../../etcd/admin.ts'
 import { EtcdClient } from '../../etcd/client.ts'
 import { EtcdError } from '../../etcd/etcd-error.ts'
-import type { VoterDirectory } from '../directory.ts'
 import type { KnownVoters } from '../known-voters.ts'
 import { nodeIdOfPeerUrl, peerUrl } from '../member/member-process.ts'
 import type { Supervisor } from '../member/supervisor.ts'
@@ -27,7 +25,6 @@ export interface ReconcilerOptions {
   readonly nodeId: number
   readonly known: KnownVoters
   readonly member: Supervisor
-  readonly directory: VoterDirectory
   /** Of another voter's member. */
   readonly endpointOf: (nodeId: number) => EtcdEndpoint
 }
@@ -41,7 +38,6 @@ export class Reconciler {
   readonly #open = new Set<{ close(): void }>()
   /** Which of the other voters a learner asks next. */
   #turn = 0
-  #wasServing = false
 
   constructor(options: ReconcilerOptions) {
     this.#options = options
@@ -81,19 +77,16 @@ export class Reconciler {
   }
 
   async #step(): Promise<number> {
-    const { member, known, directory } = this.#options
+    const { member, known } = this.#options
     const { list } = known.quorum ?? {}
     const isBusy = member.isOpen && (!member.isServing || list!.voters.some(({ state }) => state !== 'voting'))
     try {
-      // A member that has been away may have caught up from a snapshot.
-      if (member.isServing && !this.#wasServing) directory.syncMemberFolders()
-      this.#wasServing = member.isServing
       // The members of a static quorum change only by their own steps.
       const change = member.isOpen && (isBusy || list!.isDynamic) ? await this.#stepOfMember() : null
       this.#outage.succeeded()
       if (change !== null) return 0
     } catch (error) {
-      if (!(error instanceof EtcdError || error instanceof DiskError)) throw error
+      if (!(error instanceof EtcdError)) throw error
       const isExpected = /in sync with leader|only promote a learner/.test(error.message)
       if (!isExpected && !this.#task.isStopped && member.isOpen) this.#outage.failed(error.message)
     }
@@ -132,15 +125,13 @@ export class Reconciler {
   }
 
   async #apply(change: Change, view: Pick<View, 'list'>, admin: EtcdAdmin, store: ListStore): Promise<void> {
-    const { host, nodeId, directory } = this.#options
+    const { host, nodeId } = this.#options
     if (change.action === 'wait') throw new EtcdError('unavailable', change.reason)
     if (change.action === 'write') await store.change((list) => (list.epoch === view.list.epoch ? change.list : list))
     else if (change.action === 'add learner') await admin.addLearner(peerUrl(nodeId))
     else if (change.action === 'hand over to') await admin.handOverTo(change.member.id)
     else if (change.action === 'remove') await admin.removeMember(change.member.id)
     else {
-      // The learner has reported its status, which etcd does only after it has installed its first snapshot.
-      directory.syncMemberFolders()
       await admin.promote(change.member.id)
       host.logger.info('this voter has copied the metadata, and votes')
     }

@@ -6,8 +6,8 @@ import type { EtcdProgram, LocalEtcd } from '../../../../../host/local-etcd.ts'
 import type { Connection } from '../../../../../host/network.ts'
 import { EtcdError } from '../../etcd/etcd-error.ts'
 import { parseObject } from '../../etcd/response.ts'
+import { storedQuorumVersion } from './database-file.ts'
 import { getFromMember } from './peer-http.ts'
-import { storedQuorumVersion } from './stored-version.ts'
 import { ETCD_MANUAL, isForTrials, type KnownVersions, quorumVersionIn, refusalOf } from './versions.ts'
 
 export interface ProgramChoiceOptions {

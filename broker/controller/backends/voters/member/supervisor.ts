@@ -2,6 +2,7 @@
 // the member gets its place in the quorum is the voter's concern (../voter.ts).
 //
 //   before a run   program-choice.ts   an etcd that fits the quorum
+//                  lost-snapshot.ts    the database that a power failure has displaced
 //   during it      health.ts           whether the member serves, and the end of one that hangs
 //                  comparison.ts       the end of one whose data is damaged
 //                  maintenance.ts      the size of its database
@@ -20,6 +21,7 @@ import type { Tunnels } from '../tunnels.ts'
 import { Comparison } from './comparison.ts'
 import { HangWatch } from './hang-watch.ts'
 import { Health } from './health.ts'
+import { installLostSnapshot } from './lost-snapshot.ts'
 import { Maintenance } from './maintenance.ts'
 import { CLIENT_SOCKET, type MemberEnd, MemberProcess, peerSocket } from './member-process.ts'
 import { ProgramChoice } from './program-choice.ts'
@@ -160,8 +162,9 @@ export class Supervisor {
 
   /** Resolves when the process has ended. Rejects with DiskError, or with what `onOpened` throws. */
   async run(run: Run): Promise<void> {
-    const { host, sockets } = this.#options
+    const { host, sockets, dataPath } = this.#options
     if (this.#isStopped) return
+    installLostSnapshot(host, dataPath)
     const startMs = host.clock.monotonic()
     const child = new MemberProcess({
       ...this.#options,

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { storedQuorumVersion } from '../../../../../../broker/controller/backends/voters/member/stored-version.ts'
+import { storedQuorumVersion } from '../../../../../../broker/controller/backends/voters/member/database-file.ts'
 import {
   isForTrials,
   quorumVersionIn,

@@ -1,6 +1,5 @@
-// Reads the quorum's version from the database of a member that does not run. A record of our own would be missing for
-// the directories of release 0.7, and outdated after a return to it. The file is a B+ tree of bbolt, in little-endian
-// byte order on all our platforms. Source: bbolt's internal/common.
+// Reads etcd's own values from the database of a member that does not run. The file is a B+ tree of bbolt, in
+// little-endian byte order on all our platforms. Source: bbolt's internal/common.
 //
 //   page      id:8 flags:2 count:2 overflow:4, then the elements
 //   meta      after the header of pages 0 and 1: magic:4 version:4 pageSize:4 flags:4 root:8 … at 48 transaction:8
@@ -16,14 +15,30 @@ const BRANCH_FLAG = 1
 const HEADER_SIZE = 16
 const ELEMENT_SIZE = 16
 const META_SIZE = HEADER_SIZE + 64
-/** The pages on the way to the version are small and few, so more than this is damage. */
+/** The pages on the way to these values are small and few, so more than this is damage. */
 const MAX_READ_SIZE = 1024 * 1024
 const MAX_DEPTH = 8
 
-/** null if there is no database, it is damaged, or it has no version yet. Throws DiskError. */
+export const snapshotFolder = (dataPath: string): string => `${dataPath}/member/snap`
+export const databasePath = (dataPath: string): string => `${snapshotFolder(dataPath)}/db`
+
+/**
+ * A record of our own would be missing for the directories of release 0.7, and outdated after a return to it.
+ * null if there is no database, it is damaged, or it has no version yet. Throws DiskError.
+ */
 export function storedQuorumVersion(disk: Disk, dataPath: string): string | null {
-  const path = `${dataPath}/member/snap/db`
-  if (!disk.exists(path)) return null
+  return quorumVersionIn(storedValue(disk, dataPath, 'cluster', 'clusterVersion')?.toString())
+}
+
+/** The index of the last log entry that the database claims to contain; 0 if it is unknown. Throws DiskError. */
+export function storedAppliedIndex(disk: Disk, dataPath: string): bigint {
+  const value = storedValue(disk, dataPath, 'meta', 'consistent_index')
+  return value?.length === 8 ? value.readBigUInt64BE() : 0n
+}
+
+function storedValue(disk: Disk, dataPath: string, bucket: string, key: string): Buffer | undefined {
+  const path = databasePath(dataPath)
+  if (!disk.exists(path)) return undefined
   return withFile(disk, path, 'read', (file) => {
     const read = (position: number, size: number): Buffer => {
       if (size > MAX_READ_SIZE || position + size > file.size()) throw new RangeError('the page is out of bounds')
@@ -32,16 +47,20 @@ export function storedQuorumVersion(disk: Disk, dataPath: string): string | null
       return bytes
     }
     try {
-      return quorumVersionIn(readVersion(read))
+      return findValue(read, bucket, key)
     } catch (error) {
       // etcd finds the damage too, and the member is then replaced.
-      if (error instanceof RangeError) return null
+      if (error instanceof RangeError) return undefined
       throw error
     }
   })
 }
 
-function readVersion(read: (position: number, size: number) => Buffer): string | undefined {
+function findValue(
+  read: (position: number, size: number) => Buffer,
+  bucketName: string,
+  name: string,
+): Buffer | undefined {
   const metaAt = (position: number) => read(position, META_SIZE).subarray(HEADER_SIZE)
   const pageSize = metaAt(0).readUInt32LE(8)
   const metas = [metaAt(0), metaAt(pageSize)].filter((one) => one.readUInt32LE(0) === MAGIC)
@@ -61,8 +80,8 @@ function readVersion(read: (position: number, size: number) => Buffer): string |
     }
     return undefined
   }
-  const bucket = meta && find(pageAt(meta.readBigUInt64LE(16)), 'cluster')
+  const bucket = meta && find(pageAt(meta.readBigUInt64LE(16)), bucketName)
   if (bucket === undefined) return undefined
   const root = bucket.readBigUInt64LE(0)
-  return find(root === 0n ? bucket.subarray(HEADER_SIZE) : pageAt(root), 'clusterVersion')?.toString()
+  return find(root === 0n ? bucket.subarray(HEADER_SIZE) : pageAt(root), name)
 }
