@@ -75,11 +75,11 @@ export function wantedBy({ host, config, shares }: ShareSearchParts, { labels }:
   }
 }
 
-function freeInMemory({ records, keyOrder, settings }: SharePartition): number {
-  if (records === null) return NOT_LOADED
-  if (keyOrder === null || !settings.isFifo) return records.nextFetchOffset()
+function freeInMemory({ records, orders, settings }: SharePartition): number {
+  if (records === null || orders === null) return NOT_LOADED
+  if (!settings.isFifo) return orders.byAge.nextFetchOffset()
   const { locked, overrun, waiting } = records.counts
-  const offset = keyOrder.nextFetchOffset()
+  const offset = orders.current.nextFetchOffset()
   // The keys of records that no receive has looked at are not known, so they may well be the busy ones.
   return locked + overrun + waiting > 0 && offset >= records.nextOffset ? NOTHING : offset
 }

@@ -21,8 +21,8 @@ export async function describeKeys(context: LeaderContext, of: Subscription, ind
   const share = await context.partitions.open(of, index)
   if (typeof share === 'number') return keysError(share)
   share.followLogStart()
-  await share.lookAhead?.catchUp()
-  const { lookAhead } = share
+  await share.orders?.lookAhead?.catchUp()
+  const lookAhead = share.orders?.lookAhead ?? null
   if (lookAhead === null) return keysError(share.errorCode)
   const { order, isComplete } = lookAhead
   const largest = order === null ? [] : largestOf(order)

@@ -99,12 +99,12 @@ class SessionlessPartition implements PartitionWatcher, ShareWaiter {
 
   #hasRecords(): boolean {
     const share = this.#share
-    const { records, readableEnd } = share
-    if (records === null || share.isReading || share.settings.isPaused) return false
+    const { records, orders, readableEnd } = share
+    if (records === null || orders === null || share.isReading || share.settings.isPaused) return false
     // A receive that is still waiting asks again, and that ends the overruns.
     if (readableEnd === UNREADABLE || records.counts.overrun > 0) return true
     share.followLogStart()
-    const order = share.keyOrder ?? records
+    const order = orders.current
     order.endRoundIfIdle(readableEnd)
     const offset = order.canAcquire() ? order.nextFetchOffset() : readableEnd
     // The partition reports progress when the records have come from the bucket.

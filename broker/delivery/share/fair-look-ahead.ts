@@ -13,6 +13,7 @@ import { CodecUnavailable } from '../../../protocol/records/errors.ts'
 import { type ReadDone, STALE_READ } from '../../../storage/log/log-reader.ts'
 import { readOnce } from '../../../storage/log/read-once.ts'
 import type { Partition } from '../../replication/partition.ts'
+import type { AgeOrder } from './age-order.ts'
 import { FairOrder } from './fair-order.ts'
 import type { InFlightRecords } from './in-flight-records.ts'
 import { MAX_INDEXED_RECORDS, mayHaveKeys } from './key-index.ts'
@@ -27,8 +28,8 @@ const MAX_WAIT_MS = 1000
 /** After a read has failed. The fetch that needs the records meets the same error, and reports it. */
 const RETRY_MS = 5000
 
-/** What the look-ahead needs of a share partition. */
-interface Share {
+/** What the orders and the look-ahead need of a share partition. */
+export interface OrderedShare {
   readonly partition: Pick<Partition, 'log'>
   readonly settings: ShareGroupSettings
   readonly readableEnd: number
@@ -42,8 +43,9 @@ export class FairLookAhead {
   /** The order has sorted out the possible poison messages by this limit. */
   readonly maxDeliveryCount: number
   readonly #host: Host
-  readonly #share: Share
+  readonly #share: OrderedShare
   readonly #records: InFlightRecords
+  readonly #byAge: AgeOrder
   readonly #reads: KeyedReads
   readonly #onBug: (error: unknown) => void
   /** No record below this offset has a key. */
@@ -59,10 +61,17 @@ export class FairLookAhead {
   #retryAtMs = Number.NEGATIVE_INFINITY
   #isStopped = false
 
-  constructor(host: Host, share: Share, records: InFlightRecords, onBug: (error: unknown) => void) {
+  constructor(
+    host: Host,
+    share: OrderedShare,
+    records: InFlightRecords,
+    byAge: AgeOrder,
+    onBug: (error: unknown) => void,
+  ) {
     this.#host = host
     this.#share = share
     this.#records = records
+    this.#byAge = byAge
     this.#reads = new KeyedReads(records, () => share.onSkipped())
     this.#onBug = onBug
     this.maxDeliveryCount = share.settings.maxDeliveryCount
@@ -141,7 +150,7 @@ export class FairLookAhead {
           this.#searchedTo = Math.max(nextOffset, log.logStartOffset)
           return true
         }
-        this.order ??= new FairOrder(this.#records, () => this.#share.onSkipped())
+        this.order ??= new FairOrder(this.#records, this.#byAge, () => this.#share.onSkipped())
         if (this.#nextOffset() < from) return true
         const transactions = readCommitted ? log.abortedTransactions(from, nextOffset, segments) : []
         const aborted = transactions.length === 0 ? null : abortedBatches(batches, transactions)

@@ -15,11 +15,13 @@
 
 import { Heap } from '../../../host/scheduling/heap.ts'
 import type { Acquisition } from './acquisition.ts'
+import type { AgeOrder } from './age-order.ts'
 import type { InFlightRecords } from './in-flight-records.ts'
 import { type InFlightRun, isAvailable, kindOf } from './in-flight-run.ts'
 import { KeyIndex, type KeyQueue } from './key-index.ts'
 import { Contender, KeyScheduler, NOTHING_WAITS } from './key-scheduler.ts'
 import { type FilteredRead, type KeyedRead, KeyedReads, type Locked } from './keyed-reads.ts'
+import type { RecordOrder } from './record-order.ts'
 
 /** Bounds the memory of a look-ahead in which most records have a key of their own. */
 export const MAX_WAITING_KEYS = 20_000
@@ -57,8 +59,9 @@ interface Tracked {
   status: Status
 }
 
-export class FairOrder {
+export class FairOrder implements RecordOrder {
   readonly #records: InFlightRecords
+  readonly #byAge: AgeOrder
   readonly #reads: KeyedReads
   readonly #index = new KeyIndex()
   readonly #scheduler = new KeyScheduler<FairKey>()
@@ -75,7 +78,8 @@ export class FairOrder {
   /** Most look-ups are for the neighbour of the last one. */
   #lastRun: InFlightRun | undefined
 
-  constructor(records: InFlightRecords, onSkipped: () => void) {
+  constructor(records: InFlightRecords, byAge: AgeOrder, onSkipped: () => void) {
+    this.#byAge = byAge
     this.#records = records
     this.#reads = new KeyedReads(records, onSkipped)
     this.#indexedTo = records.startOffset
@@ -90,7 +94,7 @@ export class FairOrder {
   }
 
   endRoundIfIdle(readableEnd: number): void {
-    this.#records.endRoundIfIdle(readableEnd)
+    this.#byAge.endRoundIfIdle(readableEnd)
   }
 
   get hasPlan(): boolean {
@@ -100,7 +104,7 @@ export class FairOrder {
   /** Where to read on: at the plan, at the next possible poison message, or else at the oldest available record. */
   nextFetchOffset(): number {
     this.#update()
-    return this.#planned[0] ?? this.#duePoisonOffset() ?? this.#records.nextFetchOffset()
+    return this.#planned[0] ?? this.#duePoisonOffset() ?? this.#byAge.nextFetchOffset()
   }
 
   /** Chooses the records of the next response, unless some are left from the last plan. */
@@ -116,20 +120,22 @@ export class FairOrder {
     planned.sort((a, b) => a - b)
   }
 
-  /** Locks the planned records that were read. The state may have changed during the read. */
+  /** Locks the planned records that were read. */
   acquire(ask: Acquisition, read: KeyedRead): Locked {
+    if (!this.hasPlan) return this.#byAge.acquire(ask, read, true)
     const lastRead = read.batches.lasts[read.batches.count - 1]!
     const isDeliverable = (offset: number) => this.#statusAt(offset) === 'available'
     const offsets = this.#planned.filter((offset) => offset <= lastRead && isDeliverable(offset))
     offsets.length = Math.max(0, Math.min(offsets.length, ask.maxRecords, this.#records.freeLocks()))
     const locked = offsets.length === 0 ? { acquired: [], payloadSize: 0 } : this.#reads.lock(offsets, ask, read)
     this.#planned = this.#planned.filter((offset) => offset > lastRead || isDeliverable(offset))
+    if (locked.acquired.length > 0) this.#byAge.onOtherDelivery()
     return locked
   }
 
   /** A possible poison message waits while its key has more than its share in flight. */
   #duePoisonOffset(): number | null {
-    const offset = this.#records.duePoisonOffset()
+    const offset = this.#byAge.duePoisonOffset()
     const key = offset === null ? undefined : this.#tracked.get(offset)?.key
     return key !== undefined && this.#scheduler.exceedsShare(key) ? null : offset
   }

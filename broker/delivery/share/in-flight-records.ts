@@ -12,10 +12,9 @@
 // is delivered once more.
 //
 // Queue groups differ from Kafka's share groups so that one record cannot stall the others. Their lock limit counts
-// open records, not the span from the start offset. A record that has failed repeatedly is a possible poison message:
-// it is delivered alone, in turn with the others of its kind, and in every other response at most while there are other
-// records. A failed record can wait for its retry; meanwhile it is neither available nor counted as a lock. Deliveries
-// are persisted too (stored-runs.ts), and the last holder of a record may acknowledge it after its lock has ended.
+// open records, not the span from the start offset. A failed record can wait for its retry; meanwhile it is neither
+// available nor counted as a lock. Deliveries are persisted too (stored-runs.ts), and the last holder of a record may
+// acknowledge it after its lock has ended. A RecordOrder chooses which of the available records are delivered next.
 
 import type { Host } from '../../../host/host.ts'
 import type { ApiError } from '../../../protocol/api-error.ts'
@@ -68,11 +67,6 @@ export class InFlightRecords {
   /** A cancelled record gets a run only when the next offset reaches it, so those ahead cost a receive nothing. */
   #cancelled: CancelledRecords | null = null
   #acquisitions = 0
-  /** The possible poison messages below this offset have been delivered in the current round. */
-  #roundOffset = 0
-  /** The next offset when the round began. New possible poison messages would otherwise keep it from ending. */
-  #roundEnd = 0
-  #isPoisonNext = true
 
   /** `batches` is the persisted state. Offsets missing between them were acquired, and become available. */
   constructor(
@@ -138,15 +132,8 @@ export class InFlightRecords {
     return this.#runs.runs[this.#runs.indexFrom(offset)]
   }
 
-  /** Where to read on: the first record that is available again, or else what was never fetched. */
-  nextFetchOffset(): number {
-    if (this.counts.available === 0) return this.#nextOffset
-    const first = this.#firstAvailable(false, 0)
-    return this.#isPoisonNext ? Math.min(first, this.#nextPoisonOffset()) : first
-  }
-
   /** The first available record from an offset on for which `mayBePoison` is as given, or else the next offset. */
-  #firstAvailable(mayBePoison: boolean, from: number): number {
+  firstAvailable(mayBePoison: boolean, from: number): number {
     let first = this.#nextOffset
     for (let deliveryCount = 0; deliveryCount <= MAX_LISTED_DELIVERIES; deliveryCount++) {
       if (this.mayBePoison({ deliveryCount, releaseCount: 0 }) !== mayBePoison) continue
@@ -155,31 +142,10 @@ export class InFlightRecords {
     return first
   }
 
-  #nextPoisonOffset(): number {
-    const next = this.#firstAvailable(true, this.#roundOffset)
-    return next < this.#roundEnd ? next : this.#firstAvailable(true, 0)
-  }
-
-  /** The possible poison message that is delivered next, or null. */
-  duePoisonOffset(): number | null {
-    const offset = this.#isPoisonNext ? this.#nextPoisonOffset() : this.#nextOffset
-    return offset < this.#nextOffset ? offset : null
-  }
-
-  /** False if the group has reached its limit of record locks. */
-  canAcquire(): boolean {
-    return this.nextFetchOffset() !== this.#nextOffset || this.freeLocks() > 0
-  }
-
   /** How many new records may be acquired. */
   freeLocks(): number {
     if (this.counts.waiting >= state.MAX_WAITING_RECORDS) return 0
     return this.#settings().maxRecordLocks - this.#inFlightCount()
-  }
-
-  /** Lets the possible poison messages go next if nothing else below `readableEnd` can be acquired. */
-  endRoundIfIdle(readableEnd: number): void {
-    this.#isPoisonNext ||= !this.canAcquire() || this.nextFetchOffset() >= readableEnd
   }
 
   /**
@@ -200,7 +166,7 @@ export class InFlightRecords {
 
   /** The first offset from `offset` on that is available, or that was never fetched and is not cancelled. */
   availableFrom(offset: number): number {
-    const first = Math.max(offset, Math.min(this.#firstAvailable(false, offset), this.#firstAvailable(true, offset)))
+    const first = Math.max(offset, Math.min(this.firstAvailable(false, offset), this.firstAvailable(true, offset)))
     return this.#cancelled?.endFrom(first) ?? first
   }
 
@@ -266,36 +232,6 @@ export class InFlightRecords {
     return acquiredRanges(this.#runs, this.#acquisitions, from, upTo)
   }
 
-  /** Acquires for a queue group. The selection has applied the limits on records and bytes. */
-  acquireSelected(ask: Acquisition, { lastOffset, skipped }: Selection): AcquiredRecords[] {
-    // The state may have changed during a read from disk.
-    if (!this.canAcquire()) return NOTHING
-    if (this.freeLocks() > 0) this.#extendTo(lastOffset)
-    this.#archiveSkipped(skipped)
-    const poisonOffset = this.#isPoisonNext ? this.#nextPoisonOffset() : -1
-    this.#isPoisonNext = true
-    const acquired: AcquiredRecords[] = []
-    const { runs } = this.#runs
-    for (let index = this.#runs.indexFrom(ask.fetchOffset); index < runs.length; index++) {
-      const run = runs[index]!
-      if (run.first > lastOffset) break
-      const mayBePoison = this.mayBePoison(run)
-      const from = Math.max(ask.fetchOffset, run.first)
-      const first = mayBePoison ? poisonOffset : from
-      if (!isAvailable(run) || first < from || first > Math.min(run.last, lastOffset)) continue
-      if (mayBePoison && acquired.length > 0) break
-      index = this.#acquireRange(index, first, mayBePoison ? first : lastOffset, ask)
-      acquired.push({ firstOffset: first, lastOffset: runs[index]!.last, deliveryCount: runs[index]!.deliveryCount })
-      if (!mayBePoison) continue
-      if (first < this.#roundOffset || first >= this.#roundEnd) this.#roundEnd = this.#nextOffset
-      this.#roundOffset = first + 1
-      this.#isPoisonNext = false
-      break
-    }
-    this.#advance()
-    return acquired
-  }
-
   /** Adds the offsets up to `lastOffset` without acquiring any, and archives the available ones among `skipped`. */
   passOver({ lastOffset, skipped }: Selection): void {
     this.#extendTo(lastOffset)
@@ -309,7 +245,6 @@ export class InFlightRecords {
     if (found === undefined || !isAvailable(found)) {
       throw new Error(`assertion: ${first} is locked while it is ${found?.indexedKind}`)
     }
-    this.#isPoisonNext = true
     const run = this.#runs.runs[this.#acquireRange(this.#runs.indexFrom(first), first, last, ask)]!
     return { firstOffset: first, lastOffset: run.last, deliveryCount: run.deliveryCount }
   }

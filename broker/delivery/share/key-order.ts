@@ -8,7 +8,7 @@
 // Nothing here is persisted. Whether a record is busy is always asked of InFlightRecords, and the keys are read from
 // the log again after the state is loaded.
 //
-// Free keys are served by the age of their first record. A possible poison message (in-flight-records.ts) is delivered
+// Free keys are served by the age of their first record. A possible poison message (age-order.ts) is delivered
 // alone, and such messages get every other response at most, so that a record that always fails does not starve the
 // other keys.
 
@@ -18,8 +18,9 @@ import type { InFlightRecords } from './in-flight-records.ts'
 import { isAvailable, isCompleted } from './in-flight-run.ts'
 import { KeyIndex, type KeyQueue } from './key-index.ts'
 import { type KeyedRead, KeyedReads, type Locked } from './keyed-reads.ts'
+import type { RecordOrder } from './record-order.ts'
 
-export class KeyOrder {
+export class KeyOrder implements RecordOrder {
   readonly #records: InFlightRecords
   readonly #reads: KeyedReads
   readonly #index = new KeyIndex()
@@ -35,7 +36,6 @@ export class KeyOrder {
   readonly #possiblePoison = new DueHeap()
   #lastGeneration = 0
   #isPoisonNext = true
-  /** The last read brought nothing to deliver, so a backlog of blocked keys is being passed. */
   isSearching = false
 
   constructor(records: InFlightRecords, onSkipped: () => void) {
@@ -58,7 +58,6 @@ export class KeyOrder {
     return this.#nextKeyQueue()?.head?.first ?? this.#indexedTo
   }
 
-  /** Lets the possible poison messages go next if nothing else below `readableEnd` can be acquired. */
   endRoundIfIdle(readableEnd: number): void {
     if (!this.#isPoisonNext && (!this.canAcquire() || this.nextFetchOffset() >= readableEnd)) {
       this.#isPoisonNext = true

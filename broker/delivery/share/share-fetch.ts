@@ -26,11 +26,11 @@ import type { Partition } from '../../replication/partition.ts'
 import { Deadline, type Deadlines } from '../../replication/waiting/deadlines.ts'
 import type { PartitionWatcher } from '../../replication/waiting/watchers.ts'
 import type { AcquiredRecords, Acquisition, FetchedBatches } from './acquisition.ts'
-import { FairOrder } from './fair-order.ts'
 import type { InFlightRecords } from './in-flight-records.ts'
-import { KeyOrder } from './key-order.ts'
+import type { FilteredRead } from './keyed-reads.ts'
 import { abortedBatches, ReadBatches } from './read-batches.ts'
-import { select } from './selection.ts'
+import type { RecordOrder } from './record-order.ts'
+import type { RecordOrders } from './record-orders.ts'
 import type { ShareGroupSettings } from './share-group-settings.ts'
 import { type SharePartition, type ShareWaiter, UNREADABLE } from './share-partition.ts'
 
@@ -49,12 +49,13 @@ export interface ShareFetchLimits {
 
 /** What a fetch wants of a share partition. */
 export interface FetchedShare
-  extends Pick<SharePartition, 'errorCode' | 'records' | 'readableEnd' | 'readableCount' | 'followLogStart'>,
+  extends Pick<SharePartition, 'errorCode' | 'records' | 'readableEnd' | 'followLogStart'>,
     Pick<
       SharePartition,
       'isReading' | 'recordSize' | 'requestFlush' | 'watchLocks' | 'wake' | 'addWaiter' | 'removeWaiter' | 'onSkipped'
     >,
-    Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership' | 'keyOrder' | 'lookAhead' | 'endOverruns' | 'rules'> {
+    Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership' | 'endOverruns' | 'rules'> {
+  readonly orders: Pick<RecordOrders, 'current' | 'lookAhead'> | null
   readonly settings: Pick<ShareGroupSettings, 'readCommitted' | 'isQueue' | 'isPaused' | 'filter'>
   readonly partition: Pick<Partition, 'index' | 'watch' | 'unwatch'> & {
     readonly log: Pick<Partition['log'], 'read' | 'isLoaded' | 'abortedTransactions' | 'segments' | 'config'>
@@ -230,10 +231,9 @@ export class ShareFetch extends Deadline {
       if (isUnknownOrDenied(errorCode)) continue
       isSomewhere = true
       if (share === null || errorCode !== ErrorCode.NONE || share.errorCode !== ErrorCode.NONE) return true
-      const { records } = share
+      const order = share.orders?.current
       if (share.readableEnd === UNREADABLE) return true
-      if (records === null || !(share.keyOrder ?? records).canAcquire()) continue
-      size += share.readableCount(records) * share.recordSize
+      if (order?.canAcquire()) size += Math.max(0, share.readableEnd - order.nextFetchOffset()) * share.recordSize
     }
     return !isSomewhere || size >= minSize
   }
@@ -255,22 +255,22 @@ export class ShareFetch extends Deadline {
       target.errorCode = share.errorCode
       return DONE
     }
-    const { records } = share
+    const { records, orders } = share
     const { maxRecords, maxSize } = this.#limits
-    if (records === null || share.isReading) return DONE
+    if (records === null || orders === null || share.isReading) return DONE
     if (share.settings.isPaused && !this.#limits.ignoresPause) return DONE
     if (this.#acquiredCount >= maxRecords || (this.#size > 0 && this.#size >= maxSize)) return DONE
     share.followLogStart()
     share.endOverruns()
-    const caughtUp = target.hasLookedAhead ? null : share.lookAhead?.beforeFetch(maxRecords - this.#acquiredCount)
+    const caughtUp = target.hasLookedAhead ? null : orders.lookAhead?.beforeFetch(maxRecords - this.#acquiredCount)
     target.hasLookedAhead = true
     if (caughtUp) return this.#continueAfter(caughtUp)
     const end = share.readableEnd
-    const { partition, keyOrder } = share
-    const order = keyOrder ?? records
+    const { partition } = share
+    const order = orders.current
     order.endRoundIfIdle(end)
     if (!order.canAcquire()) return DONE
-    if (order instanceof FairOrder && target.readCount === 0) order.plan(maxRecords - this.#acquiredCount)
+    if (target.readCount === 0) order.plan?.(maxRecords - this.#acquiredCount)
     const fetchOffset = order.nextFetchOffset()
     // The batches of a response must ascend.
     if (fetchOffset < target.readEnd) return DONE
@@ -282,7 +282,7 @@ export class ShareFetch extends Deadline {
     // The partition notifies this fetch when the records have come from the bucket.
     if (!partition.log.isLoaded(fetchOffset)) return DONE
     if (!target.isVerified && share.mayBeReplaced(fetchOffset)) return this.#verify(target, share, records)
-    const minSize = minReadSize(keyOrder, this.#size === 0)
+    const minSize = minReadSize(order, this.#size === 0)
     const wanted = Math.max(minSize, (maxRecords - this.#acquiredCount) * share.recordSize * READ_SLACK)
     const size = Math.min(Math.ceil(wanted), maxSize - this.#size)
     const granted = this.#memory.grant(size)
@@ -360,11 +360,16 @@ export class ShareFetch extends Deadline {
       nowMs: this.#now(),
       lockDurationMs: sessionless?.lockDurationMs,
     }
+    const order = share.orders!.current
     let acquired: AcquiredRecords[]
     try {
       acquired =
         share.settings.isQueue || sessionless !== undefined
-          ? this.#acquireSelected(share, records, ask, batches, aborted)
+          ? this.#acquireInOrder(order, ask, {
+              batches,
+              aborted,
+              filter: records.withoutCancelled(share.settings.filter),
+            })
           : acquireBatches(records, ask, batches, skipFillers(share, batches, aborted))
     } catch (error) {
       // A selection decompresses, and nothing catches what the callback of a read throws.
@@ -375,7 +380,7 @@ export class ShareFetch extends Deadline {
     }
     if (acquired.length === 0) {
       releaseAll(slices)
-      const hasMoved = (share.keyOrder ?? records).nextFetchOffset() !== fetchOffset
+      const hasMoved = order.nextFetchOffset() !== fetchOffset
       return hasMoved && ++target.emptyReads < MAX_EMPTY_READS ? AGAIN : DONE
     }
     share.rules?.onDelivered(acquired, share.settings.readCommitted)
@@ -387,39 +392,14 @@ export class ShareFetch extends Deadline {
     target.readEnd = nextOffset
     for (const { firstOffset, lastOffset } of acquired) this.#acquiredCount += lastOffset - firstOffset + 1
     for (const { length } of sent) this.#size += length
-    const { keyOrder } = share
-    return ++target.readCount < MAX_SCATTERED_READS && keyOrder instanceof FairOrder && keyOrder.hasPlan ? AGAIN : DONE
+    return ++target.readCount < MAX_SCATTERED_READS && order.hasPlan ? AGAIN : DONE
   }
 
-  #acquireSelected(
-    share: FetchedShare,
-    records: InFlightRecords,
-    ask: Acquisition,
-    batches: ReadBatches,
-    aborted: FetchedBatches | null,
-  ): AcquiredRecords[] {
-    const { fetchOffset, isRecordLimit, maxRecords } = ask
-    const { keyOrder, settings } = share
-    const filter = records.withoutCancelled(settings.filter)
+  #acquireInOrder(order: RecordOrder, ask: Acquisition, { batches, aborted, filter }: FilteredRead) {
     const maxPayloadSize = (this.#limits.sessionless?.maxPayloadSize ?? Number.POSITIVE_INFINITY) - this.#payloadSize
     const needsOne = this.#acquiredCount === 0
-    if (keyOrder instanceof FairOrder ? keyOrder.hasPlan : keyOrder) {
-      const { acquired, payloadSize } = keyOrder!.acquire(ask, { batches, aborted, filter, maxPayloadSize, needsOne })
-      this.#payloadSize += payloadSize
-      return acquired
-    }
-    // Records that are available again count as locks already, except under a fair order.
-    const needsLocks = keyOrder !== null || fetchOffset >= records.nextOffset
-    const selection = select(batches, aborted, filter, {
-      fetchOffset,
-      isRecordLimit,
-      maxRecords: needsLocks ? Math.min(maxRecords, records.freeLocks()) : maxRecords,
-      maxPayloadSize,
-      needsOne,
-    })
-    const acquired = records.acquireSelected(ask, selection)
-    if (acquired.length > 0) this.#payloadSize += selection.payloadSize
-    if (selection.skipped.count > 0) share.onSkipped()
+    const { acquired, payloadSize } = order.acquire(ask, { batches, aborted, filter, maxPayloadSize, needsOne })
+    this.#payloadSize += payloadSize
     return acquired
   }
 
@@ -488,9 +468,9 @@ export class ShareFetch extends Deadline {
 }
 
 /** Only the first read of a response returns a batch that is larger than the read. */
-function minReadSize(keyOrder: FetchedShare['keyOrder'], isFirst: boolean): number {
-  if (keyOrder instanceof KeyOrder && keyOrder.isSearching) return SEARCH_READ_SIZE
-  return keyOrder instanceof FairOrder && keyOrder.hasPlan && isFirst ? PLANNED_READ_SIZE : MIN_READ_SIZE
+function minReadSize(order: RecordOrder, isFirst: boolean): number {
+  if (order.isSearching) return SEARCH_READ_SIZE
+  return order.hasPlan && isFirst ? PLANNED_READ_SIZE : MIN_READ_SIZE
 }
 
 /** Adds the fillers to the batches that are archived without a delivery. */

@@ -25,14 +25,12 @@ import type { DeadLetters } from './dead-letters.ts'
 import { DeliveryRules } from './delivery-rules.ts'
 import { DeliveryWrites } from './delivery-writes.ts'
 import { Expiry, type ExpiryPass } from './expiry.ts'
-import { FairLookAhead } from './fair-look-ahead.ts'
-import type { FairOrder } from './fair-order.ts'
 import { InFlightRecords } from './in-flight-records.ts'
 import type { InFlightRun } from './in-flight-run.ts'
 import { EARLIEST, initialOffset } from './initial-offset.ts'
-import { KeyOrder } from './key-order.ts'
 import { LeaderLease } from './leader-lease.ts'
 import { Outbox } from './outbox.ts'
+import { RecordOrders } from './record-orders.ts'
 import { RemovalTracker } from './removal-tracker.ts'
 import type { ShareGroupSettings } from './share-group-settings.ts'
 import type { SnapshotRoom } from './snapshot-room.ts'
@@ -104,8 +102,7 @@ export class SharePartition {
   #records: InFlightRecords | null = null
   /** Set together with the records. */
   outbox: Outbox | null = null
-  #fifoOrder: KeyOrder | null = null
-  #lookAhead: FairLookAhead | null = null
+  #orders: RecordOrders | null = null
   /** Set once it is fenced. */
   #errorCode: number = ErrorCode.NONE
   /** A fetch is reading from disk. A second one would read the same records. */
@@ -154,30 +151,9 @@ export class SharePartition {
     return this.#errorCode === ErrorCode.NONE ? this.#records : null
   }
 
-  /** Chooses by key what the group acquires. Null if it goes by age, and whenever `records` is. */
-  get keyOrder(): KeyOrder | FairOrder | null {
-    this.#followOrderSettings()
-    return this.#fifoOrder ?? this.#lookAhead?.order ?? null
-  }
-
-  /** Null unless the group is a fair one, and whenever `records` is. */
-  get lookAhead(): FairLookAhead | null {
-    this.#followOrderSettings()
-    return this.#lookAhead
-  }
-
-  #followOrderSettings(): void {
-    const { records, settings } = this
-    const isFifo = records !== null && settings.isFifo
-    const isFair = records !== null && !isFifo && settings.isQueue && this.partition.log.config.isFair
-    const staysFair = isFair && this.#lookAhead?.maxDeliveryCount === settings.maxDeliveryCount
-    if (staysFair || (isFifo && this.#fifoOrder !== null)) return
-    if (records !== null) records.onChange = null
-    this.#lookAhead?.stop()
-    this.#fifoOrder = isFifo ? new KeyOrder(records, () => this.onSkipped()) : null
-    this.#lookAhead = isFair
-      ? new FairLookAhead(this.#options.host, this, records, (error) => this.#onBug('cannot read ahead', error))
-      : null
+  /** Null whenever `records` is. */
+  get orders(): RecordOrders | null {
+    return this.#errorCode === ErrorCode.NONE ? this.#orders : null
   }
 
   /** The error that it was fenced with; NONE while it is loading or active. */
@@ -234,11 +210,6 @@ export class SharePartition {
     return this.#lease.verify((done) => this.#write(records, [], ({ errorCode }) => done(errorCode === ErrorCode.NONE)))
   }
 
-  /** About how many records may be read from where a fetch would go on. */
-  readableCount(records: InFlightRecords): number {
-    return Math.max(0, this.readableEnd - (this.keyOrder ?? records).nextFetchOffset())
-  }
-
   addWaiter(waiter: ShareWaiter): void {
     this.#waiters.add(waiter)
   }
@@ -275,6 +246,8 @@ export class SharePartition {
     // More may have been cancelled meanwhile.
     if (this.settings.isQueue) records.followCancelled(cancelled)
     this.#records = records
+    const onBug = (error: unknown) => this.#onBug('cannot read ahead', error)
+    this.#orders = new RecordOrders(this.#options.host, this, records, onBug)
     this.#persistDeliveries(this.#records)
     // Choosing again at the next load would skip records appended meanwhile, except with `earliest`.
     if (startOffset < 0 && this.settings.autoOffsetReset !== EARLIEST) this.#write(this.#records, [], () => {})
@@ -613,7 +586,7 @@ export class SharePartition {
     this.#lockTimer = null
     this.#skippedTimer?.cancel()
     this.#deliveries?.stop()
-    this.#lookAhead?.stop()
+    this.#orders?.stop()
     this.#leaveHandOvers?.()
     this.#keepAliveTimer?.cancel()
     this.#expiry?.stop()

@@ -3,6 +3,7 @@
 // SEED=n replays the random test.
 
 import t from 'tap'
+import { AgeOrder } from '../../../../broker/delivery/share/age-order.ts'
 import { FairOrder } from '../../../../broker/delivery/share/fair-order.ts'
 import { InFlightRecords } from '../../../../broker/delivery/share/in-flight-records.ts'
 import type { InFlightRun } from '../../../../broker/delivery/share/in-flight-run.ts'
@@ -18,7 +19,8 @@ const LOCK = { memberId: 'm', nowMs: 0 }
 
 class Group {
   readonly records = new InFlightRecords(0, [], () => SETTINGS, { clock: { now: () => 1 } })
-  readonly order = new FairOrder(this.records, () => {})
+  readonly byAge = new AgeOrder(this.records, () => {})
+  readonly order = new FairOrder(this.records, this.byAge, () => {})
   readonly keys: string[] = []
   readonly #batches: Uint8Array[] = []
 
@@ -42,7 +44,7 @@ class Group {
 
   /** As a fetch does. `fitting` of the planned records fit the response. */
   receive(count: number, fitting = count): number[] {
-    const { order, records } = this
+    const { order, byAge } = this
     order.endRoundIfIdle(this.keys.length)
     order.plan(count)
     const ask = {
@@ -55,7 +57,7 @@ class Group {
     if (ask.fetchOffset >= this.keys.length) return []
     const acquired = order.hasPlan
       ? order.acquire(ask, this.#read()).acquired
-      : records.acquireSelected(ask, { lastOffset: ask.fetchOffset, skipped: { count: 0, bases: [], lasts: [] } })
+      : byAge.acquireSelected(ask, { lastOffset: ask.fetchOffset, skipped: { count: 0, bases: [], lasts: [] } })
     // All that was left of an earlier plan may have gone another way.
     if (acquired.length === 0 && order.nextFetchOffset() !== ask.fetchOffset) return this.receive(count, fitting)
     return acquired.flatMap(({ firstOffset, lastOffset }) =>

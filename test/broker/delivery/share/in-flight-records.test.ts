@@ -1,6 +1,7 @@
 import t, { type Test } from 'tap'
 import type { Acknowledgement } from '../../../../broker/delivery/share/acknowledgement.ts'
 import type { FetchedBatches } from '../../../../broker/delivery/share/acquisition.ts'
+import { AgeOrder } from '../../../../broker/delivery/share/age-order.ts'
 import { type DeliverySettings, InFlightRecords } from '../../../../broker/delivery/share/in-flight-records.ts'
 import type { InFlightRun } from '../../../../broker/delivery/share/in-flight-run.ts'
 import { stateBatches } from '../../../../broker/delivery/share/stored-runs.ts'
@@ -31,6 +32,8 @@ function make(settings: Partial<DeliverySettings> = {}, start = 0): InFlightReco
   return new InFlightRecords(start, [], () => ({ ...SETTINGS, ...settings }))
 }
 
+const byAge = (records: InFlightRecords) => new AgeOrder(records, () => {})
+
 /** Batches of these sizes, one behind the other. */
 function fetched(base: number, ...counts: number[]): FetchedBatches {
   const bases: number[] = []
@@ -60,7 +63,7 @@ function acquire(
   aborted: FetchedBatches | null = null,
 ) {
   const { member = 'a', max = 500, batchSize = 500, isRecordLimit = false, at = 0 } = ask
-  const fetchOffset = ask.from ?? records.nextFetchOffset()
+  const fetchOffset = ask.from ?? byAge(records).nextFetchOffset()
   const told = records.acquire(
     { memberId: member, isRecordLimit, batchSize, maxRecords: max, fetchOffset, nowMs: at },
     batches,
@@ -95,7 +98,7 @@ t.test('a batch that is accepted whole is one run, and the start moves past it',
   const records = make()
   t.same(acquire(records, fetched(0, 100)), ['0-99x1'])
   t.same(shown(records), [`0-99:${ACQUIRED}x1`])
-  t.equal(records.nextFetchOffset(), 100)
+  t.equal(byAge(records).nextFetchOffset(), 100)
   t.equal(acknowledge(records, 0, 99, ACCEPT), ErrorCode.NONE)
   t.same(shown(records), [])
   t.equal(records.startOffset, 100)
@@ -109,10 +112,10 @@ t.test('a fetch is cut into batches of the wanted size where batches of the log 
 t.test('whole batches are acquired beyond the wanted number of records, and with a record limit none is', async (t) => {
   const soft = make()
   t.same(acquire(soft, fetched(0, 10, 10, 10), { max: 15 }), ['0-19x1'])
-  t.equal(soft.nextFetchOffset(), 20)
+  t.equal(byAge(soft).nextFetchOffset(), 20)
   const hard = make()
   t.same(acquire(hard, fetched(0, 10, 10, 10), { max: 15, isRecordLimit: true }), ['0-14x1'])
-  t.equal(hard.nextFetchOffset(), 15)
+  t.equal(byAge(hard).nextFetchOffset(), 15)
   t.same(acquire(hard, fetched(10, 10, 10), { max: 5, isRecordLimit: true, member: 'b' }), ['15-19x1'])
 })
 
@@ -120,7 +123,7 @@ t.test('what is released is delivered again, and its deliveries are counted', as
   const records = make()
   acquire(records, fetched(0, 10))
   t.equal(acknowledge(records, 3, 5, RELEASE), ErrorCode.NONE)
-  t.equal(records.nextFetchOffset(), 3)
+  t.equal(byAge(records).nextFetchOffset(), 3)
   t.same(acquire(records, fetched(0, 10), { member: 'b' }), ['3-5x2'])
   t.equal(acknowledge(records, 3, 5, ACCEPT, 'a'), ErrorCode.INVALID_RECORD_STATE, 'it is not its any more')
   t.equal(acknowledge(records, 3, 5, ACCEPT, 'b'), ErrorCode.NONE)
@@ -189,7 +192,7 @@ t.test('a change that is not durable yet is nobody else’s, and is taken back w
   const changed: InFlightRun[] = []
   const all = { firstOffset: 0, lastOffset: 9, types: [RELEASE] }
   t.equal(records.acknowledge('a', [all], 0, changed), null)
-  t.equal(records.nextFetchOffset(), 10)
+  t.equal(byAge(records).nextFetchOffset(), 10)
   t.same(acquire(records, fetched(0, 10), { member: 'b', from: 0 }), [])
   t.equal(acknowledge(records, 0, 9, ACCEPT), ErrorCode.INVALID_RECORD_STATE)
   records.settle(changed, false, 10)
@@ -199,16 +202,16 @@ t.test('a change that is not durable yet is nobody else’s, and is taken back w
   const lost: InFlightRun[] = []
   records.acknowledge('a', [{ firstOffset: 10, lastOffset: 19, types: [ACCEPT] }], 0, lost)
   records.settle(lost, false, 30_000)
-  t.equal(records.nextFetchOffset(), 10, 'its lock has ended meanwhile')
+  t.equal(byAge(records).nextFetchOffset(), 10, 'its lock has ended meanwhile')
 })
 
 t.test('no more records are locked than the group may lock, but released ones may be had again', async (t) => {
   const records = make({ maxRecordLocks: 20 })
   t.same(acquire(records, fetched(0, 10, 10, 10)), ['0-19x1'])
-  t.notOk(records.canAcquire())
+  t.notOk(byAge(records).canAcquire())
   t.same(acquire(records, fetched(20, 10)), [])
   acknowledge(records, 5, 6, RELEASE)
-  t.ok(records.canAcquire())
+  t.ok(byAge(records).canAcquire())
   t.same(acquire(records, fetched(0, 10, 10, 10)), ['5-6x2'])
 })
 
@@ -220,9 +223,9 @@ t.test('what was acquired before a restart is available; what was done stays don
   ]
   const records = new InFlightRecords(10, kept, () => SETTINGS)
   t.equal(records.startOffset, 15)
-  t.equal(records.nextFetchOffset(), 15)
+  t.equal(byAge(records).nextFetchOffset(), 15)
   t.same(acquire(records, fetched(15, 20)), ['15-19x1'])
-  t.equal(records.nextFetchOffset(), 20)
+  t.equal(byAge(records).nextFetchOffset(), 20)
   t.same(acquire(records, fetched(15, 20)), ['20-21x4'], 'half of it, for it failed often')
   t.equal(records.deliveryCompleteCount(), 5)
 })
@@ -252,7 +255,7 @@ t.test('when the log begins later, what was before is gone', async (t) => {
   t.equal(acknowledge(records, 10, 19, ACCEPT), ErrorCode.NONE)
   t.equal(records.startOffset, 20)
   records.moveStart(100)
-  t.equal(records.nextFetchOffset(), 100)
+  t.equal(byAge(records).nextFetchOffset(), 100)
 })
 
 t.test('a log that begins later, within dead letters that are being written, holds nothing up', async (t) => {
@@ -359,13 +362,13 @@ t.test('any order of events gives what a table of single records gives', async (
       const member = members[below(3)]!
       const choice = below(10)
       if (choice < 4) {
-        while (logEnd < records.nextFetchOffset() + 40) {
+        while (logEnd < byAge(records).nextFetchOffset() + 40) {
           const count = 1 + below(9)
           batches.push([logEnd, logEnd + count - 1])
           logEnd += count
         }
-        if (!records.canAcquire()) continue
-        const from = records.nextFetchOffset()
+        if (!byAge(records).canAcquire()) continue
+        const from = byAge(records).nextFetchOffset()
         const first = batches.findIndex(([, last]) => last >= from)
         const some = batches.slice(first, first + 1 + below(5))
         const told = records.acquire(

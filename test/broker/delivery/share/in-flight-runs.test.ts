@@ -1,4 +1,5 @@
 import t from 'tap'
+import { AgeOrder } from '../../../../broker/delivery/share/age-order.ts'
 import { InFlightRecords } from '../../../../broker/delivery/share/in-flight-records.ts'
 import { isAvailable, isCompleted, kindOf } from '../../../../broker/delivery/share/in-flight-run.ts'
 import { retryDelayMs } from '../../../../broker/delivery/share/retry-delay.ts'
@@ -17,10 +18,17 @@ const SETTINGS = {
   retryPolicy: null,
 }
 
+const orders = new Map<InFlightRecords, AgeOrder>()
+
+function byAge(records: InFlightRecords): AgeOrder {
+  if (!orders.has(records)) orders.set(records, new AgeOrder(records, () => {}))
+  return orders.get(records)!
+}
+
 function acquire(records: InFlightRecords, count: number, nowMs: number, lockDurationMs?: number) {
-  const fetchOffset = records.nextFetchOffset()
+  const fetchOffset = byAge(records).nextFetchOffset()
   const selection = { lastOffset: fetchOffset + count - 1, skipped: { count: 0, bases: [], lasts: [] } }
-  return records.acquireSelected({ memberId: 'a', fetchOffset, nowMs, lockDurationMs }, selection)
+  return byAge(records).acquireSelected({ memberId: 'a', fetchOffset, nowMs, lockDurationMs }, selection)
 }
 
 /** What the counts and indexes stand for, found by looking at every run. */
@@ -38,7 +46,7 @@ function scanned(records: InFlightRecords) {
   const unmerged = runs.filter((run, index) => index > 0 && isCompleted(run) && isCompleted(runs[index - 1])).length
   // Only the next possible poison message may come before the first other record.
   const other = runs.find((run) => isAvailable(run) && !records.mayBePoison(run))?.first ?? nextOffset
-  const chosen = records.nextFetchOffset()
+  const chosen = byAge(records).nextFetchOffset()
   const mayBePoison = chosen < other && isAvailable(records.runAt(chosen))
   const next = mayBePoison ? chosen : other < nextOffset ? other : (runs.find(isAvailable)?.first ?? nextOffset)
   return [counts, firstEndMs, next, unmerged]
@@ -67,8 +75,8 @@ t.test('the counts and indexes agree with the runs after any changes', async (t)
     }
     if (nowMs % 500 === 499) records.moveStart(records.startOffset + random.below(50))
     records.advance()
-    records.endRoundIfIdle(0)
-    const indexed = JSON.stringify([records.counts, records.firstLockEndMs(), records.nextFetchOffset(), 0])
+    byAge(records).endRoundIfIdle(0)
+    const indexed = JSON.stringify([records.counts, records.firstLockEndMs(), byAge(records).nextFetchOffset(), 0])
     const expected = JSON.stringify(scanned(records))
     if (indexed !== expected) return t.equal(indexed, expected, `seed ${seed}, step ${nowMs}`)
   }
@@ -87,13 +95,13 @@ t.test('an illegal transition throws, and changes nothing', async (t) => {
 
 t.test('waiting records count against their own limit, not against that of the locks', async (t) => {
   const records = new InFlightRecords(0, [], () => SETTINGS, host)
-  while (records.canAcquire() && records.nextOffset <= MAX_WAITING_RECORDS) {
+  while (byAge(records).canAcquire() && records.nextOffset <= MAX_WAITING_RECORDS) {
     const changed = []
     const [range] = acquire(records, 500, 0)
     records.acknowledge('a', [{ ...range, types: [RELEASE], delayMs: 1000 }], 0, changed)
     records.settle(changed, true, 0)
   }
-  t.strictSame([records.counts.waiting, records.canAcquire()], [MAX_WAITING_RECORDS, false])
+  t.strictSame([records.counts.waiting, byAge(records).canAcquire()], [MAX_WAITING_RECORDS, false])
   records.expire(1000, [])
   t.strictSame(acquire(records, 10, 1000), [{ firstOffset: 0, lastOffset: 9, deliveryCount: 2 }])
 })

@@ -3,6 +3,7 @@
 // SEED=n replays one.
 
 import t from 'tap'
+import { AgeOrder } from '../../../../broker/delivery/share/age-order.ts'
 import { InFlightRecords } from '../../../../broker/delivery/share/in-flight-records.ts'
 import { type FetchedShare, ShareFetch, ShareFetchTarget } from '../../../../broker/delivery/share/share-fetch.ts'
 import type { ShareWaiter } from '../../../../broker/delivery/share/share-partition.ts'
@@ -37,6 +38,7 @@ class Share implements FetchedShare {
     mayRenew: true,
     hasDeadLetters: false,
   }))
+  readonly orders = { current: new AgeOrder(this.records, () => {}), lookAhead: null }
   readonly partition = {
     watch() {},
     unwatch() {},
@@ -77,10 +79,6 @@ class Share implements FetchedShare {
       at += RECORDS
     }
     done(errorCode, slices, size, at)
-  }
-
-  readableCount(from: InFlightRecords): number {
-    return Math.max(0, this.readableEnd - from.nextFetchOffset())
   }
 
   followLogStart(): void {}

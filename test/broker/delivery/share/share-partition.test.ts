@@ -78,9 +78,9 @@ t.test('records whose acknowledgement was lost go to others when their lock ends
   await simulation.run(1)
   t.equal(told.length, 2)
   t.not(told[1], ErrorCode.NONE)
-  t.equal(share.records!.nextFetchOffset(), 20, 'still locked')
+  t.equal(share.orders!.current.nextFetchOffset(), 20, 'still locked')
   await simulation.run(20_000)
-  t.equal(share.records!.nextFetchOffset(), 10)
+  t.equal(share.orders!.current.nextFetchOffset(), 10)
   share.fence(ErrorCode.NOT_LEADER_OR_FOLLOWER)
 })
 
