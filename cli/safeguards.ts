@@ -38,7 +38,7 @@ export const SAFEGUARDS: readonly Safeguard[] = [
     name: 'milena.service.max.changes.per.hour',
     value: '3600',
     scope: 'service',
-    comment: ['No project can fill etcd or the audit log with its changes.'],
+    comment: ['No project can fill the metadata or the audit log with its changes.'],
     risk: 'a project can fill the metadata store or the audit log with its changes',
     isOff: (text) => text('milena.service.max.changes.per.hour') === '0',
   },

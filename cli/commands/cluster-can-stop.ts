@@ -46,7 +46,7 @@ async function partitionsObstacle(client: KafkaClient, id: number) {
   }
 }
 
-async function quorumObstacle(client: KafkaClient, id: number) {
+export async function quorumObstacle(client: KafkaClient, id: number) {
   const liveIds = await liveBrokerIds(client)
   // What counts is the voters that the remaining nodes reach.
   const otherIds = liveIds.filter((one) => one !== id)

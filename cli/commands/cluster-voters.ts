@@ -25,8 +25,6 @@ const OBSERVER_WAIT_MS = 5000
 /** A new controller completes a removal at its next poll of the voters. */
 const LEAVE_WAIT_MS = 5000
 const POLL_MS = 250
-/** Stands for the directory of a voter that has died before it could store its id. Milena then takes any. */
-const ANY_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAAQ'
 const GUIDE = 'docs/guides/change-voters.md'
 
 export function registerVoters(cluster: Command, context: Context): void {
@@ -154,7 +152,7 @@ async function remove(context: Context, id: number): Promise<void> {
   }
   await context.confirm(`Remove voter ${id}?`)
   try {
-    if (!isDryRun) await removeVoter(client, id, named.directoryId ?? ANY_DIRECTORY)
+    if (!isDryRun) await removeVoter(client, id, named.directoryId)
   } catch (error) {
     // When the controller itself is removed, a broker may turn to its successor before the response has come.
     const mayHaveLeft = voters.includes(named) && hasCode(error, ErrorCode.REQUEST_TIMED_OUT)

@@ -58,7 +58,9 @@ export function register(servers: Command, context: Context): void {
 
   changing('apply', 'Copy the folders to the servers, and start or restart what needs it', 'prod')
     .option(...WITHOUT)
-    .addOption(new Option('--new-etcd', 'Only found an empty etcd, after the loss of the old one').conflicts('without'))
+    .addOption(
+      new Option('--new-etcd', 'Only found an empty separate etcd, after the loss of the old one').conflicts('without'),
+    )
     .action((root: string, options: Options) =>
       change(root, options, async (job) => {
         await (options.newEtcd ? foundNewEtcd(job) : apply(job))
@@ -67,11 +69,12 @@ export function register(servers: Command, context: Context): void {
     )
 
   changing('restart', 'Restart the nodes, one at a time, with the files of their folders', 'prod', 'prod --etcd')
-    .option('--etcd', 'Restart the members of etcd instead')
+    .option('--etcd', 'Restart the members of a separate etcd instead')
     .option(...WITHOUT)
     .action((root: string, options: Options) =>
       change(root, options, async (job) => {
-        if (options.etcd && etcdMembers(job.directory.plan).length === 0) throw new UsageError(`${root} has no etcd`)
+        if (options.etcd && etcdMembers(job.directory.plan).length === 0)
+          throw new UsageError(`${root} has no separate etcd`)
         await apply(job, { restarted: [options.etcd ? 'etcd' : 'node'] })
         return `Restarted the ${options.etcd ? 'members of etcd' : 'nodes'}.`
       }),
@@ -88,7 +91,7 @@ export function register(servers: Command, context: Context): void {
       }),
     )
 
-  changing('replace', 'Rebuild a node and its member of etcd on a new machine or disk', 'prod 2 e.example.com')
+  changing('replace', 'Rebuild a node on a new machine or disk', 'prod 2 e.example.com')
     .argument(...NODE)
     .argument('[host]', 'HOST or HOST=ZONE, if the new machine has another name')
     .option(...WITHOUT)
@@ -111,7 +114,7 @@ export function register(servers: Command, context: Context): void {
       }),
     )
 
-  changing('remove', "Move a node's replicas and its member of etcd to other nodes, and stop it", 'prod 1')
+  changing('remove', "Move a node's replicas and its vote to other nodes, and stop it", 'prod 1')
     .argument(...NODE)
     .option('--throttle <rate>', 'Bytes per second for each broker (default: 50MiB)', byteRate)
     .option(...WITHOUT)
@@ -123,7 +126,7 @@ export function register(servers: Command, context: Context): void {
       }),
     )
 
-  changing('rotate-ca', 'Replace the CAs of the cluster and of etcd', 'prod', 'prod --finish')
+  changing('rotate-ca', "Replace the cluster's CA, and that of a separate etcd", 'prod', 'prod --finish')
     .option('--finish', 'Once the clients trust the new CA, change to it, and stop trusting the old one')
     .option(...YES)
     .action((root: string, options: Options) =>

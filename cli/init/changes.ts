@@ -28,7 +28,7 @@ export async function addNodes(directory: InitDirectory, places: readonly Place[
   }
   directory.plan = plan
   if (before.nodes.length === 1) {
-    await directory.etcdAuthority.create()
+    if (plan.hasEtcdAuthority) await directory.etcdAuthority.create()
     files.write(`${folderOf('node', plan.nodes[0]!)}/${GROWTH}`, clusterProperties(root, plan, plan.nodes[0]!))
   }
   return folders

@@ -3,9 +3,9 @@
 //   cluster.json   the plan
 //   keys/          the CAs and the master keys
 //   rendered.json  the entries that were last rendered, which tells them from the operator's edits
-//   admin/         ca.pem, password, client.properties, profiles.json; in a cluster etcdctl.env
-//   node-N/        server.properties, node.pem, ca.pem, master.key, state/; in a cluster etcd-client.pem, etcd-ca.pem
-//   etcd-N/        etcd.yaml, etcd.pem, ca.pem
+//   admin/         ca.pem, password, client.properties, profiles.json; with etcd, etcdctl.env
+//   node-N/        server.properties, node.pem, ca.pem, master.key, state/; with etcd, etcd-client.pem and etcd-ca.pem
+//   etcd-N/        only for a separate etcd: etcd.yaml, etcd.pem, ca.pem
 //   replaced/      every file that was replaced or removed
 //
 // The plan and keys/ describe the cluster. A job changes only those and calls `save`, which renders all folders from

@@ -28,6 +28,16 @@ export interface Outcome {
 
 export const UPGRADE_GUIDE = '"Upgrading the files of milena init" in docs/guides/upgrade-older.md'
 
+/** For a new directory whose operator has not chosen. The default stays, because scripts rely on it. */
+export function votersAdvice(root: string, { nodes }: Plan): string {
+  const kind =
+    nodes.length === 1 ? 'will get a separate etcd if it grows' : 'has a separate etcd, which you operate too'
+  return (
+    `This cluster ${kind}. Voters are recommended, because they need only the nodes. To choose them, delete ${root} ` +
+    'before you use it, and run this command with --metadata voters.'
+  )
+}
+
 export function afterCreating(root: string, outcome: Outcome): Step[] {
   const { plan } = outcome
   const { clients, service } = portsOf(plan, plan.nodes[0]!)
@@ -49,11 +59,14 @@ export function afterCreating(root: string, outcome: Outcome): Step[] {
 
 export function afterAdding(root: string, outcome: Outcome): Step[] {
   const { plan, folders } = outcome
-  const isGrowing = folders.some(({ program }) => program === 'etcd')
+  const isGrowing = folders.filter(({ program }) => program === 'node').length === plan.nodes.length - 1
   const edits = isGrowing
     ? "If you have edited the first node's properties, do the same in the new folders."
     : 'The new nodes have the properties that you have added to every other folder. Add any files that those name.'
-  const order = 'By hand, restart the first node once etcd runs, and start the new nodes only when it serves.'
+  const order =
+    plan.metadata === 'voters'
+      ? 'By hand, start the new nodes and restart the first one, which waits for them.'
+      : 'By hand, restart the first node once etcd runs, and start the new nodes only when it serves.'
   return [
     [edits],
     ...(isGrowing ? [[order]] : []),

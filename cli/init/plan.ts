@@ -8,14 +8,24 @@ import { UsageError } from '../arguments.ts'
 
 /** Format 2 meant that etcd has a CA of its own. A release that knows only that one would leave folders stale. */
 const PLAN_FORMAT = 3
+/** Release 0.7 would give a cluster of voters the properties of one on etcd. It still manages the other plans. */
+const VOTERS_FORMAT = 4
 /** They end below the port of the metrics, so that a firewall can open all of them. */
 export const INSTANCE_PORTS = '9400-9639'
 export const DEFAULT_DATA = '/var/lib/milena/data'
 /** Each node needs an RSA key, which takes a tenth of a second to make. */
 const MAX_NODES = 100
-/** The least number that survives the loss of one. More members make etcd slower. */
-const ETCD_MEMBER_COUNT = 3
-const PORTS = { clients: 9092, nodes: 9093, service: 9292, metrics: 9644, etcdClients: 2379, etcdPeers: 2380 }
+/** Of voters, or of etcd's members: the least number that survives the loss of one. More make each change slower. */
+const QUORUM_SIZE = 3
+const PORTS = {
+  clients: 9092,
+  nodes: 9093,
+  controller: 9094,
+  service: 9292,
+  metrics: 9644,
+  etcdClients: 2379,
+  etcdPeers: 2380,
+}
 /** Between the ports of nodes that share a host. */
 const PORT_STEP = 10
 
@@ -28,11 +38,15 @@ export interface PlannedNode extends Place {
   readonly id: number
   /** Whether its machine also runs a member of etcd. */
   readonly hasEtcd: boolean
+  /** Only in a cluster of voters, whose other nodes observe. */
+  readonly isVoter?: boolean
 }
 
 export interface Plan {
   /** The log directory on each machine; null if the nodes run from the directory of `milena init` itself. */
   readonly data: string | null
+  /** Missing if several nodes keep their metadata in a separate etcd. */
+  readonly metadata?: 'voters'
   /** Missing in the plans of 0.4 and earlier, so that an added node behaves like the others. */
   readonly waitsForReplicas?: boolean
   /** Likewise. A node of 0.4 would not start with its properties. */
@@ -52,6 +66,12 @@ export interface Plan {
 
 /** What every new cluster gets. */
 export const NEW_PLAN = { waitsForReplicas: true, restrictsProjects: true }
+
+/** Whether the node is a voter, or has a member of a separate etcd. */
+const isInQuorum = ({ isVoter, hasEtcd }: PlannedNode): boolean => isVoter === true || hasEtcd
+
+const inQuorum = ({ metadata }: Plan, node: PlannedNode): PlannedNode =>
+  metadata === 'voters' ? { ...node, isVoter: true } : { ...node, hasEtcd: true }
 
 const LABEL = /^(?!-)[a-z\d-]{1,63}(?<!-)$/
 
@@ -80,10 +100,14 @@ export function withNodes(plan: Plan, places: readonly Place[]): Plan {
   const firstId = Math.max(plan.lastRemovedId ?? 0, ...plan.nodes.map(({ id }) => id)) + 1
   const nodes = [...plan.nodes, ...places.map((place, index) => ({ id: firstId + index, ...place, hasEtcd: false }))]
   checkNodes({ ...plan, nodes })
-  if (nodes.length === 1 || nodes.some(({ hasEtcd }) => hasEtcd)) return { ...plan, nodes }
+  if (nodes.length === 1 || nodes.some(isInQuorum)) return { ...plan, nodes }
   const firstOfZones = nodes.filter((node) => nodes.find(({ zone }) => zone === node.zone) === node)
-  const members = [...new Set([...firstOfZones, ...nodes])].slice(0, ETCD_MEMBER_COUNT)
-  return { ...plan, hasEtcdAuthority: true, nodes: nodes.map((node) => ({ ...node, hasEtcd: members.includes(node) })) }
+  const members = [...new Set([...firstOfZones, ...nodes])].slice(0, QUORUM_SIZE)
+  return {
+    ...plan,
+    ...(plan.metadata !== 'voters' && { hasEtcdAuthority: true }),
+    nodes: nodes.map((node) => (members.includes(node) ? inQuorum(plan, node) : node)),
+  }
 }
 
 /** The node keeps its zone unless the place has one. Throws UsageError. */
@@ -93,15 +117,15 @@ export function withPlace(plan: Plan, id: number, { host, zone }: Place): Plan {
   return checkNodes({ ...plan, nodes })
 }
 
-/** Its member of etcd goes to another node, if possible in a zone that has none. Throws UsageError. */
+/** Its place in the quorum goes to another node, if possible in a zone that has none. Throws UsageError. */
 export function withLeaving(plan: Plan, id: number): Plan {
   const leaving = nodeNamed(plan, id)
   const others = plan.nodes.filter((node) => node !== leaving)
   if (plan.leaving !== undefined) throw new UsageError(`finish the removal of node ${plan.leaving.id} first`)
-  if (others.length < ETCD_MEMBER_COUNT) throw new UsageError('a cluster needs three nodes; add another one first')
-  const free = leaving.hasEtcd ? others.filter(({ hasEtcd }) => !hasEtcd) : []
-  const successor = free.find((node) => !others.some(({ hasEtcd, zone }) => hasEtcd && zone === node.zone)) ?? free[0]
-  const nodes = others.map((node) => (node === successor ? { ...node, hasEtcd: true } : node))
+  if (others.length < QUORUM_SIZE) throw new UsageError('a cluster needs three nodes; add another one first')
+  const free = isInQuorum(leaving) ? others.filter((node) => !isInQuorum(node)) : []
+  const successor = free.find(({ zone }) => !others.some((one) => isInQuorum(one) && one.zone === zone)) ?? free[0]
+  const nodes = others.map((node) => (node === successor ? inQuorum(plan, node) : node))
   return { ...plan, nodes, leaving, lastRemovedId: Math.max(id, plan.lastRemovedId ?? 0) }
 }
 
@@ -127,19 +151,23 @@ function checkNodes(plan: Plan): Plan {
   return plan
 }
 
-export const planText = (plan: Plan): string => `${JSON.stringify({ format: PLAN_FORMAT, ...plan }, null, 2)}\n`
+export function planText(plan: Plan): string {
+  const format = plan.metadata === 'voters' ? VOTERS_FORMAT : PLAN_FORMAT
+  return `${JSON.stringify({ format, ...plan }, null, 2)}\n`
+}
 
 /** Throws UsageError. */
 export function parsePlan(path: string, text: string): Plan {
   const refuse = () => new UsageError(`${path} is damaged, or was written by a later release`)
   const { format, ...plan }: Plan & { format: number } = tryJson(text) ?? {}
-  if (![1, 2, PLAN_FORMAT].includes(format)) throw refuse()
+  if (![1, 2, PLAN_FORMAT, VOTERS_FORMAT].includes(format)) throw refuse()
+  if (plan.metadata !== (format === VOTERS_FORMAT ? 'voters' : undefined)) throw refuse()
   if (!Array.isArray(plan.nodes) || plan.nodes.length === 0) throw refuse()
   if (plan.data !== null && typeof plan.data !== 'string') throw refuse()
   const parseNode = (node: Partial<PlannedNode> | null) => {
-    const { id = 0, host, zone, hasEtcd } = node ?? {}
+    const { id = 0, host, zone, hasEtcd, isVoter } = node ?? {}
     if (!Number.isInteger(id) || id < 1 || typeof host !== 'string' || typeof hasEtcd !== 'boolean') throw refuse()
-    return { id, ...parsePlace(zone == null ? host : `${host}=${zone}`), hasEtcd }
+    return { id, ...parsePlace(zone == null ? host : `${host}=${zone}`), hasEtcd, ...(isVoter === true && { isVoter }) }
   }
   const nodes = plan.nodes.map(parseNode)
   const leaving = plan.leaving ? parseNode(plan.leaving) : undefined
@@ -147,6 +175,8 @@ export function parsePlan(path: string, text: string): Plan {
 }
 
 export const etcdMembers = ({ nodes }: Plan): PlannedNode[] => nodes.filter(({ hasEtcd }) => hasEtcd)
+
+export const plannedVoters = ({ nodes }: Plan): PlannedNode[] => nodes.filter(({ isVoter }) => isVoter)
 
 export function portsOf({ nodes }: Plan, node: PlannedNode): typeof PORTS {
   const shift = PORT_STEP * nodes.filter(({ id, host }) => host === node.host && id < node.id).length

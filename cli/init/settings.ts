@@ -1,6 +1,7 @@
 // The settings files that `milena init` writes: for a node, for a member of etcd, and for the administrator.
 
 import { resolve } from 'node:path'
+import { SERVERS } from '../../broker/config/controllers.ts'
 import { formatAddress } from '../../host/network.ts'
 import { escapeValue } from '../../storage/java-properties.ts'
 import { profilesText } from '../connection/profile-file.ts'
@@ -15,6 +16,7 @@ import {
   type Plan,
   type PlannedNode,
   pathsOf,
+  plannedVoters,
   portsOf,
 } from './plan.ts'
 
@@ -42,6 +44,18 @@ export const STATE_NOTE = {
 const MECHANISM = 'SCRAM-SHA-512'
 
 type Port = keyof ReturnType<typeof portsOf>
+
+const LISTENERS = [
+  { name: 'CLIENTS', port: 'clients', protocol: 'SASL_SSL' },
+  { name: 'NODES', port: 'nodes', protocol: 'SSL' },
+  { name: 'CONTROLLER', port: 'controller', protocol: 'SSL' },
+] as const
+
+/** A single node has these too, so that it grows by `clusterProperties` alone. */
+const CONTROLLER_PROPERTIES = `listener.name.controller.ssl.client.auth=required
+controller.listener.names=CONTROLLER
+process.roles=broker,controller
+`
 
 export const addressOf = (plan: Plan, node: PlannedNode, port: Port, host = node.host): string =>
   formatAddress({ host, port: portsOf(plan, node)[port] })
@@ -86,19 +100,21 @@ export function settingsFiles(root: string, plan: Plan, trusted: Record<'cluster
 export function serverProperties(root: string, plan: Plan, node: PlannedNode, password: string): string {
   const { file, data } = pathsOf(root, plan, 'node', node)
   const bound = (port: Port) => addressOf(plan, node, port, boundHost(node))
+  const isController = plan.metadata === 'voters'
+  const listeners = LISTENERS.filter(({ port }) => port !== 'controller' || isController)
   const waits = plan.waitsForReplicas ? safeguardsOf('cluster') : ''
   return `# Node ${node.id}, on ${node.host}. Written by milena init; it may be edited.
 node.id=${node.id}
 ${node.zone === null ? '' : `broker.rack=${node.zone}\n`}log.dirs=${escapeValue(data)}
 ${safeguardProperties(root, plan, node)}${plan.restrictsProjects ? safeguardsOf('service') : ''}
 # Clients log in with a password, and nodes with their certificates.
-listeners=CLIENTS://${bound('clients')},NODES://${bound('nodes')}
-advertised.listeners=CLIENTS://${addressOf(plan, node, 'clients')},NODES://${addressOf(plan, node, 'nodes')}
-listener.security.protocol.map=CLIENTS:SASL_SSL,NODES:SSL
+listeners=${listeners.map(({ name, port }) => `${name}://${bound(port)}`)}
+advertised.listeners=${listeners.map(({ name, port }) => `${name}://${addressOf(plan, node, port)}`)}
+listener.security.protocol.map=${listeners.map(({ name, protocol }) => `${name}:${protocol}`)}
 inter.broker.listener.name=NODES
 sasl.enabled.mechanisms=${MECHANISM}
 listener.name.nodes.ssl.client.auth=required
-
+${isController ? CONTROLLER_PROPERTIES : ''}
 # A replaced file is in use within five seconds. A certificate from the CA in ca.pem that has the name ${NODE_NAME}
 # controls the cluster, so never add a shared CA to it. To use another CA for clients, repeat these lines with the
 # prefixes listener.name.clients. and listener.name.service.
@@ -153,14 +169,24 @@ milena.etcd.ssl.truststore.location=${escapeValue(file(etcdStores(plan).trusted)
 /** What a node of a cluster has beyond a single node. */
 export function clusterProperties(root: string, plan: Plan, node: PlannedNode): string {
   return `
-# The metadata is in etcd, which accepts only the certificates of this cluster.
-milena.etcd.endpoints=${etcdEndpoints(plan)}
-${etcdStoreProperties(root, plan, node)}
+${plan.metadata === 'voters' ? voterProperties(plan) : etcdProperties(root, plan, node)}
 # The loss of one node loses no acknowledged record, and writes go on.
 default.replication.factor=3
 min.insync.replicas=2
 milena.auto.balance.enable=true
 `
+}
+
+function voterProperties(plan: Plan): string {
+  return `# The voters keep the metadata. A node asks them at its start, so a change of this list needs no restart.
+${SERVERS}=${plannedVoters(plan).map((voter) => addressOf(plan, voter, 'controller'))}
+`
+}
+
+function etcdProperties(root: string, plan: Plan, node: PlannedNode): string {
+  return `# The metadata is in etcd, which accepts only the certificates of this cluster.
+milena.etcd.endpoints=${etcdEndpoints(plan)}
+${etcdStoreProperties(root, plan, node)}`
 }
 
 function etcdSettings(root: string, plan: Plan, node: PlannedNode): string {

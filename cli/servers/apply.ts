@@ -70,7 +70,7 @@ export async function foundNewEtcd(job: Job): Promise<void> {
   directory.plan = { ...directory.plan, etcdPeers: undefined }
   const services = await readServers(job)
   const members = services.filter(({ program }) => program === 'etcd')
-  if (etcdMembers(directory.plan).length === 0) throw new CommandFailure('a single node has no etcd')
+  if (etcdMembers(directory.plan).length === 0) throw new CommandFailure(`${directory.root} has no separate etcd`)
   const used = members.find(({ hasData }) => hasData)
   if (used !== undefined) {
     const hint = 'If the majority is lost for good, stop that member and move its data directory away.'

@@ -1,7 +1,9 @@
 // Starts nodes, and restarts them one at a time while the cluster serves.
 
+import { SERVERS } from '../../broker/config/controllers.ts'
 import { partitionsNeeding } from '../../client/admin/stopping.ts'
 import { formatAddress } from '../../host/network.ts'
+import { quorumObstacle } from '../commands/cluster-can-stop.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { countOf } from '../output/units.ts'
 import { type Job, reasonOf } from './job.ts'
@@ -17,13 +19,22 @@ export async function startNodes(job: Job, nodes: readonly Service[]): Promise<v
     const hint = 'Run the command again when a server that has data can be reached.'
     throw new CommandFailure('all of these nodes are empty, and could create a second cluster', ExitCode.FAILED, hint)
   }
-  // A single node that grows has to put its metadata into etcd before an empty node creates a cluster there.
-  for (const group of used.length === 1 ? [used, nodes] : [nodes]) {
-    const isGrowing = (node: Service) => nodes.length > 1 && !usesEtcd(node) && node.needsRestart
-    for (const node of group.filter((one) => !one.isRunning || isGrowing(one))) await restart(job, node)
-    if (group === used && !used[0]!.needsRestart) await awaitSync(job, used[0]!)
+  const isGrowing = (node: Service) => nodes.length > 1 && isSingle(node) && node.needsRestart
+  const start = async (group: readonly Service[]) => {
+    // A node that grows stops last, because it serves until then.
+    const stopped = group.filter(({ isRunning }) => !isRunning)
+    for (const node of new Set([...stopped, ...group.filter(isGrowing)])) await restart(job, node)
   }
+  // A single node that grows has to put its metadata into etcd before an empty node creates a cluster there. Voters
+  // see to that themselves, and need each other to start.
+  if (used.length === 1 && job.directory.plan.metadata !== 'voters') {
+    await start(used)
+    if (!used[0]!.needsRestart) await awaitSync(job, used[0]!)
+  }
+  await start(nodes)
 }
+
+const isSingle = (node: Service): boolean => !usesEtcd(node) && !node.settings[SERVERS]
 
 export const usesEtcd = ({ settings }: Service): boolean => Boolean(settings['milena.etcd.endpoints'])
 
@@ -50,8 +61,10 @@ async function whyNeeded(job: Job, { node: { id } }: Service): Promise<string | 
   const needing = await job.withKafka((client) => partitionsNeeding(client, id), id).catch(reasonOf)
   if (typeof needing === 'string')
     return `${needing}. If no node serves, run systemctl stop milena on each server first`
-  const { length } = needing
-  return length === 0 ? null : `without it, ${countOf(length, 'partition')} would refuse acks=all`
+  if (needing.length > 0) return `without it, ${countOf(needing.length, 'partition')} would refuse acks=all`
+  if (job.directory.plan.metadata !== 'voters') return null
+  const obstacle = await job.withKafka((client) => quorumObstacle(client, id), id)
+  return obstacle && `${obstacle.problem}. ${obstacle.hint}`
 }
 
 async function whyNotInSync({ node: { host }, settings }: Service): Promise<string | null> {

@@ -1,4 +1,4 @@
-// Takes a node out of the cluster: first its replicas and its vote in etcd, and only then the node itself.
+// Takes a node out of the cluster: first its replicas and its vote, and only then the node itself.
 
 import { connect } from 'node:net'
 import { posix } from 'node:path'
@@ -17,6 +17,7 @@ import { Etcd } from './etcd.ts'
 import type { Job } from './job.ts'
 import { Service } from './service.ts'
 import { isUnreachable } from './ssh.ts'
+import { handOverVote } from './voters.ts'
 
 const CONNECT_TIMEOUT_MS = 5000
 
@@ -74,6 +75,7 @@ export async function finishRemoval(job: Job, leaving: PlannedNode): Promise<voi
   const { directory } = job
   const { id } = leaving
   const [node, member] = await servicesOn(job, leaving)
+  if (directory.plan.metadata === 'voters') await handOverVote(job, id)
   if (leaving.hasEtcd) {
     await new Etcd(job).remove(leaving, member)
     await new Etcd(job).notePeers()

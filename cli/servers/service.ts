@@ -3,6 +3,7 @@
 // Beside the folder's files a server has `.applied`, from which an interrupted command can go on. It holds the
 // directory's revision, the entries of each file as it was left here, and the fallback of an unfinished restart.
 
+import { SERVERS } from '../../broker/config/controllers.ts'
 import { tryJson } from '../../protocol/json.ts'
 import { parseProperties } from '../../storage/java-properties.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
@@ -158,7 +159,12 @@ export class Service implements Folder {
       const [old, next] = [certificateOf(held), certificateOf(wanted)]
       return (['issuer', 'subject', 'subjectAltName'] as const).every((field) => old?.[field] === next?.[field])
     }
-    return changedKeys(entriesOf(name, held), entriesOf(name, wanted)).every((key) => FIRST_START_KEYS.includes(key))
+    const [old, next] = [entriesOf(name, held), entriesOf(name, wanted)]
+    // A node among voters has their current list. A single node becomes a voter only by a restart.
+    const staysAmongVoters = [old, next].every((entries) => entries[SERVERS]?.includes(','))
+    return changedKeys(old, next).every(
+      (key) => FIRST_START_KEYS.includes(key) || (key === SERVERS && staysAmongVoters),
+    )
   }
 
   /** Reads the server, and fails if it belongs to another node or cluster. */

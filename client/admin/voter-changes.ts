@@ -10,6 +10,8 @@ const KRAFT_VERSION = 'kraft.version'
 const UPGRADE = 1
 /** The controller gives up a little earlier, and then says what the change waits for. */
 const CHANGE_TIMEOUT_MS = 30_000
+/** Stands for the directory of a voter that has died before it could store its id. Milena then takes any. */
+const ANY_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAAQ'
 
 export interface Controller {
   readonly id: number
@@ -53,8 +55,8 @@ export async function addVoter(
   checked(await client.send('AddRaftVoter', request, { timeoutMs: CHANGE_TIMEOUT_MS }), `voter ${id}`)
 }
 
-export async function removeVoter(client: KafkaClient, id: number, directoryId: string): Promise<void> {
-  const request = { clusterId: null, voterId: id, voterDirectoryId: directoryId }
+export async function removeVoter(client: KafkaClient, id: number, directoryId: string | null): Promise<void> {
+  const request = { clusterId: null, voterId: id, voterDirectoryId: directoryId ?? ANY_DIRECTORY }
   checked(await client.send('RemoveRaftVoter', request, { timeoutMs: CHANGE_TIMEOUT_MS }), `voter ${id}`)
 }
 

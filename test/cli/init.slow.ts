@@ -5,6 +5,7 @@ import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, write
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
+import { roleOf } from '../../broker/config/node-role.ts'
 import { checkProperties } from '../../broker/config/properties.ts'
 import { addNodes, upgrade } from '../../cli/init/changes.ts'
 import { DAY_MS, InitDirectory } from '../../cli/init/directory.ts'
@@ -15,6 +16,7 @@ import {
   type Plan,
   parsePlace,
   parsePlan,
+  plannedVoters,
   planText,
   withLeaving,
   withNodes,
@@ -239,6 +241,36 @@ t.test('the members of etcd are in different zones, and stay where they are', as
   t.strictSame(idsOf(planOf('a')), [])
 })
 
+t.test('a single node grows into voters, which have no etcd folders and no second CA', async (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'milena-init-'))
+  t.teardown(() => rmSync(root, { recursive: true }))
+  const propertiesOf = (id: number) => parseProperties(readFileSync(join(root, `node-${id}/server.properties`), 'utf8'))
+  await create(root, withNodes({ data: '/data', metadata: 'voters', nodes: [] }, placesOf('a=x')))
+  t.equal(roleOf(propertiesOf(1)).home, 'own log')
+  await add(root, 'b=x c=y d=z')
+  t.same(globSync('**/*etcd*', { cwd: root }), [])
+  for (const id of [1, 2, 3, 4]) {
+    const properties = propertiesOf(id)
+    t.same(checkProperties(properties, () => false).errors, [])
+    t.equal(roleOf(properties).home, 'voters')
+    t.equal(properties['controller.quorum.bootstrap.servers'], 'a:9094,c:9094,d:9094')
+    t.match(properties['listener.security.protocol.map'], /CONTROLLER:SSL/)
+    t.equal(properties['listener.name.controller.ssl.client.auth'], 'required')
+  }
+})
+
+t.test("a leaving voter's place goes to a zone without one, and only plans of voters are closed to 0.7", async (t) => {
+  const plan = withNodes({ data: '/data', metadata: 'voters', nodes: [] }, placesOf('a=x b=y c=z d=y e=x'))
+  const left = parsePlan('cluster.json', planText(withLeaving(plan, 1)))
+  t.same(
+    plannedVoters(left).map(({ host }) => host),
+    ['b', 'c', 'e'],
+  )
+  t.same(etcdMembers(left), [])
+  t.equal(JSON.parse(planText(left)).format, 4)
+  t.equal(JSON.parse(planText(planOf('a b c'))).format, 3)
+})
+
 t.test('only the nodes of a new plan have no recovery timer', async (t) => {
   const waitOf = (plan: Plan) => {
     const grown = withNodes(parsePlan('cluster.json', planText(plan)), placesOf('d'))
@@ -267,7 +299,12 @@ t.test('mistakes are refused with their cause', async (t) => {
   t.throws(() => planOf('a b localhost'), /loopback/)
   t.throws(() => checkPath('/a,/b'), /cannot have/)
   const nodes = [{ id: '../1', host: 'a', zone: null, hasEtcd: false }]
-  for (const text of ['', 'null', JSON.stringify({ ...planOf('a'), format: 4 }), planText({ ...planOf('a'), nodes })]) {
+  for (const text of [
+    '',
+    'null',
+    ...[4, 5].map((format) => JSON.stringify({ ...planOf('a'), format })),
+    planText({ ...planOf('a'), nodes }),
+  ]) {
     t.throws(() => parsePlan('cluster.json', text), /damaged/, text)
   }
 })

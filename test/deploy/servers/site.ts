@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { isInsidePrivateNetwork, rerunInPrivateNetwork } from '../../clients/cluster/network.ts'
 import { createOperator } from '../../clients/cluster/operator.ts'
 import { expect, Report } from '../../clients/harness.ts'
+import { retried } from '../../harness/until.ts'
 import { buildRelease, CURRENT, commandOf } from '../../release/builds.ts'
 import { debianRoot } from './debian.ts'
 import { download } from './downloads.ts'
@@ -61,6 +62,31 @@ export async function startSite(scenario: string, hosts: readonly string[], opti
     return await Promise.all(running.map((server) => server.run(script)))
   }
 
+  /** Runs `act`, and checks that it has neither stopped nor started the nodes on these servers. */
+  async function withoutRestarts<Result>(names: readonly string[], act: () => Promise<Result>): Promise<Result> {
+    const read = () =>
+      Promise.all(names.map((name) => on(name, 'systemctl show -p InvocationID -p ActiveState milena')))
+    const before = await read()
+    const result = await act()
+    assert.deepEqual(await read(), before)
+    return result
+  }
+
+  /** Checks that exactly these servers vote, in the order of their ids, and that the files of each name all of them. */
+  async function checkVoters(names: readonly string[]): Promise<void> {
+    const addresses = names.map((name) => `${name}:9094`)
+    await retried(async () => {
+      const { controllers } = JSON.parse(await operator.asAdmin('milena cluster voters --json'))
+      const voters = controllers.filter(({ state }) => state !== 'observer')
+      assert.deepEqual(
+        voters.map(({ address, state }) => (state === 'down' ? state : address)),
+        addresses,
+      )
+    })
+    const named = `sed -n s/^controller.quorum.bootstrap.servers=//p /etc/milena/server.properties`
+    for (const name of names) assert.equal(await on(name, named), addresses.join())
+  }
+
   /** Asks the running nodes, because the files in /opt/milena could be others than they were started with. */
   async function checkRelease(names: readonly string[], release: 'archive' | 'earlier'): Promise<void> {
     const [node, checkout] = release === 'archive' ? ['/opt/milena/node', CURRENT] : ['/usr/local', earlier!]
@@ -86,5 +112,18 @@ export async function startSite(scenario: string, hosts: readonly string[], opti
     if (!(await report.check(name, async () => void (await body())))) await end()
   }
 
-  return { ...operator, earlier, fleet, report, on, refused, invocations, checkRelease, step, end }
+  return {
+    ...operator,
+    earlier,
+    fleet,
+    report,
+    on,
+    refused,
+    invocations,
+    withoutRestarts,
+    checkVoters,
+    checkRelease,
+    step,
+    end,
+  }
 }
