@@ -178,7 +178,7 @@ export function handOverAtStop(
     // Without a controller, as when a whole cluster stops, a follower that has ended stays in the ISR.
     const limitMs = () => (channel.controllerId < 0 ? URGENT_HAND_OVER_LIMIT_MS : HAND_OVER_LIMIT_MS)
     if (metadata.haltReason === null) await handOverToAny(hostOf('replicas'), [...replicas.partitions()], limitMs)
-    if (!control.isAlone) await sessionless.drain()
+    if (!control.isAlone) await sessionless.drain(() => channel.controllerId >= 0)
   })
 }
 

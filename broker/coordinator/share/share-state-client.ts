@@ -31,7 +31,8 @@ export interface ShareStateClientOptions {
 }
 
 const RETRY_MS = 50
-const RETRY_LIMIT_MS = 10_000
+/** How long a share coordinator may take to move and load. No call that depends on one gives up sooner. */
+export const COORDINATOR_CHANGE_MS = 10_000
 const TRANSIENT: ReadonlySet<number> = new Set([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
@@ -141,7 +142,7 @@ export class ShareStateClient {
     refusal?: () => Result | null,
   ) {
     const { host, router, topic, coordinator } = this.#options
-    const endMs = host.clock.monotonic() + RETRY_LIMIT_MS
+    const endMs = host.clock.monotonic() + COORDINATOR_CHANGE_MS
     for (;;) {
       const refused = refusal?.()
       if (refused) return refused

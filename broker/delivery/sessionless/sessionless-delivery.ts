@@ -5,9 +5,10 @@
 // A call acquires at one leader at a time, because surplus locks would count as deliveries. A leader that has nothing
 // sends a notification when it has, so a waiting call holds no connection.
 
-import { sleep, within } from '../../../host/scheduling/sleep.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { REJECT } from '../../../protocol/share-record-state.ts'
+import { COORDINATOR_CHANGE_MS } from '../../coordinator/share/share-state-client.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import { acrossLeaderChange } from '../../network/peers/leader-change.ts'
 import { type PrivateCalls, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
@@ -45,7 +46,9 @@ export interface SessionlessDeliveryOptions extends Omit<LeaderContext, 'partiti
 const RECHECK_MS = 5000
 const RETRY_MS = 100
 const CALL_TIMEOUT_MS = 15_000
-const DRAIN_MS = 2000
+const DRAIN_CHECK_MS = 5
+/** Without a controller no coordinator moves, so a longer wait would only delay the stop of a whole cluster. */
+const URGENT_DRAIN_MS = 2000
 const MAX_ROTATIONS = 10_000
 const NO_LEADER = -1
 const UNAVAILABLE: Acquired = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, records: [] }
@@ -59,7 +62,6 @@ export class SessionlessDelivery {
   readonly #settler: Settler
   /** The calls in progress here that change locks. A Set of them would keep their results until a full collection. */
   #changeCount = 0
-  #drained: PromiseWithResolvers<void> | null = null
   readonly #receivers = new Map<string, Receivers>()
   /** For each subscription, rotates the partition that is asked first, so that none starves. */
   readonly #rotations = new Map<string, number>()
@@ -80,9 +82,7 @@ export class SessionlessDelivery {
       calls.serve(served, (request) => {
         const change = Promise.resolve(handle(request))
         this.#changeCount++
-        return change.finally(() => {
-          if (--this.#changeCount === 0) this.#drained?.resolve()
-        })
+        return change.finally(() => this.#changeCount--)
       })
     const giveBack = this.giveBack.bind(this)
     serveChange(call.AcquireRecords, async (request) =>
@@ -153,7 +153,8 @@ export class SessionlessDelivery {
     for (let firstId = NO_LEADER; ; firstId = receivers.notifierId) {
       const { version } = receivers
       if (this.#topic(of) === undefined) return UNKNOWN_TOPIC
-      const acquired = await acrossLeaderChange(host, mayRepeat, () => this.#acquireAnywhere(of, options, firstId))
+      const ask = () => this.#acquireAnywhere(of, options, firstId)
+      const acquired = await acrossLeaderChange(host, mayRepeat, ask, COORDINATOR_CHANGE_MS)
       const leftMs = endMs - clock.monotonic()
       if (acquired.records.length > 0 || FINAL.has(acquired.errorCode) || leftMs <= 0 || isOver()) return acquired
       const isHealthy = acquired.errorCode === ErrorCode.NONE
@@ -297,13 +298,16 @@ export class SessionlessDelivery {
   }
 
   /**
-   * Finishes the calls in progress at this leader, and sends further ones to its successors. It must precede a
-   * controlled shutdown: other nodes drop the responses of a fenced broker, and records would stay locked for nobody.
+   * Finishes the calls in progress at this leader, stores its locks, and sends further calls to its successors. It must
+   * precede a controlled shutdown: other nodes drop the responses of a fenced broker, so records would stay locked for
+   * nobody, and a successor delivers a record again if its lock is not stored.
    */
-  async drain(): Promise<void> {
+  async drain(hasController: () => boolean): Promise<void> {
+    const { clock, timers } = this.#options.host
+    const startMs = clock.monotonic()
+    const hasTime = () => clock.monotonic() - startMs < (hasController() ? COORDINATOR_CHANGE_MS : URGENT_DRAIN_MS)
     this.partitions.isDraining = true
-    this.#drained ??= Promise.withResolvers()
-    if (this.#changeCount > 0) await within(this.#options.host.timers, DRAIN_MS, this.#drained.promise, undefined)
+    while ((this.#changeCount > 0 || !this.partitions.saveLocks()) && hasTime()) await sleep(timers, DRAIN_CHECK_MS)
   }
 
   /** Ends the calls that wait. */

@@ -4,6 +4,7 @@
 import type { Host, Timer } from '../../../host/host.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { COORDINATOR_CHANGE_MS } from '../../coordinator/share/share-state-client.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
 import type { PartitionWatcher } from '../../replication/waiting/watchers.ts'
 import { type SharePartition, type ShareWaiter, UNREADABLE } from '../share/share-partition.ts'
@@ -12,7 +13,6 @@ import type { Subscription } from './calls.ts'
 
 /** How long a share partition stays loaded after its last lock could have expired. */
 const IDLE_MS = 60_000
-const LOAD_TIMEOUT_MS = 2000
 
 export interface SessionlessPartitionsOptions {
   readonly host: Host
@@ -47,6 +47,12 @@ export class SessionlessPartitions {
     return share.errorCode === ErrorCode.NONE ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : share.errorCode
   }
 
+  /** Starts the writes that are missing. Returns true once the next leaders would restore every lock. */
+  saveLocks(): boolean {
+    const areSaved = Array.from(this.#partitions.keys(), ({ partition }) => partition.leader?.prepareHandOver([]))
+    return !areSaved.includes(false)
+  }
+
   watch(share: SharePartition, brokerId: number): void {
     this.#partitions.get(share)?.watch(brokerId)
   }
@@ -56,7 +62,7 @@ function whenLoaded({ timers }: Host, share: SharePartition): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>()
   const waiter = { onShareProgress: () => resolve() }
   share.addWaiter(waiter)
-  return within(timers, LOAD_TIMEOUT_MS, promise, undefined).finally(() => share.removeWaiter(waiter))
+  return within(timers, COORDINATOR_CHANGE_MS, promise, undefined).finally(() => share.removeWaiter(waiter))
 }
 
 class SessionlessPartition implements PartitionWatcher, ShareWaiter {

@@ -3,6 +3,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
+import { COORDINATOR_CHANGE_MS } from '../../coordinator/share/share-state-client.ts'
 import { type PrivateCalls, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import {
   ChangeLocks,
@@ -24,7 +25,6 @@ export interface SettlerOptions {
 }
 
 const RETRY_MS = 100
-const RETRY_LIMIT_MS = 5000
 const CALL_TIMEOUT_MS = 15_000
 
 export class Settler {
@@ -42,7 +42,7 @@ export class Settler {
     needsValidFirst = !isGivingBack,
   ): Promise<number[]> {
     const { host, leaderOf } = this.#options
-    const endMs = host.clock.monotonic() + RETRY_LIMIT_MS
+    const endMs = host.clock.monotonic() + COORDINATOR_CHANGE_MS
     const outcomes: number[] = []
     for (let isRetry = false; outcomes.length < entries.length; ) {
       const rest = entries.slice(outcomes.length)
@@ -70,7 +70,7 @@ export class Settler {
   /** Calls all leaders at once, and repeats only the entries whose leader was unavailable. */
   async each(of: Subscription, entries: readonly Settlement[]): Promise<number[]> {
     const { host, leaderOf } = this.#options
-    const endMs = host.clock.monotonic() + RETRY_LIMIT_MS
+    const endMs = host.clock.monotonic() + COORDINATOR_CHANGE_MS
     const outcomes: number[] = entries.map(() => OUTCOME.UNAVAILABLE)
     let open = [...entries.keys()]
     for (let isRetry = false; open.length > 0 && (!isRetry || (await this.#pause(endMs))); isRetry = true) {

@@ -22,8 +22,9 @@ export async function acrossLeaderChange<Result extends { readonly errorCode: nu
   { clock, timers }: Pick<Host, 'clock' | 'timers'>,
   mayRepeat: () => boolean,
   ask: () => Promise<Result>,
+  limitMs = LIMIT_MS,
 ): Promise<Result> {
-  const endMs = clock.monotonic() + LIMIT_MS
+  const endMs = clock.monotonic() + limitMs
   for (const backoff = new Backoff(RETRY); ; await sleep(timers, backoff.next())) {
     const result = await ask()
     if (!OF_CHANGE.has(result.errorCode) || clock.monotonic() >= endMs || !mayRepeat()) return result
