@@ -68,9 +68,7 @@ export async function acknowledge(
   const found = await context.access.readyGroup(caller, action, ids)
   caller.confirm()
   const expected = action === 'AckMessages' ? messagesOf(context, found) : deadLettersOf(context, found)
-  if (entries.some((entry) => entry.status === 'release' && entry.delayMs)) {
-    requireJobControl(context, 'A message can be postponed')
-  }
+  checkPostponements(context, entries)
   if (entries.some(({ status }) => status === 'reject')) {
     if (action === 'AckDeadLetters') throw invalid('A dead letter cannot be rejected.')
     if (found.queue.maxConsumeCount === null) throw new QueueError('dead-letters-disabled')
@@ -99,6 +97,12 @@ export async function acknowledge(
     outcome === 'done' ? [] : { index: single[at]!, outcome },
   )
   return { confirmedCount: (stop < 0 ? ordered.length : stop) + single.length - unconfirmed.length, unconfirmed }
+}
+
+function checkPostponements(context: QueueContext, entries: readonly Acknowledgement[]): void {
+  if (entries.some((entry) => entry.status === 'release' && entry.delayMs)) {
+    requireJobControl(context, 'A message can be postponed')
+  }
 }
 
 function refusalOf(outcomes: readonly AcknowledgementOutcome[]): Error {
@@ -159,6 +163,35 @@ export async function acknowledgeEach(
     for (const [index, at] of late.entries()) outcomes[at] = judged[index]!
   }
   return outcomes
+}
+
+/** After `no-dead-letters`, which refuses a rejection, the message is still locked. */
+export type RepeatableOutcome = AcknowledgementOutcome | 'no-dead-letters'
+
+/**
+ * As `acknowledgeEach`, for a worker that repeats an entry whose response was lost. A success is `done` whenever its
+ * message is done, whichever attempt or worker has achieved that.
+ */
+export async function acknowledgeRepeatably(
+  context: QueueContext,
+  caller: ProjectCaller,
+  ids: GroupIds,
+  entries: readonly Acknowledgement[],
+): Promise<RepeatableOutcome[]> {
+  const { queue } = await context.access.readyGroup(caller, 'AckMessages', ids)
+  checkPostponements(context, entries)
+  const isRefused = ({ status }: Acknowledgement) => status === 'reject' && queue.maxConsumeCount === null
+  const allowed = entries
+    .filter((entry) => !isRefused(entry))
+    .map((entry) =>
+      entry.status === 'success' ? { handle: entry.handle, status: entry.status, followsMessage: true } : entry,
+    )
+  const outcomes = (await acknowledgeEach(context, caller, ids, allowed)).values()
+  return entries.map((entry) => {
+    if (isRefused(entry)) return 'no-dead-letters'
+    const outcome = outcomes.next().value!
+    return outcome === 'not-in-flight' && entry.status === 'success' ? 'done' : outcome
+  })
 }
 
 function handlesOf({ signingKeys }: QueueContext, entries: readonly Acknowledgement[]): (Handle | null)[] {

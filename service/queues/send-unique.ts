@@ -1,10 +1,10 @@
-// Sends messages with de-duplication ids to one partition of a queue, through broker/delivery/deduplication.
+// Sends messages with de-duplication ids or a request id to one partition of a queue, through broker/delivery/deduplication.
 
 import { fingerprintOf, type UniqueOutcome } from '../../broker/api/service-port.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { encodeHeaders } from '../../protocol/records/headers.ts'
 import { ID_HEADER } from '../../protocol/records/queue-headers.ts'
-import { throttled, unavailable } from '../errors.ts'
+import { invalid, throttled, unavailable } from '../errors.ts'
 import { newUuid } from '../uuid.ts'
 import type { QueueContext } from './context.ts'
 import { isKafkaMode, type Queue } from './definition.ts'
@@ -30,10 +30,12 @@ export async function sendUnique(
 ): Promise<SendOutcome[]> {
   const window = { windowMs: settingsOf(queue).deduplicationWindowMs, expiredUntilMs: queue.idsExpiredUntilMs ?? 0 }
   const target = { topicId, index, owner: queue.projectId, secret, ...window }
-  const unique = messages.map(({ record: { key, value, headers }, delayMs, deduplicationId, deduplicationScope }) => {
+  const unique = messages.map(({ record, delayMs, deduplicationId, deduplicationScope, request }) => {
+    const { key, value, headers } = record
     const kept = headers.filter((header) => header.key !== ID_HEADER)
     if (deduplicationId !== undefined) kept.push(textHeader(DEDUPLICATION_ID_HEADER, deduplicationId))
-    const parts = [projectId, deduplicationId ?? newUuid(services.host.random), deduplicationScope ?? '']
+    const parts = [projectId, deduplicationId ?? request?.id ?? newUuid(services.host.random), deduplicationScope ?? '']
+    if (deduplicationId === undefined && request !== undefined) parts.push(`place ${request.place}`)
     if (queue.purgeCount !== undefined) parts.push(`purge ${queue.purgeCount}`)
     // Here the key chooses the partition, so only messages with one key can be compared.
     if (isKafkaMode(queue.mode) && key !== null) parts.push(Buffer.from(key).toString('base64'))
@@ -46,6 +48,12 @@ export async function sendUnique(
     const isDuplicate = outcome.isDuplicate && messages[at]!.deduplicationId !== undefined
     return { failure: null, id: outcome.messageId, partition: index, offset: outcome.offset, isDuplicate }
   })
+}
+
+/** After the window, the leader would not recognize the repeat, and would store its messages again. */
+export function checkRequestAge(queue: Queue, ageMs: number): void {
+  if (ageMs < settingsOf(queue).deduplicationWindowMs) return
+  throw invalid("The messages may be stored already, and the queue's deduplication_window is too short to tell.")
 }
 
 function failureOf({ errorCode, errorMessage }: UniqueOutcome) {

@@ -41,7 +41,7 @@ export async function send(
   const messages = composed.map((message) => prepare(message, settings))
   if (isKafkaMode(queue.mode) && messages.some(({ delayMs }) => delayMs > 0)) throw new QueueError('delay-not-allowed')
   await context.access.whenReady(queue)
-  const secret = messages.some(hasDeduplicationId) ? await recordSecret(context) : ''
+  const secret = messages.some(isUnique) ? await recordSecret(context) : ''
   const store = (placed: readonly Prepared[]) => storeAll(context, caller, queue, secret, placed)
   return queue.mode === 'FIFO'
     ? sendInOrder(context, topicOf(queue), settings.delayMs, messages, store)
@@ -62,7 +62,7 @@ function storeAll(
     messages,
     (message) => fixedPartition(queue, topic, message) ?? sticky,
     (index, part) =>
-      part.some(hasDeduplicationId)
+      part.some(isUnique)
         ? sendUnique(context, { queue, topicId: topic.id, secret, projectId: caller.project.id }, index, part)
         : sendPlain(context, topic.name, index, part),
   )
@@ -86,7 +86,7 @@ function sendInParts<Destination>(
   return Promise.all(sends).then(() => outcomes)
 }
 
-const hasDeduplicationId = ({ deduplicationId }: Outgoing): boolean => deduplicationId !== undefined
+const isUnique = ({ deduplicationId, request }: Outgoing): boolean => (deduplicationId ?? request) !== undefined
 
 function checkSizes(messages: readonly Outgoing[], maxMessageSize: number, maxSize: number): void {
   const sizes = messages.map(({ record, size }) => size ?? payloadSize(record))
@@ -107,14 +107,17 @@ export function prepare(message: Outgoing, settings: QueueSettings): Prepared {
     delayMs,
     deduplicationId: message.deduplicationId ?? contentId(),
     deduplicationScope: message.deduplicationScope,
+    request: message.request,
   }
 }
 
 /** A partition's leader finds duplicates, so the id comes first, except where Kafka consumers rely on order per key. */
-function fixedPartition({ mode }: Queue, { partitions }: TopicImage, { record, deduplicationId }: Prepared) {
+function fixedPartition({ mode }: Queue, { partitions }: TopicImage, message: Prepared) {
+  const { record, deduplicationId, request } = message
   const id = deduplicationId === undefined ? null : Buffer.from(deduplicationId)
   const chooser = isKafkaMode(mode) ? (record.key ?? id) : (id ?? record.key)
-  return chooser === null ? null : partitionOfKey(chooser, partitions.length)
+  if (chooser !== null) return partitionOfKey(chooser, partitions.length)
+  return request === undefined ? null : partitionOfKey(Buffer.from(request.id), partitions.length)
 }
 
 /** The messages with a delay succeed or fail together, as do the others. */

@@ -8,7 +8,12 @@ import { DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, RawJson } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
-import { type Acknowledgement, acknowledge } from '../../../queues/acknowledge.ts'
+import {
+  type Acknowledgement,
+  acknowledge,
+  acknowledgeRepeatably,
+  type RepeatableOutcome,
+} from '../../../queues/acknowledge.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { labelRuleOf } from '../../../queues/definition.ts'
 import { type Poll, type Received, receive, receiveDeadLetters } from '../../../queues/delivery.ts'
@@ -94,6 +99,23 @@ const AckRequest = Type.Object({
   }),
 })
 
+const MessageAckRequest = Type.Object({
+  ...AckRequest.properties,
+  independent: Type.Optional(
+    Type.Boolean({ description: 'No entry affects another, and the response has a result for each' }),
+  ),
+})
+
+const RESULTS = {
+  done: 'confirmed',
+  'not-in-flight': 'invalid_handle',
+  expired: 'invalid_handle',
+  'invalid-handle': 'invalid_handle',
+  unavailable: 'unavailable',
+  unsupported: 'unavailable',
+  'no-dead-letters': 'no_dead_letters',
+} as const satisfies Record<RepeatableOutcome, string>
+
 const AckResponse = Type.Object({
   success: Type.Integer({ description: 'The entries that are confirmed' }),
   fail: Type.Integer({ description: 'The other entries' }),
@@ -101,6 +123,9 @@ const AckResponse = Type.Object({
     Type.Array(Type.Object({ index: Type.Integer(), error: oneOf(['invalid_handle', 'unavailable']) }), {
       description: 'The renewals, rejections and releases that are not confirmed, if there are any',
     }),
+  ),
+  results: Type.Optional(
+    Type.Array(oneOf([...new Set(Object.values(RESULTS))]), { description: 'With independent: one for each entry' }),
   ),
 })
 export type AckResponse = Static<typeof AckResponse>
@@ -217,22 +242,23 @@ function ackRoute(context: QueueContext, path: string, action: 'AckMessages' | '
         : 'Acknowledges, fails or releases dead letters, or renews their locks',
     access: 'user',
     params: GroupParams,
-    body: AckRequest,
+    body: action === 'AckMessages' ? MessageAckRequest : AckRequest,
     maxBodySize: MAX_ACK_REQUEST_SIZE,
     movesMessages: true,
     responses: { 200: AckResponse },
     audit: null,
     handle: async ({ caller, params, body }) => {
       const entries = body.message.map((entry) => acknowledgementOf(withSynonyms(entry)))
+      if (action === 'AckMessages' && 'independent' in body && body.independent) {
+        const outcomes = await acknowledgeRepeatably(context, caller, groupIds(params), entries)
+        const success = outcomes.filter((outcome) => outcome === 'done').length
+        const results = outcomes.map((outcome) => RESULTS[outcome])
+        return jsonResponse(200, new RawJson(JSON.stringify({ success, fail: entries.length - success, results })))
+      }
       const { confirmedCount, unconfirmed } = await acknowledge(context, caller, groupIds(params), action, entries)
       const counts = { success: confirmedCount, fail: entries.length - confirmedCount }
       if (unconfirmed.length === 0) return jsonResponse(200, counts)
-      const listed = unconfirmed.map(({ index, outcome }) => {
-        return {
-          index,
-          error: outcome === 'unavailable' || outcome === 'unsupported' ? 'unavailable' : 'invalid_handle',
-        }
-      })
+      const listed = unconfirmed.map(({ index, outcome }) => ({ index, error: RESULTS[outcome] }))
       return jsonResponse(200, { ...counts, unconfirmed: listed })
     },
   })

@@ -11,6 +11,7 @@ import type { QueueContext } from '../../../queues/context.ts'
 import { MAX_DEDUPLICATION_ID_LENGTH, MAX_KEY_LENGTH, toRecord } from '../../../queues/message-format.ts'
 import type { Outgoing } from '../../../queues/outgoing.ts'
 import { send } from '../../../queues/send.ts'
+import { checkRequestAge } from '../../../queues/send-unique.ts'
 import { MAX_MESSAGE_SIZE } from '../../../queues/settings.ts'
 import { newUuid } from '../../../uuid.ts'
 import { givenDelayMs } from '../../given-delay.ts'
@@ -54,6 +55,19 @@ const SendRequest = Type.Object({
   messages: Type.Array(Message, { minItems: 1, maxItems: MAX_MESSAGES, ...failsWith(DMS_ERROR.requestFormat) }),
   returnId: Type.Optional(Type.Boolean()),
   return_id: Type.Optional(Type.Boolean()),
+  request_id: Type.Optional(
+    Type.String({
+      minLength: 1,
+      maxLength: MAX_DEDUPLICATION_ID_LENGTH,
+      description: "Within the queue's de-duplication window, a repeat of this request stores no message again",
+    }),
+  ),
+  request_age: Type.Optional(
+    Type.Integer({
+      minimum: 0,
+      description: 'Milliseconds since the first attempt. A repeat after the de-duplication window is refused',
+    }),
+  ),
 })
 
 const SendResult = Type.Object({
@@ -80,9 +94,11 @@ export const sendRoute = (context: QueueContext): Route =>
     handle: async ({ caller, params, body, source }) => {
       const needsIds = body.returnId === true || body.return_id === true
       const ids = body.messages.map(() => (needsIds ? newUuid(context.services.host.random) : null))
-      const outcomes = await send(context, caller, params.queue_id, () => {
+      const outcomes = await send(context, caller, params.queue_id, (queue) => {
+        checkRequestAge(queue, body.request_age ?? 0)
         const sources = source.member('messages')!.items()
-        return body.messages.map((message, at) => toOutgoing(message, sources[at]!, ids[at]!))
+        const requestAt = (place: number) => (body.request_id ? { id: body.request_id, place } : undefined)
+        return body.messages.map((message, at) => toOutgoing(message, sources[at]!, ids[at]!, requestAt(at)))
       })
       if (outcomes.every(({ failure }) => failure !== null)) throw outcomes[0]!.failure
       const results = outcomes.map((outcome) => {
@@ -96,7 +112,12 @@ export const sendRoute = (context: QueueContext): Route =>
     },
   })
 
-function toOutgoing(message: Static<typeof Message>, source: JsonSource, id: string | null): Outgoing {
+function toOutgoing(
+  message: Static<typeof Message>,
+  source: JsonSource,
+  id: string | null,
+  request: Outgoing['request'],
+): Outgoing {
   const attributes = message.attributes === undefined ? undefined : source.member('attributes')
   const names = attributes === undefined ? [] : Array.from(attributes.eachMember(), ([name]) => name)
   if (names.length > 1 && new Set(names).size < names.length) {
@@ -113,5 +134,6 @@ function toOutgoing(message: Static<typeof Message>, source: JsonSource, id: str
     }),
     delayMs: delayMs === undefined ? undefined : Math.trunc(delayMs),
     deduplicationId: message.deduplication_id,
+    request,
   }
 }
