@@ -105,7 +105,7 @@ export interface ServicePort {
   /** Requests between nodes that Kafka's protocol lacks, such as the reports of a node. */
   readonly privateCalls: PrivateCalls
   /** What is wrong in the cluster, before any caller's rights are applied. */
-  readonly problems: Pick<ProblemLists, 'ofCluster'>
+  readonly problems: Pick<ProblemLists, 'ofCluster' | 'ofService'>
   /** The logs on this node, for their sizes and leader epochs only. */
   readonly replicas: Pick<ReplicaManager, 'partition'>
   /** Tells what a restore would lack; null without a bucket. */

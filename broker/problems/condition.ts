@@ -2,7 +2,7 @@
 
 import type { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import type { MetadataImage } from '../metadata/image.ts'
-import type { ProblemSources } from './sources.ts'
+import type { ProblemSources, ServiceFindings } from './sources.ts'
 
 /** `critical`: clients fail, or data is at risk now. `warning`: that will follow, or redundancy is reduced. */
 export type Severity = 'critical' | 'warning'
@@ -138,6 +138,7 @@ export function problemOf(condition: Condition, finding: Finding, sinceMs: numbe
  * a problem in the list. The checks run after the call, unless the last list is younger than `maxAgeMs`.
  */
 export interface ProblemLists {
+  readonly ofService: ServiceFindings
   /** What this node finds. */
   ofNode(maxAgeMs?: number): Promise<Problem[]>
   /** What all nodes find. It needs no controller. */

@@ -51,6 +51,7 @@ function joined(known: Problem, next: Problem): Problem {
 }
 
 export class Problems implements ProblemLists {
+  readonly ofService: ProblemLists['ofService'] = {}
   readonly ofNode: ProblemLists['ofNode']
   readonly ofCluster: ProblemLists['ofCluster']
   readonly #node: Node

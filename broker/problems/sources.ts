@@ -1,5 +1,6 @@
 // The parts of a broker that the checks read.
 
+import type { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import type { LogTrimmer } from '../../storage/cleaner/log-trimmer.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
@@ -13,6 +14,11 @@ import type { TieringStatus } from '../tiering/status.ts'
 import type { Tiering } from '../tiering/tiering.ts'
 import type { Events } from './events.ts'
 
+/** The service adds each function once it has loaded the code that the function concerns. */
+export interface ServiceFindings {
+  stoppedSchedules?: (budget: TimeBudget) => Promise<readonly { readonly topic: string; readonly detail: string }[]>
+}
+
 export interface ProblemSources extends MetricSources {
   readonly clusterClock: ClusterClock
   readonly health: Pick<Health, 'faults' | 'problems' | 'slowDirectories'>
@@ -25,5 +31,6 @@ export interface ProblemSources extends MetricSources {
   readonly expiryWatch: Pick<ExpiryWatch, 'atRisk'>
   readonly quotas: Pick<Quotas, 'throttling'>
   readonly events: Events
+  readonly problems: { readonly ofService: ServiceFindings }
   readonly privateCalls: PrivateCalls
 }

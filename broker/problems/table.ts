@@ -33,6 +33,7 @@ import { partitions } from './checks/partitions.ts'
 import { quotas } from './checks/quotas.ts'
 import { refusals } from './checks/refusals.ts'
 import { replication } from './checks/replication.ts'
+import { schedules } from './checks/schedules.ts'
 import { security } from './checks/security.ts'
 import { uncommitted } from './checks/uncommitted.ts'
 import { voters } from './checks/voters.ts'
@@ -61,6 +62,7 @@ export const CHECKS: readonly Check[] = [
   holds,
   erasure,
   jobs,
+  schedules,
   clientState,
   refusals,
   quotas,

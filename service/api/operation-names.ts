@@ -67,6 +67,8 @@ export const OPERATIONS: Readonly<Record<string, Readonly<Record<string, string>
     setSchedule: `PUT ${QUEUE}/schedules/{schedule_name}`,
     listSchedules: `GET ${QUEUE}/schedules`,
     getSchedule: `GET ${QUEUE}/schedules/{schedule_name}`,
+    pauseSchedule: `POST ${QUEUE}/schedules/{schedule_name}/pause`,
+    resumeSchedule: `POST ${QUEUE}/schedules/{schedule_name}/resume`,
     deleteSchedule: `DELETE ${QUEUE}/schedules/{schedule_name}`,
   },
   Browsing: {

@@ -18,6 +18,7 @@ import { instanceErrors } from './dms/instances/errors.ts'
 import { instanceRoutes } from './dms/instances/table.ts'
 import { withAuditedNames } from './dms/queues/audited-names.ts'
 import { queueErrors } from './dms/queues/errors.ts'
+import { refusingForeignFields } from './dms/queues/ignored-fields.ts'
 import { withPathNames } from './dms/queues/path-names.ts'
 import { queueRoutes } from './dms/queues/table.ts'
 import { accessKeyRoutes } from './keystone/access-keys.ts'
@@ -82,7 +83,7 @@ export function createDispatcher({
     ...roleRoutes(context),
     ...accessKeyRoutes(context),
     ...secretRoutes(context),
-    ...withPathNames(queues, withAuditedNames(queues, queueRoutes(queues))),
+    ...withPathNames(queues, withAuditedNames(queues, refusingForeignFields(queueRoutes(queues)))),
     ...instanceRoutes(instances),
     ...cloudEyeRoutes(queues),
     hierarchyRoute(instances),

@@ -1,4 +1,4 @@
-// milena queues schedules list | describe | set | delete
+// milena queues schedules list | describe | set | pause | resume | delete
 
 import type { Command } from 'commander'
 import { tryJson } from '../../../protocol/json.ts'
@@ -18,6 +18,9 @@ interface SetOptions {
 }
 
 const timeOf = (ms: number | undefined) => (ms === undefined ? undefined : timeText(ms))
+
+const outlook = ({ status, next_due }: ShownSchedule): string =>
+  status === 'paused' ? 'It is paused.' : `It is next due at ${timeOf(next_due)}.`
 
 const FIELDS: readonly (readonly [label: string, cell: (schedule: ShownSchedule) => string | undefined])[] = [
   ['Schedule', (one) => one.name],
@@ -78,8 +81,24 @@ export function registerSchedules(queues: Command, context: Context): void {
     .action(async (queue: string, name: string, body: string, options: SetOptions) => {
       const { rest, path } = await find(queue, name)
       const set = await rest.call<ShownSchedule>('PUT', path, { body: requestText(body, options) })
-      output.result(set, `Set the schedule ${name}. It is next due at ${timeOf(set.next_due)}.`)
+      output.result(set, `Set the schedule ${name}. ${outlook(set)}`)
     })
+
+  for (const [verb, description] of [
+    ['pause', 'Pause a schedule; the times until you resume it are not sent'],
+    ['resume', 'Resume a paused schedule'],
+  ] as const) {
+    schedules
+      .command(verb)
+      .description(description)
+      .argument('<queue>')
+      .argument('<schedule>')
+      .action(async (queue: string, name: string) => {
+        const { rest, path } = await find(queue, name)
+        const changed = await rest.call<ShownSchedule>('POST', `${path}/${verb}`)
+        output.result(changed, outlook(changed))
+      })
+  }
 
   destructive(schedules.command('delete'))
     .description('Delete a schedule; the messages that it has sent stay')

@@ -18,6 +18,7 @@ import { ScheduleDialog } from './schedule-dialog.tsx'
 
 const STATUSES = {
   active: { label: 'Active', tone: 'success' },
+  paused: { label: 'Paused', tone: 'neutral' },
   failing: { label: 'Failing', tone: 'warning' },
   denied: { label: 'Denied', tone: 'danger' },
 } as const
@@ -34,14 +35,21 @@ export function Schedules({ queue }: QueueProps) {
   const edit = useAction(async (name: string) => {
     setEditing({ original: await (await apiResponse('GET', url + path`/${name}`)).text() })
   })
+  const toggle = useAction(async (name: string, verb: string) => {
+    await api('POST', url + path`/${name}/${verb}`)
+    await listed.reload()
+  })
   const canUse = canInProject('user')
   const create = canUse && (
     <Button icon="plus" onClick={() => setEditing({})}>
       Create schedule
     </Button>
   )
-  const actions = ({ name }: ShownSchedule) => (
+  const actions = ({ name, status }: ShownSchedule) => (
     <div class="row">
+      <Button small onClick={() => toggle.run(name, status === 'paused' ? 'resume' : 'pause')}>
+        {status === 'paused' ? 'Resume' : 'Pause'}
+      </Button>
       <Button small onClick={() => edit.run(name)}>
         Edit
       </Button>
@@ -52,7 +60,7 @@ export function Schedules({ queue }: QueueProps) {
   )
   return (
     <Card title="Schedules" description="Each sends a message at the times of a cron expression" actions={create} flush>
-      <ErrorNotice error={edit.error} />
+      <ErrorNotice error={edit.error ?? toggle.error} />
       <Loaded resource={listed}>
         {({ schedules }) => (
           <Table<ShownSchedule>

@@ -25,13 +25,14 @@ export async function planSchedules(plan: Plan, target: Target, { schedules = []
     const { queue } = schedule
     const [path, name, wanted] = [['schedules', index], `${queue}/${schedule.name}`, requestOf(schedule)]
     const url = () => `${queuesPath}/${ids.get(queue)}/schedules/${schedule.name}`
-    checkSchedule(plan, path, wanted)
     if (!ids.has(queue) && !queues.some((one) => one.name === queue)) {
       plan.mistakes.add([...path, 'queue'], `there is no queue ${queue}`)
     }
     const found = ids.has(queue) ? await find(rest, url()) : null
     const differences = differencesOf(found, wanted)
+    // An earlier release has accepted more expressions, and a file that changes nothing must not stop a start.
     if (differences.length === 0) continue
+    checkSchedule(plan, path, wanted)
     const make = async () => {
       if (!ids.has(queue)) ids = await readIds()
       await rest.call('PUT', url(), wanted)

@@ -9,6 +9,8 @@ export const DEFAULT_TIME_ZONE = 'UTC'
 /** The library would take a text with a colon for a date, and a plus sign for a conjunction of the two day fields. */
 const CHARACTERS = /^[\w \t*?,/#@-]+$/
 const SINGLE_VALUE = /^\d+$/
+/** Intl gives the others meanings that few expect: BST is Bangladesh, and EST has no daylight saving time. */
+const CLEAR_ABBREVIATIONS = ['UTC', 'UCT', 'GMT', 'CET', 'EET', 'MET', 'WET']
 
 const fieldsOf = (cron: string): string[] => cron.trim().split(/\s+/)
 
@@ -40,6 +42,9 @@ export function isFrequent({ cron }: Timing): boolean {
 }
 
 export function timeZoneMistake(timeZone: string): string | null {
+  if (/^[a-z]{3}$/i.test(timeZone) && !CLEAR_ABBREVIATIONS.includes(timeZone.toUpperCase())) {
+    return `${timeZone} does not name one time zone; write a name such as Europe/London or UTC`
+  }
   try {
     new Intl.DateTimeFormat('en-US', { timeZone })
     return null
@@ -55,6 +60,14 @@ export function cronMistake(timing: Timing, nowMs: number): string | null {
   const hasFields = fields[0]!.startsWith('@') ? fields.length === 1 : fields.length === 5 || fields.length === 6
   if (!hasFields || !CHARACTERS.test(timing.cron)) {
     return 'a cron expression has the fields [SECOND] MINUTE HOUR DAY MONTH WEEKDAY, as in "30 2 * * MON-FRI"'
+  }
+  // Each expression of AWS has a question mark as its third or fifth field, where we have the hour and the month.
+  const [day, weekday] = [fields.length - 3, fields.length - 1]
+  if (fields.some((field, at) => field.includes('?') && at !== day && at !== weekday)) {
+    return '? can stand only for the day or the weekday. If the expression is from AWS, remove its last field, the year'
+  }
+  if (fields[day] === '?' && /(^|[,-])\d/.test(fields[weekday]!)) {
+    return 'write the weekday as a name, such as MON, because 1 is Sunday in AWS and Quartz, but Monday in cron'
   }
   // Such a weekday can name the hour that daylight saving time skips every year. The library would try each of that
   // hour's times for 400 years, which blocks the node for many seconds.

@@ -11,14 +11,16 @@ export interface Timing {
 export type ScheduledMessage = Omit<SentMessage, 'id'>
 
 export interface Schedule extends Timing {
-  readonly format: 1
+  /** 2 while it is paused. Release 0.7 knows no pause, but sends nothing for a format other than 1. */
+  readonly format: 1 | 2
+  readonly isPaused?: true | undefined
   readonly name: string
   readonly projectId: string
   /** The JSON of a ScheduledMessage, as `storeSecret` has stored it. */
   readonly message: string
   /** The user who has written the schedule last. It sends with this user's rights, as they are at each due time. */
   readonly owner: { readonly id: string; readonly name: string; readonly host: string }
-  /** When the timing was set. Only later times are due. */
+  /** When the timing was set, or the schedule was resumed. Only later times are due. */
   readonly sinceMs: number
 }
 

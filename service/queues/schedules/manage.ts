@@ -23,7 +23,8 @@ import {
   type Timing,
 } from './entries.ts'
 import { readMessage, recordOf, sizeRefusal, storeMessage } from './message.ts'
-import { ownerName, ownerRefusal } from './owner.ts'
+import { ownerName } from './owner.ts'
+import { statusOf } from './status.ts'
 
 /** Both are for one project. Each due time costs two records in the catalog, which every node reads. */
 export const MAX_SCHEDULES = 1000
@@ -69,9 +70,9 @@ export class Schedules {
       checkMayChange(caller.confirm(), old?.value)
       if (project === undefined) throw projectDeleted()
       this.#checkQuota(projectId, key, timing)
-      const keepsTiming = old?.value.cron === timing.cron && old.value.timeZone === timing.timeZone
-      const sinceMs = keepsTiming ? old.value.sinceMs : Math.floor(host.clock.now())
-      const schedule: Schedule = { format: 1, name, projectId, ...timing, message: stored, owner, sinceMs }
+      const sinceMs = this.#sinceMs(key, old?.value, timing)
+      const given = { name, projectId, ...timing, message: stored, owner, sinceMs }
+      const schedule: Schedule = { ...given, ...pauseOf(old?.value.isPaused === true) }
       // Rewriting the project serializes the checks of its quota.
       const changes = [
         put(PROJECTS, projectId, project.value, project.revision),
@@ -80,6 +81,19 @@ export class Schedules {
       return { queue, key, schedule, isNew: old === undefined, changes }
     }
     return await this.#writes.run(() => changeCatalog(catalog, plan, CONFLICTS))
+  }
+
+  /** The times during a pause are never sent. A message that is on its way may still arrive. */
+  async setPaused(caller: ProjectCaller, queueId: string, name: string, isPaused: boolean): Promise<Found> {
+    const { catalog, host } = this.#node.services
+    const queue = await this.#queue(caller, 'ProduceMessages', queueId)
+    return await changeCatalog(catalog, () => {
+      const { key, value, revision } = this.#entry(queue, name)
+      checkMayChange(caller.confirm(), value)
+      const sinceMs = value.isPaused ? Math.floor(host.clock.now()) : value.sinceMs
+      const schedule = { ...value, ...pauseOf(isPaused), sinceMs }
+      return { queue, key, schedule, changes: [put(SCHEDULES, key, schedule, revision)] }
+    })
   }
 
   /** A message that is on its way may still arrive. */
@@ -105,17 +119,12 @@ export class Schedules {
     return entries.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ key, value }) => ({ queue, key, schedule: value }))
   }
 
-  statusOf({ queue, key, schedule }: Found) {
-    const { catalog } = this.#node.services
-    const { value: progress = NO_PROGRESS, revision = ABSENT } = catalog.get(PROGRESS, key) ?? {}
-    // A failure from before the last change says nothing about the schedule as it is now.
-    const isCurrent = revision > (catalog.get(SCHEDULES, key)?.revision ?? ABSENT)
+  describe({ queue, key, schedule }: Found) {
     return {
+      ...statusOf(this.#node, queue, key, schedule),
       owner: ownerName(this.#node, schedule),
-      nextDueMs: dueTimes(schedule)(doneMsOf(schedule, progress)),
-      sentMs: progress.sentMs,
-      refusal: ownerRefusal(this.#node, queue, schedule),
-      failure: isCurrent ? progress.failure : undefined,
+      nextDueMs: this.#nextDueMs(key, schedule),
+      sentMs: this.#node.services.catalog.get(PROGRESS, key)?.value.sentMs,
     }
   }
 
@@ -126,6 +135,20 @@ export class Schedules {
     const hasRole = includesRole(caller.confirm().role, ACTIONS.ConsumeMessages.role)
     const mayReceive = access.allows(caller, 'ConsumeMessages', store.get(queue.id) ?? queue)
     return hasRole && (mayReceive || schedule.owner.id === caller.user.id) ? message : null
+  }
+
+  /** The first due time that is neither sent nor skipped, which can be in the past; or Infinity. */
+  #nextDueMs(key: string, schedule: Schedule): number {
+    const progress = this.#node.services.catalog.get(PROGRESS, key)?.value ?? NO_PROGRESS
+    return schedule.isPaused ? Number.POSITIVE_INFINITY : dueTimes(schedule)(doneMsOf(schedule, progress))
+  }
+
+  /** A time that is due but not yet sent survives a change of the timing, if the new timing has it too. */
+  #sinceMs(key: string, old: Schedule | undefined, timing: Timing): number {
+    const nowMs = Math.floor(this.#node.services.host.clock.now())
+    if (old === undefined) return nowMs
+    const keepsTiming = old.cron === timing.cron && old.timeZone === timing.timeZone
+    return keepsTiming ? old.sinceMs : Math.min(nowMs, this.#nextDueMs(key, old) - 1)
   }
 
   async #queue(caller: ProjectCaller, action: Action, queueId: string): Promise<Queue> {
@@ -151,6 +174,9 @@ export class Schedules {
     }
   }
 }
+
+const pauseOf = (isPaused: boolean) =>
+  isPaused ? ({ format: 2, isPaused } as const) : ({ format: 1, isPaused: undefined } as const)
 
 function checkMayChange({ user, role }: ProjectCaller, schedule: Schedule | undefined): void {
   if (schedule === undefined || schedule.owner.id === user.id || includesRole(role, 'full')) return

@@ -7,6 +7,7 @@ import type { QueueNode } from '../context.ts'
 import { QUEUES } from '../definition.ts'
 import { queueIdOfKey, SCHEDULES } from './entries.ts'
 import { Sender } from './sender.ts'
+import { findStopped } from './status.ts'
 import { Timetable } from './timetable.ts'
 
 /** Changes of schedules come in bursts. */
@@ -34,6 +35,8 @@ export class Scheduler {
       step: () => this.#update(),
       log: (error) => this.#log({}, error),
     })
+    node.services.problems.ofService.stoppedSchedules = async (budget) =>
+      catalog.isLeader ? findStopped(node, budget) : []
     catalog.subscribe(SCHEDULES, (key) => this.#changedKeys?.add(key))
     catalog.subscribe(QUEUES, (id) => this.#running.get(id)?.task.wake())
     catalog.onStatusChange(() => {

@@ -49,7 +49,7 @@ export class Timetable {
       await catalog.write(schedules.flatMap(removals))
       return MAX_WAIT_MS
     }
-    const known = schedules.filter(({ value }) => value.format === 1)
+    const known = schedules.filter(({ value }) => value.format <= 2)
     const { dues, attempts, wakeAtMs } = await this.#findWork(known)
     const work = Array.from(attempts, ([token, keys]) => this.#sender.recover(token, keys))
     while (dues.length > 0) work.push(this.#sender.send(queue, dues.splice(0, MAX_SENT_TOGETHER)))
@@ -73,6 +73,7 @@ export class Timetable {
         attempts.set(token, [...(attempts.get(token) ?? []), schedule.key])
         return
       }
+      if (schedule.value.isPaused) return
       const { firstMs, secondMs } = this.#nextTimesOf(schedule.value, progress?.value)
       const dueMs = secondMs > nowMs ? firstMs : latestDueMs(schedule.value, secondMs, nowMs)
       // A time that was sent by a clock that is far ahead would silence the schedule until then.

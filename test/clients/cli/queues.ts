@@ -272,6 +272,8 @@ export const suite: CliSuite = async (cli, report) => {
     assert.ok((await queues('schedules describe cli-timed tick')).stdout.includes(BODY))
     assert.match((await cli.run('apply timed.yaml')).stdout, /^update schedule cli-timed\/tick: cron .* -> UTC\n/)
     assert.equal((await queues('receive cli-timed --wait 60s --max 1 --ack')).stdout, `${BODY}\n`)
+    assert.match((await queues('schedules pause cli-timed tick')).stdout, /It is paused/)
+    assert.match((await queues('schedules resume cli-timed tick')).stdout, /It is next due at/)
     await queues('schedules delete cli-timed tick')
     await queues('schedules describe cli-timed tick', { exitCode: 5 })
     await queues('delete cli-timed')

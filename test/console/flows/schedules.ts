@@ -44,6 +44,14 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     assert.equal((await broker.rest('GET', url)).time_zone, 'Europe/Berlin')
   })
 
+  await step('pauses and resumes it', async () => {
+    await click('Pause')
+    await admin.sees('Paused')
+    assert.equal((await broker.rest('GET', url)).status, 'paused')
+    await click('Resume')
+    await admin.sees('Active')
+  })
+
   await step('says why it sends nothing, and deletes it', async () => {
     const policies = [{ effect: 'Deny', users: ['admin'], actions: ['DMS:ProduceMessages'] }]
     await broker.rest('PUT', `${queues}/${id}/policies`, { policies })

@@ -60,3 +60,18 @@ await t.test('an expression is refused unless it can be read and is ever due', a
   t.match(mistake('* * 2 * 3 0L'), /single number/)
   t.match(timeZoneMistake('Europe/Atlantis'), /no time zone/)
 })
+
+await t.test('what means something else in AWS or Quartz is refused', async (t) => {
+  const mistake = (cron: string) => cronMistake({ cron, timeZone: BERLIN }, SPRING)
+  for (const cron of ['0 12 * * ? *', '15 10 ? * * *', '*/5 * * * ? *', '0 9 ? * MON *', '? * * * *']) {
+    t.match(mistake(cron), /from AWS/, cron)
+  }
+  for (const cron of ['0 0 12 ? * 2', '0 12 ? * 2-6', '0 12 ? * MON,6', '0 15 10 ? * 6L', '0 12 ? * 2#1']) {
+    t.match(mistake(cron), /as a name/, cron)
+  }
+  for (const cron of ['0 0 12 * * ?', '0 12 * * ?', '0 12 ? * MON-FRI', '0 12 ? * MON#2', '0 12 * * 2']) {
+    t.equal(mistake(cron), null, cron)
+  }
+  for (const zone of ['BST', 'ist', 'EST']) t.match(timeZoneMistake(zone), /does not name one/, zone)
+  for (const zone of ['utc', 'CET', 'Japan']) t.equal(timeZoneMistake(zone), null, zone)
+})

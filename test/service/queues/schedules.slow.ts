@@ -141,11 +141,50 @@ await t.test('an owner who has lost the right sends nothing, until another user 
     reasons.map((failure) => ({ status: 'denied', failure })),
   )
   await passMinute()
+  const stopped = async () => {
+    const { problems } = await cluster.ok('GET', '/problems')
+    return problems.filter(({ name }) => name === 'schedule_stopped')
+  }
+  t.match(await stopped(), [{ findings: [{ subject: { type: 'queue' }, count: 4 }] }])
+  t.match(
+    JSON.stringify(await simulation.complete(nodes.services(1).problems.ofCluster())),
+    /deleted: The owner deleted/,
+  )
+  for (const name of ['demoted', 'denied', 'disabled']) await cluster.ok('POST', `${queue}/schedules/${name}/pause`)
   const taken = await cluster.ok('PUT', `${queue}/schedules/deleted`, MINUTELY)
   t.has(taken, { owner: 'admin', status: 'active' })
   t.strictSame(await drain(group), [])
   await passMinute()
   t.strictSame(await drain(group), [taken.next_due])
+  t.strictSame(await stopped(), [], 'a paused schedule is no problem')
+})
+
+await t.test('a paused schedule sends nothing, also after a change and a restart, and nothing late', async (t) => {
+  const { queue, group } = await cluster.createQueue({})
+  const path = `${queue}/schedules/a`
+  await cluster.ok('PUT', path, MINUTELY)
+  const as = await cluster.admin.addUser('bystander', 'user')
+  t.equal((await cluster.call('POST', `${path}/pause`, undefined, { as })).status, 403)
+  t.has(await cluster.ok('POST', `${path}/pause`), { status: 'paused', next_due: undefined })
+  t.has(nodes.services(1).catalog.list(SCHEDULES), [{ value: { format: 2 } }], 'release 0.7 skips this format')
+  await passMinute()
+  t.has(await cluster.ok('PUT', path, { ...MINUTELY, cron: '*/1 * * * *' }), { status: 'paused' })
+  await restartAt(nextMultiple(HOUR_MS) + 1000)
+  const { next_due } = await cluster.ok('POST', `${path}/resume`)
+  t.strictSame(await drain(group), [])
+  await passMinute()
+  t.strictSame(await drain(group), [next_due])
+})
+
+await t.test('a change of the expression at its due time does not skip that time', async (t) => {
+  const { queue, group } = await cluster.createQueue({})
+  const { next_due } = await cluster.ok('PUT', `${queue}/schedules/a`, MINUTELY)
+  await simulation.run(next_due - node.wallClockMs() - 5000)
+  const release = await holdNext(simulation, nodes.services(1).shares.copySender, 'issue', () => {})
+  await cluster.ok('PUT', `${queue}/schedules/a`, { ...MINUTELY, cron: '*/1 * * * *' })
+  release()
+  await simulation.run(3000)
+  t.strictSame(await drain(group), [next_due])
 })
 
 await t.test('other users need rights to change a schedule or to see its message', async (t) => {
@@ -173,7 +212,8 @@ await t.test('bad input is refused, and so is any schedule beside a node of an e
     (await cluster.call('PUT', `${queue}/schedules/a`, { ...MINUTELY, ...change })).text
   t.match(await refusal({ cron: '0 0 31 2 *' }), /never due/)
   t.match(await refusal({ time_zone: 'Mars' }), /no time zone Mars/)
-  t.match(await refusal({ timezone: 'UTC' }), /only the fields/)
+  t.match(await refusal({ timezone: 'UTC' }), /time_zone, not timezone/)
+  t.match(await refusal({ tz: 'UTC' }), /only the fields/)
   t.match(await refusal({ message: { body: 1, delay_ms: 5 } }), /only the fields/)
   t.match(await refusal({ message: { body: 1, attributes: { schedule: 1 } } }), /different names/)
   t.match(await refusal({ message: { body: 'x'.repeat(8192) } }), /limit for this schedule is 8192/)

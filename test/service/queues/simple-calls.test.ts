@@ -8,7 +8,7 @@ const JOB = { messages: [{ body: 1 }] }
 const basic = (text: string) => `Basic ${Buffer.from(text).toString('base64')}`
 
 await t.test('two nodes', async (t) => {
-  const cluster = await QueueCluster.start(2)
+  const cluster = await QueueCluster.start(2, { 'milena.audit.enable': 'true' })
   const { admin } = cluster
   const keyOf = async (user: RestClient) => {
     const { credential } = (await user.expect(201, 'POST', KEYS, { credential: { user_id: user.userId } })).body
@@ -49,6 +49,51 @@ await t.test('two nodes', async (t) => {
     for (const group of ['workers', 'absent']) {
       t.strictSame(await get(`/v2/other${jobs.queue}/groups/${group}/messages`), [404, 10240401])
     }
+  })
+
+  await t.test('a name is authorized and audited as an id is', async (t) => {
+    const { queue } = await cluster.createQueue({ name: 'payroll' }, [{ name: 'g' }])
+    const [outsider, member] = [await admin.addUser('outsider', 'user'), await admin.addUser('member', 'user')]
+    await cluster.ok('PUT', `${queue}/policies`, {
+      policies: [{ effect: 'Deny', users: ['outsider'], actions: ['DMS:*'] }],
+    })
+    for (const group of ['g', 'absent']) {
+      t.equal((await outsider.call('GET', `/v2/default${queue}/groups/${group}/messages`)).status, 403, group)
+    }
+    for (const path of ['payroll', 'pay%72oll', 'payroll/groups/g', queue.split('/').at(-1)]) {
+      t.equal((await member.call('DELETE', `/v2/default/queues/${path}`)).status, 403, path)
+    }
+    t.strictSame(failure(await admin.call('DELETE', '/v2/default/queues/absent')), [400, 10240015])
+    await cluster.nodes.simulation.run(5000)
+    const traces = async (user: RestClient) =>
+      (await user.expect(200, 'GET', '/v2.0/default/system/trace?limit=200')).text
+    t.match(await traces(admin), /pay%72oll/)
+    t.match(await traces(outsider), /deleteQueue.*absent/)
+    t.notMatch(await traces(outsider), new RegExp(`pay.*oll|${queue}`))
+  })
+
+  await t.test('options of BullMQ and SQS are refused instead of ignored', async (t) => {
+    const refusal = async (method: string, path: string, body?: object) => {
+      const response = await cluster.call(method, path, body)
+      return `${response.status} ${response.body.message}`
+    }
+    const send = (fields: object, outer = {}) =>
+      refusal('POST', `${jobs.queue}/messages`, { messages: [{ body: 1 }, { body: 1, ...fields }], ...outer })
+    t.match(await send({ delay: 5000 }), /^400 .*delay_ms, not delay/)
+    t.match(await send({ delayMs: 5000 }), /^400 .*delay_ms, not delayMs/)
+    t.match(await send({ jobId: 'a' }), /^400 .*deduplication_id/)
+    t.match(await send({ MessageGroupId: 'a' }), /^400 .*key/)
+    t.match(await send({ priority: 1 }), /^400 .*no effect/)
+    t.match(await send({ attempts: 3 }), /^400 .*setting of the queue/)
+    t.match(await send({}, { delay_ms: 5000 }), /^400 .*each message/)
+    t.match(await refusal('GET', `${jobs.group}/messages?VisibilityTimeout=60`), /^400 .*not VisibilityTimeout/)
+    t.match(await refusal('POST', '/queues', { name: 'x', FifoQueue: true }), /^400 .*queue_mode/)
+    t.match(
+      await refusal('POST', '/queues', { name: 'x', backoff: { type: 'fixed', delay: 9 } }),
+      /^400 .*initial_delay/,
+    )
+    const harmless = { name: 'x', ack_wait: 30, VisibilityTimeout: 30, priority: null, colour: 'red' }
+    t.equal((await cluster.call('POST', '/queues', harmless)).status, 201)
   })
 
   await t.test('a call carries 500 messages, whose handles work one by one and at any node', async (t) => {

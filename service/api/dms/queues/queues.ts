@@ -16,7 +16,7 @@ import { changeQueue, createQueue, deleteQueue, listQueues } from '../../../queu
 import { STORAGE_QUOTA } from '../../../queues/storage-quota.ts'
 import { QUEUE_ERROR } from './errors.ts'
 import { NamedGroup, NewGroups, newGroupsOf } from './groups.ts'
-import { refuseFixedFields, refuseForeignFields } from './ignored-fields.ts'
+import { refuseFixedFields } from './ignored-fields.ts'
 import { auditedQueue, Counter, name, ownPaths, paths, QUEUE, QueueParams } from './schemas.ts'
 import { changeOf, OwnSettings, Settings, ShownBackoff, showSettings } from './settings.ts'
 
@@ -102,8 +102,7 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     body: NewQueue,
     responses: { 201: Type.Object({ ...Created.properties, groups: Type.Optional(Type.Array(NamedGroup)) }) },
     audit: { name: 'createQueue', resources: ({ body }) => [{ type: 'queue', name: body.name }] },
-    handle: async ({ caller, body, source }) => {
-      refuseForeignFields(source)
+    handle: async ({ caller, body }) => {
       const queue = await createQueue(context, caller, newQueueOf(body))
       const groups = queue.groups.length === 0 ? undefined : queue.groups.map(({ id, name }) => ({ id, name }))
       return jsonResponse(201, { id: queue.id, name: queue.name, kafka_topic: topicOf(queue), groups })
@@ -161,7 +160,6 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     audit: { name: 'updateQueue', resources: auditedQueue },
     handle: async ({ caller, params, body, source }) => {
       const current = await context.access.queue(caller, 'ChangeSettings', params.queue_id)
-      refuseForeignFields(source)
       refuseFixedFields(source, current)
       const queue = await changeQueue(context, caller, current.id, changeOf(current.mode, body))
       return jsonResponse(200, await show(context, queue, context.access.allows(caller, 'GetQueue', queue)))

@@ -1,4 +1,4 @@
-// Sets, shows and deletes the schedules of a queue.
+// Sets, shows, pauses and deletes the schedules of a queue.
 
 import { type Static, Type } from 'typebox'
 import type { JsonSource } from '../../../../client/records/json-source.ts'
@@ -38,8 +38,8 @@ const ShownSchedule = Type.Object({
   cron: Type.String(),
   time_zone: Type.String(),
   owner: Type.String({ description: 'The user who has set it last, and with whose rights it sends' }),
-  status: oneOf(['active', 'failing', 'denied']),
-  failure: Type.Optional(Type.String({ description: 'Why the status is not active' })),
+  status: oneOf(['active', 'paused', 'failing', 'denied']),
+  failure: Type.Optional(Type.String({ description: 'Why the status is failing or denied' })),
   next_due: Type.Optional(Type.Integer()),
   last_sent: Type.Optional(Type.Integer({ description: 'The last due time that was sent' })),
 })
@@ -55,6 +55,20 @@ const audited = ({ params }: { readonly params: Static<typeof ScheduleParams> })
 
 export function scheduleRoutes(context: QueueContext): Route[] {
   const schedules = new Schedules(context)
+  const pauseRoute = (verb: 'pause' | 'resume', summary: string): Route =>
+    route({
+      method: 'POST',
+      paths: ownPaths(`${SCHEDULE}/${verb}`),
+      summary,
+      access: 'user',
+      params: ScheduleParams,
+      responses: { 200: ShownSchedule },
+      audit: { name: `${verb}Schedule`, resources: audited },
+      handle: async ({ caller, params }) => {
+        const changed = await schedules.setPaused(caller, params.queue_id, params.schedule_name, verb === 'pause')
+        return jsonResponse(200, show(schedules, changed))
+      },
+    })
   return [
     route({
       method: 'PUT',
@@ -115,6 +129,8 @@ export function scheduleRoutes(context: QueueContext): Route[] {
         return NO_CONTENT
       },
     }),
+    pauseRoute('pause', 'Pauses a schedule, which stays paused when it is replaced'),
+    pauseRoute('resume', 'Resumes a schedule from its next due time'),
   ]
 }
 
@@ -145,14 +161,14 @@ const showMessage = ({ body, attributes, labels, key }: ScheduledMessage) => ({
 
 function show(schedules: Schedules, found: Found) {
   const { name, cron, timeZone } = found.schedule
-  const { owner, nextDueMs, sentMs, refusal, failure } = schedules.statusOf(found)
+  const { owner, nextDueMs, sentMs, status, failure } = schedules.describe(found)
   return {
     name,
     cron,
     time_zone: timeZone,
     owner,
-    status: refusal !== null ? 'denied' : failure === undefined ? 'active' : 'failing',
-    failure: refusal ?? failure,
+    status,
+    failure,
     next_due: Number.isFinite(nextDueMs) ? nextDueMs : undefined,
     last_sent: sentMs,
   }
