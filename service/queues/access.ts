@@ -68,7 +68,7 @@ export class QueueAccess {
       for (const group of queue.groups) {
         if (isShown && this.allows(caller, 'GetGroups', queue, group)) continue
         ids.add(group.id).add(group.deadLetters ?? group.id)
-        names.add(`${queue.id}/${group.name}`)
+        names.add(`${queue.id}/${group.name}`).add(`${queue.name}/${group.name}`)
       }
     }
     return { ids, names }

@@ -17,6 +17,7 @@ import { scan } from '../milena/audit/scan.ts'
 import { MAX_SHOWN_RESOURCES } from '../milena/audit/schemas.ts'
 import { Decimal, nullable } from '../milena/values.ts'
 
+const QUEUE_PATH = /\/queues\/([^/]+)(?:\/groups\/([^/]+))?/
 const TRACKER = 'system'
 /** More than the console's scans read, because the OpenStack client asks only once and does not follow the marker. */
 const MAX_RECORDS = 100_000
@@ -139,13 +140,26 @@ function nameOf({ operation, resources, outcome }: AuditEvent): string {
 
 const serviceOf = ({ resources }: AuditEvent): string => (resources[0]?.['type'] === 'cmk' ? 'KMS' : 'DMS')
 
-/** The creation of a queue or a group is recorded before it has an id, and a denial names a topic or a group. */
+/**
+ * The creation of a queue or a group is recorded before it has an id. A denial by an ACL names a topic or a group, and
+ * one by a role has the call's path. A call for a name that did not exist yet has that name in place of the id.
+ */
 function namesAny({ resources }: AuditEvent, { ids, names }: Hidden): boolean {
+  const isHidden = (queue: unknown, group: unknown) =>
+    [queue, group].some((one) => typeof one === 'string' && ids.has(one)) ||
+    names.has(`${queue}`) ||
+    names.has(`${queue}/${group}`)
   return resources.some(({ type, id, name, queue }) => {
-    if ([id, name, queue].some((one) => typeof one === 'string' && ids.has(one))) return true
-    return id === undefined && names.has(type === 'queue' ? `${name}` : `${queue}/${name}`)
+    if ([id, name].some((one) => typeof one === 'string' && ids.has(one))) return true
+    const inPath = type === 'cluster' ? QUEUE_PATH.exec(percentDecoded(`${name}`)) : null
+    if (inPath !== null) return isHidden(inPath[1], inPath[2])
+    return type === 'queue' ? isHidden(id ?? name, null) : queue !== undefined && isHidden(queue, id ?? name)
   })
 }
+
+/** Names are ASCII. Unlike decodeURIComponent, this accepts any text. */
+const percentDecoded = (path: string): string =>
+  path.replace(/%([0-9a-f]{2})/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
 
 function isWanted(event: AuditEvent, query: Query): boolean {
   const accepts = (wanted: string | undefined, actual: unknown) => wanted === undefined || wanted === actual
