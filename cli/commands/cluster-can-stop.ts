@@ -3,7 +3,7 @@
 import type { Command } from 'commander'
 import { liveBrokerIds } from '../../client/admin/cluster.ts'
 import { knownProblems } from '../../client/admin/problems.ts'
-import { partitionsNeeding } from '../../client/admin/stopping.ts'
+import { partitionsNeeding, topicsInterruptedBy } from '../../client/admin/stopping.ts'
 import { checkVoters, knownVoters, listedFaults, withFaults } from '../../client/admin/voters.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
@@ -11,13 +11,17 @@ import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { duration, examples, integer } from '../options.ts'
 import { countOf } from '../output/units.ts'
+import { QueueNames } from './queue-resources.ts'
 
 const POLL_MS = 1000
+const MAX_NAMED_TOPICS = 50
 const NO_QUORUM = "the voters' quorum does not respond"
 
 export function registerCanStop(cluster: Command, context: Context): void {
   examples(cluster.command('can-stop'), 'milena cluster can-stop 2 --wait 5m && systemctl restart milena')
-    .description('Succeed if a node can stop without breaking min.insync.replicas or the majority of the voters')
+    .description(
+      'Succeed unless a node should wait for other replicas or voters, and name the topics that its stop interrupts',
+    )
     .argument('<node>', "The broker's id", integer(0))
     .option('--wait <duration>', 'How long to wait for other replicas to catch up (default: 0)', duration)
     .action((id: number, { wait = 0 }: { wait?: number }) => canStop(context, id, wait))
@@ -29,11 +33,27 @@ async function canStop(context: Context, id: number, waitMs: number): Promise<vo
   const { clock } = client.host
   for (const untilMs = clock.monotonic() + waitMs; ; await client.sleep(POLL_MS, signal)) {
     const obstacle = (await partitionsObstacle(client, id)) ?? (await quorumObstacle(client, id))
-    if (obstacle === null) return context.output.result({ id, can_stop: true }, `Broker ${id} can stop.`)
+    if (obstacle === null) return await approve(context, client, id)
     const { problem, hint } = obstacle
     if (clock.monotonic() >= untilMs) throw new CommandFailure(problem, ExitCode.FAILED, hint)
     context.output.progress(`Waiting: ${problem}. ${hint}`)
   }
+}
+
+/** Waiting does not help the topics that need all their replicas, so they are named and do not fail the command. */
+async function approve(context: Context, client: KafkaClient, id: number): Promise<void> {
+  const { output } = context
+  const topics = await topicsInterruptedBy(client, id)
+  const named = topics.slice(0, MAX_NAMED_TOPICS)
+  const names = await QueueNames.of(context, named)
+  output.result({ id, can_stop: true, interrupted_topics: topics }, () => {
+    if (topics.length === 0) return output.line(`Broker ${id} can stop.`)
+    output.line(`Broker ${id} can stop, but ${countOf(topics.length, 'topic')} will refuse writes until it is back:`)
+    for (const topic of named) output.line(`  ${names.phrase(topic) ?? topic}`)
+    if (topics.length > named.length) output.line(`  and ${topics.length - named.length} more, which --json lists`)
+    output.line('A topic needs more replicas than its min.insync.replicas to take acks=all during a restart.')
+    output.line('With three nodes or more, run milena cluster replicate --factor 3, and keep min.insync.replicas at 2.')
+  })
 }
 
 async function partitionsObstacle(client: KafkaClient, id: number) {

@@ -1,7 +1,7 @@
 // The two checks of a rolling restart: whether a broker can stop, and whether it is in sync again.
 
 import t from 'tap'
-import { partitionsNeeding } from '../../../client/admin/stopping.ts'
+import { partitionsNeeding, topicsInterruptedBy } from '../../../client/admin/stopping.ts'
 import { Balanced } from '../../broker/controller/balance/balanced.ts'
 
 const PORT = 9644
@@ -21,6 +21,11 @@ async function inSync(id: number): Promise<string> {
 
 t.test('while all replicas are in sync, any broker can stop', async (t) => {
   t.strictSame([await needing(1), await needing(2), await inSync(3)], [[], [], '200 in sync'])
+})
+
+t.test('a stop interrupts the topics that need all their replicas', async (t) => {
+  const interrupted = (id: number) => cluster.runUntilSettled(topicsInterruptedBy(cluster.client, id))
+  t.strictSame([await interrupted(1), await interrupted(2)], [['min-3'], ['min-3', 'single']])
 })
 
 t.test('a broker is needed until another one has caught up', async (t) => {
