@@ -3,17 +3,19 @@
 
 import { mapConcurrently } from '../../client/admin/batches.ts'
 import { type NextRecord, nextRecord } from '../../client/admin/next-record.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Host } from '../../host/host.ts'
 import { keyPart } from '../../host/memory/text-key.ts'
 import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { isQueueGroup, isQueueTopic } from '../metadata/derived-topics.ts'
+import { mirrorOf } from '../metadata/mirrored-topics.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
 import { lag, type Position } from './position.ts'
 import { firstFreeOffset, type ShareSearchParts, serveShareSearches, wantedBy } from './share-search.ts'
 
 /** A group that advances more often than this causes no reads. */
 export const STILL_MS = 30_000
-/** The default of transaction.max.timeout.ms. To wait for a younger transaction is normal. */
+/** The default of transaction.max.timeout.ms. The metrics count only a transaction that is older. */
 const HELD_BACK_MS = 900_000
 /** A waiting record is rarely deleted, so the searches for an abandoned group become as rare as this. */
 const MAX_SEARCH_INTERVAL_MS = 3_600_000
@@ -62,6 +64,22 @@ export class GroupStalls {
     serveShareSearches(parts)
   }
 
+  /** It acts as the broker. */
+  get client(): KafkaClient {
+    return this.#parts.client()
+  }
+
+  /** Those with a lag, as the last round has seen them. */
+  *positions(): Generator<Position> {
+    for (const { position } of this.#standstills.values()) yield position
+  }
+
+  /** False if an operator has paused the group, or if a mirror only keeps its offsets for a later switch. */
+  isMeantToRead({ labels: { consumergroup, type, topic }, abandonedAtMs }: Position): boolean {
+    if (type === 'share') return !this.#parts.shares.settingsOf(consumergroup).isPaused
+    return abandonedAtMs === null || mirrorOf(this.#parts.metadata.image.configs, topic) === null
+  }
+
   /** Whether the records are failed jobs, which wait for an operator and not for a consumer. */
   areDeadLetters({ labels: { consumergroup, topic } }: Position): boolean {
     if (!isQueueTopic(topic)) return consumergroup === topic && isQueueGroup(topic)
@@ -82,14 +100,19 @@ export class GroupStalls {
   /** For how long the group has left a record unread. */
   stalledForMs(position: Position): number {
     const found = this.#find(position)
-    const isStalled = found && mayBeReadable(found.next) && !this.areDeadLetters(position)
+    const isStalled =
+      found && mayBeReadable(found.next) && this.isMeantToRead(position) && !this.areDeadLetters(position)
     return isStalled ? this.#host.clock.now() - found.sinceMs : 0
   }
 
-  /** Whether the group has stood before one open transaction for too long. */
-  isHeldBack(position: Position): boolean {
+  /** For how long the group has stood before one open transaction. */
+  heldBackForMs(position: Position): number {
     const found = this.#find(position)
-    return found?.next?.kind === 'uncommitted' && this.#host.clock.now() - found.sinceMs > HELD_BACK_MS
+    return found?.next?.kind === 'uncommitted' ? this.#host.clock.now() - found.sinceMs : 0
+  }
+
+  isHeldBack(position: Position): boolean {
+    return this.heldBackForMs(position) > HELD_BACK_MS
   }
 
   /** Takes all positions. A report does not wait for the searches; the next one shows their results. */
@@ -128,6 +151,8 @@ export class GroupStalls {
       const freeOffset = position.offset
       const one = this.#find(position) ?? { position, sinceMs, searchAtMs, askAtMs, freeOffset, next: null }
       one.position = position
+      // The wait begins when the group is meant to read again.
+      if (!this.isMeantToRead(position)) one.sinceMs = nowMs
       current.set(keyOf(position), one)
       if (dueAtMs(one) <= nowMs) due.push(one)
     }

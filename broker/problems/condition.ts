@@ -92,6 +92,8 @@ export interface Finding<Name extends string = string> {
   readonly detail?: string
   /** For how long this has held, if the check knows. Otherwise it counts from when it was first found. */
   readonly forMs?: number
+  /** Replaces the condition's severity. */
+  readonly severity?: Severity
 }
 
 export type Findings<Name extends string = string> = Iterable<Finding<Name>> | Promise<Iterable<Finding<Name>>>
@@ -127,9 +129,8 @@ export interface Problem extends Required<Omit<Finding, 'forMs'>> {
 const MAX_DETAIL_LENGTH = 1000
 
 export function problemOf(condition: Condition, finding: Finding, sinceMs: number): Problem {
-  const { name, subject, topic = '', part = '', count = 0 } = finding
+  const { name, subject, topic = '', part = '', count = 0, severity = condition.severity } = finding
   const detail = finding.detail?.slice(0, MAX_DETAIL_LENGTH) ?? ''
-  const { severity } = condition
   return { name, severity, subject, topic, part, count, detail, sinceMs, cause: '', observers: [], condition }
 }
 

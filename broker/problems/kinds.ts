@@ -5,7 +5,8 @@ import { type Problem, problemOf, SUBJECT_TYPES } from './condition.ts'
 
 export function kindsOf(problems: readonly Problem[]): ProblemKind[] {
   return Array.from(Map.groupBy(problems, ({ name }) => name).values(), (same) => {
-    const { name, severity, condition } = same[0]!
+    const { name, condition } = same[0]!
+    const severity = same.some((one) => one.severity === 'critical') ? 'critical' : 'warning'
     const { title, meaning, remedy, manual = '', unit = '' } = condition
     const { isSeenByAll = false, hasPlainDetail = false, isUnchecked = false } = condition
     const findings = same.map(({ subject, topic, part, count, detail, sinceMs, cause, observers }) => {

@@ -81,9 +81,11 @@ export class Reports {
 
   /** This broker's report comes first. A broker that gives none is a problem that this one has found. */
   async gather(): Promise<Report[]> {
-    const { host, nodeId: brokerId } = this.#node
+    const { host, metadata, nodeId: brokerId } = this.#node
     const { running = [], fenced = [] } = Object.groupBy(this.#others, (one) => (one.fenced ? 'fenced' : 'running'))
-    const [own, ...asked] = await Promise.all([this.#options.problems(), ...running.map((one) => this.#ask(one))])
+    const [own, ...all] = await Promise.all([this.#options.problems(), ...running.map((one) => this.#ask(one))])
+    // A broker that is shutting down has ended its checks, and may close its port before it has responded.
+    const asked = all.filter((_, index) => !metadata.image.brokers.get(running[index]!.id)?.inControlledShutdown)
     const missing = asked.filter((one) => 'name' in one)
     const received = fenced.flatMap((broker) => this.#received.get(broker) ?? [])
     return [

@@ -96,6 +96,9 @@ export const itsCatchUp: Resources = (problem) => [`catch-up of ${topicOf(proble
 /** For a problem whose subject is a group. */
 export const itsMembers: Resources = ({ subject }) => [`members of ${subject.id}`]
 
+/** For a problem of a group in a topic. A consumer cannot begin to read before it has got the group's offsets. */
+export const itsOffsets: Resources = ({ subject, topic }) => [`offsets in ${topic} of ${subject.id}`]
+
 /** The brokers that the partitions of the problem's topic wait for. */
 export const itsAbsentReplicas: Resources = (problem, { image }) => {
   const topic = image.topics.byName(topicOf(problem))

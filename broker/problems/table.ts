@@ -13,6 +13,7 @@
 //
 // A condition that can cause others says what it `breaks`, and one that can be a symptom says what it `needs`.
 
+import { addresses } from './checks/addresses.ts'
 import { brokers } from './checks/brokers.ts'
 import { bucket } from './checks/bucket.ts'
 import { clientState } from './checks/client-state.ts'
@@ -35,6 +36,7 @@ import { refusals } from './checks/refusals.ts'
 import { replication } from './checks/replication.ts'
 import { schedules } from './checks/schedules.ts'
 import { security } from './checks/security.ts'
+import { transactions } from './checks/transactions.ts'
 import { uncommitted } from './checks/uncommitted.ts'
 import { voters } from './checks/voters.ts'
 import { copies, holds, reassignments } from './checks/waits.ts'
@@ -45,6 +47,7 @@ export const CHECKS: readonly Check[] = [
   newerMetadata,
   voters,
   etcd,
+  addresses,
   brokers,
   loneStart,
   crashes,
@@ -67,6 +70,7 @@ export const CHECKS: readonly Check[] = [
   refusals,
   quotas,
   evictions,
+  transactions,
   groups,
   uncommitted,
 ]

@@ -27,7 +27,9 @@ export const UNCHECKED = {
   list_incomplete: {
     ...COMMON,
     title: 'This list may be incomplete',
-    meaning: `A problem has over ${MAX_PROBLEMS} subjects, or something that you may not describe was not checked.`,
+    meaning:
+      `A problem affects over ${MAX_PROBLEMS.toLocaleString('en')} topics, groups or nodes, or you lack Describe on ` +
+      'some that were to be checked.',
     remedy: 'Solve the listed problems, or ask an administrator to run `milena problems`.',
   },
 } satisfies Record<string, Condition>

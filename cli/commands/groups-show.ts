@@ -11,7 +11,7 @@ import {
   type PartitionLag,
   type TotalLag,
 } from '../../client/admin/lag.ts'
-import { type BlockingTransaction, blockingTransactions } from '../../client/admin/transactions.ts'
+import { type BlockingTransaction, blockingTransactions, type Place } from '../../client/admin/transactions.ts'
 import { byTopic } from '../../client/partitions.ts'
 import type { GroupType } from '../../protocol/group-types.ts'
 import { GROUP_TYPES } from '../../protocol/group-types.ts'
@@ -119,7 +119,10 @@ async function describe(context: Context, id: string) {
   })
   const names = await QueueNames.of(context, [id, ...topics.map(({ topic }) => topic)])
   const age = ageText(lag.lagSeconds)
-  const waiting = { caughtUp: isCaughtUp(lag), openTransactions: await blockingTransactions(client, lag.partitions) }
+  const waiting = {
+    caughtUp: isCaughtUp(lag),
+    openTransactions: await blockingTransactions(client, group, lag.partitions),
+  }
   const data = { ...group, lag: lag.lag, lagSeconds: lag.lagSeconds, lagComplete: lag.lagComplete, topics, partitions }
   return () => {
     output.result(snakeCase({ ...data, ...waiting }), () => {
@@ -168,6 +171,9 @@ function printPartitions(output: Output, lag: GroupLag, names: QueueNames): void
   ])
 }
 
+const placeText = ({ topic, partition, awaits }: Place) =>
+  `${topic}-${partition}${awaits === 'offset' ? ':pending-offset' : ''}`
+
 function printTransactions(output: Output, transactions: readonly BlockingTransaction[], nowMs: number): void {
   const secondsSince = (time: number | null) => (time === null ? null : Math.max(0, Math.round((nowMs - time) / 1000)))
   output.line()
@@ -175,7 +181,7 @@ function printTransactions(output: Output, transactions: readonly BlockingTransa
     ['OPEN-TRANSACTION', (one) => one.transactionalId],
     ['PRODUCER', (one) => one.producerId, 'right'],
     ['AGE', (one) => ageText(secondsSince(one.startTime)), 'right'],
-    ['HOLDS-BACK', (one) => one.partitions.map(({ topic, partition }) => `${topic}-${partition}`)],
+    ['HOLDS-BACK', (one) => one.partitions.map(placeText)],
   ])
 }
 

@@ -2,10 +2,15 @@
 
 import { formatAddress } from '../../host/network.ts'
 import type { ResponseOf } from '../../protocol/apis.ts'
+import { brokersText } from '../../protocol/problem-entries.ts'
 import { type Examiner, examine } from './endpoint.ts'
 import type { Diagnosis, Finding } from './finding.ts'
 
 const ADDRESS_CAUSES = ['unknown-host', 'nothing-listening', 'no-route', 'no-response', 'http-port', 'wrong-protocol']
+
+const SHARED_CURE =
+  'Give each broker an address of its own in advertised.listeners (in a container, KAFKA_ADVERTISED_LISTENERS), and ' +
+  'restart those that had a wrong one.'
 
 /** For a bootstrap address whose Metadata response lists no broker. */
 export const NO_BROKERS: Diagnosis = {
@@ -19,6 +24,12 @@ export function examineBrokers({ brokers, clusterId }: ResponseOf<'Metadata'>, e
   const examineBroker = async (broker: (typeof brokers)[number]): Promise<Finding> => {
     const subject = `broker ${broker.nodeId}`
     const advertises = `advertises ${formatAddress(broker)}`
+    const address = formatAddress(broker).toLowerCase()
+    const others = brokers.filter((other) => other !== broker && formatAddress(other).toLowerCase() === address)
+    if (others.length > 0) {
+      const message = `${advertises}, the same address as ${brokersText(others.map(({ nodeId }) => nodeId))}`
+      return { subject, status: 'problem', cause: 'advertised-address', message, cure: SHARED_CURE }
+    }
     const { metadata, diagnosis } = await examine({ host: broker.host, port: broker.port }, examiner)
     if (metadata?.clusterId === clusterId) return { subject, status: 'ok', message: `${advertises}, which works` }
     const message = `${advertises}, but ${diagnosis?.message ?? 'a broker of another cluster listens there'}`

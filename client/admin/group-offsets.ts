@@ -30,6 +30,15 @@ export async function groupOffsets(client: KafkaClient, { id, type }: GroupRef):
   return offsets.filter(({ offset }) => offset >= 0n).sort(comparePartitions)
 }
 
+/** Whether an open transaction may yet change the group's offset in one of the partitions. */
+export async function hasPendingOffsets(client: KafkaClient, groupId: string, partitions: readonly TopicPartition[]) {
+  const topics = byTopic(partitions).map(([name, own]) => ({ name, partitionIndexes: own.map((one) => one.partition) }))
+  const request = { groupId, topics, groups: [{ groupId, topics }], requireStable: true }
+  const response = await client.toGroupCoordinator(groupId, 'OffsetFetch', request, BY_NAME)
+  const results = flatten(checked(response.groups[0] ?? response, `group ${groupId}`).topics)
+  return results.some(({ errorCode }) => errorCode === ErrorCode.UNSTABLE_OFFSET_COMMIT)
+}
+
 /** The group must have no members. It is created if it does not exist. */
 export async function setGroupOffsets(client: KafkaClient, group: GroupRef, offsets: readonly NewGroupOffset[]) {
   const results = await (group.type === 'share' ? alterStartOffsets : commitOffsets)(client, group.id, offsets)

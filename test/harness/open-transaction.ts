@@ -5,7 +5,7 @@ import { checked } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
 
-/** Returns the function that ends it. */
+/** Returns the function that ends it. Its `addOffset` adds a group's offset in partition 0 of a topic. */
 export async function openTransaction(
   kafka: KafkaClient,
   transactionalId: string,
@@ -42,6 +42,12 @@ export async function openTransaction(
     (await kafka.toBroker(leader, 'Produce', request, { maxVersion: 9 })).responses[0].partitionResponses[0],
     topic,
   )
-  return (committed: boolean) =>
-    retried(() => call('EndTxn', { transactionalId, producerId, producerEpoch, committed }))
+  const producer = { transactionalId, producerId, producerEpoch }
+  const addOffset = async (groupId: string, name: string, committedOffset: bigint) => {
+    await retried(() => call('AddOffsetsToTxn', { ...producer, groupId }))
+    const topics = [{ name, partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: '' }] }]
+    const commit = { ...producer, groupId, memberId: '', topics }
+    checked((await kafka.toGroupCoordinator(groupId, 'TxnOffsetCommit', commit, old)).topics[0].partitions[0], groupId)
+  }
+  return Object.assign((committed: boolean) => retried(() => call('EndTxn', { ...producer, committed })), { addOffset })
 }

@@ -1,6 +1,7 @@
 // What the overview, the metrics and a group's page say about groups whose lag is not made of readable records.
 
 import t from 'tap'
+import { loadOperatorCalls } from '../../broker/api/handlers/cluster/milena-call.ts'
 import { BROKER } from '../../broker/api/local-client/local-client.ts'
 import { setGroupOffsets } from '../../client/admin/group-offsets.ts'
 import { nextRecord } from '../../client/admin/next-record.ts'
@@ -10,6 +11,8 @@ import { produceRecords } from '../../client/records/producer.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
 import { openTransaction } from '../harness/open-transaction.ts'
 import { QueueCluster } from './queues/queue-cluster.ts'
+
+await loadOperatorCalls()
 
 await t.test('a group is stalled only if it could read a record', async (t) => {
   const cluster = await QueueCluster.start(2, {
@@ -63,12 +66,54 @@ await t.test('a group is stalled only if it could read a record', async (t) => {
   t.equal(Math.round((open[0].start_time - startTime) / 10_000), 0)
 
   await run(produceRecords(kafka, 'marker', [{ value: null }]))
-  t.strictSame(await problemsAfter(30_000), stalled(), 'the minute begins when a record arrives')
+  t.strictSame(await problemsAfter(30_000), ['group_held_back open', ...stalled()], 'the record has not waited yet')
+  const listed = (await get('problems')).problems.find(({ name }) => name === 'group_held_back')
+  t.match(listed.findings, [{ detail: /^transaction open-writer, which times out at 20/ }])
   t.strictSame(await problemsAfter(900_000), ['group_held_back open', ...stalled('marker')])
   t.strictSame(await inMetric('held_back'), ['open'])
   await run(end(true))
   t.strictSame(await problemsAfter(30_000), stalled('marker'))
   t.strictSame(await problemsAfter(60_000), stalled('marker', 'open'))
+})
+
+await t.test('a transaction that holds the offsets of a group is named, and explains its stall', async (t) => {
+  const cluster = await QueueCluster.start(2, {
+    'transaction.state.log.replication.factor': '1',
+    'transaction.state.log.min.isr': '1',
+    'transaction.state.log.num.partitions': '2',
+  })
+  const kafka = cluster.nodes.localClient(1).as(BROKER)
+  const run = (promise) => cluster.complete(promise)
+  const get = async (path) => (await cluster.admin.expect(200, 'GET', `/milena/v1/${path}`)).body
+  const problemsAfter = async (ms) => {
+    await cluster.nodes.simulation.run(ms)
+    const all = await run(cluster.nodes.services(1).problems.ofCluster())
+    return all.map(({ name, subject, cause, detail }) =>
+      `${name} ${subject.id} ${cause || detail.split(',')[0]}`.trim(),
+    )
+  }
+  for (const name of ['input', 'output']) await run(createTopic(kafka, { name, partitions: 1 }))
+  await run(produceRecords(kafka, 'input', [{ value: null }, { value: null }]))
+  const place = { topic: 'input', partition: 0 }
+  for (const id of ['held', 'other'])
+    await run(setGroupOffsets(kafka, { id, type: 'classic' }, [{ ...place, offset: 1n }]))
+  const end = await run(openTransaction(kafka, 'crashed', 'output', 1))
+  await run(end.addOffset('held', 'input', 2n))
+  t.strictSame((await get('groups/held')).open_transactions, [], 'a transaction that has just added them is normal')
+
+  t.strictSame((await problemsAfter(80_000)).sort(), [
+    'group_held_back held transaction crashed',
+    'group_stalled held group_held_back',
+    'group_stalled other',
+  ])
+  t.has((await get('groups/held')).open_transactions, [
+    { transactional_id: 'crashed', partitions: [{ ...place, offset: '2', awaits: 'offset' }] },
+  ])
+  t.strictSame((await get('groups/other')).open_transactions, [])
+
+  // The remedy: a producer with the same transactional id aborts the transaction of its predecessor.
+  await run(openTransaction(kafka, 'crashed', 'output', 1))
+  t.strictSame((await problemsAfter(2000)).sort(), ['group_stalled held', 'group_stalled other'])
 })
 
 await t.test('the offsets that compaction has emptied hold no record', async (t) => {

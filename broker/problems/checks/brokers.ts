@@ -2,6 +2,7 @@
 
 import { LONE_START } from '../../config/confirmation.ts'
 import { FAULT_NAMES, FAULTS, type Fault, faultTextsOf } from '../../metadata/broker-health.ts'
+import { followCleanStops, RESTART_MINUTES } from '../clean-stops.ts'
 import { CLUSTER, type Condition, check, type Finding, nodeSubject, type Resources } from '../condition.ts'
 import {
   anyMachine,
@@ -78,10 +79,12 @@ const conditions = {
     section: 'A node is down',
     alerts: ['MilenaBrokerFenced', 'MilenaNodeDown', 'MilenaNoMetrics'],
     title: 'Brokers are down',
-    meaning: 'They are stopped, still starting, or cut off from the controller.',
+    meaning:
+      'They are stopped, still starting, or cut off from the controller. After a clean stop, this is only a warning ' +
+      `for ${RESTART_MINUTES} minutes.`,
     remedy:
-      'Read their logs and start them, and restart no other node meanwhile. If a machine is lost, replace its node, ' +
-      'or remove it if the others can hold its replicas.',
+      'Read their logs, and start them or repair their network. Restart no other node meanwhile. If a machine is ' +
+      'lost, replace its node, or remove it if the others can hold its replicas.',
     manual: 'guides/cluster.md#removing-or-replacing-a-node',
     hasPlainDetail: true,
     breaks: [itsBroker, itsMachine],
@@ -114,7 +117,9 @@ const conditions = {
     ...NOT_READY,
     title: 'Brokers have too many open files',
     meaning: 'They refuse new connections.',
-    remedy: "Find the client that holds the connections with `milena clients`, or raise the process's file limit.",
+    remedy:
+      'Find the client that holds the connections with `ss -tn` on that machine, and stop it. Or raise the ' +
+      "process's limit of open files, and restart it.",
     breaks: [itsBroker, itsNetwork, itsDisks],
   },
   setting_unusable: {
@@ -162,8 +167,9 @@ export function* findUnready(sources: ProblemSources): Generator<Finding<Name> &
 export const brokers = check({
   what: 'the brokers',
   conditions,
-  start: (sources) =>
-    function* () {
+  start(sources) {
+    const isRestarting = followCleanStops(sources.host.clock, sources.metadata)
+    return function* () {
       const { control, metadata, nodeId } = sources
       const { space } = sources.environment
       // The first finding of a problem gives its detail, and this one says more than /readyz does.
@@ -179,8 +185,10 @@ export const brokers = check({
       if (detail !== null) yield { name: 'no_controller', subject: nodeSubject(nodeId), detail }
       for (const broker of metadata.image.brokers.values()) {
         const subject = nodeSubject(broker.id)
-        if (broker.fenced) yield { name: 'broker_down', subject }
+        const severity = isRestarting(broker.id) ? 'warning' : 'critical'
+        if (broker.fenced) yield { name: 'broker_down', subject, severity }
         for (const part of faultTextsOf(broker)) yield { name: 'broker_unhealthy', subject, part }
       }
-    },
+    }
+  },
 })

@@ -56,8 +56,8 @@ export const disks = check({
       title: 'Disks are nearly full',
       meaning: `At least ${FULL_PERCENT} % are used, and writes fail on a full disk.`,
       remedy:
-        'Enlarge the volume, add a node, or lower `retention.ms` or `retention.bytes` of the largest topics. ' +
-        'Never delete segment files.',
+        'Enlarge the volume, lower `retention.ms` or `retention.bytes` of the largest topics, or add a node and run ' +
+        '`milena cluster rebalance`. Never delete segment files.',
       manual: 'guides/troubleshoot.md#full-disk',
       needs: [itsDirectory],
     },
@@ -66,7 +66,7 @@ export const disks = check({
       alerts: ['MilenaDiskFillingUp'],
       title: 'Disks will be full within a day',
       meaning: 'That follows from their growth in the last six hours.',
-      remedy: 'Enlarge the volume, add a node, or shorten retention.',
+      remedy: 'Enlarge the volume, shorten retention, or add a node and run `milena cluster rebalance`.',
       afterMs: HOUR_MS,
       needs: [itsDirectory],
     },

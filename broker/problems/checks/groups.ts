@@ -12,7 +12,7 @@ import { mirrorOf } from '../../metadata/mirrored-topics.ts'
 import { groupPositions, groupRanges, sumKey } from '../../metrics/group-positions.ts'
 import { lag, type Position } from '../../metrics/position.ts'
 import { check, type Finding } from '../condition.ts'
-import { itsMembers, itsReads, writesTo } from '../resources.ts'
+import { itsMembers, itsOffsets, itsReads, writesTo } from '../resources.ts'
 import type { ProblemSources } from '../sources.ts'
 import { trend } from '../trend.ts'
 import { UnreadRecords } from '../unread-records.ts'
@@ -29,7 +29,8 @@ const DEAD_LETTERS = {
   section: 'Dead letters wait',
   alerts: ['MilenaDeadLettersWaiting'],
   severity: 'warning',
-  remedy: 'Read them in the console, fix the cause, and then resend or delete them.',
+  remedy:
+    'Read them in the console or with `milena queues dead-letters`, fix the cause, and then resend or delete them.',
   manual: 'reference/queues.md#dead-letters',
   unit: 'dead letter',
 } as const
@@ -54,28 +55,20 @@ const conditions = {
     severity: 'warning',
     title: "A group's offset is beyond the end of the log",
     meaning: 'The log has lost records, or the offset was set wrongly. The group may skip the next records.',
-    remedy: 'Stop its consumers, and run `milena groups reset`.',
+    remedy: 'Stop its consumers, and run `milena groups reset GROUP --to POSITION`.',
     unit: 'partition',
     afterMs: 10_000,
-  },
-  group_held_back: {
-    section,
-    alerts: ['MilenaConsumerGroupHeldBack'],
-    severity: 'warning',
-    title: 'An open transaction holds a group back',
-    meaning: 'Consumers that read only committed records have waited for it for more than 15 minutes.',
-    remedy: '`milena groups describe GROUP` names it. Restart its producer, or run `milena topics abort-transaction`.',
-    unit: 'partition',
   },
   group_stalled: {
     section,
     alerts: ['MilenaConsumerGroupStalled'],
     severity: 'warning',
     title: 'Messages are waiting for a group',
-    meaning: 'The group has read none of its waiting messages for a minute. Locked messages do not count.',
-    remedy: 'Start or repair its consumers, or resume a paused group. Delete the group if it is no longer used.',
+    meaning:
+      'The group has read none of its waiting messages for a minute. Locked messages and paused groups do not count.',
+    remedy: 'Start or repair its consumers. Delete the group if it is no longer used.',
     unit: 'message',
-    needs: [itsReads, writesTo(GROUP_TOPIC), itsMembers],
+    needs: [itsReads, writesTo(GROUP_TOPIC), itsOffsets, itsMembers],
   },
   group_lag_growing: {
     section,
@@ -94,7 +87,9 @@ const conditions = {
     title: 'Messages will expire',
     needs: [itsReads],
     meaning: "A message has waited for a queue's group for more than half of the retention.",
-    remedy: 'Start or add workers, or raise the retention with `milena queues update QUEUE --retention`.',
+    remedy:
+      'Start or add workers, resume the group if it is paused, or raise the retention with ' +
+      '`milena queues update QUEUE --retention TIME`.',
   },
   messages_expired: {
     ...EXPIRY,
@@ -134,7 +129,6 @@ class Standing {
   letterCount = 0
   expiredCount = 0
   stalledForMs = 0
-  heldBackCount = 0
   beyondCount = 0
   /** The offsets that are beyond their ends, by partition. */
   ahead: Map<number, number> | undefined
@@ -162,9 +156,8 @@ class Standing {
     }
     if (!groupStalls.mayHaveRecords(position)) return
     if (groupStalls.areDeadLetters(position)) this.letterCount += lag(position)
-    else this.lag += lag(position)
+    else if (groupStalls.isMeantToRead(position)) this.lag += lag(position)
     this.stalledForMs = Math.max(this.stalledForMs, groupStalls.stalledForMs(position))
-    this.heldBackCount += Number(groupStalls.isHeldBack(position))
   }
 
   /** Takes over what the passes before have found. */
@@ -176,11 +169,10 @@ class Standing {
   }
 
   *findings(nowMs: number): Generator<Found> {
-    const { labels, lag: count, stalledForMs, letterCount, heldBackCount, beyondCount } = this
+    const { labels, lag: count, stalledForMs, letterCount, beyondCount } = this
     const of = { subject: { type: 'group', id: labels.consumergroup }, topic: labels.topic } as const
     if (this.expiredCount > 0) yield { name: 'messages_expired', ...of, count: this.expiredCount }
     if (beyondCount > 0) yield { name: 'group_beyond_end', ...of, count: beyondCount }
-    if (heldBackCount > 0) yield { name: 'group_held_back', ...of, count: heldBackCount }
     if (stalledForMs >= STALLED_MS) yield { name: 'group_stalled', ...of, count, forMs: stalledForMs }
     else if ((this.growthOf?.(count) ?? 0) > 0) yield { name: 'group_lag_growing', ...of, count }
     const name = nowMs - this.grewAtMs < PERIOD_MS ? 'dead_letters_growing' : 'dead_letters_waiting'

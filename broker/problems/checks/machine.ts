@@ -36,7 +36,7 @@ export const machine = check({
       meaning: `Their main thread is busy more than ${100 * MAX_BUSY_SHARE} % of the time, so requests queue.`,
       remedy:
         'If one leads more than its share, run `milena cluster rebalance`. Otherwise let producers send larger ' +
-        'batches (`linger.ms`), use more cores, or add nodes.',
+        'batches (`linger.ms`), use more cores, or add nodes and rebalance.',
       manual: 'guides/slow.md',
       afterMs: 15 * MINUTE_MS,
     },

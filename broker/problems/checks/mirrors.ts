@@ -7,6 +7,8 @@ import { itsWrites } from '../resources.ts'
 const NOT_COPYING = { severity: 'warning', section: 'A mirror does not copy' } as const
 /** A copy often waits for a moment, such as for a new leader, a connection or its keys. */
 const PASSING_WAIT_MS = 10_000
+/** A pause is the operator's wish, until it has lasted so long that it may have been forgotten. */
+const FORGOTTEN_PAUSE_MS = 86_400_000
 const MISSED = { severity: 'warning', section: 'A mirror has missed records' } as const
 
 const conditions = {
@@ -57,9 +59,10 @@ const conditions = {
   },
   mirror_paused: {
     ...NOT_COPYING,
-    title: 'Mirrors are paused',
+    title: 'Mirrors have been paused for a day',
     meaning: 'They miss the records that expire at the source meanwhile.',
-    remedy: 'Run `milena mirrors resume NAME`.',
+    remedy: 'Run `milena mirrors resume NAME`, or delete the mirror if it is no longer needed.',
+    afterMs: FORGOTTEN_PAUSE_MS,
   },
   mirror_promotion_stopped: {
     severity: 'warning',

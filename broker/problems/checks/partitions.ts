@@ -114,7 +114,8 @@ const conditions = {
     meaning: 'It also applies to replicas that catch up after a restart. A reassignment may have left it behind.',
     remedy:
       'If no reassignment of the topic is running, run `milena configs unset --topic TOPIC ' +
-      'leader.replication.throttled.replicas follower.replication.throttled.replicas`. Otherwise raise the rate.',
+      'leader.replication.throttled.replicas follower.replication.throttled.replicas`. Otherwise raise the rate with ' +
+      '`milena cluster reassignments --throttle RATE`.',
     afterMs: 20_000,
     hasPlainDetail: true,
     breaks: [itsCatchUp],

@@ -18,7 +18,7 @@ export const quotas = check({
         'can time out in their producers.',
       remedy:
         'If that is not intended, find the quota with `milena quotas list`, and raise it with `milena quotas set`. ' +
-        'A name with dots is a property of the broker, which `milena configs set` changes.',
+        'If the limit that this problem names is a broker property, change it with `milena configs set`.',
     },
   },
   start: ({ nodeId, config, quotas }) =>

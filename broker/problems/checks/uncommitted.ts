@@ -5,7 +5,7 @@ import type { Group } from '../../coordinator/group/model/group.ts'
 import type { TopicOffsets } from '../../coordinator/group/model/offset-store.ts'
 import { fetchRanges, type LogRanges, machinesOf, sumKey } from '../../metrics/group-positions.ts'
 import { check, type Finding } from '../condition.ts'
-import { itsReads } from '../resources.ts'
+import { itsOffsets, itsReads } from '../resources.ts'
 import type { ProblemSources } from '../sources.ts'
 
 const WAITING_MS = 60_000
@@ -47,7 +47,7 @@ export const uncommitted = check({
         'Look for a consumer that hangs or fails at its first message. If the consumers work, let them commit ' +
         'offsets. A new group that begins at the end is listed until its first commit.',
       unit: 'message',
-      needs: [itsReads],
+      needs: [itsReads, itsOffsets],
     },
   },
   start(sources, budget) {

@@ -20,7 +20,9 @@ const conditions = {
     severity: 'critical',
     title: "The voters' quorum cannot be used",
     meaning: 'It has no majority, is out of reach, or refuses requests. Without it no leader can fail over.',
-    remedy: 'Start a majority of the voters, or correct what the error names. Restart no running node meanwhile.',
+    remedy:
+      'Start a majority of the voters, or correct what the error names. Restart no running node meanwhile. If most ' +
+      'voters are lost for good, recover the metadata as docs/guides/recover-the-metadata.md says.',
     unit: 'broker',
     afterMs: 5000,
     isObservation: true,
@@ -47,8 +49,8 @@ const conditions = {
     meaning: 'If the voters lose their majority, the next failure of a node stops writes.',
     remedy:
       'Start them, or correct what the reason names, such as their disks or the way to their controller listeners. ' +
-      'A voter whose metadata is lost or damaged copies it from the others by itself. Stop no other voter until all ' +
-      'of them serve again.',
+      'A voter whose metadata is lost or damaged copies it from the others by itself. If its machine is gone for ' +
+      'good, replace its node. Stop no other voter until all of them serve again.',
     afterMs: 5000,
     isSeenByAll: true,
     isObservation: true,
@@ -75,8 +77,8 @@ const conditions = {
       'These nodes find the voters by the list that they have saved. With a new disk, or after a recovery of the ' +
       'metadata, they have only their settings.',
     remedy:
-      'Put the addresses that milena cluster voters shows in controller.quorum.bootstrap.servers, or in ' +
-      'controller.quorum.voters if the file has that. The change counts from the next start, which is not urgent.',
+      'Put the addresses that `milena cluster voters` shows in `controller.quorum.bootstrap.servers`, or in ' +
+      '`controller.quorum.voters` if the file has that. The change counts from the next start, which is not urgent.',
     afterMs: 60_000,
   },
   voter_nearly_full: {

@@ -31,7 +31,8 @@ export const reassignments = check({
       title: 'A reassignment waits for a broker',
       meaning: 'A drain, a rebalance or a rebuild cannot end until that broker is in sync. The old replicas stay.',
       remedy:
-        'Repair the broker. Or run `milena cluster cancel`, and start again with `--exclude` or more `--throttle`.',
+        'Start or repair the broker. If the throttle is too low, run `milena cluster reassignments --throttle RATE`. ' +
+        'To do without the broker, run `milena cluster cancel`, and start again with `--exclude`.',
       unit: 'partition',
       afterMs: 5000,
       needs: [namedBrokers],

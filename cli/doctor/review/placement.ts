@@ -129,6 +129,8 @@ export function reviewDisk(
   const message = `${path} has ${sizeText(usableBytes)} free, ${percent} %`
   const isListed = problems.some((kind) => findingsOn(kind, brokerId).some(({ part }) => part === path))
   if (percent >= AMPLE_FREE_PERCENT) return isListed ? null : ok(subject, message)
-  const cure = 'Enlarge the volume, add brokers, or lower retention.ms or retention.bytes of the largest topics.'
+  const cure =
+    'Enlarge the volume, lower retention.ms or retention.bytes of the largest topics, or add a node and run ' +
+    'milena cluster rebalance.'
   return (percent < MIN_FREE_PERCENT ? problem : warning)(subject, 'disk-space', message, cure)
 }

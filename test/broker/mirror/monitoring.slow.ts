@@ -100,7 +100,7 @@ t.test('the metrics show the lag, lost offsets, and tombstones that may be misse
   await world.simulation.run(2000)
   source.logs.get('compacted').add(['next'], { baseOffset: 9 })
   t.same(await alarms(world), ['lag_offsets 9'])
-  t.same(await listed(world), ['mirror_paused'])
+  t.match(await world.target.run(examineProblems, [1], true), [{ status: 'ok' }], 'a pause is listed only after a day')
   await world.operate('resume')
   t.same(await alarms(world), ['missed_tombstones_partitions 1'])
   source.create('trimmed').add(['x'], { baseOffset: 100 }).startOffset = 100

@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { alterConfigs } from '../../../client/admin/configs.ts'
 import { setGroupOffsets } from '../../../client/admin/group-offsets.ts'
 import { deleteRecords } from '../../../client/admin/offsets.ts'
 import { createTopic } from '../../../client/admin/topics.ts'
@@ -130,6 +131,20 @@ await t.test('a share group is not stalled in a topic that its members have left
   await joined(cluster.nodes, await cluster.nodes.connect(1), 'turned', 'a', ['new'])
   await produce('old', 1)
   t.strictSame(await listedAfter(80), ['group_stalled empty 1'])
+})
+
+await t.test('a paused group is no problem, and has a minute after its resumption', async (t) => {
+  const { kafka, run, produce, listedAfter } = await setUp(1)
+  await run(createTopic(kafka, { name: 'jobs', partitions: 1 }))
+  await run(setGroupOffsets(kafka, { id: 'resting', type: 'share' }, [{ topic: 'jobs', partition: 0, offset: 0n }]))
+  const pause = (value: string) =>
+    run(alterConfigs(kafka, { type: 'group', name: 'resting' }, { 'milena.pause.enable': value }))
+  await produce('jobs', 1)
+  t.strictSame(await listedAfter(80), ['group_stalled resting 1'])
+  await pause('true')
+  t.strictSame([await listedAfter(2), await listedAfter(200)], [[], []])
+  await pause('false')
+  t.strictSame([await listedAfter(30), await listedAfter(50)], [[], ['group_stalled resting 1']])
 })
 
 await t.test('a group that advances too slowly for half an hour falls behind', async (t) => {

@@ -7,7 +7,7 @@ const IN_TEST = { workloads: [], faults: [], test: 'test/broker/problems/causes.
 export const PROBLEM_MUTATIONS = {
   'a broker that is down is a problem': {
     file: 'broker/problems/checks/brokers.ts',
-    original: "if (broker.fenced) yield { name: 'broker_down', subject }",
+    original: "if (broker.fenced) yield { name: 'broker_down', subject, severity }",
     broken: '',
     ...IN_CAMPAIGN,
   },

@@ -49,6 +49,7 @@ const OPERATOR_CALLS = [
   'DropDamage',
   'DescribeClients',
   'DescribeHolds',
+  'DescribePendingOffsets',
   'FindRestUser',
   'CheckVoters',
 ]

@@ -1,5 +1,5 @@
-// Serves an operator's calls on partitions, clients, mirrors and backups, on any listener. Each but ListProblems needs
-// Describe on the cluster, and its handler may ask for more. Recovery depends on the catalog only to decrypt.
+// Serves an operator's calls on partitions, clients, mirrors and backups, on any listener. Most need Describe on the
+// cluster, and their handlers may ask for more. Recovery depends on the catalog only to decrypt.
 
 import { ErrorCode, errorName } from '../../../../protocol/error-codes.ts'
 import type { MilenaCallRequest } from '../../../../protocol/messages/cluster/milena-call.ts'
@@ -18,12 +18,16 @@ import { describeHolds } from './describe-holds.ts'
 import { findRestUser } from './find-rest-user.ts'
 import { describeMasterKeys } from './master-keys.ts'
 import { mirrorCalls } from './mirrors.ts'
+import { describePendingOffsets } from './pending-offsets.ts'
 import { listProblems } from './problems.ts'
 import { deleteSetAside, listSetAside, readSetAside } from './set-aside.ts'
 import { describeReplicas, describeWaits, endWaits } from './waits.ts'
 
+/** Any client may make these calls, and gets only what it may describe. */
+const FILTERED_CALLS = [listProblems, describePendingOffsets]
+
 const CALLS = [
-  listProblems,
+  ...FILTERED_CALLS,
   describeWaits,
   describeReplicas,
   endWaits,
@@ -57,7 +61,7 @@ export async function serveOperatorCall(
     },
   }
   try {
-    if (api !== listProblems.name) requireOnCluster(caller.access, 'describe')
+    if (!FILTERED_CALLS.some(({ name }) => name === api)) requireOnCluster(caller.access, 'describe')
     return reply(ErrorCode.NONE, null, await CALLS.find(({ name }) => name === api)!.serve(caller, body))
   } catch (error) {
     const { errorCode, message } = asRefusal(error)

@@ -105,7 +105,7 @@ export async function groupDetails({ services, localClient }: AdminContext, call
     lag_complete: lagComplete,
     lag_seconds: lagSeconds,
     caught_up: isCaughtUp(measured),
-    open_transactions: (await blockingTransactions(kafka, partitions)).map((one) => ({
+    open_transactions: (await blockingTransactions(kafka, group, partitions)).map((one) => ({
       transactional_id: one.transactionalId,
       producer_id: String(one.producerId),
       start_time: one.startTime,

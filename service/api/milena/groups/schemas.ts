@@ -38,9 +38,19 @@ export const GroupDetails = Type.Object({
       transactional_id: nullable(Type.String({ description: 'null: it hangs, or the caller may not describe it' })),
       producer_id: Decimal,
       start_time: nullable(Type.Number({ description: 'Milliseconds since 1970' })),
-      partitions: Type.Array(Type.Object({ topic: Type.String(), partition: Type.Integer(), offset: Decimal })),
+      partitions: Type.Array(
+        Type.Object({
+          topic: Type.String(),
+          partition: Type.Integer(),
+          offset: Decimal,
+          awaits: Type.String({
+            description:
+              'records: the transaction begins at the offset; offset: it would commit the offset for the group',
+          }),
+        }),
+      ),
     }),
-    { description: 'Those up to which the group has read, oldest first' },
+    { description: 'Those up to which the group has read, or which hold its offsets, oldest first' },
   ),
   assignor: nullable(Type.String()),
   members: Type.Array(
