@@ -12,6 +12,7 @@ import { formatAddress } from '../../host/network.ts'
 import { isNamedBy } from '../../protocol/broker-ids.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { faultsOfBroker } from '../../protocol/problem-entries.ts'
+import { sum } from '../../protocol/sum.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { destructive, examples, integer } from '../options.ts'
@@ -56,7 +57,6 @@ async function allPartitions(client: KafkaClient): Promise<PartitionDescription[
   return (await listTopics(client, { includeInternal: true })).flatMap(({ partitions }) => partitions)
 }
 
-const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0)
 const sizeOf = ({ replicas }: LogDir): number => sum(replicas.map(({ sizeBytes }) => sizeBytes))
 
 async function describe(context: Context): Promise<void> {

@@ -1,4 +1,7 @@
-/** xxHash-32 with seed 0, the checksum of LZ4 frames. Source: xxHash's "xxhash_spec.md". */
+// xxHash-32 with seed 0, the checksum of LZ4 frames. Source: xxHash's "xxhash_spec.md".
+//
+// A package does the work where it can. The code here is for platforms without its native build, and for the few bytes
+// of a frame's descriptor. hash-wasm cannot replace it, because that loads asynchronously and decoding is synchronous.
 
 import { loadNativePackage, PackageUnavailable } from '../native-package.ts'
 

@@ -8,6 +8,7 @@ import { listTopics, type TopicDescription } from '../../client/admin/topics.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { isInternalTopic } from '../../protocol/internal-topics.ts'
+import { sum } from '../../protocol/sum.ts'
 import { ServiceError } from '../errors.ts'
 import { createInstanceContext, type InstanceContext } from '../instances/context.ts'
 import type { Instance } from '../instances/definition.ts'
@@ -31,8 +32,6 @@ export interface InstanceRound {
 
 /** `labels` are those after the instance's id. */
 type Recorder = (metric: MetricName, labels: readonly string[], value: number, periodCount?: number) => void
-
-const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0)
 
 /** null if the instance, or the broker that is needed, does not serve. */
 async function ifServed<Result>(attempt: Promise<Result>): Promise<Result | null> {

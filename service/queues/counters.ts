@@ -6,6 +6,7 @@ import { Backoff } from '../../host/scheduling/backoff.ts'
 import { sleep, within } from '../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { shareLag } from '../../protocol/share-record-state.ts'
+import { sum } from '../../protocol/sum.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { ServiceError } from '../errors.ts'
 import type { QueueGroup } from './access.ts'
@@ -47,8 +48,6 @@ export interface DeliveryCounts {
   /** For their retry, or for the dead letter queue. */
   readonly waiting: number
 }
-
-const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0)
 
 /** null while a leader does not respond. */
 export function queueCounters(context: QueueContext, queue: Queue): Promise<QueueCounters | null> {

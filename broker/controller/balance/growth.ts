@@ -11,6 +11,7 @@ import {
   SHARE_TOPIC,
   TRANSACTION_TOPIC,
 } from '../../../protocol/internal-topics.ts'
+import { tryJson } from '../../../protocol/json.ts'
 import { brokerNotes, topicNotes } from '../../metadata/controller-notes.ts'
 import { delayTargetOf, hasInlet, inletName, isQueueTopic } from '../../metadata/derived-topics.ts'
 import { type MetadataImage, type PartitionImage, RESOURCE, type TopicImage } from '../../metadata/image.ts'
@@ -69,13 +70,11 @@ export function wantedReplication({ image, config }: ClusterState, topic: string
  */
 function orderedReplication({ topics, configs }: MetadataImage, name: string): Replication | null {
   const own = configs.of(RESOURCE.topic, name)
-  const capped = /"replication":\{([^}]*)\}/.exec(own.get('milena.annotations') ?? '')?.[1] ?? ''
-  const [ordered, effective] = [/"ordered":([23])\b/, /"effective":([12])\b/].map((one) =>
-    Number(one.exec(capped)?.[1]),
-  )
+  const { ordered, effective } = tryJson(own.get('milena.annotations') ?? '')?.replication ?? {}
+  if (![2, 3].includes(ordered) || ![1, 2].includes(effective)) return null
   // Any other factor is the tenant's later choice.
   const isUntouched = (one: PartitionImage) => [ordered, effective].includes(finalReplicas(one).length)
-  if (!ordered || !effective || topics.byName(name)?.partitions.every(isUntouched) !== true) return null
+  if (topics.byName(name)?.partitions.every(isUntouched) !== true) return null
   return { replicas: ordered, minIsr: own.has(MIN_ISR) ? SAFE.minIsr : 1, isAllOrNothing: true }
 }
 

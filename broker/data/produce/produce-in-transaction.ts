@@ -59,9 +59,8 @@ export function inTransaction(
   const { verifier } = context
   const mode = modeOf(apiVersion)
   const first = verificationRequest(context, request, apiVersion, mode)
-  const isSimple = typeof first === 'number' || first === null || first.asked.size === 0
-  if (isSimple && !verifier.hasQueue(request.transactionalId)) {
-    run(() => null, typeof first === 'number' ? first : ErrorCode.NONE)
+  if (typeof first === 'number' && !verifier.hasQueue(request.transactionalId)) {
+    run(() => null, first)
     return
   }
   const held = retainRecords(request)
@@ -71,8 +70,8 @@ export function inTransaction(
     try {
       // An earlier request of the producer may have verified the partitions already.
       const toVerify = verificationRequest(context, request, apiVersion, mode)
-      if (typeof toVerify === 'number' || toVerify === null || toVerify.asked.size === 0) {
-        run(() => null, typeof toVerify === 'number' ? toVerify : ErrorCode.NONE)
+      if (typeof toVerify === 'number') {
+        run(() => null, toVerify)
         return
       }
       const verification = await verifier.verify(toVerify.participant, [...toVerify.asked.keys()], mode)
@@ -116,13 +115,13 @@ function modeOf(apiVersion: number): VerificationMode {
   return apiVersion >= ABORTABLE_SINCE ? 'verify-abortable' : 'verify'
 }
 
-/** Null if no batch is transactional. A number is an error code for the whole request. */
+/** Returns the error code for the whole request, which may be NONE, if the coordinator need not be asked. */
 function verificationRequest(
   context: TransactionalProduceContext,
   { topicData, transactionalId }: ProduceRequest & { readonly transactionalId: string },
   apiVersion: number,
   mode: VerificationMode,
-): VerificationRequest | number | null {
+): VerificationRequest | number {
   let participant: Participant | null = null
   const asked = new Map<Partition, number>()
   const found = new Map<Partition, boolean>()
@@ -153,7 +152,7 @@ function verificationRequest(
       asked.set(partition, batchBaseSequence(view, 0))
     }
   }
-  return participant === null ? null : { participant, asked, found }
+  return participant === null || asked.size === 0 ? ErrorCode.NONE : { participant, asked, found }
 }
 
 /** Retains the batches, because the request's frame is released before they are appended. */

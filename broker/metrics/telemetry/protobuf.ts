@@ -1,5 +1,6 @@
 // The wire format of Protocol Buffers, as far as otlp.ts reads it. A field is a tag (number and wire type) and a value.
 // Fields may come in any order, and a reader skips those that it does not know.
+// Every broker loads this file at its start, which @bufbuild/protobuf would slow down for the sake of 30 lines.
 
 export class MalformedMetrics extends Error {
   override readonly name: string = 'MalformedMetrics'

@@ -14,6 +14,7 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../host/scheduling/in-windows.ts'
 import { BackupError, type RestoreProgress } from '../../../protocol/backups.ts'
+import { sum } from '../../../protocol/sum.ts'
 import { NO_LEADER } from '../../controller/partition-change.ts'
 import { LeaderTask } from '../../coordinator/catalog/leader-task.ts'
 import { topicNotes } from '../../metadata/controller-notes.ts'
@@ -28,7 +29,6 @@ import {
   holderOf,
   pollDownloads,
   progressOf,
-  sum,
   type TopicStatus,
 } from './download-status.ts'
 import { forgetGapsOfDeleted, listGaps } from './gaps.ts'

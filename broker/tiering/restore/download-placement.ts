@@ -2,11 +2,12 @@
 
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { nodeOf } from '../../../protocol/broker-ids.ts'
+import { sum } from '../../../protocol/sum.ts'
 import { finalReplicas } from '../../controller/balance/assignments.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/image.ts'
 import { isInDownload } from '../../metadata/restore-progress.ts'
-import { type DownloadStatus, holderOf, sum } from './download-status.ts'
+import { type DownloadStatus, holderOf } from './download-status.ts'
 
 export interface Slot {
   readonly topic: TopicImage

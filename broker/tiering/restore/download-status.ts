@@ -4,6 +4,7 @@ import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import type { RestoreProgress } from '../../../protocol/backups.ts'
 import { countNodes } from '../../../protocol/broker-ids.ts'
 import type { DownloadSpec } from '../../../protocol/controller-notes.ts'
+import { sum } from '../../../protocol/sum.ts'
 import { eligibleBrokers } from '../../controller/balance/assignments.ts'
 import { supports } from '../../metadata/features.ts'
 import type { BrokerImage, MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts'
@@ -33,8 +34,6 @@ export interface DownloadStatus {
   /** Those of them that may be given partitions. */
   readonly targets: readonly number[]
 }
-
-export const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0)
 
 /** The broker that downloads the partition, or has downloaded it. */
 export const holderOf = (partition: PartitionImage): number => settledReplicas(partition)[0]!

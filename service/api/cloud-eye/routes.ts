@@ -1,6 +1,7 @@
 // The read API of Cloud Eye: the series of the caller's project, and their data points.
 
 import { type Static, Type } from 'typebox'
+import { sum } from '../../../protocol/sum.ts'
 import type { ProjectCaller } from '../../caller.ts'
 import { invalid } from '../../errors.ts'
 import { jsonResponse } from '../../http/json-response.ts'
@@ -14,7 +15,6 @@ const MAX_PAGE_SIZE = 1000
 /** Seconds; 1 stands for the samples as they are. */
 const PERIODS = [1, 60, 300, 1200, 3600, 14_400, 86_400]
 
-const sum = (values: readonly number[]): number => values.reduce((total, one) => total + one, 0)
 const average = (values: readonly number[]): number => sum(values) / values.length
 
 const FILTERS = {

@@ -5,6 +5,7 @@ import { replicaSizes } from '../../../../client/admin/log-dirs.ts'
 import { listOffsets, offsetRanges } from '../../../../client/admin/offsets.ts'
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../../host/scheduling/in-windows.ts'
 import { BackupError, type PendingDeletions, type RollbackDeletions } from '../../../../protocol/backups.ts'
+import { sum } from '../../../../protocol/sum.ts'
 import { heldFrom } from '../../../../storage/log/holds.ts'
 import { keptMs } from '../../../../storage/log/retention.ts'
 import {
@@ -168,4 +169,3 @@ async function excessOf(services: Services, topic: TopicImage, bucket: Inherited
 
 const partitionsOf = ({ name, partitions }: TopicImage) =>
   partitions.map((_, partition) => ({ topic: name, partition }))
-const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0)

@@ -1,0 +1,3 @@
+// Adds up numbers.
+
+export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0)
