@@ -60,6 +60,7 @@ export function register(kubernetes: Command, context: Context): void {
 
   withScale(kubernetes.command('drain'))
     .description('Before a StatefulSet shrinks, move all replicas off the brokers that will stop')
+    .option('--voters', 'The new pods keep the metadata with voters; the command fails if the running pods differ')
     .action((scale: Scale) => drainLeaving(context, scale))
 
   withScale(kubernetes.command('unregister'))

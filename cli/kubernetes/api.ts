@@ -31,7 +31,10 @@ export interface Objects {
       readonly loadBalancer?: { readonly ingress?: readonly { readonly hostname?: string; readonly ip?: string }[] }
     }
   }
-  readonly statefulsets: { readonly spec: { readonly replicas: number } }
+  readonly statefulsets: {
+    readonly metadata: { readonly annotations?: Readonly<Record<string, string>> }
+    readonly spec: { readonly replicas: number }
+  }
 }
 
 /** Resolves to null if there is no such object. Rejects with CommandFailure. */

@@ -2,6 +2,7 @@
 
 import { describeCluster, unregisterBroker } from '../../client/admin/cluster.ts'
 import { listTopics } from '../../client/admin/topics.ts'
+import { describeVoters } from '../../client/admin/voters.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { Retries } from '../../client/retries.ts'
@@ -16,6 +17,8 @@ export interface Scale {
   /** How many brokers remain. */
   readonly replicas: number
   readonly throttle?: number
+  /** The brokers will keep the metadata themselves. */
+  readonly voters?: boolean
 }
 
 /** A topic that is created during a drain can get replicas on a leaving broker, which takes a further round. */
@@ -26,9 +29,27 @@ const REACH_LIMIT_MS = 30_000
 
 /** Unless brokers are leaving, this does not connect to them, so that an upgrade can repair a cluster that is down. */
 export async function drainLeaving(context: Context, scale: Scale): Promise<void> {
-  const current = (await readObject('statefulsets', scale.statefulSet))?.spec.replicas ?? 0
+  const installed = await readObject('statefulsets', scale.statefulSet)
+  const current = installed?.spec.replicas ?? 0
+  const hasVoters = installed?.metadata.annotations?.['milena/metadata'] === 'voters'
+  if (current > 0 && hasVoters !== (scale.voters === true)) {
+    const problem = `this release keeps its metadata ${hasVoters ? 'with voters' : 'in a separate etcd'}`
+    const hint = hasVoters ? 'Set metadata=voters.' : 'Remove metadata=voters, or move it as docs/guides/etcd.md says.'
+    throw new CommandFailure(problem, ExitCode.FAILED, hint)
+  }
   if (current <= scale.replicas) return context.output.note('No broker is leaving.')
-  await drainAll(context, scale, await leavingIds(await context.kafka(), scale))
+  const client = await context.kafka()
+  const ids = await leavingIds(client, scale)
+  if (hasVoters) await refuseVoters(client, ids)
+  await drainAll(context, scale, ids)
+}
+
+/** A voter whose pod is gone would still count for the majority. */
+async function refuseVoters(client: KafkaClient, leaving: readonly number[]): Promise<void> {
+  const ids = (await describeVoters(client)).map(({ id }) => id).filter((id) => leaving.includes(id))
+  if (ids.length === 0) return
+  const hint = 'Remove each of them with milena cluster voters remove, and upgrade again.'
+  throw new CommandFailure(`these voters would stop for good: ${ids.join(', ')}`, ExitCode.FAILED, hint)
 }
 
 /** This runs after every upgrade, so a cluster that is down is no failure: the next upgrade does the work. */

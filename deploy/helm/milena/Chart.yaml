@@ -1,6 +1,6 @@
 apiVersion: v2
 name: milena
-description: A cluster of Milena brokers, which speak Apache Kafka's protocol, with its etcd
+description: A cluster of Milena brokers, which speak Apache Kafka's protocol
 type: application
 version: 0.7.0
 # A pod learns its index from a label that Kubernetes sets since 1.28.

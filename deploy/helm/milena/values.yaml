@@ -18,7 +18,13 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# The number of brokers. An upgrade that lowers it first moves the replicas off the brokers that leave.
+# Where the cluster keeps its metadata. Choose voters for a new cluster, and pass that value to every upgrade.
+# voters: the first three brokers keep it, and the chart needs no other image.
+# etcd: a separate etcd keeps it, as the values under `etcd` and docs/guides/etcd.md describe.
+metadata: etcd
+
+# The number of brokers, which with voters cannot be 2. An upgrade that lowers it first moves the replicas off the
+# brokers that leave.
 replicas: 3
 
 # The cores that each pod uses, with one broker on each. Give the pod that many CPUs, and 512Mi or more for each.
@@ -91,6 +97,11 @@ restore:
   # The id of a restore point, or a time such as 2026-01-31T09:00:00Z. By default the newest point.
   point: ""
 
+recovery:
+  # For a cluster in which most voters have lost their volumes. Each pod sets its copy of the voters' state aside, once
+  # for each id, so that `milena metadata recover` can follow. See the guide before you set it.
+  id: ""
+
 credentials:
   # A Secret with the keys admin-password and master-key. By default the chart generates one.
   existingSecret: ""
@@ -146,6 +157,7 @@ monitoring:
   # --set-file monitoring.dashboard=deploy/monitoring/dashboard.json creates a ConfigMap for Grafana's sidecar.
   dashboard: ""
 
+# Only for metadata: etcd.
 etcd:
   # 3, or 1 for trying the chart out.
   replicas: 3

@@ -160,6 +160,40 @@ await variant('the defaults give three brokers and three etcd members', {}, asyn
   )
 })
 
+const VOTERS = { metadata: 'voters' }
+await variant('voters need no other pods, and further brokers restart none', VOTERS, async (namespace, properties) => {
+  assert.deepEqual(await namesOf(namespace, 'statefulsets'), ['milena'])
+  const servers = [0, 1, 2].map((index) => `milena-${index}.milena-brokers.${namespace}.svc.cluster.local:9093`)
+  assert.equal(properties['controller.quorum.bootstrap.servers'], servers.join())
+  assert.equal(properties['listener.name.controller.ssl.client.auth'], 'required')
+  refuse(JSON.stringify(properties), /etcd/)
+  const before = await brokerSet(namespace)
+  refuse(await apply(namespace, { ...VOTERS, replicas: 5 }), /etcd|delete pod/)
+  assert.deepEqual((await brokerSet(namespace)).spec.template, before.spec.template)
+})
+
+await variant(
+  'a release with voters is neither upgraded nor installed again without them',
+  VOTERS,
+  async (namespace) => {
+    expect(await apply(namespace, {}, [], 1), /set metadata=voters/)
+    await plane.helm(namespace, ['uninstall', 'milena'])
+    expect(await apply(namespace, {}, [], 1), /set metadata=voters/)
+    await apply(namespace, { ...VOTERS, recovery: { id: 20260131 } })
+    const { template, volumeClaimTemplates } = (await brokerSet(namespace)).spec
+    assert.equal(template.spec.initContainers[0].args[1], '/var/lib/milena/quorum-before-20260131')
+    await admit(namespace, template, volumeClaimTemplates)
+  },
+)
+
+await report.check('a new release on etcd is told of voters, and takes them only while it is stopped', async () => {
+  await plane.createNamespace('switch')
+  expect(await apply('switch'), /metadata=voters is recommended/)
+  expect(await apply('switch', VOTERS, [], 1), /keeps its metadata in a separate etcd/)
+  await plane.kubectl('switch', ['delete', 'statefulset', 'milena'])
+  await apply('switch', VOTERS)
+})
+
 await report.check('the hooks are valid, and their pods meet `restricted`', async () => {
   const input = await plane.helm('variant-1', ['get', 'hooks', 'milena'])
   const create = ['create', '--dry-run=server', '--validate=strict', '--filename=-']
@@ -461,6 +495,13 @@ for (const [values, message] of [
   ['restore.point=yesterday', /restore\/point/],
   ['restore.enabled=true,bucket.url=https://store.test/a', /old cluster's master key/],
   ['etcd.external.caSecret=a', /no endpoints/],
+  ['metadata=kraft', /metadata.*'voters', 'etcd'/],
+  ['metadata=voters,replicas=2', /two voters stop/],
+  ['metadata=voters,etcd.external.endpoints={https://etcd:2379}', /both say where the metadata is/],
+  ['metadata=voters,config.milena\\.etcd\\.endpoints=http://etcd:2379', /contradicts metadata=voters/],
+  ['metadata=voters,config.process\\.roles=broker', /the chart sets process.roles/],
+  ['metadata=voters,recovery.id=../a', /recovery\/id/],
+  ['recovery.id=1', /needs metadata=voters/],
   ['monitoring.rules=alerts.yaml', /use --set-file/],
 ] as const) {
   await report.check(`${values} is refused`, async () => {

@@ -1,6 +1,6 @@
 // The Helm chart's pods through their life, under load: with the defaults, or with TLS, SASL and load balancers.
 //
-//   node --conditions=milena-source test/deploy/kubernetes/life-cycle.ts plain | secure
+//   node --conditions=milena-source test/deploy/kubernetes/life-cycle.ts plain | secure [--etcd]
 
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
@@ -11,35 +11,46 @@ import { buildClients, LOAD_TOPICS, Load } from '../../clients/cluster/load.ts'
 import { checkDenial } from '../../clients/cluster/secure.ts'
 import { expect } from '../../clients/harness.ts'
 import { eventually, until } from '../../harness/until.ts'
-import { BROKERS, DOMAIN, MEMBERS } from './release.ts'
+import { BROKERS, DOMAIN } from './release.ts'
 import { startScenario } from './scenario.ts'
 
 const variant = process.argv[2]
-if (variant !== 'plain' && variant !== 'secure') throw new Error('usage: life-cycle.ts plain | secure')
+if (variant !== 'plain' && variant !== 'secure') throw new Error('usage: life-cycle.ts plain | secure [--etcd]')
 const isSecure = variant === 'secure'
-const { root, report, release, step, finish } = await startScenario(variant, buildClients)
+const isOnEtcd = process.argv.includes('--etcd')
+const { root, report, release, step, finish } = await startScenario(variant, { isOnEtcd, install: buildClients })
 const { plane, nodes } = release
+
+const REVISION_BEFORE_SCALING = 2
 
 let access: Access = { addresses: [`milena.${DOMAIN}:9092`] }
 let load: Load
 
+/** These change when a voter or a member of etcd gets a new volume. */
+const memberIds = async () =>
+  isOnEtcd ? (await release.etcdMembers()).map(({ ID }) => ID) : release.untilVoters([0, 1, 2])
+
 await step('the chart installs, with a broker in each zone', async () => {
   if (isSecure) {
-    await plane.runFromGuide('create secret generic my-credentials')
+    const names = isOnEtcd ? `DNS:*.milena-etcd.${DOMAIN},DNS:` : 'DNS:'
+    await plane.runFromGuide('create secret generic my-credentials', (script) => script.replace('DNS:', names))
     release.set('credentials.existingSecret=my-credentials,internalTls.existingSecret=my-internal-tls')
     release.set('tls.enabled=true,sasl.enabled=true,outside.enabled=true,outside.domain=kafka.test')
   }
   await release.helm('install')
   const { brokers } = await release.describe()
   assert.deepEqual(brokers.map(({ rack }) => rack).sort(), ['zone-a', 'zone-b', 'zone-c'])
-  assert.equal((await release.etcdMembers()).length, 3)
+  assert.equal((await memberIds()).length, 3)
+  const images = new Set(nodes.pods.map(({ object }) => object.spec.containers[0].image))
+  assert.equal(images.size, isOnEtcd ? 2 : 1)
 })
 
-await step("etcd and the brokers' own ports refuse a pod without the internal certificate", async () => {
+await step("the ports between the chart's pods refuse a pod without the internal certificate", async () => {
   const ca = (await release.secret('internal-tls'))['ca.crt']
   const etcd = `milena-etcd-0.milena-etcd.${DOMAIN}`
   const broker = `milena-0.milena-brokers.${DOMAIN}`
-  for (const url of [`${etcd}:2379/version`, `${etcd}:2380/members`, `${broker}:9091`, `${broker}:9093`]) {
+  const ofEtcd = isOnEtcd ? [`${etcd}:2379/version`, `${etcd}:2380/members`] : []
+  for (const url of [...ofEtcd, `${broker}:9091`, `${broker}:9093`]) {
     await assert.rejects(send(`https://${url}`, { ca }), /certificate required|ECONNRESET|socket hang up|EPIPE/)
   }
 })
@@ -62,8 +73,8 @@ await step('clients produce and consume', async () => {
   if (isSecure) await checkDenial(access)
 })
 
-await step('an upgrade replaces every broker and every etcd member, one at a time', async () => {
-  const before = [...BROKERS, ...MEMBERS].map((name) => nodes.pod(name))
+await step('an upgrade replaces every pod, one at a time', async () => {
+  const before = release.podNames.map((name) => nodes.pod(name))
   release.set('image.tag=next,config.log\\.retention\\.hours=24')
   await release.helm('upgrade')
   await release.untilReady()
@@ -90,18 +101,20 @@ await step('a broker that is told to stop keeps serving until another one is bac
   await load.untilAllProgress()
 })
 
-await step("a broker and etcd's first member lose their volumes, and rejoin the same cluster", async () => {
-  const { cluster_id } = await release.describe()
-  const before = await release.etcdMembers()
-  await release.loseVolumes('milena-1', 'milena-etcd-0')
-  await release.untilReady()
-  await release.untilHealthy([0, 1, 2])
-  assert.equal((await release.describe('milena-1')).cluster_id, cluster_id)
-  const after = await release.etcdMembers()
-  const isKept = after.map(({ ID }, index) => ID === before[index].ID)
-  assert.deepEqual(isKept, [false, true, true])
-  await load.untilAllProgress()
-})
+await step(
+  'the first broker and the first member of the quorum lose their volumes, and rejoin the same cluster',
+  async () => {
+    const { cluster_id } = await release.describe()
+    const before = await memberIds()
+    await release.loseVolumes('milena-0', ...(isOnEtcd ? ['milena-etcd-0'] : []))
+    await release.untilReady()
+    await release.untilHealthy([0, 1, 2])
+    assert.equal((await release.describe()).cluster_id, cluster_id)
+    const isKept = (await memberIds()).map((id, index) => id === before[index])
+    assert.deepEqual(isKept, [false, true, true])
+    await load.untilAllProgress()
+  },
+)
 
 await step('a fourth broker gets replicas, and no other restarts', async () => {
   const before = BROKERS.map((name) => nodes.pod(name))
@@ -113,20 +126,28 @@ await step('a fourth broker gets replicas, and no other restarts', async () => {
   await load.untilAllProgress()
 })
 
+if (!isOnEtcd) {
+  await step('the fourth pod observes, and is not scaled away while it has been made a voter', async () => {
+    await release.untilVoters([0, 1, 2])
+    await release.milena(['cluster', 'voters', 'add', '3', '--yes'])
+    expect(await release.refusedUpgrade('replicas=3'), /voters would stop for good: 3/)
+    await release.milena(['cluster', 'voters', 'remove', '3', '--yes'])
+    await release.untilVoters([0, 1, 2])
+  })
+}
+
 await step('scaling down drains the broker first, and unregisters it afterwards', async () => {
   release.set('replicas=3')
-  await (isSecure ? release.rollBack() : release.helm('upgrade'))
+  await (isSecure ? release.rollBack(REVISION_BEFORE_SCALING) : release.helm('upgrade'))
   expect(nodes.pod('milena-3').log, /milena has stopped/)
   await release.untilHealthy([0, 1, 2])
   await release.assertSample()
   await load.untilAllProgress()
 })
 
-await step('scaling below the replication factor is refused, and stops no broker', async () => {
-  await release.helm('upgrade', ['--set=replicas=2'], 1)
-  const drains = nodes.pods.filter(({ name, failureCount }) => name.startsWith('milena-drain') && failureCount > 0)
-  expect(drains.at(-1)!.log, /no broker can replace 2/)
-  for (const pod of drains) pod.failureCount = 0
+await step('scaling below three is refused, and stops no broker', async () => {
+  if (isOnEtcd) expect(await release.refusedUpgrade('replicas=2'), /no broker can replace 2/)
+  else expect(await release.refusedUpgrade('replicas=1'), /voters would stop for good: 1, 2/)
   assert.equal((await plane.get('default', 'statefulsets', 'milena')).spec.replicas, 3)
   await release.untilHealthy([0, 1, 2])
 })

@@ -3,46 +3,67 @@
 //   node --conditions=milena-source test/deploy/kubernetes/recovery.ts
 
 import assert from 'node:assert/strict'
-import { eventually, until } from '../../harness/until.ts'
-import { BROKERS, DOMAIN, MEMBERS } from './release.ts'
+import { expect } from '../../clients/harness.ts'
+import { eventually, retried, until } from '../../harness/until.ts'
+import { BROKERS, DOMAIN } from './release.ts'
 import { startScenario } from './scenario.ts'
 
 const { release, step, finish } = await startScenario('recovery')
-const { plane, nodes } = release
+const { nodes } = release
 
-await step('the chart installs', async () => {
+const untilLogged = (names: readonly string[], text: RegExp) =>
+  until(`${names} log ${text}`, () => names.every((name) => text.test(nodes.pod(name)?.log ?? '')))
+
+let clusterId: string
+
+async function assertSameCluster(): Promise<void> {
+  await release.untilHealthy([0, 1, 2])
+  await release.untilVoters([0, 1, 2])
+  assert.equal((await release.describe()).cluster_id, clusterId)
+  await release.assertSample()
+}
+
+await step('the chart installs with one pod', async () => {
+  release.set('replicas=1,stopWaitSeconds=5')
   await release.helm('install')
   await release.writeSample()
+  clusterId = (await release.describe()).cluster_id
 })
 
-await step('two etcd members with empty volumes wait, and found no second cluster', async () => {
-  nodes.held.add('milena-etcd-2')
-  await release.deletePods('milena-etcd-2')
-  await release.loseVolumes('milena-etcd-0', 'milena-etcd-1')
-  await until('the first member has heard the second', () => /etcd-1 is empty too/.test(nodes.pod(MEMBERS[0]!).log))
-  nodes.held.clear()
-  await until('the third member runs', () => /ready to serve|serving peer/.test(nodes.pod(MEMBERS[2]!).log))
-  await until('it is asked in vain', () => /etcd-2\S+member\/list/.test(nodes.pod(MEMBERS[0]!).log))
-  for (const name of MEMBERS.slice(0, 2)) assert.doesNotMatch(nodes.pod(name).log, /membership has ended/)
-})
-
-await step("the guide's steps restore etcd from the brokers' copies", async () => {
-  const { cluster_id } = await release.describe()
-  await release.loseVolumes('milena-etcd-2')
-  await until('etcd is ready', () => MEMBERS.every((name) => nodes.pod(name).isReady))
-  const firstNewIndex = nodes.pods.length
-  await release.deletePods(...BROKERS)
-  const offsetOf = (name: string) => Number(/copy of the metadata ends at offset (\d+)/.exec(nodes.pod(name).log)?.[1])
-  await until('every broker names its offset', () => BROKERS.every((name) => offsetOf(name) > 0))
-  release.set(`config.milena\\.etcd\\.restore\\.offset=${Math.max(...BROKERS.map(offsetOf))}`)
-  await release.helm('upgrade', ['--no-hooks', '--wait=hookOnly'])
-  await release.deletePods(...BROKERS)
+await step('that pod grows to three voters, which begin no cluster without it', async () => {
+  release.set('replicas=3')
+  expect(await release.helm('upgrade', ['--wait=hookOnly']), /delete pod milena-0/)
+  await untilLogged(BROKERS.slice(1), /if that is a single node, restart it/)
+  await release.deletePods('milena-0')
   await release.untilReady()
-  for (const pod of nodes.pods.slice(firstNewIndex)) pod.failureCount = 0
-  await release.untilHealthy([0, 1, 2])
-  assert.equal((await release.describe()).cluster_id, cluster_id)
-  await release.assertSample()
-  assert.match(await release.milena(['metadata', 'confirm']), /Confirmed the restore/)
+  await retried(() => release.milena(['cluster', 'replicate', '--factor', '3', '--yes']))
+  await assertSameCluster()
+})
+
+await step('two voters with empty volumes wait, and begin no second cluster', async () => {
+  nodes.held.add('milena-2')
+  await release.deletePods('milena-2')
+  await release.loseVolumes('milena-0', 'milena-1')
+  await untilLogged(BROKERS.slice(0, 2), /a new cluster needs all voters/)
+  nodes.held.clear()
+  await untilLogged(BROKERS.slice(0, 2), /has to copy the state from a majority/)
+  assert.ok(BROKERS.every((name) => !nodes.pod(name).isReady))
+})
+
+await step("the guide's steps recover the metadata from the third pod's copy", async () => {
+  await release.stopBrokers()
+  release.set('recovery.id=1')
+  await release.helm('upgrade', ['--no-hooks', '--wait=hookOnly'])
+  await untilLogged(['milena-2'], /milena metadata recover/)
+  const recover = ['metadata', 'recover', '/etc/milena/config/server.properties', '--without', '0', '--without', '1']
+  expect(await release.milena([...recover, '--yes'], '', 'milena-2'), /Recovered the metadata/)
+  await release.untilReady()
+  await eventually('no partition waits', async () => {
+    await release.milena(['cluster', 'elect', '--unclean', '--yes'])
+    return (await release.describe()).offline_partitions === 0
+  })
+  await assertSameCluster()
+  expect(await release.milena(['metadata', 'confirm', '--yes']), /Confirmed the restore/)
 })
 
 await step('an upgrade turns on TLS and logins', async () => {
@@ -56,13 +77,11 @@ await step('an upgrade turns on TLS and logins', async () => {
   assert.match(stdout, /sample/, stderr)
 })
 
+// The value recovery.id is still set, and all pods start at once.
 await step('a release that is uninstalled and installed again has its data and its password', async () => {
-  await plane.helm('default', ['uninstall', 'milena'])
-  // The last broker may wait for the others, in vain, for stopWaitSeconds.
-  const areGone = async () => (await plane.get('default', 'pods')).items.length === 0
-  await eventually('the pods are gone', areGone, { limitMs: 600_000 })
+  await release.uninstall()
   await release.helm('install')
-  await release.assertSample()
+  await assertSameCluster()
   await release.logIn()
 })
 await finish()

@@ -22,6 +22,8 @@ const HELM_LIMIT_MS = 1_800_000
 export class Release {
   readonly plane: ControlPlane
   readonly nodes: Nodes
+  /** The pods that have to be ready. */
+  podNames = [...BROKERS, ...MEMBERS]
   /** The internal topics' 150 partitions would take most of a test's CPU time. */
   readonly #settings = ['offsets.topic', 'transaction.state.log', 'share.coordinator.state.topic'].map(
     (topic) => `--set=config.${`${topic}.num.partitions`.replaceAll('.', '\\.')}=3`,
@@ -50,19 +52,48 @@ export class Release {
     this.#settings.push(`--set=${values}`)
   }
 
+  useVoters(): void {
+    this.set('metadata=voters')
+    this.podNames = BROKERS
+  }
+
   helm(verb: 'install' | 'upgrade', more: readonly string[] = [], exitCode = 0): Promise<string> {
     const words = [verb, 'milena', CHART, ...HELM_OPTIONS, ...this.#settings, ...more]
     return this.plane.helm('default', words, { exitCode, timeoutMs: HELM_LIMIT_MS })
   }
 
   /** Renders the chart without the cluster and applies the result, as Argo CD does between its hooks. */
-  async sync(): Promise<void> {
-    const input = await this.plane.helm('default', ['template', 'milena', CHART, '--no-hooks', ...this.#settings])
+  async sync(...more: string[]): Promise<void> {
+    const input = await this.plane.helm('default', [
+      'template',
+      'milena',
+      CHART,
+      '--no-hooks',
+      ...this.#settings,
+      ...more,
+    ])
     await this.plane.kubectl('default', ['apply', '--filename=-'], { input })
   }
 
-  rollBack(): Promise<string> {
-    return this.plane.helm('default', ['rollback', 'milena', ...HELM_OPTIONS], { timeoutMs: HELM_LIMIT_MS })
+  /** Runs the Job `drain` of such a rendering, as Argo CD does before it applies the rest. Resolves to its log. */
+  async refusedSync(values: string): Promise<string> {
+    const hooks = ['--show-only=templates/brokers/scale-down.yaml', `--set=${values}`]
+    const all = await this.plane.helm('default', ['template', 'milena', CHART, ...this.#settings, ...hooks])
+    const input = all
+      .split(/^---$/m)
+      .filter((text) => text.includes('pre-upgrade'))
+      .join('---')
+    await this.plane.kubectl('default', ['apply', '--filename=-'], { input })
+    const wait = ['wait', 'job/milena-drain', '--for=condition=Failed', '--timeout=10m']
+    await this.plane.kubectl('default', wait, { timeoutMs: HELM_LIMIT_MS })
+    await this.plane.kubectl('default', ['delete', '--filename=-'], { input })
+    return this.takeDrainFailure()
+  }
+
+  rollBack(revision: number): Promise<string> {
+    return this.plane.helm('default', ['rollback', 'milena', String(revision), ...HELM_OPTIONS], {
+      timeoutMs: HELM_LIMIT_MS,
+    })
   }
 
   /** The generated Secret with this suffix, or the one of the guide that replaces it. */
@@ -99,6 +130,19 @@ export class Release {
   async assertSample(): Promise<void> {
     const read = () => this.milena(['consume', 'sample', '--from', 'beginning', '--until', 'end'])
     sameLines((await retried(read)).trim().split('\n'), SAMPLE)
+  }
+
+  /** Resolves, to their directory ids, when exactly these nodes are voters and all of them vote. */
+  untilVoters(ids: readonly number[]): Promise<string[]> {
+    return eventually('the voters vote', async () => {
+      const { controllers } = JSON.parse(await this.milena(['cluster', 'voters', '--json']))
+      const voters = controllers.filter(({ state }) => state !== 'observer')
+      assert.deepEqual(
+        voters.map(({ id, state }) => (state === 'down' ? state : id)),
+        ids,
+      )
+      return voters.map(({ directory_id }) => directory_id)
+    })
   }
 
   /** By name. */
@@ -141,9 +185,37 @@ export class Release {
     for (const pod of pods) pod.failureCount--
   }
 
+  /** Resolves to the log of the Job that has refused the upgrade. */
+  async refusedUpgrade(values: string): Promise<string> {
+    await this.helm('upgrade', [`--set=${values}`], 1)
+    return this.takeDrainFailure()
+  }
+
+  /** The log of the last Job `drain`, whose failure was expected. */
+  takeDrainFailure(): string {
+    const drains = this.nodes.pods.filter(
+      ({ name, failureCount }) => name.startsWith('milena-drain') && failureCount > 0,
+    )
+    for (const pod of drains) pod.failureCount = 0
+    return drains.at(-1)!.log
+  }
+
+  /** Stops all brokers until the next upgrade. */
+  async stopBrokers(): Promise<void> {
+    const words = ['delete', 'statefulset', 'milena', '--cascade=foreground']
+    await this.plane.kubectl('default', words, { timeoutMs: HELM_LIMIT_MS })
+  }
+
+  async uninstall(): Promise<void> {
+    await this.plane.helm('default', ['uninstall', 'milena'])
+    // The last broker may wait for the others, in vain, for stopWaitSeconds.
+    const areGone = async () => (await this.plane.get('default', 'pods')).items.length === 0
+    await eventually('the pods are gone', areGone, { limitMs: 600_000 })
+  }
+
   untilReady(): Promise<unknown> {
     const isReady = (name: string) => this.nodes.pod(name).isReady && !this.nodes.pod(name).isStopping
-    return until('all pods are ready', () => [...BROKERS, ...MEMBERS].every(isReady))
+    return until('all pods are ready', () => this.podNames.every(isReady))
   }
 
   /** Resolves when the cluster has exactly these brokers, and all replicas are in sync. */

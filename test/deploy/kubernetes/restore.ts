@@ -1,13 +1,14 @@
 // Backs the Helm chart's cluster up, loses all its volumes, and restores it. A shared volume stands in for the bucket.
 //
-//   node --conditions=milena-source test/deploy/kubernetes/restore.ts
+//   node --conditions=milena-source test/deploy/kubernetes/restore.ts [--etcd]
 
 import assert from 'node:assert/strict'
-import { eventually, retried } from '../../harness/until.ts'
+import { retried } from '../../harness/until.ts'
 import { pathOf } from './control-plane.ts'
 import { startScenario } from './scenario.ts'
 
-const { release, step, finish } = await startScenario('restore')
+const isOnEtcd = process.argv.includes('--etcd')
+const { release, step, finish } = await startScenario('restore', { isOnEtcd })
 const { plane, nodes } = release
 
 await step('the chart installs with backups, and a point is taken', async () => {
@@ -27,15 +28,15 @@ await step('the chart installs with backups, and a point is taken', async () => 
 })
 
 await step('one installation on empty volumes restores that point, and the other pods join', async () => {
-  await plane.helm('default', ['uninstall', 'milena'])
-  await eventually('the pods are gone', async () => (await plane.get('default', 'pods')).items.length === 0, {
-    limitMs: 600_000,
-  })
+  await release.uninstall()
   await plane.kubectl('default', ['delete', 'pvc', '--selector=app.kubernetes.io/instance=milena'])
+  // Voters start together, so only a fourth pod has to wait.
+  const ids = isOnEtcd ? [0, 1, 2] : [0, 1, 2, 3]
+  release.set(`replicas=${ids.length}`)
   await release.helm('install')
-  assert.match(nodes.pod('milena-1').log, /waiting for pod 0/)
+  assert.match(nodes.pod(`milena-${ids.at(-1)}`).log, /waiting for pod 0/)
   await retried(() => release.milena(['backups', 'progress', '--wait']))
-  await release.untilHealthy([0, 1, 2])
+  await release.untilHealthy(ids)
   await release.assertSample()
   await release.logIn()
   assert.match(await release.milena(['backups', 'confirm']), /Confirmed the restore/)

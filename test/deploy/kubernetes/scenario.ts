@@ -11,8 +11,16 @@ import { assembleImage, programImage } from '../image.ts'
 import { installTools } from './control-plane.ts'
 import { Release } from './release.ts'
 
-/** Runs the script again in a private network, and resolves only there. `install` runs before, with the registries. */
-export async function startScenario(name: string, install?: () => Promise<void>) {
+interface Options {
+  /** The chart runs its separate etcd instead of voters. */
+  readonly isOnEtcd?: boolean
+  /** Runs first, with the registries. */
+  readonly install?: () => Promise<void>
+}
+
+/** Runs the script again in a private network, and resolves only there. */
+export async function startScenario(scenario: string, { isOnEtcd = false, install }: Options = {}) {
+  const name = isOnEtcd ? `${scenario}-etcd` : scenario
   // The run inside the private network inherits the folder, with the images in it.
   process.env['MILENA_TEST_ROOT'] ??= mkdtempSync(join(tmpdir(), 'milena-kubernetes-'))
   const root = process.env['MILENA_TEST_ROOT']
@@ -31,6 +39,7 @@ export async function startScenario(name: string, install?: () => Promise<void>)
   const report = new Report(`kubernetes ${name}`)
   mkdirSync(join(root, 'control-plane'))
   const release = await Release.prepare(await PrivateNetwork.create(), root, images)
+  if (!isOnEtcd) release.useVoters()
 
   async function finish(): Promise<never> {
     await report.check('no container has failed unexpectedly', () => release.assertNoFailures())

@@ -15,6 +15,23 @@
 {{ include "milena.name" . }}-brokers.{{ include "milena.domain" . }}
 {{- end }}
 
+{{/* Takes (list $ PORT). The addresses of pods 0 to 2, separated by commas. */}}
+{{- define "milena.firstBrokers" -}}
+{{- $root := first . -}}
+{{- range $index := until (int (min 3 $root.Values.replicas)) -}}
+{{ if $index }},{{ end }}{{ include "milena.name" $root }}-{{ $index }}.{{ include "milena.brokerDomain" $root }}:{{ last $ }}
+{{- end -}}
+{{- end }}
+
+{{/* Not empty if the brokers keep the metadata. An upgrade with --reuse-values may lack the value. */}}
+{{- define "milena.hasVoters" -}}
+{{ if eq (toString .Values.metadata) "voters" }}true{{ end }}
+{{- end }}
+
+{{- define "milena.hasBundledEtcd" -}}
+{{ if not (or (include "milena.hasVoters" .) .Values.etcd.external.endpoints) }}true{{ end }}
+{{- end }}
+
 {{- define "milena.etcdDomain" -}}
 {{ include "milena.name" . }}-etcd.{{ include "milena.domain" . }}
 {{- end }}

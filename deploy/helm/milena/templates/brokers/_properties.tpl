@@ -92,7 +92,11 @@ super.users: {{ concat (list "User:admin" "User:milena-node") .Values.sasl.super
 {{- end }}
 
 {{- $external := .Values.etcd.external }}
-{{- if $external.endpoints }}
+{{- if include "milena.hasVoters" . }}
+{{- /* The pods that are named here begin the cluster as its voters, and the others observe. One pod is a single node. */}}
+process.roles: broker,controller
+controller.quorum.bootstrap.servers: {{ include "milena.firstBrokers" (list . 9093) }}
+{{- else if $external.endpoints }}
 milena.etcd.endpoints: {{ join "," $external.endpoints | quote }}
 milena.cluster.name: {{ $external.clusterName | default (print .Release.Namespace "-" (include "milena.name" .)) | quote }}
 {{- if $external.caSecret }}

@@ -1,13 +1,9 @@
 {{- /*
 Two Jobs around each upgrade and rollback: `drain` empties the brokers that will stop, and `unregister` removes them from
 the metadata afterwards. They find out at run time whether any broker leaves, because neither a rollback nor a GitOps tool
-renders the chart with `lookup`.
+renders the chart with `lookup`. For the same reason, `drain` refuses a change of the value `metadata`.
 */}}
 {{- $name := include "milena.name" . }}
-{{- $bootstrap := list }}
-{{- range until (int (min 3 .Values.replicas)) }}
-{{- $bootstrap = append $bootstrap (printf "%s-%d.%s:9091" $name . (include "milena.brokerDomain" $)) }}
-{{- end }}
 
 {{- /* Takes (list $ SUFFIX EVENTS WEIGHT). A Job that has failed stays, for its log. */}}
 {{- define "milena.hookMetadata" -}}
@@ -61,8 +57,11 @@ spec:
             - --stateful-set={{ $name }}
             - --replicas={{ $.Values.replicas }}
             - --throttle={{ $.Values.scaleDown.throttle }}
+            {{- if and (eq $verb "drain") (include "milena.hasVoters" $) }}
+            - --voters
+            {{- end }}
           env:
-            - { name: MILENA_BOOTSTRAP, value: {{ join "," $bootstrap | quote }} }
+            - { name: MILENA_BOOTSTRAP, value: {{ include "milena.firstBrokers" (list $ 9091) | quote }} }
             {{- include "milena.commandVariables" $ | nindent 12 }}
           volumeMounts:
             - { name: internal, mountPath: /etc/milena/internal, readOnly: true }

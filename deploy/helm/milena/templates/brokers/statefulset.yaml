@@ -2,6 +2,8 @@
 {{- $outside := .Values.outside }}
 {{- /* An upgrade with --reuse-values lacks the values that its earlier chart did not have. */}}
 {{- $restore := .Values.restore | default dict }}
+{{- $recoveryId := (.Values.recovery).id }}
+{{- $hasVoters := include "milena.hasVoters" . }}
 {{- $asksKubernetes := or (eq .Values.rack.source "node") $outside.enabled }}
 {{- /*
 A broker may wait only for pods that start without it. In a restore the others wait for pod 0. After scaling down to one,
@@ -31,6 +33,9 @@ data:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{- include "milena.metadata" (list . "broker" "") | nindent 2 }}
+  {{- if $hasVoters }}
+  annotations: { milena/metadata: voters }
+  {{- end }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-brokers
@@ -63,10 +68,24 @@ spec:
       automountServiceAccountToken: false
       # The wait of the preStop hook, and a minute to hand over leaderships and close the logs.
       terminationGracePeriodSeconds: {{ add .Values.stopWaitSeconds 60 }}
-      {{- if or $asksKubernetes $restore.enabled }}
+      {{- if or $asksKubernetes $restore.enabled $recoveryId }}
       initContainers:
       {{- end }}
+      {{- with $recoveryId }}
+        # The folder that is set aside also notes that this was done, so later starts keep the new quorum.
+        - name: set-quorum-aside
+          {{- include "milena.container" $.Values.image | nindent 10 }}
+          {{- include "milena.commandResources" $ | nindent 10 }}
+          command: [sh, -ec, 'if [ -e "$1" ]; then exit; elif [ -e "$0" ]; then mv "$0" "$1"; else mkdir "$1"; fi']
+          args:
+            - /var/lib/milena/data/milena-quorum
+            - /var/lib/milena/quorum-before-{{ toJson . | trimAll "\"" }}
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/milena }
+      {{- end }}
       {{- if $restore.enabled }}
+        {{- /* Pod 0 needs the other voters for a quorum, and those wait for its restore by themselves. */}}
+        {{- $isFirst := $hasVoters | empty | ternary "pod.endsWith('-0')" "/-[012]$/.test(pod)" }}
         # A restore begins on one node alone. A pod that has data does not wait, so it can restart while pod 0 is down.
         - name: await-restore
           {{- include "milena.container" .Values.image | nindent 10 }}
@@ -79,7 +98,7 @@ spec:
               import { existsSync } from 'node:fs'
               import { setTimeout } from 'node:timers/promises'
               const [pod, file, url] = process.argv.slice(1)
-              while (!pod.endsWith('-0') && !existsSync(file)) {
+              while (!{{ $isFirst }} && !existsSync(file)) {
                 const response = await fetch(url, { method: 'HEAD', signal: AbortSignal.timeout(10000) }).catch((error) => error)
                 if (response.ok) break
                 console.log('waiting for pod 0 to restore the cluster:', response.status ?? response.cause?.code ?? response.name)

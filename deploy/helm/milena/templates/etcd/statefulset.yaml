@@ -1,4 +1,4 @@
-{{- if not .Values.etcd.external.endpoints }}
+{{- if include "milena.hasBundledEtcd" . }}
 {{- $name := printf "%s-etcd" (include "milena.name" .) }}
 {{- $metadata := include "milena.metadata" (list . "etcd" "-etcd") }}
 {{- $selector := include "milena.selector" (list . "etcd") }}
