@@ -44,6 +44,22 @@ export const CLUSTER_NAME = 'kafka-cluster'
 /** In an ACL, this principal matches all others. */
 export const EVERY_USER = 'User:*'
 
+/** The property that turns the ACLs of groups on. */
+export const GROUPS_CLAIM = 'milena.acl.groups.claim.name'
+/** `Group:NAME` matches the users whose token lists that group of the identity provider. */
+export const GROUP_PREFIX = 'Group:'
+/** In an ACL, this principal matches the members of any group. */
+export const EVERY_GROUP = 'Group:*'
+
+/** The principals of a caller's groups. If they are unknown, every group's denials apply, and no group's rights. */
+export type Groups = readonly string[] | null
+export const UNKNOWN_GROUPS = null
+export const NO_GROUPS: readonly string[] = []
+
+/** No group gives the rights to obtain tokens or to act as a node, because what they yield outlasts a membership. */
+export const isForUsersOnly = (operation: keyof typeof OPERATION, type: ResourceType): boolean =>
+  operation === 'clusterAction' || type === 'user' || type === 'delegationToken'
+
 /** The broker itself, in its own requests. No login yields it, since those have the type `User`. */
 export const BROKER_PRINCIPAL = 'Broker:milena'
 

@@ -14,6 +14,7 @@
 import type { FilePart } from '../../host/file-part.ts'
 import type { Logger } from '../../host/host.ts'
 import type { Work } from '../../host/scheduling/scheduler.ts'
+import { NO_GROUPS } from '../../protocol/acl.ts'
 import { type Api, apiByKey, apis } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { MalformedRequest } from '../../protocol/errors.ts'
@@ -136,16 +137,12 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     }
     const { config, authorizer } = this.#services
     // Clients retry after a disconnection, and give up after a denial.
-    if (
-      !config.admitsClients &&
-      api.name !== 'ApiVersions' &&
-      !authorizer.mayActAsBroker(session.principal, peer.host)
-    ) {
+    if (!config.admitsClients && api.name !== 'ApiVersions' && !authorizer.mayActAsBroker(session, peer.host)) {
       slot.reply({ close: LONE_START })
       return
     }
     const isForClients = api.name !== 'ApiVersions' && !route.row.isExemptFromQuotas
-    if (isForClients && authorizer.isTooEarlyFor(session.principal, peer.host)) {
+    if (isForClients && authorizer.isTooEarlyFor(session, peer.host)) {
       slot.reply({ close: 'the policies of queues are not loaded yet' })
       return
     }
@@ -203,6 +200,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     if (session === undefined) {
       session = {
         principal: peer.principal ?? peer.certificatePrincipal ?? ANONYMOUS,
+        groups: peer.groups === undefined ? NO_GROUPS : peer.groups,
         isTokenAuthenticated: false,
         authenticator: null,
         clientSoftwareName: '',

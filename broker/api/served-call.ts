@@ -9,6 +9,7 @@
 // RequestChannel.Request.
 
 import type { Chunk, FilePart } from '../../host/file-part.ts'
+import type { Groups } from '../../protocol/acl.ts'
 import { type Api, apis } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { UnencodableValue } from '../../protocol/errors.ts'
@@ -41,8 +42,9 @@ export interface CountedApi {
 
 /** What is known about a connection besides its addresses. ApiVersions supplies the client software. */
 export interface ConnectionSession {
-  /** Both are set by a SASL login. */
+  /** These three are set by each SASL login. */
   principal: string
+  groups: Groups
   isTokenAuthenticated: boolean
   /** null on a listener without SASL. */
   authenticator: Authenticator | null
@@ -139,6 +141,10 @@ export class ServedCall implements RequestContext {
 
   get principal(): string {
     return this.#session.principal
+  }
+
+  get groups(): Groups {
+    return this.#session.groups
   }
 
   get isTokenAuthenticated(): boolean {

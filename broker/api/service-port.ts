@@ -80,6 +80,7 @@ export { hasMasterKey, isSealed, readSecret, storeSecret } from '../security/enc
 export type { IdentityProvider, TokenClaims } from '../security/identity-provider.ts'
 export type { HttpLogins } from '../security/sasl/http-logins.ts'
 export type { Identity as SaslIdentity } from '../security/sasl/mechanism.ts'
+export { claimAt, groupsIn } from '../security/token-groups.ts'
 export { BROKER } from './local-client/broker-requester.ts'
 export type { LocalClient } from './local-client/local-client.ts'
 export type { BrokerConfig, Catalog, PrivateCalls, ReplicaManager }

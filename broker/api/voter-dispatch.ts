@@ -9,6 +9,7 @@ import type { Host } from '../../host/host.ts'
 import { LogRateLimiter } from '../../host/logging/log-rate-limiter.ts'
 import { NetworkError } from '../../host/network.ts'
 import type { Work } from '../../host/scheduling/scheduler.ts'
+import { NO_GROUPS } from '../../protocol/acl.ts'
 import { type Api, apis } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { MalformedRequest } from '../../protocol/errors.ts'
@@ -108,7 +109,7 @@ export class VoterDispatch implements RequestDispatcher {
     if (RequestHeader.decode(new Reader(frame), COMMON_HEADER_VERSION).clientId === VOTER_CLIENT_ID) {
       const principal = peer.certificatePrincipal ?? ANONYMOUS
       const early = this.ordinary === null ? this.#options.early() : null
-      const session: Session = { principal, isTokenAuthenticated: false, authenticator: null, early }
+      const session: Session = { principal, groups: NO_GROUPS, isTokenAuthenticated: false, authenticator: null, early }
       session.authenticator = this.#options.sasl?.authenticator(peer, session) ?? null
       this.#sessions.set(peer.connectionId, session)
     } else if (this.ordinary !== null) this.#delegated.set(peer.connectionId, this.ordinary)
@@ -137,13 +138,13 @@ export class VoterDispatch implements RequestDispatcher {
   async #call(
     request: MilenaCallRequest,
     peer: Peer,
-    { principal, authenticator, early }: Session,
+    { principal, groups, authenticator, early }: Session,
     slot: ResponseSlot,
     encode: (reply: Reply) => ReturnType<typeof encodeResponse>,
   ): Promise<void> {
     const { voter, access } = this.#options
     const { host: clientHost, port: clientPort, listener } = peer
-    const caller = { principal, clientHost, clientPort, listener, clientId: VOTER_CLIENT_ID }
+    const caller = { principal, groups, clientHost, clientPort, listener, clientId: VOTER_CLIENT_ID }
     const isAllowed = () =>
       !early?.isRevoked &&
       authenticator?.isLoggedIn !== false &&

@@ -1,5 +1,7 @@
 // Validates the authorizer's properties. Kafka's StandardAuthorizer is built in; Java classes cannot be loaded.
 
+import { GROUP_PREFIX, GROUPS_CLAIM } from '../../protocol/acl.ts'
+
 export const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
 
 export function authorizerFault(className: string): string | null {
@@ -18,4 +20,12 @@ export function parseSuperUsers(text: string): string[] {
 export function superUsersFault(text: string): string | null {
   const isValid = parseSuperUsers(text).every((principal) => /^[^:]+:./.test(principal) && !/,\s*User:/.test(principal))
   return isValid ? null : 'Must be principals separated by semicolons, such as User:admin;User:broker'
+}
+
+/** Without the claim, a group among the super users is left over from a plug-in of Kafka, and is ignored. */
+export function* groupErrors(properties: Readonly<Record<string, string>>): Iterable<string> {
+  const group = parseSuperUsers(properties['super.users'] ?? '').find((one) => one.startsWith(GROUP_PREFIX))
+  if (group !== undefined && properties[GROUPS_CLAIM] !== undefined) {
+    yield `super.users has ${group}, but only users can be super users; give the group its rights with ACLs`
+  }
 }

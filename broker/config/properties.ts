@@ -1,5 +1,6 @@
 // Checks the broker's properties before the start, so that a mistake stops it before anything is written.
 
+import { groupErrors } from './authorizer-settings.ts'
 import { brokerConfigRow, shippedProperties } from './broker-configs.ts'
 import { bucketErrors } from './bucket.ts'
 import { type ConfigRow, configFault, splitList } from './config-row.ts'
@@ -52,7 +53,12 @@ export function checkProperties(properties: Properties, exists: Exists = () => f
     ...directories(properties, exists),
     ...nodeId(properties),
     ...reservedId(properties),
-    ...[...combinations(properties), ...oidcErrors(properties), ...backendErrors(properties)].map(error),
+    ...[
+      ...combinations(properties),
+      ...oidcErrors(properties),
+      ...groupErrors(properties),
+      ...backendErrors(properties),
+    ].map(error),
   ]
   const lines = (isError: boolean) =>
     findings.filter((one) => one.isError === isError).map(({ message }) => printable(message))

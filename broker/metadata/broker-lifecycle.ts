@@ -17,6 +17,7 @@ import {
   DIRECTORIES_METADATA_VERSION,
   ENCRYPTS_FEATURE,
   FEATURES,
+  GROUP_ACLS_FEATURE,
   LEAVING_FEATURE,
   MASTER_KEY_FEATURE,
   MILENA_FEATURE,
@@ -49,6 +50,7 @@ export interface BrokerLifecycleOptions {
   readonly isLeaving?: boolean
   readonly hasMasterKey?: boolean
   readonly encryptsByDefault?: boolean
+  readonly readsGroups?: boolean
   readonly rack: string | null
   /** Ids of the log directories that were there at the start. */
   readonly logDirs: readonly string[]
@@ -225,12 +227,13 @@ export class BrokerLifecycle {
 
   #registration(): RequestOf<'BrokerRegistration'> {
     const { nodeId, clusterId, endPoints, rack, logDirs, offlineLogDirs, previousBrokerEpoch } = this.#options
-    const { hasTiering, isLeaving, hasMasterKey, encryptsByDefault } = this.#options
+    const { hasTiering, isLeaving, hasMasterKey, encryptsByDefault, readsGroups } = this.#options
     const optional = [
       ...(hasTiering ? [TIERING_FEATURE] : []),
       ...(isLeaving ? [LEAVING_FEATURE] : []),
       ...(hasMasterKey ? [MASTER_KEY_FEATURE] : []),
       ...(encryptsByDefault ? [ENCRYPTS_FEATURE] : []),
+      ...(readsGroups ? [GROUP_ACLS_FEATURE] : []),
     ]
     const features = [...FEATURES, MILENA_FEATURE, MIRROR_FEATURE, RESTORE_FEATURE, ...optional].map(
       ({ name, min, max }) => ({

@@ -1,6 +1,7 @@
 // How a broker reaches the active controller: Kafka's broker-to-controller requests, as objects. A controller in the
 // same process is called directly (controller/channel.ts), any other over the network (peers/remote-channel.ts).
 
+import type { Groups } from '../../protocol/acl.ts'
 import type { RequestOf, ResponseInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { errorName } from '../../protocol/error-codes.ts'
 
@@ -57,12 +58,15 @@ export interface ForwardedClient {
   readonly clientId: string | null
   readonly clientHost: string
   readonly principal: string
+  readonly groups: Groups
   readonly isTokenAuthenticated?: boolean
 }
 
 export interface ControllerSendOptions {
   /** Absent for the broker's own requests. A remote controller gets the client's request in an Envelope. */
   readonly client?: ForwardedClient | undefined
+  /** A controller that would ignore the client's groups has to refuse the request. */
+  readonly needsGroups?: boolean
   /** The client's quota, for a controller in this process. A remote controller applies its own. */
   readonly mutations?: Mutations | undefined
   /** How long a remote controller may take to be found and to respond. */

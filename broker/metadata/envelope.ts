@@ -1,7 +1,7 @@
 // The contents of an Envelope (KIP-590), in which a broker forwards a client's request to the controller.
 //
 //   requestData        the client's header and body, without the size prefix
-//   requestPrincipal   int16 version, DefaultPrincipal
+//   requestPrincipal   int16 version, DefaultPrincipal with the client's groups in a tagged field
 //   clientHostAddress  4 or 16 bytes
 //   responseData       the response header and body, at the version of requestData
 
@@ -16,6 +16,11 @@ import { Writer } from '../../protocol/writer.ts'
 import type { ForwardedClient } from './controller-channel.ts'
 
 const PRINCIPAL_VERSION = 0
+/**
+ * Marks the same layout if the groups matter. Kafka and earlier releases skip an unknown tagged field, but refuse an
+ * unknown version.
+ */
+const VERSION_WITH_GROUPS = 10_000
 
 /** Controllers serve no old versions. The first one that they serve has the same meaning, with fields added. */
 const forwardedVersion = (api: Api, clientVersion: number): number => Math.max(clientVersion, api.minVersion)
@@ -36,6 +41,7 @@ export function encodeEnvelope(
   request: unknown,
   client: ForwardedClient,
   version = client.apiVersion,
+  needsGroups = false,
 ): RequestOf<'Envelope'> {
   const { clientId } = client
   const apiVersion = forwardedVersion(api, version)
@@ -45,7 +51,7 @@ export function encodeEnvelope(
   api.request.encodeTo(writer, request as never, apiVersion)
   return {
     requestData: writer.toBytes(),
-    requestPrincipal: encodePrincipal(client),
+    requestPrincipal: encodePrincipal(client, needsGroups),
     clientHostAddress: encodeAddress(client.clientHost),
   }
 }
@@ -76,27 +82,33 @@ export function decodeEnvelopedResponse(api: Api, clientVersion: number, respons
   return api.response.decode(reader, version)
 }
 
-function encodePrincipal({ principal, isTokenAuthenticated = false }: ForwardedClient): Uint8Array {
+function encodePrincipal(
+  { principal, groups, isTokenAuthenticated = false }: ForwardedClient,
+  needsGroups: boolean,
+): Uint8Array {
   const colon = principal.indexOf(':')
   const value = {
     type: principal.slice(0, colon),
     name: principal.slice(colon + 1),
     tokenAuthenticated: isTokenAuthenticated,
+    groups,
   }
   const writer = new Writer()
-  writer.int16(PRINCIPAL_VERSION)
+  writer.int16(needsGroups ? VERSION_WITH_GROUPS : PRINCIPAL_VERSION)
   DefaultPrincipal.encodeTo(writer, value, PRINCIPAL_VERSION)
   return writer.toBytes()
 }
 
 /** The principal has the form `Type:name`. null if the bytes are no principal. */
-export function decodePrincipal(bytes: Uint8Array | null): { principal: string; isTokenAuthenticated: boolean } | null {
+export function decodePrincipal(
+  bytes: Uint8Array | null,
+): Required<Pick<ForwardedClient, 'principal' | 'groups' | 'isTokenAuthenticated'>> | null {
   if (bytes === null) return null
   try {
     const reader = new Reader(bytes)
-    if (reader.int16() !== PRINCIPAL_VERSION) return null
-    const { type, name, tokenAuthenticated } = DefaultPrincipal.decode(reader, PRINCIPAL_VERSION)
-    return { principal: `${type}:${name}`, isTokenAuthenticated: tokenAuthenticated }
+    if (![PRINCIPAL_VERSION, VERSION_WITH_GROUPS].includes(reader.int16())) return null
+    const { type, name, tokenAuthenticated, groups } = DefaultPrincipal.decode(reader, PRINCIPAL_VERSION)
+    return { principal: `${type}:${name}`, groups, isTokenAuthenticated: tokenAuthenticated }
   } catch (error) {
     if (error instanceof MalformedRequest) return null
     throw error

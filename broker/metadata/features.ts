@@ -67,6 +67,9 @@ export const MASTER_KEY_FEATURE: Feature = { name: 'milena.master.key', min: 0, 
 /** Listed in the same way by a broker that was started with milena.encryption.enable=true. */
 export const ENCRYPTS_FEATURE: Feature = { name: 'milena.encrypts', min: 0, max: 1 }
 
+/** Listed in the same way by a broker that reads groups from tokens. All nodes then apply the ACLs of groups. */
+export const GROUP_ACLS_FEATURE: Feature = { name: 'milena.group.acls', min: 0, max: 1 }
+
 /**
  * Is finalized while a topic is being downloaded from a restore point, and until a single topic's restore or a metadata
  * rollback is confirmed. Release 0.4 and Kafka would delete what waits for that, but neither starts with an unknown
@@ -102,6 +105,7 @@ const CAPABILITIES = {
   sharingHandles: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
   jobControl: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
   changingVoters: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
+  groupAcls: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
 } as const
 
 type Capability = keyof typeof CAPABILITIES

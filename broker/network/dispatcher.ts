@@ -3,6 +3,7 @@
 import type { Chunk } from '../../host/file-part.ts'
 import type { Connection } from '../../host/network.ts'
 import type { Work } from '../../host/scheduling/scheduler.ts'
+import type { Groups } from '../../protocol/acl.ts'
 import type { RefusalKind } from '../../protocol/refusal-kinds.ts'
 import type { SecurityProtocol } from './security-protocol.ts'
 
@@ -59,6 +60,7 @@ export interface Peer {
   certificatePrincipal: string | null
   /** For a request made inside a broker: the caller, whom that broker has already authenticated. */
   readonly principal?: string
+  readonly groups?: Groups
 }
 
 export interface RequestDispatcher {

@@ -8,10 +8,11 @@ import {
   createAcls,
   deleteAcls,
   knowsCidrHosts,
+  knowsGroups,
   listAcls,
 } from '../../client/admin/acls.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import { CLUSTER_NAME, OPERATION, WILDCARD } from '../../protocol/acl.ts'
+import { CLUSTER_NAME, GROUP_PREFIX, GROUPS_CLAIM, OPERATION, WILDCARD } from '../../protocol/acl.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
@@ -68,6 +69,7 @@ export function register(acls: Command, context: Context): void {
     withSelection(acls.command('create').alias('add')),
     'milena acls create --principal ada --producer --topic orders',
     'milena acls create --principal bob --consumer --topic shop. --group shop. --prefix',
+    'milena acls create --principal Group:sales --operation read --topic leads',
     "milena acls create --principal eve --deny --operation all --topic '*'",
   )
     .description('Allow or deny operations on resources')
@@ -88,7 +90,7 @@ export function register(acls: Command, context: Context): void {
 function withSelection(command: Command): Command {
   const names = repeated(String)
   return command
-    .option('--principal <name>', 'User:NAME, or just a NAME without colons; * is everybody', repeated(principal))
+    .option('--principal <name>', "User:NAME, Group:NAME, or a user's NAME; * is everybody", repeated(principal))
     .option('-o, --operation <list>', OPERATIONS.map(kebabCase).join(', '), operations)
     .option('--producer', 'The operations that a producer needs')
     .option('--consumer', 'The operations that a consumer needs')
@@ -108,7 +110,7 @@ function withSelection(command: Command): Command {
 const userResource = (text: string): string => (text === WILDCARD ? text : principal(text))
 
 function principal(text: string): string {
-  if (/^(User:)?$/.test(text)) throw new InvalidArgumentError('Write a name, such as User:ada.')
+  if (/^(User:|Group:)?$/.test(text)) throw new InvalidArgumentError('Write a name, such as User:ada.')
   return text.includes(':') ? text : `User:${text}`
 }
 
@@ -226,6 +228,14 @@ async function create(context: Context, options: AclOptions): Promise<void> {
     return { principal, permission, operation, resourceType, resourceName, patternType, host }
   })
   checkEffect(output, entries, options.force === true)
+  const hasGroup = entries.some(({ principal }) => principal.startsWith(GROUP_PREFIX))
+  if (hasGroup && !options.force && !(await knowsGroups(await context.kafka()))) {
+    throw new CommandFailure(
+      `an ACL for a group matches nobody, because the brokers have not set ${GROUPS_CLAIM}`,
+      ExitCode.USAGE,
+      'No ACL was created; --force creates them.',
+    )
+  }
   const hasBlock = entries.some(({ host }) => host.includes('/'))
   if (hasBlock && !options.force && !(await knowsCidrHosts(await context.kafka()))) {
     throw new CommandFailure('a CIDR block as the host needs Kafka 4.4 or later; here it would match no client')

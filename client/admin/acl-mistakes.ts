@@ -2,7 +2,7 @@
 // the only wildcard is an ACL's `*` that stands by itself. Each function returns the reason, or null.
 
 import { parseCidr } from '../../host/ip-address.ts'
-import { WILDCARD } from '../../protocol/acl.ts'
+import { EVERY_GROUP, GROUP_PREFIX, GROUPS_CLAIM, isForUsersOnly, WILDCARD } from '../../protocol/acl.ts'
 import type { AclEntry, AclQuery } from './acls.ts'
 import type { QuotaEntity } from './quotas.ts'
 
@@ -31,10 +31,15 @@ const OPERATIONS: Record<AclEntry['resourceType'], readonly AclEntry['operation'
 export const appliesTo = (operation: AclEntry['operation'], type: AclEntry['resourceType']): boolean =>
   operation === 'all' || OPERATIONS[type].includes(operation)
 
-/** Looks at the principal, the host and the resource, as far as they are given. */
-export function aclMistake({ principal, host, ...resource }: AclQuery): string | null {
+/**
+ * Looks at the principal, the host and the resource, as far as they are given. `hasGroups` is false if the cluster reads
+ * no groups from tokens.
+ */
+export function aclMistake({ principal, host, ...resource }: AclQuery, hasGroups = true): string | null {
   return (
-    about('principal', principal, principalMistake) ??
+    about('principal', principal, (text) =>
+      text.startsWith(GROUP_PREFIX) ? groupMistake(text, resource, hasGroups) : principalMistake(text),
+    ) ??
     about('host', host, hostMistake) ??
     about('name', resource.resourceName, (name) => resourceMistake(name, resource))
   )
@@ -75,10 +80,21 @@ export function userNameMistake(name: string): string | null {
   return nameMistake(name)
 }
 
+function groupMistake(principal: string, { permission, operation, resourceType }: AclQuery, hasGroups: boolean) {
+  if (!hasGroups) return `matches nobody, because the brokers have not set ${GROUPS_CLAIM}`
+  if (permission === 'allow' && operation && resourceType && isForUsersOnly(operation, resourceType)) {
+    return 'is a group, but only a user can be allowed ClusterAction, or rights on users and delegation tokens'
+  }
+  if (/[,;]\s*(User|Group):/.test(principal)) return 'is a list; give each group separately'
+  return principal === EVERY_GROUP ? null : nameMistake(principal.slice(GROUP_PREFIX.length))
+}
+
 function principalMistake(principal: string): string | null {
   if (principal === USER + WILDCARD) return null
   if (principal.startsWith(USER)) return userNameMistake(principal.slice(USER.length))
   const [type = '', ...name] = principal.split(':')
+  if (type !== 'Group' && /^groups?$/i.test(type.trim()))
+    return `has the type '${type}'; write ${GROUP_PREFIX}${name.join(':')}`
   const meant = /^users?$/i.test(type.trim()) ? name.join(':') : principal
   return `has the type '${type}', but every login has the type User; write ${USER}${meant}`
 }

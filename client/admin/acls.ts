@@ -4,6 +4,7 @@ import {
   type AclBinding,
   ANY,
   CIDR_METADATA_VERSION,
+  GROUPS_CLAIM,
   MATCH,
   OPERATION,
   PATTERN_TYPE,
@@ -12,9 +13,11 @@ import {
 } from '../../protocol/acl.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { SOFTWARE } from '../connection/peer-client.ts'
-import { ClientError, checked } from '../errors.ts'
+import { ClientError, checked, hasCode } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { compareText } from '../partitions.ts'
+import { liveBrokerIds } from './cluster.ts'
+import { hasProperty } from './configs.ts'
 
 export interface AclEntry {
   readonly principal: string
@@ -65,6 +68,17 @@ export async function knowsCidrHosts(client: KafkaClient): Promise<boolean> {
   return supportedFeatures.some(
     ({ name, maxVersion }) => name === 'metadata.version' && maxVersion >= CIDR_METADATA_VERSION,
   )
+}
+
+/** Whether a broker reads groups from tokens. A caller who may not see the brokers' properties gets true. */
+export async function knowsGroups(client: KafkaClient): Promise<boolean> {
+  try {
+    for (const id of await liveBrokerIds(client)) if (await hasProperty(client, id, GROUPS_CLAIM)) return true
+    return false
+  } catch (error) {
+    if (hasCode(error, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)) return true
+    throw error
+  }
 }
 
 /** A broker closes the connection at a resource type that it does not know. */

@@ -22,6 +22,8 @@ export interface AuditEvent {
   readonly principal: string | null
   /** The principal without `User:`. For a failed login, the unverified name that the client gave. */
   readonly user: string | null
+  /** The `Group:` principals of the user's token. */
+  readonly groups: readonly string[]
   readonly project: string | null
   readonly clientHost: string | null
   readonly listener: string | null
@@ -48,6 +50,7 @@ interface AuditRecord {
   readonly time: string
   readonly event: string
   readonly api?: string
+  readonly groups?: readonly string[]
   readonly principal?: string
   readonly user?: string | null
   readonly project?: string
@@ -140,6 +143,7 @@ function eventOf(offset: bigint, record: AuditRecord): AuditEvent {
     outcome: OUTCOME_OF_KIND[kind] ?? 'unknown',
     principal,
     user: principal?.replace(/^User:/, '') ?? record.user ?? null,
+    groups: record.groups ?? [],
     project: record.project ?? null,
     clientHost: record.clientHost ?? null,
     listener: record.listener ?? null,

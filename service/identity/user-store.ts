@@ -3,6 +3,7 @@
 import { type Catalog, USER_NAMES } from '../../broker/api/service-port.ts'
 import { catalogKind, type Entry } from '../../broker/coordinator/catalog/entries.ts'
 import type { Random } from '../../host/host.ts'
+import { type Groups, NO_GROUPS, UNKNOWN_GROUPS } from '../../protocol/acl.ts'
 import { ROLES, type Role } from '../caller.ts'
 
 /** The only domain. */
@@ -22,7 +23,13 @@ export interface User {
   /** `target` is a project's id, or the domain's for a role in every project. */
   readonly grants: readonly { readonly target: string; readonly role: Role }[]
   /** Set for a user of the identity provider, who has no password and no access keys. The grants end at `untilMs`. */
-  readonly provider?: { readonly issuer: string; readonly subject: string; readonly untilMs: number }
+  readonly provider?: {
+    readonly issuer: string
+    readonly subject: string
+    readonly untilMs: number
+    /** Those of the latest login. Absent if an earlier release has served that login. */
+    readonly groups?: Groups
+  }
 }
 
 export const MAX_USERS = 10_000
@@ -64,6 +71,10 @@ export const newId = (random: Random): string => Buffer.from(random.fill(new Uin
 
 /** A REST user and a SASL user of the same name are one principal, so the same ACLs apply to both. */
 export const principalOf = (user: { readonly name: string }): string => `User:${user.name}`
+
+/** A local user is in no group. */
+export const groupsOf = ({ provider }: User): Groups =>
+  provider === undefined ? NO_GROUPS : (provider.groups ?? UNKNOWN_GROUPS)
 
 /** The highest role in a project; for null, the highest on the domain. */
 export function roleOf({ grants }: User, projectId: string | null): Role | null {

@@ -1,6 +1,7 @@
 // The types of request handlers. Each API has one file. A handler turns a decoded request into a response and holds no
 // state: state lives in replication, coordinator and controller, reached through Services.
 
+import type { Groups } from '../../../protocol/acl.ts'
 import { type Api, type ApiName, apis, type RequestOf, type ResponseInputOf } from '../../../protocol/apis.ts'
 import type { RefusedPartitions } from '../../data/produce/refused-partitions.ts'
 import type { QuotaClient } from '../../network/quotas/client-quota.ts'
@@ -20,6 +21,7 @@ export interface RequestContext {
   readonly clientPort: number
   /** `User:ANONYMOUS` while no authentication is configured. */
   readonly principal: string
+  readonly groups: Groups
   /** The client has logged in with a delegation token of that principal. */
   readonly isTokenAuthenticated: boolean
   /** Name of the listener that the request came in by, e.g. PLAINTEXT. */

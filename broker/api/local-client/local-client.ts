@@ -16,7 +16,7 @@ import { type Api, type ApiName, apis, type RequestInputOf, type ResponseOf } fr
 import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
 import { RequestHeader, ResponseHeader } from '../../../protocol/messages/headers.ts'
 import { Reader } from '../../../protocol/reader.ts'
-import { bytes, int32, string, versions } from '../../../protocol/schema.ts'
+import { array, bytes, int32, string, versions } from '../../../protocol/schema.ts'
 import { Writer } from '../../../protocol/writer.ts'
 import { decodeEnvelopedHeader } from '../../metadata/envelope.ts'
 import { SenderFence } from '../../metadata/sender-fence.ts'
@@ -33,10 +33,22 @@ import { mayArriveLate } from './late-arrival.ts'
 
 export { BROKER }
 
-const forwarded = { principal: string(), host: string(), port: int32(), listener: string(), frame: bytes() }
-const ForwardRequest = privateCall('ForwardRequest', versions(0, 0, { flexible: 0 }), forwarded, {
-  frame: bytes({ nullable: true }),
-})
+const forwarded = {
+  principal: string(),
+  host: string(),
+  port: int32(),
+  listener: string(),
+  frame: bytes(),
+  /** null if they are unknown, as they are in version 0. */
+  groups: array(string(), { since: 1, nullable: true, default: null }),
+}
+const forwardingSince = (minVersion: number) =>
+  privateCall('ForwardRequest', versions(minVersion, 1, { flexible: 0 }), forwarded, {
+    frame: bytes({ nullable: true }),
+  })
+const ForwardRequest = forwardingSince(0)
+/** A node that would ignore the caller's groups does not serve this version. */
+const ForwardWithGroups = forwardingSince(1)
 
 const ROWS = [...handlers, ...privateHandlers]
 const TIMEOUT_MS = 30_000
@@ -100,12 +112,13 @@ export class LocalClient {
   }
 
   async toBroker<Name extends ApiName>(
-    { principal, clientHost: host, clientPort: port, listener, clientId }: Requester,
+    caller: Requester,
     brokerId: number,
     name: Name,
     request: RequestInputOf<Name>,
     { maxVersion = Number.POSITIVE_INFINITY, timeoutMs = TIMEOUT_MS }: RequestOptions = {},
   ): Promise<ResponseOf<Name> | null> {
+    const { principal, clientHost: host, clientPort: port, listener, clientId } = caller
     const api: Api = apis[name]
     const row = ROWS.find((one) => one.name === name)
     if (row === undefined) throw new Error(`assertion: ${name} is not served to clients`)
@@ -115,8 +128,16 @@ export class LocalClient {
     RequestHeader.encodeTo(writer, header, api.requestHeaderVersion(version))
     // `Api` has lost the link between a name and its messages, hence the casts.
     api.request.encodeTo(writer, request as never, version)
-    const body = { principal, host, port, listener, frame: writer.toBytes() }
-    const call = { ...ForwardRequest, mayBeRelayed: mayArriveLate(name, request) }
+    const body = {
+      principal,
+      groups: caller.groups && [...caller.groups],
+      host,
+      port,
+      listener,
+      frame: writer.toBytes(),
+    }
+    const forward = this.#services.authorizer.needsGroups(caller) ? ForwardWithGroups : ForwardRequest
+    const call = { ...forward, mayBeRelayed: mayArriveLate(name, request) }
     const reply = await this.#services.privateCalls.toBroker(brokerId, call, body, timeoutMs)
     if (reply?.frame == null) return null
     const reader = new Reader(reply.frame)
@@ -141,7 +162,7 @@ export class LocalClient {
     return index === undefined ? -1 : router.leaderOf(GROUP_TOPIC, index)
   }
 
-  async #handle({ principal, frame, ...address }: Body<typeof forwarded>) {
+  async #handle({ principal, groups, frame, ...address }: Body<typeof forwarded>) {
     const clientId = principal === BROKER_PRINCIPAL ? decodeEnvelopedHeader(frame).header.clientId : null
     if (!this.#senders.admits(this.#services.metadata.image, principal, clientId)) return { frame: null }
     this.#dispatch ??= new Dispatch(this.#services, ROWS)
@@ -151,6 +172,7 @@ export class LocalClient {
       securityProtocol: 'PLAINTEXT' as const,
       certificatePrincipal: null,
       principal,
+      groups,
     }
     try {
       return { frame: await dispatchInProcess(this.#dispatch, peer, new Uint8Array(frame)) }

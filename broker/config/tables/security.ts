@@ -1,6 +1,7 @@
 // Kafka's server properties: listener security and the authorizer.
 // A row with `doc` acts in Milena; the others are accepted, shown, and named in a warning when set.
 
+import { GROUPS_CLAIM } from '../../../protocol/acl.ts'
 import { authorizerFault, superUsersFault } from '../authorizer-settings.ts'
 import { boolean, className, list, string } from '../config-row.ts'
 
@@ -18,6 +19,10 @@ export const securityConfigs = {
     check: superUsersFault,
     internal: true,
     doc: 'Principals that ACLs do not restrict, separated by semicolons.',
+  }),
+  [GROUPS_CLAIM]: string(null, {
+    nonEmpty: true,
+    doc: "The claim of a token that lists its user's groups, such as groups; it lets ACLs name Group:NAME.",
   }),
   'early.start.listeners': list(null),
   'listener.security.protocol.map': string(

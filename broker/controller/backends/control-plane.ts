@@ -5,6 +5,7 @@
 // its partitions while it still serves. A single node has nobody to wait for: it is unfenced first and closes its
 // listeners first, so that its clients never see it fenced.
 
+import { GROUPS_CLAIM } from '../../../protocol/acl.ts'
 import { heartbeatIntervalMs } from '../../config/session-timing.ts'
 import { BrokerLifecycle, RegistrationError } from '../../metadata/broker-lifecycle.ts'
 import { type ControllerChannel, NotCommitted } from '../../metadata/controller-channel.ts'
@@ -94,6 +95,7 @@ export class ControlPlane {
       isLeaving: config.get('milena.core.role') === 'leaving',
       hasMasterKey: node.masterKey.isConfigured,
       encryptsByDefault: config.staticValues.get('milena.encryption.enable')?.trim().toLowerCase() === 'true',
+      readsGroups: config.get(GROUPS_CLAIM) !== null,
       rack: config.get('broker.rack'),
       logDirs: directories.map(({ directoryId }) => directoryId),
       offlineLogDirs: () => directories.filter(({ isOffline }) => isOffline).map(({ directoryId }) => directoryId),

@@ -1,5 +1,6 @@
 // Who reads a fetch session, and when a partition has nothing for that reader.
 
+import type { Groups } from '../../../protocol/acl.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { NO_LEADER_EPOCH } from '../../replication/partition.ts'
 import type { FetchLimits } from './fetch-limits.ts'
@@ -16,6 +17,8 @@ export interface SessionReader {
   readonly follower: FollowerIdentity | null
   readonly rack: string
   readonly principal: string
+  /** Each login has its own list, so a re-authentication makes another reader. */
+  readonly groups: Groups
   readonly clientHost: string
   /** Authorizer.changeCount; null if the reader may read everything. */
   readonly aclChangeCount: number | null
@@ -29,6 +32,7 @@ export function isSameReader(one: SessionReader, other: SessionReader): boolean 
     one.follower?.replicaEpoch === other.follower?.replicaEpoch &&
     one.rack === other.rack &&
     one.principal === other.principal &&
+    one.groups === other.groups &&
     one.clientHost === other.clientHost &&
     one.aclChangeCount === other.aclChangeCount
   )

@@ -23,7 +23,7 @@ const MAX_COPIED_ACLS = 50_000
 
 export const NO_AUTHORIZER =
   'the source has ACLs, but every client may do everything in this cluster: set authorizer.class.name'
-const ONLY_USERS = 'only users can be denied here, so no allowance is copied for the resources of these denials'
+const ONLY_USERS = 'only the denials of users are copied, so no allowance is copied for the resources of these denials'
 const NARROWED =
   'these are copied only for the names that the mirror brings, and cover no later topic or group without --acl-patterns'
 const COPIED_TYPES: readonly AclEntry['resourceType'][] = ['topic', 'group', 'transactionalId']
@@ -143,7 +143,7 @@ export async function planAcls(
   const { denials = [], ofRoles = [] } = Object.groupBy(atSource.filter(isDenial), ({ principal }) =>
     principal.startsWith('User:') ? 'denials' : 'ofRoles',
   )
-  // No login has a role or a group here, so such a denial would stop nobody.
+  // The source's roles and groups may be unknown here, where such a denial would then stop nobody.
   const unenforceable = ofRoles.filter((acl) => scope.cut(acl).length > 0)
   const isLimited = (part: Pattern) => unenforceable.some((acl) => overlap(acl, part))
   const cut = (acl: AclEntry) => scope.cut(acl).filter((part) => isDenial(acl) || !isLimited(part))

@@ -215,7 +215,7 @@ export class RemoteChannel implements ControllerChannel {
   async send<Name extends ControllerApi>(
     name: Name,
     request: RequestOf<Name>,
-    { client, timeoutMs = DEFAULT_TIMEOUT_MS }: ControllerSendOptions = {},
+    { client, needsGroups = false, timeoutMs = DEFAULT_TIMEOUT_MS }: ControllerSendOptions = {},
   ): Promise<ResponseInputOf<Name>> {
     const { clock, timers } = this.#options.host
     const deadline = clock.monotonic() + timeoutMs
@@ -225,7 +225,7 @@ export class RemoteChannel implements ControllerChannel {
         if (this.#leaderId >= 0) {
           const response = await (client === undefined
             ? this.#sendOwn(name, request, leftMs)
-            : this.#forward(apis[name], request, client, leftMs))
+            : this.#forward(apis[name], request, client, needsGroups, leftMs))
           // A decoded response has every field that one to be encoded needs.
           if (response !== null) return response as ResponseInputOf<Name>
           problem = `node ${this.#leaderId} is not the active controller`
@@ -252,10 +252,16 @@ export class RemoteChannel implements ControllerChannel {
   }
 
   /** null: NOT_CONTROLLER, after which Kafka's brokers and clients send an admin request again, too. */
-  async #forward(api: Api, request: unknown, client: ForwardedClient, timeoutMs: number): Promise<unknown> {
+  async #forward(
+    api: Api,
+    request: unknown,
+    client: ForwardedClient,
+    needsGroups: boolean,
+    timeoutMs: number,
+  ): Promise<unknown> {
     const version = versionForController(api, request, client.apiVersion, this.#client.maxVersionOf(api))
     if (version === null) throw new EnvelopeRefused(ErrorCode.UNSUPPORTED_VERSION)
-    const envelope = encodeEnvelope(api, request, client, version)
+    const envelope = encodeEnvelope(api, request, client, version, needsGroups)
     const { errorCode, responseData } = await this.#client.send('Envelope', envelope, { timeoutMs })
     if (errorCode === ErrorCode.NOT_CONTROLLER) return null
     if (errorCode !== ErrorCode.NONE) throw new EnvelopeRefused(errorCode)

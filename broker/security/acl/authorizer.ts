@@ -3,6 +3,8 @@
 //   super user ─▶ allowed;  a matching deny ─▶ denied;  a matching allow ─▶ allowed;
 //   no ACL at all applies to the resource ─▶ allow.everyone.if.no.acl.found;  otherwise denied
 //
+// An ACL matches by the user or by one of its groups. Unknown groups match every group's deny, and no group's allow.
+//
 // Every decision reads the current metadata image, so a revocation takes effect at once. Callers use access.ts, which
 // adds the rules for reserved topics and reports denials.
 
@@ -11,25 +13,34 @@ import {
   type Acl,
   BROKER_PRINCIPAL,
   CLUSTER_NAME,
+  EVERY_GROUP,
   EVERY_USER,
+  GROUP_PREFIX,
+  GROUPS_CLAIM,
+  type Groups,
+  isForUsersOnly,
+  NO_GROUPS,
   OPERATION,
   type Operation,
   PATTERN_TYPE,
   PERMISSION,
   RESOURCE_TYPE,
   type ResourceType,
+  UNKNOWN_GROUPS,
 } from '../../../protocol/acl.ts'
 import { parseSuperUsers } from '../../config/authorizer-settings.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { matchesHost } from '../../metadata/acl-hosts.ts'
 import type { AclsImage, PatternAcls } from '../../metadata/acls-image.ts'
 import { isQueueGroup } from '../../metadata/derived-topics.ts'
+import { GROUP_ACLS_FEATURE, isListedByAny } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { needsAcl } from './tenants.ts'
 
 export interface Identity {
   /** As `Type:name`. */
   readonly principal: string
+  readonly groups: Groups
   /** The client's IP address. */
   readonly clientHost: string
 }
@@ -40,12 +51,13 @@ export interface AccessDecision {
     | 'no authorizer'
     | 'super user'
     | 'ACL'
+    | 'unknown groups'
     | 'no matching ACL'
     | 'resource without ACLs'
     | 'ACLs not loaded'
     | 'reserved topic'
     | 'operator only'
-  /** The deciding ACL, if the reason is `ACL`. */
+  /** The deciding ACL, if the reason is `ACL` or `unknown groups`. */
   readonly acl: Acl | null
 }
 
@@ -87,10 +99,16 @@ export class Authorizer {
   #cachedAcls: AclsImage | null = null
   #countedAcls: AclsImage | null = null
   #aclChangeCount = 0
+  readonly #readsGroups: boolean
+  /** Whether one of `#checkedBrokers` reads groups. */
+  #isAnyReadingGroups = false
+  #checkedBrokers: MetadataImage['brokers'] | null = null
+  #countedUsesGroups = false
 
   constructor(config: BrokerConfig, metadata: { readonly image: MetadataImage }) {
     this.isEnabled = config.get('authorizer.class.name') !== ''
     this.#metadata = metadata
+    this.#readsGroups = config.get(GROUPS_CLAIM) !== null
     this.#hasTenants = this.isEnabled && config.role.isInstanceBroker
     this.#superUsers = new Set([BROKER_PRINCIPAL, ...parseSuperUsers(config.get('super.users'))])
     const isAllowed = config.get('allow.everyone.if.no.acl.found')
@@ -100,9 +118,25 @@ export class Authorizer {
   /** Grows whenever decisions may change. A request that has waited meanwhile has to be authorized again. */
   get changeCount(): number {
     const { acls } = this.#metadata.image
-    if (acls !== this.#countedAcls) this.#aclChangeCount++
+    const { usesGroups } = this
+    if (acls !== this.#countedAcls || usesGroups !== this.#countedUsesGroups) this.#aclChangeCount++
     this.#countedAcls = acls
+    this.#countedUsesGroups = usesGroups
     return this.#aclChangeCount + (this.source?.changeCount ?? 0)
+  }
+
+  /** Whether the ACLs of groups apply. One broker's setting is enough, or members could evade a denial at the others. */
+  get usesGroups(): boolean {
+    if (!this.isEnabled) return false
+    const { brokers } = this.#metadata.image
+    if (brokers !== this.#checkedBrokers) this.#isAnyReadingGroups = isListedByAny(brokers.values(), GROUP_ACLS_FEATURE)
+    this.#checkedBrokers = brokers
+    return this.#readsGroups || this.#isAnyReadingGroups
+  }
+
+  /** Whether a node that ignores groups could decide wrongly on this caller, and so must not get its requests. */
+  needsGroups({ principal, groups }: Identity): boolean {
+    return this.restricts(principal) && groups?.length !== 0 && this.usesGroups
   }
 
   /** False if this principal can be denied nothing but a change of a reserved topic. */
@@ -116,15 +150,16 @@ export class Authorizer {
   }
 
   /** Whether a client could be denied only because the node has just started. Other brokers must not wait for that. */
-  isTooEarlyFor(principal: string, clientHost: string): boolean {
-    return this.source?.isLoading === true && !this.mayActAsBroker(principal, clientHost)
+  isTooEarlyFor(login: Omit<Identity, 'clientHost'>, clientHost: string): boolean {
+    return this.source?.isLoading === true && !this.mayActAsBroker(login, clientHost)
   }
 
-  mayActAsBroker(principal: string, clientHost: string): boolean {
-    return this.decide({ principal, clientHost }, 'clusterAction', 'cluster', CLUSTER_NAME).isAllowed
+  mayActAsBroker({ principal, groups }: Omit<Identity, 'clientHost'>, clientHost: string): boolean {
+    return this.decide({ principal, groups, clientHost }, 'clusterAction', 'cluster', CLUSTER_NAME).isAllowed
   }
 
-  decide({ principal, clientHost }: Identity, operation: Operation, type: ResourceType, name: string): AccessDecision {
+  decide(identity: Identity, operation: Operation, type: ResourceType, name: string): AccessDecision {
+    const { principal, clientHost } = identity
     if (!this.isEnabled) return NO_AUTHORIZER
     if (this.#superUsers.has(principal)) return SUPER_USER
     const { image } = this.#metadata
@@ -133,6 +168,7 @@ export class Authorizer {
     const patterns = this.#patternsOf(image.acls, type, name)
     if (patterns.length === 0) return this.#hasTenants && needsAcl(operation, type) ? NO_MATCH : this.#withoutAcls
     const code = OPERATION[operation]
+    const groups = this.#groupsOf(identity)
     let allowing: Acl | null = null
     for (const pattern of patterns) {
       const forEverybody = pattern.get(EVERY_USER)
@@ -141,7 +177,11 @@ export class Authorizer {
       if (own?.permissionType === PERMISSION.deny) return { isAllowed: false, reason: 'ACL', acl: own }
       const common = replaced ? null : decidingAcl(forEverybody ?? NO_ACLS, code, clientHost)
       if (common?.permissionType === PERMISSION.deny) return { isAllowed: false, reason: 'ACL', acl: common }
-      const acl = own ?? common
+      const ofGroup = groups?.length === 0 ? null : decidingAcl(aclsOfGroups(pattern, groups), code, clientHost)
+      if (ofGroup?.permissionType === PERMISSION.deny) {
+        return { isAllowed: false, reason: groups === UNKNOWN_GROUPS ? 'unknown groups' : 'ACL', acl: ofGroup }
+      }
+      const acl = own ?? common ?? (ofGroup === null || replaced || isForUsersOnly(operation, type) ? null : ofGroup)
       if (acl !== null && !(type === 'group' && extendsQueueGroup(pattern, acl, name))) allowing ??= acl
     }
     return allowing === null ? NO_MATCH : { isAllowed: true, reason: 'ACL', acl: allowing }
@@ -151,8 +191,10 @@ export class Authorizer {
   mayWriteSomeTopic(identity: Identity): boolean {
     // No topic has the empty name, so only wildcard ACLs and the default apply to it.
     if (this.decide(identity, 'write', 'topic', '').isAllowed) return true
+    const groups = this.#groupsOf(identity) ?? NO_GROUPS
     for (const pattern of this.#metadata.image.acls.patterns()) {
-      for (const acl of [...(pattern.get(identity.principal) ?? []), ...(pattern.get(EVERY_USER) ?? [])]) {
+      const ofUser = [...(pattern.get(identity.principal) ?? []), ...(pattern.get(EVERY_USER) ?? [])]
+      for (const acl of groups.length === 0 ? ofUser : [...ofUser, ...aclsOfGroups(pattern, groups)]) {
         if (acl.resourceType !== RESOURCE_TYPE.topic) continue
         // A name that extends the prefix escapes literal ACLs, as some topic name would.
         const name = acl.patternType === PATTERN_TYPE.prefixed ? `${acl.resourceName}\0` : acl.resourceName
@@ -160,6 +202,10 @@ export class Authorizer {
       }
     }
     return false
+  }
+
+  #groupsOf({ groups }: Identity): Groups {
+    return groups?.length === 0 || this.usesGroups ? groups : NO_GROUPS
   }
 
   #patternsOf(acls: AclsImage, type: ResourceType, name: string): readonly PatternAcls[] {
@@ -178,6 +224,23 @@ export class Authorizer {
  */
 function extendsQueueGroup(pattern: PatternAcls, { resourceName }: Acl, name: string): boolean {
   return resourceName !== name && pattern.has(BROKER_PRINCIPAL) && isQueueGroup(resourceName)
+}
+
+/** The ACLs of all groups in a pattern. A pattern never changes, and most have none. */
+const groupAcls = new WeakMap<PatternAcls, readonly Acl[]>()
+
+/** The ACLs that apply to a member of at least one group, or to a caller whose groups are unknown. */
+function aclsOfGroups(pattern: PatternAcls, groups: Groups): readonly Acl[] {
+  let all = groupAcls.get(pattern)
+  if (all === undefined) {
+    all = [...pattern].flatMap(([principal, acls]) => (principal.startsWith(GROUP_PREFIX) ? acls : NO_ACLS))
+    groupAcls.set(pattern, all)
+  }
+  if (all.length === 0) return all
+  if (groups === UNKNOWN_GROUPS) return all.filter(({ permissionType }) => permissionType === PERMISSION.deny)
+  const found = [...(pattern.get(EVERY_GROUP) ?? NO_ACLS)]
+  for (const group of groups) for (const acl of pattern.get(group) ?? NO_ACLS) found.push(acl)
+  return found
 }
 
 /** A matching deny, or else a matching allow. */

@@ -1,7 +1,16 @@
 // Decides whether a share group's dead letters may carry the content of their records. The right to configure a group
 // must not give access to the records that its members read.
 
-import { BROKER_PRINCIPAL, EVERY_USER, PATTERN_TYPE, RESOURCE_TYPE, WILDCARD } from '../../../protocol/acl.ts'
+import {
+  BROKER_PRINCIPAL,
+  EVERY_USER,
+  GROUP_PREFIX,
+  type Groups,
+  PATTERN_TYPE,
+  RESOURCE_TYPE,
+  UNKNOWN_GROUPS,
+  WILDCARD,
+} from '../../../protocol/acl.ts'
 import type { Caller } from '../../../protocol/controller-notes.ts'
 import { notesIn } from '../../metadata/controller-notes.ts'
 import { delayTargetOf, isQueueGroup, isQueueTopic, viewSourceOf } from '../../metadata/derived-topics.ts'
@@ -26,8 +35,14 @@ export function deadLetterDenial(services: Services, route: DeadLetterRoute): st
   const { groupId, source, target } = route
   const notes = notesIn(services.metadata.image.configs.of(RESOURCE.group, groupId))
   for (const setter of [notes.deadLetterTopicBy, notes.deadLetterCopiesBy]) {
-    if (setter === undefined || accessOf(services, setter).allows('read', 'topic', source)) continue
-    const remedy = 'allow that, or set the dead letter topic again as a principal that may'
+    if (setter === undefined) continue
+    // The copies go on after the setter's login has ended, and its groups may have changed since.
+    const { isAllowed, reason } = accessOf(services, setter, UNKNOWN_GROUPS).decide('read', 'topic', source)
+    if (isAllowed) continue
+    const remedy =
+      reason === 'unknown groups'
+        ? 'a Group principal is denied that, so set the dead letter topic again as a super user'
+        : 'allow that, or set the dead letter topic again as a principal that may'
     return `${setter.principal} has set up the group's dead letters, and may not read ${source}: ${remedy}`
   }
   if (notes.deadLetterTopicBy !== undefined || notes.isDeadLetterTopicTrusted) return null
@@ -52,13 +67,18 @@ function isOfQueue({ acls }: MetadataImage, { groupId, source, target, prefix }:
 function possibleBeneficiary(services: Services, route: DeadLetterRoute): string | null {
   const { groupId, source, target } = route
   const named = namedHosts(services.metadata.image, route)
+  const groups = services.authorizer.usesGroups ? [...named.keys()].filter((one) => one.startsWith(GROUP_PREFIX)) : []
+  const commonHosts = [EVERY_USER, ...groups].flatMap((one) => [...named.get(one)!])
+  // A user may be in any of the groups, so each group's rights count for the setup, and none for the source.
+  const memberships = [[], ...groups.map((one) => [one])]
   for (const [principal, own] of named) {
-    const hosts = new Set([...own, ...named.get(EVERY_USER)!])
-    const accesses = [...hosts].map((clientHost) => accessOf(services, { principal, clientHost }))
-    const may: Access['allows'] = (...request) => accesses.some((access) => access.allows(...request))
-    if (may('alterConfigs', 'group', groupId) && may('read', 'topic', target) && !may('read', 'topic', source)) {
-      return principal
-    }
+    const hosts = [...new Set([...own, ...commonHosts])]
+    const may = (among: readonly Groups[], ...request: Parameters<Access['allows']>) =>
+      hosts.some((clientHost) =>
+        among.some((one) => accessOf(services, { principal, clientHost }, one).allows(...request)),
+      )
+    const maySetUp = may(memberships, 'alterConfigs', 'group', groupId) && may(memberships, 'read', 'topic', target)
+    if (maySetUp && !may([UNKNOWN_GROUPS], 'read', 'topic', source)) return principal
   }
   return null
 }
@@ -85,7 +105,7 @@ function namedHosts(
   return named
 }
 
-function accessOf(services: Services, caller: Caller): Access {
-  const requester = { ...caller, clientPort: 0, listener: '', clientId: null }
+function accessOf(services: Services, caller: Caller, groups: Groups): Access {
+  const requester = { ...caller, groups, clientPort: 0, listener: '', clientId: null }
   return new Access({ ...services, audit: NO_AUDIT }, requester, 'ShareFetch')
 }

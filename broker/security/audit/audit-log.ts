@@ -58,7 +58,7 @@ export class AuditLog implements Audit {
     const [first, ...further] = inParts(resources)
     // Requests that fill the spool faster than it is shipped must not make an operation go unrecorded.
     while (this.#spool.pendingSize >= this.#maxSpoolSize && this.#shipper?.progress) await this.#shipper.progress
-    const operation = this.#record({ event: 'operation', ...who, ...first })
+    const operation = this.#record({ event: 'operation', ...who, ...groupFields(caller), ...first })
     const maxSpoolSize = operation === null ? this.#maxSpoolSize : Number.POSITIVE_INFINITY
     for (const part of further) this.#record({ event: 'operation-continued', operation, ...part }, maxSpoolSize)
     await this.#spool.sync()
@@ -85,6 +85,7 @@ export class AuditLog implements Audit {
     const key = `${caller.auditProjectId} ${api} ${operation} ${resourceType} ${resourceName.slice(0, MAX_KEY_LENGTH)}`
     this.#repeats.add(source, key, () => ({
       ...callerFields(caller),
+      ...groupFields(caller),
       api,
       action: operation,
       resourceType,
@@ -168,6 +169,8 @@ function callerFields({
 }: Requester) {
   return { principal, clientHost, clientPort, listener, clientId, forwarded: isForwarded, project: auditProjectId }
 }
+
+const groupFields = ({ groups }: Requester) => (groups?.length ? { groups } : {})
 
 function inParts(resources: readonly AuditedResource[]): { resources: AuditedResource[]; omitted?: number }[] {
   let part: ReturnType<typeof inParts>[number] = { resources: [] }

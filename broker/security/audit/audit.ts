@@ -1,11 +1,12 @@
 // How the rest of the broker reports events to the audit log. Nothing here needs a wire request. Callers must not pass
 // secrets or message contents.
 
-import type { Acl, Operation, ResourceType } from '../../../protocol/acl.ts'
+import type { Acl, Groups, Operation, ResourceType } from '../../../protocol/acl.ts'
 
 /** Who made a request, and from where. */
 export interface Requester {
   readonly principal: string
+  readonly groups: Groups
   readonly clientHost: string
   readonly clientPort: number
   readonly listener: string

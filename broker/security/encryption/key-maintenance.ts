@@ -3,7 +3,7 @@
 // note of topics that have keys. Every step is a conditional write, so a pass can stop anywhere and be repeated.
 
 import type { Host } from '../../../host/host.ts'
-import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
+import { BROKER_PRINCIPAL, NO_GROUPS } from '../../../protocol/acl.ts'
 import { apis } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -154,7 +154,7 @@ export class KeyMaintenance {
     const clientId = catalog.term()?.clientId(topicId)
     if (clientId === undefined) return
     const apiVersion = apis.IncrementalAlterConfigs.maxVersion
-    const client = { apiVersion, clientId, clientHost: '127.0.0.1', principal: BROKER_PRINCIPAL }
+    const client = { apiVersion, clientId, clientHost: '127.0.0.1', principal: BROKER_PRINCIPAL, groups: NO_GROUPS }
     const configs = [{ name: 'milena.encryption.enable', configOperation: SET, value: 'true' }]
     const resources = [{ resourceType: RESOURCE.topic, resourceName: topic, configs }]
     const { responses } = await controller.send(

@@ -6,7 +6,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
-import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
+import { BROKER_PRINCIPAL, NO_GROUPS } from '../../../protocol/acl.ts'
 import { apis } from '../../../protocol/apis.ts'
 import { NOTE_DATA_KEY } from '../../../protocol/controller-notes.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -77,7 +77,13 @@ export class KeyNotes {
     const { controller, metadata } = this.#options
     const { brokers } = metadata.image
     const apiVersion = apis.IncrementalAlterConfigs.maxVersion
-    const client = { apiVersion, clientId: null, clientHost: '127.0.0.1', principal: BROKER_PRINCIPAL }
+    const client = {
+      apiVersion,
+      clientId: null,
+      clientHost: '127.0.0.1',
+      principal: BROKER_PRINCIPAL,
+      groups: NO_GROUPS,
+    }
     const configs = [{ name: NOTE_DATA_KEY, configOperation: SET, value: id }]
     // No request may name a reserved topic, and the controller goes by the id.
     const resourceName = name === CATALOG_TOPIC ? id : name

@@ -17,6 +17,7 @@
 
 import type { Chunk } from '../../../host/file-part.ts'
 import type { Host, Timer } from '../../../host/host.ts'
+import type { Groups } from '../../../protocol/acl.ts'
 import { apiByKey, apis } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MalformedRequest } from '../../../protocol/errors.ts'
@@ -48,6 +49,7 @@ export interface SaslListener {
 /** The part of a connection's session that a login sets. */
 export interface Authenticated {
   principal: string
+  groups: Groups
   isTokenAuthenticated: boolean
 }
 
@@ -218,7 +220,7 @@ export class Authenticator implements OpenSession {
   #accept(
     received: ClientToken,
     token: string,
-    { principal, isTokenAuthenticated, expiresAtMs, isWithdrawn }: Identity,
+    { principal, groups, isTokenAuthenticated, expiresAtMs, isWithdrawn }: Identity,
   ): void {
     const { host, logins, sessions } = this.#listener
     const { name: mechanism, maxSessionMs } = this.#mechanism!
@@ -247,6 +249,7 @@ export class Authenticator implements OpenSession {
     const response = tokenResponse(received.header, token, lifetimeMs)
     this.#expiresAtMs = host.clock.monotonic() + lifetimeMs
     this.#session.principal = principal
+    this.#session.groups = groups
     this.#session.isTokenAuthenticated = isTokenAuthenticated ?? false
     this.#hasLoggedIn = true
     const peer = this.#peer

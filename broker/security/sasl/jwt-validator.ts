@@ -4,7 +4,9 @@
 import { errors, type JWTPayload, type JWTVerifyOptions } from 'jose'
 import type { Endpoint } from '../../../client/connection/sasl/endpoint.ts'
 import type { Host } from '../../../host/host.ts'
+import { GROUPS_CLAIM } from '../../../protocol/acl.ts'
 import type { IdentityProvider } from '../identity-provider.ts'
+import { groupsIn } from '../token-groups.ts'
 import { configuredEndpoint } from './configured-endpoint.ts'
 import { KeySet } from './key-set.ts'
 import type { Identity } from './mechanism.ts'
@@ -21,6 +23,7 @@ export class JwtValidator {
   readonly #keys: KeySet
   readonly #options: JWTVerifyOptions
   readonly #subjectClaim: string
+  readonly #groupsClaim: string | null
 
   /** A provider that is down does not stop the start, but a wrong file does. Rejects with ListenerError. */
   static async open(
@@ -46,6 +49,7 @@ export class JwtValidator {
     this.#host = host
     this.#keys = keys
     this.#subjectClaim = settings.get('sasl.oauthbearer.sub.claim.name') || 'sub'
+    this.#groupsClaim = settings.get(GROUPS_CLAIM)
     const clockSkewSeconds = Math.max(0, settings.get('sasl.oauthbearer.clock.skew.seconds'))
     this.#options = {
       algorithms: ALGORITHMS,
@@ -73,7 +77,8 @@ export class JwtValidator {
     if (typeof payload === 'string') return payload
     const subject = payload[this.#subjectClaim]
     if (typeof subject !== 'string' || subject.trim() === '') return `the token has no ${this.#subjectClaim} claim`
-    return { principal: `User:${subject.trim()}`, expiresAtMs: Math.floor(payload.exp! * 1000), isWithdrawn }
+    const groups = groupsIn(payload, this.#groupsClaim)
+    return { principal: `User:${subject.trim()}`, groups, expiresAtMs: Math.floor(payload.exp! * 1000), isWithdrawn }
   }
 
   /** Tells whether the token's key has left the key set. A call after a change verifies it again for later calls. */

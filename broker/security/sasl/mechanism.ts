@@ -1,7 +1,10 @@
 // What the server's side of a SASL mechanism offers to the connection's state machine (authenticator.ts).
 
+import type { Groups } from '../../../protocol/acl.ts'
+
 export interface Identity {
   readonly principal: string
+  readonly groups: Groups
   /** The client logged in with a delegation token. */
   readonly isTokenAuthenticated?: true
   /** When the credential expires, on the wall clock. */

@@ -1,6 +1,6 @@
 // The logins at milena.operator.listener. They get the brokers' own principal, which no other login can produce.
 
-import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
+import { BROKER_PRINCIPAL, NO_GROUPS } from '../../../protocol/acl.ts'
 import type { ServerExchange } from './mechanism.ts'
 import type { SaslSettings } from './settings.ts'
 
@@ -13,7 +13,7 @@ export function operatorLogins(settings: SaslSettings, begin: () => ServerExchan
     const exchange = begin()
     return async (token) => {
       const step = await exchange(token)
-      return step.kind === 'accepted' ? { ...step, identity: { principal: BROKER_PRINCIPAL } } : step
+      return step.kind === 'accepted' ? { ...step, identity: { principal: BROKER_PRINCIPAL, groups: NO_GROUPS } } : step
     }
   }
 }

@@ -10,6 +10,7 @@ import {
   saltPassword,
 } from '../../../client/connection/sasl/scram-keys.ts'
 import type { Host } from '../../../host/host.ts'
+import { NO_GROUPS } from '../../../protocol/acl.ts'
 import type { JaasEntry } from './jaas.ts'
 import { FOREIGN_AUTHORIZATION_ID, type Identity, refusal, type ServerExchange, type Step } from './mechanism.ts'
 import type { FindAccount } from './scram-server.ts'
@@ -57,6 +58,7 @@ export function plainServer(passwords: ReadonlyMap<string, string>, checkOther?:
     }
     if (checkOther !== undefined && !passwords.has(user)) return checkOther(user, password).then(conclude)
     // An unknown user costs the same comparison, with a password that no client can have sent.
-    return conclude(isSameSecret(password, passwords.get(user) ?? '') ? { principal: `User:${user}` } : null)
+    const isValid = isSameSecret(password, passwords.get(user) ?? '')
+    return conclude(isValid ? { principal: `User:${user}`, groups: NO_GROUPS } : null)
   }
 }

@@ -11,6 +11,7 @@ import { base64 } from '../../../client/connection/sasl/scram-messages.ts'
 import type { Host } from '../../../host/host.ts'
 import { getOrCreate } from '../../../host/memory/maps.ts'
 import { randomUuid } from '../../../host/random/random-uuid.ts'
+import { NO_GROUPS, UNKNOWN_GROUPS } from '../../../protocol/acl.ts'
 import type { DelegationTokenRecord } from '../../../protocol/messages/metadata-log/security.ts'
 import { hasExpired, hmacOf } from '../../metadata/delegation-tokens.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
@@ -49,7 +50,7 @@ export function scramAccounts(
         // A snapshot brings the same credential as a new record.
         return Buffer.compare(current.value.storedKey, record.value.storedKey) !== 0 && !outlivesPassword(name)
       }
-      return { credential: record.value, identity: { principal: `User:${name}`, isWithdrawn } }
+      return { credential: record.value, identity: { principal: `User:${name}`, groups: NO_GROUPS, isWithdrawn } }
     }
     if (record?.type !== 'DelegationTokenRecord' || tokenSecret === null) return null
     const token = record.value
@@ -65,7 +66,14 @@ export function scramAccounts(
     }
     return {
       credential: await credential,
-      identity: { principal: token.owner, isTokenAuthenticated: true, expiresAtMs, isWithdrawn },
+      // A delegation token outlives its owner's login, and the owner's groups may have changed since.
+      identity: {
+        principal: token.owner,
+        groups: UNKNOWN_GROUPS,
+        isTokenAuthenticated: true,
+        expiresAtMs,
+        isWithdrawn,
+      },
     }
   }
 }
@@ -80,6 +88,6 @@ export function configuredAccounts(host: Host, entries: readonly JaasEntry[]): F
       const salting = { salt: Buffer.from(randomUuid(host.random)), iterations: MIN_ITERATIONS }
       return { ...salting, ...keysOf(hash, await saltPassword(host, hash, password, salting)) }
     })
-    return { credential: await credential, identity: { principal: `User:${name}` } }
+    return { credential: await credential, identity: { principal: `User:${name}`, groups: NO_GROUPS } }
   }
 }

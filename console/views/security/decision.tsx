@@ -72,7 +72,14 @@ function QuestionForm({ question, onAsk }: { question: Question; onAsk(question:
   return (
     <Form onSubmit={submit}>
       <Columns>
-        <TextField label="Principal" required mono placeholder="User:alice" {...field('principal')} />
+        <TextField
+          label="Principal"
+          required
+          mono
+          placeholder="User:alice"
+          hint="Group:NAME checks a member of that group."
+          {...field('principal')}
+        />
         <TextField label="Client's IP address" required mono {...field('host')} />
       </Columns>
       <Columns>
@@ -123,7 +130,11 @@ function Verdict({ question }: { question: Question }) {
               one.explanation
             ) : (
               <Stack tight>
-                <span>This ACL decides:</span>
+                <span>
+                  {one.reason === 'unknown groups'
+                    ? "The user's groups are unknown, so this ACL applies:"
+                    : 'This ACL decides:'}
+                </span>
                 <AclSentence acl={one.acl} />
               </Stack>
             )}

@@ -1,9 +1,11 @@
 // DefaultPrincipal: the serialized principal of a request that a broker forwards in an Envelope.
 
-import { bool, record, string, versions } from '../../schema.ts'
+import { array, bool, record, string, versions } from '../../schema.ts'
 
 export const DefaultPrincipal = record('DefaultPrincipal', -1, versions(0, 0, { flexible: 0 }), {
   type: string(),
   name: string(),
   tokenAuthenticated: bool(),
+  /** Milena's own. null if the groups are unknown, as they are in a request from Kafka or an earlier release. */
+  groups: array(string(), { nullable: true, tag: 10_000, default: null }),
 })

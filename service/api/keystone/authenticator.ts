@@ -14,7 +14,7 @@ import { secretOf } from '../../identity/access-keys.ts'
 import type { Identity } from '../../identity/identity.ts'
 import { auditFailedLogin } from '../../identity/password-checks.ts'
 import { type Claims, Tokens } from '../../identity/tokens.ts'
-import { ACCESS_KEYS, DOMAIN, principalOf, roleOf, type User } from '../../identity/user-store.ts'
+import { ACCESS_KEYS, DOMAIN, groupsOf, principalOf, roleOf, type User } from '../../identity/user-store.ts'
 import { isSignedBy, parseAuthorization, type Signature, signingTimeMs } from './signatures.ts'
 
 export const MAX_CLOCK_SKEW_MS = 15 * 60_000
@@ -248,6 +248,7 @@ function callerOf(session: ScopedUser | null, { peer }: HttpRequest, credentials
   const { user, project, role } = session
   return {
     principal: principalOf(user.value),
+    groups: groupsOf(user.value),
     clientHost: peer.host,
     clientPort: peer.port,
     listener: LISTENER_NAME,

@@ -37,6 +37,9 @@ export async function catchUp({ services }: AdminContext): Promise<void> {
 
 /** The reason for a decision, as a clause. */
 export function explanationOf({ isAllowed, reason, acl }: AccessDecision): string {
+  if (acl !== null && reason === 'unknown groups') {
+    return `the user's groups are unknown, and the ACL "${aclText(acl)}" denies it to a group`
+  }
   if (acl !== null) return `the ACL "${aclText(acl)}" ${isAllowed ? 'allows' : 'denies'} it`
   switch (reason) {
     case 'no authorizer':

@@ -14,6 +14,7 @@ const Role = Type.Enum(ROLES)
 const Session = Type.Object({
   user: NamedView,
   principal: Type.String({ description: 'The name that ACLs use' }),
+  groups: nullable(Type.Array(Type.String(), { description: 'The Group: principals of the login; null if unknown' })),
   project: nullable(NamedView),
   role: nullable(Role),
   domain_role: nullable(Role),
@@ -42,6 +43,7 @@ export const sessionRoutes = ({ services, userStore }: AdminContext): Route[] =>
       return jsonResponse(200, {
         user: caller.user,
         principal: caller.principal,
+        groups: authorizer.usesGroups ? caller.groups && [...caller.groups] : [],
         project: caller.project,
         role: caller.role,
         domain_role: caller.domainRole,

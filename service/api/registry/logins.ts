@@ -5,6 +5,7 @@ import { hash } from 'node:crypto'
 import type { HttpLogins, SaslIdentity, ServicePort } from '../../../broker/api/service-port.ts'
 import type { HttpRequest } from '../../../host/http.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
+import { type Groups, NO_GROUPS } from '../../../protocol/acl.ts'
 import { type Caller, REGISTRY_LISTENER_NAME } from '../../caller.ts'
 import { CommonError } from '../../errors.ts'
 import type { Authentication } from '../../http/dispatcher.ts'
@@ -39,9 +40,10 @@ const unauthorized = (message: string) =>
   new ApiFailure(401, 401, message, { 'WWW-Authenticate': 'Basic realm="Schema registry", charset="UTF-8"' })
 
 /** A Kafka principal has no roles; only ACLs restrict it. Anonymous callers have a share for each address. */
-export function kafkaCaller(principal: string, { peer }: HttpRequest): Caller {
+export function kafkaCaller(principal: string, { peer }: HttpRequest, groups: Groups = NO_GROUPS): Caller {
   return {
     principal,
+    groups,
     clientHost: peer.host,
     clientPort: peer.port,
     listener: REGISTRY_LISTENER_NAME,
@@ -149,9 +151,9 @@ export class RegistryLogins implements Authentication {
     throw unauthorized('The token is not valid.')
   }
 
-  #loginOf({ principal, expiresAtMs = Number.POSITIVE_INFINITY, isWithdrawn }: SaslIdentity): Login {
+  #loginOf({ principal, groups, expiresAtMs = Number.POSITIVE_INFINITY, isWithdrawn }: SaslIdentity): Login {
     const { clock } = this.#options.services.host
-    return (request) => (clock.now() < expiresAtMs && !isWithdrawn?.() ? kafkaCaller(principal, request) : null)
+    return (request) => (clock.now() < expiresAtMs && !isWithdrawn?.() ? kafkaCaller(principal, request, groups) : null)
   }
 
   /** For how long a check that begins now holds. */

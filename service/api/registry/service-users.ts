@@ -4,7 +4,7 @@ import type { HttpRequest } from '../../../host/http.ts'
 import { type Caller, REGISTRY_LISTENER_NAME } from '../../caller.ts'
 import type { Identity } from '../../identity/identity.ts'
 import type { PasswordChecks } from '../../identity/password-checks.ts'
-import { principalOf, roleOf } from '../../identity/user-store.ts'
+import { groupsOf, principalOf, roleOf } from '../../identity/user-store.ts'
 import { Authenticator } from '../keystone/authenticator.ts'
 
 export interface ServiceLogins {
@@ -59,6 +59,7 @@ export class ServiceUsers {
     const from = { clientHost: peer.host, clientPort: peer.port, listener: REGISTRY_LISTENER_NAME, clientId: null }
     return {
       principal: principalOf(user),
+      groups: groupsOf(user),
       ...from,
       user: { id, name: user.name },
       project: null,

@@ -86,8 +86,9 @@ export class ProviderLogins {
 
   async #ready(): Promise<void> {
     await this.#identity.ready()
-    // Such a node would accept the token, and let its user create passwords and access keys.
-    if (awaitsUpgrade(this.#identity.services.metadata.image.brokers, 'singleSignOn')) {
+    const { authorizer, metadata } = this.#identity.services
+    // Such a node would accept the token, and ignore its user's groups or let the user create passwords and access keys.
+    if (awaitsUpgrade(metadata.image.brokers, authorizer.usesGroups ? 'groupAcls' : 'singleSignOn')) {
       throw unavailable('Single sign-on is available once all nodes have been upgraded.')
     }
   }
@@ -125,7 +126,7 @@ export class ProviderLogins {
       outcome: result instanceof CommonError ? 'failure' : 'success',
       errors: [],
     })
-    const requester = { ...from, principal: principalOf(account) }
+    const requester = { ...from, principal: principalOf(account), groups: account.aclGroups }
     const result = await services.audit.operation(requester, operation, attempt, outcomeOf)
     if (result instanceof CommonError) throw result
     return result

@@ -1,7 +1,10 @@
 // The users who log in through the identity provider. Each has an ordinary entry, so that roles, policies, ACLs and the
-// revocation of tokens work as for any user. The first login creates it, and every login replaces its roles.
+// revocation of tokens work as for any user. The first login creates it, and every login replaces its roles
+// and groups.
 
 import {
+  claimAt,
+  groupsIn,
   type IdentityProvider,
   parseRoleMapping,
   scramKey,
@@ -9,6 +12,7 @@ import {
 } from '../../../broker/api/service-port.ts'
 import { ABSENT, type Entry, put } from '../../../broker/coordinator/catalog/entries.ts'
 import { SCRAM_HASHES } from '../../../client/connection/sasl/scram-keys.ts'
+import { GROUPS_CLAIM, type Groups } from '../../../protocol/acl.ts'
 import { ROLES } from '../../caller.ts'
 import { CommonError } from '../../errors.ts'
 import type { Identity } from '../identity.ts'
@@ -25,7 +29,10 @@ export interface ProviderAccount {
   readonly name: string
   readonly issuer: string
   readonly subject: string
+  /** The names that are mapped to roles. */
   readonly groups: readonly unknown[]
+  /** The groups that ACLs name, which may come from another claim. */
+  readonly aclGroups: Groups
 }
 
 const denial = (message: string) => new CommonError('denied', message)
@@ -41,12 +48,9 @@ export function accountOf({ services }: Identity, provider: IdentityProvider, cl
     throw denial(`The identity provider has not verified the address ${name}.`)
   }
   const groups = claimAt(claims, services.config.get('milena.service.oidc.groups.claim.name'))
-  return { name, issuer, subject: String(claims['sub']), groups: [groups].flat() }
+  const aclGroups = groupsIn(claims, services.config.get(GROUPS_CLAIM))
+  return { name, issuer, subject: String(claims['sub']), groups: [groups].flat(), aclGroups }
 }
-
-/** A claim's own name may contain dots, as a URL does. */
-const claimAt = (claims: TokenClaims, path: string): unknown =>
-  claims[path] ?? path.split('.').reduce<unknown>((value, name) => Object(value)[name], claims)
 
 /**
  * Rejects with CommonError if the name belongs to somebody else. The provider may admit more people to the console than
@@ -89,12 +93,12 @@ export async function admit(
   untilMs: number,
 ): Promise<Entry<User>> {
   const { catalog, host } = identity.services
-  const { name, issuer, subject } = account
+  const { name, issuer, subject, aclGroups: groups } = account
   const id = newId(host.random)
   await identity.change(() => {
     const known = userOf(identity, account)
     if (grants.length === 0) return known?.value.grants.length ? [withoutRoles(known)] : []
-    const provider = { issuer, subject, untilMs: Math.max(untilMs, known?.value.provider?.untilMs ?? 0) }
+    const provider = { issuer, subject, groups, untilMs: Math.max(untilMs, known?.value.provider?.untilMs ?? 0) }
     if (known !== undefined) return [put(USERS, known.key, { ...known.value, grants, provider }, known.revision)]
     if (catalog.list(USERS).length >= MAX_USERS) throw denial(`The limit of ${MAX_USERS} users is reached.`)
     return [put(USERS, id, { ...NEW_USER, name, grants, provider }, ABSENT), put(USER_NAMES, name, id, ABSENT)]

@@ -1,8 +1,9 @@
 // Decides whether a schedule's owner may send to its queue at present.
 
 import { BROKER } from '../../../broker/api/service-port.ts'
+import { NO_GROUPS } from '../../../protocol/acl.ts'
 import { includesRole } from '../../caller.ts'
-import { PROJECTS, principalOf, roleOf, USERS } from '../../identity/user-store.ts'
+import { groupsOf, PROJECTS, principalOf, roleOf, USERS } from '../../identity/user-store.ts'
 import type { QueueNode } from '../context.ts'
 import { type Queue, topicOf } from '../definition.ts'
 import { ACTIONS } from '../policies.ts'
@@ -46,5 +47,7 @@ function requesterOf(node: QueueNode, schedule: Schedule) {
   const { owner, projectId } = schedule
   const principal = owner.id === BROKER.principal ? owner.id : principalOf({ name: ownerName(node, schedule) })
   const address = { clientHost: owner.host, clientPort: 0, listener: '', clientId: null }
-  return { ...address, principal, auditProjectId: projectId, user: owner, project: { id: projectId } }
+  const user = node.services.catalog.get(USERS, owner.id)?.value
+  const groups = user === undefined ? NO_GROUPS : groupsOf(user)
+  return { ...address, principal, groups, auditProjectId: projectId, user: owner, project: { id: projectId } }
 }

@@ -6,7 +6,7 @@ import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { includesRole } from '../../caller.ts'
 import { CommonError, ResourceError } from '../../errors.ts'
-import { PROJECTS, principalOf, roleOf, USERS } from '../../identity/user-store.ts'
+import { groupsOf, PROJECTS, principalOf, roleOf, USERS } from '../../identity/user-store.ts'
 import type { Principal } from '../access.ts'
 import { type QueueNode, topicImage } from '../context.ts'
 import { deadLetterQueueOf } from '../dead-letter-queues.ts'
@@ -184,7 +184,7 @@ export class MoveRun {
       throw new CommonError('denied', 'The user who started the task no longer has the role that it needs.')
     }
     const address = { clientHost: host, clientPort: 0, listener: '', clientId: null }
-    const requester = { ...address, principal: principalOf(user), auditProjectId: projectId }
+    const requester = { ...address, principal: principalOf(user), groups: groupsOf(user), auditProjectId: projectId }
     return { ...requester, user: { id: userId }, project: { id: projectId } }
   }
 

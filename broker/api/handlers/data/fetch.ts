@@ -110,7 +110,8 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
   }
   const rack = request.rackId
   const aclChangeCount = mayRead === null ? null : changeCount
-  session?.setReader({ limits, follower, rack, principal: call.principal, clientHost: call.clientHost, aclChangeCount })
+  const { principal, groups, clientHost } = call
+  session?.setReader({ limits, follower, rack, principal, groups, clientHost, aclChangeCount })
   delayed = services.fetches.prepare(targets, limits, follower, respond, mayRead)
   if (selectsByRack && follower === null && rack !== '' && rack !== services.config.get('broker.rack')) {
     chooseNearestReplicas(targets, { rack, listener: call.listener }, services.metadata.image.brokers)

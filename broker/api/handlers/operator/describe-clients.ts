@@ -1,7 +1,7 @@
 // DescribeClients, inside MilenaCall. It needs Describe on the cluster, and names only resources that the caller may
 // describe. A tenant of an instance does not see the operator's listener.
 
-import { CLUSTER_NAME } from '../../../../protocol/acl.ts'
+import { NO_GROUPS } from '../../../../protocol/acl.ts'
 import { bytesPerSecond, DescribeClients } from '../../../../protocol/messages/cluster/describe-clients.ts'
 import { type ClientIdentity, type ClientRefusal, claimsToBeBroker } from '../../../network/clients/client.ts'
 import type { ClientRecord } from '../../../network/clients/client-history.ts'
@@ -68,7 +68,7 @@ export const describeClients = served(DescribeClients, async ({ services, access
 function isBroker({ authorizer }: Services, identity: ClientIdentity): boolean {
   const { user, address } = identity
   if (user === null || !claimsToBeBroker(identity) || authorizer.isTenant(user)) return false
-  return authorizer.decide({ principal: user, clientHost: address }, 'clusterAction', 'cluster', CLUSTER_NAME).isAllowed
+  return authorizer.mayActAsBroker({ principal: user, groups: NO_GROUPS }, address)
 }
 
 const searchedText = ({ clientId, softwareName, softwareVersion, user, address }: ClientIdentity): string =>

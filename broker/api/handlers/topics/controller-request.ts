@@ -28,17 +28,22 @@ export async function askController<Name extends ControllerApi>(
   name: Name,
   request: RequestOf<Name>,
   onNoResponse: (fault: ApiError) => ResponseInputOf<Name>,
-  options: Omit<ControllerSendOptions, 'timeoutMs'>,
+  options: Omit<ControllerSendOptions, 'timeoutMs' | 'needsGroups'>,
 ): Promise<ResponseInputOf<Name>> {
   if (isLate(name, request)) return onNoResponse(TIMED_OUT)
+  const needsGroups = options.client !== undefined && services.authorizer.needsGroups(options.client)
   try {
-    const response = await services.controller.send(name, request, { ...options, timeoutMs: timeoutOf(request) })
+    const response = await services.controller.send(name, request, {
+      ...options,
+      needsGroups,
+      timeoutMs: timeoutOf(request),
+    })
     await services.metadata.catchUp(CATCH_UP_MS)
     return response
   } catch (error) {
     if (error instanceof TooManyRecords) return onNoResponse(apiError(ErrorCode.UNKNOWN_SERVER_ERROR, error.message))
     if (error instanceof Superseded) return onNoResponse(apiError(ErrorCode.NOT_LEADER_OR_FOLLOWER, error.message))
-    if (error instanceof EnvelopeRefused) return onNoResponse(refusalOf(error))
+    if (error instanceof EnvelopeRefused) return onNoResponse(refusalOf(error, needsGroups))
     if (!(error instanceof NotCommitted)) throw error
     services.host.logger.warn('the controller did not respond', { api: name, error: error.message })
     return onNoResponse(TIMED_OUT)
@@ -50,8 +55,14 @@ function timeoutOf(request: object): number {
   return Math.min(MAX_TIMEOUT_MS, Math.max(MIN_TIMEOUT_MS, wanted))
 }
 
+const IGNORES_GROUPS = apiError(
+  ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+  "The controller cannot apply the ACLs of this client's groups, because it is Kafka's or of an earlier release.",
+)
+
 /** Other errors concern the forwarding broker, and would mislead its client. */
-function refusalOf({ errorCode, message }: EnvelopeRefused): ApiError {
+function refusalOf({ errorCode, message }: EnvelopeRefused, needsGroups: boolean): ApiError {
+  if (needsGroups && errorCode === ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE) return IGNORES_GROUPS
   const isClients = errorCode === ErrorCode.UNSUPPORTED_VERSION
   return apiError(isClients ? ErrorCode.UNSUPPORTED_VERSION : ErrorCode.UNKNOWN_SERVER_ERROR, message)
 }
@@ -88,6 +99,6 @@ export function forwarded<Name extends ControllerApi & ApiName>(
 }
 
 /** For topics that the broker creates on behalf of a client that sent another request. */
-export function creatingClient({ clientId, clientHost, principal }: RequestContext): ForwardedClient {
-  return { apiVersion: apis.CreateTopics.maxVersion, clientId, clientHost, principal }
+export function creatingClient({ clientId, clientHost, principal, groups }: RequestContext): ForwardedClient {
+  return { apiVersion: apis.CreateTopics.maxVersion, clientId, clientHost, principal, groups }
 }

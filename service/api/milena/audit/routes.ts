@@ -81,6 +81,7 @@ function viewOf({ userStore }: AdminContext, event: AuditEvent) {
   return {
     offset: String(offset),
     ...same,
+    groups: [...event.groups],
     project_id: project,
     project_name: project === null ? null : (userStore.project(project)?.value.name ?? null),
     client_host: clientHost,

@@ -22,6 +22,7 @@ const Event = Type.Object({
   outcome: Outcome,
   principal: Text,
   user: Text,
+  groups: Type.Array(Type.String(), { description: "The Group: principals of the user's token" }),
   project_id: Text,
   project_name: Text,
   client_host: Text,

@@ -7,6 +7,9 @@ import { type AclEntry, createAcls, deleteAcls, listAcls } from '../../../../cli
 import { parseCidr } from '../../../../host/ip-address.ts'
 import {
   describeAcl,
+  EVERY_USER,
+  GROUP_PREFIX,
+  NO_GROUPS,
   OPERATION,
   type Operation,
   PATTERN_TYPE,
@@ -18,6 +21,7 @@ import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
+import { groupsOf } from '../../../identity/user-store.ts'
 import { type AdminContext, authorize, catchUp, explanationOf } from '../context.ts'
 import { foldingMembers, foldingQuery, foldQueues } from '../queue-folding.ts'
 import { Ownership } from '../topics/ownership.ts'
@@ -28,7 +32,11 @@ const ACLS = '/milena/v1/acls'
 const keysOf = <Key extends string>(table: Readonly<Record<Key, number>>) =>
   Type.Unsafe<Key>({ type: 'string', enum: Object.keys(table) })
 const Text = Type.String({ minLength: 1, maxLength: 4096 })
-const Principal = Type.String({ pattern: '^[^:]+:.', maxLength: 4096, description: 'Type:name, such as User:alice' })
+const Principal = Type.String({
+  pattern: '^[^:]+:.',
+  maxLength: 4096,
+  description: 'Type:name, such as User:alice or Group:sales',
+})
 
 const AclView = Type.Object({
   permission: keysOf(PERMISSION),
@@ -56,6 +64,13 @@ const AccessDecision = Type.Object({
   acl: nullable(AclView),
 })
 export type AccessDecision = Static<typeof AccessDecision>
+
+/** A group stands for a member without ACLs of its own. A user of single sign-on has the groups of its latest login. */
+function subjectOf({ userStore }: AdminContext, principal: string) {
+  if (principal.startsWith(GROUP_PREFIX)) return { principal: EVERY_USER, groups: [principal] }
+  const user = principal.startsWith('User:') ? userStore.userNamed(principal.slice('User:'.length)) : undefined
+  return { principal, groups: user === undefined ? NO_GROUPS : groupsOf(user.value) }
+}
 
 function viewOf(acl: AclEntry | ReturnType<typeof describeAcl>) {
   const { resourceType, patternType, resourceName, ...same } = acl
@@ -113,8 +128,9 @@ export const aclRoutes = (context: AdminContext): Route[] => [
     handle: async ({ caller, body: { acls, force } }) => {
       authorize(context, caller, 'alter', 'cluster')
       const entries = acls.map(entryOf)
+      const hasGroups = context.services.authorizer.usesGroups
       // The controller accepts any text, but a deny that matches nobody would look like protection.
-      const [mistake] = force ? [] : entries.flatMap((entry) => aclMistake(entry) ?? [])
+      const [mistake] = force ? [] : entries.flatMap((entry) => aclMistake(entry, hasGroups) ?? [])
       if (mistake !== undefined) throw invalid(`The ACL would have no effect: ${mistake}.`)
       await createAcls(context.localClient.as(caller), entries)
       await catchUp(context)
@@ -150,7 +166,7 @@ export const aclRoutes = (context: AdminContext): Route[] => [
       authorize(context, caller, 'describe', 'cluster')
       const { principal, host: clientHost = '127.0.0.1', operation, resource_type: type, resource_name: name } = query
       if (!isAddress(clientHost)) throw invalid(`The host ${clientHost} is not an IP address.`)
-      const access = new Access(context.services, { ...caller, principal, clientHost }, 'REST')
+      const access = new Access(context.services, { ...caller, ...subjectOf(context, principal), clientHost }, 'REST')
       const decision =
         operation === 'create' && type === 'topic'
           ? access.decideTopicCreation(name)
