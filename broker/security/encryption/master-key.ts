@@ -10,12 +10,17 @@ import { TRANSIT_URL, Transit } from './transit.ts'
 
 const KEY_TEXT = 'milena.encryption.key'
 
+export const hasMasterKey = (config: BrokerConfig): boolean =>
+  (config.get(KEY_TEXT) ?? config.get(KEY_FILE) ?? config.get(TRANSIT_URL)) !== null
+
 export class MasterKey {
+  readonly isConfigured: boolean
   readonly #file: KeyFile | null
   readonly #transit: Transit | null
 
   /** Throws KeyUnavailable for settings that cannot work, so that they stop the start. */
   constructor(host: Host, config: BrokerConfig) {
+    this.isConfigured = hasMasterKey(config)
     const [text, url] = [config.get(KEY_TEXT), config.get(TRANSIT_URL)]
     const path = text === null ? config.get(KEY_FILE) : KEY_TEXT
     this.#file = path === null ? null : new KeyFile(host, path, text)
@@ -23,10 +28,6 @@ export class MasterKey {
     if (config.get('milena.encryption.enable') && !this.isConfigured) {
       throw new KeyUnavailable(`milena.encryption.enable=true needs ${KEY_FILE} or ${TRANSIT_URL}`)
     }
-  }
-
-  get isConfigured(): boolean {
-    return this.#file !== null || this.#transit !== null
   }
 
   get isRemote(): boolean {

@@ -1,6 +1,7 @@
 // Secrets that a node has to read back from the catalog: sealed where a master key is configured, else clear.
 
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { hasMasterKey } from './master-key.ts'
 import type { Secrets } from './secrets.ts'
 
 const CLEAR = 'clear:'
@@ -9,9 +10,6 @@ interface SecretServices {
   readonly config: BrokerConfig
   readonly encryption: { readonly secrets: Secrets }
 }
-
-export const hasMasterKey = (config: BrokerConfig): boolean =>
-  (config.get('milena.encryption.key.file') ?? config.get('milena.encryption.transit.url')) !== null
 
 /** `context` names the secret's entry. Rejects with KeyUnavailable. */
 export async function storeSecret({ config, encryption }: SecretServices, secret: string, context: string) {
