@@ -8,6 +8,7 @@
 // closure. Quotas and the request log cost one boolean check each when they are off. Source: RequestHandlerHelper,
 // RequestChannel.Request.
 
+import { isSameSecret } from '../../client/connection/sasl/scram-keys.ts'
 import type { Chunk, FilePart } from '../../host/file-part.ts'
 import type { Groups } from '../../protocol/acl.ts'
 import { type Api, apis } from '../../protocol/apis.ts'
@@ -17,7 +18,6 @@ import { type RequestHeader, ResponseHeader } from '../../protocol/messages/head
 import { REFUSING_ERRORS } from '../../protocol/refusal-kinds.ts'
 import type { Writer } from '../../protocol/writer.ts'
 import type { RefusedPartitions } from '../data/produce/refused-partitions.ts'
-import { isSameSecret } from '../metadata/broker-proof.ts'
 import { ErrorCounts } from '../metrics/error-counts.ts'
 import type { ApiMetrics } from '../metrics/request-metrics.ts'
 import type { Traffic } from '../network/clients/traffic.ts'

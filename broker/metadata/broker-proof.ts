@@ -1,6 +1,7 @@
 // How a broker shows another one that a write to a reserved topic is its own, also where nobody is authenticated: by
 // the random incarnation id of its registration, which is in the metadata log and in no response to a client.
 
+import { isSameSecret } from '../../client/connection/sasl/scram-keys.ts'
 import type { MetadataImage } from './image.ts'
 
 const PREFIX = '__milena_broker:'
@@ -13,13 +14,6 @@ export function brokerProof({ brokers }: MetadataImage, nodeId: number): string 
 
 export function isBrokerProof(image: MetadataImage, text: string | null): boolean {
   if (text === null || !text.startsWith(PREFIX)) return false
-  return isSameSecret(brokerProof(image, Number.parseInt(text.slice(PREFIX.length), 10)), text)
-}
-
-/** The comparison takes constant time. */
-export function isSameSecret(expected: string | null, text: string): boolean {
-  if (expected?.length !== text.length) return false
-  let difference = 0
-  for (let index = 0; index < text.length; index++) difference |= text.charCodeAt(index) ^ expected.charCodeAt(index)
-  return difference === 0
+  const expected = brokerProof(image, Number.parseInt(text.slice(PREFIX.length), 10))
+  return expected !== null && isSameSecret(expected, text)
 }

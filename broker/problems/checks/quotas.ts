@@ -1,7 +1,7 @@
 // Clients that a quota or a limit of the broker holds back most of the time. They get no error, only slow responses.
 
+import { isSameSecret } from '../../../client/connection/sasl/scram-keys.ts'
 import { printable } from '../../../host/logging/log-line.ts'
-import { isSameSecret } from '../../metadata/broker-proof.ts'
 import { truncated } from '../../network/clients/client.ts'
 import type { Throttling } from '../../network/quotas/quotas.ts'
 import { check, nodeSubject } from '../condition.ts'

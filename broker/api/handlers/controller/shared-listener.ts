@@ -5,9 +5,9 @@
 // A node that shares the listener only with its own cores takes them only with its key as the client id. Without an
 // authorizer, any client could otherwise read the metadata log, which holds secrets and the brokers' proofs.
 
+import { isSameSecret } from '../../../../client/connection/sasl/scram-keys.ts'
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { METADATA_TOPIC_ID } from '../../../../protocol/internal-topics.ts'
-import { isSameSecret } from '../../../metadata/broker-proof.ts'
 import type { ControlServices, Services } from '../../services.ts'
 import type { Call, HandlerRow, RequestContext } from '../handler.ts'
 
