@@ -32,8 +32,8 @@ export const appliesTo = (operation: AclEntry['operation'], type: AclEntry['reso
   operation === 'all' || OPERATIONS[type].includes(operation)
 
 /**
- * Looks at the principal, the host and the resource, as far as they are given. `hasGroups` is false if the cluster reads
- * no groups from tokens.
+ * Looks at the principal, the host and the resource, as far as they are given. `hasGroups` is false if the cluster
+ * reads no groups from tokens.
  */
 export function aclMistake({ principal, host, ...resource }: AclQuery, hasGroups = true): string | null {
   return (
@@ -93,8 +93,9 @@ function principalMistake(principal: string): string | null {
   if (principal === USER + WILDCARD) return null
   if (principal.startsWith(USER)) return userNameMistake(principal.slice(USER.length))
   const [type = '', ...name] = principal.split(':')
-  if (type !== 'Group' && /^groups?$/i.test(type.trim()))
+  if (type !== 'Group' && /^groups?$/i.test(type.trim())) {
     return `has the type '${type}'; write ${GROUP_PREFIX}${name.join(':')}`
+  }
   const meant = /^users?$/i.test(type.trim()) ? name.join(':') : principal
   return `has the type '${type}', but every login has the type User; write ${USER}${meant}`
 }

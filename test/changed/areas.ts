@@ -33,7 +33,7 @@ const REAL_CLUSTERS = [
   'rolling upgrade',
 ]
 const RELEASES = ['package', 'released', 'rolling upgrade']
-const SECURITY = ['logins', 'TLS', 'secured cluster']
+const SECURITY = ['logins', 'ACLs of groups', 'TLS', 'secured cluster']
 const REST = ['REST clients', 'SQS clients', 'console', 'released surface']
 const QUEUES = ['REST clients', 'SQS clients', 'share group']
 const DEPLOYMENT = ['Helm chart', 'alert rules']
@@ -95,7 +95,7 @@ export const AREAS: Readonly<Record<string, Area>> = {
   },
   'broker/api/handlers/authorization': {
     tests: ['conformance/acls', 'broker/security', 'broker/api', 'broker', 'service'],
-    steps: ['conformance', 'logins', 'secured cluster', 'dedicated instances'],
+    steps: ['conformance', 'logins', 'ACLs of groups', 'secured cluster', 'dedicated instances'],
   },
   'broker/api/voter-dispatch.ts': {
     tests: ['broker/api', 'broker/security', 'broker/controller', 'system'],

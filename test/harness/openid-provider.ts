@@ -14,8 +14,15 @@ const TOKEN_SECONDS = 50 * 365 * 86_400
 const PAGE = `<!doctype html><html lang="en"><title>Provider</title><link rel="icon" href="data:,">
 <form><label>Account <input name="account"></label><button>Sign in</button></form>`
 
-/** `authMethod` is the only way in which a client can authenticate at the provider. */
-export async function startOpenIdProvider(consoleUrl: string, authMethod = 'client_secret_basic') {
+/**
+ * `authMethod` is the only way in which a client can authenticate at the provider. Each of `applications` gets access
+ * tokens for Kafka with the secret `NAME-secret`; they have the claims of its account, and last for its `seconds`.
+ */
+export async function startOpenIdProvider(
+  consoleUrl: string,
+  authMethod = 'client_secret_basic',
+  applications: readonly string[] = [],
+) {
   /** The claims of each account, by its id. An unknown id cancels the login. */
   const accounts = new Map<string, object>()
   const { privateKey } = await generateKeyPair('ES256', { extractable: true })
@@ -31,6 +38,13 @@ export async function startOpenIdProvider(consoleUrl: string, authMethod = 'clie
         redirect_uris: [`${consoleUrl}/`],
         id_token_signed_response_alg: 'ES256',
       },
+      ...applications.map((name) => ({
+        client_id: name,
+        client_secret: `${name}-secret`,
+        grant_types: ['client_credentials'],
+        response_types: [],
+        id_token_signed_response_alg: 'ES256',
+      })),
     ],
     clientAuthMethods: [authMethod],
     jwks: { keys: [await exportJWK(privateKey)] },
@@ -38,8 +52,22 @@ export async function startOpenIdProvider(consoleUrl: string, authMethod = 'clie
     pkce: { required: () => true },
     claims: { profile: ['preferred_username', 'groups'], email: ['email', 'email_verified'] },
     conformIdTokenClaims: false,
-    features: { devInteractions: { enabled: false } },
+    features: {
+      devInteractions: { enabled: false },
+      clientCredentials: { enabled: true },
+      resourceIndicators: {
+        defaultResource: (_context, { clientId }) => (clientId === CLIENT_ID ? undefined : 'urn:kafka'),
+        getResourceServerInfo: () => ({
+          scope: '',
+          audience: 'kafka',
+          accessTokenFormat: 'jwt',
+          jwt: { sign: { alg: 'ES256' } },
+        }),
+      },
+    },
+    extraTokenClaims: (_context, { clientId }) => accounts.get(clientId),
     ttl: {
+      ClientCredentials: (_context, { clientId }) => accounts.get(clientId)?.seconds ?? 600,
       IdToken: TOKEN_SECONDS,
       AuthorizationCode: 600,
       AccessToken: 600,
@@ -79,6 +107,14 @@ export async function startOpenIdProvider(consoleUrl: string, authMethod = 'clie
       'milena.service.url': consoleUrl,
       'milena.service.oidc.client.id': CLIENT_ID,
       'milena.service.oidc.client.secret': CLIENT_SECRET,
+    },
+
+    async accessToken(application: string): Promise<string> {
+      const headers = { authorization: `Basic ${btoa(`${application}:${application}-secret`)}` }
+      const body = new URLSearchParams({ grant_type: 'client_credentials' })
+      const response = await fetch(`${issuer}/token`, { method: 'POST', headers, body })
+      if (!response.ok) throw new Error(`no token for ${application}: ${await response.text()}`)
+      return (await response.json()).access_token
     },
 
     sign: (claims: object, key = privateKey) =>

@@ -6,6 +6,7 @@ import '../../service/identity/oidc/logins.ts'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { decodeJwt, generateKeyPair } from 'jose'
 import t from 'tap'
+import { BrokerConfig } from '../../broker/config/broker-config.ts'
 import { checkProperties } from '../../broker/config/properties.ts'
 import { MILENA_FEATURE } from '../../broker/metadata/features.ts'
 import { NetworkError } from '../../host/network.ts'
@@ -227,7 +228,7 @@ t.test('no login begins or ends while a node of release 0.2 is registered', asyn
 
 t.test('groups may be in a nested claim, and an address must not be marked as unverified', async (t) => {
   const groupsOf = (path: string, claims: object) => {
-    const services = { config: new Map([['milena.service.oidc.groups.claim.name', path]]) }
+    const services = { config: new BrokerConfig({ 'milena.service.oidc.groups.claim.name': path }) }
     return accountOf({ services }, { nameClaim: 'email' }, { email: 'ada@example.com', ...claims }).groups
   }
   t.strictSame(groupsOf('realm_access.roles', { realm_access: { roles: ['ops'] } }), ['ops'])

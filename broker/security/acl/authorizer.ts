@@ -125,7 +125,7 @@ export class Authorizer {
     return this.#aclChangeCount + (this.source?.changeCount ?? 0)
   }
 
-  /** Whether the ACLs of groups apply. One broker's setting is enough, or members could evade a denial at the others. */
+  /** Whether the ACLs of groups apply. One broker's setting is enough, so that no node lets a denied member in. */
   get usesGroups(): boolean {
     if (!this.isEnabled) return false
     const { brokers } = this.#metadata.image

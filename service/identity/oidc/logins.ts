@@ -87,7 +87,7 @@ export class ProviderLogins {
   async #ready(): Promise<void> {
     await this.#identity.ready()
     const { authorizer, metadata } = this.#identity.services
-    // Such a node would accept the token, and ignore its user's groups or let the user create passwords and access keys.
+    // Such a node would accept the token, and ignore its user's groups or let the user create credentials.
     if (awaitsUpgrade(metadata.image.brokers, authorizer.usesGroups ? 'groupAcls' : 'singleSignOn')) {
       throw unavailable('Single sign-on is available once all nodes have been upgraded.')
     }

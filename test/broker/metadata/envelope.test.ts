@@ -15,7 +15,11 @@ t.test("a request is forwarded in an older controller's version, unless that wou
 t.test("an older controller's error for one feature reaches a client whose version has no results", async (t) => {
   const error = { errorCode: ErrorCode.INVALID_UPDATE_VERSION, errorMessage: 'too high' }
   const response = { errorCode: ErrorCode.NONE, results: [{ feature: 'metadata.version', ...error }] }
-  const services = { controller: { send: async () => response }, metadata: { catchUp: async () => true } }
+  const services = {
+    authorizer: { needsGroups: () => false },
+    controller: { send: async () => response },
+    metadata: { catchUp: async () => true },
+  }
   t.match(await updateFeatures.handle(services, {}, { apiVersion: 2 }), error)
   t.strictSame(await updateFeatures.handle(services, {}, { apiVersion: 1 }), response)
 })

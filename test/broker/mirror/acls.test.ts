@@ -109,7 +109,10 @@ t.test(
     await add(source, 'allow * read topic *')
     await source.run(createAcls, [{ ...aclOf('deny * read topic bi*'), principal: 'RedpandaRole:guests' }])
     await copyAcls(world)
-    t.match(messagesOf(await world.promote()), /error ACLs: .*only users.*: RedpandaRole:guests on topic bi\*/)
+    t.match(
+      messagesOf(await world.promote()),
+      /error ACLs: .*only the denials of users.*: RedpandaRole:guests on topic bi\*/,
+    )
     t.same(await linesOf(target), ['allow * read topic orders'])
   },
 )

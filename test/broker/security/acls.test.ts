@@ -58,7 +58,14 @@ t.test('a decision names its reason and its ACL, and only super users pass befor
   const config = new BrokerConfig({ ...SECURED, 'allow.everyone.if.no.acl.found': 'true' })
   const services = { authorizer: new Authorizer(config, metadata), audit: NO_AUDIT, metadata }
   const decide = (user: string, type: 'topic' | 'group', name: string) => {
-    const caller = { principal: `User:${user}`, clientHost: '127.0.0.1', clientPort: 1, listener: 'X', clientId: null }
+    const caller = {
+      principal: `User:${user}`,
+      groups: [],
+      clientHost: '127.0.0.1',
+      clientPort: 1,
+      listener: 'X',
+      clientId: null,
+    }
     const { isAllowed, reason, acl } = new Access(services, caller, 'test').decide('read', type, name)
     return [isAllowed, reason, acl?.resourceName]
   }

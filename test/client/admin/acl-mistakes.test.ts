@@ -10,7 +10,11 @@ t.test('an entry that can match nobody has a reason with the remedy', async (t) 
   const cases: [AclQuery, RegExp][] = [
     [{ principal: 'system:serviceaccount:shop:intern' }, /write User:system:serviceaccount:shop:intern$/],
     [{ principal: 'user:ada' }, /write User:ada$/],
-    [{ principal: 'Group:admins' }, /type 'Group'/],
+    [{ principal: 'Role:admins' }, /type 'Role'/],
+    [{ principal: 'group:admins' }, /write Group:admins/],
+    [{ principal: 'Group:team-*' }, /no wildcard/],
+    [{ principal: 'Group:a,Group:b' }, /is a list/],
+    [{ principal: 'Group:a', permission: 'allow', operation: 'clusterAction', resourceType: 'cluster' }, /only a user/],
     [{ principal: 'User:User:ada' }, /leave that out/],
     [{ principal: 'User: ada' }, /blank/],
     [{ principal: 'User:ada\r' }, /blank/],

@@ -14,6 +14,7 @@ export const flow: Flow = async (tools) => {
     'listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0',
     `milena.service.listeners=${url}`,
     'milena.service.oidc.roles=platform:admin',
+    'milena.acl.groups.claim.name=groups',
   ])
   try {
     await logIn(tools, provider, url)
@@ -60,6 +61,21 @@ async function logIn(
     await grace.sees('Users of single sign-on have no access keys.')
     await grace.open('/scram-users')
     await grace.sees('Log in as a local user to create one.')
+  })
+
+  await step('an ACL is created for a group, and decides for its member', async () => {
+    await grace.open('/acls')
+    await page.getByRole('button', { name: 'Create ACLs' }).click()
+    const dialog = page.getByRole('dialog')
+    await dialog.getByLabel('Principal', { exact: true }).fill('Group:platform')
+    await dialog.getByLabel('Resource name', { exact: true }).fill('leads')
+    await grace.inspect('group-form')
+    await dialog.locator('[type=submit]').click()
+    await page.getByRole('cell', { name: 'Group:platform', exact: true }).waitFor()
+    await grace.open('/acls/why?principal=User:grace@example.com&resource_name=leads')
+    await grace.sees('This ACL decides:')
+    await grace.sees('Group:platform')
+    await grace.inspect('group-decision')
   })
 
   await step('a callback that this tab has not asked for logs nobody in', async () => {
