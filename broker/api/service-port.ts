@@ -17,6 +17,7 @@ import type { BrokerProducer } from '../data/produce/broker-producer.ts'
 import type { Cancellation } from '../delivery/cancel/cancellation.ts'
 import type { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import type { Delay } from '../delivery/delay/delay.ts'
+import type { Jobs } from '../delivery/jobs/jobs.ts'
 import type { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
 import type { SharePartitions } from '../delivery/share/share-partitions.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
@@ -56,7 +57,9 @@ export type { SendResult } from '../data/produce/broker-producer.ts'
 export type { TopicQuota } from '../data/produce/produce.ts'
 export type { Outcome as UniqueOutcome } from '../delivery/deduplication/calls.ts'
 export { fingerprintOf } from '../delivery/deduplication/signed-id.ts'
+export { MAX_CLOCK_SKEW_MS, MAX_ID_SIZE, messageIdOf, storedId, timeOfId } from '../delivery/jobs/message-id.ts'
 export { MAX_LISTED_KEYS } from '../delivery/sessionless/calls.ts'
+export { isRetrying } from '../delivery/sessionless/describe-in-flight.ts'
 export { holderOf } from '../delivery/sessionless/holders.ts'
 export { faultTextsOf } from '../metadata/broker-health.ts'
 export { automaticMoves, brokerNotes } from '../metadata/controller-notes.ts'
@@ -126,6 +129,7 @@ export interface ServicePort {
   readonly sessionless: SessionlessDelivery
   /** Cancels messages by their ids, and lists the cancelled offsets. */
   readonly cancellation: Cancellation
+  readonly jobs: Jobs
   /** Gives the settings that are in force for a share group, and appends a batch exactly once. */
   readonly shares: Pick<SharePartitions, 'settingsOf' | 'setQueueLock' | 'copySender'>
   /** Reads a share group's stored progress in a partition. */

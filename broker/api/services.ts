@@ -29,6 +29,7 @@ import type { ValidationQueue } from '../data/produce/validation-queue.ts'
 import type { Cancellation } from '../delivery/cancel/cancellation.ts'
 import type { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import type { Delay } from '../delivery/delay/delay.ts'
+import type { Jobs } from '../delivery/jobs/jobs.ts'
 import type { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
 import type { SharePartitions } from '../delivery/share/share-partitions.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
@@ -138,6 +139,7 @@ export interface Services extends ControlServices {
   /** Receives and acknowledges in share groups without a session, wherever the partitions are led. */
   readonly sessionless: SessionlessDelivery
   readonly cancellation: Cancellation
+  readonly jobs: Jobs
   /** Writes records that did not come in a Produce request. */
   readonly producer: BrokerProducer
   readonly deduplication: Deduplication

@@ -17,6 +17,8 @@ import { ValidationQueue } from '../data/produce/validation-queue.ts'
 import { Cancellation } from '../delivery/cancel/cancellation.ts'
 import { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import { Delay } from '../delivery/delay/delay.ts'
+import { IdSearch } from '../delivery/jobs/id-search.ts'
+import { Jobs } from '../delivery/jobs/jobs.ts'
 import { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
 import { createSharePartitions } from '../delivery/share/share-services.ts'
 import { GroupStalls } from '../metrics/group-stalls.ts'
@@ -89,6 +91,8 @@ export function createServices(
     consumerMemory,
     followerMemory,
   })
+  const { partitions } = sessionless
+  const jobParts = { host, metadata, replicas, calls, shares, delay, partitions, search: new IdSearch(host) }
   const services: Services = {
     ...controlServices,
     ...producing,
@@ -112,15 +116,8 @@ export function createServices(
     producer,
     deduplication,
     delay,
-    cancellation: new Cancellation({
-      host,
-      metadata,
-      replicas,
-      calls,
-      shares,
-      delay,
-      partitions: sessionless.partitions,
-    }),
+    cancellation: new Cancellation(jobParts),
+    jobs: new Jobs(jobParts),
     mirrors: new MirrorsOnDemand(),
     problems: new Problems({ host, nodeId, metadata, privateCalls: calls }),
     storageLimit,

@@ -16,6 +16,9 @@ const QUEUE_TOPIC = /^k-[0-9a-f]{32}-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
 /** Whether the name is one that service/queues/definition.ts gives to the topic of a queue. */
 export const isQueueTopic = (name: string): boolean => QUEUE_TOPIC.test(name)
 
+export const isQueueInlet = (name: string): boolean =>
+  name.endsWith(INLET_SUFFIX) && isQueueTopic(name.slice(0, -INLET_SUFFIX.length))
+
 const QUEUE_GROUP = /g-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/
 
 /** As `isQueueTopic`, for a queue's group and for the group of its dead letters, which has any prefix. */

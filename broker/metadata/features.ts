@@ -104,6 +104,7 @@ const CAPABILITIES = {
   schedules: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
   sharingHandles: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
   jobControl: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
+  jobs: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
   changingVoters: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
   groupAcls: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
 } as const

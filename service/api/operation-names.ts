@@ -22,6 +22,11 @@ export const OPERATIONS: Readonly<Record<string, Readonly<Record<string, string>
     acknowledgeMessages: `POST ${GROUP}/ack`,
     cancelMessages: `POST ${QUEUE}/messages/cancel`,
   },
+  Jobs: {
+    getJob: `GET ${QUEUE}/jobs/{job_id}`,
+    listJobs: `GET ${GROUP}/jobs`,
+    retryJobs: `POST ${GROUP}/jobs/retry`,
+  },
   Queues: {
     createQueue: `POST ${V2}/queues`,
     listQueues: `GET ${V2}/queues`,

@@ -6,13 +6,14 @@ import { MAX_LOCK_DURATION_MS } from '../../protocol/share-record-state.ts'
 import { owningGroup } from '../../protocol/subscribers.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { invalid, unavailable } from '../errors.ts'
-import type { GroupIds } from './access.ts'
+import type { GroupIds, QueueGroup } from './access.ts'
 import { type QueueContext, requireJobControl } from './context.ts'
 import { judgeLateDeletions } from './dead-letter-search.ts'
 import type { Queue } from './definition.ts'
 import { checkDuration, deadLettersOf, messagesOf } from './delivery.ts'
 import { QueueError } from './errors.ts'
 import { decodeHandles, HANDLE_KEY, type Handle } from './handles.ts'
+import { outlastingRetention } from './postponements.ts'
 import { settingsOf } from './settings.ts'
 
 /** In bytes. A longer reason is cut, because refusing it would lose the failure. */
@@ -68,7 +69,10 @@ export async function acknowledge(
   const found = await context.access.readyGroup(caller, action, ids)
   caller.confirm()
   const expected = action === 'AckMessages' ? messagesOf(context, found) : deadLettersOf(context, found)
-  checkPostponements(context, entries)
+  const refused = await refusedPostponements(context, found, entries)
+  if (refused.length > 0) {
+    throw invalid('The message would expire while it is postponed, and the queue has no dead letters to keep it.')
+  }
   if (entries.some(({ status }) => status === 'reject')) {
     if (action === 'AckDeadLetters') throw invalid('A dead letter cannot be rejected.')
     if (found.queue.maxConsumeCount === null) throw new QueueError('dead-letters-disabled')
@@ -99,10 +103,22 @@ export async function acknowledge(
   return { confirmedCount: (stop < 0 ? ordered.length : stop) + single.length - unconfirmed.length, unconfirmed }
 }
 
-function checkPostponements(context: QueueContext, entries: readonly Acknowledgement[]): void {
-  if (entries.some((entry) => entry.status === 'release' && entry.delayMs)) {
-    requireJobControl(context, 'A message can be postponed')
-  }
+async function refusedPostponements(context: QueueContext, found: QueueGroup, entries: readonly Acknowledgement[]) {
+  const asked = entries.flatMap((entry) =>
+    entry.status === 'release' && entry.delayMs ? { entry, delayMs: entry.delayMs } : [],
+  )
+  if (asked.length > 0) requireJobControl(context, 'A message can be postponed')
+  if (asked.length === 0 || found.queue.maxConsumeCount !== null) return []
+  const handles = handlesOf(
+    context,
+    asked.map(({ entry }) => entry),
+  )
+  const postponements = asked.flatMap((one, at) => {
+    const handle = handles[at]
+    return handle && isOf(messagesOf(context, found), handle) ? { ...one, handle } : []
+  })
+  const outlasting = await outlastingRetention(context, found.queue, postponements)
+  return outlasting.map(({ entry }): Acknowledgement => entry)
 }
 
 function refusalOf(outcomes: readonly AcknowledgementOutcome[]): Error {
@@ -165,7 +181,7 @@ export async function acknowledgeEach(
   return outcomes
 }
 
-/** After `no-dead-letters`, which refuses a rejection, the message is still locked. */
+/** After `no-dead-letters`, which refuses a rejection or a postponement, the message is still locked. */
 export type RepeatableOutcome = AcknowledgementOutcome | 'no-dead-letters'
 
 /**
@@ -178,9 +194,10 @@ export async function acknowledgeRepeatably(
   ids: GroupIds,
   entries: readonly Acknowledgement[],
 ): Promise<RepeatableOutcome[]> {
-  const { queue } = await context.access.readyGroup(caller, 'AckMessages', ids)
-  checkPostponements(context, entries)
-  const isRefused = ({ status }: Acknowledgement) => status === 'reject' && queue.maxConsumeCount === null
+  const found = await context.access.readyGroup(caller, 'AckMessages', ids)
+  const refused = await refusedPostponements(context, found, entries)
+  const isRefused = (entry: Acknowledgement) =>
+    refused.includes(entry) || (entry.status === 'reject' && found.queue.maxConsumeCount === null)
   const allowed = entries
     .filter((entry) => !isRefused(entry))
     .map((entry) =>

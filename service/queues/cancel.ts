@@ -1,12 +1,11 @@
 // Cancels messages by the ids that their sends have returned, through broker/delivery/cancel.
 
 import { inletName } from '../../broker/metadata/derived-topics.ts'
-import type { ConsumedRecord } from '../../client/records/record.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { CANCELLATIONS_ID } from '../../protocol/share-record-state.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { invalid } from '../errors.ts'
-import { applied, type QueueContext, requireJobControl, topicImage } from './context.ts'
+import { applied, type QueueContext, type QueueNode, requireJobControl, topicImage } from './context.ts'
 import { isKafkaMode, type Queue, topicOf } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
 import { atEachLeader } from './leaders.ts'
@@ -32,21 +31,26 @@ export async function cancelMessages(
   )
   await applied(context, queue)
   const groupIds = queue.groups.map(({ id }) => id)
-  const results = new Map<string, 'cancelled' | 'too_late'>()
-  // The topics are asked in the order in which messages pass through them, so that none slips from one into the next.
-  for (const name of [inletName(topicOf(queue)), topicOf(queue)]) {
-    const found = await atEachLeader(context, caller, name, 'The messages may not be cancelled', (topic, index) =>
-      services.cancellation.cancel(topic, index, groupIds, ids),
+  const cancelIn = (name: string, ids: string[], includesEnded: boolean) =>
+    atEachLeader(context, caller, name, 'The messages may not be cancelled', (topic, index) =>
+      services.cancellation.cancel(topic, index, { groupIds, ids, includesEnded }),
     )
-    for (const id of found.flatMap(({ cancelled }) => cancelled)) results.set(id, 'cancelled')
-    // A message that a move task has brought back has the same id as its ended original.
-    for (const id of found.flatMap(({ tooLate }) => tooLate)) if (!results.has(id)) results.set(id, 'too_late')
+  // The topics are asked in the order in which messages pass through them, so that none slips from one into the next.
+  const found = await cancelIn(inletName(topicOf(queue)), ids, false)
+  found.push(...(await cancelIn(topicOf(queue), ids, false)))
+  const idsIn = (list: 'cancelled' | 'tooLate' | 'redriven') => new Set(found.flatMap((result) => result[list]))
+  const [cancelled, tooLate, redriven] = [idsIn('cancelled'), idsIn('tooLate'), idsIn('redriven')]
+  // An id counts as cancelled only once all its records are, such as the ended original of a redriven message.
+  const partly = [...cancelled].filter((id) => tooLate.has(id) || redriven.has(id))
+  if (partly.length > 0) {
+    for (const id of partly) tooLate.delete(id)
+    for (const result of await cancelIn(topicOf(queue), partly, true)) for (const id of result.tooLate) tooLate.add(id)
   }
-  return ids.map((id) => results.get(id) ?? 'not_found')
+  return ids.map((id) => (tooLate.has(id) ? 'too_late' : cancelled.has(id) ? 'cancelled' : 'not_found'))
 }
 
 /** Resolves to a test for the records of the queue's topic or inlet. Throws ServiceError. */
-export async function cancelledTest(context: QueueContext, queue: Queue, name = topicOf(queue)) {
+export async function cancelledTest(context: QueueNode, queue: Queue, name = topicOf(queue)) {
   const topic = queue.hasCancellations ? topicImage(context, name) : null
   const lists = topic?.partitions.map(async (_state, index) => {
     const offsets = await context.services.cancellation.list(topic, index)
@@ -54,7 +58,8 @@ export async function cancelledTest(context: QueueContext, queue: Queue, name = 
     return offsets
   })
   const byPartition = await Promise.all(lists ?? [])
-  return ({ partition, offset }: ConsumedRecord): boolean => byPartition[partition]?.has(Number(offset)) === true
+  return ({ partition, offset }: { readonly partition: number; readonly offset: number | bigint }): boolean =>
+    byPartition[partition]?.has(Number(offset)) === true
 }
 
 /** Since the queue's creation; undefined while a coordinator does not respond. */

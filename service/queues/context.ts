@@ -48,8 +48,10 @@ export async function applied({ store }: QueueContext, { id, version }: Queue): 
 }
 
 /** Release 0.6 would deliver paused, postponed and cancelled messages. `what` begins the error's message. */
-export function requireJobControl({ services }: QueueNode, what: string): void {
-  if (awaitsUpgrade(services.metadata.image.brokers, 'jobControl')) {
+export const requireJobControl = (node: QueueNode, what: string): void => requireUpgrade(node, 'jobControl', what)
+
+export function requireUpgrade({ services }: QueueNode, capability: 'jobControl' | 'jobs', what: string): void {
+  if (awaitsUpgrade(services.metadata.image.brokers, capability)) {
     throw unavailable(`${what} once all nodes have been upgraded.`)
   }
 }

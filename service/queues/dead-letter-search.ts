@@ -1,7 +1,7 @@
 // Finds out whether messages that a group is done with have become dead letters. The delivery state forgets how a
 // message has ended, but it ends only after its dead letter is committed.
 
-import { BROKER } from '../../broker/api/service-port.ts'
+import { BROKER, MAX_CLOCK_SKEW_MS } from '../../broker/api/service-port.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { ConsumedRecord } from '../../client/records/record.ts'
 import { scan } from '../messages/scan.ts'
@@ -10,15 +10,12 @@ import type { Handle } from './handles.ts'
 import { originOf } from './message-format.ts'
 import { MAX_LOCK_DURATION_MS } from './settings.ts'
 
-/** Between the clocks of the message's leader and of the dead letters' leader. */
-const MAX_CLOCK_SKEW_MS = 60_000
-
 interface Position {
   readonly partition: number
   readonly offset: number
 }
 
-/** Resolves to the origin and offset of each message's letter. The search covers about 8 MiB from `sinceMs` on. */
+/** Resolves to each message's letter. The search covers about 8 MiB from `sinceMs` on. */
 export async function findDeadLetters(
   { localClient }: QueueContext,
   topic: string,
@@ -27,7 +24,7 @@ export async function findDeadLetters(
 ) {
   const isOf = ({ partition, offset }: Position, origin: ReturnType<typeof originOf>) =>
     origin.partition === partition && origin.message_offset === offset
-  const present = (letter: ConsumedRecord) => ({ ...originOf(letter), offset: Number(letter.offset) })
+  const present = (letter: ConsumedRecord) => letter
   const accepts = (letter: ConsumedRecord) => {
     const origin = originOf(letter)
     return messages.some((message) => isOf(message, origin))
@@ -35,7 +32,7 @@ export async function findDeadLetters(
   const since = Math.max(0, Math.floor(sinceMs) - MAX_CLOCK_SKEW_MS)
   const request = { order: 'oldest', from_time: since, limit: messages.length } as const
   const found = await scan(localClient.as(BROKER), topic, request, { accepts, present })
-  const letters = messages.map((message) => found.messages.find((letter) => isOf(message, letter)))
+  const letters = messages.map((message) => found.messages.find((letter) => isOf(message, originOf(letter))))
   return { letters, isComplete: found.cursor === null }
 }
 

@@ -1,6 +1,6 @@
 // Receives from a share group. A queue's messages and a group's dead letters differ only in their subscription.
 
-import { awaitsUpgrade } from '../../broker/api/service-port.ts'
+import { awaitsUpgrade, messageIdOf } from '../../broker/api/service-port.ts'
 import type { LockedRecord, ReceiveOptions, Subscription } from '../../broker/delivery/sessionless/calls.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { MAX_LOCK_DURATION_MS } from '../../protocol/share-record-state.ts'
@@ -43,6 +43,7 @@ export interface Selection {
 
 export interface Received {
   readonly record: LockedRecord
+  readonly id: string
   /** Acknowledges the message at any node. */
   readonly handle: string
 }
@@ -113,7 +114,8 @@ async function lock(
       records.length > 1 && !awaitsUpgrade(metadata.image.brokers, 'sharingHandles')
         ? encodeSharingHandles(key, subscription, records, poll.lockDurationMs)
         : records.map((record) => encodeHandle(key, subscription, record, poll.lockDurationMs))
-    return records.map((record, at) => ({ record, handle: handles[at]! }))
+    const topic = metadata.image.topics.byId(subscription.topicId)?.name ?? ''
+    return records.map((record, at) => ({ record, id: messageIdOf(topic, record), handle: handles[at]! }))
   }
   if (errorCode === ErrorCode.GROUP_MAX_SIZE_REACHED) throw new QueueError('too-many-subscribers')
   throw kafkaFailure('Messages cannot be read', errorCode)

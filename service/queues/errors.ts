@@ -15,6 +15,7 @@ type Reason =
   | 'attempts-range'
   | 'attempts-need-dead-letters'
   | 'unknown-schedule'
+  | 'unknown-job'
   | 'unknown-tag'
   | 'tag-repeated'
   | 'tag-value-missing'

@@ -5,7 +5,7 @@
 //   headers   dms.attributes   the attributes' JSON text
 //             dms.key          the key again; a record's key is the message's only with this header
 //             dms.tag          one for each label
-//             dms.id           the message's id, if the sender asked for one or gave a de-duplication id
+//             dms.id           the message's id (broker/delivery/jobs/message-id.ts)
 //             dms.deduplication.id      the sender's de-duplication id, only to be shown
 //             dms.deduplication.stamp   what the broker recognizes a duplicate by
 

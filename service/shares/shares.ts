@@ -30,6 +30,7 @@ const POOLS = {
   unverified_bodies: { what: 'memory for signed request bodies', capacity: () => 32 * MIB },
   responses: { what: 'memory for unread responses', capacity: () => 64 * MIB },
   searches: { what: 'searches of messages', capacity: () => 16 },
+  job_lookups: { what: 'look-ups of jobs by their ids', capacity: () => 1000 },
   dead_letter_changes: { what: 'resends and discards of dead letters', capacity: () => 32 },
   audit_searches: { what: 'searches of the audit trail', capacity: () => 8 },
   instance_queries: { what: "queries of instances' messages", capacity: () => 8 },

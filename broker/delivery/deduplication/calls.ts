@@ -73,7 +73,11 @@ export const ReadInletSignedIds = privateCall(
   'ReadInletStamps',
   V0,
   { ...SESSION, from: float64(), end: float64() },
-  { errorCode: int16(), next: float64(), signedIds: array({ text: string(), offset: float64() }) },
+  {
+    errorCode: int16(),
+    next: float64(),
+    signedIds: array({ text: string(), offset: float64(), hasTimedId: bool({ tag: 0 }) }),
+  },
 )
 
 /** `isRefused`: the batch is certainly not in the log. */

@@ -10,6 +10,7 @@ import { editHeaders } from '../../../protocol/records/headers.ts'
 import { ID_HEADER, SIGNED_ID_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { Appended } from '../../data/produce/produce-to-leader.ts'
 import { hasInlet, inletName } from '../../metadata/derived-topics.ts'
+import { awaitsUpgrade } from '../../metadata/features.ts'
 import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
 import {
@@ -56,6 +57,8 @@ export class PartitionIds {
   #appendedEnd = 0
   /** The appends to the inlet that are in flight, by the fingerprints in them. */
   readonly #inFlight = new Map<string, Promise<unknown>>()
+  /** The messages that were sent until this time have ids of version 4, as release 0.7 makes them. */
+  #untimedUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(parts: DeduplicationParts, partition: Partition, target: Target) {
     this.target = target
@@ -130,7 +133,7 @@ export class PartitionIds {
   async #confirm(known: ReadonlyMap<string, First>, outcomes: Map<string, Outcome>): Promise<void> {
     const errorCode = await whenCommitted(this.#parts, this.#partition, this.#appendedEnd)
     for (const [fingerprint, { sentAtMs, offset }] of known) {
-      const { messageId } = sign(this.target, { fingerprint, sentAtMs })
+      const { messageId } = sign(this.target, { fingerprint, sentAtMs }, this.#idVersionAt(sentAtMs))
       outcomes.set(fingerprint, { ...failed(errorCode), messageId, offset })
     }
   }
@@ -183,7 +186,10 @@ export class PartitionIds {
   /** The batch of new messages, and what to do when it has been appended. */
   #sign(messages: readonly UniqueMessage[]) {
     const sentAtMs = Math.floor(this.#parts.host.clock.now())
-    const signed = messages.map(({ fingerprint }) => sign(this.target, { fingerprint, sentAtMs }))
+    // The next leader has to give a duplicate the same id.
+    if (awaitsUpgrade(this.#parts.metadata.image.brokers, 'jobs')) this.#noteUntimedId(sentAtMs)
+    const idVersion = this.#idVersionAt(sentAtMs)
+    const signed = messages.map(({ fingerprint }) => sign(this.target, { fingerprint, sentAtMs }, idVersion))
     const records = messages.map(({ key, value, encodedHeaders }, at) => {
       const added = [
         { key: ID_HEADER, value: Buffer.from(signed[at]!.messageId) },
@@ -204,6 +210,14 @@ export class PartitionIds {
         }
       },
     }
+  }
+
+  #idVersionAt(sentAtMs: number): 4 | 7 {
+    return sentAtMs > this.#untimedUntilMs ? 7 : 4
+  }
+
+  #noteUntimedId(sentAtMs: number): void {
+    this.#untimedUntilMs = Math.max(this.#untimedUntilMs, sentAtMs)
   }
 
   /** The inlet is read first: it deletes a record only after the record has been committed in the partition. */
@@ -246,9 +260,10 @@ export class PartitionIds {
   /** A signed id occurs again in a released message and in a resent dead letter, and counts once. */
   #restore(signedIds: readonly StoredSignedId[]): void {
     const expiredUntilMs = this.#expiredUntilMs
-    for (const { text, offset } of signedIds) {
+    for (const { text, offset, hasTimedId } of signedIds) {
       const signedId = verify(this.target, text)
       if (signedId === null || signedId.sentAtMs <= expiredUntilMs) continue
+      if (!hasTimedId) this.#noteUntimedId(signedId.sentAtMs)
       if (signedId.sentAtMs > (this.index.find(signedId.fingerprint)?.sentAtMs ?? 0)) this.index.add(signedId, offset)
     }
   }

@@ -11,15 +11,21 @@ import { type AppendResult, appendError } from '../../../storage/log/append-resu
 import { whenKeysLoaded } from '../../../storage/log-cipher.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { scan } from '../delay/source-log.ts'
+import { readStoredId } from '../jobs/message-id.ts'
 import { WAIT_MS } from './calls.ts'
 import type { DeduplicationParts } from './parts.ts'
 import { readSignedId } from './signed-id.ts'
 
 const ONLY_ON_DISK = Number.POSITIVE_INFINITY
+/** In the text of a UUID. */
+const VERSION_POSITION = 14
+const DIGIT_SEVEN = 0x37
 
 export interface StoredSignedId {
   readonly text: string
   readonly offset: number
+  /** The message's id is a UUID of version 7. */
+  readonly hasTimedId: boolean
 }
 
 export function ledPartition({ metadata, replicas }: DeduplicationParts, topicId: string, index: number) {
@@ -71,8 +77,9 @@ export async function readSignedIds({ host }: DeduplicationParts, partition: Par
   const start = Math.max(from, partition.log.logStartOffset)
   if (start >= end) return { next: end, signedIds }
   const next = await scan(partition, start, end, ({ offset }, headers) => {
+    const hasTimedId = readStoredId(headers)?.[VERSION_POSITION] === DIGIT_SEVEN
     const text = readSignedId(headers)
-    if (text !== null) signedIds.push({ text, offset })
+    if (text !== null) signedIds.push({ text, offset, hasTimedId })
     return true
   })
   return { next, signedIds }

@@ -37,14 +37,17 @@ const digestOf = (secret: string, text: string): string => sha256(`${secret} ${t
 export const fingerprintOf = ({ secret, topicId }: Signer, parts: readonly string[]): string =>
   digestOf(secret, `fingerprint ${topicId} ${JSON.stringify(parts)}`).slice(0, FINGERPRINT_LENGTH)
 
-/** The value of the header, and the id of the message as a version 4 UUID. */
-export function sign({ secret, topicId }: Signer, { fingerprint, sentAtMs }: SignedId) {
-  const signed = VERSION + fingerprint + sentAtMs.toString(16).padStart(TIME_LENGTH, '0')
+/** The value of the header, and the id of the message as a UUID. Release 0.7 makes those of version 4. */
+export function sign({ secret, topicId }: Signer, { fingerprint, sentAtMs }: SignedId, idVersion: 4 | 7 = 7) {
+  const time = sentAtMs.toString(16).padStart(TIME_LENGTH, '0')
+  const signed = VERSION + fingerprint + time
   const digest = digestOf(secret, `stamp ${topicId} ${signed}`)
   const digits = (from: number, length: number) => digest.slice(from, from + length)
+  const head = idVersion === 7 ? time : digest
+  const tail = `${idVersion}${digits(12, 3)}-a${digits(16, 3)}-${digits(20, 12)}`
   return {
     text: signed + digits(32, MAC_LENGTH),
-    messageId: `${digits(0, 8)}-${digits(8, 4)}-4${digits(12, 3)}-a${digits(16, 3)}-${digits(20, 12)}`,
+    messageId: `${head.slice(0, 8)}-${head.slice(8, 12)}-${tail}`,
   }
 }
 

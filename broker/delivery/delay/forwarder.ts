@@ -108,8 +108,8 @@ export class Forwarder implements PartitionWatcher {
     this.selector = move.newSelector()
     this.#key = moveKey(source.topicId, source.index, target.id)
     this.#warnings = new LogRateLimiter(parts.host.clock)
-    this.#keys = new WaitingKeys(parts, source)
     this.#cancelled = parts.shares.cancelledIn(source)
+    this.#keys = new WaitingKeys(parts, source, this.#cancelled)
     source.watch(this)
     void this.#run()
   }
@@ -145,7 +145,12 @@ export class Forwarder implements PartitionWatcher {
     const waiting = records.filter((record) => isIndexed(record.offset) && !isMoved(cursor, record))
     this.#cancelled.add(waiting.map(({ offset }) => offset))
     for (const { due } of waiting) index.onCancelled(due)
-    return records.every((record) => this.#cancelled.has(record.offset) || isMoved(this.#keys.moved, record))
+    return records.every((record) => this.#cancelled.has(record.offset) || this.hasMoved(record))
+  }
+
+  /** Whether an inlet's record is known to be committed in the target, or dropped. */
+  hasMoved(record: Pick<DueEntry, 'due' | 'offset'>): boolean {
+    return isMoved(this.#keys.moved, record)
   }
 
   findWaiting(keyHashes: readonly number[], wantsLease: boolean): Promise<WaitingKeysResult> {

@@ -5,13 +5,23 @@ import { earliestTime } from '../../../host/earliest-time.ts'
 import type { Host } from '../../../host/host.ts'
 import type { RecordInput } from '../../../protocol/records/builder.ts'
 import { storedDueTime, withoutDelayHeaders } from '../../../protocol/records/delay-headers.ts'
+import { editHeaders } from '../../../protocol/records/headers.ts'
+import { ID_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { RecordReader } from '../../../protocol/records/varint.ts'
 import { type Cursor, NO_PROGRESS } from '../../coordinator/moves/progress.ts'
+import { isQueueInlet } from '../../metadata/derived-topics.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { CancelledRecords } from '../cancel/cancelled-records.ts'
+import { idAt, readStoredId } from '../jobs/message-id.ts'
 import { type DueEntry, isBefore } from './due-heap.ts'
 import { DueIndex } from './due-index.ts'
 import type { Selector, Step } from './selector.ts'
 import { type SourceRecord, scan, stableEnd } from './source-log.ts'
+
+/** The bytes of the header with the id, which a queue's record gets if it has none. */
+const ID_HEADER_SIZE = 44
+/** A record that comes closer than this to the limit of a batch has no room for that header. */
+const MIN_ROOM = 256
 
 export class InletSelector implements Selector {
   readonly index: DueIndex
@@ -19,6 +29,7 @@ export class InletSelector implements Selector {
   readonly #host: Host
   readonly #partition: Partition
   readonly #cancelled: CancelledRecords
+  readonly #addsIds: boolean
   /** Below the cursor's `seen` while the index is being built again. -1 before `open`. */
   #indexedEnd = -1
 
@@ -26,6 +37,7 @@ export class InletSelector implements Selector {
     this.#host = host
     this.#partition = partition
     this.#cancelled = cancelled
+    this.#addsIds = isQueueInlet(partition.topic)
     this.index = new DueIndex(host, partition, cancelled)
   }
 
@@ -75,14 +87,22 @@ export class InletSelector implements Selector {
     this.index.dropRunsBelow(floor)
   }
 
-  convert({ key, value, encodedHeaders }: SourceRecord): RecordInput {
-    return { key, value, encodedHeaders: withoutDelayHeaders(encodedHeaders) }
+  /** A message without a stored id keeps the one that it has had in the inlet. */
+  convert({ key, value, offset, timestamp, encodedHeaders: stored }: SourceRecord): RecordInput {
+    const { topic, index, log } = this.#partition
+    const encodedHeaders = withoutDelayHeaders(stored)
+    const room = log.config.maxMessageBytes - (key?.length ?? 0) - (value?.length ?? 0) - stored.length
+    if (!this.#addsIds || room < MIN_ROOM || readStoredId(new RecordReader(stored, 0, stored.length)) !== null) {
+      return { key, value, encodedHeaders }
+    }
+    const id = { key: ID_HEADER, value: Buffer.from(idAt(topic, { partition: index, offset, timestamp })) }
+    return { key, value, encodedHeaders: editHeaders(encodedHeaders, [], [id]) }
   }
 
   /** False if the step is full. */
   #release(step: Step, { due, offset, size }: DueEntry): boolean {
     if (this.#cancelled.has(offset)) step.hasDropped = true
-    else if (step.add(offset, size)) step.dueTimes.push(due)
+    else if (step.add(offset, this.#addsIds ? size + ID_HEADER_SIZE : size)) step.dueTimes.push(due)
     else return false
     return true
   }

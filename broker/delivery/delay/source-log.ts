@@ -17,7 +17,8 @@ const READ_SIZE = 256 * 1024
 /** Wanted records that lie further apart are read one batch at a time. */
 const NEAR_OFFSETS = 32
 
-export type SourceRecord = RecordInput & { readonly encodedHeaders: Uint8Array }
+export type SourceRecord = RecordInput &
+  Pick<VisitedRecord, 'offset' | 'timestamp'> & { readonly encodedHeaders: Uint8Array }
 
 /** `size` counts key, value and headers. False: stop before this record. */
 export type Visit = (record: VisitedRecord, headers: RecordReader, size: number) => boolean
@@ -73,9 +74,9 @@ export async function recordsAt(
   return [...found.values()].filter((record) => record !== null)
 }
 
-function copyOf({ key, value, timestamp }: VisitedRecord, headers: RecordReader, size: number) {
+function copyOf({ key, value, offset, timestamp }: VisitedRecord, headers: RecordReader, size: number) {
   const encodedHeaders = copyHeaders(headers, size - (key?.length ?? 0) - (value?.length ?? 0))
-  return { key: key && new Uint8Array(key), value: value && new Uint8Array(value), timestamp, encodedHeaders }
+  return { key: key && new Uint8Array(key), value: value && new Uint8Array(value), offset, timestamp, encodedHeaders }
 }
 
 /**

@@ -9,6 +9,7 @@ import { type Cursor, NO_PROGRESS } from '../../coordinator/moves/progress.ts'
 import { isKafka } from '../../metadata/features.ts'
 import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
+import type { CancelledRecords } from '../cancel/cancelled-records.ts'
 import { keyHashOf } from '../share/key-index.ts'
 import { ReadInletEpoch, type WaitingKeysResult, waitingKeysResult } from './calls.ts'
 import { isMoved } from './due-heap.ts'
@@ -20,13 +21,15 @@ import { scan } from './source-log.ts'
 const SLOTS = 16_384
 const CALL_TIMEOUT_MS = 1000
 
-type Entry = Pick<Cursor, 'due' | 'offset'>
+/** `isAlone`: no earlier record of the slot was waiting, so cancelling this one frees the slot. */
+type Entry = Pick<Cursor, 'due' | 'offset'> & { readonly isAlone: boolean }
 
 export class WaitingKeys {
   /** The records that are committed in the target. */
   moved = NO_PROGRESS.cursor
   readonly #parts: DelayParts
   readonly #inlet: Partition
+  readonly #cancelled: CancelledRecords
   readonly #leaderEpoch: number
   /** An earlier leader may have confirmed the records up to here. */
   readonly #inheritedEnd: number
@@ -39,7 +42,8 @@ export class WaitingKeys {
   /** This broker has led the inlet at this time, on the monotonic clock. */
   #verifiedAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(parts: DelayParts, inlet: Partition) {
+  constructor(parts: DelayParts, inlet: Partition, cancelled: CancelledRecords) {
+    this.#cancelled = cancelled
     this.#parts = parts
     this.#inlet = inlet
     this.#leaderEpoch = inlet.leaderEpoch
@@ -73,7 +77,8 @@ export class WaitingKeys {
   }
 
   #isWaiting(entry: Entry): boolean {
-    return !isMoved(this.moved, entry)
+    const isCancelled = entry.isAlone && this.#cancelled.has(entry.offset) && this.#cancelled.whenSaved === null
+    return !isCancelled && !isMoved(this.moved, entry)
   }
 
   async #read(): Promise<void> {
@@ -89,7 +94,8 @@ export class WaitingKeys {
         if (typeof due !== 'number') return true
         const before = this.#slots.get(slot)
         this.#slots.delete(slot)
-        this.#slots.set(slot, { due: before && this.#isWaiting(before) ? Math.max(due, before.due) : due, offset })
+        const isAlone = before === undefined || !this.#isWaiting(before)
+        this.#slots.set(slot, { due: isAlone ? due : Math.max(due, before.due), offset, isAlone })
         return true
       })
       if (budget.isOver) await budget.next()

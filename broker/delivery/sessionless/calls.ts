@@ -177,12 +177,27 @@ const inFlight = {
     expiresAtMs: float64(),
     /** 0 unless the run is available and waits for its retry. */
     dueAtMs: float64({ tag: 0 }),
+    /** The last reason that a holder gave. Only a response to a query has it. */
+    reason: string({ tag: 1 }),
   }),
   /** As protocol/share-removals.ts encodes them. Release 0.5 does not send them. */
   removals: bytes({ tag: 0, nullable: true, default: null }),
 }
 export type InFlight = Body<typeof inFlight>
-export const DescribeInFlight = privateCall('DescribeInFlight', V0, { ...subscription, partition: int32() }, inFlight)
+
+/** Asks for some runs from `firstOffset` on, instead of all. Release 0.7 ignores it. */
+const runQuery = {
+  firstOffset: float64({ tag: 0 }),
+  /** 0 without a query. */
+  maxRuns: int32({ tag: 1 }),
+  /** `running` or `retrying`, or empty for runs in any state. */
+  listed: string({ tag: 2 }),
+}
+export type RunQuery = Body<typeof runQuery>
+export const ALL_RUNS: RunQuery = { firstOffset: 0, maxRuns: 0, listed: '' }
+const describeRequest = { ...subscription, partition: int32(), ...runQuery }
+export type DescribeRequest = Body<typeof describeRequest>
+export const DescribeInFlight = privateCall('DescribeInFlight', V0, describeRequest, inFlight)
 
 const counts = {
   errorCode: int16(),

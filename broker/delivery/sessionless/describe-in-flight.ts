@@ -1,34 +1,58 @@
 // The delivery state of one partition as its leader has it, locks included.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { ACQUIRED } from '../../../protocol/share-record-state.ts'
+import { ACQUIRED, AVAILABLE } from '../../../protocol/share-record-state.ts'
 import { encodeRemovals } from '../../../protocol/share-removals.ts'
+import { type InFlightRun, indexFrom } from '../share/in-flight-run.ts'
 import { UNREADABLE } from '../share/share-partition.ts'
-import type { InFlight, InFlightCounts, Subscription } from './calls.ts'
+import type { DescribeRequest, InFlight, InFlightCounts, RunQuery, Subscription } from './calls.ts'
 import type { LeaderContext } from './leader-context.ts'
 
 export function inFlightError(errorCode: number): InFlight {
   return { errorCode, startOffset: -1, nextOffset: -1, runs: [], removals: null }
 }
 
-export async function describeInFlight(context: LeaderContext, of: Subscription, index: number): Promise<InFlight> {
-  const share = await context.partitions.open(of, index)
+export async function describeInFlight(context: LeaderContext, request: DescribeRequest): Promise<InFlight> {
+  const share = await context.partitions.open(request, request.partition)
   if (typeof share === 'number') return inFlightError(share)
   const { records } = share
   if (records === null) return inFlightError(share.errorCode)
   share.followLogStart()
   const { clock } = context.host
   const toWallClock = clock.now() - clock.monotonic()
-  const runs = records.runs.map(
-    ({ first, last, state, deliveryCount, memberId, lockedUntilMs, isWaiting, dueAtMs: dueMs }) => {
-      const expiresAtMs = state === ACQUIRED ? Math.round(lockedUntilMs + toWallClock) : 0
-      const dueAtMs = isWaiting ? Math.round(dueMs + toWallClock) : 0
-      return { firstOffset: first, lastOffset: last, state, deliveryCount, memberId, expiresAtMs, dueAtMs }
-    },
-  )
+  const runs =
+    request.maxRuns > 0
+      ? queryRuns(records.runs, request, toWallClock)
+      : records.runs.map((run) => describeRun(run, toWallClock))
   const removals = share.removals === undefined ? null : encodeRemovals(share.removals)
   return { errorCode: ErrorCode.NONE, startOffset: records.startOffset, nextOffset: records.nextOffset, runs, removals }
 }
+
+type Described = InFlight['runs'][number]
+
+function describeRun(run: InFlightRun, toWallClock: number): Described {
+  const { first: firstOffset, last: lastOffset, state, deliveryCount, memberId } = run
+  const expiresAtMs = state === ACQUIRED ? Math.round(run.lockedUntilMs + toWallClock) : 0
+  const dueAtMs = run.isWaiting ? Math.round(run.dueAtMs + toWallClock) : 0
+  return { firstOffset, lastOffset, state, deliveryCount, memberId, expiresAtMs, dueAtMs, reason: '' }
+}
+
+/** A run whose acknowledgement or move could still be undone is described as acquired. */
+function queryRuns(runs: readonly InFlightRun[], { firstOffset, maxRuns, listed }: RunQuery, toWallClock: number) {
+  const found: Described[] = []
+  for (let index = indexFrom(runs, firstOffset); index < runs.length && found.length < maxRuns; index++) {
+    const run = runs[index]!
+    const described = { ...describeRun(run, toWallClock), reason: run.reason }
+    const lock = { state: ACQUIRED, memberId: run.holderId, expiresAtMs: Math.round(run.lockedUntilMs + toWallClock) }
+    const shown = run.isPending || run.isMoving ? { ...described, ...lock, dueAtMs: 0 } : described
+    if (listed === '' || (listed === 'running' ? shown.state === ACQUIRED : isRetrying(shown))) found.push(shown)
+  }
+  return found
+}
+
+/** The run has failed or is postponed, whether or not its retry is due. */
+export const isRetrying = ({ state, deliveryCount, dueAtMs }: Described): boolean =>
+  state === AVAILABLE && (deliveryCount > 0 || dueAtMs > 0)
 
 export function countsError(errorCode: number): InFlightCounts {
   return { errorCode, available: 0, locked: 0, waiting: 0, isCopying: false, expired: 0 }

@@ -101,7 +101,7 @@ export class SessionlessDelivery {
     calls.serve(call.MoveRecords, (request) => move(context, request))
     calls.serve(call.ExemptRecords, async (request) => ({ errorCode: await exempt(context, shares, request) }))
     calls.serve(call.CountInFlight, (request) => countInFlight(context, request, request.partition))
-    calls.serve(call.DescribeInFlight, (request) => describeInFlight(context, request, request.partition))
+    calls.serve(call.DescribeInFlight, (request) => describeInFlight(context, request))
     calls.serve(call.ReadOldestWaiting, (request) => oldestWaiting(context, request, request.partition))
     calls.serve(call.ConfirmSettings, async (request) => ({ errorCode: await confirmSettings(context, request) }))
     calls.serve(call.DescribeKeys, (request) => describeKeys(context, request, request.partition))
@@ -266,9 +266,9 @@ export class SessionlessDelivery {
     return (await calls.toBroker(this.#leaderOf(of, partition), call.ConfirmSettings, request)) ?? UNAVAILABLE
   }
 
-  describe(of: Subscription, partition: number): Promise<InFlight> {
+  describe(of: Subscription, partition: number, query = call.ALL_RUNS): Promise<InFlight> {
     return this.#askLeader(of, partition, inFlightError, (leaderId) =>
-      this.#options.calls.toBroker(leaderId, call.DescribeInFlight, { ...of, partition }),
+      this.#options.calls.toBroker(leaderId, call.DescribeInFlight, { ...of, partition, ...query }),
     )
   }
 

@@ -183,6 +183,12 @@ export class InFlightRecords {
     return offset >= this.#nextOffset || kind === 'available' || kind === 'waiting'
   }
 
+  /** Whether the group is durably done with the record. */
+  hasEnded(offset: number): boolean {
+    const run = this.#runs.at(offset)
+    return run === undefined ? offset < this.#nextOffset : isCompleted(run)
+  }
+
   /** The stored state may be older than the cancellations. */
   followCancelled(cancelled: CancelledRecords): void {
     this.#cancelled = cancelled
@@ -480,6 +486,22 @@ export class InFlightRecords {
     return run.revision > 0 || run.isWaiting
   }
 
+  /** Whether `endWaits` would take any record from `from` to before `end`. */
+  hasRetries(from: number, end: number): boolean {
+    return this.#runs.runs.slice(this.#runs.indexFrom(from), this.#runs.indexFrom(end) + 1).some(isReturned)
+  }
+
+  /**
+   * Ends the retry delays of these records, or of all. Returns the first offsets of the runs to persist. Those include
+   * runs that are due already, because the write of an earlier call may have failed.
+   */
+  endWaits(offsets: readonly number[] | null): number[] {
+    const isMeant = (offset: number) => isReturned(this.#runs.at(offset))
+    const runs = offsets?.filter(isMeant).map((offset) => this.#single(offset)) ?? this.#runs.runs.filter(isReturned)
+    for (const run of runs) if (run.isWaiting) this.#runs.move(run, { kind: 'due' })
+    return runs.map(({ first }) => first)
+  }
+
   /** Makes the offset, which is in a run, a run of its own. */
   #single(offset: number): InFlightRun {
     return this.#runs.runs[this.#runs.isolate(this.#runs.indexFrom(offset), offset, offset)]!
@@ -642,7 +664,7 @@ export class InFlightRecords {
       const run = runs[index]!
       if (run.state !== state.AVAILABLE || run.isPending) continue
       this.#runs.isolate(index, run.first, endOffset - 1)
-      const next = makesLetters && run.deliveryCount > 0 ? state.ARCHIVING : state.ARCHIVED
+      const next = makesLetters && wasDelivered(run) ? state.ARCHIVING : state.ARCHIVED
       this.#runs.move(run, { kind: 'expire', state: next })
       ended.push(run)
     }
@@ -702,5 +724,12 @@ export class InFlightRecords {
     return this.isEmpty ? 0 : this.#nextOffset - this.#startOffset
   }
 }
+
+/** A release or a postponement does not count as a delivery, but a persisted one leaves a revision. */
+const wasDelivered = (run: InFlightRun): boolean => run.deliveryCount + run.releaseCount + run.revision > 0
+
+/** The record has come back from a worker, and is available or waits for its retry. */
+const isReturned = (run: InFlightRun | undefined): boolean =>
+  run?.state === state.AVAILABLE && !run.isPending && wasDelivered(run)
 
 const byOffset = (one: InFlightRun, other: InFlightRun): number => one.first - other.first

@@ -1,4 +1,4 @@
-// Gives a loaded share partition the order that its group's and its topic's settings ask for, and follows their changes.
+// Gives a loaded share partition the order that its group's and its topic's settings ask for, also as they change.
 
 import type { Host } from '../../../host/host.ts'
 import { AgeOrder } from './age-order.ts'

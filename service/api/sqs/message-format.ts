@@ -19,14 +19,7 @@ import { contentSizeOf, headerCountOf } from '../../../protocol/records/headers.
 import type { Header } from '../../../protocol/records/log-record.ts'
 import { KEY_HEADER } from '../../../protocol/records/queue-headers.ts'
 import { MAX_SHOWN_SIZE } from '../../http/record-text.ts'
-import {
-  ATTRIBUTES_HEADER,
-  headerText,
-  ID_HEADER,
-  lastValue,
-  type MessageRecord,
-  textHeader,
-} from '../../queues/message-format.ts'
+import { ATTRIBUTES_HEADER, ID_HEADER, lastValue, type MessageRecord, textHeader } from '../../queues/message-format.ts'
 import { MAX_MESSAGE_SIZE } from '../../queues/settings.ts'
 import { sentAtMsOf } from '../../queues/transfer/source.ts'
 import { type Attribute, isName, isNumber, isSqsText, isType } from './message-attributes.ts'
@@ -35,6 +28,8 @@ const DETAILS_HEADER = 'dms.sqs'
 const ESCAPE_PREFIX = 'dms.sqs.'
 /** Milena acts on headers with these names, so a sender of SQS must not be able to write them. */
 const RESERVED = /^(dms\.|__dlq\.|milena\.)/
+/** A Kafka producer can choose an id that SQS's clients would not take. */
+const MESSAGE_ID = /^[!-~]{1,100}$/
 /** Ten types with their names, and a trace header. */
 const MAX_DETAILS_SIZE = 32 * 1024
 /** Of a record from another API, which may have more than SQS allows a sender. */
@@ -83,7 +78,11 @@ export function recordOf(
 }
 
 /** `notices` are attributes that say how the message differs from the record. */
-export function messageOf(queueId: string, record: LockedRecord): Message & { readonly notices: Attribute[] } {
+export function messageOf(
+  queueId: string,
+  record: LockedRecord,
+  id: string,
+): Message & { readonly notices: Attribute[] } {
   const { headers, partition, offset, timestamp } = record
   const isTooLarge = record.isTruncated || contentSizeOf(record) > MAX_SHOWN_SIZE
   const whole = record.value ?? new Uint8Array(0)
@@ -97,9 +96,8 @@ export function messageOf(queueId: string, record: LockedRecord): Message & { re
   if (lacksAttributes || all.length > attributes.length || headerCountOf(record) > headers.length) {
     notices.push(textAttribute('milena.truncated', 'true'))
   }
-  const id = headerText(headers, ID_HEADER) ?? ''
   return {
-    id: /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(id) ? id : uuidOf([queueId, partition, offset, timestamp]),
+    id: MESSAGE_ID.test(id) ? id : uuidOf([queueId, partition, offset, timestamp]),
     body: isText ? value : Buffer.from(bufferOf(value).toString('base64')),
     attributes,
     notices,

@@ -108,8 +108,8 @@ function checkBetween(name: string, value: number | undefined, minimum: number, 
   throw invalidValue(name, value, `Must be between ${minimum} and ${maximum}, if provided.`)
 }
 
-function present(call: SqsCall, queue: Queue, asked: Asked, { record, handle }: Received) {
-  const message = messageOf(queue.id, record)
+function present(call: SqsCall, queue: Queue, asked: Asked, { record, id, handle }: Received) {
+  const message = messageOf(queue.id, record, id)
   const attributes = chosenAttributes(asked, message)
   return {
     MessageId: message.id,

@@ -7,7 +7,7 @@ import type { Queue } from '../../queues/definition.ts'
 import type { Outgoing } from '../../queues/outgoing.ts'
 import { send } from '../../queues/send.ts'
 import { MAX_MESSAGE_SIZE, settingsOf } from '../../queues/settings.ts'
-import { newUuid } from '../../uuid.ts'
+import { newMessageId } from '../../uuid.ts'
 import { isFifo, queueOfUrl } from './addresses.ts'
 import { applyEach, checkedEntries, onlyResult } from './batches.ts'
 import { invalidParameter, invalidValue, quoted, required, SqsFailure, sqsErrors } from './errors.ts'
@@ -101,7 +101,7 @@ function prepare({ context, caller, request }: SqsCall, queue: Queue, given: Ent
   const systemAttributes = parseSystemAttributes(given)
   checkOptions(queue, given)
   const message = {
-    id: newUuid(random),
+    id: newMessageId({ clock, random }),
     attributes,
     sender: caller.user.id,
     sentAtMs: Math.floor(clock.now()),

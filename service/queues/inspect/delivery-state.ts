@@ -1,6 +1,6 @@
 // What a group has done with each offset of a partition. Reading it locks nothing and counts no delivery.
 
-import type { InFlight, Subscription } from '../../../broker/delivery/sessionless/calls.ts'
+import type { InFlight, RunQuery, Subscription } from '../../../broker/delivery/sessionless/calls.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { firstEndingFrom } from '../../../protocol/offset-ranges.ts'
 import { LABEL_HEADER, ONLY_GROUP_HEADER } from '../../../protocol/records/queue-headers.ts'
@@ -22,16 +22,26 @@ export interface Delivery {
 }
 
 /** Throws ServiceError. */
-export async function shareState({ services }: QueueNode, of: Subscription, index: number): Promise<DeliveryState> {
-  const state = await services.sessionless.describe(of, index)
+export async function shareState(
+  { services }: QueueNode,
+  of: Subscription,
+  index: number,
+  query?: RunQuery,
+): Promise<DeliveryState> {
+  const state = await services.sessionless.describe(of, index, query)
   if (state.errorCode !== ErrorCode.NONE) throw kafkaFailure('The delivery state cannot be read', state.errorCode)
   return state
 }
 
 /** Throws ServiceError. */
-export async function groupState(context: QueueContext, target: QueueGroup, index: number): Promise<DeliveryState> {
+export async function groupState(
+  context: QueueContext,
+  target: QueueGroup,
+  index: number,
+  query?: RunQuery,
+): Promise<DeliveryState> {
   const position = await barePosition(context, target, index)
-  return position === null ? shareState(context, messagesOf(context, target), index) : atPosition(position)
+  return position === null ? shareState(context, messagesOf(context, target), index, query) : atPosition(position)
 }
 
 /** Consumer groups, broadcast groups and unused groups have only a position. null for others. Throws ServiceError. */
@@ -48,6 +58,9 @@ export async function barePosition(context: QueueContext, target: QueueGroup, in
 /** Whether a summary is that of a group which has no delivery state. */
 export const isUnused = ({ stateEpoch, startOffset }: { stateEpoch: number; startOffset: number }): boolean =>
   stateEpoch <= 0 && startOffset < 0
+
+/** The query that is enough for `deliveryOf` at one offset. */
+export const runAt = (offset: number): RunQuery => ({ firstOffset: offset, maxRuns: 1, listed: '' })
 
 function atPosition(position: number): DeliveryState {
   return { startOffset: Math.max(0, position), nextOffset: Math.max(0, position), runs: [], removals: null }

@@ -10,8 +10,9 @@ import { cancelledTest } from '../cancel.ts'
 import type { QueueContext } from '../context.ts'
 import { findDeadLetters } from '../dead-letter-search.ts'
 import { deadLettersOf } from '../delivery.ts'
+import { CANCELLED, type JobState, type JobStatus, letterStatus, openStatus, unknownStatus } from '../jobs/states.ts'
 import { settingsOf } from '../settings.ts'
-import { deliveryOf, groupState, isOpen, shareState, skipReason } from './delivery-state.ts'
+import { deliveryOf, groupState, isOpen, runAt, shareState, skipReason } from './delivery-state.ts'
 import { holderNames } from './locks.ts'
 
 export const FATES = [
@@ -25,92 +26,111 @@ export const FATES = [
   'unknown',
 ] as const
 
-const REMOVED: Readonly<Record<RemovalCause, Fate>> = {
+const FATE_OF: Readonly<Record<JobState, (typeof FATES)[number]>> = {
+  delayed: 'waiting',
+  waiting: 'waiting',
+  running: 'locked',
+  retrying: 'waiting',
+  done: 'acknowledged',
+  cancelled: 'skipped',
+  expired: 'expired',
+  dead: 'dead_letter',
+  skipped: 'skipped',
+  unknown: 'unknown',
+}
+
+const REMOVED: Readonly<Record<RemovalCause, JobStatus>> = {
   expired: { state: 'expired', detail: 'Its retention ended before a worker had acknowledged it.' },
   reset: { state: 'skipped', detail: 'The group was set to a position after it.' },
-  rejected: { state: 'skipped', detail: 'It has failed for good, and the group had no dead letters.' },
+  rejected: { state: 'dead', detail: 'It has failed for good, and the group had no dead letters.' },
   moved: { state: 'skipped', detail: 'A move task has taken it to another queue.' },
 }
 
-export interface Fate {
-  readonly state: (typeof FATES)[number]
-  /** For people. */
-  readonly detail: string
-  readonly delivery_count?: number
-  readonly holder?: string
-  readonly locked_until?: number
-  /** Only while the dead letter can be resent. */
-  readonly deadletter_offset?: number
+const FILTERED: Readonly<Record<'other group' | 'labels', JobStatus>> = {
+  'other group': { state: 'skipped', detail: "It is another group's redriven dead letter." },
+  labels: { state: 'skipped', detail: "Its labels do not match the group's rule." },
 }
 
-/** `maySeeLetters`: whether the caller may read the group's dead letters. */
+/** The result of a search for one record's dead letter; null if the caller may not read the dead letters. */
+export type Letters = { readonly letter: ConsumedRecord | undefined; readonly isComplete: boolean } | null
+
+interface Evidence {
+  readonly isCancelled: boolean
+  findLetter(): Promise<Letters>
+}
+
+/** The record's status under the names of fates. `maySeeLetters`: the caller may read the group's dead letters. */
 export async function fateOf(
   context: QueueContext,
   target: QueueGroup,
   record: ConsumedRecord,
   maySeeLetters: boolean,
-): Promise<Fate> {
+) {
+  const findLetter = async (): Promise<Letters> => {
+    if (!maySeeLetters) return null
+    const position = { partition: record.partition, offset: Number(record.offset) }
+    const topic = deadLettersOf(context, target).groupId
+    const { letters, isComplete } = await findDeadLetters(context, topic, [position], Number(record.timestamp))
+    return { letter: letters[0], isComplete }
+  }
   try {
-    return await findFate(context, target, record, maySeeLetters)
+    const isCancelled = (await cancelledTest(context, target.queue))(record)
+    return asFate(await statusOfRecord(context, target, record, { isCancelled, findLetter }))
   } catch (error) {
     if (!(error instanceof ServiceError || error instanceof ClientError)) throw error
-    return { state: 'unknown', detail: error.message }
+    return asFate(unknownStatus(error.message))
   }
 }
 
-async function findFate(context: QueueContext, target: QueueGroup, record: ConsumedRecord, maySeeLetters: boolean) {
+function asFate(status: JobStatus) {
+  const { state, detail, attempts, holder, next_at, deadletter_offset } = status
+  let fate = status === REMOVED.rejected ? 'skipped' : FATE_OF[state]
+  if (Object.values(FILTERED).includes(status)) fate = 'filtered'
+  const lockedUntil = state === 'running' ? next_at : undefined
+  return { state: fate, detail, holder, locked_until: lockedUntil, delivery_count: attempts, deadletter_offset }
+}
+
+/** Throws ServiceError or ClientError. */
+export async function statusOfRecord(
+  context: QueueContext,
+  target: QueueGroup,
+  record: ConsumedRecord,
+  { isCancelled, findLetter }: Evidence,
+): Promise<JobStatus> {
   const { queue, group } = target
   const offset = Number(record.offset)
-  const isCancelled = await cancelledTest(context, queue)
-  if (isCancelled(record)) return fate('skipped', 'It was cancelled.')
-  const deliveries = await groupState(context, target, record.partition)
+  if (isCancelled) return CANCELLED
+  const deliveries = await groupState(context, target, record.partition, runAt(offset))
   const { state, run } = deliveryOf(deliveries, offset)
-  const count = run?.deliveryCount ?? 0
-  if (state === 'locked' && run !== undefined) {
-    const holder = (await holderNames(context, group.id))(run.memberId)
-    const lock = { holder, locked_until: run.expiresAtMs, delivery_count: count }
-    return fate('locked', `Held by ${holder}, on attempt ${count}.`, lock)
+  if (state === 'locked') return openStatus(run, await holderNames(context, group.id))
+  if (state === 'dying') {
+    const history = { attempts: run!.deliveryCount, last_error: run!.reason || undefined }
+    return { state: 'dead', detail: 'Its dead letter is being written.', ...history }
   }
-  if (state === 'dying') return fate('dead_letter', 'Its dead letter is being written.', { delivery_count: count })
   const skipped = skipReason(group, record)
-  if (skipped === 'other group') return fate('filtered', "It is another group's redriven dead letter.")
-  if (skipped === 'labels') return fate('filtered', "Its labels do not match the group's rule.")
-  if (state === 'waiting' && !group.isBroadcast) {
-    const detail = count === 0 ? 'Not delivered yet.' : `It comes again; attempts so far: ${count}.`
-    return fate('waiting', detail, { delivery_count: count })
-  }
+  if (skipped !== null) return FILTERED[skipped]
+  if (state === 'waiting' && !group.isBroadcast) return openStatus(run, String)
   const removals = decodeRemovals(deliveries.removals)
   const removed = removals?.ranges.find(({ firstOffset, lastOffset }) => firstOffset <= offset && offset <= lastOffset)
   if (removed !== undefined) return REMOVED[removed.cause]
   if (state !== 'acknowledged' && group.deadLetters !== null) {
-    if (!maySeeLetters) return fate('unknown', "You may not search the group's dead letters for it.")
-    const found = await amongDeadLetters(context, target, record)
-    if (found !== null) return found
+    const found = await findLetter()
+    if (found === null) return unknownStatus("You may not search the group's dead letters for it.")
+    if (found.letter !== undefined) return await statusOfLetter(context, target, found.letter)
+    if (!found.isComplete) return unknownStatus('There are too many dead letters to search them all for it.')
   }
-  if (group.isBroadcast) return fate('unknown', 'Each subscriber of a broadcast group has a position of its own.')
-  const unrecorded = fate('unknown', 'The group is done with it, but has no record of how it has ended.')
+  if (group.isBroadcast) return unknownStatus('Each subscriber of a broadcast group has a position of its own.')
+  const unrecorded = unknownStatus('The group is done with it, but has no record of how it has ended.')
   if (removals !== undefined) {
-    return offset < removals.knownOffset ? unrecorded : fate('acknowledged', 'A worker has acknowledged it.')
+    return offset < removals.knownOffset ? unrecorded : { state: 'done', detail: 'A worker has acknowledged it.' }
   }
   // An ordinary consumer group and a leader on release 0.5 keep no removals.
   const mayHaveExpired = context.services.host.clock.now() - Number(record.timestamp) >= settingsOf(queue).retentionMs
-  return mayHaveExpired ? unrecorded : fate('acknowledged', 'Acknowledged, unless a reset has skipped it.')
+  return mayHaveExpired ? unrecorded : { state: 'done', detail: 'Acknowledged, unless a reset has skipped it.' }
 }
 
-/** null if the message has certainly not become a dead letter. */
-async function amongDeadLetters(context: QueueContext, target: QueueGroup, record: ConsumedRecord) {
-  const letters = deadLettersOf(context, target)
-  const position = { partition: record.partition, offset: Number(record.offset) }
-  const found = await findDeadLetters(context, letters.groupId, [position], Number(record.timestamp))
-  const [letter] = found.letters
-  if (letter === undefined) {
-    return found.isComplete ? null : fate('unknown', 'There are too many dead letters to search them all for it.')
-  }
-  const { cause, delivery_count: count, offset } = letter
-  const history = `Cause: ${cause}, on attempt ${count}.`
-  return isOpen(deliveryOf(await shareState(context, letters, 0), offset))
-    ? fate('dead_letter', history, { delivery_count: count, deadletter_offset: offset })
-    : fate('dead_letter', `${history} Since redriven as a new message, or discarded.`, { delivery_count: count })
+export async function statusOfLetter(context: QueueContext, target: QueueGroup, letter: ConsumedRecord) {
+  const offset = Number(letter.offset)
+  const deliveries = await shareState(context, deadLettersOf(context, target), 0, runAt(offset))
+  return letterStatus(letter, isOpen(deliveryOf(deliveries, offset)) ? offset : null)
 }
-
-const fate = (state: Fate['state'], detail: string, more: Partial<Fate> = {}): Fate => ({ state, detail, ...more })

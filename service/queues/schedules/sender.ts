@@ -14,7 +14,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { KeyUnavailable } from '../../../storage/log-cipher.ts'
 import { ServiceError, unavailable } from '../../errors.ts'
-import { newUuid } from '../../uuid.ts'
+import { newMessageId } from '../../uuid.ts'
 import { type QueueNode, topicImage } from '../context.ts'
 import { type Queue, topicOf } from '../definition.ts'
 import { kafkaFailure } from '../errors.ts'
@@ -87,7 +87,7 @@ export class Sender {
     for (const due of dues) {
       const { key, value: schedule } = due.schedule
       const message = await readMessage(services, key, schedule.message)
-      const record = recordOf(message, schedule.name, due.dueMs, newUuid(services.host.random))
+      const record = recordOf(message, schedule.name, due.dueMs, newMessageId(services.host))
       const refusal = ownerRefusal(this.#node, queue, schedule)
       if (refusal !== null) auditRefusal(this.#node, queue, schedule)
       const failure = refusal ?? sizeRefusal(queue, record)?.message

@@ -1,18 +1,25 @@
 // Moves locked records into a queue. Resends, move tasks and dead letter queues all do it this way. This file makes the
 // copies, and the records' leader stores each once (broker/delivery/share/outbox.ts).
 
+import { messageIdOf, storedId } from '../../../broker/api/service-port.ts'
 import { type LockedRecord, OUTCOME, type Subscription } from '../../../broker/delivery/sessionless/calls.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { buildBatchWithin } from '../../../protocol/records/builder.ts'
 import { contentSizeOf, editHeaders, encodeHeaders } from '../../../protocol/records/headers.ts'
-import { DEAD_LETTER_HEADERS, ONLY_GROUP_HEADER, SENT_AT_HEADER } from '../../../protocol/records/queue-headers.ts'
+import {
+  DEAD_LETTER_HEADERS,
+  ID_HEADER,
+  ONLY_GROUP_HEADER,
+  SENT_AT_HEADER,
+} from '../../../protocol/records/queue-headers.ts'
+import { cancelledTest } from '../cancel.ts'
 import { type QueueNode, topicImage } from '../context.ts'
 import { type Queue, topicOf } from '../definition.ts'
 import { kafkaFailure } from '../errors.ts'
-import { lastValue, textHeader } from '../message-format.ts'
+import { lastValue, originOf, textHeader } from '../message-format.ts'
 import { append, choosePartition } from '../send.ts'
 import { signedHeaders } from './signature.ts'
-import { sentAtMsOf } from './source.ts'
+import { sentAtMsOf, sourceOf } from './source.ts'
 
 export const MAX_RECORDS_PER_STEP = 500
 /** Records that are chosen by offset are locked whatever their sizes, so few are taken at a time. */
@@ -61,10 +68,11 @@ export async function lockRecords(
  * that were not moved are unlocked, so that others need not wait for them.
  */
 export async function transfer(node: QueueNode, how: Transfer, records: readonly LockedRecord[]) {
-  const left = [...records]
+  let left = [...records]
   const tooLarge: LockedRecord[] = []
   let maxCount = left.length
   try {
+    left = await withoutCancelled(node, how, left)
     while (left.length > 0) {
       const destination = how.destinationOf(left[0]!)
       const count = Math.min(maxCount, countForOneAppend(how, destination, left))
@@ -82,6 +90,21 @@ export async function transfer(node: QueueNode, how: Transfer, records: readonly
     throw error
   }
   return tooLarge
+}
+
+/** Acknowledges the dead letters that would return to a queue in which their message has been cancelled since. */
+async function withoutCancelled(node: QueueNode, how: Transfer, records: readonly LockedRecord[]) {
+  const tests = new Map<string, Awaited<ReturnType<typeof cancelledTest>>>()
+  const cancelled: LockedRecord[] = []
+  for (const record of records) {
+    const { queue } = how.destinationOf(record)
+    if (!queue.hasCancellations || sourceOf(record)?.queueId !== queue.id) continue
+    if (!tests.has(queue.id)) tests.set(queue.id, await cancelledTest(node, queue))
+    const { partition, message_offset: offset } = originOf(record)
+    if (tests.get(queue.id)!({ partition, offset })) cancelled.push(record)
+  }
+  if (cancelled.length > 0) await accept(node, how.from, cancelled)
+  return records.filter((record) => !cancelled.includes(record))
 }
 
 export async function accept({ services }: QueueNode, from: Subscription, records: readonly LockedRecord[]) {
@@ -111,8 +134,9 @@ async function moveBatch(node: QueueNode, from: Subscription, to: Destination, r
   const topic = topicImage(node, topicOf(to.queue))
   const index = choosePartition(node, topic)
   const isOwnLetter = to.queue.groups.some(({ deadLetters }) => deadLetters === from.groupId)
-  if (!isOwnLetter) await encryption.inherit(metadata.image.topics.byId(from.topicId)?.name ?? '', topic.name, index)
-  const copies = records.map((record) => copyOf(record, to))
+  const source = metadata.image.topics.byId(from.topicId)?.name ?? ''
+  if (!isOwnLetter) await encryption.inherit(source, topic.name, index)
+  const copies = records.map((record) => copyOf(source, record, to))
   const { maxMessageBytes } = config.logConfigFor(topic.name)
   const batch = buildBatchWithin(maxMessageBytes, { records: copies, timestamp: host.clock.now() })
   if (batch.length > maxMessageBytes) return false
@@ -129,10 +153,11 @@ async function moveBatch(node: QueueNode, from: Subscription, to: Destination, r
   return failure === null
 }
 
-function copyOf(record: LockedRecord, { queue, groupId, signingSecret }: Destination) {
+function copyOf(topic: string, record: LockedRecord, { queue, groupId, signingSecret }: Destination) {
   const keepsOrigin = signingSecret !== undefined
   const { key, value, headers, encodedHeaders } = record
   const added = groupId === null ? [] : [textHeader(ONLY_GROUP_HEADER, groupId)]
+  if (storedId(headers) === undefined) added.push(textHeader(ID_HEADER, messageIdOf(topic, record)))
   if (keepsOrigin && lastValue(headers, SENT_AT_HEADER) === undefined) {
     added.push(textHeader(SENT_AT_HEADER, String(sentAtMsOf(record))))
   }

@@ -36,7 +36,7 @@ export const QUEUE_MUTATIONS = {
     'isOld || config.isTiered',
     'false',
   ),
-  'expiry: a retry becomes a dead letter': inExpiry('in-flight-records.ts', 'makesLetters && run', 'false && run'),
+  'expiry: a retry becomes a dead letter': inExpiry('in-flight-records.ts', 'makesLetters && was', 'false && was'),
   'schedules: a message that may be stored is not sent again': inSchedules('keys, false)'),
   'schedules: a message that may be lost is sent again': inSchedules('keys, true)'),
   'letters: a copy that may be stored is not repeated': {

@@ -32,7 +32,7 @@ import { ImportQuery, importLines } from '../../milena/messages/import.ts'
 import { previewOf } from '../../milena/messages/present.ts'
 import { exportResponse, messageResponse } from '../../milena/messages/read.ts'
 import { ExportResponse, Message, messageParams, ScanRequest, ScanResponse } from '../../milena/messages/schemas.ts'
-import { toStoredMessage } from './present.ts'
+import { showRecord } from './present.ts'
 import { GROUP, GroupParams, Origin, ownPaths, QUEUE, QueueParams, StoredMessage } from './schemas.ts'
 
 const MAX_IMPORT_SIZE = 8 * 1024 * 1024
@@ -154,7 +154,7 @@ function readRoutes({ localClient }: QueueContext, { path, noun, params, open }:
       audit: null,
       handle: async ({ caller, params, body, request: { signal } }) => {
         const source = await open(caller, params, body.cause)
-        const show = body.whole ? toStoredMessage : previewOf
+        const show = body.whole ? showRecord : previewOf
         const present = (record: ConsumedRecord) => encodedJson({ ...show(record), ...source.describe(record) })
         const options = { accepts: source.accepts, present, signal }
         return jsonResponse(200, await scan(kafka, source.topic, withinSource(body, source), options))

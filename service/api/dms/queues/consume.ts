@@ -301,10 +301,10 @@ function withSynonyms(entry: Static<typeof AckEntry>): Static<typeof AckEntry> {
 
 const toMilliseconds = (seconds: number | undefined) => (seconds === undefined ? undefined : seconds * 1000)
 
-function consumed({ record, handle }: Received) {
+function consumed({ record, id, handle }: Received) {
   const { deliveryCount, firstDeliveredAtMs } = record
   // Spreading would take several times as long as naming the members.
-  const { message, message_id, partition, message_offset, timestamp, source } = toStoredMessage(record)
+  const { message, message_id, partition, message_offset, timestamp, source } = toStoredMessage(record, id)
   return {
     message,
     message_id,

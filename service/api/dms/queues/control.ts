@@ -7,18 +7,19 @@ import { type Route, route } from '../../../http/route.ts'
 import { CANCEL_RESULTS, cancelMessages } from '../../../queues/cancel.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { setPaused } from '../../../queues/pause.ts'
-import { auditedGroup, auditedQueue, GROUP, GroupParams, groupIds, ownPaths, QUEUE, QueueParams } from './schemas.ts'
+import {
+  auditedGroup,
+  auditedQueue,
+  GROUP,
+  GroupParams,
+  groupIds,
+  MessageIds,
+  ownPaths,
+  QUEUE,
+  QueueParams,
+} from './schemas.ts'
 
-const MAX_IDS = 500
-const MAX_ID_LENGTH = 100
-
-const CancelRequest = Type.Object({
-  ids: Type.Array(Type.String({ minLength: 1, maxLength: MAX_ID_LENGTH }), {
-    minItems: 1,
-    maxItems: MAX_IDS,
-    description: "From sends with return_id, or SQS's MessageId",
-  }),
-})
+const CancelRequest = Type.Object({ ids: MessageIds })
 
 const Cancelled = Type.Object({
   messages: Type.Array(Type.Object({ id: Type.String(), result: oneOf(CANCEL_RESULTS) })),
@@ -35,7 +36,7 @@ export const controlRoutes = (context: QueueContext): Route[] => [
     access: 'user',
     params: QueueParams,
     body: CancelRequest,
-    pool: 'searches',
+    pool: 'job_lookups',
     responses: { 200: Cancelled },
     audit: { name: 'cancelMessages', resources: auditedQueue },
     handle: async ({ caller, params, body: { ids } }) => {

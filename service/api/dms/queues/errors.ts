@@ -53,6 +53,7 @@ export const queueErrors = errorTable(QueueError, {
   'attempts-range': [400, maxConsumeCount, `Redrive needs a max_consume_count from 1 to ${MAX_CONSUME_COUNT}.`],
   'attempts-need-dead-letters': [400, maxConsumeCount, 'max_consume_count needs the redrive_policy enable.'],
   'unknown-schedule': [404, invalidUrlParameter],
+  'unknown-job': [404, 10240460, 'The queue has no job with this id. Its retention may have ended.'],
   'unknown-tag': [404, 10240426],
   'tag-repeated': [400, 10240045, 'The request names a tag key twice.'],
   'tag-value-missing': [400, 10240038],

@@ -15,7 +15,7 @@ import { largestKeys } from '../../../queues/inspect/keys.ts'
 import { BLOCKERS, describeLocks } from '../../../queues/inspect/locks.ts'
 import { CAUSES } from '../../../queues/inspect/sources.ts'
 import { messageParams } from '../../milena/messages/schemas.ts'
-import { toStoredMessage } from './present.ts'
+import { showRecord } from './present.ts'
 import { GROUP, GroupParams, groupIds, ownPaths, QUEUE, QueueParams, StoredMessage } from './schemas.ts'
 
 const place = { partition: Type.Integer(), subscriber: Type.Optional(Type.String()) }
@@ -182,7 +182,7 @@ export const inspectionRoutes = (context: QueueContext): Route[] => [
         const fate = await fateOf(context, { queue, group }, record, maySeeLetters)
         groups.push({ id: group.id, name: group.name, ...fate })
       }
-      return jsonResponse(200, { ...toStoredMessage(record), groups })
+      return jsonResponse(200, { ...showRecord(record), groups })
     },
   }),
 ]

@@ -1,6 +1,7 @@
 // Any Kafka record as the message of a response.
 
 import { isUtf8 } from 'node:buffer'
+import { messageIdOf } from '../../../../broker/api/service-port.ts'
 import { isJson } from '../../../../client/records/json-parse.ts'
 import type { ConsumedRecord } from '../../../../client/records/record.ts'
 import { beginningOf, bufferOf } from '../../../../client/records/text-writer.ts'
@@ -13,7 +14,6 @@ import {
   ATTRIBUTES_HEADER,
   DEDUPLICATION_ID_HEADER,
   headerText,
-  ID_HEADER,
   keyOf,
   lastValue,
   type MessageRecord,
@@ -50,14 +50,16 @@ export function toMessage(record: MessageRecord) {
 }
 
 /** A message with its place in the log. */
-export const toStoredMessage = (record: (LogRecord & { readonly partition: number }) | ConsumedRecord) => ({
+export const toStoredMessage = (record: (LogRecord & { readonly partition: number }) | ConsumedRecord, id: string) => ({
   message: toMessage(record),
-  message_id: headerText(record.headers, ID_HEADER),
+  message_id: id,
   partition: record.partition,
   message_offset: record.offset,
   timestamp: record.timestamp,
   source: showSource(record),
 })
+
+export const showRecord = (record: ConsumedRecord) => toStoredMessage(record, messageIdOf(record.topic, record))
 
 /** Only a message that has become a dead letter has a source. */
 function showSource(record: MessageRecord & { readonly timestamp: number | bigint }) {

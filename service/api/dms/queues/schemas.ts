@@ -1,6 +1,7 @@
 // The paths and the schemas that several routes of queues share.
 
 import { type Static, Type } from 'typebox'
+import { MAX_ID_SIZE } from '../../../../broker/api/service-port.ts'
 import { oneOf } from '../../../http/one-of.ts'
 import { failsWith } from '../../../http/route.ts'
 import type { GroupIds } from '../../../queues/access.ts'
@@ -48,6 +49,13 @@ const Label = Type.String({ minLength: 1, maxLength: 64, pattern: NAME_CHARACTER
 export const Labels = Type.Array(Label, { maxItems: 3, ...failsWith(QUEUE_ERROR.label) })
 export const LabelMatch = oneOf(['or', 'and'], QUEUE_ERROR.labelMatch)
 
+export const MessageId = Type.String({ minLength: 1, maxLength: MAX_ID_SIZE })
+export const MessageIds = Type.Array(MessageId, {
+  minItems: 1,
+  maxItems: MAX_MESSAGES,
+  description: "From sends with return_id, a message's message_id, or SQS's MessageId",
+})
+
 export const Offset = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })
 
 /** Absent while a leader does not respond. */
@@ -79,7 +87,7 @@ export const StoredMessage = Type.Object({
     deduplication_id: Type.Optional(Type.String()),
     truncated: Type.Optional(Type.Boolean({ description: 'The record is too large to show whole' })),
   }),
-  message_id: Type.Optional(Type.String()),
+  message_id: Type.String(),
   partition: Type.Integer(),
   message_offset: Type.Integer(),
   timestamp: Type.Integer(),

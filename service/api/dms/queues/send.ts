@@ -13,7 +13,7 @@ import type { Outgoing } from '../../../queues/outgoing.ts'
 import { send } from '../../../queues/send.ts'
 import { checkRequestAge } from '../../../queues/send-unique.ts'
 import { MAX_MESSAGE_SIZE } from '../../../queues/settings.ts'
-import { newUuid } from '../../../uuid.ts'
+import { newMessageId } from '../../../uuid.ts'
 import { givenDelayMs } from '../../given-delay.ts'
 import { queueErrors } from './errors.ts'
 import { Labels, MAX_MESSAGES, paths, QUEUE, QueueParams } from './schemas.ts'
@@ -93,7 +93,7 @@ export const sendRoute = (context: QueueContext): Route =>
     audit: null,
     handle: async ({ caller, params, body, source }) => {
       const needsIds = body.returnId === true || body.return_id === true
-      const ids = body.messages.map(() => (needsIds ? newUuid(context.services.host.random) : null))
+      const ids = body.messages.map(() => newMessageId(context.services.host))
       const outcomes = await send(context, caller, params.queue_id, (queue) => {
         checkRequestAge(queue, body.request_age ?? 0)
         const sources = source.member('messages')!.items()

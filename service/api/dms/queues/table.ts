@@ -7,6 +7,7 @@ import { consumeRoutes } from './consume.ts'
 import { controlRoutes } from './control.ts'
 import { groupRoutes } from './groups.ts'
 import { inspectionRoutes } from './inspect.ts'
+import { jobRoutes } from './jobs.ts'
 import { maintenanceRoutes } from './maintenance.ts'
 import { policyRoutes } from './policies.ts'
 import { definitionRoutes } from './queues.ts'
@@ -20,6 +21,7 @@ export const queueRoutes = (context: QueueContext): Route[] => [
   sendRoute(context),
   ...consumeRoutes(context),
   ...controlRoutes(context),
+  ...jobRoutes(context),
   ...browseRoutes(context),
   ...inspectionRoutes(context),
   ...maintenanceRoutes(context),

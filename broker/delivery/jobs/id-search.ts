@@ -1,26 +1,32 @@
-// Finds records by their message ids. Ids are random, so the log has to be read. A search keeps the hashes of the ids
-// in each block of offsets, and later ones read only the blocks that match. Sending and receiving pay nothing for that.
+// Finds records by their message ids, by reading a part of the log. A search keeps the hashes of the ids in each block
+// of offsets, and later ones read only the blocks that match. Sending and receiving pay nothing for that.
 
 import type { Host } from '../../../host/host.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { lastPassing } from '../../../protocol/binary-search.ts'
-import { isNextHeader, readHeaderValue, skipHeader } from '../../../protocol/records/headers.ts'
 import type { VisitedRecord } from '../../../protocol/records/log-record.ts'
-import { ID_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { RecordReader } from '../../../protocol/records/varint.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { scan } from '../delay/source-log.ts'
 import { hashOfKey } from '../share/key-index.ts'
+import { readDerivedId, readStoredId } from './message-id.ts'
 
 const BLOCK_OFFSETS = 1024
 /** For the whole broker: 32 MiB of hashes. */
 const MAX_BLOCKS = 8192
 /** A search that is repeated after this time goes on with the blocks that it has kept. */
 export const SEARCH_LIMIT_MS = 10_000
-const NAME = Buffer.from(ID_HEADER)
 
 /** `headers` is positioned at the record's header count. */
 type OnFound = (id: string, record: VisitedRecord, headers: RecordReader) => void
+
+/** The offsets from `from` to before `end`. */
+export interface SearchRange {
+  readonly from: number
+  readonly end: number
+  /** Lets the search leave out parts of the range. */
+  readonly isWanted?: (from: number, end: number) => boolean
+}
 
 export class IdSearch {
   readonly #host: Host
@@ -31,26 +37,30 @@ export class IdSearch {
     this.#host = host
   }
 
-  /** Looks at the committed records from about `from` on. False: the time is up. Rejects if a read fails. */
-  async find(partition: Partition, from: number, ids: ReadonlySet<string>, onFound: OnFound): Promise<boolean> {
-    const { log, topicId, index, leaderEpoch, committedOffset } = partition
+  /** Looks at the committed records in the range. False: the time is up. Rejects if a read fails. */
+  async find(partition: Partition, range: SearchRange, ids: ReadonlySet<string>, onFound: OnFound): Promise<boolean> {
+    const { log, topic, topicId, index, leaderEpoch, committedOffset } = partition
     const wanted = Uint32Array.from(ids, (id) => hashOf(Buffer.from(id))).sort()
     const budget = new TimeBudget(this.#host, 'bulk', 'searching for message ids')
     const endMs = this.#host.clock.monotonic() + SEARCH_LIMIT_MS
-    const first = Math.max(from, log.earliestOffset)
-    for (let base = first - (first % BLOCK_OFFSETS); base < committedOffset; base += BLOCK_OFFSETS) {
+    const first = Math.max(range.from, log.earliestOffset)
+    const rangeEnd = Math.min(range.end, committedOffset)
+    if (first >= rangeEnd) return true
+    for (let base = first - (first % BLOCK_OFFSETS); base < rangeEnd; base += BLOCK_OFFSETS) {
       if (budget.isOver) await budget.next()
       const key = `${topicId}:${index}:${leaderEpoch}:${base}`
       const known = this.#blocks.get(key)
+      const [from, end] = [Math.max(base, range.from), Math.min(base + BLOCK_OFFSETS, rangeEnd)]
       if (known !== undefined && !wanted.some((hash) => includes(known, hash))) continue
-      const end = Math.min(base + BLOCK_OFFSETS, committedOffset)
+      if (range.isWanted?.(from, end) === false) continue
       const hashes: number[] = []
-      for (let next = base; Math.max(next, log.earliestOffset) < end; ) {
+      for (let next = from; Math.max(next, log.earliestOffset) < end; ) {
         if (this.#host.clock.monotonic() >= endMs) return false
         next = await scan(partition, Math.max(next, log.earliestOffset), committedOffset, (record, headers) => {
-          if (record.offset >= end) return false
-          const id = readId(headers)
-          if (id === null) return true
+          const { offset, timestamp } = record
+          if (offset >= end) return false
+          const id =
+            readStoredId(headers) ?? Buffer.from(readDerivedId(topic, { partition: index, offset, timestamp }, headers))
           hashes.push(hashOf(id))
           const text = includes(wanted, hashes.at(-1)!) ? Buffer.from(id).toString() : ''
           if (ids.has(text)) onFound(text, record, headers)
@@ -58,7 +68,7 @@ export class IdSearch {
         })
         if (budget.isOver) await budget.next()
       }
-      if (known === undefined && end === base + BLOCK_OFFSETS) this.#keep(key, hashes)
+      if (known === undefined && end - from === BLOCK_OFFSETS) this.#keep(key, hashes)
     }
     return true
   }
@@ -74,14 +84,9 @@ const hashOf = (id: Uint8Array): number => hashOfKey(id) >>> 0
 const includes = (sorted: Uint32Array, hash: number): boolean =>
   sorted[lastPassing(sorted.length, (index) => sorted[index]! <= hash)] === hash
 
-/** The reader stays at the header count. */
-function readId(headers: RecordReader): Uint8Array | null {
-  const { position } = headers
-  let id: Uint8Array | null = null
-  for (let left = headers.varint(); left > 0; left--) {
-    if (isNextHeader(headers, NAME)) id = readHeaderValue(headers)
-    else skipHeader(headers)
-  }
-  headers.position = position
-  return id
+/** The first offset with a timestamp from `timeMs` on; Infinity if there is none. Rejects if a read fails. */
+export async function offsetAt({ log }: Partition, timeMs: number): Promise<number> {
+  if (timeMs <= 0) return 0
+  const found = timeMs === Infinity ? null : await log.offsetForTimestamp(Math.floor(timeMs))
+  return found?.offset ?? Infinity
 }

@@ -1,0 +1,99 @@
+// A job's state in each group, by its id. A redrive or a move task appends a copy with the same id, so the search goes
+// on to the end of the queue if the first record has left a group in one of these ways.
+
+import { MAX_CLOCK_SKEW_MS, timeOfId } from '../../../broker/api/service-port.ts'
+import type { ConsumedRecord } from '../../../client/records/record.ts'
+import type { ProjectCaller } from '../../caller.ts'
+import { unavailable } from '../../errors.ts'
+import type { QueueGroup } from '../access.ts'
+import { type QueueContext, requireUpgrade } from '../context.ts'
+import { topicOf } from '../definition.ts'
+import { QueueError } from '../errors.ts'
+import { skipReason } from '../inspect/delivery-state.ts'
+import { type Letters, statusOfLetter, statusOfRecord } from '../inspect/fate.ts'
+import { originOf } from '../message-format.ts'
+import { type Found, type Located, type Lookup, locate, search } from './locate.ts'
+import { CANCELLED, type JobState, type JobStatus, unknownStatus } from './states.ts'
+
+/** Of a job's records, one in the first of these states tells the job's state. Otherwise the last record does. */
+const OPEN_STATES: readonly JobState[] = ['running', 'retrying', 'waiting', 'delayed']
+const CUT_SHORT = 'The search for the job was cut short. A repeated request searches further.'
+
+interface InGroup {
+  readonly status: JobStatus
+  readonly record: ConsumedRecord | undefined
+}
+
+/** Resolves to a record of the job, and to its state in each group that the caller may see. Throws ServiceError. */
+export async function describeJob(context: QueueContext, caller: ProjectCaller, queueId: string, id: string) {
+  const { access } = context
+  const queue = await access.readyQueue(caller, 'ConsumeMessages', queueId)
+  requireUpgrade(context, 'jobs', "A job's state can be read")
+  const groups = queue.groups.filter((group) => access.allows(caller, 'GetGroups', queue, group))
+  for (const group of groups) await access.whenReady(queue, group)
+  const lookup = { context, caller, id }
+  let located = await locate(lookup, queue)
+  const inGroups = () => Promise.all(groups.map((group) => inGroup(lookup, { queue, group }, located)))
+  let found = await inGroups()
+  const first = located.records[0]?.record
+  if (first !== undefined && timeOfId(id) !== null && found.some(({ status }) => mayHaveCopy(status))) {
+    const all = await search(lookup, topicOf(queue), Number(first.timestamp) - MAX_CLOCK_SKEW_MS)
+    const hasMore = all.records.length > located.records.length
+    located = { ...located, ...(hasMore && all), isComplete: all.isComplete }
+    if (hasMore) found = await inGroups()
+  }
+  const record = (located.records.at(-1) ?? located.delayed)?.record ?? found.find((one) => one.record)?.record
+  if (record === undefined) {
+    const isComplete = located.isComplete && found.every(({ status }) => status.detail !== CUT_SHORT)
+    throw isComplete ? new QueueError('unknown-job') : unavailable(CUT_SHORT)
+  }
+  const statuses = found.map(({ status }) => (located.isComplete || isOpen(status) ? status : unknownStatus(CUT_SHORT)))
+  return { record, groups: groups.map(({ id, name }, at) => ({ id, name, ...statuses[at]! })) }
+}
+
+const isOpen = ({ state }: JobStatus): boolean => OPEN_STATES.includes(state)
+
+const mayHaveCopy = ({ state, deadletter_offset }: JobStatus): boolean =>
+  state === 'skipped' || state === 'unknown' || (state === 'dead' && deadletter_offset === undefined)
+
+async function inGroup(lookup: Lookup, target: QueueGroup, { records, delayed }: Located): Promise<InGroup> {
+  const { context } = lookup
+  const statuses: JobStatus[] = []
+  for (const { record, isCancelled } of records) {
+    if (skipReason(target.group, record) === 'other group') continue
+    const findLetter = () => letterOf(lookup, target, record)
+    const status = await statusOfRecord(context, target, record, { isCancelled, findLetter })
+    // A copy can be cancelled while a worker holds the original, and that worker may then finish the job.
+    if (!isCancelled || statuses.at(-1)?.state !== 'done') statuses.push(status)
+  }
+  if (delayed?.isCancelled) statuses.push(CANCELLED)
+  else if (delayed) statuses.push({ state: 'delayed', detail: 'Not due yet.', attempts: 0, next_at: delayed.dueAtMs })
+  const open = OPEN_STATES.flatMap((state) => statuses.filter((status) => status.state === state))
+  const status = open[0] ?? statuses.at(-1)
+  return status === undefined ? await withoutRecord(lookup, target) : { status, record: undefined }
+}
+
+async function letterOf(lookup: Lookup, target: QueueGroup, original: ConsumedRecord): Promise<Letters> {
+  const found = await searchLetters(lookup, target, Number(original.timestamp))
+  const letter = found?.records.findLast(({ record }) => {
+    const { partition, message_offset: offset } = originOf(record)
+    return partition === original.partition && offset === Number(original.offset)
+  })
+  return found && { letter: letter?.record, isComplete: found.isComplete }
+}
+
+/** A dead letter is kept for longer than its original. */
+async function withoutRecord(lookup: Lookup, target: QueueGroup): Promise<InGroup> {
+  const found = await searchLetters(lookup, target, timeOfId(lookup.id) ?? 0)
+  if (found?.isComplete === false) return { status: unknownStatus(CUT_SHORT), record: undefined }
+  const record = found?.records.at(-1)?.record
+  if (record === undefined) return { status: unknownStatus("The queue no longer has the group's message."), record }
+  return { status: await statusOfLetter(lookup.context, target, record), record }
+}
+
+/** null if the caller may not read the group's dead letters. */
+async function searchLetters(lookup: Lookup, { queue, group }: QueueGroup, sentAtMs: number): Promise<Found | null> {
+  if (group.deadLetters === null) return { records: [], isComplete: true }
+  if (!lookup.context.access.allows(lookup.caller, 'ConsumeDeadLetters', queue, group)) return null
+  return await search(lookup, group.deadLetters, sentAtMs - MAX_CLOCK_SKEW_MS)
+}

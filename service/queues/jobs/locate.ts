@@ -1,0 +1,106 @@
+// Finds the records of a job by its id. An id of version 7 holds the time of its send, so the search begins there, and
+// widens until it finds a record or has covered the whole queue. A wrong clock therefore only makes it slower.
+
+import { BROKER, timeOfId } from '../../../broker/api/service-port.ts'
+import { inletName } from '../../../broker/metadata/derived-topics.ts'
+import type { ConsumedRecord } from '../../../client/records/record.ts'
+import type { ProjectCaller } from '../../caller.ts'
+import { scan } from '../../messages/scan.ts'
+import type { QueueContext } from '../context.ts'
+import { isKafkaMode, type Queue, topicOf } from '../definition.ts'
+import { atEachLeader } from '../leaders.ts'
+
+/** Milliseconds before and after the expected time of the append. A search without bounds follows these. */
+const WINDOWS = [
+  [2, 20],
+  [100, 500],
+  [2000, 10_000],
+  [60_000, Infinity],
+] as const
+
+export interface Lookup {
+  readonly context: QueueContext
+  readonly caller: ProjectCaller
+  readonly id: string
+}
+
+export interface JobRecord {
+  readonly record: ConsumedRecord
+  readonly isCancelled: boolean
+  /** Both are only for a record in the inlet. */
+  readonly dueAtMs: number
+  readonly isReleased: boolean
+}
+
+export interface Found {
+  /** Oldest first. */
+  readonly records: readonly JobRecord[]
+  /** False if a search was cut short. */
+  readonly isComplete: boolean
+}
+
+export interface Located extends Found {
+  /** The record in the inlet, if the job has not left it. */
+  readonly delayed: JobRecord | undefined
+}
+
+export async function locate(lookup: Lookup, queue: Queue): Promise<Located> {
+  const topic = topicOf(queue)
+  const sentAtMs = timeOfId(lookup.id)
+  const sent = windowsAround(sentAtMs)
+  let inInlet: Found = { records: [], isComplete: true }
+  for (const [stage, window] of sent.entries()) {
+    // The inlet is searched first, so that the job cannot slip from one topic into the other.
+    if (!isKafkaMode(queue.mode) && inInlet.records.length === 0) {
+      inInlet = await search(lookup, inletName(topic), ...window)
+    }
+    const held = inInlet.records.filter(({ isReleased, isCancelled }) => isCancelled || !isReleased)
+    const delayed = held.find(({ isCancelled }) => !isCancelled) ?? held.at(-1)
+    const isDue = delayed === undefined || delayed.dueAtMs <= lookup.context.services.host.clock.now()
+    if (sentAtMs !== null && (!isDue || delayed?.isCancelled)) return { delayed, records: [], isComplete: true }
+    const dueAtMs = inInlet.records[0]?.dueAtMs
+    const around = sentAtMs === null || dueAtMs === undefined ? window : windowsAround(dueAtMs)[stage]!
+    const { records, isComplete } = await search(lookup, topic, ...around)
+    const isFinal = records.length > 0 || !isComplete || stage === sent.length - 1
+    // A record that is due may have reached the topic since the inlet was searched.
+    const isMoved = records.length > 0 && isDue && !delayed?.isCancelled
+    if (isFinal)
+      return { delayed: isMoved ? undefined : delayed, records, isComplete: isComplete && inInlet.isComplete }
+  }
+  throw new Error('assertion: the last search has no bounds')
+}
+
+function windowsAround(timeMs: number | null): (readonly [number, number])[] {
+  const near = timeMs === null ? [] : WINDOWS.map(([before, after]) => [timeMs - before, timeMs + after] as const)
+  return [...near, [0, Infinity]]
+}
+
+/** Searches all partitions of a topic for the records with timestamps from `fromMs` to before `toMs`. */
+export async function search(lookup: Lookup, topic: string, fromMs: number, toMs = Infinity): Promise<Found> {
+  const { context, caller, id } = lookup
+  const results = await atEachLeader(context, caller, topic, 'The job cannot be found', (image, index) =>
+    context.services.jobs.find(image, index, id, fromMs, toMs),
+  )
+  const records: JobRecord[] = []
+  for (const [partition, result] of results.entries()) {
+    for (const { offset, ...marks } of result.records) {
+      const [record] = await readRecords(context, topic, partition, offset, offset)
+      if (record !== undefined) records.push({ record, ...marks })
+    }
+  }
+  records.sort((a, b) => Number(a.record.timestamp - b.record.timestamp))
+  return { records, isComplete: results.every(({ isComplete }) => isComplete) }
+}
+
+/** The first records from `first` to `last` that the log still has: all of them, unless they are large. */
+export async function readRecords(
+  context: QueueContext,
+  topic: string,
+  partition: number,
+  first: number,
+  last: number,
+) {
+  const request = { partition, from_offset: `${first}`, to_offset: `${last}`, limit: last - first + 1 }
+  const options = { present: (record: ConsumedRecord) => record }
+  return (await scan(context.localClient.as(BROKER), topic, { ...request, order: 'oldest' }, options)).messages
+}
