@@ -76,4 +76,10 @@ export const ReadWaitingKeys = privateCall(
   waitingKeys,
 )
 
-export const ReadInletEpoch = privateCall('ReadInletEpoch', V0, { inletId: uuid() }, { leaderEpoch: int32() })
+/** Release 0.7 calls it only for partition 0 of an inlet, and ignores `index`. */
+export const ReadLeaderEpoch = privateCall(
+  'ReadInletEpoch',
+  V0,
+  { topicId: uuid(), index: int32({ tag: 0 }) },
+  { leaderEpoch: int32() },
+)

@@ -4,7 +4,7 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { DELAY_TARGET_ID, hasInlet, inletName, VIEW_SOURCE_ID } from '../../metadata/derived-topics.ts'
 import { serveAppends } from './append-moved.ts'
-import { CountWaiting, DiscardWaiting, ReadInletEpoch, ReadWaitingKeys, waitingKeysResult } from './calls.ts'
+import { CountWaiting, DiscardWaiting, ReadLeaderEpoch, ReadWaitingKeys, waitingKeysResult } from './calls.ts'
 import type { Forwarders } from './forwarders.ts'
 import type { DelayParts } from './parts.ts'
 import { SendOrder } from './send-order.ts'
@@ -50,8 +50,8 @@ export class Delay {
         this.forwarders?.inletForwarder(inletId, 0)?.findWaiting(keyHashes, wantsLease) ??
         waitingKeysResult(ErrorCode.NOT_LEADER_OR_FOLLOWER),
     )
-    calls.serve(ReadInletEpoch, ({ inletId }) => ({
-      leaderEpoch: metadata.image.topics.byId(inletId)?.partitions[0]?.leaderEpoch ?? -1,
+    calls.serve(ReadLeaderEpoch, ({ topicId, index }) => ({
+      leaderEpoch: metadata.image.topics.byId(topicId)?.partitions[index]?.leaderEpoch ?? -1,
     }))
     for (const [, values] of metadata.image.configs) this.#notice(values)
     metadata.subscribe(({ configs }, { changedConfigs }) => {

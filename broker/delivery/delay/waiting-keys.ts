@@ -6,20 +6,18 @@ import { sharedRuns } from '../../../host/scheduling/shared-runs.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { isOrdered, readDueTime } from '../../../protocol/records/delay-headers.ts'
 import { type Cursor, NO_PROGRESS } from '../../coordinator/moves/progress.ts'
-import { isKafka } from '../../metadata/features.ts'
-import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { CancelledRecords } from '../cancel/cancelled-records.ts'
 import { keyHashOf } from '../share/key-index.ts'
-import { ReadInletEpoch, type WaitingKeysResult, waitingKeysResult } from './calls.ts'
+import { type WaitingKeysResult, waitingKeysResult } from './calls.ts'
 import { isMoved } from './due-heap.ts'
 import type { DelayParts } from './parts.ts'
 import { LEASE_MS } from './send-order.ts'
 import { scan } from './source-log.ts'
+import { stillLeads } from './still-leads.ts'
 
 /** Bounds the memory. Keys that share a slot are kept in order as if they were one. */
 const SLOTS = 16_384
-const CALL_TIMEOUT_MS = 1000
 
 /** `isAlone`: no earlier record of the slot was waiting, so cancelling this one frees the slot. */
 type Entry = Pick<Cursor, 'due' | 'offset'> & { readonly isAlone: boolean }
@@ -102,19 +100,8 @@ export class WaitingKeys {
     }
   }
 
-  /** A successor comes from the ISR, and has a higher epoch before it accepts a record. */
   async #askFollowers(): Promise<void> {
-    const { calls, host, metadata } = this.#parts
-    const startedAtMs = host.clock.monotonic()
-    const request = { inletId: this.#inlet.topicId }
-    const isr = this.#inlet.leader?.isr
-    const members = isr?.replicas.filter((id) => isr.isAwaited(id) && !isKafka(metadata.image.brokers.get(id))) ?? []
-    const responses = await Promise.all(
-      members.map((id) => calls.attempt(id, ReadInletEpoch, request, CALL_TIMEOUT_MS)),
-    )
-    const agrees = responses.every(
-      (one) => one === UNKNOWN_CALL || (one !== null && one.leaderEpoch <= this.#leaderEpoch),
-    )
-    if (agrees) this.#verifiedAtMs = startedAtMs
+    const startedAtMs = this.#parts.host.clock.monotonic()
+    if (await stillLeads(this.#parts, this.#inlet, this.#leaderEpoch)) this.#verifiedAtMs = startedAtMs
   }
 }

@@ -7,6 +7,7 @@ import { array, bool, float64, int16, int32, string, versions } from '../../../p
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import { type Body, privateCall } from '../../network/peers/private-calls.ts'
+import { stillLeads } from '../delay/still-leads.ts'
 import { offsetAt } from './id-search.ts'
 import {
   CALL_TIMEOUT_MS,
@@ -77,6 +78,9 @@ export class Jobs {
     const cancelled = shares.cancelledIn(partition)
     const errorCode = (cancelled.needsLoad ? await cancelled.load() : NONE) || (await whenAllCommitted(partition))
     if (errorCode !== NONE) return findFailure(errorCode)
+    // A replaced leader would lack the latest records and cancellations.
+    const isLeader = partition.isLeader && (await stillLeads(this.#parts, partition, cancelled.leaderEpoch))
+    if (!isLeader) return findFailure(NOT_LEADER_OR_FOLLOWER)
     const isInlet = delayTargetOf(metadata.image.configs, partition.topic) !== null
     const found: { offset: number; due: number }[] = []
     let isComplete: boolean

@@ -17,6 +17,11 @@ export async function describeInFlight(context: LeaderContext, request: Describe
   if (typeof share === 'number') return inFlightError(share)
   const { records } = share
   if (records === null) return inFlightError(share.errorCode)
+  // A query tells a user what has become of a job, so a replaced leader must not respond to it.
+  if (request.maxRuns > 0 && share.mayBeReplaced(request.firstOffset)) {
+    const isLeader = await share.verifyLeadership(records)
+    if (!isLeader || share.records === null) return inFlightError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  }
   share.followLogStart()
   const { clock } = context.host
   const toWallClock = clock.now() - clock.monotonic()

@@ -28,8 +28,8 @@ const DETAILS_HEADER = 'dms.sqs'
 const ESCAPE_PREFIX = 'dms.sqs.'
 /** Milena acts on headers with these names, so a sender of SQS must not be able to write them. */
 const RESERVED = /^(dms\.|__dlq\.|milena\.)/
-/** A Kafka producer can choose an id that SQS's clients would not take. */
-const MESSAGE_ID = /^[!-~]{1,100}$/
+/** SQS's clients rely on a UUID that is unique, while a Kafka producer can choose any text as an id. */
+const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/
 /** Ten types with their names, and a trace header. */
 const MAX_DETAILS_SIZE = 32 * 1024
 /** Of a record from another API, which may have more than SQS allows a sender. */
@@ -97,7 +97,7 @@ export function messageOf(
     notices.push(textAttribute('milena.truncated', 'true'))
   }
   return {
-    id: MESSAGE_ID.test(id) ? id : uuidOf([queueId, partition, offset, timestamp]),
+    id: UUID.test(id) ? id : uuidOf([queueId, partition, offset, timestamp]),
     body: isText ? value : Buffer.from(bufferOf(value).toString('base64')),
     attributes,
     notices,

@@ -45,7 +45,7 @@ await t.test('one node', async (t) => {
       const [first] = await send(queue, [message('a', 1)])
       const received = await cluster.receive(group)
       t.match(received[0], { message_id: first.id, message: { body: 1, deduplication_id: 'a' } })
-      t.match(first.id, /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/)
+      t.match(first.id, /^[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/)
       await cluster.ack(group, received)
       t.strictSame(await send(queue, [message('a', 2)]), [{ ...first, duplicate: true }])
       await cluster.startNode(1)

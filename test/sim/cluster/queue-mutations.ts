@@ -95,6 +95,10 @@ export const QUEUE_MUTATIONS = {
     'batchesOf(offsets)',
     '[]',
   ),
+  'queue: a wait that was ended stays so under the next leader': {
+    ...inQueue('broker/delivery/jobs/jobs.ts', 'saveLocks(offsets)', 'saveLocks([])'),
+    test: 'test/service/queues/jobs.slow.ts',
+  },
   'queue: a retry delay survives its leader': inQueue(RESTORED, 'isLocked || endMs > nowMs', 'isLocked'),
   'queue: a short lock survives its leader': inQueue(IN_FLIGHT, 'outlivesLeader(ask.memberId) || ', ''),
   'queue: a FIFO lock is stored before its delivery': {

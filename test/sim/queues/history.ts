@@ -20,6 +20,18 @@ interface Message {
   /** When a cancellation that may have been applied was submitted, and when one was confirmed. */
   cancellingAt: number
   cancelledAt: number
+  /** A request to retry it at once was submitted, which can arrive at any later time. */
+  mayBeRetried: boolean
+  /** When it was seen waiting, and when the end of that wait was confirmed. */
+  retry: { readonly seenAt: number; readonly confirmedAt: number } | null
+  /** When each state was first reported. */
+  readonly reportedAt: Record<string, number>
+}
+
+interface Status {
+  readonly state: string
+  readonly next_at?: number
+  readonly attempts?: number
 }
 
 export interface Delivered {
@@ -62,6 +74,7 @@ export class QueueHistory {
   #duplicateCount = 0
   #releaseCount = 0
   #pauseCount = 0
+  #stateCount = 0
   /** When the current pause was confirmed. */
   #pausedAt = NEVER
   #events = 0
@@ -79,7 +92,8 @@ export class QueueHistory {
   add(key: string | undefined, nowMs: number, delayMs: number): number {
     const times = { failedAt: [], succeededAt: NEVER, confirmedAt: NEVER, rejectedAt: NEVER }
     const unsent = { isSent: false, position: null, cancellingAt: NEVER, cancelledAt: NEVER, ...times }
-    return this.#messages.push({ key, notBeforeMs: nowMs + delayMs, isDelayed: delayMs > 0, ...unsent }) - 1
+    const unseen = { mayBeRetried: false, retry: null, reportedAt: {} }
+    return this.#messages.push({ key, notBeforeMs: nowMs + delayMs, isDelayed: delayMs > 0, ...unsent, ...unseen }) - 1
   }
 
   onSent(number: number, isDuplicate: boolean): void {
@@ -100,6 +114,9 @@ export class QueueHistory {
       if (confirmedAt < requestedAt) this.faults.push(`${number} is delivered after its success was confirmed`)
       if (message.rejectedAt < requestedAt) this.faults.push(`${number} is delivered after its rejection`)
       if (message.cancelledAt < requestedAt) this.faults.push(`${number} is delivered after its cancellation`)
+      for (const state of ['done', 'cancelled']) {
+        if (message.reportedAt[state] < requestedAt) this.faults.push(`${number} is delivered after it was ${state}`)
+      }
       if (this.#pausedAt < requestedAt) this.faults.push(`${number} is delivered during a pause`)
       if (nowMs < notBeforeMs) this.faults.push(`${number} is delivered ${notBeforeMs - nowMs} ms early`)
       const failureCount = failedAt.filter((at) => at < requestedAt).length
@@ -117,6 +134,7 @@ export class QueueHistory {
 
   /** A retry delay does not hold back the key if the failure was the last attempt. The order is checked anyway. */
   #covers({ kind, number: held }: Hold, number: number): boolean {
+    if (kind !== 'lock' && this.#messages[held]!.mayBeRetried) return false
     const hasSameKey = this.#messages[held]!.key === this.#messages[number]!.key
     const offsetOf = (one: number) => Number(this.#messages[one]!.position!.split(':')[1])
     return number === held || (this.#isFifo && kind === 'lock' && hasSameKey && offsetOf(number) > offsetOf(held))
@@ -155,6 +173,38 @@ export class QueueHistory {
     const message = this.#messages[number]!
     message.cancellingAt = Math.min(message.cancellingAt, submittedAt)
     if (isConfirmed) message.cancelledAt = Math.min(message.cancelledAt, this.tick())
+  }
+
+  onRetrying(number: number): void {
+    this.#messages[number]!.mayBeRetried = true
+  }
+
+  onRetried(number: number, seenAt: number): void {
+    this.#messages[number]!.retry = { seenAt, confirmedAt: this.tick() }
+  }
+
+  /** A state has to agree with all that was confirmed before it was asked for. */
+  onState(number: number, status: Status, askedAt: number): void {
+    const { state, attempts, next_at: nextAtMs } = status
+    const { confirmedAt, rejectedAt, cancelledAt, failedAt, retry, reportedAt } = this.#messages[number]!
+    const expect = (isTrue: boolean, why: string) =>
+      isTrue || this.faults.push(`${number} is ${JSON.stringify(status)} ${why}`)
+    this.#stateCount++
+    reportedAt[state] ??= this.tick()
+    // An inlet deletes a cancelled message once it is due.
+    if (state === 'cancelled' || state === 'not found') {
+      reportedAt.cancelled ??= this.tick()
+      return
+    }
+    expect(!['expired', 'skipped', 'unknown'].includes(state), 'without a cause')
+    expect(cancelledAt > askedAt, 'after its cancellation')
+    expect(confirmedAt > askedAt || state === 'done', 'after its success')
+    expect(rejectedAt > askedAt || state === 'dead', 'after its rejection')
+    const failureCount = failedAt.filter((at) => at < askedAt).length
+    expect((attempts ?? failureCount) >= failureCount, `after ${failureCount} failures`)
+    if (retry === null || retry.confirmedAt > askedAt || state !== 'retrying') return
+    const isDelivered = this.#deliveries.some((one) => one.receivedAt > retry.seenAt && one.numbers.includes(number))
+    expect(isDelivered || nextAtMs === undefined, 'after its wait was ended')
   }
 
   onCancelledCounted(count: number): void {
@@ -197,6 +247,8 @@ export class QueueHistory {
       pauses: this.#pauseCount,
       postponements: this.#holds.filter(({ kind }) => kind === 'postponement').length,
       cancellations: this.#messages.filter(({ cancelledAt }) => cancelledAt !== NEVER).length,
+      states: this.#stateCount,
+      earlyRetries: this.#messages.filter(({ retry }) => retry !== null).length,
       droppedDuplicates: this.#duplicateCount,
       keptLocks: this.#holds.filter(({ kind }) => kind === 'lock').length,
       retryDelays: this.#holds.filter(({ kind }) => kind === 'retry delay').length,
@@ -219,6 +271,10 @@ export class QueueHistory {
     }
     for (const number of [...this.#deadLetters, ...this.#acknowledged]) {
       if (this.#messages[number]!.cancelledAt !== NEVER) this.faults.push(`${number} has ended, and is cancelled too`)
+    }
+    for (const [number, { reportedAt, succeededAt, cancellingAt }] of this.#messages.entries()) {
+      if (reportedAt.done && succeededAt === NEVER) this.faults.push(`${number} was done without a success`)
+      if (reportedAt.cancelled && cancellingAt === NEVER) this.faults.push(`${number} was cancelled or gone unasked`)
     }
     if (this.#isFifo) for (const key of new Set(this.#messages.map(({ key }) => key))) this.#verifyKey(key)
   }

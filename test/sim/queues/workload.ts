@@ -1,8 +1,8 @@
 // A sender, workers and a reader of dead letters on one queue, over REST at any node, while nodes fail. The sender
 // repeats messages under their de-duplication ids. Workers succeed, fail with and without a delay, renew locks, and
-// reject, release, postpone and drop messages at random. Some messages always fail. An operator cancels messages and
-// pauses the group. The nodes are simulated (../cluster/queue.ts) or real (test/clients/cluster/queues.ts); history.ts
-// has the checks.
+// reject, release, postpone and drop messages at random. Some messages always fail. An operator cancels messages,
+// retries them at once, asks for their states, and pauses the group. The nodes are simulated (../cluster/queue.ts) or
+// real (test/clients/cluster/queues.ts); history.ts has the checks.
 
 import type { SeededRandom } from '../../../host/simulated/random.ts'
 import { type Delivered, type Hold, MAX_ATTEMPTS, QueueHistory } from './history.ts'
@@ -84,6 +84,7 @@ const POISON_INTERVAL = 9
 const MAX_OPEN = 20
 const BEING_CREATED = 10240032
 const STALE_HANDLE = 10542209
+const UNKNOWN_JOB = 10240460
 
 export class QueueWorkload {
   readonly history: QueueHistory
@@ -141,6 +142,13 @@ export class QueueWorkload {
       )
     const isOn = () => !this.#isOver
     this.#consumers = Array.from({ length: WORKERS }, () => this.#repeat(isOn, () => this.#work()))
+    if (jobs)
+      this.#consumers.push(
+        this.#repeat(
+          () => this.#isSending,
+          () => this.#inspect(),
+        ),
+      )
     if (jobs) this.#consumers.push(this.#repeat(isOn, () => this.#workAndRenew()))
     if (jobs) this.#consumers.push(this.#repeat(isOn, () => this.#deleteLate(jobs)))
     this.#consumers.push(this.#repeat(isOn, () => this.#readDeadLetters()))
@@ -203,7 +211,7 @@ export class QueueWorkload {
   async #reply(method: Method, path: string, body?: unknown): Promise<Reply | null> {
     const reply = await this.#setting.call(method, path, body)
     if (reply === null || reply.status > 500 || reply.body.code === BEING_CREATED) return null
-    if (reply.status < 300 || reply.body.code === STALE_HANDLE) return reply
+    if (reply.status < 300 || [STALE_HANDLE, UNKNOWN_JOB].includes(reply.body.code)) return reply
     throw new Error(`${method} ${path}: ${JSON.stringify(reply)}`)
   }
 
@@ -257,6 +265,26 @@ export class QueueWorkload {
       if (response === null || isConfirmed) history.onCancelled(number, submittedAt, isConfirmed)
       if (response !== null) return
     }
+  }
+
+  /** Asks for the state of a message, mostly of an open one, and sometimes ends its wait. */
+  async #inspect(): Promise<void> {
+    const { random } = this.#setting
+    const { history } = this
+    const numbers = random.chance(0.7) ? history.open.filter((number) => this.#ids.has(number)) : [...this.#ids.keys()]
+    if (numbers.length === 0 || random.chance(0.5)) return
+    const number = random.pick(numbers)
+    const id = this.#ids.get(number)
+    const askedAt = history.tick()
+    const job = await this.#call('GET', `${this.#queue}/jobs/${id}`)
+    if (job === null) return
+    if (job.groups && job.message.body !== number) throw new Error(`${number} is found as ${JSON.stringify(job)}`)
+    const status = job.groups?.[0] ?? { state: 'not found' }
+    history.onState(number, status, askedAt)
+    if (status.state !== 'retrying' || status.next_at === undefined || random.chance(0.3)) return
+    history.onRetrying(number)
+    const response = await this.#call('POST', `${this.#group}/jobs/retry`, { ids: [id] })
+    if (response?.jobs[0].result === 'retried') history.onRetried(number, askedAt)
   }
 
   async #countCancelled(): Promise<boolean> {
