@@ -19,7 +19,7 @@ const POINT = [
   pointName,
 ] as const
 
-function pointName(text: string): string {
+export function pointName(text: string): string {
   if (isPointName(text)) return text
   throw new InvalidArgumentError('Give an id, or a time with its zone such as 2026-01-31T09:00:00Z.')
 }

@@ -14,7 +14,9 @@ import { Job } from '../servers/job.ts'
 import { moveNode, removeNode, replaceMachine } from '../servers/machines.ts'
 import { readRelease } from '../servers/release-file.ts'
 import { areReleasesMixed } from '../servers/releases.ts'
+import { restoreCluster } from '../servers/restore.ts'
 import { retireMasterKeys, rotateMasterKey, switchAuthorities, trustNewAuthorities } from '../servers/rotations.ts'
+import { pointName } from './backups.ts'
 import { byteRate } from './byte-rate.ts'
 import { numberList } from './position.ts'
 
@@ -26,6 +28,8 @@ interface Options {
   readonly etcd?: boolean
   readonly finish?: boolean
   readonly throttle?: number
+  readonly point?: string
+  readonly archive?: string[]
 }
 
 const DEFAULT_WAIT_MS = 30 * 60_000
@@ -123,6 +127,20 @@ export function register(servers: Command, context: Context): void {
       change(root, options, async (job) => {
         await removeNode(job, id, options.throttle)
         return `Node ${id} is removed. Its machine still has the cluster's keys, so erase it.`
+      }),
+    )
+
+  const restores = ['prod', 'prod x.example.com y.example.com z.example.com --point 2026-01-31T09:00:00Z']
+  changing('restore', 'Restore a lost cluster from its backup onto empty servers', ...restores)
+    .argument('[hosts...]', 'HOST or HOST=ZONE for each node in the order of their ids, if the servers have new names')
+    .option('--point <point>', 'An id or a time (default: the newest restore point)', pointName)
+    .option('--archive <archive...>', 'The release to install (default: the one that was last installed)')
+    .option(...YES)
+    .action((root: string, hosts: string[], options: Options) =>
+      change(root, options, async (job) => {
+        const release = options.archive && (await readRelease(options.archive))
+        await restoreCluster(job, { places: hosts.map(parsePlace), point: options.point, release })
+        return 'The cluster is restored. Check its data, and then run milena backups confirm.'
       }),
     )
 

@@ -24,14 +24,13 @@ import { UsageError } from '../arguments.ts'
 import { Authority, certificateOf, isIssuedBy } from './authority.ts'
 import { changedKeys, type Entries, entriesOf, merge } from './entries.ts'
 import { KEYS, MASTER_KEY, MasterKeys } from './master-keys.ts'
-import { type Folder, folderOf, foldersOf, nameOf, type Plan, parsePlan, planText } from './plan.ts'
+import { type Folder, folderOf, foldersOf, nameOf, PLAN, type Plan, parsePlan, planText } from './plan.ts'
 import { accessing, JOURNAL, PrivateFiles, utf8Bytes } from './private-files.ts'
 import { certificatesOf, NODE_NAME, PASSWORD, PASSWORD_ENTRIES, STATE_NOTE, settingsFiles } from './settings.ts'
 
 export const DAY_MS = 86_400_000
 /** Some clients refuse a server's certificate that is valid for much longer, even from a private authority. */
 export const DEFAULT_DAYS = 730
-const PLAN = 'cluster.json'
 const RENDERED = 'rendered.json'
 const LOCK = '.lock'
 /** A server that has missed more changes counts as one of another directory. */

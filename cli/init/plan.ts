@@ -6,6 +6,7 @@ import { isLoopback, parseAddress } from '../../host/ip-address.ts'
 import { tryJson } from '../../protocol/json.ts'
 import { UsageError } from '../arguments.ts'
 
+export const PLAN = 'cluster.json'
 /** Format 2 meant that etcd has a CA of its own. A release that knows only that one would leave folders stale. */
 const PLAN_FORMAT = 3
 /** Release 0.7 would give a cluster of voters the properties of one on etcd. It still manages the other plans. */
@@ -115,6 +116,18 @@ export function withPlace(plan: Plan, id: number, { host, zone }: Place): Plan {
   const node = nodeNamed(plan, id)
   const nodes = plan.nodes.with(plan.nodes.indexOf(node), { ...node, host, zone: zone ?? node.zone })
   return checkNodes({ ...plan, nodes })
+}
+
+/** For a restore, which also ends a removal. Without `places`, the nodes keep theirs. Throws UsageError. */
+export function withNewPlaces(plan: Plan, places: readonly Place[]): Plan {
+  if (places.length > 0 && places.length !== plan.nodes.length) {
+    throw new UsageError(`name a host for each of the nodes ${plan.nodes.map(({ id }) => id).join(', ')}, or none`)
+  }
+  const nodes = plan.nodes.map((node, at) => {
+    const { host, zone } = places[at] ?? node
+    return { ...node, host, zone: zone ?? node.zone }
+  })
+  return checkNodes({ ...plan, nodes, leaving: undefined })
 }
 
 /** Its place in the quorum goes to another node, if possible in a zone that has none. Throws UsageError. */

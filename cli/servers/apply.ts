@@ -10,7 +10,7 @@ import { ETCD_AUTHORITY, ETCD_CLIENT } from '../init/settings.ts'
 import { Etcd } from './etcd.ts'
 import { stageEtcd } from './etcd-program.ts'
 import type { Job } from './job.ts'
-import { restartNodes, startNodes, usesEtcd } from './nodes.ts'
+import { beginRestore, restartNodes, startNodes, usesEtcd } from './nodes.ts'
 import type { ReleaseFile } from './release-file.ts'
 import { chooseReleases, keepRelease, keptPaths, stageReleases } from './releases.ts'
 import { finishRemoval } from './removal.ts'
@@ -26,14 +26,22 @@ export interface ApplyOptions {
   readonly restarted?: readonly Program[]
   /** The node of which the operator has said that its missing data is gone. */
   readonly lostId?: number
+  /** The nodes' properties have them restore the cluster. */
+  readonly isRestore?: boolean
 }
 
-export async function apply(job: Job, { release, restarted = [], lostId }: ApplyOptions = {}): Promise<void> {
+export async function apply(
+  job: Job,
+  { release, restarted = [], lostId, isRestore }: ApplyOptions = {},
+): Promise<void> {
   const services = await readServers(job)
   const nodes = services.filter(({ program }) => program === 'node')
   const members = services.filter(({ program }) => program === 'etcd')
   for (const service of services) service.mustRestart = restarted.includes(service.program)
   const choices = await chooseReleases(job, nodes, release)
+  // After the loss of all servers, there is no etcd that the members could join.
+  const isBlank = job.absentIds.length === 0 && !job.directory.plan.leaving && !services.some(({ wasUsed }) => wasUsed)
+  if (isBlank) job.directory.plan = { ...job.directory.plan, etcdPeers: undefined }
   await job.directory.save()
   await copyMasterKeys(job, nodes)
   // This comes before all that needs the cluster, whose certificates may have expired.
@@ -55,6 +63,7 @@ export async function apply(job: Job, { release, restarted = [], lostId }: Apply
   else if (members.length > 0) await etcd.update(members, lostId)
 
   await nodes.find(({ node }) => node.id === lostId)?.acceptEmptyDisks()
+  if (isRestore) await beginRestore(job, nodes)
   await startNodes(job, nodes)
   const { leaving } = job.directory.plan
   if (leaving !== undefined) await finishRemoval(job, leaving)

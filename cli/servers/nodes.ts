@@ -34,6 +34,14 @@ export async function startNodes(job: Job, nodes: readonly Service[]): Promise<v
   await start(nodes)
 }
 
+/** A restore begins on one node, and refuses a cluster that others have joined. Voters see to that among themselves. */
+export async function beginRestore(job: Job, nodes: readonly Service[]): Promise<void> {
+  const voters = nodes.filter(({ node }) => node.isVoter)
+  const first = voters.length > 0 ? voters : nodes.slice(0, 1)
+  for (const node of first.filter(({ isRunning }) => !isRunning)) await restart(job, node)
+  await awaitSync(job, first[0]!)
+}
+
 const isSingle = (node: Service): boolean => !usesEtcd(node) && !node.settings[SERVERS]
 
 export const usesEtcd = ({ settings }: Service): boolean => Boolean(settings['milena.etcd.endpoints'])

@@ -165,7 +165,8 @@ async function checkNoRestore(job: Job, { node }: Service): Promise<void> {
   throw new CommandFailure('a restore is not confirmed, and this release cannot take it over', ExitCode.FAILED, hint)
 }
 
-async function isRestoring(client: KafkaClient): Promise<boolean> {
+/** Whether a restore is under way, or not yet confirmed. */
+export async function isRestoring(client: KafkaClient): Promise<boolean> {
   const configs = await describeConfigs(client, { type: 'broker', name: '' }, { keys: [UNCONFIRMED_CONFIG] })
   if (configs.some(({ name }) => name === UNCONFIRMED_CONFIG)) return true
   if ((await callBackups(client, 'status').catch(nullIfUnsupported)) === null) return false

@@ -22,8 +22,13 @@ import { installUnit, isRunning, showState } from './unit.ts'
 const APPLIED = '.applied'
 /** An interrupted command of 0.5 leaves this file if the running program may not have read the others. */
 const RESTART_NEEDED = '.restart-needed'
-/** A member reads these only when it has no data. */
-const FIRST_START_KEYS = ['initial-cluster', 'initial-cluster-state']
+export const RESTORE_KEYS = {
+  enable: 'milena.remote.restore',
+  nodes: 'milena.remote.restore.nodes',
+  point: 'milena.remote.restore.point',
+} as const
+/** A member or a node acts on these only when it starts without data. */
+const FIRST_START_KEYS = ['initial-cluster', 'initial-cluster-state', ...Object.values(RESTORE_KEYS)]
 
 const LOG_LINES = 12
 const MAX_FALLBACK_AGE_S = 3600

@@ -3,9 +3,10 @@
 import type { Command } from 'commander'
 import { callBackups, restoreTopic } from '../../../client/admin/backups.ts'
 import { ClientError } from '../../../client/errors.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { retry } from '../../../host/scheduling/retry.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
-import type { RestoreProgress } from '../../../protocol/backups.ts'
+import type { RestoreGap, RestoreProgress } from '../../../protocol/backups.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure, ExitCode } from '../../failure.ts'
 import { examples } from '../../options.ts'
@@ -45,7 +46,8 @@ export function registerRestore(backups: Command, context: Context, pointName: (
       'Wait until all topics are served and have enough replicas, and exit with 1 if the restore is stuck',
     )
     .action(async ({ wait }: { wait?: true }) => {
-      const progress = wait ? await follow(context, null) : await callBackups(await context.kafka(), 'progress')
+      const client = await context.kafka()
+      const progress = wait ? await follow(context, client, null) : await callBackups(client, 'progress')
       context.output.result(snakeCase(progress), () => printProgress(context.output, progress))
     })
 }
@@ -55,7 +57,7 @@ async function restore(context: Context, topic: string, options: RestoreOptions)
   const { point = null, as: name = topic, acceptGaps: acceptsGaps = false, dryRun: validateOnly = false } = options
   const restored = await restoreTopic(await context.kafka(), { topic, name, point, acceptsGaps, validateOnly })
   const isServed = options.wait && !validateOnly
-  const progress = isServed ? await follow(context, name) : null
+  const progress = isServed ? await follow(context, await context.kafka(), name) : null
   const [gaps, shortage] = [progress?.gaps ?? [], progress?.shortage]
   output.result(snakeCase({ ...restored, isServed, gaps, shortage }), () => {
     const verb = validateOnly ? 'Would restore' : isServed ? 'Restored' : 'Restoring'
@@ -69,13 +71,13 @@ async function restore(context: Context, topic: string, options: RestoreOptions)
 }
 
 /** Resolves when the topic is served and has enough replicas, or all of them. */
-async function follow(context: Context, topic: string | null): Promise<RestoreProgress> {
+export async function follow(context: Context, client: KafkaClient, topic: string | null): Promise<RestoreProgress> {
   const held = (await context.host()).hold?.()
-  return await poll(context, topic).finally(() => held?.cancel())
+  return await poll(context, client, topic).finally(() => held?.cancel())
 }
 
-async function poll(context: Context, topic: string | null): Promise<RestoreProgress> {
-  const [host, client] = [await context.host(), await context.kafka()]
+async function poll(context: Context, client: KafkaClient, topic: string | null): Promise<RestoreProgress> {
+  const host = await context.host()
   const pauses = { firstMs: POLL_MS, maxMs: POLL_MS, isRetried: (error: unknown) => error instanceof ClientError }
   // A topic that is served leaves the list, so the largest total stands for the whole.
   let [size, lastLeft, deadlineMs] = [0, '', 0]
@@ -143,8 +145,10 @@ function printShortage(output: Output, shortage: RestoreProgress['shortage']): v
 }
 
 function printGaps(output: Output, gaps: RestoreProgress['gaps']): void {
-  for (const { topic, partition, firstOffset, lastOffset, abortedCount } of gaps) {
-    const aborted = abortedCount === 0 ? '' : `, which aborted ${countOf(abortedCount, 'open transaction')}`
-    output.line(`${topic}-${partition} lacks offsets ${firstOffset} to ${lastOffset}${aborted}.`)
-  }
+  for (const gap of gaps) output.line(gapText(gap))
+}
+
+export function gapText({ topic, partition, firstOffset, lastOffset, abortedCount }: RestoreGap): string {
+  const aborted = abortedCount === 0 ? '' : `, which aborted ${countOf(abortedCount, 'open transaction')}`
+  return `${topic}-${partition} lacks offsets ${firstOffset} to ${lastOffset}${aborted}.`
 }
