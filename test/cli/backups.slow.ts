@@ -134,7 +134,10 @@ t.test('one command brings a topic back, and overwrites none', async (t) => {
   await using broker = await start({ ...BACKUP, 'milena.remote.url': `file://${join(cwd, 'other')}` })
   await milena('produce orders', broker, 'a\nb\n')
   await milena('backups take', broker)
-  t.match(await milena('backups restore orders', broker), /^1 .*never overwritten; choose another name with --as/)
+  t.match(
+    await milena('backups restore orders', broker),
+    /^1 .*never overwritten; choose .* --as; if it was .* --point/,
+  )
   t.match(
     await milena('backups restore orders --as copy', broker),
     /^0 Restored copy with 1 partition .*retention is off/s,

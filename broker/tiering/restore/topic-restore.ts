@@ -69,7 +69,9 @@ function checkNames({ config, metadata }: TieringContext, { topic, name }: Topic
     throw new BackupError(`a restore has already created the topic ${name}, which is never overwritten; ${next}`)
   }
   if (metadata.image.topics.byName(name) !== undefined) {
-    throw new BackupError(`the topic ${name} exists, and is never overwritten; ${advice}`)
+    // A producer may have created a deleted topic again, and the newest point then has only the new one.
+    const older = 'if it was deleted and created again, also name a point from before the deletion with --point'
+    throw new BackupError(`the topic ${name} exists, and is never overwritten; ${advice}; ${older}`)
   }
   if (isInternalTopic(name) || isQueueTopic(name) || name === config.get('milena.registry.topic')) {
     throw new BackupError(`the cluster itself manages a topic named ${name}; ${advice}`)
