@@ -154,7 +154,7 @@ export class Etcd {
       await act(view, this.#find(view.members, node))
       return null
     }
-    return this.#job.until(goal, attempt, watched)
+    return this.#job.until(goal, attempt, watched && [watched])
   }
 
   async #checkSpare({ members }: View, spared: Member | undefined): Promise<void> {

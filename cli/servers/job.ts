@@ -57,10 +57,10 @@ export class Job {
   }
 
   /**
-   * Repeats `attempt` while it fails or returns the reason to wait. It ends early if the program `watched` exits.
+   * Repeats `attempt` while it fails or returns the reason to wait. It ends early if one of the programs `watched` exits.
    * Rejects with CommandFailure, or with an AbortError.
    */
-  async until(goal: string, attempt: () => Promise<string | null>, watched?: Service): Promise<void> {
+  async until(goal: string, attempt: () => Promise<string | null>, watched: readonly Service[] = []): Promise<void> {
     const signal = this.context.interruption()
     const endMs = performance.now() + this.#waitMs
     for (let watchedMs = performance.now(); ; await sleep(POLL_MS, null, { signal })) {
@@ -73,7 +73,7 @@ export class Job {
       }
       this.context.output.progress(`Waiting until ${goal}: ${reason}`)
       if (performance.now() - watchedMs < WATCH_MS) continue
-      await watched?.checkRunning()
+      for (const service of watched) await service.checkRunning()
       watchedMs = performance.now()
     }
   }

@@ -5,6 +5,7 @@ import { partitionsNeeding } from '../../client/admin/stopping.ts'
 import { formatAddress } from '../../host/network.ts'
 import { quorumObstacle } from '../commands/cluster-can-stop.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
+import { plannedVoters } from '../init/plan.ts'
 import { countOf } from '../output/units.ts'
 import { type Job, reasonOf } from './job.ts'
 import { awaitStart, restart } from './restarts.ts'
@@ -19,6 +20,11 @@ export async function startNodes(job: Job, nodes: readonly Service[]): Promise<v
     const hint = 'Run the command again when a server that has data can be reached.'
     throw new CommandFailure('all of these nodes are empty, and could create a second cluster', ExitCode.FAILED, hint)
   }
+  const { plan } = job.directory
+  const absentVoter = plannedVoters(plan).find(({ id }) => job.absentIds.includes(id))
+  if (absentVoter !== undefined && nodes.some(isSingle)) {
+    throw new CommandFailure(`a single node grows only with all its voters; take ${absentVoter.id} out of --without`)
+  }
   const isGrowing = (node: Service) => nodes.length > 1 && isSingle(node) && node.needsRestart
   const start = async (group: readonly Service[]) => {
     // A node that grows stops last, because it serves until then.
@@ -27,7 +33,7 @@ export async function startNodes(job: Job, nodes: readonly Service[]): Promise<v
   }
   // A single node that grows has to put its metadata into etcd before an empty node creates a cluster there. Voters
   // see to that themselves, and need each other to start.
-  if (used.length === 1 && job.directory.plan.metadata !== 'voters') {
+  if (used.length === 1 && plan.metadata !== 'voters') {
     await start(used)
     if (!used[0]!.needsRestart) await awaitSync(job, used[0]!)
   }
@@ -39,7 +45,7 @@ export async function beginRestore(job: Job, nodes: readonly Service[]): Promise
   const voters = nodes.filter(({ node }) => node.isVoter)
   const first = voters.length > 0 ? voters : nodes.slice(0, 1)
   for (const node of first.filter(({ isRunning }) => !isRunning)) await restart(job, node)
-  await awaitSync(job, first[0]!)
+  await awaitSync(job, first[0]!, first)
 }
 
 const isSingle = (node: Service): boolean => !usesEtcd(node) && !node.settings[SERVERS]
@@ -59,11 +65,15 @@ export async function restartNodes(job: Job, nodes: readonly Service[]): Promise
       if (job.directory.plan.nodes.length > 1) await job.until(`${node} can stop`, () => whyNeeded(job, node))
       await restart(job, node)
     }
-    await awaitSync(job, node)
+    await awaitSync(job, node, nodes)
   }
 }
 
-const awaitSync = (job: Job, node: Service) => awaitStart(job, node, `${node} is in sync`, () => whyNotInSync(node))
+/** A cluster begins only when all its voters run, so a node would wait in vain for a new one that has exited. */
+function awaitSync(job: Job, node: Service, all: readonly Service[] = []): Promise<void> {
+  const newVoters = all.filter((one) => one.node.isVoter && !one.hasData)
+  return awaitStart(job, node, `${node} is in sync`, () => whyNotInSync(node), newVoters)
+}
 
 async function whyNeeded(job: Job, { node: { id } }: Service): Promise<string | null> {
   const needing = await job.withKafka((client) => partitionsNeeding(client, id), id).catch(reasonOf)

@@ -35,20 +35,29 @@ export async function restart(job: Job, service: Service): Promise<void> {
   await service.stopAndStart(files, service.hasStagedRelease ? TO_NEXT : newEtcd, fallback)
 }
 
-/** Waits as `Job.until` does for the sign that the program serves, and goes back if its start has failed. */
-export async function awaitStart(job: Job, service: Service, goal: string, attempt: () => Promise<string | null>) {
+/**
+ * Waits as `Job.until` does for the sign that the program serves, and goes back if its start has failed. It has also
+ * failed if one of the programs `needed` exits.
+ */
+export async function awaitStart(
+  job: Job,
+  service: Service,
+  goal: string,
+  attempt: () => Promise<string | null>,
+  needed: readonly Service[] = [],
+) {
   try {
-    await job.until(goal, attempt, service)
+    await job.until(goal, attempt, [...new Set([service, ...needed])])
   } catch (error) {
     if (!(error instanceof CommandFailure) || error.exitCode !== ExitCode.FAILED) throw error
     const restored = await goBack(job, service)
     if (restored === null) throw error
     const log = error instanceof ProgramExit ? error.hint : restored.log
-    const outcome = await job.until(goal, attempt, service).then(
-      () => `It runs again with ${restored.what}.`,
+    const outcome = await job.until(goal, attempt, [service]).then(
+      () => `${service} runs again with ${restored.what}.`,
       (again: unknown) => {
         if (!(again instanceof CommandFailure)) throw again
-        return `It has ${restored.what} again, but: ${again.message}`
+        return `${service} has ${restored.what} again, but: ${again.message}`
       },
     )
     throw new CommandFailure(error.message, ExitCode.FAILED, `${log}\n${outcome}`)

@@ -8,7 +8,7 @@ import { startSite } from './site.ts'
 const HOSTS = ['a.test', 'b.test', 'c.test', 'd.test']
 
 const site = await startSite('growing-server', HOSTS)
-const { fleet, refused, step, asAdmin: bash } = site
+const { fleet, on, refused, step, asAdmin: bash } = site
 const checkRecord = () => retried(async () => expect(await bash('milena consume orders --until end'), /^hello$/m))
 
 await step('a single node is installed', async () => {
@@ -17,9 +17,17 @@ await step('a single node is installed', async () => {
   await bash('echo hello | milena produce orders')
 })
 
-await step('the new nodes do not start without the first', async () => {
+await step('it does not begin to grow while a server is left out', async () => {
   await bash('milena init prod --add b.test c.test')
   await refused('apply prod --without 1', /could create a second cluster/)
+  await site.withoutRestarts(['a.test'], () => refused('apply prod --without 3', /grows only with all its voters/))
+})
+
+await step('it serves alone again if a new voter cannot start', async () => {
+  await on('c.test', 'systemd-run --unit taken --socket-property ListenStream=9094 sleep infinity')
+  await refused('apply prod', /node-3 on \S+ has exited.*node-1 on \S+ runs again/s)
+  await checkRecord()
+  await on('c.test', 'systemctl stop taken.socket taken.service')
 })
 
 await step('it grows to three voters, and keeps its records and its administrator', async () => {

@@ -77,14 +77,14 @@ await step('a release that passes the check and then exits is taken back, also a
   await bash(`mkdir broken; tar -xzf release/milena-*.tar.gz -C broken --strip-components 1
     sed -i '1a ${exit}' broken/dist/cli/milena.js; tar -I 'gzip -1' -cf broken.tar.gz broken; rm -r broken`)
   const printed = await bash('interrupted milena servers install prod broken.tar.gz', 1)
-  expect(printed, /The command was interrupted/, /^broken$/m, /It runs again with the earlier release 0\.5\.0/)
+  expect(printed, /The command was interrupted/, /^broken$/m, /runs again with the earlier release 0\.5\.0/)
   await checkServing('earlier')
 })
 
 await step('a node that never starts to serve gets its earlier properties back', async () => {
   await bash('cp prod/node-1/server.properties good')
   await bash('echo milena.etcd.endpoints=http://127.0.0.1:1 >> prod/node-1/server.properties')
-  await refused('apply prod --wait 15s', /gave up waiting.*It runs again with the earlier server\.properties/s)
+  await refused('apply prod --wait 15s', /gave up waiting.* runs again with the earlier server\.properties/s)
   await bash('mv good prod/node-1/server.properties')
   await checkServing('earlier')
 })
