@@ -31,6 +31,8 @@ export interface PowerCluster {
   readonly credentials?: Credentials
   /** Prepares a node's empty disk. */
   format?(node: MonitoredNode): Promise<void>
+  /** Tells a node that its empty disk is new, and not one that has failed to mount. */
+  acceptNewDisk?(node: MonitoredNode): void
   /** Further checks, before the first fault and after the last one. */
   checkBefore?(report: Report): Promise<void>
   checkAfter?(report: Report): Promise<void>

@@ -3,11 +3,12 @@
 // The survivors' fsyncs hang for the last second, so they lose whatever they have acknowledged before its fsync.
 //
 //   node --conditions=milena-source test/clients/cluster/power-failure.ts [--partitions 1000] [--dead 1,2,3]
-//     [--replicas 3] [--min-isr 2] [--voters | --archives FOLDER] [--new-disks 1,2,3]
+//     [--replicas 3] [--min-isr 2] [--voters | --archives FOLDER [--init]] [--new-disks 1,2,3]
 //     [--copiers] [--crashed 2,3,1] [--crash-ms 2000] [--changes all | --changes learner:leader,removed:other]
 //
 //   --voters      the nodes run the members themselves, as controller.quorum.voters
 //   --archives    the same with the secured cluster of archive-cluster.ts; FOLDER is that of `npm run release`
+//   --init        the archives run the cluster of the deployment guide instead (init-cluster.ts)
 //   --new-disks   afterwards each of these nodes in turn loses its disk under load, and starts on an empty one
 //   --copiers     librdkafka programs copy the records in transactions, and must resume; needs kcat, and no --archives
 //   --crashed     for each dead node, the one that has crashed already, --crash-ms before the fsyncs begin to hang
@@ -31,6 +32,7 @@ import { kafkajs } from './access.ts'
 import { archiveCluster } from './archive-cluster.ts'
 import { COPIES, Copiers } from './copiers.ts'
 import { assertNone } from './history.ts'
+import { initCluster } from './init-cluster.ts'
 import { isInsidePrivateNetwork, type Machine, PrivateNetwork, rerunInPrivateNetwork } from './network.ts'
 import { type Interruption, parseInterruptions, prepareChange } from './power-changes.ts'
 import { dynamicCluster, etcdCluster, voterCluster } from './power-clusters.ts'
@@ -53,6 +55,7 @@ const { values } = parseArgs({
     'min-isr': { type: 'string', default: '2' },
     voters: { type: 'boolean' },
     archives: { type: 'string' },
+    init: { type: 'boolean' },
     'new-disks': { type: 'string' },
     copiers: { type: 'boolean' },
     crashed: { type: 'string' },
@@ -63,7 +66,7 @@ const { values } = parseArgs({
 const interruptions = values.changes === undefined ? undefined : parseInterruptions(values.changes)
 if (!isInsidePrivateNetwork()) {
   if (values.voters || interruptions) usePinnedEtcd()
-  if (values.archives !== undefined) await jars('tools')
+  if (values.archives !== undefined && !values.init) await jars('tools')
   if (values.copiers) await python()
   process.exit(await rerunInPrivateNetwork())
 }
@@ -82,7 +85,8 @@ for (const _ of interruptions ? [...IDS, 4] : IDS) machines.push(await network.a
 const properties = values['min-isr'] === values.replicas ? REBUILD_PROPERTIES : []
 const site = { root, machines, properties, environment: await hangingEnvironment(root) }
 const ofCheckout = interruptions ? dynamicCluster : values.voters ? voterCluster : etcdCluster
-const cluster = values.archives === undefined ? ofCheckout(site) : await archiveCluster(site, values.archives)
+const ofArchives = values.init ? initCluster : archiveCluster
+const cluster = values.archives === undefined ? ofCheckout(site) : await ofArchives(site, values.archives)
 const { nodes, members, credentials } = cluster
 const servers = [...nodes, ...members]
 const disks = servers.map(({ directory }) => new PowerDisk(directory))
@@ -222,6 +226,7 @@ function replaceDisk(node: MonitoredNode): Promise<void> {
   return underLoad(PAUSE_MS, async () => {
     await cutPower([node])
     await diskOf(node).create()
+    cluster.acceptNewDisk?.(node)
     if (node.id % 2 === 0) await cluster.format?.(node)
     await node.start()
     await untilWritesProgress()
