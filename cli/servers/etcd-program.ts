@@ -10,7 +10,7 @@ import type { Service } from './service.ts'
 
 const FOLDER = '/usr/local/bin'
 const ETCD = `${FOLDER}/etcd`
-const GUIDE = '"Upgrading etcd" in docs/guides/deploy.md'
+const GUIDE = '"Upgrading etcd" in docs/guides/etcd.md'
 
 /** Both are empty if they are unknown. */
 interface Build {

@@ -57,7 +57,7 @@ export class Job {
   }
 
   /**
-   * Repeats `attempt` while it fails or returns the reason to wait. It ends early if one of the programs `watched` exits.
+   * Repeats `attempt` while it fails or returns the reason to wait. It ends early if a `watched` program exits.
    * Rejects with CommandFailure, or with an AbortError.
    */
   async until(goal: string, attempt: () => Promise<string | null>, watched: readonly Service[] = []): Promise<void> {

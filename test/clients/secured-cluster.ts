@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { READY_LINE } from '../harness/milena-process.ts'
 import { isInsidePrivateNetwork, type Machine, PrivateNetwork, rerunInPrivateNetwork } from './cluster/network.ts'
 import { createOperator, HOSTS, stepTitle } from './cluster/operator.ts'
-import { checkAudit, checkEtcdAccess, NOT_MOUNTED } from './cluster/secured-checks.ts'
+import { checkAudit, NOT_MOUNTED } from './cluster/secured-checks.ts'
 import { Server } from './cluster/servers.ts'
 import { expect, Report, run } from './harness.ts'
 
@@ -31,19 +31,26 @@ const operator = createOperator(scratch)
 const { cwd, bash, follow } = operator
 const report = new Report('secured-cluster')
 
-function programsOf(program: string, words: readonly string[], settings: string, readyLine: RegExp): Server[] {
-  return machines.map((machine, at) => {
-    const name = `${program}-${at + 1}`
-    const command = [...words, join(cwd, 'prod', name, settings)]
-    return new Server({ name, root: scratch, machine, command, readyLine })
-  })
-}
-const members = programsOf('etcd', ['etcd', '--config-file'], 'etcd.yaml', /ready to serve client/)
-const nodes = programsOf('node', [...operator.milena, 'serve', '--config'], 'server.properties', READY_LINE)
+const nodes = machines.map((machine, at) => {
+  const name = `node-${at + 1}`
+  const command = [...operator.milena, 'serve', '--config', join(cwd, 'prod', name, 'server.properties')]
+  return new Server({ name, root: scratch, machine, command, readyLine: READY_LINE })
+})
 
 async function start(): Promise<void> {
   await follow('deploy.md', stepTitle(2), (script) => script.replace('milena init prod', '$& --local'))
-  for (const programs of [members, nodes]) await Promise.all(programs.map((program) => program.start()))
+  await follow(
+    'deploy.md',
+    stepTitle(3),
+    (script) => `mkdir bucket\n${script.replace(/https:.*/, 'file://$PWD/bucket')}`,
+  )
+  await Promise.all(nodes.map((node) => node.start()))
+}
+
+async function checkControllerListener(): Promise<void> {
+  const ask = `milena configs describe --broker 1 --bootstrap-controller ${HOSTS[0]}:9094 -X ca=prod/admin/ca.pem`
+  await bash(`${ask} -X cert=prod/node-2/node.pem -X key=prod/node-2/node.pem`)
+  expect(await bash(`! ${ask}`), /certificate/)
 }
 
 async function checkUnmountedDisk(): Promise<void> {
@@ -56,11 +63,9 @@ async function checkUnmountedDisk(): Promise<void> {
 const followStep = (number: number) =>
   report.check(`as printed: ${stepTitle(number)}`, async () => void (await follow('deploy.md', stepTitle(number))))
 
-if (await report.check('the nodes and etcd start with the files of milena init', start)) {
-  await report.check("etcd refuses a certificate of the cluster's CA on both ports", () =>
-    checkEtcdAccess(operator, machines[0]!),
-  )
-  if ((await followStep(4)) && (await followStep(5)) && (await followStep(6))) {
+if (await report.check('three voters start with the files of milena init', start)) {
+  await report.check("the controller listener needs a node's certificate", checkControllerListener)
+  if ((await followStep(5)) && (await followStep(6)) && (await followStep(7))) {
     await report.check('a denial is recorded in the audit log, and a changed record is found', () =>
       checkAudit(operator),
     )
@@ -68,7 +73,7 @@ if (await report.check('the nodes and etcd start with the files of milena init',
   await report.check('a node whose disk is not mounted does not start', checkUnmountedDisk)
 }
 
-await Promise.all([...nodes, ...members].map((program) => program.kill()))
+await Promise.all(nodes.map((node) => node.kill()))
 if (report.failed > 0) process.stdout.write(`${await bash(`tail '${scratch}'/*.log || true`)}\n`)
 await run('umount', ['--lazy', '/etc/hosts', scratch])
 rmdirSync(scratch)

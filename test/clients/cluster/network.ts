@@ -11,7 +11,8 @@ import { until } from '../../harness/until.ts'
 import { run } from '../harness.ts'
 
 const INSIDE = 'MILENA_TEST_OUTER_NETWORK'
-const ROUTER = '10.77.0.254'
+/** The address at which the machines reach the test itself. */
+export const ROUTER = '10.77.0.254'
 
 export interface Machine {
   readonly address: string

@@ -13,7 +13,7 @@ const kcat = (user: string, password: string) =>
   `-X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=${user} -X sasl.password=${password}`
 export const ADMIN_KCAT = kcat('admin', '$(cat prod/admin/password)')
 
-/** It needs the user of the guide's fifth step. */
+/** It needs the user of the guide's sixth step. */
 export async function checkAudit({ cwd, bash }: Operator): Promise<void> {
   const produce = `echo hello | ${kcat('alice', 'alice-secret')} -P -t payments`
   await retried(async () => expect(await bash(produce, 1), /Topic authorization failed/))

@@ -1,5 +1,5 @@
-// conda-forge's SeaweedFS as a real S3 server, with dummy keys. Its callers run in a network namespace with loopback
-// alone, so its ports are fixed.
+// conda-forge's SeaweedFS as a real S3 server, with dummy keys. Its callers run in a network namespace that has no
+// way out, so its ports are fixed.
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -18,11 +18,15 @@ const program = join(prefix, 'bin', 'weed')
 export const ADDRESS = '127.0.0.1:8333'
 export const KEYS = { 'milena.remote.access.key': 'dummy', 'milena.remote.secret.key': 'dummy-secret' }
 
+export async function installSeaweed(): Promise<void> {
+  const install = ['create', '-y', '-q', '-p', prefix, '-c', 'conda-forge', 'seaweedfs']
+  if (!existsSync(program)) await run('micromamba', install, { timeoutMs: INSTALL_LIMIT_MS })
+}
+
 /** Installs the server, and starts this script again in a namespace. Returns only there. */
 export async function enterNamespace(): Promise<void> {
   if (!isInsidePrivateNetwork()) {
-    const install = ['create', '-y', '-q', '-p', prefix, '-c', 'conda-forge', 'seaweedfs']
-    if (!existsSync(program)) await run('micromamba', install, { timeoutMs: INSTALL_LIMIT_MS })
+    await installSeaweed()
     process.exit(await rerunInPrivateNetwork())
   }
   await run('ip', ['link', 'set', 'lo', 'up'])
@@ -30,7 +34,7 @@ export async function enterNamespace(): Promise<void> {
 }
 
 /** Resolves when the bucket takes objects. */
-export async function startSeaweed(directory: string, bucket: string): Promise<Child> {
+export async function startSeaweed(directory: string, bucket: string, boundHost = '127.0.0.1'): Promise<Child> {
   mkdirSync(directory, { recursive: true })
   const [accessKey, secretKey] = Object.values(KEYS)
   const identities = [
@@ -38,7 +42,8 @@ export async function startSeaweed(directory: string, bucket: string): Promise<C
   ]
   writeFileSync(join(directory, 's3.json'), JSON.stringify({ identities }))
   const volumes = ['-master.volumeSizeLimitMB=512', '-volume.max=50', '-volume.minFreeSpace=0']
-  const args = ['server', '-ip=127.0.0.1', `-dir=${directory}`, '-s3', '-s3.config=s3.json', ...volumes]
+  const addresses = ['-ip=127.0.0.1', `-ip.bind=${boundHost}`]
+  const args = ['server', ...addresses, `-dir=${directory}`, '-s3', '-s3.config=s3.json', ...volumes]
   const server = new Child(program, args, { cwd: directory })
   for (const end = performance.now() + START_LIMIT_MS; server.running && performance.now() < end; await sleep(250)) {
     await put(`/${bucket}`, '')

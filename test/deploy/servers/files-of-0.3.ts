@@ -22,8 +22,8 @@ const { cwd, fleet, bash, asAdmin, follow, on, step } = site
 const metricsOf = async (host: string) => (await fetch(`http://${host}:9644/metrics`)).text()
 
 await step('the servers are installed with the files of 0.3', async () => {
-  await follow('deploy.md', stepTitle(2), (script) => `earlier-${script}`)
-  await follow('deploy.md', stepTitle(3))
+  await follow('deploy.md', stepTitle(2), (script) => `earlier-${script.replace('--metadata voters', '')}`)
+  await follow('deploy.md', stepTitle(4))
 })
 
 await step('the files are upgraded', async () => {
@@ -40,8 +40,11 @@ await step("etcd refuses a certificate of the cluster's CA on both ports", () =>
   checkEtcdAccess(site, fleet.get(mq(1)).machine),
 )
 
-for (const title of [...[4, 5, 6].map(stepTitle), 'Renewing certificates']) {
-  await step(`as printed: ${title}`, () => follow('deploy.md', title))
+await step('the doctor finds no problem', () => retried(() => asAdmin('milena doctor --production')))
+
+for (const title of [...[6, 7].map(stepTitle), 'Renewing certificates']) {
+  const withLogin = (script: string) => `export MILENA_PROFILES_FILE=prod/admin/profiles.json\n${script}`
+  await step(`as printed: ${title}`, () => follow('deploy.md', title, withLogin))
 }
 
 await step("Kafka's own tool logs in with the administrator's file", () => {

@@ -1,10 +1,11 @@
-// A first installation by docs/guides/deploy.md, as a user with sudo on servers that have no Node or etcd, and then
-// the mistakes and faults of a first day. A client writes and reads all the time, and must lose nothing.
+// A first installation by docs/guides/deploy.md, as a user with sudo on servers that have no Node, and then the
+// mistakes and faults of a first day. A client writes and reads all the time, and must lose nothing.
 
 import assert from 'node:assert/strict'
-import { HOSTS, mq, stepTitle } from '../../clients/cluster/operator.ts'
+import { HOSTS, mq, sectionsOf, stepTitle } from '../../clients/cluster/operator.ts'
 import { expect, refuse } from '../../clients/harness.ts'
 import { retried } from '../../harness/until.ts'
+import { nameBucket } from './bucket.ts'
 import { USER } from './debian.ts'
 import { ALLOW_LOAD, type Load, startLoad } from './load.ts'
 import { startSite } from './site.ts'
@@ -53,20 +54,33 @@ async function withOneLogin(act: () => Promise<unknown>): Promise<void> {
   }
 }
 
-/** Runs `act`, and checks that it has restarted the unit on every server. */
-async function withRestarts(act: () => Promise<unknown>, unit = 'milena'): Promise<void> {
-  const before = await invocations(unit)
+/** Runs `act`, and checks that it has restarted the node on every server. */
+async function withRestarts(act: () => Promise<unknown>): Promise<void> {
+  const before = await invocations('milena')
   await act()
-  for (const invocation of await invocations(unit)) assert.ok(!before.includes(invocation), invocation)
+  for (const invocation of await invocations('milena')) assert.ok(!before.includes(invocation), invocation)
 }
 
-await step('the guide installs three servers, with one login for each', async () => {
+await step('the guide has at most ten commands up to the verified backup, counting the build', async () => {
+  const blocks = [2, 3, 4, 5].flatMap((number) => sectionsOf('deploy.md').get(stepTitle(number))!)
+  const scripts = blocks.filter(({ mark }) => mark !== 'output').map(({ script }) => script)
+  const commands = scripts
+    .join('')
+    .replace(/<<END\n.*?\nEND$/gms, '')
+    .trim()
+    .split('\n')
+  assert.ok(1 + commands.length <= 10, commands.join('\n'))
+})
+
+await step('the guide installs three voters with a verified backup, with one login for each server', async () => {
   await follow('deploy.md', stepTitle(2))
   await bash(ALLOW_LOAD)
-  await withOneLogin(() => follow('deploy.md', stepTitle(3)))
-  for (const number of [4, 5]) await follow('deploy.md', stepTitle(number))
+  await nameBucket(site)
+  await withOneLogin(() => follow('deploy.md', stepTitle(4)))
+  for (const number of [5, 6]) await follow('deploy.md', stepTitle(number))
+  await site.checkVoters(HOSTS)
   await site.checkRelease(HOSTS, 'archive')
-  assert.deepEqual(await onAll('for name in node npm xz; do command -v $name || true; done'), ['', '', ''])
+  assert.deepEqual(await onAll('for name in node npm xz etcd; do command -v $name || true; done'), ['', '', ''])
   load = await startLoad(site, HOSTS)
 })
 
@@ -88,7 +102,7 @@ await step("SSH's configuration changes neither the session nor the report of a 
   await bash(`cp usual-config ${config}`)
 })
 
-await step('writes go on through rolling restarts of the nodes and of etcd', async () => {
+await step('writes go on through a rolling restart', async () => {
   const countBefore = load.acknowledgedCount()
   await withRestarts(() => withOneLogin(() => follow('deploy.md', 'Restarting')))
   assert.ok(load.acknowledgedCount() > countBefore)
@@ -96,51 +110,34 @@ await step('writes go on through rolling restarts of the nodes and of etcd', asy
   const lines = (await onAll('journalctl --sync; journalctl -o short-unix -u milena')).flatMap((log) => log.split('\n'))
   const events = lines.sort().flatMap((line) => /Stopping(?= milena)|serves(?= 0.0.0.0:9092)/.exec(line)?.[0] ?? [])
   assert.equal(events.join(' '), `serves serves serves${' Stopping serves'.repeat(3)}`)
-  await withRestarts(() => bash('milena servers restart prod --etcd'), 'etcd')
   await checkServing()
 })
 
-await step('a member and a node return by themselves after their disks were full', async () => {
-  // Each has a disk of its own, because the node would release its reserve to etcd.
-  const forBoth = (script: string) => on(mq(3), `for name in milena etcd; do disk=/srv/$name; ${script}; done`)
-  await forBoth(`systemctl stop $name; mkdir $disk; mount -t tmpfs -o size=400m tmpfs $disk
-    cp -a /var/lib/$name $disk; mount --bind $disk/$name /var/lib/$name
-    cat /dev/zero > $disk/filler || systemctl start --no-block $name`)
-  // A start of etcd frees some space, and it notices a full disk only when its files have to grow.
-  await retried(async () => {
-    await on(mq(3), '! cat /dev/zero >> /srv/etcd/filler')
-    await bash('. prod/admin/etcdctl.env; seq 150000 | etcdctl put filler')
-    await refused('status prod', /etcd-3 .* stopped/)
-  })
-  await retried(() => on(mq(3), 'journalctl -o cat -u milena | grep -m1 ENOSPC'))
-  await forBoth('rm $disk/filler')
+await step('a voter returns by itself after its disk was full', async () => {
+  await on(
+    mq(3),
+    `systemctl stop milena; mkdir /srv/disk; mount -t tmpfs -o size=600m tmpfs /srv/disk
+    cp -a /var/lib/milena /srv/disk; mount --bind /srv/disk/milena /var/lib/milena
+    cat /dev/zero > /srv/disk/filler || systemctl start --no-block milena`,
+  )
+  await retried(() => on(mq(3), "journalctl -o cat -u milena | grep -m1 -iE 'ENOSPC|no space left'"))
+  await on(mq(3), 'rm /srv/disk/filler')
   await checkServing()
-  await retried(() => on(mq(3), 'systemctl is-active etcd'))
-  await forBoth(`systemctl stop $name; umount /var/lib/$name; rm -r /var/lib/$name; cp -a $disk/$name /var/lib
-    umount $disk; systemctl start $name`)
+  await on(
+    mq(3),
+    `systemctl stop milena; umount /var/lib/milena; rm -r /var/lib/milena; cp -a /srv/disk/milena /var/lib
+    umount /srv/disk; systemctl start milena`,
+  )
   await checkServing()
 })
 
-await step('an installation replaces an earlier build of etcd, and restarts only that member', async () => {
-  const [first, ...others] = await invocations('etcd')
-  await on(mq(1), "sed -i 's/go1[.]2/go1.1/g' /usr/local/bin/etcd")
-  expect(await follow('deploy.md', 'Upgrading'), /etcd-1 on \S+ gets the release's etcd/)
-  await on(mq(1), 'cmp /opt/milena/node/bin/etcd /proc/$(systemctl show --value -p MainPID etcd)/exe')
-  const [restarted, ...kept] = await invocations('etcd')
-  assert.notEqual(restarted, first)
-  assert.deepEqual(kept, others)
-})
-
-await step('a value that a node or etcd would refuse stops nothing', async () => {
-  const before = await invocations('milena', 'etcd')
+await step('a value that a node would refuse stops nothing', async () => {
+  const before = await invocations('milena')
   await addProperties('log.retention.hours=7d')
   await refused('apply prod', /log.retention.hours/)
   await refused('restart prod', /log.retention.hours/)
   await undoProperties()
-  await bash('echo "snapshot-count: many" >> prod/etcd-3/etcd.yaml')
-  await refused('apply prod', /etcd-3 on \S+ would not start/)
-  await bash('sed -i /snapshot-count/d prod/etcd-3/etcd.yaml')
-  assert.deepEqual(await invocations('milena', 'etcd'), before)
+  assert.deepEqual(await invocations('milena'), before)
   for (const held of await onAll('cat /etc/milena/server.properties')) refuse(held, /=7d/)
 })
 
@@ -167,13 +164,13 @@ await step('a port that is in use fails the start, and the node serves with its 
 })
 
 await step("a secret in the unit's environment blocks neither a change nor an upgrade", async () => {
-  await onAll(`mkdir -p /etc/systemd/system/milena.service.d; umask 077; echo BUCKET_SECRET=dummy > /etc/bucket.env
+  await onAll(`mkdir -p /etc/systemd/system/milena.service.d
+    umask 077; echo BUCKET_SECRET=dummy-secret > /etc/bucket.env
     printf '[Service]\\nEnvironmentFile=/etc/bucket.env\\n' > /etc/systemd/system/milena.service.d/secret.conf
     systemctl daemon-reload`)
   await addProperties(
     'config.providers=env',
     'config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider',
-    'milena.remote.access.key=dummy',
     `milena.remote.secret.key=\${env:BUCKET_SECRET}`,
   )
   await withRestarts(() => bash('milena servers apply prod'))
@@ -197,7 +194,8 @@ await step('a server reboots, and all of them lose power', async () => {
 await step('a lost machine is replaced by one of the same name', async () => {
   await fleet.get(mq(2)).powerOff()
   await fleet.add(mq(2))
-  await bash('milena servers replace prod 2; milena servers status prod')
+  await site.withoutRestarts([mq(1), mq(3)], () => bash('milena servers replace prod 2; milena servers status prod'))
+  await site.checkVoters(HOSTS)
   await site.checkRelease(HOSTS, 'archive')
   await checkServing()
 })

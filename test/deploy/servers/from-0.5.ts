@@ -79,7 +79,7 @@ await step("Debian's etcd restarts, also under Milena's unit", async () => {
 })
 
 await step('the servers go back to 0.5, whose own command then manages them', async () => {
-  await follow('deploy.md', 'Going back')
+  await follow('upgrade-older.md', 'Going back to 0.5')
   await site.checkRelease(HOSTS, 'earlier')
   await bash('echo num.partitions=2 >> prod/node-2/server.properties')
   await bash('earlier-milena servers apply prod; earlier-milena servers status prod')

@@ -38,7 +38,7 @@ await step('the upgrade leaves etcd running, and makes systemd restart it after 
 })
 
 await step("the guide upgrades etcd to the archive's", async () => {
-  await follow('deploy.md', 'Upgrading etcd')
+  await follow('etcd.md', 'Upgrading etcd')
   await checkEtcd(/Version: 3\.7\./)
 })
 

@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { HOSTS } from '../../clients/cluster/operator.ts'
+import { expect } from '../../clients/harness.ts'
 import { ALLOW_LOAD, type Load, startLoad } from './load.ts'
 import { startSite } from './site.ts'
 
@@ -32,10 +33,16 @@ await step('the guide upgrades the servers', async () => {
 })
 
 await step('the servers go back to 0.7, whose own command then manages them', async () => {
-  await checkInstalled('earlier', () => bash('milena servers install prod earlier/milena-*.tar.gz'))
+  await checkInstalled('earlier', () => follow('deploy.md', 'Going back'))
   await bash('echo num.partitions=2 >> prod/node-2/server.properties')
   await bash('earlier-milena servers apply prod; earlier-milena servers status prod')
   await load.progress()
+})
+
+await step('0.7 refuses the directory of a cluster of voters, and to run one of its nodes', async () => {
+  await bash('milena init voters --metadata voters --local 127.0.0.1 127.0.0.1 127.0.0.1')
+  expect(await bash('earlier-milena init voters --refresh', 2), /written by a later release/)
+  expect(await bash('earlier-milena serve --check voters/node-1/server.properties', 2), /names 3 controllers/)
 })
 
 await step('every acknowledged record is there, and the group never went back', () => load.verify())

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { isInsidePrivateNetwork, rerunInPrivateNetwork } from '../../clients/cluster/network.ts'
 import { createOperator } from '../../clients/cluster/operator.ts'
 import { expect, Report } from '../../clients/harness.ts'
+import { installSeaweed } from '../../clients/tiering/seaweed.ts'
 import { retried } from '../../harness/until.ts'
 import { buildRelease, CURRENT, commandOf } from '../../release/builds.ts'
 import { debianRoot } from './debian.ts'
@@ -35,6 +36,7 @@ export async function startSite(scenario: string, hosts: readonly string[], opti
     const folder = mkdtempSync(join(tmpdir(), 'milena-downloads-'))
     process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
     await download(folder, earlier)
+    await installSeaweed()
     process.env[DOWNLOADS] = folder
     process.exit(await rerunInPrivateNetwork())
   }
