@@ -17,9 +17,13 @@ export function parseSuperUsers(text: string): string[] {
     .filter((principal) => principal !== '')
 }
 
-export function superUsersFault(text: string): string | null {
+/** Without an authorizer nothing reads the property, neither here nor in Kafka, and the node warns of that. */
+export function superUsersFault(properties: Readonly<Record<string, string>>): string | null {
+  if (!properties['authorizer.class.name']?.trim()) return null
+  const text = properties['super.users'] ?? ''
   const isValid = parseSuperUsers(text).every((principal) => /^[^:]+:./.test(principal) && !/,\s*User:/.test(principal))
-  return isValid ? null : 'Must be principals separated by semicolons, such as User:admin;User:broker'
+  const rule = 'Must be principals separated by semicolons, such as User:admin;User:broker'
+  return isValid ? null : `Invalid value ${text.trim()} for configuration super.users: ${rule}`
 }
 
 /** Without the claim, a group among the super users is left over from a plug-in of Kafka, and is ignored. */

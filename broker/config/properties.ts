@@ -1,6 +1,6 @@
 // Checks the broker's properties before the start, so that a mistake stops it before anything is written.
 
-import { groupErrors } from './authorizer-settings.ts'
+import { groupErrors, superUsersFault } from './authorizer-settings.ts'
 import { brokerConfigRow, shippedProperties } from './broker-configs.ts'
 import { bucketErrors } from './bucket.ts'
 import { type ConfigRow, configFault, splitList } from './config-row.ts'
@@ -171,6 +171,8 @@ function* combinations(properties: Properties): Iterable<string> {
   if (cordoned !== null) yield cordoned
   const perIp = perIpFault((name) => properties[name])
   if (perIp !== null) yield perIp
+  const superUsers = superUsersFault(properties)
+  if (superUsers !== null) yield superUsers
   yield* bucketErrors(properties)
 }
 

@@ -2,7 +2,7 @@
 // A row with `doc` acts in Milena; the others are accepted, shown, and named in a warning when set.
 
 import { GROUPS_CLAIM } from '../../../protocol/acl.ts'
-import { authorizerFault, superUsersFault } from '../authorizer-settings.ts'
+import { authorizerFault } from '../authorizer-settings.ts'
 import { boolean, className, list, string } from '../config-row.ts'
 
 export const securityConfigs = {
@@ -16,7 +16,6 @@ export const securityConfigs = {
     doc: 'Whether everyone may use a resource to which no ACL applies.',
   }),
   'super.users': string('', {
-    check: superUsersFault,
     internal: true,
     doc: 'Principals that ACLs do not restrict, separated by semicolons.',
   }),

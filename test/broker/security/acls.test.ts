@@ -46,7 +46,12 @@ async function topicNames(client: Client): Promise<string[]> {
 t.test('mistakes in the properties of the authorizer stop the start', async (t) => {
   t.strictSame(checkProperties({ 'super.users': 'User:CN=a,O=b; User:c' }), { errors: [], warnings: [] })
   for (const value of ['admin', 'User:a,User:b', 'User:']) {
-    t.match(checkProperties({ 'super.users': value }).errors.join(), /separated by semicolons/, value)
+    const properties = {
+      'super.users': value,
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    }
+    t.match(checkProperties(properties).errors.join(), /separated by semicolons/, value)
+    t.strictSame(checkProperties({ 'super.users': value }).errors, [], 'only an authorizer reads them')
   }
   t.match(checkProperties({ 'allow.everyone.if.no.acl.found': 'yes' }).errors.join(), /true or false/)
   const zooKeeper = { 'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer' }
