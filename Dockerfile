@@ -37,7 +37,8 @@ RUN echo 'milena:x:1000:1000::/var/lib/milena:/bin/sh' >>/etc/passwd \
     /var/lib/kafka /var/lib/kafka/data /bitnami /bitnami/kafka /bitnami/kafka/data \
     /tmp/kraft-combined-logs /tmp/kafka-logs /kafka /data
 # The programs that health checks call in Kafka's images, at the paths of Confluent's, Apache's and Bitnami's.
-RUN mkdir -p /opt/kafka/bin /opt/bitnami/kafka/bin \
+# Testcontainers for Rust writes its start script into /opt/kafka. The sticky bit keeps `bin` from being replaced.
+RUN mkdir -p /opt/kafka/bin /opt/bitnami/kafka/bin && chmod 1777 /opt/kafka \
   && ln -s /usr/local/bin/milena-stand-in /usr/bin/nc \
   && for tool in kafka-topics kafka-broker-api-versions kafka-cluster kafka-metadata-quorum; do \
     for path in /usr/bin/$tool /usr/bin/$tool.sh /opt/kafka/bin/$tool.sh /opt/bitnami/kafka/bin/$tool.sh; do \

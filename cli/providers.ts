@@ -95,7 +95,11 @@ function providerOf(properties: Properties, alias: string): (lookup: Lookup) => 
   if (isListed && provider !== undefined) return provider
   const classes = `${PACKAGE}EnvVarConfigProvider, .FileConfigProvider or .DirectoryConfigProvider`
   if (!isListed) throw new UsageError(`add ${alias} to config.providers, and set ${classKey} to ${classes}`)
-  throw new UsageError(`${classKey} must be ${classes}`)
+  const given = className === '' ? '' : `, because Milena cannot run ${className}`
+  const advice = className.includes('.Kubernetes')
+    ? '. Mount the Secret or ConfigMap as a volume, and read it with DirectoryConfigProvider'
+    : ''
+  throw new UsageError(`${classKey} must be ${classes}${given}${advice}`)
 }
 
 function fromEnvironment({ path, key, environment, parameter }: Lookup): string {

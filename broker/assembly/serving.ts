@@ -32,7 +32,10 @@ export async function openHttp({ config, hostOf, shutdownHooks, startup }: NodeS
   const http = new OperatorHttp(hostOf('http'))
   http.waitingFor = () => startup.waitingFor
   shutdownHooks.push(() => http.close())
-  const httpListeners = await http.listen(config.get('milena.http.listeners') ?? [])
+  const httpListeners = await http.listen(
+    config.get('milena.http.listeners') ?? [],
+    config.get('milena.http.listeners.optional'),
+  )
   return { http, httpListeners }
 }
 

@@ -13,6 +13,7 @@ if (process.argv.length !== 3) throw new Error('usage: node deploy/image/build.m
 const bin = resolve(process.argv[2], 'bin')
 const milena = resolve(process.argv[2], 'milena')
 
+const PROTOBUF = 'node_modules/@bufbuild/protobuf'
 /** Of these packages, only the licences and the listed paths are copied. */
 const USED_PATHS = {
   // The rest is other hash functions, builds for browsers, and tests.
@@ -22,6 +23,7 @@ const USED_PATHS = {
   'node_modules/croner': ['package.json', 'dist/croner.js', 'dist/croner.cjs'],
   'node_modules/re2js': ['package.json', 'build/index.js', 'build/index.cjs'],
   'node_modules/yaml': ['package.json', 'dist'],
+  [PROTOBUF]: ['package.json', 'dist/esm'],
 }
 const UNUSED_FILE = /\.(map|[cm]?ts|md)$/
 const isLicence = (path) => /^(licen[cs]e|notice)/i.test(basename(path))
@@ -43,6 +45,12 @@ function copyPackages() {
   }
 }
 
+/** The package has all its code twice. The image's Node can also `require` the ES modules. */
+function useOnlyModules(path) {
+  const manifest = join(milena, path, 'package.json')
+  writeFileSync(manifest, readFileSync(manifest, 'utf8').replaceAll('/dist/cjs/', '/dist/esm/'))
+}
+
 function copyPrograms() {
   mkdirSync(bin, { recursive: true })
   copyFileSync(process.execPath, join(bin, 'node'))
@@ -58,12 +66,17 @@ function copyPrograms() {
 await import('../../scripts/build.mjs')
 for (const path of ['package.json', 'LICENSE', 'dist/cli', 'dist/chunks']) copy(path)
 copyPackages()
+useOnlyModules(PROTOBUF)
 copyPrograms()
 await build({
-  entryPoints: ['start.ts', 'health.ts', 'kafka-topics.ts', 'node-command.ts'].map((name) => join(here, name)),
+  entryPoints: ['start', 'health', 'kafka-topics', 'cluster-tools', 'node-command'].map((name) =>
+    join(here, `${name}.ts`),
+  ),
   outdir: join(milena, 'dist/image'),
   bundle: true,
   splitting: true,
+  minifyWhitespace: true,
+  lineLimit: 120,
   packages: 'external',
   platform: 'node',
   format: 'esm',

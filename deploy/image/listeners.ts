@@ -115,15 +115,17 @@ function repairListenerVariables(settings: Settings): void {
 
 /** The listeners of the health check, the console and the schema registry. */
 export function addWebListeners(settings: Settings): void {
-  settings.fill('milena.http.listeners', DEFAULT_HTTP_LISTENER)
+  fillOptional(settings, 'milena.http.listeners', DEFAULT_HTTP_LISTENER)
   // A broker that the user has secured or configured in a file gets no second way in that nobody has asked for.
   const isOpen = listenersOf(settings).every(({ protocol, isController }) => isController || protocol === 'PLAINTEXT')
   const isSecured = !isOpen || Boolean(settings.get('authorizer.class.name'))
   if (isSecured || settings.hasFile || settings.role.isBrokerOnly || settings.role.isControllerOnly) return
-  for (const [property, url] of Object.entries(WEB_LISTENERS)) {
-    if (settings.has(property)) continue
-    settings.fill(property, url)
-    // On the host's network another container may have the port.
-    settings.fill(`${property}.optional`, 'true')
-  }
+  for (const [property, url] of Object.entries(WEB_LISTENERS)) fillOptional(settings, property, url)
+}
+
+/** On the host's network another container may have the port. */
+function fillOptional(settings: Settings, property: string, url: string): void {
+  if (settings.has(property)) return
+  settings.fill(property, url)
+  settings.fill(`${property}.optional`, 'true')
 }

@@ -19,6 +19,15 @@ const IGNORED: readonly (readonly [RegExp, string])[] = [
   [/^KAFKA_CONFLUENT_(BALANCER|LICENSE|METRICS|SUPPORT|TELEMETRY)/, "Milena has none of Confluent's additions"],
 ]
 
+/** These look like security settings, but no class of Kafka reads them, so they protect nothing there either. */
+const UNKNOWN_TO_KAFKA: readonly (readonly [RegExp, string])[] = [
+  [/^KAFKA_(CFG_)?(SSL_ENABLED|CLIENT_SASL)_MECHANISMS$/, 'sasl.enabled.mechanisms says how clients may log in'],
+  [
+    /^KAFKA_(CFG_)?SASL_OAUTHBEARER_EXPECTED_SCOPE$/,
+    'a token is accepted whatever its scope, so restrict its user by ACLs',
+  ],
+]
+
 const SECURITY_WORD =
   /_(SSL|TLS|SASL|JAAS|KERBEROS|SECURITY|AUTH[A-Z]*|ACLS?|USERS?|USERNAME|PASSWORDS?|CREDENTIALS?|ENCRYPTION)(_|$)/
 /** What Kubernetes sets for a Service with a name such as kafka-tls. */
@@ -39,9 +48,13 @@ export function translateLogLevels(settings: Settings): void {
 
 /** Call this after every translation. A security setting that had no effect could leave the broker open. */
 export function checkOtherVariables(settings: Settings): void {
+  const takeAll = (pattern: RegExp) => settings.variablesLike(pattern).filter((name) => settings.take(name))
   for (const [pattern, advice] of IGNORED) {
-    const names = settings.variablesLike(pattern).filter((name) => settings.take(name) !== undefined)
+    const names = takeAll(pattern)
     if (names.length > 0) settings.info(printable(`${names.join(', ')}: without effect; ${advice}`))
+  }
+  for (const [pattern, advice] of UNKNOWN_TO_KAFKA) {
+    for (const name of takeAll(pattern)) settings.warn(`${name} has no effect, as with Kafka; ${advice}`)
   }
   const isUsed = (name: string) =>
     settings.variables.some(({ variable }) => variable === name) || settings.isInPlaceholder(name)

@@ -10,7 +10,7 @@ import { addListeners, addWebListeners } from './listeners.ts'
 import { fitMemory } from './memory.ts'
 import { checkOtherVariables, translateLogLevels } from './other-variables.ts'
 import { Settings } from './settings.ts'
-import { leaveZooKeeper } from './topology.ts'
+import { leaveZooKeeper, refuseRedpanda, warnOfRedpanda } from './topology.ts'
 import { placeData } from './volumes.ts'
 import { advertiseHostName, declareTopics } from './wurstmeister.ts'
 
@@ -28,13 +28,16 @@ export function planStart(
   environment: Environment,
   files = new ContainerFiles(),
 ): StartPlan | null {
-  const command = parseArguments(['serve', ...words])
+  refuseRedpanda(words)
+  const parsed = parseArguments(['serve', ...words])
+  const command = parsed.name === 'check' ? parsed.serve : parsed
   if (command.name !== 'serve') return null
   const settings = new Settings(words, command, environment, files)
   settings.firstVoters = readFirstVoters(settings, files)
   advertiseHostName(settings)
   addListeners(settings)
   leaveZooKeeper(settings)
+  warnOfRedpanda(settings, files)
   translateConfluent(settings, files)
   translateBitnami(settings, files)
   addFormattedUsers(settings, files)

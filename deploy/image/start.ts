@@ -7,12 +7,15 @@ import { ListenerError } from '../../broker/network/listeners.ts'
 import { UsageError } from '../../cli/arguments.ts'
 import { splitSecrets } from '../../cli/secret-arguments.ts'
 import { DiskError } from '../../host/disk.ts'
+import type { Host } from '../../host/host.ts'
 import { realHost } from '../../host/real/host.ts'
 import { ContainerFiles } from './container-files.ts'
-import { saveHttpListeners } from './health-address.ts'
+import { DEFAULT_HTTP_LISTENER, ownHttpListener, saveHttpListeners } from './health-address.ts'
 import { planStart } from './plan.ts'
+import type { Settings } from './settings.ts'
 
 const COMMAND = join(import.meta.dirname, '../cli/milena.js')
+const HTTP_LISTENERS = 'milena.http.listeners'
 
 async function start(words: readonly string[]): Promise<never> {
   const plan = planStart(words, process.env)
@@ -21,14 +24,8 @@ async function start(words: readonly string[]): Promise<never> {
   const host = realHost({ logFormat: settings.get('milena.log.format') === 'json' ? 'json' : 'text' })
   const { logger } = host
   for (const { level, message } of settings.messages) logger[level](message)
-  if (settings.firstVoters !== null && !words.includes('--check')) {
-    await (await import('./format.ts')).formatDirectories(host, settings, new ContainerFiles())
-  }
-  try {
-    saveHttpListeners(settings.get('milena.http.listeners') ?? '')
-  } catch (error) {
-    logger.warn('milena-health will ask port 9644, because the address cannot be saved', { reason: String(error) })
-  }
+  // A check may run beside the broker, whose directories and health check it must leave alone.
+  if (!words.includes('--check')) await prepare(host, settings)
   for (const [property, { path, text }] of settings.generatedFiles) {
     try {
       writeFileSync(path, text)
@@ -42,6 +39,24 @@ async function start(words: readonly string[]): Promise<never> {
   // Voters need a directory for their Unix sockets, also if the root is read-only.
   if (new ContainerFiles().writeFault('/tmp') !== null) env['TMPDIR'] ??= '/dev/shm'
   serve(nodeOptions, [...Object.entries(shown).map((entry) => entry.join('=')), ...settings.words], env)
+}
+
+async function prepare(host: Host, settings: Settings): Promise<void> {
+  if (settings.firstVoters !== null) {
+    await (await import('./format.ts')).formatDirectories(host, settings, new ContainerFiles())
+  }
+  try {
+    const listeners = settings.list(HTTP_LISTENERS)
+    // The image's own listener is optional, so a neighbour may respond there. The health check asks the first one.
+    const isOptional = settings.added[HTTP_LISTENERS] === DEFAULT_HTTP_LISTENER
+    if (isOptional) listeners.unshift(await ownHttpListener())
+    saveHttpListeners(listeners.join())
+    if (isOptional) settings.added[HTTP_LISTENERS] = listeners.join()
+  } catch (error) {
+    host.logger.warn('milena-health will ask port 9644, because it cannot be given an address', {
+      reason: String(error),
+    })
+  }
 }
 
 function serve(nodeOptions: readonly string[], words: readonly string[], env: NodeJS.ProcessEnv): never {

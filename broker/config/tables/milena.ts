@@ -156,6 +156,10 @@ export const milenaConfigs = {
   'milena.http.listeners': list(null, {
     doc: 'Where /metrics, /healthz and /readyz are served, as http://127.0.0.1:9644; nowhere by default.',
   }),
+  'milena.http.listeners.optional': boolean(false, {
+    internal: true,
+    doc: 'Whether a listener for metrics whose port is taken is only a warning, as with the default of the image.',
+  }),
   'milena.resources.file': string(null, {
     nonEmpty: true,
     doc: 'YAML file of topics, queues and users that the node applies at its start; see docs/guides/declare.md.',

@@ -16,7 +16,7 @@ import {
 } from '../../../host/http.ts'
 import { RateLimitedLog } from '../../../host/logging/rate-limited-log.ts'
 import type { Family } from '../../../host/metrics/exposition.ts'
-import type { Address } from '../../../host/network.ts'
+import { type Address, NetworkError } from '../../../host/network.ts'
 import { ListenerError } from '../../network/listeners.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import { brokerFamilies, clientFamilies, serviceFamilies } from '../families.ts'
@@ -93,11 +93,18 @@ export class OperatorHttp implements HttpService {
   }
 
   /** Takes `milena.http.listeners`, and resolves to the bound addresses. Throws ListenerError, NetworkError. */
-  async listen(listeners: readonly string[]): Promise<Address[]> {
+  async listen(listeners: readonly string[], isOptional = false): Promise<Address[]> {
     for (const { host, port } of listeners.map(parseHttpListener)) {
-      const listener = await this.#host.http.listen({ host: host.replace(/^\[|\]$/g, ''), port }, this)
-      this.#listeners.push(listener)
-      this.#host.logger.info('metrics and health are served', { at: `http://${host}:${listener.address.port}` })
+      try {
+        const listener = await this.#host.http.listen({ host: host.replace(/^\[|\]$/g, ''), port }, this)
+        this.#listeners.push(listener)
+        this.#host.logger.info('metrics and health are served', { at: `http://${host}:${listener.address.port}` })
+      } catch (error) {
+        if (!(isOptional && error instanceof NetworkError && error.code === 'EADDRINUSE')) throw error
+        this.#host.logger.warn('a port for metrics is taken; set milena.http.listeners', {
+          at: `http://${host}:${port}`,
+        })
+      }
     }
     return this.#listeners.map(({ address }) => address)
   }

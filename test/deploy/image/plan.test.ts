@@ -50,6 +50,7 @@ t.test('without settings the broker and the console can be published, and the me
       'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,DOCKER:PLAINTEXT',
       'log.dirs': '/var/lib/milena/data',
       'milena.http.listeners': 'http://127.0.0.1:9644',
+      'milena.http.listeners.optional': 'true',
       'milena.service.listeners': 'http://:9292',
       'milena.service.listeners.optional': 'true',
       'milena.registry.listeners': 'http://:8081',
@@ -79,6 +80,32 @@ t.test('listeners follow the image that the variables were written for', async (
     t.notMatch(properties['advertised.listeners'] ?? '', /localhost/)
   }
   t.match(start({}, { words: ['--listen', 'kafka:1'] }).properties, { 'advertised.listeners': 'PLAINTEXT://kafka:1' })
+})
+
+t.test('security settings that Kafka does not know either are warnings, and no others are', async (t) => {
+  for (const name of ['SSL_ENABLED_MECHANISMS', 'CFG_CLIENT_SASL_MECHANISMS', 'SASL_OAUTHBEARER_EXPECTED_SCOPE']) {
+    t.match(start({ [`KAFKA_${name}`]: 'PLAIN' }).warnings, [new RegExp(`^KAFKA_${name} has no effect, as with Kafka`)])
+  }
+  t.doesNotThrow(() => start({ KAFKA_SUPER_USERS: 'User:a,User:b' }))
+  t.throws(() => start({ KAFKA_SASL_OAUTHBEARER_EXPECTED_ROLE: 'a' }), refusal(/would have no effect/))
+})
+
+t.test('a check of the settings gets the same translation as a start', async (t) => {
+  const { settings } = planStart(['--check'], { KAFKA_SSL_KEYSTORE_FILENAME: 'a.jks' }, new ContainerFiles(directory))
+  t.match(settings.added['ssl.keystore.location'], /\/etc\/kafka\/secrets\/a\.jks$/)
+})
+
+t.test("Redpanda's command, and Strimzi's provider of secrets, are refused with what to do instead", async (t) => {
+  for (const words of [['redpanda', 'start', '--kafka-addr', 'internal://0.0.0.0:9092'], ['redpanda start']]) {
+    t.throws(() => start({}, { words }), refusal(/Redpanda's command.*KAFKA_CONTROLLER_QUORUM_VOTERS/))
+  }
+  t.match(start({}, { mounts: [volume('/var/lib/redpanda/data')] }).warnings[0], /now a cluster of its own/)
+  const strimzi = {
+    KAFKA_CONFIG_PROVIDERS: 'secrets',
+    KAFKA_CONFIG_PROVIDERS_SECRETS_CLASS: 'io.strimzi.kafka.KubernetesSecretConfigProvider',
+    KAFKA_BROKER_RACK: '${secrets:kafka/site:rack}',
+  }
+  t.throws(() => start(strimzi), refusal(/cannot run io\.strimzi\.kafka\.KubernetesSecretConfigProvider\. Mount/))
 })
 
 t.test('a broker that is secured, has a file or joins a controller gets no console unasked', async (t) => {
