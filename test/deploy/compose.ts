@@ -1,42 +1,38 @@
-// Runs a Compose file without a container engine. Docker Compose itself validates the file and resolves its anchors and
-// variables. Each service then gets a machine under its name, and its published ports are forwarded from loopback.
-// All services share one network, whatever networks the file gives them.
+// Runs Compose files with the real docker-compose on Podman. A second file gives each service the test's image, and
+// drops its memory limit, which would need cgroups.
 
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
-import { connect, createServer, type Server } from 'node:net'
+import { spawnSync } from 'node:child_process'
+import { existsSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { cacheDir } from '../clients/cache.ts'
-import type { Machine, PrivateNetwork } from '../clients/cluster/network.ts'
 import { run } from '../clients/harness.ts'
 import { retried } from '../harness/until.ts'
-import { Container, type Mount } from './container.ts'
-import type { Image } from './image.ts'
+import { type ExecResult, execute } from './container.ts'
+import type { Podman } from './podman.ts'
 
-export interface Service {
-  readonly image?: string
-  readonly command?: readonly string[] | null
-  readonly environment?: Readonly<Record<string, string | null>>
-  readonly user?: string
-  /** Unlike with Docker, the root is read-only unless this is false. */
-  readonly read_only?: boolean
-  readonly ports?: readonly { readonly host_ip?: string; readonly published: string; readonly target: number }[]
-  readonly volumes?: readonly { type: string; source: string; target: string; read_only?: boolean }[]
-  readonly networks?: Readonly<Record<string, { readonly aliases?: readonly string[] } | null>>
-  readonly mem_limit?: string
-  readonly healthcheck?: { readonly test: readonly string[] }
-}
-
+/** As in a Compose file. */
+export type Service = Readonly<Record<string, unknown>>
 export type Services = Readonly<Record<string, Service>>
 
-const INSTALL_LIMIT_MS = 600_000
+export interface ProjectOptions {
+  /** A Compose file. Without one, the root of each service is read-only unless it says otherwise. */
+  readonly file?: string
+  /** They are merged into those of the file. */
+  readonly services?: Services
+  /** For the file, as NAME=VALUE. */
+  readonly variables?: readonly string[]
+}
+
+export const IMAGES = { milena: 'localhost/milena', etcd: 'localhost/etcd' }
+const LOCKED_DOWN = { read_only: true, cap_drop: ['ALL'], security_opt: ['no-new-privileges:true'] }
+const LIMIT_MS = 600_000
 const prefix = join(cacheDir(), 'docker-compose')
 const program = join(prefix, 'bin/docker-compose')
 
 export async function installCompose(): Promise<void> {
   const install = ['create', '-y', '-q', '-p', prefix, '-c', 'conda-forge', 'docker-compose']
-  if (!existsSync(program)) await run('micromamba', install, { timeoutMs: INSTALL_LIMIT_MS })
+  if (!existsSync(program)) await run('micromamba', install, { timeoutMs: LIMIT_MS })
 }
 
 /** A warning of Compose makes the output invalid JSON, and so fails too. `variables` are NAME=VALUE. */
@@ -45,116 +41,131 @@ export async function readCompose(file: string, ...variables: string[]): Promise
 }
 
 /** Runs a shell command in the container, and returns its output. Fails unless it exits with 0. */
-export async function shell(container: Container, command: string): Promise<string> {
+export async function shell(container: Pick<ServiceContainer, 'exec'>, command: string): Promise<string> {
   const { code, stdout, stderr } = await container.exec(['sh', '-ec', command])
   assert.equal(code, 0, `${command}\n${stdout}${stderr}`)
   return stdout.trim()
 }
 
-export class Project {
-  readonly #services: Services
-  readonly #directory: string
-  readonly #imageOf: (service: Service) => Image
-  readonly #machines = new Map<string, Machine>()
-  readonly #containers = new Map<string, Container>()
-  readonly #forwarders: Server[] = []
+export class ServiceContainer {
+  readonly #podman: Podman
+  readonly #id: string
 
-  /** `directory` is new, and gets the named volumes. */
-  static async create(
-    network: PrivateNetwork,
-    services: Services,
-    directory: string,
-    imageOf: (service: Service) => Image,
-  ): Promise<Project> {
-    const project = new Project(services, directory, imageOf)
-    for (const [name, { ports = [] }] of Object.entries(services)) {
-      const machine = await network.addMachine()
-      project.#machines.set(name, machine)
-      for (const port of ports) project.#forwarders.push(await forward(Number(port.published), machine, port.target))
-    }
-    mkdirSync(directory)
-    const aliasesOf = (name: string) =>
-      Object.values(services[name]!.networks ?? {}).flatMap((one) => one?.aliases ?? [])
-    const names = [...project.#machines].map(
-      ([name, { address }]) => `${[address, name, ...aliasesOf(name)].join(' ')}\n`,
-    )
-    writeFileSync(join(directory, 'hosts'), `127.0.0.1 localhost\n${names.join('')}`)
-    return project
+  constructor(podman: Podman, id: string) {
+    this.#podman = podman
+    this.#id = id
   }
 
-  constructor(services: Services, directory: string, imageOf: (service: Service) => Image) {
-    this.#services = services
-    this.#directory = directory
-    this.#imageOf = imageOf
+  /** Standard output and error so far. */
+  get output(): string {
+    return this.#ask('logs')
+  }
+
+  get isRunning(): boolean {
+    return this.#ask('inspect', '--format={{.State.Running}}').trim() === 'true'
+  }
+
+  /** Resolves to the exit code of process 1. */
+  get ended(): Promise<number> {
+    return this.#podman.run('wait', this.#id).then(Number)
+  }
+
+  /** Runs a command in the container, as its user and with its variables. */
+  exec(words: readonly string[], { input = '' } = {}): Promise<ExecResult> {
+    const options = input === '' ? [] : ['--interactive']
+    return execute('env', [...this.#podman.command, 'exec', ...options, this.#id, ...words], { input })
+  }
+
+  /** Without systemd, Podman runs no health check by itself. */
+  async checkHealth(): Promise<void> {
+    const { code } = await execute('env', [...this.#podman.command, 'healthcheck', 'run', this.#id])
+    if (code !== 0) assert.fail(`${this.#ask('inspect', '--format={{json .State.Health}}')}\n${this.output}`)
+  }
+
+  async stop(): Promise<number> {
+    await this.#podman.run('stop', '--time=100', this.#id)
+    return await this.ended
+  }
+
+  async kill(): Promise<void> {
+    await this.#podman.run('stop', '--time=0', this.#id)
+  }
+
+  #ask(...words: string[]): string {
+    const command = ['-c', 'exec env "$@" 2>&1', 'sh', ...this.#podman.command, ...words, this.#id]
+    const { status, stdout } = spawnSync('sh', command, { encoding: 'utf8', maxBuffer: 2 ** 26 })
+    assert.equal(status, 0, stdout)
+    return stdout
+  }
+}
+
+export class Project {
+  readonly #podman: Podman
+  /** The arguments of `env` that run docker-compose on the project's files. */
+  readonly #command: readonly string[]
+  readonly #containers = new Map<string, ServiceContainer>()
+
+  /** The project's own files go into a new folder of `directory`, which also names a project without a name. */
+  static async create(podman: Podman, directory: string, options: ProjectOptions): Promise<Project> {
+    const { file, services = {}, variables = [] } = options
+    const folder = mkdtempSync(join(directory, 'project-'))
+    const [added, replaced] = [join(folder, 'added.json'), join(folder, 'replaced.yaml')]
+    const own = Object.entries(services).map(([name, service]) => [name, { ...(!file && LOCKED_DOWN), ...service }])
+    const mounts = Object.values(services).flatMap(({ volumes = [] }) => volumes)
+    const volumes = mounts.filter(({ type }) => type === 'volume').map(({ source }) => [source, {}])
+    writeFileSync(added, JSON.stringify({ services: Object.fromEntries(own), volumes: Object.fromEntries(volumes) }))
+    const all = { ...services, ...(file && (await readCompose(file, ...variables))) }
+    const lines = Object.entries(all).map(([name, { image }]) => {
+      const ours = image?.includes('etcd') ? IMAGES.etcd : IMAGES.milena
+      return `  ${name}: { image: ${ours}, pull_policy: never, build: !reset null, mem_limit: !reset null }\n`
+    })
+    writeFileSync(replaced, `services:\n${lines.join('')}`)
+    const files = [file ?? [], added, replaced].flat().map((path) => `--file=${path}`)
+    return new Project(podman, [
+      ...variables,
+      `DOCKER_HOST=${podman.url}`,
+      `DOCKER_CONFIG=${folder}`,
+      program,
+      ...files,
+    ])
+  }
+
+  constructor(podman: Podman, command: readonly string[]) {
+    this.#podman = podman
+    this.#command = command
+  }
+
+  compose(...words: string[]): Promise<string> {
+    return run('env', [...this.#command, ...words], { timeoutMs: LIMIT_MS })
   }
 
   /** The service's latest container. */
-  container(name: string): Container {
+  container(name: string): ServiceContainer {
     return this.#containers.get(name)!
   }
 
-  /** Starts a new container for the service, with the volumes of any earlier one. `service` is another definition. */
-  async start(name: string, service = this.#services[name]!): Promise<Container> {
-    const image = this.#imageOf(service)
-    const mounts: Mount[] = []
-    for (const { type, source, target, read_only } of service.volumes ?? []) {
-      const path = type === 'volume' ? await this.#namedVolume(source, join(image.root, target)) : source
-      mounts.push({ source: path, target, isReadOnly: read_only })
+  /** Starts new containers for the services, with the volumes of any earlier ones. Returns that of the first. */
+  async start(...names: string[]): Promise<ServiceContainer> {
+    await this.compose('up', '--detach', '--no-deps', '--force-recreate', ...names)
+    for (const name of names) {
+      this.#containers.set(name, new ServiceContainer(this.#podman, await this.compose('ps', '--all', '--quiet', name)))
     }
-    const variables = Object.entries(service.environment ?? {}).filter(([, value]) => value !== null)
-    const container = await Container.start(image, {
-      machine: this.#machines.get(name)!,
-      hostname: name,
-      hostsFile: join(this.#directory, 'hosts'),
-      // Compose prints a dollar sign doubled, as it has to be written.
-      args: service.command?.map((word) => word.replaceAll('$$', '$')),
-      env: Object.fromEntries(variables.map(([variable, value]) => [variable, value!.replaceAll('$$', '$')])),
-      user: service.user,
-      isWritable: service.read_only === false,
-      mounts,
-      memoryLimit: service.mem_limit === undefined ? undefined : Number(service.mem_limit),
-    })
-    this.#containers.set(name, container)
-    return container
+    return this.container(names[0]!)
   }
 
   /** Starts the services together, and waits until their health checks pass. */
   async up(...names: string[]): Promise<void> {
-    for (const name of names) await this.start(name)
+    await this.start(...names)
     for (const name of names) await this.healthy(name)
   }
 
   async healthy(name: string): Promise<void> {
-    const service = this.#services[name]!
     const container = this.container(name)
-    await retried(async () => {
-      if (!container.isRunning) return
-      const check = await container.exec(service.healthcheck?.test.slice(1) ?? this.#imageOf(service).healthCheck)
-      assert.equal(check.code, 0, `${name} is unhealthy: ${check.stdout}${check.stderr}\n${container.output}`)
-    })
-    assert.ok(container.isRunning, `${name} has ended:\n${container.output}`)
+    const isHealthy = async () => container.isRunning && container.checkHealth().then(() => true)
+    if (!(await retried(isHealthy, { pollMs: 1000 }))) assert.fail(`${name} has ended:\n${container.output}`)
   }
 
   async down(): Promise<void> {
-    await Promise.all([...this.#containers.values()].map((container) => container.kill()))
-    for (const server of this.#forwarders) server.close()
+    await this.compose('down', '--volumes', '--remove-orphans', '--timeout=0')
   }
-
-  /** As with Docker, a new volume starts as a copy of the directory that it covers, with its owner. */
-  async #namedVolume(name: string, covered: string): Promise<string> {
-    const path = join(this.#directory, `volume-${name}`)
-    if (!existsSync(path) && existsSync(covered)) await run('cp', ['-a', covered, path])
-    mkdirSync(path, { recursive: true })
-    return path
-  }
-}
-
-async function forward(published: number, { address }: Machine, port: number): Promise<Server> {
-  const server = createServer((outside) => {
-    const inside = connect(port, address)
-    outside.on('error', () => inside.destroy()).pipe(inside)
-    inside.on('error', () => outside.destroy()).pipe(outside)
-  })
-  await once(server.listen(published, '127.0.0.1'), 'listening')
-  return server
 }

@@ -49,6 +49,18 @@ process.on('exit', () => {
 const quote = (word: string) => `'${word.replaceAll("'", `'\\''`)}'`
 const exitCodeOf = async (child: ChildProcess): Promise<number> => (await once(child, 'close'))[0] ?? 137
 
+export async function execute(
+  program: string,
+  args: readonly string[],
+  { input = '', env = process.env } = {},
+): Promise<ExecResult> {
+  const child = spawn(program, args, { env, timeout: EXEC_LIMIT_MS, killSignal: 'SIGKILL' })
+  child.stdin.on('error', () => {}) // a command may end before it has read its input: its exit code tells
+  child.stdin.end(input)
+  const texts = [child.stdout, child.stderr].map(async (stream) => Buffer.concat(await stream.toArray()).toString())
+  return { code: await exitCodeOf(child), stdout: await texts[0]!, stderr: await texts[1]! }
+}
+
 export class Container {
   /** Standard output and error so far. */
   output = ''
@@ -102,17 +114,9 @@ export class Container {
   }
 
   /** Runs a command in the container, as its user and with its variables. */
-  async exec(words: readonly string[], { input = '' } = {}): Promise<ExecResult> {
+  exec(words: readonly string[], { input = '' } = {}): Promise<ExecResult> {
     const enter = [`--target=${this.#pid}`, '--pid', '--mount', '--uts', '--ipc', '--net', '--root', '--wd']
-    const child = spawn('/usr/bin/nsenter', [...enter, ...this.#user, '--', ...words], {
-      env: this.#env,
-      timeout: EXEC_LIMIT_MS,
-      killSignal: 'SIGKILL',
-    })
-    child.stdin.on('error', () => {}) // a command may end before it has read its input: its exit code tells
-    child.stdin.end(input)
-    const texts = [child.stdout, child.stderr].map(async (stream) => Buffer.concat(await stream.toArray()).toString())
-    return { code: await exitCodeOf(child), stdout: await texts[0]!, stderr: await texts[1]! }
+    return execute('/usr/bin/nsenter', [...enter, ...this.#user, '--', ...words], { input, env: this.#env })
   }
 
   /** Puts a file of root's into a writable container, as `docker cp` does. It appears complete or not at all. */

@@ -6,6 +6,7 @@ import {
   cpSync,
   existsSync,
   mkdirSync,
+  mkdtempSync,
   readFileSync,
   realpathSync,
   symlinkSync,
@@ -35,18 +36,44 @@ const BASE_PROGRAMS =
 const AUTHORITIES = '/etc/ssl/certs/ca-certificates.crt'
 const BUILD_LIMIT_MS = 800_000
 
+/** The options by which buildah and Podman keep their images in `directory`. */
+export const storageOptions = (directory: string): string[] => [
+  '--root',
+  join(directory, 'storage'),
+  '--runroot',
+  join(directory, 'run'),
+  '--storage-driver=overlay',
+]
+
+/** Whatever buildah mounts disappears with its mount namespace. */
+function buildah(directory: string, ...words: string[]): Promise<string> {
+  const command = ['env', `TMPDIR=${directory}`, 'buildah', ...storageOptions(directory), ...words]
+  return run('unshare', ['--mount', ...command], { timeoutMs: BUILD_LIMIT_MS })
+}
+
+const buildIn = (directory: string, tag: string, ...words: string[]) =>
+  buildah(directory, 'build', '--isolation=chroot', '--format=docker', '--pull=never', '--tag', tag, ...words)
+
+/** Puts an image that was made without buildah into the storage of `directory`. The archive keeps the files' owners. */
+export async function storeImage(directory: string, tag: string, image: Image): Promise<void> {
+  const context = mkdtempSync(join(directory, 'context-'))
+  await run('tar', ['-C', image.root, '-cf', join(context, 'root.tar'), '.'])
+  const lines = [
+    'FROM scratch\nADD root.tar /',
+    ...Object.entries(image.env).map((entry) => `ENV ${entry.join('=')}`),
+    ...image.volumes.map((path) => `VOLUME ${path}`),
+    `WORKDIR ${image.workDir}\nUSER ${image.user}\nENTRYPOINT ${JSON.stringify(image.entrypoint)}`,
+    image.healthCheck.length === 0 ? '' : `HEALTHCHECK CMD ${JSON.stringify(image.healthCheck)}`,
+  ]
+  writeFileSync(join(context, 'Dockerfile'), lines.join('\n'))
+  await buildIn(directory, tag, context)
+}
+
 /** Builds the Dockerfile with buildah. That needs npm's registry for what its cache lacks. */
 export function buildImage(directory: string): Promise<Image> {
   return once(directory, async () => {
-    const storage = ['--root', join(directory, 'storage'), '--runroot', join(directory, 'run')]
     const root = join(directory, 'root')
-    // Whatever buildah mounts disappears with this mount namespace.
-    const buildah = (...words: string[]) => {
-      const command = ['env', `TMPDIR=${directory}`, 'buildah', ...storage, '--storage-driver=overlay', ...words]
-      return run('unshare', ['--mount', ...command], { timeoutMs: BUILD_LIMIT_MS })
-    }
-    const build = (tag: string, ...words: string[]) =>
-      buildah('build', '--isolation=chroot', '--format=docker', '--pull=never', '--tag', tag, ...words)
+    const build = (tag: string, ...words: string[]) => buildIn(directory, tag, ...words)
 
     await Promise.all([
       makeBase(join(directory, 'base/base')),
@@ -81,7 +108,7 @@ export function buildImage(directory: string): Promise<Image> {
       repository,
     )
 
-    const { config } = JSON.parse(await buildah('inspect', '--type=image', 'localhost/milena')).Docker
+    const { config } = JSON.parse(await buildah(directory, 'inspect', '--type=image', 'localhost/milena')).Docker
     return {
       root,
       entrypoint: config.Entrypoint,

@@ -26,12 +26,23 @@ const namespaceOf = (pid: number | 'self') => readlinkSync(`/proc/${pid}/ns/net`
 
 export const isInsidePrivateNetwork = (): boolean => ![undefined, namespaceOf('self')].includes(process.env[INSIDE])
 
-/** Runs this script again in new network and mount namespaces, and resolves to its exit code. */
-export async function rerunInPrivateNetwork(): Promise<number> {
-  const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)]
+/** The shell is process 1, because it reaps orphans and Node does not. */
+const OWN_PROCESSES = ['--pid', '--kill-child', '--mount-proc', 'sh', '-c', '"$@"; exit', 'sh']
+
+/**
+ * Runs this script again in new network and mount namespaces, and resolves to its exit code. With `endsDaemons`, it
+ * also gets a PID namespace, so that even detached processes end with it.
+ */
+export async function rerunInPrivateNetwork({ endsDaemons = false } = {}): Promise<number> {
+  const command = [
+    ...(endsDaemons ? OWN_PROCESSES : []),
+    process.execPath,
+    ...process.execArgv,
+    ...process.argv.slice(1),
+  ]
   const env = { ...process.env, [INSIDE]: namespaceOf('self') }
   const child = spawn('unshare', ['--net', '--mount', ...command], { env, stdio: 'inherit' })
-  process.on('exit', () => child.kill('SIGTERM'))
+  process.on('exit', () => child.kill(endsDaemons ? 'SIGKILL' : 'SIGTERM'))
   const [code] = await once(child, 'exit')
   return code ?? 1
 }

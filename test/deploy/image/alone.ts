@@ -13,23 +13,26 @@ const MAX_SIZE_MB = 20
 const CODECS = ['gzip', 'snappy', 'lz4', 'zstd']
 
 export async function alone({ report, image, createProject }: Context): Promise<void> {
-  const project = await createProject({
+  const services = {
     milena: {
-      ports: [9092, 9292, 9644].map((port) => ({ published: String(port), target: port })),
+      hostname: 'milena',
+      ports: [9092, 9292, 9644].map((port) => `${port}:${port}`),
       volumes: [{ type: 'volume', source: 'data', target: '/var/lib/milena' }],
-      mem_limit: String(1024 ** 3),
+      environment: { MILENA_MEMORY_LIMIT: '1g' },
     },
     other: { command: ['sh', '-c', 'milena consume letters -b milena:19092 --count 1'] },
     mistaken: { command: ['serve', 'num.partitons=3'] },
     moved: { command: ['milena.http.listeners=http://0.0.0.0:8080', 'default.replication.factor=2'] },
-  })
+  }
+  const project = await createProject({ services })
   const inside = (command: string) => shell(project.container('milena'), command)
   const records = ['first']
   let password = ''
 
   await report.check(`Milena's own files take less than ${MAX_SIZE_MB} MB`, async () => {
-    const sizeMb = Number.parseInt(await run('du', ['-sm', '--apparent-size', join(image.root, 'opt/milena')]), 10)
-    assert.ok(sizeMb < MAX_SIZE_MB, `${sizeMb} MB`)
+    const sizeKb = Number.parseInt(await run('du', ['-sk', '--apparent-size', join(image.root, 'opt/milena')]), 10)
+    process.stdout.write(`Milena's own files take ${sizeKb} KiB\n`)
+    assert.ok(Math.ceil(sizeKb / 1024) < MAX_SIZE_MB)
   })
   if (!(await report.check('it becomes healthy without settings', () => project.up('milena')))) return
   await report.check('etcd lies beside Node, and its licences are there', async () => {
@@ -38,11 +41,12 @@ export async function alone({ report, image, createProject }: Context): Promise<
   })
   await report.check('the packages that are copied only in part can be loaded', async () => {
     const names = ['hash-wasm/dist/xxhash3.umd.min.js', 'node-forge', 'jks-js', 'find-my-way']
+    names.push('@bufbuild/protobuf', '@bufbuild/protobuf/wkt', '@bufbuild/protobuf/wire')
     expect(await inside(`cd /opt/milena && node -r ${names.join(' -r ')} -p '"loaded"'`), /^loaded$/m)
   })
   await report.check('it runs as process 1, without root or capabilities, on a read-only root', async () => {
     expect(await inside('cat /proc/1/cmdline /proc/1/status'), /milena-entrypoint/, /^Uid:\t1000\t/m, /^CapEff:\t0+$/m)
-    expect((await project.container('milena').exec(['touch', '/tmp/kafka-logs/x'])).stderr, /Read-only file system/)
+    expect((await project.container('milena').exec(['touch', '/var/lib/kafka/x'])).stderr, /Read-only file system/)
   })
   await report.check('clients on the host and in another container reach it', async () => {
     await produce(HOST, 'first')
@@ -120,4 +124,27 @@ export async function alone({ report, image, createProject }: Context): Promise<
     })
     expect(moved.output, /is lost with this container; to keep it, mount a volume at \/var\/lib\/milena$/m)
   })
+}
+
+/** As with `docker run --network host`, or a pod with hostNetwork. */
+export async function hostNetwork({ report, image, createProject }: Context): Promise<void> {
+  const on = (port: number) => ({ network_mode: 'host', command: [`listeners=PLAINTEXT://127.0.0.1:${port}`] })
+  const project = await createProject({ services: { first: on(9101), second: on(9102) } })
+  await report.check(
+    "two containers start on the host's network, and each health check asks its own node",
+    async () => {
+      await project.up('first', 'second')
+      assert.equal((await fetch('http://127.0.0.1:9644/readyz')).status, 200)
+      const containers = ['first', 'second'].map((name) => project.container(name))
+      const [without, withPort] = /a port for metrics is taken/.test(containers[0].output)
+        ? containers
+        : containers.toReversed()
+      await shell(
+        without,
+        'cd /proc; for p in [0-9]*; do ! grep -qs "cli/milena[.]js" $p/cmdline || kill -STOP $p; done',
+      )
+      assert.equal((await without.exec(image.healthCheck)).code, 1)
+      await withPort.checkHealth()
+    },
+  )
 }

@@ -5,22 +5,20 @@ import { join } from 'node:path'
 import { expect, refuse } from '../../clients/harness.ts'
 import { retried, until } from '../../harness/until.ts'
 import { buildRelease } from '../../release/builds.ts'
-import { type Project, readCompose, type Services, shell } from '../compose.ts'
+import { type Project, readCompose, shell } from '../compose.ts'
 import { repository } from '../image.ts'
 import { type Context, expectRecords, kcat, logIn, produce } from './suite.ts'
 
 const NODES = ['milena1', 'milena2', 'milena3']
 const MEMBERS = ['etcd1', 'etcd2', 'etcd3']
 const PASSWORD = 'a password for the test'
+const variables = [`KAFKA_MILENA_SERVICE_ADMIN_PASSWORD=${PASSWORD}`]
 
-const read = (name: string, ...variables: string[]) =>
-  readCompose(join(repository, 'deploy/compose', name), ...variables)
+const fileOf = (name: string, root = repository) => join(root, 'deploy/compose', name)
+const read = (name: string) => readCompose(fileOf(name))
 
-/** Adds an application's container, in which the tests run commands. */
-const withApplication = (services: Services): Services => ({
-  ...services,
-  application: { command: ['sh', '-c', 'sleep 900'], healthcheck: { test: ['CMD', 'id'] } },
-})
+/** The tests run commands in it. */
+const application = { command: ['sh', '-c', 'sleep 900'], healthcheck: { test: ['CMD', 'id'] } }
 
 const inApplication = (project: Project, command: string) => shell(project.container('application'), command)
 
@@ -38,7 +36,7 @@ export async function single({ report, createProject }: Context): Promise<void> 
       }
     },
   )
-  const project = await createProject(withApplication(await read('single.yaml')))
+  const project = await createProject({ file: fileOf('single.yaml'), services: { application } })
   if (!(await report.check('single.yaml becomes healthy', () => project.up('milena', 'application')))) return
   const milena = project.container('milena')
   await report.check('single.yaml serves the host and other containers', async () => {
@@ -62,8 +60,7 @@ export async function single({ report, createProject }: Context): Promise<void> 
 }
 
 export async function cluster({ report, createProject }: Context): Promise<void> {
-  const services = await read('cluster.yaml', `KAFKA_MILENA_SERVICE_ADMIN_PASSWORD=${PASSWORD}`)
-  const project = await createProject(withApplication(services))
+  const project = await createProject({ file: fileOf('cluster.yaml'), services: { application }, variables })
   const host = 'localhost:9092,localhost:9093,localhost:9094'
   const up = () => project.up(...NODES)
   if (!(await report.check('cluster.yaml becomes healthy', up))) return
@@ -75,6 +72,23 @@ export async function cluster({ report, createProject }: Context): Promise<void>
     const metadata = await kcat(host, [], ['-L', '-t', 'letters'])
     expect(metadata, /broker 1 at localhost:9092/, /broker 2 at localhost:9093/, /broker 3 at localhost:9094/)
     expect(metadata, /replicas: \d,\d,\d,/)
+  })
+  await report.check('up --wait returns, and an application cannot reach the controller listeners', async () => {
+    await project.compose('up', '--wait', '--no-recreate')
+    const addressOf = (name: string) => `node -e 'dns.lookup("${name}", (_, address) => console.log(address))'`
+    const voter = await shell(project.container('milena2'), addressOf('voter1'))
+    const connect = (target: string) =>
+      `node -e 'net.connect(9093, "${target}", () => process.exit(0)); setTimeout(() => process.exit(1), 3000)'`
+    await shell(project.container('milena2'), connect(voter))
+    for (const target of [voter, 'voter1', 'milena1']) await assert.rejects(inApplication(project, connect(target)))
+  })
+  await report.check("Kafka's health checks pass, although the other brokers' addresses lead nowhere", async () => {
+    const ask = (command: string) => shell(project.container('milena2'), `${command} --bootstrap-server localhost:9092`)
+    expect(await ask('kafka-broker-api-versions'), /^localhost:9094 \(id: 3 rack: null isFenced: false\)/m)
+    expect(await ask('kafka-cluster.sh cluster-id'), /^Cluster ID: [\w-]{22}$/)
+    expect(await ask('kafka-cluster.sh list-endpoints'), /^ID +HOST /, /^2 +localhost +9093 +null +unfenced +broker/m)
+    expect(await ask('kafka-metadata-quorum describe --status'), /^LeaderId: +[123]$/m)
+    expect(await ask('kafka-topics --list'), /^letters$/m)
   })
   await report.check('every node has the console, with the chosen password', async () => {
     for (const port of [9292, 9293, 9294]) await retried(async () => assert.equal(await logIn(port, PASSWORD), 201))
@@ -97,30 +111,25 @@ export async function cluster({ report, createProject }: Context): Promise<void>
 
 export async function earlierVolumes({ report, createProject }: Context): Promise<void> {
   const release = await buildRelease('sixth')
-  const password = `KAFKA_MILENA_SERVICE_ADMIN_PASSWORD=${PASSWORD}`
-  const earlier = await readCompose(join(release, 'deploy/compose/cluster.yaml'), password)
-  const project = await createProject({ ...earlier, ...(await read('cluster.yaml')) })
+  const volumes = ['dist/cli', 'dist/chunks'].map((path) => `${join(release, path)}:/opt/milena/${path}:ro`)
+  // For its own listener, today's start would add a property that the release's broker does not know.
+  const environment = { KAFKA_MILENA_HTTP_LISTENERS: 'http://127.0.0.1:9644' }
+  const services = Object.fromEntries(NODES.map((name) => [name, { volumes, environment }]))
+  // Both files have the same project name, and so the same volumes.
+  const earlier = await createProject({ file: fileOf('cluster.yaml', release), services, variables })
+  const project = await createProject({ file: fileOf('cluster.yaml'), variables })
   const host = 'localhost:9092,localhost:9093,localhost:9094'
   const inNode = (command: string) => shell(project.container('milena2'), command)
-  const stop = (names: string[]) => Promise.all(names.map((name) => project.container(name).stop()))
+  const inEarlierNode = (command: string) => shell(earlier.container('milena2'), command)
   await report.check('cluster.yaml takes over the volumes of release 0.6, with an instance', async () => {
-    const code = ['dist/cli', 'dist/chunks'].map((path) => ({
-      type: 'bind',
-      source: join(release, path),
-      target: `/opt/milena/${path}`,
-      read_only: true,
-    }))
-    await project.up(...MEMBERS)
-    for (const name of NODES)
-      await project.start(name, { ...earlier[name], volumes: [...earlier[name]!.volumes!, ...code] })
-    for (const name of NODES) await project.healthy(name)
+    await earlier.up(...MEMBERS)
+    await earlier.up(...NODES)
     await produce(host, 'before')
-    await retried(() => inNode(`echo ${PASSWORD} | milena login`))
-    const created = await inNode('milena instances create shop --storage 3 --brokers 3 --auto-create-topics')
+    await retried(() => inEarlierNode(`echo ${PASSWORD} | milena login`))
+    const created = await inEarlierNode('milena instances create shop --storage 3 --brokers 3 --auto-create-topics')
     const [instance] = /milena\d:\d+/.exec(created) ?? assert.fail(created)
-    await inNode(`echo kept | milena produce letters -b ${instance}`)
-    await stop(NODES)
-    await stop(MEMBERS)
+    await inEarlierNode(`echo kept | milena produce letters -b ${instance}`)
+    await earlier.compose('stop')
 
     await project.up(...NODES)
     await produce(host, 'after')

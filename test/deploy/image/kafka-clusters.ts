@@ -23,9 +23,9 @@ const prefixed = (prefix: string, variables: Variables) =>
 function nodes(ids: number[], data: string, describe: (id: number) => Service): Services {
   const entries = ids.map((id) => {
     const { volumes = [], ...service } = describe(id)
-    const ports = [{ published: String(9000 + id), target: 9092 }]
+    const ports = [`${9000 + id}:9092`]
     const own = { type: 'volume', source: nameOf(id), target: data }
-    return [nameOf(id), { ...service, ports, volumes: [own, ...volumes] }]
+    return [nameOf(id), { ...service, hostname: nameOf(id), ports, volumes: [own, ...volumes] }]
   })
   return Object.fromEntries(entries)
 }
@@ -91,7 +91,7 @@ async function initialControllers({ report, createProject }: Context): Promise<P
       KAFKA_CLUSTER_ID: CLUSTER_ID,
     },
   }))
-  const project = await createProject(services)
+  const project = await createProject({ services })
   await report.check("Bitnami's initial controllers vote with their directory ids, and start again", async () => {
     const voters = COMBINED.map((id) => new RegExp(`${id} +${nameOf(id)}:9093 +(leader|follower) +${diskOf(id)}`))
     await project.up(...Object.keys(services))
@@ -115,7 +115,7 @@ async function formattedByScripts({ report, createProject }: Context): Promise<P
       command: ['bash', '-c', `${format} && exec /etc/confluent/docker/run`],
     }
   })
-  const project = await createProject(services)
+  const project = await createProject({ services })
   await report.check('a script formats one node as the first voter, and the other joins it', async () => {
     await project.up(...Object.keys(services))
     await expectVoters(project, /4 +node4:9093 +(leader|follower)/, /5 +node5:9093 +(leader|follower)/)
@@ -131,7 +131,7 @@ async function onlyBootstrapServers({ report, createProject }: Context): Promise
     const LISTENERS = given.LISTENERS!.replaceAll('://:', '://0.0.0.0:')
     return { environment: { ...prefixed('KAFKA_', { ...given, LISTENERS }), CLUSTER_ID } }
   })
-  const project = await createProject(services)
+  const project = await createProject({ services })
   await report.check("Apache's nodes with bootstrap servers and wildcard listeners form one cluster", async () => {
     await project.up(...Object.keys(services))
     await expectVoters(project, ...COMBINED.map((id) => new RegExp(`${id} +${nameOf(id)}:9093 +(leader|follower)`)))
@@ -142,12 +142,12 @@ async function onlyBootstrapServers({ report, createProject }: Context): Promise
 
 async function separateControllers({ report, createProject }: Context): Promise<Project> {
   const test = ['CMD', 'kafka-metadata-quorum.sh', '--bootstrap-controller', 'localhost:9093', 'describe', '--status']
-  const project = await createProject(
-    nodes([...VOTERS, 4, 5], '/var/lib/kafka/data', (id) => ({
+  const project = await createProject({
+    services: nodes([...VOTERS, 4, 5], '/var/lib/kafka/data', (id) => ({
       environment: prefixed('KAFKA_', settings(id, id < 4 ? 'controller' : 'broker', VOTERS, 'PLAINTEXT')),
       ...(id < 4 && { healthcheck: { test } }),
     })),
-  )
+  })
   const milena = async (words: string) => {
     const { stdout, stderr } = await project.container('node4').exec(`milena ${words} -b node4:19092`.split(' '))
     return stdout + stderr
@@ -157,8 +157,13 @@ async function separateControllers({ report, createProject }: Context): Promise<
     await project.up(...VOTERS.map(nameOf))
     await project.up('node4', 'node5')
     await expectService(2)
+    await shell(project.container('node4'), 'milena topics create lonely --partitions 2 --replicas 1 -b node4:19092')
     refuse(await milena('problems'), /voter|quorum|controller|etcd/)
     expect(await milena('cluster can-stop 2'), /can stop/)
+    expect(
+      await milena('cluster can-stop 4'),
+      /will refuse writes until it is back:\n( {2}.*\n)+.*\n.*cluster replicate/,
+    )
     const review = await milena('doctor --production')
     expect(review, /3 voters keep it/, /controller at node2:9093.*neither a login nor encryption/)
     refuse(review, /etcd/)
@@ -195,13 +200,13 @@ async function combinedWithTls({ report, directory, createProject }: Context): P
     CLIENT_AUTH: 'required',
     ENDPOINT_IDENTIFICATION_ALGORITHM: '',
   })
-  const project = await createProject(
-    nodes(ids, '/tmp/kraft-combined-logs', (id) => ({
+  const project = await createProject({
+    services: nodes(ids, '/tmp/kraft-combined-logs', (id) => ({
       environment: prefixed('KAFKA_', { ...settings(id, 'broker,controller', ids, 'SSL'), ...tls }),
       volumes: [{ type: 'bind', source: join(files, 'secrets'), target: '/etc/kafka/secrets', read_only: true }],
       healthcheck: { test: ['CMD', 'nc', '-z', 'localhost', '9092'] },
     })),
-  )
+  })
   await report.check('combined nodes with TLS start, also if each waits for the port of the one before', async () => {
     for (const id of ids) await project.up(nameOf(id))
     for (const id of ids) await retried(() => shell(project.container(nameOf(id)), 'milena-health'))
@@ -228,7 +233,7 @@ async function mixedWithLogins({ report, createProject }: Context): Promise<Proj
       KAFKA_CONTROLLER_PASSWORD: 'third-secret',
     },
   }))
-  const project = await createProject(services)
+  const project = await createProject({ services })
   await report.check("nodes of all three roles log in with Bitnami's variables", async () => {
     await project.up(...Object.keys(services))
     const login = ['sasl.mechanism=SCRAM-SHA-256', 'sasl.username=ada', 'sasl.password=first-secret']

@@ -82,8 +82,9 @@ function casesOf(files: string): Record<string, Case> {
 export async function kafkaImages({ report, directory, createProject }: Context): Promise<void> {
   const files = join(directory, 'files')
   writeFiles(files)
-  const services = await readCompose(join(import.meta.dirname, 'kafka-images.yaml'), `FILES=${files}`)
-  const project = await createProject(services)
+  const [file, variable] = [join(import.meta.dirname, 'kafka-images.yaml'), `FILES=${files}`]
+  const services = await readCompose(file, variable)
+  const project = await createProject({ file, variables: [variable] })
   for (const [name, { served = [[]], refused = [], data, clusterId }] of Object.entries(casesOf(files))) {
     await report.check(`the settings of another image work: ${name}`, async () => {
       await project.up(name)
@@ -102,4 +103,7 @@ export async function kafkaImages({ report, directory, createProject }: Context)
       refuse(container.output, /-secret/)
     })
   }
+  await report.check('--check accepts the variables for TLS that a start accepts', async () => {
+    expect(await project.compose('run', '--rm', '--no-TTY', 'confluent-tls', '--check'), /accepts these settings/)
+  })
 }

@@ -58,7 +58,7 @@ const comparable = (output: string) =>
     .join('')
 
 export async function kafkaTopics({ report, directory, createProject }: Context): Promise<void> {
-  const project = await createProject({ milena: { ports: [{ published: '9092', target: 9092 }] } })
+  const project = await createProject({ services: { milena: { ports: ['9092:9092'] } } })
   if (!(await report.check('a broker for kafka-topics becomes healthy', () => project.up('milena')))) return
   const container = project.container('milena')
   await container.exec(['sh', '-c', 'cat >short.properties'], { input: SHORT_WAIT })

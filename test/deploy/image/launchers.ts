@@ -117,6 +117,16 @@ export async function launchers({ report, image, directory, network }: Context):
     )
   }
 
+  await report.check('a script may be written into /opt/kafka, as for Rust', () =>
+    launch(
+      variablesOf('kraft'),
+      ['cp /bin/id /opt/kafka/start && /opt/kafka/start && /etc/kafka/docker/run'],
+      async (container) => {
+        expect(container.output, /^uid=1000/m, /Kafka Server started/)
+      },
+    ),
+  )
+
   const addScram = format('--add-scram "SCRAM-SHA-512=[name=ada,password=first-secret]"')
   await report.check('kafka-storage format adds a SCRAM user, and a hyphen may be in the name of a variable', () =>
     launch({ ...variablesOf('kraft', SECURE), ...LOGINS }, [addScram, `${CONFLUENT}/run`], async (container) => {

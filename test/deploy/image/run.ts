@@ -1,11 +1,11 @@
 // Builds the image with buildah, and runs it: alone, from the Compose files, with the settings of Kafka's images, and
-// as Testcontainers does. Also checks the systemd unit. Linux only, as root, with buildah, iproute2, kcat, etcd,
-// systemd, Java, Maven and micromamba.
+// as Testcontainers does. Also checks the systemd unit. Linux only, as root, with buildah, what ../podman.ts needs,
+// iproute2, kcat, etcd, systemd, Java, Maven and micromamba.
 //
 //   node --conditions=milena-source test/deploy/image/run.ts [--assemble] [SUITE…]
 //
-// --assemble puts the same files together without buildah, which saves a minute. Without names, all suites run except
-// those of clusters.
+// --assemble puts the same files together without the Dockerfile's first stages, which saves a minute. Without names,
+// all suites run except those of clusters.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -15,9 +15,10 @@ import { isInsidePrivateNetwork, PrivateNetwork, rerunInPrivateNetwork } from '.
 import { Report } from '../../clients/harness.ts'
 import { jars } from '../../clients/java/kafka.ts'
 import { buildRelease } from '../../release/builds.ts'
-import { installCompose, Project } from '../compose.ts'
-import { assembleImage, buildImage, programImage } from '../image.ts'
-import { alone } from './alone.ts'
+import { IMAGES, installCompose, Project } from '../compose.ts'
+import { assembleImage, buildImage, programImage, storeImage } from '../image.ts'
+import { startPodman } from '../podman.ts'
+import { alone, hostNetwork } from './alone.ts'
 import { cluster, earlierVolumes, single } from './compose-files.ts'
 import { dynamicQuorums, kafkaClusters } from './kafka-clusters.ts'
 import { kafkaImages } from './kafka-images.ts'
@@ -29,6 +30,7 @@ import { systemd } from './systemd.ts'
 const CLUSTERS = { cluster, earlierVolumes, kafkaClusters, dynamicQuorums }
 const SUITES: Record<string, (context: Context) => Promise<void>> = {
   alone,
+  hostNetwork,
   single,
   kafkaImages,
   kafkaTopics,
@@ -46,25 +48,28 @@ if (unknown !== undefined) throw new Error(`there is no suite ${unknown}; there 
 const isInside = isInsidePrivateNetwork()
 const directory = isInside ? process.env[DIRECTORY]! : mkdtempSync(join(tmpdir(), 'milena-image-'))
 if (!isInside) process.on('exit', () => rmSync(directory, { recursive: true, force: true }))
+const storage = join(directory, 'milena')
 const [image, etcd] = await Promise.all([
-  (values.assemble ? assembleImage : buildImage)(join(directory, 'milena')),
+  (values.assemble ? assembleImage : buildImage)(storage),
   programImage(join(directory, 'etcd'), ['etcd', 'etcdctl']),
   installCompose(),
   names.includes('kafkaTopics') && jars('tools'),
   names.includes('earlierVolumes') && buildRelease('sixth'),
 ])
 if (!isInside) {
+  if (values.assemble) await storeImage(storage, IMAGES.milena, image)
+  if (names.includes('earlierVolumes')) await storeImage(storage, IMAGES.etcd, etcd)
   process.env[DIRECTORY] = directory
-  process.exit(await rerunInPrivateNetwork())
+  process.exit(await rerunInPrivateNetwork({ endsDaemons: true }))
 }
 
 const report = new Report('image')
 const network = await PrivateNetwork.create()
+const podman = await startPodman(storage)
 for (const name of names) {
   const projects: Project[] = []
-  const createProject: Context['createProject'] = async (services) => {
-    const imageOf = (service: { image?: string }) => (service.image?.includes('etcd') ? etcd : image)
-    projects.push(await Project.create(network, services, join(directory, `${name}-${projects.length}`), imageOf))
+  const createProject: Context['createProject'] = async (options) => {
+    projects.push(await Project.create(podman, directory, options))
     return projects.at(-1)!
   }
   await SUITES[name]!({ report, image, directory, network, createProject })

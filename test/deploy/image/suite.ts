@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import type { PrivateNetwork } from '../../clients/cluster/network.ts'
 import { type Report, run } from '../../clients/harness.ts'
 import { retried } from '../../harness/until.ts'
-import type { Project, Services } from '../compose.ts'
+import type { Project, ProjectOptions } from '../compose.ts'
 import type { Image } from '../image.ts'
 
 export interface Context {
@@ -14,7 +14,7 @@ export interface Context {
   readonly directory: string
   readonly network: PrivateNetwork
   /** The project is taken down when the suite ends. */
-  createProject(services: Services): Promise<Project>
+  createProject(options: ProjectOptions): Promise<Project>
 }
 
 /** `settings` are librdkafka's, as NAME=VALUE. */

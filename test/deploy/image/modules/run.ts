@@ -1,5 +1,5 @@
 // Testcontainers' Kafka modules for Java, Node, Python and Go start the built image on Podman, and kcat then uses it.
-// Linux only, as root, with buildah, podman, crun, iptables, iproute2, kcat, Java, Maven, Python and Go.
+// Linux only, as root, with buildah, what ../../podman.ts needs, iproute2, kcat, Java, Maven, Python and Go.
 //
 //   node --conditions=milena-source test/deploy/image/modules/run.ts
 
@@ -16,8 +16,8 @@ import { Authority } from '../../../harness/certificates.ts'
 import { Child } from '../../../harness/child.ts'
 import { until } from '../../../harness/until.ts'
 import { buildImage } from '../../image.ts'
+import { startPodman } from '../../podman.ts'
 import { expectRecords, expectScramLogin, produce } from '../suite.ts'
-import { startPodman } from './podman.ts'
 
 const DIRECTORY = 'MILENA_TEST_IMAGE_DIRECTORY'
 const BUILD_LIMIT_MS = 600_000
@@ -40,7 +40,7 @@ if (!isInside) {
   cpSync(here('start.mjs'), made('start.mjs'))
   symlinkSync(modules, made('node_modules'))
   process.env[DIRECTORY] = directory
-  process.exit(await rerunInPrivateNetwork())
+  process.exit(await rerunInPrivateNetwork({ endsDaemons: true }))
 }
 
 const authority = new Authority()
