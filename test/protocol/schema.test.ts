@@ -23,6 +23,7 @@ const said = ([since, until]: Range): string => `${since}-${until === END ? '' :
 
 /** Milena's own tagged fields, which Kafka skips. */
 const OWN_FIELDS = [
+  'DefaultPrincipal.groups []string 0- null 0- tag 10000 default null',
   'FetchRequest.topics.partitions.receivedOffset int64 12- null never tag 10000 default -1',
   'ShareSnapshotValue.offsetsEpoch int32 0- null never tag 10000 default -1',
 ]
