@@ -6,6 +6,8 @@ import type { BrokerConfig } from './broker-config.ts'
 import { logDirPaths } from './log-dir-path.ts'
 
 export const INSTANCE_ID = /^[0-9a-f-]{32,36}$/
+/** milena.cluster.name has at most 100 characters, of which the id and a dot take 37. */
+const MAX_NAME_PREFIX_LENGTH = 63
 
 /** `logDir` is the node's first log directory. */
 export function instancesRoot(config: BrokerConfig, logDir: string): string {
@@ -17,7 +19,8 @@ export function instancesRoot(config: BrokerConfig, logDir: string): string {
 export const instanceLogDir = (root: string, id: string): string => join(root, id, 'data')
 
 /** The instance's milena.cluster.name. */
-export const instanceClusterName = (clusterName: string, id: string): string => `${clusterName}.${id}`
+export const instanceClusterName = (clusterName: string, id: string): string =>
+  `${clusterName.slice(0, MAX_NAME_PREFIX_LENGTH)}.${id}`
 
 /** By the instance's id. Throws DiskError. */
 export function instanceLogDirs(disk: Disk, config: BrokerConfig): Map<string, string> {

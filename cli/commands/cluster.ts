@@ -22,6 +22,7 @@ import { registerCanStop } from './cluster-can-stop.ts'
 import { registerConfirmClock } from './cluster-confirm-clock.ts'
 import { registerElect } from './cluster-elect.ts'
 import { registerMove } from './cluster-move.ts'
+import { registerMoveFromEtcd } from './cluster-move-from-etcd.ts'
 import { registerPlans } from './cluster-plans.ts'
 import { registerReassignments } from './cluster-reassignments.ts'
 import { registerVoters } from './cluster-voters.ts'
@@ -46,6 +47,7 @@ export function register(cluster: Command, context: Context): void {
   registerVoters(cluster, context)
   registerElect(cluster, context)
   registerMove(cluster, context)
+  registerMoveFromEtcd(cluster, context)
 
   examples(destructive(cluster.command('unregister')), 'milena cluster unregister 4')
     .description('Remove a broker that is drained and stopped from the metadata')

@@ -1,4 +1,4 @@
-// Runs `milena cluster move-to-etcd` and `milena metadata recover`. They work on the node's directories and log in as
+// Runs the moves of `milena cluster`, and `milena metadata recover`. They work on the node's directories and log in as
 // the node, so they need the settings that the image adds at a start.
 
 import { join } from 'node:path'
@@ -7,7 +7,7 @@ import { splitSecrets } from '../../cli/secret-arguments.ts'
 import { planStart } from './plan.ts'
 
 const COMMAND = join(import.meta.dirname, '../cli/milena.js')
-const OPTION_WITH_VALUE = /^--(without|compare|copy|from|instance|replace)$/
+const OPTION_WITH_VALUE = /^--(without|compare|copy|from|instance|replace|etcd)$/
 
 function complete(words: readonly string[]): { words: readonly string[]; env: NodeJS.ProcessEnv } {
   const given = words.filter((word, index) => !word.startsWith('-') && !OPTION_WITH_VALUE.test(words[index - 1] ?? ''))

@@ -25,8 +25,6 @@ const ProbeNode = privateCall('ProbeNode', versions(0, 0, { flexible: 0 }), {}, 
 const PROBE_TIMEOUT_MS = 9000
 /** The usual port of a node's metrics. An instance that had it would be locked out once an operator turns them on. */
 const METRICS_PORT = 9644
-/** milena.cluster.name has at most 100 characters, of which the id and a dot take 37. */
-const MAX_NAME_PREFIX_LENGTH = 63
 
 export interface Demand {
   readonly zones: readonly string[]
@@ -36,9 +34,14 @@ export interface Demand {
   readonly leaving?: readonly LeavingBroker[]
 }
 
-export function etcdNameOf(services: PlacementServices, instanceId: string): string | null {
-  const clusterName = services.config.get('milena.cluster.name').slice(0, MAX_NAME_PREFIX_LENGTH)
-  return services.config.role.isOnEtcd ? instanceClusterName(clusterName, instanceId) : null
+export function etcdNameOf({ config }: Pick<PlacementServices, 'config'>, instanceId: string): string | null {
+  return config.role.isOnEtcd ? instanceClusterName(config.get('milena.cluster.name'), instanceId) : null
+}
+
+/** Voters have no milena.cluster.name, so a move from a separate etcd has renamed the keys of its instances. */
+export function currentEtcdName(services: Pick<PlacementServices, 'config'>, instance: Instance): string | null {
+  const isWithVoters = instance.etcdName !== null && services.config.role.home === 'voters'
+  return isWithVoters ? etcdNameOf(services, instance.id) : instance.etcdName
 }
 
 const zoneOf = ({ config }: PlacementServices, { rack }: BrokerImage): string =>

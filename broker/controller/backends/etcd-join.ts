@@ -257,7 +257,8 @@ export class EtcdJoin {
     const { keys } = this.#store
     if (!mayOffer(seen, keys)) return
     const wasMember = wasMarked(this.#facts, etcd)
-    const hasLost = wasMember && (name === 'etcd behind' || (name === 'voters behind' && !this.#hasOffered))
+    const awaitsVoters = name === 'voters behind' || name === 'awaited etcd'
+    const hasLost = wasMember && (name === 'etcd behind' || (awaitsVoters && !this.#hasOffered))
     if ((hasLost && etcd.cluster !== null) || (wasMember && name === 'other cluster')) {
       await reportStale(this.#client, keys, config.nodeId, etcd.opened!.clusterId)
     }

@@ -9,6 +9,7 @@ import type { Task } from '../../../host/scheduling/task.ts'
 import type { InstanceClients } from '../clients.ts'
 import { allBrokersOf, BROKER_REPORTS, INSTANCE_FORMAT, INSTANCES, type Instance, reportKey } from '../definition.ts'
 import { limitProperties } from '../limits.ts'
+import { currentEtcdName } from '../placement.ts'
 import { hasSettled, problemOf } from '../status.ts'
 import type { BrokerView, InstanceStore } from '../store.ts'
 import { withTaskEnded } from '../tasks.ts'
@@ -145,7 +146,8 @@ export class Progress {
   async #finishRemoval({ value: instance, revision }: Entry<Instance>): Promise<null> {
     const { services, removeEtcdCluster } = this.#node
     const { catalog, metadata } = services
-    const { id, state, brokers, etcdName } = instance
+    const { id, state, brokers } = instance
+    const etcdName = currentEtcdName(services, instance)
     const left = this.#store
       .allBrokersOf(instance)
       .filter((broker) => broker.state !== 'removed' && metadata.image.brokers.has(broker.nodeId))

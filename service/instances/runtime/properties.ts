@@ -22,6 +22,7 @@ import {
 } from '../definition.ts'
 import { masterKeyOf } from '../disk-key.ts'
 import { heapSizeWithin, limitProperties, resourcesPerBroker, storagePerBroker } from '../limits.ts'
+import { currentEtcdName } from '../placement.ts'
 import { bucketProperties } from './bucket.ts'
 import type { InstanceNode, NodeListener } from './node.ts'
 
@@ -221,10 +222,9 @@ function operatorKeyStore({ config }: ServicePort): Properties | null {
   }
 }
 
-async function etcdProperties(
-  { services: { config }, shareVoters }: InstanceNode,
-  { etcdName }: Instance,
-): Promise<Properties> {
+async function etcdProperties({ services, shareVoters }: InstanceNode, instance: Instance): Promise<Properties> {
+  const { config } = services
+  const etcdName = currentEtcdName(services, instance)
   if (etcdName === null) return {}
   if (!config.role.isOnEtcd) throw new Error("the instance's etcd is not configured")
   const isShared = (name: string) =>

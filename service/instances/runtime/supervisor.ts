@@ -21,7 +21,7 @@ import {
   reportKey,
 } from '../definition.ts'
 import { heapSizeWithin, memoryAfter, wrapperOf } from '../limits.ts'
-import { freePorts } from '../placement.ts'
+import { currentEtcdName, freePorts } from '../placement.ts'
 import type { BrokerView, InstanceStore } from '../store.ts'
 import { InstanceDirectory } from './directory.ts'
 import type { InstanceNode } from './node.ts'
@@ -260,13 +260,15 @@ export class Supervisor {
     if (this.#isStopped) await this.#end('stop')
   }
 
-  #clearForRestore({ restore, etcdName, brokers }: Instance, { id }: InstanceBroker): Promise<void> {
+  #clearForRestore(instance: Instance, { id }: InstanceBroker): Promise<void> {
+    const { restore, brokers } = instance
     return this.#directory.clearFor(restore!.placedAtMs!, async () => {
       const { services, removeEtcdCluster } = this.#node
       // A node that was cut off may not know that another restore has taken the place of this one.
       await services.catalog.sync()
       if (this.#current()?.instance.restore?.placedAtMs !== restore!.placedAtMs)
         throw new Error('its restore has ended')
+      const etcdName = currentEtcdName(services, instance)
       if (etcdName !== null && id === brokers[0]!.id) await removeEtcdCluster?.(etcdName)
     })
   }

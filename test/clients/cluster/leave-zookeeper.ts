@@ -5,6 +5,7 @@
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import { MilenaProcess } from '../../harness/milena-process.ts'
 import { until } from '../../harness/until.ts'
 import { expect, run } from '../harness.ts'
 import { OldKafka, oldKafkaJars } from '../java/old-kafka.ts'
@@ -96,11 +97,13 @@ await site.runSteps('leaving ZooKeeper', {
   },
   'Kafka takes back the directory of broker 2': () => replace(2, kafka.start),
   'the metadata moves, and no client fails': () => clients.measure(moveToEtcd),
-  async 'neither Kafka nor Milena starts with the old settings'() {
+  async 'neither Kafka nor Milena serves with the old settings'() {
     await kafka.assertSealedOut(CONTROLLER)
     await replace(1, async (id) => {
       await kafka.assertSealedOut(id)
-      expect(await site.command(['serve', site.configOf(id)], 2), /metadata is kept in etcd/)
+      const waiting = new MilenaProcess(['serve', site.configOf(id)])
+      await waiting.printed(/waiting for a controller/)
+      await waiting.stop('SIGTERM')
       await site.startMilena(id, '.etcd')
     })
   },

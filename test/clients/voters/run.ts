@@ -10,6 +10,7 @@ import { balancer, changes, moves } from './changes.ts'
 import { controllerConfigs } from './controller-configs.ts'
 import { serversOf } from './dynamic-site.ts'
 import { cores, fullDisk, instances, restore } from './features.ts'
+import { fromEtcd, fromSecuredEtcd } from './from-etcd.ts'
 import { lifeCycle } from './life-cycle.ts'
 import { lostSnapshot } from './lost-snapshot.ts'
 import { growth, recovery, rollback } from './metadata.ts'
@@ -43,6 +44,8 @@ const SUITES = {
   oneController,
   controllerConfigs,
   growth,
+  fromEtcd,
+  fromSecuredEtcd,
   recovery,
   recoveryDynamic: (site: Site) => recovery(site, [4]),
   rollback,

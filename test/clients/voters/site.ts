@@ -30,6 +30,8 @@ export class Site {
   settings: (id: number) => Settings = () => ({})
   /** For KafkaJS. */
   login = {}
+  /** For servers that a suite has started beside the nodes. */
+  readonly cleanUps: (() => Promise<void>)[] = []
   readonly #written: string[] = []
 
   clientPort = (id: number) => clientPorts + id
@@ -179,6 +181,7 @@ export class Site {
 
   async close(): Promise<void> {
     await this.stop('SIGKILL', ...this.nodes.keys())
+    for (const cleanUp of this.cleanUps) await cleanUp()
     rmSync(this.root, { recursive: true, force: true, maxRetries: 20 })
   }
 }

@@ -100,6 +100,12 @@ export class EtcdClient {
     }
   }
 
+  /** The first key from `from` up to but not including `to`. */
+  async firstKey(from: string, to: string): Promise<string | null> {
+    const request = { key: base64(from), range_end: base64(to), limit: '1', keys_only: true }
+    return keyValuesIn(await this.#call('/v3/kv/range', request, RANGE_CALL))[0]?.key ?? null
+  }
+
   /** Returns the id of a new lease. etcd may grant more time than was asked for. */
   async grant(ttlSeconds: number): Promise<string> {
     const { ID } = await this.#call('/v3/lease/grant', { TTL: String(ttlSeconds) }, SMALL_CALL)

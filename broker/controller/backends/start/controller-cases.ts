@@ -1,5 +1,6 @@
 // The cases of rule.ts for a cluster without etcd: the node is its only controller, or follows other nodes.
 
+import { markerRefusal } from '../marker.ts'
 import { supersededReason } from '../startup-check.ts'
 import type { Case } from './case.ts'
 import type { Controllers, OwnLog } from './facts.ts'
@@ -17,6 +18,14 @@ export const OWN_LOG_CASES = [
 ] as const satisfies readonly Case<OwnLog>[]
 
 export const CONTROLLERS_CASES = [
+  {
+    // Only the response tells these controllers from voters, to which the metadata may have moved.
+    name: 'member of etcd with controllers',
+    action: 'refuse',
+    when: 'The directories have had their metadata in a separate etcd.',
+    applies: ({ directories }) => directories.markers.etcd !== undefined,
+    explain: ({ directories }) => ({ path: directories.markers.etcd!, message: markerRefusal('etcd') }),
+  },
   {
     name: 'unwanted controllers',
     action: 'refuse',

@@ -11,7 +11,7 @@ import { MOVE_TO_VOTERS } from './node-cases.ts'
 
 const IMPORT_ADVICE = 'to import it, choose an unused milena.cluster.name and start this node before any other'
 const CONTROLLER_FIRST = "this node was a broker of one controller, so start that controller's node first"
-const MOVE_FIRST = "to leave Kafka's controllers, run milena cluster move-to-etcd on every node first"
+const MOVE_FIRST = "to leave Kafka's controllers, run milena cluster move-from-kraft on every node first"
 
 const isOfVoters = ({ holderIds }: Etcd): boolean => holderIds !== null
 const isSealed = ({ opened }: Etcd): boolean => opened !== null && opened.sealedFor !== null
@@ -46,7 +46,7 @@ const lostText = ({ name, prefix }: Etcd): string => `${name} has lost the clust
 
 function unfinishedMove(_: NodeFacts, { move }: Etcd): Explanation {
   const where = move!.awaited === null ? 'again on any node' : `on ${move!.awaited}`
-  return { message: `the metadata has not moved yet: run milena cluster move-to-etcd ${where}` }
+  return { message: `the metadata has not moved yet: run milena cluster move-from-kraft ${where}` }
 }
 
 function otherCluster(_: NodeFacts, etcd: Etcd): Explanation {
@@ -209,7 +209,7 @@ const OTHER_HISTORY = [
       etcd.cluster!.importedFrom === etcd.move.id,
     explain: (_, { opened, prefix }) => ({
       path: opened!.path,
-      message: `has taken no part in the move to ${prefix} in etcd: run milena cluster move-to-etcd on this node first`,
+      message: `has taken no part in the move to ${prefix} in etcd: run milena cluster move-from-kraft on this node first`,
     }),
   },
   {
@@ -258,6 +258,18 @@ const OWN_HISTORY = [
     action: 'import',
     when: "etcd was rolled back, and the node's copy has all that etcd has, or `milena.etcd.restore.offset` is set.",
     applies: (_, { history }) => history?.is === 'restorable',
+  },
+  {
+    name: 'awaited etcd',
+    action: 'wait',
+    when: 'The node comes from a separate etcd, and the voters have no metadata yet. It offers its copy.',
+    applies: ({ directories: { markers } }, etcd) =>
+      isOfVoters(etcd) && etcd.cluster === null && markers.etcd !== undefined && markers.voters === undefined,
+    explain: () => ({
+      message:
+        'the metadata has yet to come from the separate etcd: run milena cluster move-from-etcd, ' +
+        `as docs/guides/etcd.md says; if that etcd is gone, ${RECOVER}`,
+    }),
   },
   {
     name: 'voters behind',

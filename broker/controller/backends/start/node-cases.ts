@@ -5,7 +5,7 @@ import type { Case } from './case.ts'
 import type { NodeFacts } from './facts.ts'
 
 export const MOVE_TO_VOTERS =
-  'stop all nodes, and run milena cluster move-to-etcd with these same settings on each, ' +
+  'stop all nodes, and run milena cluster move-from-kraft with these same settings on each, ' +
   'as docs/guides/from-kafkas-files.md says'
 
 /** Whether a node that is only a broker has served with voters. A further core leaves that check to its node. */
@@ -48,15 +48,5 @@ export const NODE_CASES = [
     when: 'The node would be the only controller, but its directories have had their metadata elsewhere.',
     applies: (node) => node.settings.role.home === 'own log' && markerOf(node) !== undefined,
     explain: (node) => ({ path: node.directories.markers[markerOf(node)!]!, message: markerRefusal(markerOf(node)!) }),
-  },
-  {
-    name: 'member of etcd with controllers',
-    action: 'refuse',
-    when: 'The node is only a broker, but its directories have had their metadata in a separate etcd.',
-    applies: (node) =>
-      node.settings.role.home === 'controllers' &&
-      node.directories.markers.etcd !== undefined &&
-      !hasFollowedVoters(node),
-    explain: ({ directories }) => ({ path: directories.markers.etcd!, message: markerRefusal('etcd') }),
   },
 ] as const satisfies readonly Case<null>[]

@@ -10,7 +10,7 @@ import { readStoredLog } from '../../../../broker/controller/stored-log.ts'
 import { newRecord } from '../../../../broker/metadata/records.ts'
 import type { Disk } from '../../../../host/disk.ts'
 import { OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../../../protocol/acl.ts'
-import { EtcdCluster } from './etcd/etcd-cluster.ts'
+import { EtcdCluster, WITHOUT_ETCD } from './etcd/etcd-cluster.ts'
 import {
   AS_BROKER,
   CLUSTER_ID,
@@ -115,7 +115,9 @@ t.test('the newest log moves whichever node is first or last, and the old logs a
     const kept = filesOf(cluster.diskOf(first), `${LOG}.imported`).get(SEGMENT.replace(LOG, `${LOG}.imported`))
     t.ok(kept?.equals(recorded.get(first)!.get(SEGMENT)!))
     await cluster.stopAll()
-    await t.rejects(cluster.start(4, AS_BROKER), /kept in etcd/)
+    await cluster.start(5, { ...WITHOUT_ETCD, listeners: 'PLAINTEXT://node5:9092,CONTROLLER://node5:9093' })
+    await t.rejects(cluster.start(4, { ...AS_BROKER, 'controller.quorum.voters': '5@node5:9093' }), /kept in etcd/)
+    await cluster.stop(5)
     await cluster.assertServes()
   }
 })
@@ -125,7 +127,7 @@ t.test('brokers that start early wait for the move, and an empty one creates no 
   t.match(await cluster.move(3), { missingIds: [1, 2, 4] })
   const early = Promise.all([cluster.launch(3), cluster.launch(5)])
   await cluster.simulation.run(5000)
-  for (const id of [3, 5]) t.ok(cluster.logged(id, /run milena cluster move-to-etcd on nodes 1, 2, 4/))
+  for (const id of [3, 5]) t.ok(cluster.logged(id, /run milena cluster move-from-kraft on nodes 1, 2, 4/))
   await cluster.simulation.complete(Promise.all([1, 2, 4].map((id) => cluster.begin(id, 'run'))))
   t.match(await cluster.simulation.complete(early), [{ clusterId: CLUSTER_ID }, { clusterId: CLUSTER_ID }])
   await cluster.assertServes([1, 2, 4])
@@ -137,7 +139,7 @@ t.test('a node that is down can be left out and follow later, but a majority can
   t.match(await cluster.move(2, 'run', { without: [1, 4] }), { state: 'moved' })
   for (const id of [1, 2]) await t.rejects(cluster.move(id, 'undo'), /cannot go back/)
   await cluster.startAll([2, 3])
-  await t.rejects(cluster.start(1), /run milena cluster move-to-etcd/)
+  await t.rejects(cluster.start(1), /run milena cluster move-from-kraft/)
   for (const id of [1, 4]) await cluster.move(id)
   await cluster.assertServes([1, 4])
 })
@@ -212,7 +214,7 @@ t.test('a check, and a command that is refused, change nothing', async (t) => {
   await t.rejects(run({ 'metadata.log.dir': '/other' }), /\/other is not formatted/)
   await t.rejects(run({ listeners: 'SSL://node1:9092' }), /ssl\.keystore/)
   await t.rejects(run({ 'milena.etcd.endpoints': '' }), /name no etcd/)
-  await t.rejects(cluster.start(4), /run milena cluster move-to-etcd on every node first/)
+  await t.rejects(cluster.start(4), /run milena cluster move-from-kraft on every node first/)
   t.strictSame(cluster.etcd.store.keys, [])
   await cluster.start(5)
   await t.rejects(run(), /which has cluster \S+: choose an unused milena\.cluster\.name/)
@@ -226,7 +228,7 @@ t.test('neither a rehearsal on copies nor another name in etcd passes for the mo
   for (const id of ALL) await rehearsal.move(id)
   cluster.etcd.store.restore(rehearsal.etcd.store.backup())
   await t.rejects(cluster.move(1), /has a move from another directory of node 1/)
-  await t.rejects(cluster.start(4), /run milena cluster move-to-etcd/)
+  await t.rejects(cluster.start(4), /run milena cluster move-from-kraft/)
   await cluster.move(2, 'run', { more: { 'milena.cluster.name': 'real' } })
   const message = /is sealed for a move that \/milena\/default\/ in etcd does not have/
   await t.rejects(cluster.move(2, 'undo'), message)

@@ -129,6 +129,8 @@ const INVARIANTS = {
     directories.unmigrated === null || step.action === 'refuse' || step.name === 'joins voters',
   "a member's directories never serve alone": ({ directories, store, step }) =>
     !(store?.kind === 'own log' && isMarked(directories) && serves(step)),
+  'directories that have been with etcd follow only voters': ({ directories, store, step }) =>
+    !(store?.kind === 'controllers' && directories.markers.etcd && serves(step)),
   "a voter never imports one of several logs of Kafka's": ({ settings, directories, step }) =>
     !(settings.role.isVoter && directories.hasSharedLog && serves(step)),
   'no cluster is begun over one that exists': ({ store, step }) =>

@@ -1,0 +1,243 @@
+// A cluster moves from a separate etcd to voters, as docs/guides/etcd.md describes it.
+
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { copyFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { base64 } from '../../../broker/controller/backends/etcd/client.ts'
+import { RealEtcd } from '../../broker/controller/backends/etcd/real-etcd.ts'
+import { Authority, pemProperties } from '../../harness/certificates.ts'
+import { MilenaProcess } from '../../harness/milena-process.ts'
+import { eventually, retried } from '../../harness/until.ts'
+import { buildRelease } from '../../release/builds.ts'
+import { milenaCommand } from '../built.ts'
+import { expect, refuse } from '../harness.ts'
+import { serversOf } from './dynamic-site.ts'
+import { type Site, sparePort, WAIT } from './site.ts'
+
+const PASSWORD = 'Admin-secret-1'
+const WAITS = /has yet to come from the separate etcd: run milena cluster move-from-etcd/
+
+/** The steps that both suites share. `etcdSettings` say how a node reaches the separate etcd. */
+function stepsOf(site: Site, etcdSettings: () => object) {
+  const old = (id: number) => ({
+    'process.roles': undefined,
+    'controller.quorum.voters': undefined,
+    'controller.quorum.bootstrap.servers': undefined,
+    'controller.listener.names': undefined,
+    listeners: `INSIDE://127.0.0.1:${site.clientPort(id)}`,
+    ...etcdSettings(),
+  })
+  const oldFile = (more = {}) => {
+    const path = join(site.root, 'old.properties')
+    copyFileSync(site.file(1, { ...old(1), ...more }), path)
+    return path
+  }
+  const launchMove = (etcd: string, ...more: string[]) =>
+    new MilenaProcess(['cluster', 'move-from-etcd', site.file(1), '--etcd', etcd, ...more], { cwd: site.root })
+  const move = async (exitCode: number, etcd: string, ...more: string[]) => {
+    const command = launchMove(etcd, ...more)
+    assert.equal(await command.exited(), exitCode, command.output)
+    return command.output
+  }
+  const startOnEtcd = (...ids: number[]) => Promise.all(ids.map((id) => site.launch(id, old(id)).ready(WAIT.limitMs)))
+  const startWaiting = (...ids: number[]) => Promise.all(ids.map((id) => site.launch(id).printed(WAITS, WAIT.limitMs)))
+  return { old, oldFile, launchMove, move, startOnEtcd, startWaiting }
+}
+
+/** Passes calls on to etcd, until one of them names `key`. */
+async function relayUntil(url: string, key: string) {
+  const reached = Promise.withResolvers<void>()
+  const server = createServer(async (request, response) => {
+    const body = await text(request)
+    if (body.includes(`"${base64(key)}"`)) return reached.resolve()
+    const forwarded = await fetch(url + request.url, { method: 'POST', body })
+    response.writeHead(forwarded.status).end(await forwarded.text())
+  })
+  await once(server.listen(0, '127.0.0.1').unref(), 'listening')
+  return { url: `http://127.0.0.1:${server.address().port}`, reached: reached.promise }
+}
+
+/** Node 4 becomes only a broker. Nodes 5 and 6 are forgotten, and node 6 runs the latest release. */
+export const fromEtcd = (site: Site) => {
+  let etcd: RealEtcd
+  let instance: string[] = []
+  let release = {}
+  const { old, oldFile, launchMove, move, startOnEtcd, startWaiting } = stepsOf(site, () => ({
+    'milena.etcd.endpoints': etcd.endpoints,
+    'milena.cluster.name': 'shop',
+  }))
+  const service = (id: number) => ({
+    'milena.service.listeners': `http://127.0.0.1:${sparePort(id)}`,
+    'milena.service.admin.password': PASSWORD,
+  })
+  site.brokerIds = [1, 2, 3, 4, 5, 6]
+  site.settings = (id) => (id <= 3 ? service(id) : {})
+  const stored = () => etcd.ctl('get', '/milena/shop/head', '/milena/shop/log0')
+  return {
+    'a cluster with a name and an instance runs on a separate etcd': async () => {
+      etcd = await RealEtcd.start()
+      site.cleanUps.push(() => etcd.stop())
+      release = { command: milenaCommand(await buildRelease('latest')) }
+      await startOnEtcd(1, 2, 3)
+      await site.write('before')
+      const profile = ['--service', `127.0.0.1:${sparePort(1)}`, '--user', 'admin', '--password', '--use']
+      await site.command(['profiles', 'set', 'local', ...profile], { input: PASSWORD })
+      await eventually('the service', () => site.command(['instances', 'list', '--json']), WAIT)
+      await site.command(['instances', 'create', 'mall', '--bandwidth', '20', '--storage', '10'])
+      const mall = JSON.parse(await site.command(['instances', 'describe', 'mall', '--json']))
+      instance = ['--bootstrap', mall.kafka_private_connect_address]
+      await eventually('its topic', () => site.command([...instance, 'topics', 'create', 'orders']), WAIT)
+      await site.command([...instance, 'produce', 'orders'], { input: 'teapot\n' })
+      await Promise.all([startOnEtcd(4, 5), site.launch(6, old(6), {}, release).ready(WAIT.limitMs)])
+      await etcd.ctl('put', '/other/application', 'secret')
+    },
+    'a dry run works while it serves, and names what is wrong': async () => {
+      await retried(async () =>
+        expect(await move(0, oldFile(), '--dry-run'), /1 dedicated instance can move/, /Restart/),
+      )
+      expect(await move(1, etcd.endpoints, '--dry-run'), /\/milena\/default\/ in etcd holds no metadata: check --etcd/)
+      expect(await move(1, oldFile()), /start all voters, and repeat this/)
+    },
+    'nothing moves while a node still uses etcd': async () => {
+      await site.stop('SIGTERM', 1, 2, 3, 4)
+      await startWaiting(1, 2, 3, 4)
+      await retried(async () => expect(await move(1, oldFile()), /the cluster still has a controller in etcd/))
+      refuse(await stored(), /:moved/)
+    },
+    'the nodes can go back until the seal': async () => {
+      await site.stop('SIGTERM', 1, 2, 3, 4)
+      await startOnEtcd(1, 2, 3, 4)
+      await site.write('back')
+      await site.stop('SIGTERM', 1, 2, 3, 4)
+      await startWaiting(1, 2, 3, 4)
+    },
+    'all processes crash during the copy': async () => {
+      for (const id of [5, 6]) site.nodes.get(id)!.kill('SIGSTOP')
+      await eventually('no controller', async () => (await etcd.ctl('get', '/milena/shop/leader')) === '', WAIT)
+      const relay = await relayUntil(etcd.endpoints, '/milena/shop/move')
+      const command = launchMove(oldFile({ 'milena.etcd.endpoints': relay.url }))
+      await Promise.race([relay.reached, command.exited().then(() => assert.fail(command.output))])
+      await Promise.all([command.stop('SIGKILL'), site.stop('SIGKILL', 1, 2, 3, 4), etcd.killAll()])
+      await etcd.restartAll()
+      await startWaiting(1, 2, 3, 4)
+      expect(await move(0, oldFile(), '--dry-run'), /is sealed, but has not been copied yet/)
+    },
+    'the same command finishes the move, and the waiting nodes go on': async () => {
+      expect(await move(0, oldFile()), /and of 1 dedicated instance has moved to the voters/)
+      await site.ready(1, 2, 3, 4)
+      site.brokerIds = [1, 2, 3, 4]
+      expect(await move(0, oldFile()), /has moved to the voters/)
+      assert.equal((await site.etcd(1, 'kv/range', { key: base64('/other/application') })).kvs, undefined)
+    },
+    'the instance has its records, and a controller': async () => {
+      await eventually('a new topic', () => site.command([...instance, 'topics', 'create', 'later']), WAIT)
+      expect(await site.command([...instance, 'consume', 'orders', '--until', 'end']), /teapot/)
+    },
+    'forgotten nodes of both releases neither lead, nor start, nor recover the old keys': async () => {
+      const sealed = await stored()
+      const refusals = { 5: /is sealed, because the cluster has moved to voters/, 6: /has layout version 1000/ }
+      for (const id of [5, 6]) site.nodes.get(id)!.kill('SIGCONT')
+      for (const id of [5, 6]) {
+        await site.nodes.get(id)!.printed(refusals[id], WAIT.limitMs)
+        await site.stop('SIGKILL', id)
+        const file = site.file(id, old(id))
+        for (const [exitCode, ...words] of [
+          [2, 'serve', file],
+          [1, 'metadata', 'recover', file, '--from', String(id), '--yes'],
+        ]) {
+          const command = new MilenaProcess(words, { cwd: site.root, ...(id === 6 && release) })
+          assert.equal(await command.exited(), exitCode, command.output)
+          expect(command.output, refusals[id])
+        }
+      }
+      assert.equal(await stored(), sealed)
+    },
+    'they join with the new settings, and nothing waits for a confirmation': async () => {
+      site.brokerIds = [1, 2, 3, 4, 5, 6]
+      await etcd.killAll()
+      await site.start(5, 6)
+      await site.write('after')
+      await site.checkWhole()
+      const problems = ['problems', '--bootstrap', `127.0.0.1:${site.clientPort(1)}`, '--json']
+      await retried(async () => refuse(await site.command(problems), /metadata|confirm|voter/), WAIT)
+    },
+  }
+}
+
+/** The nodes have two cores, and become a dynamic quorum. */
+export const fromSecuredEtcd = (site: Site) => {
+  let etcd: RealEtcd
+  const authority = new Authority()
+  const file = (name: string, content: string) => {
+    writeFileSync(join(site.root, name), content)
+    return join(site.root, name)
+  }
+  const client = authority.issue('O=milena')
+  const { oldFile, move, startOnEtcd, startWaiting } = stepsOf(site, () => ({
+    'milena.etcd.endpoints': etcd.endpoints,
+    'milena.etcd.user': 'milena',
+    'milena.etcd.password': 'etcd-secret',
+    ...pemProperties(client, 'milena.etcd.'),
+  }))
+  site.settings = (id) => ({
+    ...serversOf(site, [1, 2, 3]),
+    ...pemProperties(authority.issue(`CN=node-${id}`)),
+    'listener.security.protocol.map': 'INSIDE:PLAINTEXT,CONTROLLER:SSL',
+    'listener.name.controller.ssl.client.auth': 'required',
+    'milena.cores': '2',
+    'milena.cores.port.step': '4',
+  })
+  const trusted = file('trusted', authority.certificate)
+  const tls = [`--cacert=${trusted}`, `--cert=${file('cert', client.chain)}`, `--key=${file('key', client.key)}`]
+  return {
+    'a cluster runs on an etcd with TLS, and a login that has only its own keys': async () => {
+      const { chain, key } = authority.issue('CN=etcd')
+      const own = [`--cert-file=${file('etcd-cert', chain)}`, `--key-file=${file('etcd-key', key)}`]
+      etcd = await RealEtcd.start({ scheme: 'https', flags: [...own, `--trusted-ca-file=${trusted}`] })
+      site.cleanUps.push(() => etcd.stop())
+      for (const words of [
+        'user add root:root',
+        'user grant-role root root',
+        'role add milena',
+        'role grant-permission milena --prefix readwrite /milena/default/',
+        'user add milena:etcd-secret',
+        'user grant-role milena milena',
+        'auth enable',
+      ]) {
+        await etcd.ctl(...tls, ...words.split(' '))
+      }
+      await startOnEtcd(1, 2, 3)
+      await site.write('before')
+      await site.stop('SIGTERM', 1, 2, 3)
+      await startWaiting(1, 2, 3)
+    },
+    'a wrong login and a damaged log stop the command before the seal': async () => {
+      expect(await move(1, oldFile({ 'milena.etcd.password': 'wrong' })), /authentication failed/)
+      const ctl = (...words: string[]) => etcd.ctl(...tls, '--user=root:root', ...words)
+      const head = (await ctl('get', '/milena/default/head', '--print-value-only')).trim()
+      await ctl('put', '/milena/default/head', head.replace(/:\d+:/, ':999999:'))
+      expect(await move(1, oldFile()), /in etcd is damaged/)
+      await ctl('put', '/milena/default/head', head)
+    },
+    'it moves, and serves after a restart without etcd': async () => {
+      await retried(async () => expect(await move(0, oldFile()), /has moved to the voters/), WAIT)
+      await site.ready(1, 2, 3)
+      await site.write('after')
+      await site.stop('SIGTERM', 1, 2, 3)
+      await etcd.killAll()
+      await site.start(1, 2, 3)
+      await site.admin(async (admin) => assert.equal((await admin.describeCluster()).brokers.length, 6))
+      await site.checkWhole()
+    },
+    'new voters do not get the sealed keys, which are out of date': async () => {
+      await site.stop('SIGTERM', 1, 2, 3)
+      await etcd.restartAll()
+      for (const id of [1, 2, 3]) site.wipe(id, 'milena-quorum')
+      await Promise.all([1, 2, 3].map((id) => site.launch(id).printed(/the voters lack metadata/, WAIT.limitMs)))
+      expect(await move(1, oldFile()), /sealed for a move to other voters/)
+    },
+  }
+}
