@@ -531,7 +531,7 @@ export class LocalQuorum implements Quorum {
       this.#voters === null
         ? `if the others are gone for good, remove ${QUORUM_STATE} there`
         : 'remove the others there with kafka-metadata-quorum first'
-    throw new StorageFault(this.#directory, `${found}; run milena cluster move-to-etcd on every node, or ${advice}`)
+    throw new StorageFault(this.#directory, `${found}; run milena cluster move-from-kraft on every node, or ${advice}`)
   }
 }
 

@@ -1,4 +1,4 @@
-// milena cluster move-to-etcd: one node's part in replacing Kafka's controllers. It works on the node's directories,
+// milena cluster move-from-kraft: one node's part in replacing Kafka's controllers. It works on the node's directories,
 // and calls no broker.
 
 import { type Command, Option } from 'commander'
@@ -19,10 +19,10 @@ interface Options {
 export function registerMove(cluster: Command, context: Context): void {
   const undo = new Option('--undo', 'Let this node start with its old settings again, unless the metadata has moved')
   examples(
-    destructive(cluster.command('move-to-etcd')),
-    'milena cluster move-to-etcd server.properties && milena serve server.properties',
-    'milena cluster move-to-etcd etcd.properties --dry-run --compare server.properties',
-    'milena cluster move-to-etcd etcd.properties && milena serve etcd.properties',
+    destructive(cluster.command('move-from-kraft').alias('move-to-etcd')),
+    'milena cluster move-from-kraft server.properties && milena serve server.properties',
+    'milena cluster move-from-kraft etcd.properties --dry-run --compare server.properties',
+    'milena cluster move-from-kraft etcd.properties && milena serve etcd.properties',
   )
     .description(
       "Move the metadata from Kafka's controllers to Milena's voters or to etcd; run it on every stopped node",

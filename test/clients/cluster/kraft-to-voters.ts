@@ -35,7 +35,7 @@ const onEach = (ids: readonly number[], work: (id: number) => Promise<unknown>) 
   Promise.all(ids.map((id) => work(id)))
 const directoryOf = (id: number) => join(site.root, `node${id}`)
 const move = (id: number, options: readonly string[], exitCode = 0) =>
-  site.command(['cluster', 'move-to-etcd', site.configOf(id), ...options], exitCode)
+  site.command(['cluster', 'move-from-kraft', site.configOf(id), ...options], exitCode)
 
 const diskOf = (id: number) => `MilenaPeerDirectory0${id}A`
 const entryOf = (id: number) => `${id}@${site.controllerAddress(id)}`
@@ -83,7 +83,7 @@ const firstAttempt = {
     await onEach(VOTERS, async (id) => {
       const files = () => run('find', [directoryOf(id), '-printf', '%p %m %s %T@\\n'])
       const untouched = await files()
-      expect(await site.command(['serve', site.configOf(id)], 2), /must move first.*milena cluster move-to-etcd/)
+      expect(await site.command(['serve', site.configOf(id)], 2), /must move first.*milena cluster move-from-kraft/)
       assert.equal(await files(), untouched)
     })
   },

@@ -83,14 +83,14 @@ export async function reportToVoters(context: NodeContext, store: MoveStore): Pr
   if ((await store.read()).move === null) await store.begin(moveIdOf(node), node.clusterId)
   const { cluster, move } = await store.read()
   if (move?.id !== moveIdOf(node) || (cluster !== null && cluster.importedFrom !== move.id)) {
-    const advice = "check the voters' addresses in the settings, or go back with milena cluster move-to-etcd --undo"
+    const advice = "check the voters' addresses in the settings, or go back with milena cluster move-from-kraft --undo"
     throw new StorageFault(node.path, `is sealed for a move, but the voters have other metadata: ${advice}`)
   }
   if (!host.disk.exists(`${logPath}/${REPORTED}`)) replaceFile(host.disk, logPath, REPORTED, '')
   const lostIds = (readTextFile(host.disk, `${logPath}/${WITHOUT}`)?.match(/\d+/g) ?? []).map(Number)
   const { state, missingIds } = await new Move(host, node, store).run(lostIds)
   if (state === 'moved') return null
-  const advice = 'run milena cluster move-to-etcd there, and then start Milena'
+  const advice = 'run milena cluster move-from-kraft there, and then start Milena'
   throw new EtcdError('unavailable', `the move of the metadata waits for ${missingText(missingIds)}: ${advice}`)
 }
 
