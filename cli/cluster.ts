@@ -10,8 +10,9 @@ import { realHost } from '../host/real/host.ts'
 import { type ClusterCommand, type MetadataKind, UsageError } from './arguments.ts'
 import { ClusterDirectory } from './cluster-directory.ts'
 import { addressProperties, checkPorts, freePorts } from './cluster-nodes.ts'
+import { describeServices, freeServices } from './cluster-service.ts'
 import { obstacleToVoters, VOTER_COUNT, VOTERS_LOGIN, withVoters } from './cluster-voters.ts'
-import { loadConfiguration } from './configuration.ts'
+import { isUnconfigured, loadConfiguration } from './configuration.ts'
 import { LocalEtcd } from './local-etcd.ts'
 import { shellWord } from './output/escape.ts'
 import { hideSecretArguments, splitSecrets } from './secret-arguments.ts'
@@ -36,14 +37,16 @@ export async function cluster(command: ClusterCommand): Promise<number> {
   hideSecretArguments()
   // The reader of the output, such as tee, may exit on the same Ctrl-C.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
-  const { properties } = loadConfiguration(command.serve, process.env)
+  const configuration = loadConfiguration(command.serve, process.env)
+  const { properties } = configuration
   const reserved = reservedProperties(properties)
   if (reserved.length > 0) {
     throw new UsageError(`milena cluster sets ${reserved.join(', ')} for each node: leave it out, or use milena serve`)
   }
   try {
     const directory = new ClusterDirectory(realHost(), command.directory)
-    return await new LocalCluster(command, properties, directory).run().finally(() => directory.release())
+    const local = new LocalCluster(command, properties, directory, isUnconfigured(command.serve, configuration))
+    return await local.run().finally(() => directory.release())
   } catch (error) {
     throw error instanceof DiskError ? new UsageError(printable(error.message)) : error
   }
@@ -53,15 +56,18 @@ class LocalCluster {
   readonly #command: ClusterCommand
   readonly #properties: Properties
   readonly #directory: ClusterDirectory
+  /** As for a single node, the console and the registry are on by default only if nothing at all is configured. */
+  readonly #isUnconfigured: boolean
   readonly #nodes: Supervised[] = []
   #etcd: LocalEtcd | null = null
   #hasVoters = false
   #isStopping = false
 
-  constructor(command: ClusterCommand, properties: Properties, directory: ClusterDirectory) {
+  constructor(command: ClusterCommand, properties: Properties, directory: ClusterDirectory, isUnconfigured: boolean) {
     this.#command = command
     this.#properties = properties
     this.#directory = directory
+    this.#isUnconfigured = isUnconfigured
   }
 
   async run(): Promise<number> {
@@ -90,7 +96,8 @@ class LocalCluster {
   async #start(): Promise<void> {
     const recorded = this.#directory.readMetadataKind()
     const nodeCount = this.#nodeCount(recorded)
-    const addresses = Array.from({ length: nodeCount }, (_, index) => addressProperties(this.#properties, index))
+    const listeners = { ...this.#properties, ...(this.#isUnconfigured && (await freeServices(nodeCount))) }
+    const addresses = Array.from({ length: nodeCount }, (_, index) => addressProperties(listeners, index))
     const choice = await this.#chooseMetadata(recorded, nodeCount)
     await checkPorts(addresses)
     if (this.#isStopping) return
@@ -105,6 +112,8 @@ class LocalCluster {
     const where = `data in ${this.#directory.path}, cluster ${started[0]!.clusterId}`
     const etcd = this.#etcd === null ? '' : ` at ${this.#etcd.url} (pid ${this.#etcd.process.pid})`
     print(`metadata: ${choice.description}${etcd}`)
+    for (const line of await describeServices(addresses, this.#directory, this.#isUnconfigured)) print(line)
+    if (this.#isStopping) return
     print(`milena ${version()} serves ${nodes}, ${where}, ready in ${Math.round(performance.now())} ms`)
   }
 

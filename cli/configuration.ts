@@ -66,10 +66,13 @@ export function loadKafkaProperties(path: string, environment: Environment): Pro
 }
 
 /** The properties of a single broker: with the REST API and the schema registry, if nothing at all is configured. */
-export function withDefaultService(command: ServeCommand, { properties, variables }: Configuration): Properties {
+export function withDefaultService(command: ServeCommand, configuration: Configuration): Properties {
+  return { ...configuration.properties, ...(isUnconfigured(command, configuration) && DEFAULT_SERVICE) }
+}
+
+export function isUnconfigured(command: ServeCommand, { variables }: Configuration): boolean {
   const hasVariable = variables.some(({ property }) => isBrokerProperty(property))
-  const isUnconfigured = command.configFile === null && Object.keys(command.properties).length === 0 && !hasVariable
-  return isUnconfigured ? { ...properties, ...DEFAULT_SERVICE } : properties
+  return command.configFile === null && Object.keys(command.properties).length === 0 && !hasVariable
 }
 
 /**

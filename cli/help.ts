@@ -39,7 +39,8 @@ milena serve runs a broker:
   --override key=value   Sets a Kafka broker property. Same as key=value.
   --check                Checks the settings as a start would, and exits. Safe beside a running node.
 
-milena cluster without a verb starts brokers on this machine, on consecutive ports from that of --listen:
+milena cluster without a verb starts brokers on this machine, on consecutive ports from that of --listen.
+--service and --registry have the same defaults as above, and take consecutive ports too:
   --nodes N              Number of brokers. Default: 3, or as many as the directory has
   --data DIR             Holds a directory for each broker. Default: ./cluster-data
   --metadata KIND        voters (nodes 1 to 3), etcd (a separate one), or controller (one, in node 1).

@@ -14,7 +14,8 @@ import { logIn, sessionOfToken } from './keystone.ts'
 import { isToken, type RestSession, readSessions, type StoredSession, storeSession } from './token-file.ts'
 
 export const ADMIN = 'admin'
-export const PASSWORD_FILE = './data/milena-admin-password'
+/** Where `milena serve` and `milena cluster` have the generated password by default. */
+const PASSWORD_FILES = ['./data/milena-admin-password', './cluster-data/node1/milena-admin-password']
 /** A token is not used for its last minutes, in which a command could still be running. */
 const EXPIRY_MARGIN_MS = 120_000
 
@@ -48,8 +49,9 @@ export async function findSession(source: SessionSource, refused?: string): Prom
   // Somebody whose login has ended must not go on as the administrator without noticing.
   const name = user ?? login?.user ?? ADMIN
   const local = await localPassword(http, name)
-  if (local === null && hasPasswordFile(http, name)) {
-    const problem = `what listens at ${http.url} has not proved that it wrote ${PASSWORD_FILE}`
+  const files = passwordFiles(http, name).join(' or ')
+  if (local === null && files !== '') {
+    const problem = `what listens at ${http.url} has not proved that it wrote ${files}`
     throw new CommandFailure(`${problem}, so that password was not sent`, ExitCode.DENIED, loginHint(http.url))
   }
   if (local === null) {
@@ -59,11 +61,7 @@ export async function findSession(source: SessionSource, refused?: string): Prom
   }
   return byPassword(source, local, refused, true).catch((error: unknown) => {
     if (!(error instanceof RestFailure) || error.status !== 401 || project !== undefined) throw error
-    throw new RestFailure(
-      401,
-      `the broker at ${http.url} refuses the password in ${PASSWORD_FILE}`,
-      loginHint(http.url),
-    )
+    throw new RestFailure(401, `the broker at ${http.url} refuses the password in ${files}`, loginHint(http.url))
   })
 }
 
@@ -71,15 +69,17 @@ export async function findSession(source: SessionSource, refused?: string): Prom
 export const maySend = async (http: HttpService, { token, needsProof }: StoredSession): Promise<boolean> =>
   !needsProof || (await http.requireProof({ token }))
 
-const hasPasswordFile = ({ url }: HttpService, user: string): boolean =>
-  url === DEFAULT_SERVICE && user === ADMIN && existsSync(PASSWORD_FILE)
+const passwordFiles = ({ url }: HttpService, user: string): string[] =>
+  url === DEFAULT_SERVICE && user === ADMIN ? PASSWORD_FILES.filter((path) => existsSync(path)) : []
 
-/** The password that `npm start` has generated, if the broker at the default address is the one that wrote it. */
+/** The password that a broker in this directory has generated, if the broker at the default address is the one that wrote it. */
 export async function localPassword(http: HttpService, user: string): Promise<string | null> {
-  if (!hasPasswordFile(http, user)) return null
-  const password = readSmallFile(PASSWORD_FILE).toString().trim()
-  // Anybody can compute the proof of an empty file.
-  return password !== '' && (await http.requireProof({ password })) ? password : null
+  for (const path of passwordFiles(http, user)) {
+    const password = readSmallFile(path).toString().trim()
+    // Anybody can compute the proof of an empty file.
+    if (password !== '' && (await http.requireProof({ password }))) return password
+  }
+  return null
 }
 
 function loginHint(url: string): string {

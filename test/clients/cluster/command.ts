@@ -128,6 +128,19 @@ await report.check('voters replace a lost directory, and take a further node and
   await cluster.stop()
 })
 
+await report.check('any property turns the console off, and --service opens it on every node', async () => {
+  const plain = await start(false, '--data', 'plain')
+  expect(plain.output(), /^console and queues: off; if needed, add --service 127.0.0.1:9292$/m)
+  await plain.stop()
+  const first = await reservePorts(3)
+  const cluster = await start(true, '--data', 'served', '--service', `127.0.0.1:${first}`)
+  const [, file] = /^login: admin, with the password in (.*served.node1.*)$/m.exec(cluster.output()) ?? []
+  const env = { MILENA_PASSWORD: readFileSync(file, 'utf8').trim(), HOME: root, XDG_CONFIG_HOME: root }
+  const creating = new MilenaProcess(['queues', 'create', 'jobs', '--service', `127.0.0.1:${first + 2}`], { env })
+  assert.equal(await creating.exited(), 0, creating.output)
+  await cluster.stop()
+})
+
 await report.check('mistakes get one line and exit code 2', async () => {
   mkdirSync(join(root, 'single'))
   writeFileSync(join(root, 'single', 'meta.properties'), '')
