@@ -12,6 +12,7 @@ import { duration, examples, integer } from '../options.ts'
 import { apply, foundNewEtcd, readServers } from '../servers/apply.ts'
 import { Job } from '../servers/job.ts'
 import { moveNode, removeNode, replaceMachine } from '../servers/machines.ts'
+import { isMovingFromEtcd, moveFromEtcd } from '../servers/move-from-etcd.ts'
 import { readRelease } from '../servers/release-file.ts'
 import { areReleasesMixed } from '../servers/releases.ts'
 import { restoreCluster } from '../servers/restore.ts'
@@ -144,6 +145,16 @@ export function register(servers: Command, context: Context): void {
       }),
     )
 
+  changing('move-from-etcd', 'Move the metadata from a separate etcd to voters, in a short stop', 'prod')
+    .option(...WITHOUT)
+    .option(...YES)
+    .action((root: string, options: Options) =>
+      change(root, options, async (job) => {
+        await moveFromEtcd(job)
+        return "The voters keep the metadata. etcd's old data has the cluster's credentials, so delete it."
+      }),
+    )
+
   changing('rotate-ca', "Replace the cluster's CA, and that of a separate etcd", 'prod', 'prod --finish')
     .option('--finish', 'Once the clients trust the new CA, change to it, and stop trusting the old one')
     .option(...YES)
@@ -203,6 +214,7 @@ async function status(job: Job): Promise<void> {
   const unfinished = [
     ...(isMixed ? [`milena servers install ${root} ARCHIVE`] : []),
     ...(plan.leaving ? [`milena servers remove ${root} ${plan.leaving.id}`] : []),
+    ...(isMovingFromEtcd(directory) ? [`milena servers move-from-etcd ${root}`] : []),
     ...(authority.isChanging ? [`milena servers rotate-ca ${root} --finish`] : []),
     ...(masterKeys.current.length > 1 ? [`milena servers rotate-key ${root} --finish`] : []),
   ]

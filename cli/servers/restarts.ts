@@ -13,7 +13,7 @@ import { checkStart } from './start-check.ts'
 const checkedFiles = new WeakMap<Service, string>()
 
 /** The master keys have an order of their own, and stay as they are. */
-const newFilesOf = ({ wanted }: Service) => new Map([...wanted].filter(([name]) => name !== MASTER_KEY))
+export const newFilesOf = ({ wanted }: Service) => new Map([...wanted].filter(([name]) => name !== MASTER_KEY))
 
 /** Rejects with CommandFailure if the program would not start with the folder's files. */
 export async function checkRestart(job: Job, service: Service): Promise<void> {

@@ -251,6 +251,11 @@ export class Service implements Folder {
     this.#isMarkedForRestart = false
   }
 
+  async stop(): Promise<void> {
+    await this.run(`systemctl stop ${this.#unit}`, `stopping ${this.#unit}`)
+    this.isRunning = false
+  }
+
   /** Stops the program for good, if it was set up. Its files and its data stay. */
   async disable(): Promise<void> {
     if (this.held.has(PROGRAMS[this.program].settings)) await this.run(`systemctl disable --quiet --now ${this.#unit}`)

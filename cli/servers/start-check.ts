@@ -53,6 +53,15 @@ export async function checkStart(service: Service, files: ReadonlyMap<string, st
   return null
 }
 
+/** Runs a command of `milena` that takes a node's settings, in the place of `serve` in a copy of the node's unit. */
+export async function runAsNode(node: Service, words: string, files: ReadonlyMap<string, string>) {
+  const unit = PROGRAMS.node.service
+  const settings = serviceSettings(await node.run(`systemctl daemon-reload; systemctl cat ${unit}`), unit)
+  const command = settings.findLast((line) => /^ExecStart\s*=/.test(line)) ?? ''
+  if (!SERVE.test(command)) throw new CommandFailure(`the ExecStart of ${node} does not run milena serve itself`)
+  return await runCheck(node, settings, [command.replace(SERVE, words).replace(/--config[= ]/, '')], files)
+}
+
 async function checkNode(node: Service, settings: string[], command: string, files: ReadonlyMap<string, string>) {
   const serveWith = (word: string) => runCheck(node, settings, [command.replace(SERVE, `serve ${word}`)], files)
   let { hasSucceeded, output } = await serveWith('--check')
