@@ -37,6 +37,7 @@ import { sqsModules } from './sqs/install.ts'
 const PAGES = [
   'README.md',
   'docs/start/first-topic.md',
+  'docs/start/first-cluster.md',
   'docs/start/first-queue.md',
   'docs/start/first-instance.md',
   'docs/guides/audit.md',
@@ -45,7 +46,6 @@ const PAGES = [
   'docs/guides/cluster.md',
   'docs/guides/configure.md',
   'docs/guides/encryption.md',
-  'docs/guides/from-kafkas-files.md',
   'docs/guides/erase.md',
   'docs/guides/etcd.md',
   'docs/guides/mirrors.md',

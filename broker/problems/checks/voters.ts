@@ -10,7 +10,7 @@ import { fullness, refreshPoll } from './etcd.ts'
 const QUORUM: Subject = { type: 'quorum', id: '' }
 const COMMON = {
   section: 'Voters are failing',
-  manual: 'guides/from-kafkas-files.md#routine-changes-and-faults',
+  manual: 'guides/cluster.md#faults-of-voters',
   hasPlainDetail: true,
 }
 
