@@ -47,7 +47,7 @@ export async function describeServices(
   const lines = SERVICES.map(({ name, property, url, option }) => {
     if (urlsOf(property).length > 0) return `${name}: ${urlsOf(property).join(', ')}`
     if (!wantsDefaults) return `${name}: off; if needed, add ${option} ${new URL(url).host}`
-    return `${name}: off, because a port from ${new URL(url).port} on is in use; choose another with ${option} HOST:PORT`
+    return `${name}: off, because a port from ${new URL(url).port} on is in use; choose others with ${option}`
   })
   await Promise.all(urlsOf(SERVICE).map(awaitSetup))
   const file = gatherPassword(directory, nodes.length)

@@ -1,4 +1,4 @@
-// Puts together what `milena cluster move-from-kraft` needs of a node: its settings, its directories and a client of etcd.
+// Puts together what `milena cluster move-from-kraft` needs of a node: its settings, directories and client of etcd.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'

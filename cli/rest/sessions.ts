@@ -72,7 +72,7 @@ export const maySend = async (http: HttpService, { token, needsProof }: StoredSe
 const passwordFiles = ({ url }: HttpService, user: string): string[] =>
   url === DEFAULT_SERVICE && user === ADMIN ? PASSWORD_FILES.filter((path) => existsSync(path)) : []
 
-/** The password that a broker in this directory has generated, if the broker at the default address is the one that wrote it. */
+/** The password that a broker in this directory has generated, if that broker is the one at the default address. */
 export async function localPassword(http: HttpService, user: string): Promise<string | null> {
   for (const path of passwordFiles(http, user)) {
     const password = readSmallFile(path).toString().trim()

@@ -26,7 +26,7 @@ await step('servers of release 0.7 are refused before any node stops', async () 
 })
 
 await step('the cluster goes back to etcd if the voters cannot form their quorum', async () => {
-  const occupy = `systemd-run --unit occupant /opt/milena/node/bin/node -e "require('net').createServer().listen(9094)"`
+  const occupy = `systemd-run --unit occupant /opt/milena/node/bin/node -e "net.createServer().listen(9094)"`
   await on('c.test', occupy)
   await refused('move-from-etcd prod --wait 5s', /until the voters have formed their quorum|has exited/)
   await on('c.test', 'systemctl stop occupant')

@@ -82,7 +82,7 @@ async function seal({ client }: Store, keys: Keys, voters: Voters, subject: stri
   }
 }
 
-/** `cluster` and `head` come last, and make the log visible. The keys with a lease and the nodes' copies stay behind. */
+/** `cluster` and `head` come last, and make the log visible. Keys with a lease and the nodes' copies stay behind. */
 async function copy({ client }: Store, from: Keys, sealed: Sealable, voters: Voters, to: Keys): Promise<void> {
   const clusterHead = new Keys(voters.name).head
   for (;;) {

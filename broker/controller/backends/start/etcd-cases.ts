@@ -209,7 +209,7 @@ const OTHER_HISTORY = [
       etcd.cluster!.importedFrom === etcd.move.id,
     explain: (_, { opened, prefix }) => ({
       path: opened!.path,
-      message: `has taken no part in the move to ${prefix} in etcd: run milena cluster move-from-kraft on this node first`,
+      message: `has taken no part in the move to ${prefix} in etcd: run milena cluster move-from-kraft here first`,
     }),
   },
   {
