@@ -65,10 +65,10 @@ async function moveMetadata(job: Job, nodes: readonly Service[]): Promise<void> 
   const { directory } = job
   await restartTogether(job, nodes)
   const first = nodes[0]!
-  await job.until('the voters have formed their quorum', () => votersProblem(job, first), first)
+  await job.until('the voters have formed their quorum', () => votersProblem(job, first), nodes)
   await directory.save()
   job.note('Moving the metadata.')
-  await job.until('the metadata has moved', () => runMove(job, first, '--yes').then(() => null), first)
+  await job.until('the metadata has moved', () => runMove(job, first, '--yes').then(() => null), [first])
   const ofNode = (node: PlannedNode) => [ETCD_CLIENT, ETCD_AUTHORITY].map((name) => `${folderOf('node', node)}/${name}`)
   for (const path of [...directory.plan.nodes.flatMap(ofNode), 'admin/etcdctl.env', FORMER_ETCD]) {
     directory.files.remove(path)
