@@ -109,6 +109,7 @@ export function toLogConfig(values: TopicConfigValues, server: Pick<LogConfig, '
     segmentMs: values['segment.ms'],
     uncleanLeaderElectionEnable: values['unclean.leader.election.enable'],
     checkRecord: null,
+    schemaRule: null,
     isInlet: false,
     quota: null,
     encryptedWithTopicId: null,

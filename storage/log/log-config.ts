@@ -4,6 +4,7 @@
 
 import { type Codec, MAX_DECOMPRESSED_SIZE } from '../../protocol/records/layout.ts'
 import type { RecordCheck } from '../../protocol/records/record-validator.ts'
+import type { SchemaRule } from '../../protocol/records/schema-rule.ts'
 import type { Hold } from './holds.ts'
 
 export interface LogConfig {
@@ -64,6 +65,8 @@ export interface LogConfig {
   readonly validatesRecords: boolean
   /** A further rule for produced records. */
   readonly checkRecord: RecordCheck | null
+  /** The broker applies it before a produced batch comes to the log. */
+  readonly schemaRule: SchemaRule | null
   /** The log holds delayed records. Its compaction removes the released ones, and ignores keys. */
   readonly isInlet: boolean
   readonly quota: LogQuota | null
@@ -132,6 +135,7 @@ export const defaultLogConfig: LogConfig = {
   uncleanLeaderElectionEnable: false,
   validatesRecords: true,
   checkRecord: null,
+  schemaRule: null,
   isInlet: false,
   quota: null,
   encryptedWithTopicId: null,
