@@ -186,6 +186,12 @@ export function decodeRecord(body: Uint8Array, decode: (root: Place) => Json): s
   return printJson(decode(Place.start('invalid-data', body.length)), maxDecodedSize(body.length))
 }
 
+/** Runs a format's decoder as `decodeRecord` does, but only for its errors. */
+export function validateRecord(body: Uint8Array, decode: (root: Place) => unknown): void {
+  checkJsonSize(body.length)
+  decode(Place.start('invalid-data', body.length, true))
+}
+
 /** Runs a format's encoder within the limits for a text of this size. */
 export function encodeRecord(text: string, encode: (json: Json, root: Place) => Uint8Array): Uint8Array {
   const root = Place.start('invalid-data', text.length)

@@ -28,6 +28,13 @@ export interface Schema {
   problemsReading(writer: Schema): string[]
   /** Turns what follows a record's schema id into compact JSON text. */
   decode(body: Uint8Array): string
+  /** Throws unless what follows a record's schema id is a value of this schema. */
+  validate(body: Uint8Array): void
+  /**
+   * The names from which serializers make a subject: of the Avro type, the JSON Schema's title, or each Protobuf message.
+   * A message's key is its indexes, joined by commas. The other key is empty.
+   */
+  recordNames(): Map<string, string>
   /** The reverse of `decode`. It takes text because JSON.parse would round 64-bit integers. */
   encode(json: string, message?: string): Uint8Array
 }

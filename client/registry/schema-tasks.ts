@@ -13,10 +13,12 @@ export interface TaskSchema extends SchemaSource {
 }
 
 export type Task = { readonly schema: TaskSchema } & (
-  | { readonly kind: 'parse' | 'fingerprint' | 'serialize' }
+  | { readonly kind: 'parse' | 'fingerprint' | 'serialize' | 'name' }
   | { readonly kind: 'normalize'; readonly isRequested?: boolean }
   | { readonly kind: 'compare'; readonly writer: TaskSchema }
   | { readonly kind: 'decode'; readonly body: Uint8Array; readonly maxLength?: number | undefined }
+  // The bodies lie one behind the other, and `ends` has the position after each.
+  | { readonly kind: 'validate'; readonly bodies: Uint8Array; readonly ends: Int32Array }
   | { readonly kind: 'encode'; readonly text: string; readonly message: string | undefined }
 )
 
@@ -29,6 +31,18 @@ export interface Results {
   readonly compare: string[]
   readonly decode: string
   readonly encode: Uint8Array
+  readonly name: Map<string, string>
+  readonly validate: Validated
+}
+
+/** For the first `count` bodies of a task, and at least one. */
+interface Validated {
+  readonly count: number
+  /** The messages, by the index of the body. */
+  readonly faults: Map<number, string>
+  /** The last of those bodies has exceeded a limit on time, size or depth. */
+  readonly hasHitLimit: boolean
+  readonly spentMs: number
 }
 
 export type Outcome =
@@ -65,7 +79,7 @@ export function serve(clock: Clock): (tasks: readonly Task[]) => Promise<Outcome
     let size = 0
     for (const task of tasks) {
       try {
-        const result = await perform(task, parsed)
+        const result = await perform(task, parsed, clock)
         outcomes.push({ result })
         if (typeof result === 'string') size += result.length
       } catch (error) {
@@ -78,7 +92,11 @@ export function serve(clock: Clock): (tasks: readonly Task[]) => Promise<Outcome
   }
 }
 
-async function perform(task: Task, parsed: (source: TaskSchema) => Promise<Schema>): Promise<Results[Task['kind']]> {
+async function perform(
+  task: Task,
+  parsed: (source: TaskSchema) => Promise<Schema>,
+  clock: Clock,
+): Promise<Results[Task['kind']]> {
   const schema = await parsed(task.schema)
   switch (task.kind) {
     case 'parse':
@@ -98,7 +116,27 @@ async function perform(task: Task, parsed: (source: TaskSchema) => Promise<Schem
     }
     case 'encode':
       return encodeInput(schema, task.text, task.message)
+    case 'name':
+      return schema.recordNames()
+    case 'validate':
+      return validateSome(schema, task.bodies, task.ends, clock)
   }
+}
+
+function validateSome(schema: Schema, bodies: Uint8Array, ends: Int32Array, clock: Clock): Validated {
+  const startMs = clock.monotonic()
+  const result = { count: 0, faults: new Map<number, string>(), hasHitLimit: false, spentMs: 0 }
+  for (; result.count < ends.length && result.spentMs < SLICE_MS && !result.hasHitLimit; result.count++) {
+    try {
+      schema.validate(bodies.subarray(ends[result.count - 1] ?? 0, ends[result.count]))
+    } catch (error) {
+      if (!(error instanceof SchemaError)) throw error
+      result.faults.set(result.count, error.message)
+      result.hasHitLimit = error.reason === 'limit'
+    }
+    result.spentMs = clock.monotonic() - startMs
+  }
+  return result
 }
 
 /** Encodes what a user has typed. Under the schema of a string, which many keys have, people leave out the quotes. */

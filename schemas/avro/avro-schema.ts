@@ -1,7 +1,7 @@
 // An Avro schema behind the interface that all formats share.
 
 import { fingerprintOf } from '../fingerprint.ts'
-import { decodeRecord, encodeRecord } from '../json.ts'
+import { decodeRecord, encodeRecord, validateRecord } from '../json.ts'
 import { differentTypes, type Schema } from '../schema.ts'
 import { avroProblems } from './compatibility.ts'
 import { decodeAvro } from './decoder.ts'
@@ -39,6 +39,14 @@ export class AvroSchema implements Schema {
 
   decode(body: Uint8Array): string {
     return decodeRecord(body, (root) => decodeAvro(this.#root, body, root))
+  }
+
+  validate(body: Uint8Array): void {
+    validateRecord(body, (root) => decodeAvro(this.#root, body, root))
+  }
+
+  recordNames(): Map<string, string> {
+    return new Map('fullName' in this.#root ? [['', this.#root.fullName]] : [])
   }
 
   encode(text: string): Uint8Array {

@@ -1,7 +1,7 @@
 // A JSON Schema behind the interface that all formats share. Its records are JSON text in UTF-8.
 
 import { fingerprintOf } from '../fingerprint.ts'
-import { decodeRecord, encodeRecord, parseJson, printJson, sortedJson } from '../json.ts'
+import { decodeRecord, encodeRecord, type Json, parseJson, printJson, sortedJson, validateRecord } from '../json.ts'
 import { Place } from '../place.ts'
 import { textToJson } from '../scalars.ts'
 import { differentTypes, type Schema } from '../schema.ts'
@@ -54,12 +54,29 @@ export class JsonSchema implements Schema {
     return decodeRecord(body, (root) => parseJson(textToJson(body, root), root))
   }
 
+  /** Readers differ in which of two members with the same name they take, so such a value is refused. */
+  validate(body: Uint8Array): void {
+    validateRecord(body, (root) => {
+      this.#check(parseJson(textToJson(body, root), root, { refusesDuplicates: true }), body.length, root)
+    })
+  }
+
+  recordNames(): Map<string, string> {
+    const json = parseDocument(this.text, Place.start('invalid-schema'))
+    const title = json instanceof Map ? json.get('title') : undefined
+    return new Map(typeof title === 'string' ? [['', title]] : [])
+  }
+
   encode(text: string): Uint8Array {
     return encodeRecord(text, (json, root) => {
-      const check = () => new Validator().check(this.#rules, json, root)
-      const violation = this.#hasPatterns ? withDeadline(text.length, check) : check()
-      if (violation !== undefined) throw violation.place.error(violation.what)
+      this.#check(json, text.length, root)
       return Buffer.from(printJson(json))
     })
+  }
+
+  #check(json: Json, size: number, root: Place): void {
+    const check = () => new Validator().check(this.#rules, json, root)
+    const violation = this.#hasPatterns ? withDeadline(size, check) : check()
+    if (violation !== undefined) throw violation.place.error(violation.what)
   }
 }

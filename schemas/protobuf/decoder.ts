@@ -1,8 +1,7 @@
 // From a Protobuf record to JSON.
 
-import { BinaryReader } from '@bufbuild/protobuf/wire'
+import { messageIndexesAt } from '../framing.ts'
 import { type Json, JsonNumber, type JsonObject, newObject } from '../json.ts'
-import { MAX_DEPTH } from '../limits.ts'
 import type { Place } from '../place.ts'
 import { bytesToJson, floatToJson, integerToJson, textToJson } from '../scalars.ts'
 import { SchemaError } from '../schema.ts'
@@ -11,28 +10,14 @@ import { ANY, hasSpecialForm, NULL_VALUE, packedType, SHORT_FORMS, TYPE_MEMBER, 
 import { effectiveValues, readMessage, scalarOf, traitsOf, type WireValue } from './wire.ts'
 
 export function decodeProtobuf(file: ProtoFile, body: Uint8Array, root: Place): Json {
-  const reader = new BinaryReader(body)
-  const type = readIndexes(file, reader, root)
-  const members = decodeMessage(file, type, body.subarray(reader.pos), root)
-  return type === file.messages[0] ? members : new Map([[TYPE_MEMBER, type.fullName], ...members])
-}
-
-/** The path to the record's message: a count and as many indexes, all zigzag varints. A count of 0 stands for [0]. */
-function readIndexes(file: ProtoFile, reader: BinaryReader, place: Place): Message {
-  const next = () => {
-    try {
-      return reader.sint32()
-    } catch {
-      throw place.error('the message indexes are incomplete')
-    }
-  }
-  const count = next()
-  if (count < 0 || count > MAX_DEPTH) throw place.error(`${count} is not a valid number of message indexes`)
-  const indexes = count === 0 ? [0] : Array.from({ length: count }, next)
+  const path = messageIndexesAt(body, 0, body.length)
+  if (path === undefined) throw root.error('the message indexes are incomplete or invalid')
+  const { indexes, end } = path
   let type = file.messages[indexes[0]!]
   for (const index of indexes.slice(1)) type = type?.messages[index]
-  if (type === undefined) throw place.error(`the schema has no message with the indexes [${indexes.join(', ')}]`)
-  return type
+  if (type === undefined) throw root.error(`the schema has no message with the indexes [${indexes.join(', ')}]`)
+  const members = decodeMessage(file, type, body.subarray(end), root)
+  return type === file.messages[0] ? members : new Map([[TYPE_MEMBER, type.fullName], ...members])
 }
 
 function decodeMessage(file: ProtoFile, type: Message, bytes: Uint8Array, place: Place): JsonObject {
@@ -41,6 +26,9 @@ function decodeMessage(file: ProtoFile, type: Message, bytes: Uint8Array, place:
   const members = newObject(place)
   for (const field of type.fields) {
     const found = values.get(field)
+    if (found === undefined && place.isStrict && traitsOf(field, type.file, place).isRequired) {
+      throw place.at(field.name).error('the required field is missing')
+    }
     if (found === undefined && !type.isMapEntry && traitsOf(field, type.file, place).hasPresence) continue
     const inner = place.at(type.isMapEntry ? undefined : field.name)
     members.set(field.name, decodeField(file, field, effectiveValues(field, found ?? [], inner), inner))

@@ -1,7 +1,7 @@
 // A Protobuf schema behind the interface that all formats share.
 
 import { fingerprintOf } from '../fingerprint.ts'
-import { decodeRecord, encodeRecord } from '../json.ts'
+import { decodeRecord, encodeRecord, validateRecord } from '../json.ts'
 import { Place } from '../place.ts'
 import { bytesToJson } from '../scalars.ts'
 import { differentTypes, type Schema } from '../schema.ts'
@@ -11,7 +11,7 @@ import { protobufProblems } from './compatibility.ts'
 import { decodeProtobuf } from './decoder.ts'
 import { encodeProtobuf, recordTypes } from './encoder.ts'
 import { isBase64, loadProto } from './loader.ts'
-import type { ProtoFile } from './model.ts'
+import type { Message, ProtoFile } from './model.ts'
 import { withoutPlaceholders } from './numbering.ts'
 import { printProto } from './printer.ts'
 import { toDescriptor } from './to-descriptor.ts'
@@ -55,6 +55,16 @@ export class ProtobufSchema implements Schema {
 
   decode(body: Uint8Array): string {
     return decodeRecord(body, (root) => decodeProtobuf(this.#file, body, root))
+  }
+
+  validate(body: Uint8Array): void {
+    validateRecord(body, (root) => decodeProtobuf(this.#file, body, root))
+  }
+
+  recordNames(): Map<string, string> {
+    const entries = (messages: readonly Message[], prefix: string): [string, string][] =>
+      messages.flatMap((one, index) => [[prefix + index, one.fullName], ...entries(one.messages, `${prefix}${index},`)])
+    return new Map(entries(this.#file.messages, ''))
   }
 
   encode(text: string, message?: string): Uint8Array {
