@@ -31,8 +31,8 @@ export interface Schema {
   /** Throws unless what follows a record's schema id is a value of this schema. */
   validate(body: Uint8Array): void
   /**
-   * The names from which serializers make a subject: of the Avro type, the JSON Schema's title, or each Protobuf message.
-   * A message's key is its indexes, joined by commas. The other key is empty.
+   * The names from which serializers make a subject: of the Avro type, the JSON Schema's title, or each Protobuf
+   * message. A message's key is its indexes, joined by commas. The other key is empty.
    */
   recordNames(): Map<string, string>
   /** The reverse of `decode`. It takes text because JSON.parse would round 64-bit integers. */

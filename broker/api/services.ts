@@ -24,6 +24,7 @@ import type { FetchSessions } from '../data/fetch/fetch-sessions.ts'
 import type { OldFormats } from '../data/old-formats/old-formats.ts'
 import type { BrokerProducer } from '../data/produce/broker-producer.ts'
 import type { TopicQuota } from '../data/produce/produce.ts'
+import type { SchemaValidation } from '../data/produce/schema-validation.ts'
 import type { StorageLimit } from '../data/produce/storage-limit.ts'
 import type { ValidationQueue } from '../data/produce/validation-queue.ts'
 import type { Cancellation } from '../delivery/cancel/cancellation.ts'
@@ -113,6 +114,7 @@ export interface Services extends ControlServices {
   readonly catalog: Catalog
   readonly encryption: Encryption
   readonly validations: ValidationQueue
+  readonly schemaValidation: SchemaValidation
   readonly leadership: LeadershipCheck
   readonly storageLimit: StorageLimit
   /** The quota of bytes for each project's queues. */

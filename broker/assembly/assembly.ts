@@ -207,6 +207,7 @@ async function startParts(
   if (audit !== null) node.shutdownHooks.push(audit.ship({ ...services, createTopics: replication.createTopics }))
   serveNodeReports(services)
   authorizeClosedQueues(node, services)
+  const registry = createRegistry(node, services, localClient)
   if (!isRestoring) serve(node, ports, control, services)
   await clockWatch.check()
   const health = watchHealth(node, storage, control, services)
@@ -229,14 +230,14 @@ async function startParts(
   const logDirs = storage.directories.map(({ path }) => path)
   const cores = layout && (await prepareCores(node, layout, ports, control, { services, localClient }))
   runInstances(node, ports, control, services, logDirs[0]!)
-  const parts = { services, localClient, registry: createRegistry(node, services, localClient) }
+  const parts = { services, localClient, registry }
   const { serviceUrls, serviceFamilies, serviceLogins, service } = await openRestService(
     node,
     control,
     parts,
     logDirs[0]!,
   )
-  const registryUrls = await openRegistry(node, services, parts.registry, serviceLogins)
+  const registryUrls = await openRegistry(node, services, registry, serviceLogins)
   await cores?.start()
   await applyResources?.({ services, localClient, service, isSingleNode: isSingleNode(node, control), signal })
   http.cores = cores?.reports ?? null

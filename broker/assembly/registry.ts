@@ -16,9 +16,10 @@ export function checkRegistrySettings(node: NodeSetup): void {
 
 const servesRegistry = ({ config }: NodeSetup): boolean => (config.get('milena.registry.listeners') ?? []).length > 0
 
-/** On every node, because the console reads schemas also where the registry has no listener. */
+/** On every node, because records are validated and shown also where the registry has no listener. */
 export function createRegistry({ hostOf, shutdownHooks }: NodeSetup, services: Services, localClient: LocalClient) {
   const registry = new RegistryOnDemand({ ...services, host: hostOf('service') }, localClient)
+  services.schemaValidation.source = registry
   shutdownHooks.push(() => registry.close())
   return registry
 }

@@ -12,6 +12,8 @@ import { FetchService } from '../data/fetch/fetch-service.ts'
 import { FetchSessions } from '../data/fetch/fetch-sessions.ts'
 import { OldFormats } from '../data/old-formats/old-formats.ts'
 import { BrokerProducer } from '../data/produce/broker-producer.ts'
+import { SchemaRefusals } from '../data/produce/schema-refusals.ts'
+import { SchemaValidation } from '../data/produce/schema-validation.ts'
 import { StorageLimit } from '../data/produce/storage-limit.ts'
 import { ValidationQueue } from '../data/produce/validation-queue.ts'
 import { Cancellation } from '../delivery/cancel/cancellation.ts'
@@ -46,7 +48,8 @@ export function createServices(
   const { requests: requestMemory, responses: consumerMemory } = node.budgets
   const queueStorage = new StorageQuota({ host: hostOf('service'), nodeId, config, metadata, replicas, catalog, calls })
   shutdownHooks.push(() => queueStorage.stop())
-  const validations = new ValidationQueue(host, requestMemory)
+  const schemaValidation = new SchemaValidation(new SchemaRefusals(host.clock, metadata), requestMemory.limit)
+  const validations = new ValidationQueue(host, requestMemory, schemaValidation)
   const producing = { replicas, router, leadership, verifier, requestMemory, validations, queueStorage }
   const shares = createSharePartitions({
     ...producing,
@@ -96,6 +99,7 @@ export function createServices(
   const services: Services = {
     ...controlServices,
     ...producing,
+    schemaValidation,
     responseMemory: consumerMemory,
     fetches,
     oldFormats: new OldFormats({

@@ -38,6 +38,7 @@ import { mirroredLogConfig } from './mirrored-log-config.ts'
 import { followingVoters, type NodeRole, roleOf } from './node-role.ts'
 import type { Properties } from './properties.ts'
 import type { ReplicationRateName } from './replication-quotas.ts'
+import { schemaRuleOf } from './schema-configs.ts'
 
 /** Topics whose log config may have changed; null: all. */
 export type LogConfigListener = (topics: readonly string[] | null) => void
@@ -260,10 +261,12 @@ export class BrokerConfig {
     // Kafka's controllers cannot store this setting, and a lost catalog entry may be the key to other data.
     if (topic === CATALOG_TOPIC || topic === MOVES_TOPIC) config = { ...config, flushOnAcksAll: true }
     if (topic === AUDIT_TOPIC) config = auditLogConfig(config, this.get('milena.audit.retention.ms'))
-    if (isQueueTopic(delayTargetOf(this.#configs, topic) ?? topic)) {
+    const target = delayTargetOf(this.#configs, topic) ?? topic
+    if (isQueueTopic(target)) {
       config = { ...config, maxDecompressedBatchBytes: this.get('milena.queues.max.decompressed.bytes') }
     }
-    return config
+    const schemaRule = schemaRuleOf(target, this.topicConfigs(target), this.get('milena.registry.topic'))
+    return schemaRule === null ? config : { ...config, schemaRule }
   }
 
   /** The effective values of a topic with these values of its own, typed by name. */

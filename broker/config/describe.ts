@@ -20,6 +20,7 @@ import {
 } from './config-row.ts'
 import { groupConfigs } from './group-configs.ts'
 import { baseOfListener, dynamicConfigRow } from './listener-configs.ts'
+import { isSchemaConfig } from './schema-configs.ts'
 import { topicConfigs } from './topic-configs.ts'
 
 export const CONFIG_SOURCE = {
@@ -166,7 +167,7 @@ function inheriting(
   const entries: DescribedConfig[] = []
   for (const [name, row] of Object.entries(table)) {
     // Tools copy a topic's listed configs to other clusters, and Kafka refuses names that it does not know.
-    if ((row.internal || row.removed || name.startsWith('milena.')) && !own.has(name)) continue
+    if ((row.internal || row.removed || name.startsWith('milena.') || isSchemaConfig(name)) && !own.has(name)) continue
     const text = own.get(name)
     const usable = text !== undefined && configFault(name, row, text) === null
     const value = usable ? canonicalText(row, text) : inheritedText(config, row)

@@ -1,10 +1,11 @@
 // Kafka's topic configs, each with the server property from which a topic without a value of its own inherits.
-// A row with `doc`, its own or an inherited one, acts in Milena. Milena's own are named `milena.*`,
-// and are listed only where they are set.
+// A row with `doc`, its own or an inherited one, acts in Milena. Milena's own are named `milena.*`.
+// They and the configs of schema validation are listed only where they are set.
 
 import { inherited } from './broker-configs.ts'
 import { boolean, int, list, long, string, throttledReplicas, UNLIMITED } from './config-row.ts'
 import { annotations, labelsFault } from './group-configs.ts'
+import { schemaConfigs } from './schema-configs.ts'
 
 export const topicConfigs = {
   'cleanup.policy': inherited('log.cleanup.policy'),
@@ -130,4 +131,5 @@ export const topicConfigs = {
     doc: 'Age at which the log rolls to a new segment.',
   }),
   'unclean.leader.election.enable': inherited('unclean.leader.election.enable'),
+  ...schemaConfigs,
 }

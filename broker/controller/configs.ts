@@ -20,6 +20,7 @@ import { derivedOnAlter, isFixedConfig } from './derived-topics.ts'
 import { configEntries, metadataAllowance } from './metadata-limit.ts'
 import { clearElr } from './partition-change.ts'
 import { partitionAllowance } from './partition-limit.ts'
+import { schemaConfigError } from './validated-topics.ts'
 
 /** Operations of IncrementalAlterConfigs. */
 export const ALTER = { set: 0, delete: 1, append: 2, subtract: 3 } as const
@@ -181,7 +182,8 @@ function changesError(state: ControllerState, type: number, name: string, change
   return (
     minIsrError(state, type, name, changes) ??
     resourceConfigError(state, type, name, values) ??
-    missingError(state, type, name)
+    missingError(state, type, name) ??
+    (type === RESOURCE.topic ? schemaConfigError(state, name, changes) : null)
   )
 }
 

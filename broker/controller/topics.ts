@@ -22,6 +22,7 @@ import { distantProducerIds, mirrorGrowthError, takeLink } from './mirrored-topi
 import { partitionAllowance } from './partition-limit.ts'
 import { newPartition, placeReplicas, whyNoReplicas } from './placement.ts'
 import { MAX_TOPIC_NAME_LENGTH, topicNameError } from './topic-names.ts'
+import { schemaConfigError } from './validated-topics.ts'
 
 type CreatableTopic = RequestOf<'CreateTopics'>['topics'][number]
 type CreateResult = ResponseInputOf<'CreateTopics'>['topics'][number]
@@ -39,6 +40,7 @@ const RESERVED_NAMES: ReadonlySet<string> = new Set([METADATA_TOPIC, JOURNAL_NAM
 export function createTopics(
   state: ControllerState,
   request: RequestOf<'CreateTopics'>,
+  { isRestored = false } = {},
 ): Decision<ResponseInputOf<'CreateTopics'>> {
   const records: MetadataRecord[] = []
   const results: CreateResult[] = []
@@ -60,7 +62,7 @@ export function createTopics(
   for (const topic of request.topics) {
     if (duplicates.has(topic.name)) continue
     const nameError = inlets.has(collisionKey(topic.name)) ? NAME_OF_INLET : checkNewName(state.image, topic.name)
-    const outcome = nameError ?? createTopic(state, topic, left)
+    const outcome = nameError ?? createTopic(state, topic, left, isRestored)
     if ('errorCode' in outcome) {
       results.push(refusal(topic.name, outcome))
       continue
@@ -122,13 +124,20 @@ interface NewTopic {
   readonly result: CreateResult
 }
 
-function createTopic(state: ControllerState, topic: CreatableTopic, partitionsLeft: number): NewTopic | ApiError {
+function createTopic(
+  state: ControllerState,
+  topic: CreatableTopic,
+  partitionsLeft: number,
+  isRestored: boolean,
+): NewTopic | ApiError {
   const nulls = topic.configs.filter(({ value }) => value === null).map(({ name }) => name)
   if (nulls.length > 0) return nullConfigs(nulls)
   const configs = new Map(topic.configs.map((config) => [config.name, config.value]))
   const link = takeLink(state, configs)
   if (link !== null && 'errorCode' in link) return link
-  const configFault = topicConfigError(state, topic.name, configs)
+  // A restored topic gets its records back even where its schemas cannot be validated.
+  const configFault =
+    topicConfigError(state, topic.name, configs) ?? (isRestored ? null : schemaConfigError(state, topic.name, configs))
   if (configFault !== null) return configFault
   const replicas =
     topic.assignments.length > 0 ? givenReplicas(state, topic) : placedReplicas(state, topic, partitionsLeft)

@@ -22,6 +22,7 @@ import {
   MASTER_KEY_FEATURE,
   MILENA_FEATURE,
   MIRROR_FEATURE,
+  REGISTRY_FEATURE,
   RESTORE_FEATURE,
   TIERING_FEATURE,
 } from './features.ts'
@@ -51,6 +52,7 @@ export interface BrokerLifecycleOptions {
   readonly hasMasterKey?: boolean
   readonly encryptsByDefault?: boolean
   readonly readsGroups?: boolean
+  readonly servesRegistry?: boolean
   readonly rack: string | null
   /** Ids of the log directories that were there at the start. */
   readonly logDirs: readonly string[]
@@ -227,13 +229,14 @@ export class BrokerLifecycle {
 
   #registration(): RequestOf<'BrokerRegistration'> {
     const { nodeId, clusterId, endPoints, rack, logDirs, offlineLogDirs, previousBrokerEpoch } = this.#options
-    const { hasTiering, isLeaving, hasMasterKey, encryptsByDefault, readsGroups } = this.#options
+    const { hasTiering, isLeaving, hasMasterKey, encryptsByDefault, readsGroups, servesRegistry } = this.#options
     const optional = [
       ...(hasTiering ? [TIERING_FEATURE] : []),
       ...(isLeaving ? [LEAVING_FEATURE] : []),
       ...(hasMasterKey ? [MASTER_KEY_FEATURE] : []),
       ...(encryptsByDefault ? [ENCRYPTS_FEATURE] : []),
       ...(readsGroups ? [GROUP_ACLS_FEATURE] : []),
+      ...(servesRegistry ? [REGISTRY_FEATURE] : []),
     ]
     const features = [...FEATURES, MILENA_FEATURE, MIRROR_FEATURE, RESTORE_FEATURE, ...optional].map(
       ({ name, min, max }) => ({

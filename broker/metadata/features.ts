@@ -70,6 +70,9 @@ export const ENCRYPTS_FEATURE: Feature = { name: 'milena.encrypts', min: 0, max:
 /** Listed in the same way by a broker that reads groups from tokens. All nodes then apply the ACLs of groups. */
 export const GROUP_ACLS_FEATURE: Feature = { name: 'milena.group.acls', min: 0, max: 1 }
 
+/** Listed in the same way by a broker with milena.registry.listeners. */
+export const REGISTRY_FEATURE: Feature = { name: 'milena.registry', min: 0, max: 1 }
+
 /**
  * Is finalized while a topic is being downloaded from a restore point, and until a single topic's restore or a metadata
  * rollback is confirmed. Release 0.4 and Kafka would delete what waits for that, but neither starts with an unknown
@@ -107,6 +110,7 @@ const CAPABILITIES = {
   jobs: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
   changingVoters: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
   groupAcls: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
+  schemaValidation: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
 } as const
 
 type Capability = keyof typeof CAPABILITIES

@@ -46,6 +46,15 @@ export function brokerFamilies(sources: MetricSources, ranges: LogRanges): Famil
     ...processFamilies(sources),
     certificateFamily(sources),
     ...requestFamilies(sources),
+    family(
+      'milena_schema_refused_batches_total',
+      'counter',
+      'Batches that schema validation has refused, by topic and reason.',
+      () =>
+        sources.schemaValidation.refusals
+          .all()
+          .map(({ topic, reason, total }) => ({ labels: { topic, reason }, value: total })),
+    ),
     ...loginFamilies(sources),
     ...clientListFamilies(sources),
     single(

@@ -10,6 +10,7 @@ import type { MemberState } from '../controller/backends/etcd/status-poll.ts'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts'
 import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts'
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.ts'
+import type { SchemaValidation } from '../data/produce/schema-validation.ts'
 import type { DelayReport } from '../delivery/delay/forwarders.ts'
 import type { SharePartitions } from '../delivery/share/share-partitions.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
@@ -35,6 +36,7 @@ export interface MetricSources {
   readonly clusterId: string
   readonly nodeId: number
   readonly requestMetrics: RequestMetrics
+  readonly schemaValidation: Pick<SchemaValidation, 'refusals'>
   readonly clientList: ClientList
   readonly logins: ListenerLogins
   readonly audit: Pick<Audit, 'droppedTotal'>

@@ -35,6 +35,7 @@ import { quotas } from './checks/quotas.ts'
 import { refusals } from './checks/refusals.ts'
 import { replication } from './checks/replication.ts'
 import { schedules } from './checks/schedules.ts'
+import { schemas } from './checks/schemas.ts'
 import { security } from './checks/security.ts'
 import { transactions } from './checks/transactions.ts'
 import { uncommitted } from './checks/uncommitted.ts'
@@ -67,6 +68,7 @@ export const CHECKS: readonly Check[] = [
   jobs,
   schedules,
   clientState,
+  schemas,
   refusals,
   quotas,
   evictions,

@@ -11,8 +11,11 @@ import { MIN_RECORD_SIZE, NO_TIMESTAMP } from './layout.ts'
 import { skipHeaders } from './record.ts'
 import { NOT_SHORT, RecordReader, shortVarint, shortVarintEnd } from './varint.ts'
 
-/** Returns why a record is refused, or null. `headers` is positioned at the header count of a well-formed record. */
-export type RecordCheck = (headers: RecordReader, isKeyNull: boolean, now: number) => string | null
+/**
+ * Returns why a record is refused, or null. `headers` is positioned at the header count of a well-formed record, and
+ * `keyStart` is the position of the key's length in the same bytes.
+ */
+export type RecordCheck = (headers: RecordReader, isKeyNull: boolean, now: number, keyStart: number) => string | null
 
 export interface RecordRules {
   /** Compacted topics require keys. */
@@ -176,6 +179,7 @@ export class RecordValidator {
     reader.position++ // attributes: unused
     const timestampDelta = reader.varlong()
     const offsetDelta = reader.varint()
+    const keyStart = reader.position
     const isKeyNull = reader.skipBytes()
     reader.skipBytes()
     const headersStart = reader.position
@@ -190,7 +194,7 @@ export class RecordValidator {
       this.#report('timestamp', timestamp)
     } else if (offsetDelta !== this.#index) this.#report('offset', offsetDelta)
     else if (rules.check && this.faults.length < MAX_FAULTS) {
-      const text = rules.check(new RecordReader(reader.bytes, headersStart, end), isKeyNull, rules.now ?? 0)
+      const text = rules.check(new RecordReader(reader.bytes, headersStart, end), isKeyNull, rules.now ?? 0, keyStart)
       if (text !== null) this.faults.push({ index: this.#index, kind: 'check', text })
     }
     this.#index++

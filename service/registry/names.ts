@@ -5,7 +5,7 @@ import { contextOf, subjectIn, withoutContext } from '../../schemas/contexts.ts'
 import type { RegistryState } from './state.ts'
 
 /** The subject itself, unless it is an alias. An alias of an alias is not followed. */
-function targetOf(state: RegistryState, subject: string): string {
+export function targetOf(state: RegistryState, subject: string): string {
   const alias = state.setting('CONFIG', subject)?.members['alias']
   const isAlias = typeof alias === 'string' && withoutContext(subject) !== '' && withoutContext(alias) !== ''
   return isAlias ? subjectIn(alias, contextOf(subject)) : subject

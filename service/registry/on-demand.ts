@@ -1,14 +1,16 @@
 // The schema registry of a node. Its code is loaded, and its topic is read, by the first call.
 
-import type { LocalClient, ServicePort } from '../../broker/api/service-port.ts'
+import type { LocalClient, SchemaSource, ServicePort } from '../../broker/api/service-port.ts'
 import { SchemaWorker } from '../../client/registry/schema-worker.ts'
 import type { Registry, RegistryCaller } from './registry.ts'
 import type { RegistryStore } from './store.ts'
+import type { SchemaChecks } from './validation/batch-check.ts'
 
 export type RegistryOf = (caller: RegistryCaller) => Registry
 
-export class RegistryOnDemand {
-  /** Does all the node's work on schemas, also on those of an external registry. */
+export class RegistryOnDemand implements SchemaSource {
+  checks: SchemaChecks | null = null
+  /** Does the node's work on schemas, also on those of an external registry. Only `checks` has others. */
   readonly worker: SchemaWorker
   readonly #services: ServicePort
   readonly #client: LocalClient
@@ -36,9 +38,15 @@ export class RegistryOnDemand {
     return this.#loaded
   }
 
+  async loadChecks(): Promise<SchemaChecks> {
+    const [{ SchemaChecks }] = await Promise.all([import('./validation/batch-check.ts'), this.load()])
+    this.checks ??= new SchemaChecks(this.#services.host, this.#store!)
+    return this.checks
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true
     this.#store?.close()
-    await this.worker.close()
+    await Promise.all([this.worker.close(), this.checks?.contents.close()])
   }
 }

@@ -105,6 +105,14 @@ export class RegistryStore {
     }
   }
 
+  /** Makes one attempt to read a current state. Only a confirmed one shows that something is absent. */
+  async pull(isConfirmed: boolean): Promise<RegistryState> {
+    if (this.#isClosed) throw unavailable('The node is stopping.')
+    const state = await this.#follower.pull()
+    if (isConfirmed) await this.#follower.confirm(state)
+    return state
+  }
+
   /** What `plan` would do to a current state. */
   preview<Result>(plan: Plan<Result>): Promise<Planned<Result>> {
     const confirmed = async (state: RegistryState) => {

@@ -96,6 +96,7 @@ export class ControlPlane {
       hasMasterKey: node.masterKey.isConfigured,
       encryptsByDefault: config.staticValues.get('milena.encryption.enable')?.trim().toLowerCase() === 'true',
       readsGroups: config.get(GROUPS_CLAIM) !== null,
+      servesRegistry: (config.get('milena.registry.listeners') ?? []).length > 0,
       rack: config.get('broker.rack'),
       logDirs: directories.map(({ directoryId }) => directoryId),
       offlineLogDirs: () => directories.filter(({ isOffline }) => isOffline).map(({ directoryId }) => directoryId),

@@ -25,6 +25,7 @@ import {
   transactionGuard,
 } from './produce-in-transaction.ts'
 import { isCompressed, isMessageSet, producedBatch, requestError } from './produced-records.ts'
+import { isSchemaRefusal, isUnchecked, type SchemaReason } from './schema-refusals.ts'
 import type { StorageLimit } from './storage-limit.ts'
 import type { ValidationQueue } from './validation-queue.ts'
 
@@ -87,6 +88,9 @@ export abstract class Produce extends DelayedProduce {
   protected upConvert(_messages: Uint8Array, _config: LogConfig): Promise<Acceptance> {
     throw new Error('assertion: the broker has produced messages of an old format')
   }
+
+  /** Is told of each batch that schema validation has refused. */
+  protected onSchemaRefusal(_topic: string, _reason: SchemaReason): void {}
 
   /** Called instead of `onDone` when a step that ran in a later turn has thrown. */
   protected abstract onBug(): void
@@ -185,9 +189,13 @@ export abstract class Produce extends DelayedProduce {
   ): void {
     const transactionEndedError = transactionGuard(partition, batch)
     const append = (acceptance: Acceptance, refused: PartitionError | null): void => {
-      this.#append(partition, acceptance, 'validated-client', refused, produced)
+      // A batch may have been stored before its schema was deleted, and the log responds to its retry with the offset.
+      const isRefused = acceptance !== batch && isSchemaRefusal(acceptance)
+      const isStored = isRefused && partition.log.isRetry(batch)
+      this.#append(partition, isStored ? batch : acceptance, 'validated-client', refused, produced)
       // The producer's batches that are in flight behind this one must not be appended before it is sent again.
-      if (produced.errorCode === ErrorCode.KAFKA_STORAGE_ERROR) partition.log.producers.refused(batch)
+      const isSentAgain = produced.errorCode === ErrorCode.KAFKA_STORAGE_ERROR || (isRefused && isUnchecked(acceptance))
+      if (isSentAgain) partition.log.producers.refused(batch)
     }
     const isOverdue = isCompressed(batch) && this.#isOverdue()
     const config = this.rulesOf(partition) ?? partition.log.config
@@ -230,7 +238,10 @@ export abstract class Produce extends DelayedProduce {
       produced.baseOffset = result.baseOffset
       produced.logAppendTimeMs = result.logAppendTimeMs
       if (acks !== 0) this.awaitAppend(partition, result.lastOffset + 1, acks, produced)
-    } else if (result.recordErrors.length > 0) {
+      return
+    }
+    if (isSchemaRefusal(result)) this.onSchemaRefusal(partition.topic, result.schemaReason)
+    if (result.recordErrors.length > 0) {
       produced.recordErrors = result.recordErrors.map(({ batchIndex, message }) => ({
         batchIndex,
         batchIndexErrorMessage: message,

@@ -7,6 +7,8 @@
 //
 // Small batches are validated at once, unless their request has already used up its turn: then in slices. A batch for
 // an encrypted topic also waits here while the topic's keys are loaded, and so does one for a paused partition.
+//
+// Every batch for a topic with schema validation passes here, whichever way it has come.
 
 import type { Host } from '../../../host/host.ts'
 import { release, retain } from '../../../host/memory/slab.ts'
@@ -20,6 +22,8 @@ import { type Acceptance, acceptIfSmall, acceptInPool, acceptProduced } from '..
 import type { LogConfig } from '../../../storage/log/log-config.ts'
 import { whenKeysLoaded } from '../../../storage/log-cipher.ts'
 import type { Partition } from '../../replication/partition.ts'
+import { isUnchecked } from './schema-refusals.ts'
+import type { SchemaValidation } from './schema-validation.ts'
 
 type Append = (acceptance: Acceptance) => void
 
@@ -29,22 +33,24 @@ const MAX_IN_POOL = 4
 export class ValidationQueue {
   readonly #host: Host
   readonly #memory: UnwrittenMemory
+  readonly #schemas: SchemaValidation
   /** The last pending append of each partition that has any. It never rejects. */
   readonly #last = new Map<Partition, Promise<void>>()
   readonly #poolJobs = new Semaphore(MAX_IN_POOL)
   readonly #sliceJobs = new Semaphore(1)
   readonly #slices: TimeBudget
 
-  constructor(host: Host, memory: UnwrittenMemory) {
+  constructor(host: Host, memory: UnwrittenMemory, schemas: SchemaValidation) {
     this.#host = host
     this.#memory = memory
+    this.#schemas = schemas
     this.#slices = new TimeBudget(host, 'bulk', 'batch validation')
   }
 
   /** False if an uncompressed batch can go straight to the log: it stays as it is, and nothing is ahead of it. */
   mayConcern(partition: Partition): boolean {
     const { config, cipher } = partition.log
-    if (config.compressionType !== 'producer' || cipher?.isLoading) return true
+    if (config.compressionType !== 'producer' || config.schemaRule !== null || cipher?.isLoading) return true
     return this.#last.size > 0 && this.#last.has(partition)
   }
 
@@ -61,13 +67,12 @@ export class ValidationQueue {
     const needsKeys = cipher?.isLoading === true
     const now = this.#host.clock.now()
     const before = this.#last.get(partition)
-    const known = isOverdue ? null : acceptIfSmall(batch, viewOf(batch), config, now)
+    const known = isOverdue ? null : this.#atOnce(batch, config, now)
     if (known !== null && before === undefined && !needsKeys && pause === null) return known
     const validate = async (): Promise<Acceptance> => {
       if (pause !== null) await pause
       if (needsKeys) await whenKeysLoaded(partition.log)
-      const small = isOverdue ? await this.#inSlice(() => acceptIfSmall(batch, viewOf(batch), config, now)) : known
-      return small ?? (await this.#inPool(batch, config, now))
+      return known ?? (await this.#later(batch, config, now, isOverdue))
     }
     this.#enqueue(partition, batch, validate, append)
     return null
@@ -89,9 +94,23 @@ export class ValidationQueue {
       if (log.cipher?.isLoading) await whenKeysLoaded(log)
       const batch = await convert()
       if (!(batch instanceof Uint8Array)) return batch
-      return acceptIfSmall(batch, viewOf(batch), log.config, now) ?? (await this.#inPool(batch, log.config, now))
+      return this.#atOnce(batch, log.config, now) ?? (await this.#later(batch, log.config, now, false))
     }
     this.#enqueue(partition, messages, validate, append)
+  }
+
+  /** null if the batch is large, or has to wait for its schemas. */
+  #atOnce(batch: Uint8Array, config: LogConfig, now: number): Acceptance | null {
+    const view = viewOf(batch)
+    if (config.schemaRule === null) return acceptIfSmall(batch, view, config, now)
+    return this.#schemas.acceptIfKnown(config, config.schemaRule, (rules) => acceptIfSmall(batch, view, rules, now))
+  }
+
+  #later(batch: Uint8Array, config: LogConfig, now: number, mayBeSmall: boolean): Promise<Acceptance> {
+    const pass = async (rules: LogConfig): Promise<Acceptance> =>
+      (await this.#inSlice(() => acceptIfSmall(batch, viewOf(batch), rules, now))) ?? this.#inPool(batch, rules, now)
+    if (config.schemaRule !== null) return this.#schemas.accept(config, config.schemaRule, batch, pass)
+    return mayBeSmall ? pass(config) : this.#inPool(batch, config, now)
   }
 
   #enqueue(partition: Partition, batch: Uint8Array, validate: () => Promise<Acceptance>, append: Append): void {
@@ -114,7 +133,8 @@ export class ValidationQueue {
         this.#logBug(error)
         return appendError(ErrorCode.UNKNOWN_SERVER_ERROR, 'the batch could not be validated')
       })
-      await before
+      // A batch that has to be sent again must not hold the producers' memory until its topic has caught up.
+      if (!isUnchecked(acceptance)) await before
       append(acceptance)
     } catch (error) {
       this.#logBug(error)
@@ -122,6 +142,7 @@ export class ValidationQueue {
       release(batch)
       this.#memory.releaseUnwritten(batch.length)
     }
+    await before
   }
 
   #logBug(error: unknown): void {

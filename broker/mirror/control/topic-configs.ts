@@ -1,5 +1,6 @@
-// Decides which configs a mirrored topic takes from its source. Replication, fsyncs, tiering and backups are this
-// cluster's own choice. An encrypted topic stays encrypted, unless the mirror's own configs say otherwise.
+// Decides which configs a mirrored topic takes from its source. Replication, fsyncs, tiering, backups and schema
+// validation are this cluster's own choice. An encrypted topic stays encrypted, unless the mirror's own configs say
+// otherwise.
 
 import { type ConfigEntry, describeTopicConfigs } from '../../../client/admin/configs.ts'
 import { asClientError } from '../../../client/errors.ts'
@@ -11,6 +12,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import { configFault } from '../../config/config-row.ts'
 import { describeTopicDefaults, ENCRYPTION } from '../../config/describe.ts'
 import { TIMESTAMP_DIFFERENCE, TIMESTAMP_LIMITS, topicConfigRow } from '../../config/log-configs.ts'
+import { isSchemaConfig } from '../../config/schema-configs.ts'
 import { whyUnreadable } from '../problems.ts'
 
 /** These are set even where both clusters have the same default, because a later change of ours would delete data. */
@@ -34,7 +36,8 @@ const REFUSALS: readonly number[] = [
   ErrorCode.POLICY_VIOLATION,
 ]
 
-export const followsSource = (name: string): boolean => topicConfigRow(name) !== undefined && !LOCAL.test(name)
+export const followsSource = (name: string): boolean =>
+  topicConfigRow(name) !== undefined && !LOCAL.test(name) && !isSchemaConfig(name)
 
 export interface CopiedConfigs {
   readonly configs: Readonly<Record<string, string>>
@@ -105,6 +108,9 @@ export function configCopier(
       if (QUEUE_CONFIG.test(name)) warn(`${name} is not copied: a mirror makes plain topics`)
       else if (fault !== null) warn(`${name}=${value} is not copied: ${fault}`)
       else if (followsSource(name)) configs[name] = value
+      else if (isSchemaConfig(name) && value !== 'false' && !(name in settings.configs)) {
+        warn(`${name}=${value} is not copied: set it here before producers move`)
+      }
     }
     Object.assign(configs, settings.configs)
     // Only topics without compaction can be tiered.

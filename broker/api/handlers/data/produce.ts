@@ -12,8 +12,10 @@ import type { LogConfig } from '../../../../storage/log/log-config.ts'
 import type { ProducedTopic } from '../../../data/produce/delayed-produce.ts'
 import { Produce } from '../../../data/produce/produce.ts'
 import { BATCHES_SINCE } from '../../../data/produce/produced-records.ts'
+import type { SchemaReason } from '../../../data/produce/schema-refusals.ts'
 import { confirmGaps } from '../../../data/produce/sequence-gaps.ts'
 import { isBrokerProof } from '../../../metadata/broker-proof.ts'
+import { truncated } from '../../../network/clients/client.ts'
 import type { Services } from '../../services.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { currentLeader, leaderEndpoints } from './current-leader.ts'
@@ -50,6 +52,18 @@ class ProduceCall extends Produce {
   protected override async upConvert(messages: Uint8Array, config: LogConfig): Promise<Acceptance> {
     const converter = await this.#services.oldFormats.converter()
     return await converter.produced(messages, config, (ms) => chargeConversion(this.#services, this.#call, ms))
+  }
+
+  protected override onSchemaRefusal(topic: string, reason: SchemaReason): void {
+    const { clientId, principal, clientHost, listener } = this.#call
+    this.#services.schemaValidation.refusals.add(topic, reason, {
+      clientId: clientId && truncated(clientId),
+      softwareName: null,
+      softwareVersion: null,
+      user: truncated(principal),
+      address: clientHost.replace(/^\//, ''),
+      listener,
+    })
   }
 
   protected override awaitHead(): void {

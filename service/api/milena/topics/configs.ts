@@ -20,8 +20,8 @@ export const ConfigName = Type.String({ minLength: 1, maxLength: 249 })
 export const ConfigValue = Type.String({ maxLength: 8000 })
 
 const CATCH_UP_MS = 5000
-/** Milena's configs that a user can set on an existing topic. DescribeConfigs lists them only once they are set. */
-const OFFERED = /^milena\.(delay\.(enable|max\.)|encryption\.|flush\.)/
+/** The configs that a user can set on an existing topic, and that DescribeConfigs lists only once they are set. */
+const OFFERED = /^(milena\.(delay\.(enable|max\.)|encryption\.|flush\.|(key|value)\.content\.)|confluent\.)/
 const INHERITED_SOURCES: Readonly<Record<number, string>> = {
   [CONFIG_SOURCE.dynamicBroker]: 'broker',
   [CONFIG_SOURCE.dynamicDefaultBroker]: 'cluster',
