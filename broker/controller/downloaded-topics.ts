@@ -61,7 +61,7 @@ export function createDownloadedTopic(
     return refuse('Another node keeps the bucket now, and may have dropped the restore point. Try again.')
   }
   const configs = topic.configs.filter((config) => config !== order)
-  const decision = createTopics(state, { ...request, topics: [{ ...topic, configs }] })
+  const decision = createTopics(state, { ...request, topics: [{ ...topic, configs }] }, { isRestored: true })
   if (decision.records.length === 0) return decision
   const records = decision.records.map((record) => {
     if (record.type !== 'PartitionRecord') return record
