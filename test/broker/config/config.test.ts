@@ -7,6 +7,7 @@ import { type ConfigRow, type ConfigTable, canonicalText, configFault, int } fro
 import { CONFIG_SOURCE, describeBroker, describeTopicValues } from '../../../broker/config/describe.ts'
 import { groupConfigs } from '../../../broker/config/group-configs.ts'
 import { checkProperties } from '../../../broker/config/properties.ts'
+import { isSchemaConfig } from '../../../broker/config/schema-configs.ts'
 import { topicConfigs } from '../../../broker/config/topic-configs.ts'
 import { type ConfigsImage, MetadataImage, RESOURCE } from '../../../broker/metadata/image.ts'
 import { newRecord } from '../../../broker/metadata/records.ts'
@@ -56,7 +57,7 @@ t.test('every key of Kafka 4.4 is there, with its type, default and visibility, 
     )
     const known = new Set(expected.map(({ name }) => name))
     const others = Object.keys(table).filter(
-      (name) => !known.has(name) && !table[name]!.removed && !name.startsWith('milena.'),
+      (name) => !known.has(name) && !table[name]!.removed && !name.startsWith('milena.') && !isSchemaConfig(name),
     )
     // Kafka's authorizer reads these from the broker's properties, though they are not among the broker's keys.
     t.strictSame(others, kind === 'server' ? ['allow.everyone.if.no.acl.found', 'super.users'] : [], kind)
