@@ -23,8 +23,9 @@ import {
 const MAX_FOUND = 20
 const V0 = versions(0, 0, { flexible: 0 })
 
-/** The search covers the records with timestamps from `fromMs` to before `toMs`, which may be Infinity. */
-const findRequest = { ...place, id: string(), fromMs: float64(), toMs: float64() }
+/** The search goes from `from` to before `end`, which may be Infinity. Both are timestamps or offsets. */
+const sought = { id: string(), from: float64(), end: float64(), isByTime: bool() }
+const findRequest = { ...place, ...sought }
 const findResult = {
   errorCode: int16(),
   /** False if the search was cut short, or has left out records. */
@@ -58,8 +59,8 @@ export class Jobs {
   }
 
   /** Searches a partition of a queue's topic, of its inlet or of a group's dead letters. */
-  async find(topic: TopicImage, index: number, id: string, fromMs: number, toMs: number): Promise<FindResult> {
-    const asked = { ...placeOf(this.#parts, topic, index), id, fromMs, toMs }
+  async find(topic: TopicImage, index: number, what: Body<typeof sought>): Promise<FindResult> {
+    const asked = { ...placeOf(this.#parts, topic, index), ...what }
     const result = await this.#parts.calls.toLeader(topic.name, index, FindRecords, asked, CALL_TIMEOUT_MS)
     return result ?? findFailure(NOT_LEADER_OR_FOLLOWER)
   }
@@ -85,7 +86,8 @@ export class Jobs {
     const found: { offset: number; due: number }[] = []
     let isComplete: boolean
     try {
-      const range = { from: await offsetAt(partition, asked.fromMs), end: await offsetAt(partition, asked.toMs) }
+      const offsetOf = (bound: number) => (asked.isByTime ? offsetAt(partition, bound) : bound)
+      const range = { from: await offsetOf(asked.from), end: await offsetOf(asked.end) }
       isComplete = await search.find(partition, range, new Set([asked.id]), (_id, { offset, timestamp }, headers) => {
         if (found.push({ offset, due: isInlet ? storedDueTime(headers, timestamp) : 0 }) > MAX_FOUND + 1) found.shift()
       })

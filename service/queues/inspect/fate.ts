@@ -55,7 +55,8 @@ const FILTERED: Readonly<Record<'other group' | 'labels', JobStatus>> = {
 export type Letters = { readonly letter: ConsumedRecord | undefined; readonly isComplete: boolean } | null
 
 interface Evidence {
-  readonly isCancelled: boolean
+  /** With `isFresh`, the result must not be older than this call. */
+  isCancelled(isFresh: boolean): Promise<boolean>
   findLetter(): Promise<Letters>
 }
 
@@ -73,8 +74,8 @@ export async function fateOf(
     const { letters, isComplete } = await findDeadLetters(context, topic, [position], Number(record.timestamp))
     return { letter: letters[0], isComplete }
   }
+  const isCancelled = async () => (await cancelledTest(context, target.queue))(record)
   try {
-    const isCancelled = (await cancelledTest(context, target.queue))(record)
     return asFate(await statusOfRecord(context, target, record, { isCancelled, findLetter }))
   } catch (error) {
     if (!(error instanceof ServiceError || error instanceof ClientError)) throw error
@@ -99,9 +100,10 @@ export async function statusOfRecord(
 ): Promise<JobStatus> {
   const { queue, group } = target
   const offset = Number(record.offset)
-  if (isCancelled) return CANCELLED
   const deliveries = await groupState(context, target, record.partition, runAt(offset))
   const { state, run } = deliveryOf(deliveries, offset)
+  // A cancellation completes a record too, so it is looked for after the delivery state has been read.
+  if (await isCancelled(state === 'completed')) return CANCELLED
   if (state === 'locked') return openStatus(run, await holderNames(context, group.id))
   if (state === 'dying') {
     const history = { attempts: run!.deliveryCount, last_error: run!.reason || undefined }

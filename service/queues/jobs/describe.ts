@@ -12,7 +12,7 @@ import { QueueError } from '../errors.ts'
 import { skipReason } from '../inspect/delivery-state.ts'
 import { type Letters, statusOfLetter, statusOfRecord } from '../inspect/fate.ts'
 import { originOf } from '../message-format.ts'
-import { type Found, type Located, type Lookup, locate, search } from './locate.ts'
+import { type Found, isCancelledNow, type Located, type Lookup, locate, search } from './locate.ts'
 import { CANCELLED, type JobState, type JobStatus, unknownStatus } from './states.ts'
 
 /** Of a job's records, one in the first of these states tells the job's state. Otherwise the last record does. */
@@ -59,12 +59,13 @@ const mayHaveCopy = ({ state, deadletter_offset }: JobStatus): boolean =>
 async function inGroup(lookup: Lookup, target: QueueGroup, { records, delayed }: Located): Promise<InGroup> {
   const { context } = lookup
   const statuses: JobStatus[] = []
-  for (const { record, isCancelled } of records) {
+  for (const { record, isCancelled: wasCancelled } of records) {
     if (skipReason(target.group, record) === 'other group') continue
+    const isCancelled = async (isFresh: boolean) => wasCancelled || (isFresh && (await isCancelledNow(lookup, record)))
     const findLetter = () => letterOf(lookup, target, record)
     const status = await statusOfRecord(context, target, record, { isCancelled, findLetter })
     // A copy can be cancelled while a worker holds the original, and that worker may then finish the job.
-    if (!isCancelled || statuses.at(-1)?.state !== 'done') statuses.push(status)
+    if (status !== CANCELLED || statuses.at(-1)?.state !== 'done') statuses.push(status)
   }
   if (delayed?.isCancelled) statuses.push(CANCELLED)
   else if (delayed) statuses.push({ state: 'delayed', detail: 'Not due yet.', attempts: 0, next_at: delayed.dueAtMs })

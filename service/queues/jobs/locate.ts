@@ -4,10 +4,12 @@
 import { BROKER, timeOfId } from '../../../broker/api/service-port.ts'
 import { inletName } from '../../../broker/metadata/derived-topics.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { ProjectCaller } from '../../caller.ts'
 import { scan } from '../../messages/scan.ts'
-import type { QueueContext } from '../context.ts'
+import { type QueueContext, topicImage } from '../context.ts'
 import { isKafkaMode, type Queue, topicOf } from '../definition.ts'
+import { kafkaFailure } from '../errors.ts'
 import { atEachLeader } from '../leaders.ts'
 
 /** Milliseconds before and after the expected time of the append. A search without bounds follows these. */
@@ -79,7 +81,7 @@ function windowsAround(timeMs: number | null): (readonly [number, number])[] {
 export async function search(lookup: Lookup, topic: string, fromMs: number, toMs = Infinity): Promise<Found> {
   const { context, caller, id } = lookup
   const results = await atEachLeader(context, caller, topic, 'The job cannot be found', (image, index) =>
-    context.services.jobs.find(image, index, id, fromMs, toMs),
+    context.services.jobs.find(image, index, { id, from: fromMs, end: toMs, isByTime: true }),
   )
   const records: JobRecord[] = []
   for (const [partition, result] of results.entries()) {
@@ -90,6 +92,19 @@ export async function search(lookup: Lookup, topic: string, fromMs: number, toMs
   }
   records.sort((a, b) => Number(a.record.timestamp - b.record.timestamp))
   return { records, isComplete: results.every(({ isComplete }) => isComplete) }
+}
+
+/** Asks the leader again about a record that a search has found. */
+export async function isCancelledNow({ context, id }: Lookup, record: ConsumedRecord): Promise<boolean> {
+  const from = Number(record.offset)
+  const sought = { id, from, end: from + 1, isByTime: false }
+  const { errorCode, records } = await context.services.jobs.find(
+    topicImage(context, record.topic),
+    record.partition,
+    sought,
+  )
+  if (errorCode !== ErrorCode.NONE) throw kafkaFailure('The job cannot be found', errorCode)
+  return records.some(({ isCancelled }) => isCancelled)
 }
 
 /** The first records from `first` to `last` that the log still has: all of them, unless they are large. */

@@ -229,6 +229,18 @@ await t.test('a search that is cut short says so', async (t) => {
   delete jobs.find
 })
 
+await t.test('a job that is cancelled during its look-up is not shown as done', async (t) => {
+  const { queue } = await cluster.createQueue({})
+  const [id] = await send(queue, { body: 1 })
+  const { sessionless } = nodes.services(1)
+  sessionless.describe = async (...asked) => {
+    delete sessionless.describe
+    await cluster.begin('POST', `${queue}/messages/cancel`, { ids: [id] })
+    return await sessionless.describe(...asked)
+  }
+  t.strictSame(await states(queue, id), ['cancelled'])
+})
+
 await t.test('the lists have each running, retrying and dead job once, in pages', async (t) => {
   const { queue, group } = await cluster.createQueue(LETTERS)
   await send(queue, ...Array.from({ length: 21 }, (_, body) => ({ body, key: `k${body % 5}` })))
