@@ -65,12 +65,19 @@ export interface Gap {
   readonly labels: { consumergroup: string; type: string; topic: string }
   /** Their leader does not tell their end. */
   readonly unreadableCount: number
-  /** They have had records, and the group, which has members, has not committed in them. */
+  /** They have had records, and the group has not committed in them. */
   readonly uncommittedCount: number
 }
 
-/** The gaps in the topics that a group has a position in. Yields null for no gap, so that a scrape can pause. */
-export function* groupGaps(sources: GroupSources, { endOffsetOf }: LogRanges): Generator<Gap | null> {
+/**
+ * The gaps in the topics that a group has a position in. Yields null for no gap, so that a scrape can pause. Without
+ * `withEmptyGroups`, a missing commit is a gap only in a group with members, so that an abandoned one raises no alert.
+ */
+export function* groupGaps(
+  sources: GroupSources,
+  { endOffsetOf }: LogRanges,
+  { withEmptyGroups = false } = {},
+): Generator<Gap | null> {
   for (const machine of machinesOf(sources.groups)) {
     for (const { groupId, type, members } of machine.groups.values()) {
       if (type === 'share') continue
@@ -79,7 +86,7 @@ export function* groupGaps(sources: GroupSources, { endOffsetOf }: LogRanges): G
         for (const index of indexesOf(sources, topic)) {
           const endOffset = endOffsetOf(topic, index)
           if (offsets.has(index)) gap.unreadableCount += Number(endOffset === undefined)
-          else gap.uncommittedCount += Number(members.size > 0 && endOffset !== 0)
+          else gap.uncommittedCount += Number((withEmptyGroups || members.size > 0) && endOffset !== 0)
         }
         yield gap.unreadableCount + gap.uncommittedCount > 0 ? gap : null
       }

@@ -126,7 +126,7 @@ async function groupsOf(sources: Sources): Promise<NodeReport['groups']> {
       groupOf(groupId).memberCount = members.size
     })
   }
-  for (const gap of groupGaps(sources, ranges)) {
+  for (const gap of groupGaps(sources, ranges, { withEmptyGroups: true })) {
     if (budget.isOver) await budget.next()
     if (gap === null) continue
     const group = groupOf(gap.labels.consumergroup)

@@ -52,7 +52,7 @@ t.test('an assigned partition without a commit makes the lag incomplete once it 
   await send(0)
   t.strictSame(await figures(), ['≥ 1', '≥ 1', '≥ 1', '≥ 1', 'lag_sum 1', 'uncounted_partitions 1'])
   await cluster.nodes.simulation.run(60_000)
-  t.strictSame((await figures()).slice(0, 3), ['≥ 1', '≥ 1', '≥ 1'], 'also after the member has failed')
+  t.strictSame(await figures(), ['≥ 1', '≥ 1', '≥ 1', '≥ 1', 'lag_sum 1'], 'also after the member has failed')
 })
 
 t.test('a node that stops leaves the lag of its partitions out, visibly', async (t) => {
