@@ -2,7 +2,7 @@
 // those of a topic's messages under /milena/v1, so the console shows both with one browser.
 
 import { type Static, Type } from 'typebox'
-import { BROKER } from '../../../../broker/api/service-port.ts'
+import { BROKER, messageIdOf } from '../../../../broker/api/service-port.ts'
 import { hasCode } from '../../../../client/errors.ts'
 import type { ConsumedRecord, OutgoingRecord, RecordHeader } from '../../../../client/records/record.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -55,7 +55,9 @@ const SearchResponse = Type.Object({
   ...ScanResponse.properties,
   messages: Type.Array(
     Type.Union(
-      [Message, StoredMessage].map(({ properties }) => Type.Object({ ...properties, ...MessageDetails.properties })),
+      [Message, StoredMessage].map(({ properties }) =>
+        Type.Object({ ...properties, message_id: Type.String(), ...MessageDetails.properties }),
+      ),
     ),
   ),
 })
@@ -139,6 +141,11 @@ function withoutForeignGroup({ groups }: Queue, record: OutgoingRecord): Outgoin
   return { ...record, headers: record.headers?.filter((header) => !isForeign(header)) }
 }
 
+const previewWithId = (record: ConsumedRecord) => ({
+  ...previewOf(record),
+  message_id: messageIdOf(record.topic, record),
+})
+
 function readRoutes({ localClient }: QueueContext, { path, noun, params, open }: Browsable): Route[] {
   const kafka = localClient.as(BROKER)
   return [
@@ -154,7 +161,7 @@ function readRoutes({ localClient }: QueueContext, { path, noun, params, open }:
       audit: null,
       handle: async ({ caller, params, body, request: { signal } }) => {
         const source = await open(caller, params, body.cause)
-        const show = body.whole ? showRecord : previewOf
+        const show = body.whole ? showRecord : previewWithId
         const present = (record: ConsumedRecord) => encodedJson({ ...show(record), ...source.describe(record) })
         const options = { accepts: source.accepts, present, signal }
         return jsonResponse(200, await scan(kafka, source.topic, withinSource(body, source), options))

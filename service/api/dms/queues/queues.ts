@@ -68,6 +68,7 @@ const ShownQueue = Type.Object({
   available_messages: Type.Optional(Type.Integer({ description: 'Of the shared group that has the most' })),
   available_deadletters: Type.Optional(Type.Integer({ description: 'Of all groups together' })),
   expired_messages: Type.Optional(Type.Integer({ description: 'Of all groups together' })),
+  paused_groups: Type.Optional(Type.Array(Type.String(), { description: 'Their names, if any. Only in the list' })),
   is_dead_letter_queue: Type.Optional(
     Type.Boolean({ description: 'True if another queue sends its dead letters here. Only in the GET of one queue' }),
   ),
@@ -122,8 +123,12 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
         named.map(async (queue) => {
           const counting = query.include_backlog ? backlogOf(context, caller, queue) : null
           const [shown, backlog] = await Promise.all([show(context, queue), counting])
+          const paused = queue.groups.filter(
+            (group) => group.isPaused && context.access.allows(caller, 'GetGroups', queue, group),
+          )
           return {
             ...shown,
+            paused_groups: paused.length > 0 ? paused.map(({ name }) => name) : undefined,
             available_messages: backlog?.available,
             available_deadletters: backlog?.availableDeadLetters,
             expired_messages: backlog?.expired,
