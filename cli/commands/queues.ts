@@ -9,6 +9,7 @@ import { registerDeadLetters } from './queues/dead-letters.ts'
 import { registerDefinitions } from './queues/definitions.ts'
 import { registerGroups } from './queues/groups.ts'
 import { registerInspection } from './queues/inspect.ts'
+import { registerJobs } from './queues/jobs.ts'
 import { registerMaintenance } from './queues/maintenance.ts'
 import { registerReceive } from './queues/receive.ts'
 import { registerSchedules } from './queues/schedules.ts'
@@ -28,6 +29,7 @@ export function register(queues: Command, context: Context): void {
   registerSend(queues, context)
   registerReceive(queues, context)
   registerAck(queues, context)
+  registerJobs(queues, context)
   registerControl(queues, context)
   registerInspection(queues, context)
   registerDeadLetters(queues, context)

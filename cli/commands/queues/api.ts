@@ -10,6 +10,9 @@ import { type RestClient, restClient } from '../../rest/rest-client.ts'
 
 const UUID = '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}'
 
+/** The limit of one request that cancels or retries jobs. */
+export const MAX_IDS = 500
+
 export type Queue = ShownQueue
 /** A group that is named by its id is not looked up, so nothing more is known of it. */
 export type Group = Pick<ShownGroup, 'id' | 'name'> & Partial<ShownGroup>

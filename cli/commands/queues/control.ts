@@ -7,10 +7,7 @@ import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure } from '../../failure.ts'
 import { examples } from '../../options.ts'
-import { findGroup, findQueue, groupOption } from './api.ts'
-
-/** The limit of one request. */
-const MAX_IDS = 500
+import { findGroup, findQueue, groupOption, MAX_IDS } from './api.ts'
 
 export function registerControl(queues: Command, context: Context): void {
   const { output } = context

@@ -7,6 +7,7 @@ import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure } from '../../failure.ts'
 import { destructive, examples, repeated } from '../../options.ts'
+import type { Column } from '../../output/table.ts'
 import { countOf } from '../../output/units.ts'
 import { restClient } from '../../rest/rest-client.ts'
 import { noteQueueBackup } from '../backups/saved-over-rest.ts'
@@ -16,6 +17,7 @@ import { timeText } from './messages.ts'
 import { type SettingOptions, settingOptions, settingRows, settingsBody } from './settings.ts'
 
 const MODES = ['normal', 'fifo', 'kafka-ha', 'kafka-ht']
+const PAUSED_COLUMN: Column<Queue> = ['PAUSED', (row) => row.paused_groups]
 
 interface CreateOptions extends SettingOptions {
   readonly mode?: string
@@ -31,7 +33,7 @@ export function registerDefinitions(queues: Command, context: Context): void {
   queues
     .command('list')
     .alias('ls')
-    .description("List the project's queues; BACKLOG is that of the slowest group")
+    .description("List the project's queues; BACKLOG is that of the slowest group, and PAUSED names the paused groups")
     .action(async () => {
       const rows = await listQueues(await restClient(context), { include_backlog: true })
       const backlogs = new Map(rows.map((row) => [row.id, row.available_messages]))
@@ -49,6 +51,7 @@ export function registerDefinitions(queues: Command, context: Context): void {
             ['DELAYED', (row) => row.delayed_messages],
             ['DEAD-LETTERS', (row) => (row.max_consume_count === undefined ? null : lettersOf(row))],
             ['EXPIRED', (row) => row.expired_messages],
+            ...(rows.some((row) => row.paused_groups) ? [PAUSED_COLUMN] : []),
           ],
           'There are no queues. Create one with: milena queues create NAME',
         ),

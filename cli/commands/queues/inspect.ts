@@ -4,13 +4,12 @@ import type { Command } from 'commander'
 import type { DueTimes, GroupLocks, MessageFate } from '../../../service/api/dms/queues/inspect.ts'
 import type { Context } from '../../context.ts'
 import { examples, integer, TIME_FORMS, time } from '../../options.ts'
-import { toJson } from '../../output/json.ts'
 import type { Column } from '../../output/table.ts'
 import { countOf } from '../../output/units.ts'
 import { findGroup, findQueue, groupRef, listGroups } from './api.ts'
 import {
-  bodyText,
   contentColumns,
+  contentFields,
   type FilterOptions,
   filterOf,
   filterOptions,
@@ -110,15 +109,7 @@ async function fate(context: Context, queue: string, { partition, message_offset
   )
   noteTruncated(context, [found])
   output.result(found, () => {
-    output.fields([
-      ['Message', positionText(found)],
-      ['Time', timeText(found.timestamp)],
-      ['Key', found.message.key],
-      ['De-duplication id', found.message.deduplication_id],
-      ['Labels', found.message.tags],
-      ['Attributes', toJson(found.message.attributes)],
-      ['Body', bodyText(found)],
-    ])
+    output.fields([['Message', positionText(found)], ...contentFields(found)])
     output.line()
     const columns: Column<MessageFate['groups'][number]>[] = [
       ['GROUP', (one) => one.name],

@@ -7,8 +7,8 @@ import type { MessageDetails } from '../../../service/api/dms/queues/browse.ts'
 import type { StoredMessage } from '../../../service/api/dms/queues/schemas.ts'
 import type { Context } from '../../context.ts'
 import { keyValue } from '../../options.ts'
-import { inOneLine } from '../../output/json.ts'
-import type { Column } from '../../output/table.ts'
+import { inOneLine, toJson } from '../../output/json.ts'
+import type { Cell, Column } from '../../output/table.ts'
 import { countOf } from '../../output/units.ts'
 import type { RestClient } from '../../rest/rest-client.ts'
 
@@ -16,6 +16,8 @@ const PAGE_SIZE = 200
 const MAX_CELL_LENGTH = 100
 
 export type Position = Pick<StoredMessage, 'partition' | 'message_offset'>
+
+type Stored = Omit<Message, 'state'>
 
 /** Its JSON values keep the text in which they were sent. */
 export interface Message extends Omit<StoredMessage, 'message'>, MessageDetails {
@@ -54,18 +56,18 @@ export const filterOf = ({ search, label, key, field }: FilterOptions) => ({
 })
 
 /**
- * For a response that is a message, a list of them, or a page with the member `messages`. Replaces each body and its
- * attributes by their text, because parsing reorders members, drops repeated ones and forgets escapes.
+ * For a response that is a message, a list of them, or a page with the member `messages` or `jobs`. Replaces each body
+ * and its attributes by their text, because parsing reorders members, drops repeated ones and forgets escapes.
  */
 export function withSources(response: unknown, text: string): unknown {
   const source = new JsonSource(text)
   if (Array.isArray(response)) return source.items().map((item, index) => withSources(response[index], item.text))
-  const { messages, message } = response as { messages?: unknown; message?: object }
+  const parsed: Record<string, object> = Object(response)
   const members = source.members()
-  const page = members.get('messages')
-  if (page !== undefined) return { ...Object(response), messages: withSources(messages, page.text) }
+  const list = ['messages', 'jobs'].find((name) => members.has(name))
+  if (list !== undefined) return { ...parsed, [list]: withSources(parsed[list], members.get(list)!.text) }
   const sent = members.get('message')?.members()
-  return { ...Object(response), message: { ...message, body: sent?.get('body'), attributes: sent?.get('attributes') } }
+  return { ...parsed, message: { ...parsed['message'], body: sent?.get('body'), attributes: sent?.get('attributes') } }
 }
 
 /** Yields pages until `max` messages are found or the scan is complete. */
@@ -93,9 +95,9 @@ export async function firstMessages(context: Context, rest: RestClient, path: st
   return shown
 }
 
-export const isTruncated = ({ message }: Message): boolean => message.truncated === true
+export const isTruncated = ({ message }: Stored): boolean => message.truncated === true
 
-export function noteTruncated({ output }: Context, messages: readonly Message[]): void {
+export function noteTruncated({ output }: Context, messages: readonly Stored[]): void {
   for (const one of messages.filter(isTruncated)) {
     output.note(`Message ${positionText(one)} is too large to show whole; milena consume --json reads all of it.`)
   }
@@ -118,11 +120,10 @@ export function position(text: string): Position {
 export const isString = ({ text }: JsonSource): boolean => text.startsWith('"')
 
 /** The body as it was sent: a string without its quotes, and other JSON as it was written. */
-export const sentText = ({ message: { body } }: Message): string => (isString(body) ? JSON.parse(body.text) : body.text)
+export const sentText = ({ message: { body } }: Stored): string => (isString(body) ? JSON.parse(body.text) : body.text)
 
 /** As `sentText`, but JSON is joined into one line. */
-export const bodyText = (one: Message): string =>
-  isString(one.message.body) ? sentText(one) : inOneLine(sentText(one))
+export const bodyText = (one: Stored): string => (isString(one.message.body) ? sentText(one) : inOneLine(sentText(one)))
 
 export const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z')
 
@@ -131,9 +132,20 @@ export function contentColumns(context: Context, messages: readonly Message[]): 
   return [
     ...columnIfUsed(context, messages, 'KEY', ({ message }) => message.key),
     ['LABELS', ({ message }) => message.tags],
-    ['BODY', (one) => cellText(context, bodyText(one))],
+    bodyColumn(context),
   ]
 }
+
+export const bodyColumn = (context: Context): Column<Stored> => ['BODY', (one) => cellText(context, bodyText(one))]
+
+export const contentFields = (one: Message): [string, Cell][] => [
+  ['Time', timeText(one.timestamp)],
+  ['Key', one.message.key],
+  ['De-duplication id', one.message.deduplication_id],
+  ['Labels', one.message.tags],
+  ['Attributes', toJson(one.message.attributes)],
+  ['Body', bodyText(one)],
+]
 
 export function columnIfUsed(
   context: Context,

@@ -242,6 +242,42 @@ export const suite: CliSuite = async (cli, report) => {
     ])
   })
 
+  await report.check('jobs are listed, found by their ids and retried, and control characters stay text', async () => {
+    const reason = `\x1b[2J${'the mail server is down; '.repeat(20)}\nat send()`
+    await queues('create cli-states')
+    const hold = async (body: string, ...outcome: string[]) => {
+      const id = (await cli.run(['queues', 'send', 'cli-states', body, '--ids'])).stdout.trim()
+      const { stdout: input } = await queues('receive cli-states --lock 1h --json')
+      if (outcome.length > 0) await cli.run(['queues', ...outcome, 'cli-states', '--reason', reason], { input })
+      return id
+    }
+    const running = await hold('\x1b]0;title\x07')
+    const failing = await hold(BODY, 'ack', '--fail', '--delay', '1h')
+    const dead = await hold('bad', 'reject')
+    await hold('other', 'ack', '--fail', '--delay', '1h')
+    await deadLetters('cli-states', 1)
+    const jobs = await cli.json<Row[]>('queues jobs cli-states')
+    assert.deepEqual(column(jobs, 'state'), ['running', 'retrying', 'retrying', 'dead'])
+    assert.deepEqual(column(jobs, 'last_error'), [undefined, reason, reason, reason])
+    const { stdout } = await queues('jobs cli-states')
+    assert.doesNotMatch(stdout, /[^\P{Cc}\n]/u)
+    for (const text of [running, BODY, JSON.stringify(reason).slice(1, -1)]) assert.ok(stdout.includes(text), text)
+    assert.match((await queues('jobs cli-states --state failing --max 1')).stderr, /Only the first 1 retrying/)
+    assert.match((await queues(`job cli-states ${failing}`)).stdout, /\ndefault +retrying +1 .*\\nat send\(\)\n$/)
+    await queues('job cli-states no/such', { exitCode: 5 })
+    await queues('retry cli-states', { exitCode: 2 })
+    const results = await cli.json<Row[]>(`queues retry cli-states ${failing} ${dead} ${running} none`, { exitCode: 1 })
+    assert.deepEqual(column(results, 'result'), ['retried', 'redriven', 'not_waiting', 'not_found'])
+    await queues('retry cli-states --all')
+    assert.deepEqual(column(await cli.json('queues jobs cli-states --state retrying'), 'next_at'), [
+      undefined,
+      undefined,
+    ])
+    await queues('pause cli-states')
+    assert.match((await queues('list')).stdout, /PAUSED\n(.*\n)*cli-states .* default\n/)
+    await queues('delete cli-states')
+  })
+
   await report.check('a dead letter shows its reason, and is moved back from a dead letter queue', async () => {
     await queues('create cli-source --max-attempts 1')
     await queues('send cli-source job')
