@@ -18,8 +18,9 @@ export interface Column<Row> {
    * number: right-aligned, and sorted from the largest. actions: at the right, with a hidden title. fill: takes the
    * remaining width and cuts its text to one line, or on a phone to three. narrow: as small as its content.
    * shrinks: has room for `length` monospace characters, but cuts its text if the column that fills needs the space.
+   * wraps: takes the remaining width, and shows its whole text.
    */
-  readonly kind?: 'number' | 'actions' | 'fill' | 'narrow' | 'shrinks'
+  readonly kind?: 'number' | 'actions' | 'fill' | 'narrow' | 'shrinks' | 'wraps'
   readonly length?: number
   /** For a first column whose values say nothing without the title, such as the numbers of partitions. */
   readonly needsTitle?: boolean

@@ -43,6 +43,10 @@ export interface MessageBrowserProps<Shown extends DecodedMessage> {
   actions?: ComponentChildren
   /** More columns, before the value. */
   columns?: readonly Column<Shown>[]
+  /** A column in place of the partition and the offset. */
+  idColumn?: Column<Shown>
+  /** In place of all the usual columns. One of them must link to `linkTo`. */
+  ownColumns?: readonly Column<Shown>[]
   /** Check boxes; the keys are from `messageId`. */
   selection?: { readonly keys: ReadonlySet<string>; onChange(keys: Set<string>): void }
   /** More content for the panel of a message. */
@@ -108,7 +112,7 @@ export function MessageBrowser<Shown extends DecodedMessage = DecodedMessage>(pr
         rowKey={messageId}
         selection={props.selection}
         onOpen={(message) => navigate(linkTo(message))}
-        columns={columnsOf(state.rows, partitionCount, props.columns ?? [])}
+        columns={props.ownColumns ?? columnsOf(state.rows, props)}
         empty={<NoMessages state={state} isNarrowed={isNarrowed(selection)} empty={props.empty} />}
         footer={state.hasMore && state.rows.length > 0 && !isLive && <MoreButton scanner={scanner} />}
       />
@@ -127,15 +131,14 @@ export function MessageBrowser<Shown extends DecodedMessage = DecodedMessage>(pr
   )
 }
 
-function linkTo(message: Message): string {
+export function linkTo(message: Message): string {
   const { path, query } = here.value
   return href(path, { ...Object.fromEntries(query), message: messageId(message) })
 }
 
 function columnsOf<Shown extends DecodedMessage>(
   rows: readonly Shown[],
-  partitionCount: number,
-  more: readonly Column<Shown>[],
+  { partitionCount, idColumn, columns: more = [] }: MessageBrowserProps<Shown>,
 ): (Column<Shown> | false)[] {
   const keys = shortKeys(rows.flatMap(({ key, key_decoded }) => (key ? lineOf(key, key_decoded, KEY_LENGTH).text : [])))
   return [
@@ -144,8 +147,8 @@ function columnsOf<Shown extends DecodedMessage>(
       kind: 'narrow',
       cell: ({ timestamp }) => <Time value={timestamp < 0 ? null : timestamp} millis />,
     },
-    partitionCount > 1 && { title: 'Partition', kind: 'number', cell: ({ partition }) => partition },
-    { title: 'Offset', kind: 'number', cell: ({ offset }) => offset },
+    !idColumn && partitionCount > 1 && { title: 'Partition', kind: 'number', cell: ({ partition }) => partition },
+    idColumn ?? { title: 'Offset', kind: 'number', cell: ({ offset }) => offset },
     { title: 'Size', kind: 'number', cell: ({ value }) => formatBytes(value?.size) },
     rows.some(({ key }) => key !== null) && {
       title: 'Key',

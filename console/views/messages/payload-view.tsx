@@ -14,7 +14,7 @@ import { FORMAT_LABELS, SCHEMA_LABELS } from './formats.tsx'
 import { bytesOf, errorOf, hexDump, indentJson, lineOf, plainTextOf, readableOf } from './payload.ts'
 
 /** Characters of text, or bytes of a hex dump. */
-const MAX_SHOWN = 64 * 1024
+export const MAX_SHOWN = 64 * 1024
 
 export interface PayloadLineProps {
   payload: Payload | null

@@ -1,4 +1,4 @@
-// Queues: their messages, groups, dead letters, locks and settings.
+// Queues: their messages, jobs, groups and settings.
 
 import type { Area } from '../../core/area.ts'
 import { listQueues, queueHref } from './queue.ts'

@@ -1,6 +1,5 @@
-// Cancels a message: the one that is open, or one whose id the user enters.
+// Cancels a message: the button in its panel, and the confirmation.
 
-import { useState } from 'preact/hooks'
 import { ID_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { Cancelled } from '../../../service/api/dms/queues/control.ts'
 import type { Message } from '../../../service/api/milena/messages/schemas.ts'
@@ -8,7 +7,6 @@ import { api } from '../../core/api.ts'
 import { setQuery } from '../../core/location.ts'
 import { Button } from '../../ui/button.tsx'
 import { FormDialog } from '../../ui/dialog.tsx'
-import { TextField } from '../../ui/fields.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { isKafkaMode, type Queue, queueUrl } from './queue.ts'
 
@@ -31,9 +29,9 @@ export function CancelButton({ queue, message }: { queue: Queue; message: Messag
 }
 
 export function CancelDialog(props: { queue: Queue; id: string; onDone(): void; onClose(): void }) {
-  const [id, setId] = useState(props.id)
+  const { id } = props
   const cancel = async () => {
-    const body = { ids: [id.trim()] }
+    const body = { ids: [id] }
     const { result } = (await api<Cancelled>('POST', queueUrl(props.queue, '/messages/cancel'), { body })).messages[0]!
     if (result !== 'cancelled') throw new Error(REFUSALS[result])
     toast('Cancelled the message')
@@ -41,7 +39,7 @@ export function CancelDialog(props: { queue: Queue; id: string; onDone(): void; 
   }
   return (
     <FormDialog
-      title="Cancel a message"
+      title="Cancel the message"
       description="No group will get it. This cannot be undone."
       submitLabel="Never deliver it"
       closeLabel="Keep it"
@@ -49,7 +47,7 @@ export function CancelDialog(props: { queue: Queue; id: string; onDone(): void; 
       onSubmit={cancel}
       onClose={props.onClose}
     >
-      <TextField label="Message id" required mono hint="As its send has returned it" value={id} onChange={setId} />
+      <p class="mono">{id}</p>
     </FormDialog>
   )
 }

@@ -12,20 +12,19 @@ import { useAction, useResource } from '../../core/resource.ts'
 import { canInProject } from '../../core/session.ts'
 import { Button, LinkButton } from '../../ui/button.tsx'
 import { ConfirmByName, FormDialog } from '../../ui/dialog.tsx'
-import { Badge } from '../../ui/display.tsx'
+import { Badge, Time } from '../../ui/display.tsx'
 import { Segmented } from '../../ui/fields.tsx'
 import { Row, Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, ErrorNotice, Notice } from '../../ui/states.tsx'
 import type { Column } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
-import { MessageBrowser } from '../messages/browser.tsx'
+import { linkTo, MessageBrowser } from '../messages/browser.tsx'
 import { messageId } from '../messages/message.ts'
 import { PayloadLine } from '../messages/payload-view.tsx'
 import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
-import { type Group, groupUrl, type Queue, type QueueProps, queueHref } from './queue.ts'
+import { attemptsText, BODY_LENGTH, JobError, JobSummary } from './job.tsx'
+import { type Group, groupUrl, type Queue, type QueueMessage, type QueueProps, queueHref } from './queue.ts'
 import { ReceivedLetters } from './received-letters.tsx'
-
-const REASON_LENGTH = 24
 
 const CAUSES: Readonly<Record<string, { label: string; title: string }>> = {
   failed: { label: 'Failed', title: 'A worker reported a failure on the last attempt' },
@@ -35,7 +34,7 @@ const CAUSES: Readonly<Record<string, { label: string; title: string }>> = {
   unknown: { label: 'Unknown', title: 'The leader changed before the cause was stored' },
 }
 
-type Letter = Message & { readonly origin: Origin; readonly state: 'waiting' | 'locked' }
+type Letter = QueueMessage & { readonly origin: Origin; readonly state: 'waiting' | 'locked' }
 
 type DeadLettersProps = QueueProps & { onSend(original: Message): void }
 
@@ -90,7 +89,7 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
       : { ...(cause === '' ? { all: true } : { cause }), before_offset: seen.endOffset }
     try {
       const outcome = await api<Outcome>('POST', `${url}/${operation}`, { body })
-      report(outcome, chosen?.length ?? seen.count)
+      reportOutcome(outcome, chosen?.length ?? seen.count)
       setKeys(new Set())
     } finally {
       setChangeCount((count) => count + 1)
@@ -114,7 +113,7 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
         disabled={counted + keys.size === 0}
         onClick={() => (keys.size > 0 ? redrive.run([...keys]) : confirm('redrive'))}
       >
-        {keys.size > 0 ? `Redrive ${keys.size} selected` : 'Redrive all'}
+        {keys.size > 0 ? `Retry ${keys.size} selected` : 'Retry all'}
       </Button>
     </>
   )
@@ -138,7 +137,7 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
     return (
       <Row>
         <Button kind="primary" icon="undo" onClick={run}>
-          Redrive to {group.name}
+          Retry in {group.name}
         </Button>
       </Row>
     )
@@ -186,7 +185,7 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
           name={`${queue.name}-${group.name}-dead-letters`}
           partitionCount={1}
           version={`${shownTotal}:${changeCount}`}
-          columns={columnsOf(queue)}
+          ownColumns={columnsOf(queue, (letter) => redrive.run([messageId(letter)]))}
           selection={{ keys, onChange: setKeys }}
           extra={redriveButton}
           onResend={onSend}
@@ -194,14 +193,9 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
         />
       )}
       {confirming === 'redrive' && (
-        <FormDialog
-          title="Redrive dead letters"
-          submitLabel="Redrive"
-          onSubmit={() => apply('resend', null)}
-          onClose={close}
-        >
+        <FormDialog title="Retry dead jobs" submitLabel="Retry" onSubmit={() => apply('resend', null)} onClose={close}>
           <p>
-            This sends {subject} back to the group {group.name}, with a new count of attempts. A search does not narrow
+            This redrives {subject} to the group {group.name}, with a new count of attempts. A search does not narrow
             it; select letters for that.
           </p>
         </FormDialog>
@@ -226,7 +220,7 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
 
 type Outcome = Partial<Resent & Discarded>
 
-function report({ resent, discarded, complete, too_large: tooLarge }: Outcome, expected: number): void {
+export function reportOutcome({ resent, discarded, complete, too_large: tooLarge }: Outcome, expected: number): void {
   const count = resent ?? discarded ?? 0
   const done = `${resent === undefined ? 'Discarded' : 'Redrove'} ${formatCount(count, 'dead letter')}`
   if (!complete) toast(`${done}. The time ran out; repeat it for the rest.`, 'warning')
@@ -250,20 +244,19 @@ function causeOptions(total: number, chosen: string, data: Causes | undefined) {
   ]
 }
 
-/** The opened letter has the whole reason among its headers. */
-const Reason = ({ text }: { text: string }) =>
-  text === '' ? null : (
-    <span title={text}>
-      <PayloadLine
-        payload={{ data: text, encoding: 'utf8', size: text.length, truncated: false }}
-        length={REASON_LENGTH}
-      />
-    </span>
-  )
-
-function columnsOf(queue: Queue): Column<Letter>[] {
-  const original = ({ partition, message_offset: offset }: Origin) => `${partition}:${offset}`
+function columnsOf(queue: Queue, retry: (letter: Letter) => unknown): Column<Letter>[] {
   return [
+    {
+      title: 'Job',
+      cell: (letter) => (
+        <JobSummary id={letter.message_id}>
+          <a href={linkTo(letter)} title="Open the dead letter">
+            <PayloadLine payload={letter.value} length={BODY_LENGTH} />
+          </a>
+        </JobSummary>
+      ),
+    },
+    { title: 'Last error', kind: 'wraps', cell: ({ origin }) => <JobError text={origin.reason} /> },
     {
       title: 'Cause',
       kind: 'narrow',
@@ -276,20 +269,15 @@ function columnsOf(queue: Queue): Column<Letter>[] {
         </>
       ),
     },
+    { title: 'Attempts', kind: 'number', cell: ({ origin }) => attemptsText(queue, origin.delivery_count) },
+    { title: 'Since', kind: 'narrow', cell: ({ timestamp }) => <Time value={timestamp} relative /> },
     {
-      title: 'Reason',
-      kind: 'shrinks',
-      length: REASON_LENGTH,
-      cell: ({ origin }) => <Reason text={origin.reason ?? ''} />,
-    },
-    { title: 'Attempts', kind: 'number', cell: ({ origin }) => origin.delivery_count },
-    {
-      title: 'Original',
-      kind: 'narrow',
-      cell: ({ origin }) => (
-        <a href={queueHref(queue, 'messages', { message: original(origin) })} title="Its fate in every group">
-          {original(origin)}
-        </a>
+      title: 'Actions',
+      kind: 'actions',
+      cell: (letter) => (
+        <Button small title="Redrives it, with a new count of attempts" onClick={() => retry(letter)}>
+          Retry
+        </Button>
       ),
     },
   ]

@@ -1,7 +1,6 @@
 // The messages that are not due yet, on a time line and as a list.
 
 import type { DueTimes } from '../../../service/api/dms/queues/inspect.ts'
-import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatCount, formatDuration } from '../../core/format.ts'
 import { useResource } from '../../core/resource.ts'
@@ -13,13 +12,14 @@ import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
 import type { Column } from '../../ui/table.tsx'
 import { MessageBrowser } from '../messages/browser.tsx'
 import { CancelButton } from './cancel.tsx'
-import { POLL_MS, type QueueProps, queueUrl } from './queue.ts'
+import { ID_COLUMN } from './job.tsx'
+import { POLL_MS, type QueueMessage, type QueueProps, queueUrl } from './queue.ts'
 
 const MINUTE_MS = 60_000
 const MIN_BARS = 30
 const MAX_BARS = 200
 
-type DelayedMessage = Message & { readonly due: number }
+type DelayedMessage = QueueMessage & { readonly due: number }
 
 const COLUMNS: readonly Column<DelayedMessage>[] = [
   { title: 'Due', kind: 'narrow', cell: ({ due }) => <Time value={due} relative /> },
@@ -45,6 +45,7 @@ export function Delayed({ queue, version }: QueueProps & { version: number }) {
               name={`${queue.name}-delayed`}
               partitionCount={queue.partition_count}
               {...{ version, empty }}
+              idColumn={ID_COLUMN}
               columns={COLUMNS}
               extra={(message) => <CancelButton {...{ queue, message }} />}
             />

@@ -11,13 +11,12 @@ import { Button } from '../../ui/button.tsx'
 import { ConfirmByName, FormDialog } from '../../ui/dialog.tsx'
 import { Badge, Time } from '../../ui/display.tsx'
 import { Checkbox, SelectField, TextField } from '../../ui/fields.tsx'
-import { Columns, Toolbar } from '../../ui/layout.tsx'
+import { Columns, Row, Toolbar } from '../../ui/layout.tsx'
 import { Menu } from '../../ui/menu.tsx'
-import { ErrorNotice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { NoGroups } from './group-choice.tsx'
-import { usePauseToggle } from './pause.tsx'
+import { PauseButton } from './pause.tsx'
 import {
   type Group,
   groupUrl,
@@ -43,7 +42,6 @@ export function Groups(props: QueueProps) {
   const { queue, groups, reload } = props
   const [dialog, setDialog] = useState<{ kind: 'reset' | 'delete'; group: Group } | null>(null)
   const [canUse, canChange] = [canInProject('user'), canInProject('full')]
-  const toggle = usePauseToggle(props)
   const close = () => setDialog(null)
   const remove = async (group: Group) => {
     await api('DELETE', groupUrl(queue, group))
@@ -56,12 +54,7 @@ export function Groups(props: QueueProps) {
       label={`Actions for ${group.name}`}
       items={[
         canUse && { label: 'Receive', icon: 'download', onSelect: () => navigate(tabOf('receive', group)) },
-        { label: 'Show locks', icon: 'lock', onSelect: () => navigate(tabOf('locks', group)) },
-        canUse && {
-          label: group.paused ? 'Resume' : 'Pause',
-          icon: group.paused ? 'play' : 'pause',
-          onSelect: () => toggle.run(group),
-        },
+        { label: 'Show jobs', icon: 'clock', onSelect: () => navigate(tabOf('running', group)) },
         canUse && { label: 'Reset position', icon: 'undo', onSelect: () => setDialog({ kind: 'reset', group }) },
         canChange && {
           label: 'Delete',
@@ -93,7 +86,6 @@ export function Groups(props: QueueProps) {
           </p>
         </Toolbar>
       )}
-      <ErrorNotice error={toggle.error} />
       <Table
         label="Groups"
         rows={groups}
@@ -117,7 +109,16 @@ export function Groups(props: QueueProps) {
             ),
           },
           { title: 'Expired', kind: 'number', cell: (group) => <ExpiredCount count={group.expired_messages} /> },
-          { title: 'Actions', kind: 'actions', cell: menu },
+          {
+            title: 'Actions',
+            kind: 'actions',
+            cell: (group) => (
+              <Row>
+                <PauseButton {...{ queue, group, reload }} />
+                {menu(group)}
+              </Row>
+            ),
+          },
         ]}
       />
       {canChange && queryParam('create') !== '' && <CreateGroupDialog {...props} />}

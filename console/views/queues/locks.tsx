@@ -7,11 +7,10 @@ import { pageLocally, useList } from '../../core/list.ts'
 import { useResource } from '../../core/resource.ts'
 import { canInProject } from '../../core/session.ts'
 import { Badge, Time } from '../../ui/display.tsx'
-import { Card, Toolbar } from '../../ui/layout.tsx'
+import { Card } from '../../ui/layout.tsx'
 import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
-import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
-import { type Group, groupUrl, POLL_MS, type Queue, type QueueProps, queueHref } from './queue.ts'
+import { type Group, groupUrl, POLL_MS, type Queue, queueHref } from './queue.ts'
 
 const BLOCKERS = {
   fifo_order: 'FIFO order: a key waits for its earlier messages',
@@ -26,20 +25,7 @@ type Window = GroupLocks['partitions'][number]
 /** The retries that are due first. */
 const MAX_SHOWN_RETRIES = 50
 
-export function Locks({ queue, groups }: QueueProps) {
-  const group = chosenGroup(groups)
-  if (group === undefined) return <NoGroups queue={queue} />
-  return (
-    <>
-      <Toolbar>
-        <GroupSelect {...{ groups, group }} />
-      </Toolbar>
-      <LockTables key={group.id} {...{ queue, group }} />
-    </>
-  )
-}
-
-function LockTables({ queue, group }: { queue: Queue; group: Group }) {
+export function Locks({ queue, group }: { queue: Queue; group: Group }) {
   const url = groupUrl(queue, group, '/locks')
   const list = useList()
   const described = useResource((signal) => api<GroupLocks>('GET', url, { signal }), [url], { pollMs: POLL_MS })

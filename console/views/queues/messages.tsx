@@ -12,9 +12,10 @@ import { MessageBrowser } from '../messages/browser.tsx'
 import { ImportDialog } from '../messages/import-dialog.tsx'
 import { CancelButton } from './cancel.tsx'
 import { Fate, type State, StateBadge } from './fate.tsx'
-import { groupUrl, type QueueProps, queueUrl } from './queue.ts'
+import { ID_COLUMN } from './job.tsx'
+import { groupUrl, type QueueMessage, type QueueProps, queueUrl } from './queue.ts'
 
-type OpenMessage = Message & { readonly state: State; readonly delivery_count: number }
+type OpenMessage = QueueMessage & { readonly state: State; readonly delivery_count: number }
 
 const GROUP_COLUMNS: readonly Column<OpenMessage>[] = [
   { title: 'State', kind: 'narrow', cell: ({ state }) => <StateBadge state={state} /> },
@@ -77,6 +78,7 @@ export function Messages(props: QueueProps & { version: number; onSend(original?
         name={queue.name}
         partitionCount={queue.partition_count}
         version={`${version}:${refreshCount}`}
+        idColumn={ID_COLUMN}
         columns={group ? GROUP_COLUMNS : []}
         extra={(message) => (
           <>

@@ -12,6 +12,7 @@ import { Page, Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { CreateQueueDialog } from './create-queue.tsx'
+import { PausedBadge } from './pause.tsx'
 import { listQueues, MODES, type Queue, queueHref } from './queue.ts'
 
 const POLL_MS = 5000
@@ -41,7 +42,9 @@ const COLUMNS: readonly Column<Queue>[] = [
     kind: 'fill',
     cell: (queue) => (
       <>
-        <a href={queueHref(queue)}>{queue.name}</a> <span class="muted">{queue.description}</span>
+        <a href={queueHref(queue)}>{queue.name}</a>{' '}
+        <PausedBadge names={queue.paused_groups} groupCount={queue.group_count} />{' '}
+        <span class="muted">{queue.description}</span>
       </>
     ),
   },

@@ -10,17 +10,18 @@ import { useResource } from '../../core/resource.ts'
 import { canInProject } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
 import { Badge, Stat, Stats } from '../../ui/display.tsx'
-import { Page, Tabs } from '../../ui/layout.tsx'
+import { Page, Row, Tabs } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
 import { CancelDialog } from './cancel.tsx'
 import { Connect } from './connect.tsx'
 import { DeadLetters } from './dead-letters.tsx'
 import { Delayed } from './delayed.tsx'
 import { Groups } from './groups.tsx'
+import { JobPanel, JobSearch } from './job-panel.tsx'
+import { JOB_VIEWS, Jobs, JobViews } from './jobs.tsx'
 import { Keys } from './keys.tsx'
-import { Locks } from './locks.tsx'
 import { Messages } from './messages.tsx'
-import { PausedGroups } from './pause.tsx'
+import { PauseButton, PausedBadge, PausedGroups } from './pause.tsx'
 import { Policies } from './policies.tsx'
 import { isId, isKafkaMode, loadGroups, loadQueue, MODES, POLL_MS, type QueueProps, queueHref } from './queue.ts'
 import { type Held, Receive } from './receive.tsx'
@@ -29,6 +30,8 @@ import { QueueSendDialog } from './send-dialog.tsx'
 import { QueueSettings } from './settings.tsx'
 
 const CRUMBS = [{ label: 'Queues', href: href('/queues') }]
+
+const showsJobs = (tab: string): boolean => JOB_VIEWS.some(({ value }) => value === tab)
 
 export function QueuePage({ params }: ViewProps) {
   const { queue: idOrName = '', tab = '' } = params
@@ -42,54 +45,58 @@ export function QueuePage({ params }: ViewProps) {
   )
   /** null: the dialog is closed. */
   const [sending, setSending] = useState<{ original?: Message } | null>(null)
-  const [isCancelling, setCancelling] = useState(false)
-  const [sendCount, setSendCount] = useState(0)
+  const [changeCount, setChangeCount] = useState(0)
   // Kept here, so that the messages stay in hand while the user looks at other tabs.
   const [held, setHeld] = useState<readonly Held[]>([])
-  const queue = resource.data?.queue
+  const { queue, groups = [] } = resource.data ?? {}
   const canUse = canInProject('user')
   // No policy denies the changing of policies, so somebody who has denied themselves the queue can undo that.
   const isLockedOut =
     resource.error instanceof ApiError && resource.error.status === 403 && isId(idOrName) && canInProject('full')
   const onSend = (original?: Message) => setSending({ original })
-  const onSent = () => {
-    setSendCount(sendCount + 1)
+  const onChange = () => {
+    setChangeCount((count) => count + 1)
     resource.reload()
-  }
-  const endCancelling = () => {
-    setCancelling(false)
-    setQuery({ cancel: null })
   }
 
   const content = (props: QueueProps, current: string) => {
-    if (current === 'messages' && canUse) return <Messages {...props} version={sendCount} onSend={onSend} />
+    if (current === 'messages' && canUse) return <Messages {...props} version={changeCount} onSend={onSend} />
     if (current === 'receive' && canUse) return <Receive {...props} held={held} setHeld={setHeld} />
     if (current === 'keys' && canUse) return <Keys {...props} />
     if (current === 'groups') return <Groups {...props} />
     if (current === 'dead-letters') return <DeadLetters {...props} onSend={onSend} />
-    if (current === 'locks') return <Locks {...props} />
-    if (current === 'delayed') return <Delayed {...props} version={sendCount} />
+    if (showsJobs(current)) return <Jobs {...props} view={current} version={changeCount} />
+    if (current === 'delayed') return <Delayed {...props} version={changeCount} />
     if (current === 'settings') return <QueueSettings {...props} />
     if (current === 'schedules') return <Schedules {...props} />
     if (current === 'connect') return <Connect {...props} />
     if (!['messages', 'receive', 'keys'].includes(current)) return <EmptyState icon="search" title="No such tab" />
     return <EmptyState icon="lock" title="Reading messages needs the role user" />
   }
-  const current = tab || (canUse ? 'messages' : 'groups')
+  // Links from earlier releases call the running jobs locks.
+  const current = tab === 'locks' ? 'running' : tab || (canUse ? 'messages' : 'groups')
   const actions = queue && canUse && (
     <>
-      {!isKafkaMode(queue.queue_mode) && <Button onClick={() => setCancelling(true)}>Cancel a message</Button>}
+      <JobSearch />
+      {groups.length === 1 && <PauseButton queue={queue} group={groups[0]!} reload={resource.reload} noun="queue" />}
       <Button kind="primary" icon="send" onClick={() => onSend()}>
         Send message
       </Button>
     </>
   )
+  const badges = queue && (
+    <>
+      <Badge>{MODES[queue.queue_mode].label}</Badge>
+      <PausedBadge names={groups.filter(({ paused }) => paused).map(({ name }) => name)} groupCount={groups.length} />
+    </>
+  )
+  const [jobId, cancelledId] = [queryParam('job'), queryParam('cancel')]
   return (
     <Page
       title={queue?.name ?? 'Queue'}
       crumbs={CRUMBS}
       description={queue?.description}
-      badges={queue && <Badge>{MODES[queue.queue_mode].label}</Badge>}
+      badges={badges}
       actions={actions}
     >
       <Loaded resource={resource}>
@@ -99,6 +106,11 @@ export function QueuePage({ params }: ViewProps) {
             <>
               <PausedGroups {...props} />
               <Summary {...props} current={current} />
+              {showsJobs(current) && (
+                <Row>
+                  <JobViews queue={data.queue} view={current} />
+                </Row>
+              )}
               {content(props, current)}
             </>
           )
@@ -106,10 +118,11 @@ export function QueuePage({ params }: ViewProps) {
       </Loaded>
       {isLockedOut && <Policies queue={{ id: idOrName }} onChange={resource.reload} />}
       {queue && sending && (
-        <QueueSendDialog queue={queue} original={sending.original} onSent={onSent} onClose={() => setSending(null)} />
+        <QueueSendDialog queue={queue} original={sending.original} onSent={onChange} onClose={() => setSending(null)} />
       )}
-      {queue && canUse && (isCancelling || queryParam('cancel') !== '') && (
-        <CancelDialog queue={queue} id={queryParam('cancel')} onDone={onSent} onClose={endCancelling} />
+      {queue && canUse && jobId !== '' && <JobPanel key={jobId} queue={queue} id={jobId} onChange={onChange} />}
+      {queue && canUse && cancelledId !== '' && (
+        <CancelDialog queue={queue} id={cancelledId} onDone={onChange} onClose={() => setQuery({ cancel: null })} />
       )}
     </Page>
   )
@@ -153,6 +166,7 @@ function Summary({ queue, groups, current }: QueueProps & { current: string }) {
             value={attempts === undefined && !isTarget ? 'Off' : formatNumber(isCounted ? dead : undefined)}
             tone={dead > 0 ? 'danger' : 'neutral'}
             hint={isTarget && dead === received ? 'from other queues' : limit}
+            href={queueHref(queue, 'dead-letters', { group: queryParam('group') })}
           />
         )}
         {expired + expiredLetters > 0 && (
@@ -171,10 +185,9 @@ function Summary({ queue, groups, current }: QueueProps & { current: string }) {
         label="Views of the queue"
         tabs={[
           canUse && tab('messages', 'Messages'),
+          { ...tab('running', 'Jobs'), isCurrent: showsJobs(current) },
           canUse && tab('receive', 'Receive'),
           tab('groups', 'Groups', groups.length),
-          !isKafka && tab('dead-letters', 'Dead letters', dead),
-          tab('locks', 'Locks'),
           canUse && queue.fair === true && tab('keys', 'Keys'),
           !isKafka && tab('delayed', 'Delayed', queue.delayed_messages),
           tab('schedules', 'Schedules'),

@@ -3,6 +3,7 @@
 import { LABEL_PATTERN, MAX_LABELS } from '../../../protocol/records/queue-headers.ts'
 import type { ShownGroup } from '../../../service/api/dms/queues/groups.ts'
 import type { ShownQueue } from '../../../service/api/dms/queues/queues.ts'
+import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api, inProject } from '../../core/api.ts'
 import { ApiError, path, type Query } from '../../core/http.ts'
 import { href } from '../../core/location.ts'
@@ -30,6 +31,9 @@ export type Queue = ShownQueue & Required<Pick<ShownQueue, AlwaysShown | 'dedupl
 
 export type Group = ShownGroup
 
+/** As a search shows it. A node of release 0.7 sends no id. */
+export type QueueMessage = Message & { readonly message_id?: string }
+
 /** What every tab of a queue's page gets. */
 export interface QueueProps {
   readonly queue: Queue
@@ -40,7 +44,8 @@ export interface QueueProps {
 
 export const queueUrl = ({ id }: Pick<Queue, 'id'>, rest = ''): string => inProject(path`/queues/${id}` + rest)
 
-export const groupUrl = (queue: Queue, { id }: Group, rest = ''): string => queueUrl(queue, path`/groups/${id}` + rest)
+export const groupUrl = (queue: Queue, { id }: Pick<Group, 'id'>, rest = ''): string =>
+  queueUrl(queue, path`/groups/${id}` + rest)
 
 export const queueHref = ({ id }: Pick<Queue, 'id'>, tab = '', query?: Query): string =>
   href(tab === '' ? path`/queues/${id}` : path`/queues/${id}/${tab}`, query)

@@ -8,8 +8,9 @@ import { Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, Notice } from '../../ui/states.tsx'
 import { MessageBrowser } from '../messages/browser.tsx'
 import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
+import { ID_COLUMN } from './job.tsx'
 import { MoveDialog, MoveTasks } from './move-tasks.tsx'
-import { groupUrl, type QueueProps } from './queue.ts'
+import { groupUrl, type QueueMessage, type QueueProps } from './queue.ts'
 
 export function ReceivedLetters({ queue, groups, reload, onSend }: QueueProps & { onSend(original: Message): void }) {
   const [isMoving, setMoving] = useState(false)
@@ -27,11 +28,12 @@ export function ReceivedLetters({ queue, groups, reload, onSend }: QueueProps & 
         {groups.length > 1 && <GroupSelect {...{ groups, group }} />}
         <span class="muted">This is a dead letter queue. It holds the messages that have failed in other queues.</span>
       </Toolbar>
-      <MessageBrowser
+      <MessageBrowser<QueueMessage>
         url={groupUrl(queue, group, '/messages')}
         name={queue.name}
         partitionCount={queue.partition_count}
         version={group.available_messages}
+        idColumn={ID_COLUMN}
         onResend={onSend}
         empty={<EmptyState icon="success" title="No dead letters are waiting" />}
       />

@@ -24,16 +24,16 @@ export const flow: Flow = async ({ broker, visit, step }) => {
   const admin = await visit('admin', '/queues/letters-own/dead-letters')
   const { page } = admin
 
-  await step('a long key and a long reason leave room for the body, and the row opens the letter', async () => {
+  await step('a long reason leaves room for the body, and the row opens the letter', async () => {
     await admin.sees('parcel')
     await admin.inspect('long-key')
     const table = page.getByRole('table', { name: 'Messages' })
     assert.ok(await table.evaluate((one) => one.offsetWidth <= one.parentElement.clientWidth + 1))
-    assert.ok((await table.locator('td.fill').boundingBox())!.width >= 200)
+    assert.ok((await table.locator('td.first').boundingBox())!.width >= 200)
     await table.getByRole('checkbox').last().check()
     assert.doesNotMatch(page.url(), /message=/)
     await table.getByText('Failed').click()
-    await page.getByRole('button', { name: 'Redrive to workers' }).click()
+    await page.getByRole('button', { name: 'Retry in workers' }).click()
     await admin.sees('No dead letters in workers')
   })
 

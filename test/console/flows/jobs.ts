@@ -14,8 +14,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
   const tab = (name: string) => page.getByLabel('Views of the queue').getByRole('link', { name }).click()
 
   await step('pauses a group, says so on every tab, and resumes it', async () => {
-    await click('Actions for workers')
-    await page.getByRole('menuitem', { name: 'Pause' }).click()
+    await click('Pause')
     await admin.sees('The group workers is paused')
     assert.equal((await broker.rest('GET', `${url}/groups`)).groups[0].paused, true)
     await admin.inspect('paused')
@@ -34,12 +33,14 @@ export const flow: Flow = async ({ broker, visit, step }) => {
   })
 
   await step('cancels one message by its id, and a delayed one from its panel', async () => {
-    await click('Cancel a message')
-    await page.getByLabel('Message id').fill('unknown')
+    await admin.open(`/queues/${id}/receive?cancel=unknown`)
     await click('Never deliver it')
     await admin.sees('No waiting or recent message has this id')
     await admin.inspect('cancel')
-    await page.getByLabel('Message id').fill(sent.messages[0].id)
+    await click('Keep it')
+    await page.getByLabel('Find a job by its id').fill(sent.messages[0].id)
+    await page.keyboard.press('Enter')
+    await click('Cancel this job')
     await click('Never deliver it')
     await admin.sees('Cancelled the message')
     await tab('Delayed')

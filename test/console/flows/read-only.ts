@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { createTopic } from '../../../client/admin/topics.ts'
 import type { Flow } from '../flow.ts'
 
-const CHANGES = /^(Create|Delete|Add|Send|Import|Edit|Reset|Redrive|Rebalance|Drain|Save)\b/
+const CHANGES = /^(Create|Delete|Add|Send|Import|Edit|Reset|Retry|Rebalance|Drain|Save)\b/
 /** Users manage their own access keys, whatever their role. */
 const OWN_PAGES = ['#/access-keys']
 
