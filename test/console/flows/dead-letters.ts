@@ -42,6 +42,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await page.locator('.problem').getByRole('link', { name: 'letters-target' }).first().click()
     await admin.sees('parcel')
     await admin.inspect('received')
+    assert.ok((await page.locator('td.fill').first().boundingBox())!.width >= 200, 'the key leaves room for the body')
     await page.getByRole('button', { name: 'Move all back' }).click()
     await page.getByRole('dialog').getByRole('button', { name: 'Move', exact: true }).click()
     await admin.sees('No dead letters are waiting')

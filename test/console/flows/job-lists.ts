@@ -10,6 +10,7 @@ const LARGE_NUMBER = '12345678901234567890'
 const ERROR = `Error: 451 4.7.1 <img src=x onerror=alert(1)> is greylisted, try again later
     at SMTPConnection._formatError (/srv/mailer/node_modules/smtp/lib/connection.js:790:19)
     at async sendInvoice (/srv/mailer/src/jobs/send-invoice.ts:42:5)`
+const HTML = '<p>Thank you</p>'.repeat(200)
 /** One more than a page holds. */
 const FAILING_COUNT = 21
 
@@ -20,7 +21,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
   const run = async (count: number, outcome?: object): Promise<string[]> => {
     const ids: string[] = []
     for (let index = 0; index < count; index++) {
-      const body = `{"invoice":${LARGE_NUMBER},"to":"customer-${index}@example.com","html":"${'<p>Thank you</p>'.repeat(200)}"}`
+      const body = `{"invoice":${LARGE_NUMBER},"to":"customer-${index}@example.com","html":"${HTML}"}`
       await broker.rest('POST', `${PATH}/messages/import`, { value: body })
       const [job] = await broker.rest('GET', `${PATH}/groups/workers/messages?time_wait=30&ack_wait=300`)
       ids.push(job.message_id)

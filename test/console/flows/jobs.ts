@@ -19,7 +19,8 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     assert.equal((await broker.rest('GET', `${url}/groups`)).groups[0].paused, true)
     await admin.inspect('paused')
     await tab('Receive')
-    await click('Resume')
+    await page.locator('.notice').getByRole('button', { name: 'Resume' }).click()
+    await admin.sees('You hold no messages')
     await admin.sees('Resumed the group workers')
   })
 
