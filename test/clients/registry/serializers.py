@@ -4,8 +4,10 @@ import json
 import sys
 
 from checks import check, equal, raises
-from confluent_kafka import Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, NewTopic
 from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient, header_schema_id_serializer
+from confluent_kafka.schema_registry import record_subject_name_strategy, topic_record_subject_name_strategy
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.error import SchemaRegistryError
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
@@ -133,6 +135,74 @@ def _():
     Order = message_class("TYPE_STRING")
     serializer = ProtobufSerializer(Order, registry())
     equal(raises(SchemaRegistryError, lambda: serializer(Order(id="x"), context("proto"))).http_status_code, 409)
+
+
+admin = AdminClient({"bootstrap.servers": bootstrap})
+idempotent = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True})
+Order = message_class("TYPE_INT32")
+USER = json.dumps({"title": "User", "type": "object", "properties": {"name": {"type": "string"}}})
+FORMATS = {
+    "Avro": (lambda conf: AvroSerializer(registry(), avro("Note", NOTE), conf=conf), {"note": "a teapot"}),
+    "JSON": (lambda conf: JSONSerializer(USER, registry(), conf=conf), {"name": "Ada"}),
+    "Protobuf": (lambda conf: ProtobufSerializer(Order, registry(), conf), Order(id=7, tags={"a": "b"})),
+}
+STRATEGIES = {
+    "TopicNameStrategy": {},
+    "RecordNameStrategy": {"subject.name.strategy": record_subject_name_strategy},
+    "TopicRecordNameStrategy": {"subject.name.strategy": topic_record_subject_name_strategy},
+}
+
+
+def create_validated(topic, strategy="TopicNameStrategy"):
+    """On the node that is only a broker. The schemas are registered at the other one."""
+    config = {"milena.value.content.validation": "true", "confluent.value.subject.name.strategy": strategy}
+    admin.create_topics([NewTopic(topic, 1, replica_assignment=[[2]], config=config)])[topic].result(120)
+
+
+def errors_of(topic, *values, headers=None):
+    """Each value gets a batch of its own."""
+    errors = []
+    for value in values:
+        idempotent.produce(topic, value, headers=headers, on_delivery=lambda error, _: errors.append(error))
+        equal(idempotent.flush(120), 0)
+    return errors
+
+
+for name, (serializer_with, value) in FORMATS.items():
+
+    @check(f"{name}: a validated topic refuses a wrong subject, a plain string and a damaged payload, and goes on")
+    def _():
+        topic = f"valid-{name}"
+        create_validated(topic)
+        good = serializer_with({})(value, context(topic))
+        foreign = AvroSerializer(registry(), avro("Foreign", ID))({"id": 1}, context("foreign"))
+        errors = errors_of(topic, good, foreign, b"plain", good[:-1], None, good)
+        refused = KafkaError.INVALID_RECORD
+        equal([error and error.code() for error in errors], [None, refused, refused, refused, None, None])
+
+    @check(f"{name}: each strategy is validated, with the id in the prefix and with a GUID in a header")
+    def _():
+        for strategy, conf in STRATEGIES.items():
+            topic = f"{strategy}-{name}"
+            create_validated(topic, strategy)
+            for place in [{}, {"schema.id.serializer": header_schema_id_serializer}]:
+                sent = context(topic, [])
+                data = serializer_with({**conf, **place})(value, sent)
+                equal(errors_of(topic, data, headers=sent.headers), [None])
+
+
+@check("an idempotent producer loses and repeats nothing when batches in flight are refused")
+def _():
+    create_validated("in-flight")
+    serializer = AvroSerializer(registry(), avro("Order", ID))
+    eager = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True, "batch.num.messages": 1})
+    offsets = {}
+    for index in range(40):
+        value = b"plain" if index % 10 == 0 else serializer({"id": index}, context("in-flight"))
+        report = lambda error, message, index=index: offsets.update({index: None if error else message.offset()})
+        eager.produce("in-flight", value, on_delivery=report)
+    equal(eager.flush(120), 0)
+    equal([offsets[index] for index in range(40)], [None if i % 10 == 0 else i - 1 - i // 10 for i in range(40)])
 
 
 @check("the client's calls for configs, modes and deletion, and a wrong password")

@@ -21,6 +21,7 @@ import { health, repairs } from './repairs.ts'
 import { oneController, secured } from './secured.ts'
 import { securing } from './securing.ts'
 import { Site } from './site.ts'
+import { validation, validationBesideRelease } from './validation.ts'
 import { versions } from './versions.ts'
 
 const SUITES = {
@@ -54,6 +55,8 @@ const SUITES = {
   instances,
   restore,
   restoreDynamic: (site: Site) => restore(site, serversOf(site, [1, 2, 3])),
+  validation,
+  validationBesideRelease,
   fullDisk,
 }
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { path: { type: 'boolean' } } })
