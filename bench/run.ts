@@ -36,6 +36,8 @@ npm run bench -- backup-stalls       how long a restore point holds requests
 npm run bench -- mirror …            a mirror beside MirrorMaker 2, and with 1,000 partitions: --rounds N --scale X
 npm run bench -- validation …        the CPU time to validate a batch; --against DIR: beside another checkout
 npm run bench -- registry            look-ups by id beside a bare node:http server, and the load of 10,000 schemas
+npm run bench -- schemas …           topics that validate ids or content, beside others: --rounds N --seconds N
+                                     --against DIR: a topic without validation, beside another checkout
 npm run bench -- instances           from the request for a dedicated instance to its first acknowledged record
 npm run bench -- growth [PATTERN …]  CPU and memory at N and 10 N, of workloads and of each request array: --scale X
 npm run bench -- limits              what the machine itself can do
@@ -157,6 +159,7 @@ async function main(words: readonly string[]): Promise<void> {
   else if (command === 'sqs') await (await import('./queues/sqs.ts')).sqs(args)
   else if (command === 'validation') await (await import('./validation.ts')).validation(args)
   else if (command === 'registry') await (await import('./registry.ts')).registry()
+  else if (command === 'schemas') await (await import('./schemas.ts')).schemas(args)
   else if (command === 'instances') await (await import('./instances.ts')).instances()
   else if (command === 'growth') await (await import('./growth/run.ts')).growth(args)
   else if (command === 'limits') await (await import('./limits.ts')).limits()

@@ -23,6 +23,8 @@ export interface ProduceOptions {
   readonly seconds: number
   readonly maxBytes: number
   readonly tls?: TlsTarget | undefined
+  /** Is sent in place of the usual batch. It has as many records as that would. */
+  readonly batch?: Uint8Array
 }
 
 export const usual = { codec: 'none', shape: 'one partition', inFlight: 5, seconds: 8, maxBytes: 1.5e9 } as const
@@ -31,7 +33,7 @@ export const usual = { codec: 'none', shape: 'one partition', inFlight: 5, secon
 export async function produce(bootstrap: string | readonly string[], options: ProduceOptions): Promise<Load> {
   const { recordSize, batchSize, codec, shape, partitions, connections } = options
   const count = recordsPerBatch(batchSize, recordSize)
-  const records = readyBatch({ recordSize, count, codec })
+  const records = options.batch ?? readyBatch({ recordSize, count, codec })
   const latencies = new Latencies()
   const batchesPerRequest = shape === 'each partition' ? partitions / connections : 1
   const budget = { requests: options.maxBytes / (count * recordSize * batchesPerRequest) }
