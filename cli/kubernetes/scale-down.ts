@@ -23,6 +23,8 @@ export interface Scale {
 
 /** A topic that is created during a drain can get replicas on a leaving broker, which takes a further round. */
 const MAX_DRAIN_ROUNDS = 5
+/** Fewer pods could not hold the replicas of the internal topics either. */
+const MIN_VOTERS = 3
 const STOP_LIMIT_MS = 600_000
 /** Long enough for a failover during a rolling update. */
 const REACH_LIMIT_MS = 30_000
@@ -40,15 +42,18 @@ export async function drainLeaving(context: Context, scale: Scale): Promise<void
   if (current <= scale.replicas) return context.output.note('No broker is leaving.')
   const client = await context.kafka()
   const ids = await leavingIds(client, scale)
-  if (hasVoters) await refuseVoters(client, ids)
+  if (hasVoters) await refuseVoters(client, scale, ids)
   await drainAll(context, scale, ids)
 }
 
 /** A voter whose pod is gone would still count for the majority. */
-async function refuseVoters(client: KafkaClient, leaving: readonly number[]): Promise<void> {
+async function refuseVoters(client: KafkaClient, { replicas }: Scale, leaving: readonly number[]): Promise<void> {
   const ids = (await describeVoters(client)).map(({ id }) => id).filter((id) => leaving.includes(id))
   if (ids.length === 0) return
-  const hint = 'Remove each of them with milena cluster voters remove, and upgrade again.'
+  const hint =
+    replicas < MIN_VOTERS
+      ? `A cluster of voters keeps at least ${MIN_VOTERS} pods.`
+      : 'Remove each of them with milena cluster voters remove, and upgrade again.'
   throw new CommandFailure(`these voters would stop for good: ${ids.join(', ')}`, ExitCode.FAILED, hint)
 }
 

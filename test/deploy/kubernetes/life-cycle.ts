@@ -130,7 +130,7 @@ if (!isOnEtcd) {
   await step('the fourth pod observes, and is not scaled away while it has been made a voter', async () => {
     await release.untilVoters([0, 1, 2])
     await release.milena(['cluster', 'voters', 'add', '3', '--yes'])
-    expect(await release.refusedUpgrade('replicas=3'), /voters would stop for good: 3/)
+    expect(await release.refusedUpgrade('replicas=3'), /voters would stop for good: 3/, /voters remove/)
     await release.milena(['cluster', 'voters', 'remove', '3', '--yes'])
     await release.untilVoters([0, 1, 2])
   })
@@ -147,7 +147,7 @@ await step('scaling down drains the broker first, and unregisters it afterwards'
 
 await step('scaling below three is refused, and stops no broker', async () => {
   if (isOnEtcd) expect(await release.refusedUpgrade('replicas=2'), /no broker can replace 2/)
-  else expect(await release.refusedUpgrade('replicas=1'), /voters would stop for good: 1, 2/)
+  else expect(await release.refusedUpgrade('replicas=1'), /voters would stop for good: 1, 2/, /at least 3 pods/)
   assert.equal((await plane.get('default', 'statefulsets', 'milena')).spec.replicas, 3)
   await release.untilHealthy([0, 1, 2])
 })
