@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { examineProblems } from '../../../cli/doctor/problems.ts'
+import { setGroupOffsets } from '../../../client/admin/group-offsets.ts'
 import { callMirrors } from '../../../client/admin/mirrors.ts'
 import { deleteTopic } from '../../../client/admin/topics.ts'
 import { Mirrored } from './mirrored.ts'
@@ -45,6 +46,22 @@ t.test('forgotten producers: a write to the source after the promotion raises an
   t.same(await target.range('orders'), [0, 4])
   world.sourceNode.kill()
   t.same(await alarms(world), [], 'the source may be switched off')
+})
+
+t.test('a group whose offsets a mirror keeps is not stalled before the promotion', async (t) => {
+  const world = await Mirrored.with({ properties })
+  await world.source.create('orders')
+  await world.source.produce('orders', ['read', 'unread'])
+  await world.source.run(setGroupOffsets, { id: 'billing', type: 'classic' }, [
+    { topic: 'orders', partition: 0, offset: 1n },
+  ])
+  await world.mirror()
+  await world.caughtUp()
+  await world.simulation.run(120_000)
+  t.match(await world.target.run(examineProblems, [1], true), [{ status: 'ok' }])
+  await world.promote()
+  await world.simulation.run(90_000)
+  t.same(await listed(world), ['group_stalled'])
 })
 
 t.test('failback: the cut shows what only the old source has, and a fresh topic there takes the copy', async (t) => {
