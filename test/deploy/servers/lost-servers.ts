@@ -30,7 +30,7 @@ export async function loseAllServers(site: Site, load: Load, hosts: readonly str
     await asAdmin('milena backups take')
     await Promise.all(old.map(([, server]) => server.powerOff()))
     for (const host of hosts) await fleet.add(host)
-    await refused(`restore prod${names} --point 1`, /has no restore point 1;/)
+    await refused(`restore prod${names} --point 999999`, /has no restore point 999999;/)
   })
 
   await step('one command restores the records, the logins, the ACLs and the offsets', async () => {

@@ -85,10 +85,10 @@ await step('a voter gets another name and address', async () => {
 
 await step('a voter is removed, and the observer takes its place', async () => {
   await withoutRestarts(LAST_HOSTS, () => job('Removing a node', LAST_HOSTS))
-  assert.equal(
-    await on(mq(1), 'systemctl is-active milena || systemctl is-enabled milena || true'),
-    'inactive\ndisabled',
-  )
+  await site.report.check('the removed node has stopped cleanly, and for good', async () => {
+    const state = await on(mq(1), 'systemctl is-active milena || systemctl is-enabled milena || true')
+    assert.equal(state, 'inactive\ndisabled', await on(mq(1), 'journalctl -o cat -n 60 -u milena'))
+  })
   await fleet.get(mq(1)).powerOff()
   await retried(() => asAdmin('milena queues list'))
 })
