@@ -9,6 +9,8 @@
 #
 # To choose the console's password, export KAFKA_MILENA_SERVICE_ADMIN_PASSWORD before the first start. Otherwise one node
 # generates it, logs that it has, and keeps it in its file data/milena-admin-password.
+#
+# The volumes of release 0.6 or earlier need one command: "With the Compose file" in docs/guides/etcd.md.
 name: milena-cluster
 
 x-node: &node
@@ -40,16 +42,6 @@ services:
       KAFKA_ADVERTISED_LISTENERS: DOCKER://milena1:19092,HOST://localhost:9092
     ports: ["127.0.0.1:9092:9092", "127.0.0.1:9292:9292"]
     volumes: ["milena1:/var/lib/milena"]
-    # Up to release 0.6, this file had a separate etcd. With the volumes of such a cluster, the voters take the metadata
-    # from the nodes' copies (docs/reference/image.md). A new cluster does not need this command.
-    command:
-      - sh
-      - -c
-      - |
-        (while [ -e data/milena-etcd ] && [ ! -e data/milena-voters ]; do
-          sleep 3; milena metadata recover --yes && break
-        done) &
-        exec milena-entrypoint
 
   milena2:
     <<: *node

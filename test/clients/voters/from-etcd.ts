@@ -20,7 +20,7 @@ import { type Site, sparePort, WAIT } from './site.ts'
 const PASSWORD = 'Admin-secret-1'
 const WAITS = /has yet to come from the separate etcd: run milena cluster move-from-etcd/
 
-/** The steps that both suites share. `etcdSettings` say how a node reaches the separate etcd. */
+/** The steps that the suites share. `etcdSettings` say how a node reaches the separate etcd. */
 function stepsOf(site: Site, etcdSettings: () => object) {
   const old = (id: number) => ({
     'process.roles': undefined,
@@ -238,6 +238,25 @@ export const fromSecuredEtcd = (site: Site) => {
       for (const id of [1, 2, 3]) site.wipe(id, 'milena-quorum')
       await Promise.all([1, 2, 3].map((id) => site.launch(id).printed(/the voters lack metadata/, WAIT.limitMs)))
       expect(await move(1, oldFile()), /sealed for a move to other voters/)
+    },
+  }
+}
+
+export const fromLostEtcd = (site: Site) => {
+  let etcd: RealEtcd
+  const { startOnEtcd, startWaiting } = stepsOf(site, () => ({ 'milena.etcd.endpoints': etcd.endpoints }))
+  return {
+    "without their etcd, the nodes' copies bring the metadata to the voters": async () => {
+      etcd = await RealEtcd.start()
+      site.cleanUps.push(() => etcd.stop())
+      await startOnEtcd(1, 2, 3)
+      await site.write('before')
+      await site.stop('SIGTERM', 1, 2, 3)
+      await etcd.killAll()
+      await startWaiting(1, 2, 3)
+      expect(await site.command(['metadata', 'recover', site.file(2), '--yes']), /Recovered the metadata/)
+      await site.ready(1, 2, 3)
+      await site.checkWhole()
     },
   }
 }

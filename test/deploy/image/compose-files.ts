@@ -129,13 +129,14 @@ export async function earlierVolumes({ report, createProject }: Context): Promis
     const created = await inEarlierNode('milena instances create shop --storage 3 --brokers 3 --auto-create-topics')
     const [instance] = /milena\d:\d+/.exec(created) ?? assert.fail(created)
     await inEarlierNode(`echo kept | milena produce letters -b ${instance}`)
-    await earlier.compose('stop')
 
-    await project.up(...NODES)
+    await project.start(...NODES)
+    await retried(() => inNode('milena cluster move-from-etcd --etcd http://etcd1:2379'))
+    for (const name of NODES) await project.healthy(name)
+    await earlier.compose('rm', '--stop', '--force', ...MEMBERS)
     await produce(host, 'after')
     await expectRecords(host, ['before', 'after'])
     await retried(async () => assert.equal(await logIn(9293, PASSWORD), 201))
     await retried(async () => expect(await inNode(`milena consume letters --until end -b ${instance}`), /kept/))
-    await inNode('milena metadata confirm --yes -b milena2:19092')
   })
 }
