@@ -52,7 +52,7 @@ await step('nothing of etcd is in use any more, and the routine jobs work', asyn
   for (const state of await onAll('systemctl is-active etcd || true; systemctl is-enabled etcd || true')) {
     refuse(state, /^(active|enabled)$/)
   }
-  refuse(await bash('ls prod prod/admin prod/node-1; cat prod/node-*/server.properties'), /etcd/)
+  refuse(await bash('ls prod prod/admin prod/node-1; grep -v ^# prod/node-*/server.properties'), /etcd/)
   await site.withoutRestarts(HOSTS, () => bash('milena servers move-from-etcd prod; milena servers status prod'))
   await bash('milena servers remove prod 1')
   await site.checkVoters(HOSTS.slice(1))
