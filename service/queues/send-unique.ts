@@ -1,10 +1,10 @@
-// Sends messages with de-duplication ids or a request id to one partition of a queue, through broker/delivery/deduplication.
+// Sends messages with de-duplication ids or a request id to one partition, through broker/delivery/deduplication.
 
 import { fingerprintOf, type UniqueOutcome } from '../../broker/api/service-port.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { encodeHeaders } from '../../protocol/records/headers.ts'
 import { ID_HEADER } from '../../protocol/records/queue-headers.ts'
-import { invalid, throttled, unavailable } from '../errors.ts'
+import { throttled, unavailable } from '../errors.ts'
 import { newUuid } from '../uuid.ts'
 import type { QueueContext } from './context.ts'
 import { isKafkaMode, type Queue } from './definition.ts'
@@ -48,12 +48,6 @@ export async function sendUnique(
     const isDuplicate = outcome.isDuplicate && messages[at]!.deduplicationId !== undefined
     return { failure: null, id: outcome.messageId, partition: index, offset: outcome.offset, isDuplicate }
   })
-}
-
-/** After the window, the leader would not recognize the repeat, and would store its messages again. */
-export function checkRequestAge(queue: Queue, ageMs: number): void {
-  if (ageMs < settingsOf(queue).deduplicationWindowMs) return
-  throw invalid("The messages may be stored already, and the queue's deduplication_window is too short to tell.")
 }
 
 function failureOf({ errorCode, errorMessage }: UniqueOutcome) {

@@ -85,7 +85,7 @@ await t.test('a request id', async (t) => {
     await send(queue, request)
     await cluster.nodes.simulation.run(2000)
     const late = await cluster.call('POST', `${queue}/messages`, { ...request, request_age: 2000 })
-    t.strictSame(failure(late), [400, 10540001])
+    t.strictSame(failure(late), [409, 10540001])
     t.strictSame(await drain(cluster, group), ['a'])
   })
 })

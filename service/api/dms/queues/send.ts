@@ -4,15 +4,15 @@ import { type Static, Type } from 'typebox'
 import type { JsonSource } from '../../../../client/records/json-source.ts'
 import { MAX_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
 import { invalid } from '../../../errors.ts'
-import { commonErrors, DMS_ERROR } from '../../../http/failure.ts'
+import { ApiFailure, commonErrors, DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, RawJson } from '../../../http/json-response.ts'
 import { failsWith, type Route, route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
+import type { Queue } from '../../../queues/definition.ts'
 import { MAX_DEDUPLICATION_ID_LENGTH, MAX_KEY_LENGTH, toRecord } from '../../../queues/message-format.ts'
 import type { Outgoing } from '../../../queues/outgoing.ts'
 import { send } from '../../../queues/send.ts'
-import { checkRequestAge } from '../../../queues/send-unique.ts'
-import { MAX_MESSAGE_SIZE } from '../../../queues/settings.ts'
+import { MAX_MESSAGE_SIZE, settingsOf } from '../../../queues/settings.ts'
 import { newMessageId } from '../../../uuid.ts'
 import { givenDelayMs } from '../../given-delay.ts'
 import { queueErrors } from './errors.ts'
@@ -65,7 +65,7 @@ const SendRequest = Type.Object({
   request_age: Type.Optional(
     Type.Integer({
       minimum: 0,
-      description: 'Milliseconds since the first attempt. A repeat after the de-duplication window is refused',
+      description: 'Milliseconds since the first attempt. A repeat after the de-duplication window gets a 409',
     }),
   ),
 })
@@ -111,6 +111,13 @@ export const sendRoute = (context: QueueContext): Route =>
       return jsonResponse(201, new RawJson(JSON.stringify({ messages: results })))
     },
   })
+
+/** After the window, the leader would not recognize the repeat, and would store its messages again. */
+function checkRequestAge(queue: Queue, ageMs: number): void {
+  if (ageMs < settingsOf(queue).deduplicationWindowMs) return
+  const message = "The messages may be stored already, and the queue's deduplication_window is too short to tell."
+  throw new ApiFailure(409, DMS_ERROR.invalidField, message)
+}
 
 function toOutgoing(
   message: Static<typeof Message>,
