@@ -29,6 +29,7 @@ npm run bench -- starved …           false fencings of both clusters beside bu
 npm run bench -- queues [CASE …]     queues over REST and the wire: bench/queues/cases.ts lists them; --scale X
 npm run bench -- sqs …               SQS beside the REST API and ElasticMQ: --rounds N --seconds N --workers N
                                      --against DIR: beside another checkout instead of ElasticMQ
+npm run bench -- jobs …              milena/jobs beside BullMQ on Redis: --rounds N --jobs N
 npm run bench -- tiering …           tiered storage against SeaweedFS: --rounds N --batches N
 npm run bench -- backups             what backups lose and cost, in virtual time
 npm run bench -- backup-growth       their requests and bytes with 1,200 partitions and 2,000 points
@@ -157,6 +158,7 @@ async function main(words: readonly string[]): Promise<void> {
   else if (command === 'starved') await (await import('./cluster/starved.ts')).starved(args)
   else if (command === 'queues') await (await import('./queues/run.ts')).queues(args)
   else if (command === 'sqs') await (await import('./queues/sqs.ts')).sqs(args)
+  else if (command === 'jobs') await (await import('./jobs/run.ts')).jobs(args)
   else if (command === 'validation') await (await import('./validation.ts')).validation(args)
   else if (command === 'registry') await (await import('./registry.ts')).registry()
   else if (command === 'schemas') await (await import('./schemas.ts')).schemas(args)
