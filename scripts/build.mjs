@@ -7,6 +7,7 @@
 //   dist/cli/milena.js             the command
 //   dist/cli/program.cjs           its client commands
 //   dist/broker/index.js           the library
+//   dist/jobs/index.js, index.cjs  the library for jobs and their workers
 //   dist/chunks/                   the code that both share, and the parts that are loaded on first use
 //   dist/chunks/schema-tasks.cjs   what runs in the thread for schemas
 //   dist/chunks/*.license          the licences of the packages that are part of the bundle, the console's among them
@@ -15,6 +16,7 @@
 // cannot load ES modules.
 //
 //   dist/broker/index.cjs, index.d.cts
+//   dist/jobs/index.d.cts
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
@@ -131,7 +133,11 @@ const brokerBuild = build({
   sourcemap: 'linked',
   sourcesContent: false,
 })
-const results = await Promise.all([programBuild, threadBuild, brokerBuild]).catch(() => process.exit(1)) // said by then
+const jobsBuilds = [{ format: 'esm' }, commonJs].map((format) =>
+  build({ ...options, ...format, entryPoints: { 'jobs/index': 'jobs/index.ts' } }),
+)
+const builds = [programBuild, threadBuild, brokerBuild, ...jobsBuilds]
+const results = await Promise.all(builds).catch(() => process.exit(1)) // said by then
 const licenses = Object.entries({ typebox: '../license', commander: 'LICENSE' }).map(([name, file]) => ({
   path: join(chunks, `${name}.license`),
   text: readFileSync(new URL(file, import.meta.resolve(name)), 'utf8'),
@@ -160,21 +166,27 @@ if (process.argv.includes('--package')) {
     ...commonJs,
     write: true,
   }).catch(() => process.exit(1))
-  writeFileSync(join(dist, 'broker', 'index.d.cts'), commonJsTypes())
+  for (const folder of ['broker', 'jobs']) writeFileSync(join(dist, folder, 'index.d.cts'), commonJsTypes(folder))
 }
 
 /** A CommonJS declaration file cannot re-export values from an ES module, so each export is declared anew. */
-function commonJsTypes() {
-  const source = readFileSync(join(root, 'broker', 'index.ts'), 'utf8')
+function commonJsTypes(folder) {
+  const read = (file) => readFileSync(join(root, folder, file), 'utf8')
   const lines = [
     `import type * as milena from ${JSON.stringify('./index.js')} with { 'resolution-mode': 'import' }`,
     '',
   ]
-  for (const [, allAreTypes, list] of source.matchAll(/^export (type )?\{([^}]*)\}/gm)) {
+  for (const [, allAreTypes, list, file] of read('index.ts').matchAll(
+    /^export (type )?\{([^}]*)\}(?: from .(.*).)?/gm,
+  )) {
     for (const [, isType, name] of list.matchAll(/(type )?(?:\w+ as )?(\w+)/g)) {
       if (!allAreTypes && !isType) lines.push(`export declare const ${name}: typeof milena.${name}`)
       // A class is a value and a type. A function, whose name begins in lower case, is only a value.
-      if (/^[A-Z]/.test(name)) lines.push(`export type ${name} = milena.${name}`)
+      if (!/^[A-Z]/.test(name)) continue
+      // A generic type has one parameter, such as <Body = unknown>.
+      const generic = file && new RegExp(`^export \\w+ ${name}(<(\\w+)[^>]*>)`, 'm').exec(read(file))
+      const [parameter, argument] = generic ? [generic[1], `<${generic[2]}>`] : ['', '']
+      lines.push(`export type ${name}${parameter} = milena.${name}${argument}`)
     }
   }
   return `${lines.join('\n')}\n`

@@ -6,7 +6,7 @@ import { existsSync, readdirSync, statSync, utimesSync, writeFileSync } from 'no
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-const FOLDERS = ['broker', 'cli', 'client', 'console', 'host', 'protocol', 'schemas', 'service', 'storage']
+const FOLDERS = ['broker', 'cli', 'client', 'console', 'host', 'jobs', 'protocol', 'schemas', 'service', 'storage']
 const SOURCES = ['package-lock.json', 'scripts/build.mjs', ...FOLDERS]
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))

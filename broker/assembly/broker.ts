@@ -14,6 +14,13 @@ import { type BrokerOptions, ConfigError, readOptions } from './options.ts'
 import { acceptProperties, startError } from './refusals.ts'
 import { type ShutdownHook, shutDown } from './shutdown.ts'
 
+/** The URL of the REST API, and an access key of `admin`. */
+interface Access {
+  readonly urls: string
+  readonly accessKey: string
+  readonly secretKey: string
+}
+
 export class Broker implements AsyncDisposable {
   readonly clusterId: string
   readonly nodeId: number
@@ -31,6 +38,7 @@ export class Broker implements AsyncDisposable {
   readonly logDirs: readonly string[]
   /** Resolves if the broker stops by itself: another process has its node.id, or it has lost the cluster's metadata. */
   readonly failure: Promise<Error>
+  readonly #jobsAccess: Access | null
   readonly #host: Host
   readonly #shutdownHooks: ShutdownHook[]
   #stopping: Promise<void> | null = null
@@ -48,22 +56,29 @@ export class Broker implements AsyncDisposable {
     const shutdownHooks: ShutdownHook[] = []
     try {
       const facts = await assemble(host, properties, shutdownHooks, options.signal)
-      const sqs = given.sqs ? await openSqs(facts) : null
-      return new Broker(isInMemory ? { ...facts, logDirs: [] } : facts, sqs, host, shutdownHooks)
+      const sqs = given.sqs ? await accessOf(facts, 'sqs') : null
+      const jobs = given.jobs ? await accessOf(facts, 'jobs') : null
+      return new Broker(isInMemory ? { ...facts, logDirs: [] } : facts, { sqs, jobs }, host, shutdownHooks)
     } catch (error) {
       await shutDown(host, shutdownHooks)
       throw startError(error)
     }
   }
 
-  private constructor(facts: BrokerFacts, sqs: SqsEnvironment | null, host: Host, shutdownHooks: ShutdownHook[]) {
+  private constructor(
+    facts: BrokerFacts,
+    { sqs, jobs }: Record<'sqs' | 'jobs', Access | null>,
+    host: Host,
+    shutdownHooks: ShutdownHook[],
+  ) {
     this.clusterId = facts.clusterId
     this.nodeId = facts.nodeId
     this.listeners = facts.listeners
     this.httpListeners = facts.httpListeners
     this.serviceUrls = facts.serviceUrls
     this.registryUrls = facts.registryUrls
-    this.sqsEnvironment = sqs
+    this.sqsEnvironment = sqs && sqsEnvironment(sqs.urls, sqs.accessKey, sqs.secretKey)
+    this.#jobsAccess = jobs
     this.logDirs = facts.logDirs
     this.#host = host
     this.#shutdownHooks = shutdownHooks
@@ -76,6 +91,12 @@ export class Broker implements AsyncDisposable {
   /** HOST:PORT of the first advertised listener, for a client's bootstrap servers. */
   get bootstrap(): string {
     return formatAddress(this.listeners.flatMap(({ advertised }) => advertised ?? [])[0]!)
+  }
+
+  /** The option `connection` for the queues and workers of `milena/jobs`. Throws without the option `jobs`. */
+  get jobsConnection(): Access {
+    if (this.#jobsAccess === null) throw new ConfigError('jobsConnection needs Broker.start({ jobs: true })')
+    return this.#jobsAccess
   }
 
   /** Shuts down cleanly, so that the next start needs no recovery. Idempotent. */
@@ -91,11 +112,11 @@ export class Broker implements AsyncDisposable {
 }
 
 /** A broker on disk keeps its access key, so the environment stays valid if the port does. */
-async function openSqs({ services, serviceUrls: [url] }: BrokerFacts): Promise<SqsEnvironment> {
+async function accessOf({ services, serviceUrls: [url] }: BrokerFacts, option: string): Promise<Access> {
   if (services === undefined || url === undefined)
-    throw new ConfigError('The option sqs needs milena.service.listeners')
+    throw new ConfigError(`The option ${option} needs milena.service.listeners`)
   const { accessKeyOf } = await import('../../service/identity/access-keys.ts')
   const key = await accessKeyOf(services, 'admin', 'Broker.start')
-  if (key === null) throw new ConfigError('The option sqs needs the REST user admin, which does not exist')
-  return sqsEnvironment(url, key.id, key.secret)
+  if (key === null) throw new ConfigError(`The option ${option} needs the REST user admin, which does not exist`)
+  return { urls: url, accessKey: key.id, secretKey: key.secret }
 }

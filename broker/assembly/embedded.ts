@@ -17,14 +17,14 @@ const PROPERTIES: Properties = {
 /** An fsync costs nothing in memory, so the journal would gain nothing. */
 export const IN_MEMORY_PROPERTIES: Properties = { ...PROPERTIES, 'milena.journal.size': '0' }
 
-const SQS_PROPERTIES: Properties = {
+const QUEUE_PROPERTIES: Properties = {
   'milena.service.listeners': 'http://127.0.0.1:0',
   // A test suite may create a queue for each test.
   'milena.queues.max.per.project': '1000',
 }
 
 /** A caller that brings its own host gets none of these defaults. */
-export function embedded({ host, properties, sqs }: CheckedOptions): {
+export function embedded({ host, properties, sqs, jobs }: CheckedOptions): {
   host: Host
   properties: Properties
   isInMemory: boolean
@@ -33,11 +33,12 @@ export function embedded({ host, properties, sqs }: CheckedOptions): {
   const real = realHost({ logLevel: 'warn' })
   const isOnDisk = properties['log.dirs'] !== undefined || properties['log.dir'] !== undefined
   const isPrivate = properties['listeners'] === undefined
-  const forSqs: Properties = sqs ? { ...SQS_PROPERTIES, 'milena.service.private': String(isPrivate) } : {}
-  if (isOnDisk) return { host: real, properties: { ...PROPERTIES, ...forSqs, ...properties }, isInMemory: false }
-  // In memory there is no file for a generated password, and a caller that only uses SQS needs none.
-  const password: Properties = sqs ? { 'milena.service.admin.password': randomUuid(real.random) } : {}
-  const inMemory = { ...IN_MEMORY_PROPERTIES, ...forSqs, ...password, ...properties }
+  const hasQueues = sqs || jobs
+  const forQueues: Properties = hasQueues ? { ...QUEUE_PROPERTIES, 'milena.service.private': String(isPrivate) } : {}
+  if (isOnDisk) return { host: real, properties: { ...PROPERTIES, ...forQueues, ...properties }, isInMemory: false }
+  // In memory there is no file for a generated password, and a caller that only uses queues needs none.
+  const password: Properties = hasQueues ? { 'milena.service.admin.password': randomUuid(real.random) } : {}
+  const inMemory = { ...IN_MEMORY_PROPERTIES, ...forQueues, ...password, ...properties }
   return {
     host: {
       ...real,

@@ -14,6 +14,8 @@ export interface BrokerOptions {
   readonly signal?: AbortSignal | undefined
   /** Serves Amazon SQS's API, by default on a free port, and provides `sqsEnvironment` for an AWS SDK. */
   readonly sqs?: boolean | undefined
+  /** Serves the REST API, by default on a free port, and provides `jobsConnection` for `milena/jobs`. */
+  readonly jobs?: boolean | undefined
   /** Serves the schema registry, by default on a free port; see `registryUrls`. */
   readonly registry?: boolean | undefined
   /** Milena's internal I/O layer, for its own tests. This is not a host name: set the `listeners` property for that. */
@@ -29,6 +31,7 @@ export interface CheckedOptions {
   readonly properties: Properties
   readonly host: Host | undefined
   readonly sqs: boolean
+  readonly jobs: boolean
 }
 
 const SET_LISTENERS = "set the address with properties: { listeners: 'PLAINTEXT://HOST:PORT' }"
@@ -36,7 +39,7 @@ const SET_LISTENERS = "set the address with properties: { listeners: 'PLAINTEXT:
 /** Throws ConfigError. */
 export function readOptions(options: BrokerOptions): CheckedOptions {
   if (!isRecord(options)) throw new ConfigError('Broker.start takes an object, such as { properties: { … } }')
-  const { host, properties, signal, sqs = false, registry = false, ...others } = options
+  const { host, properties, signal, sqs = false, jobs = false, registry = false, ...others } = options
   for (const [name, value] of Object.entries(others)) {
     if (value !== undefined) throw new ConfigError(`Unknown option ${name}: ${adviceFor(name)}`)
   }
@@ -46,14 +49,20 @@ export function readOptions(options: BrokerOptions): CheckedOptions {
   if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
     throw new ConfigError('The option signal must be an AbortSignal')
   }
-  if (typeof sqs !== 'boolean') throw new ConfigError('The option sqs must be true or false')
-  if (typeof registry !== 'boolean') throw new ConfigError('The option registry must be true or false')
+  for (const [name, value] of Object.entries({ sqs, jobs, registry })) {
+    if (typeof value !== 'boolean') throw new ConfigError(`The option ${name} must be true or false`)
+  }
   if (!isRecord(properties ?? {})) {
     throw new ConfigError("The option properties must be a plain object, such as { 'num.partitions': 3 }")
   }
   const given = Object.entries(properties ?? {}).filter(([, value]) => value !== undefined && value !== null)
   const texts = Object.fromEntries(given.map(([name, value]) => [name, textOf(name, value)]))
-  return { host, sqs, properties: { ...(registry && { 'milena.registry.listeners': 'http://127.0.0.1:0' }), ...texts } }
+  return {
+    host,
+    sqs,
+    jobs,
+    properties: { ...(registry && { 'milena.registry.listeners': 'http://127.0.0.1:0' }), ...texts },
+  }
 }
 
 /** Does not look at the prototype, which differs between realms such as Jest's. */

@@ -39,6 +39,7 @@ export const commandGroups: Readonly<Record<string, readonly CommandRow[]>> = {
   ],
   'Queues and instances': [
     { name: 'queues', summary: 'Send to queues, receive, and redrive dead letters', load: () => import('./queues.ts') },
+    { name: 'jobs-env', summary: 'Print the variables for milena/jobs', load: () => import('./jobs-env.ts') },
     { name: 'sqs-env', summary: 'Print the variables for an AWS SDK', load: () => import('./sqs-env.ts') },
     { name: 'instances', summary: 'Create and delete dedicated Kafka instances', load: () => import('./instances.ts') },
   ],

@@ -192,6 +192,7 @@ export const AREAS: Readonly<Record<string, Area>> = {
     steps: [...QUEUES, 'console'],
   },
   'service/registry': { tests: ['service/registry', 'cli/schemas-import.slow.ts'], steps: ['schema registry'] },
+  jobs: { tests: ['jobs'], steps: ['workers', 'package', 'manual'] },
   console: { tests: ['console', 'service/console.slow.ts'], steps: ['console'] },
   cli: { tests: ['cli'], steps: ['command line', 'milena cluster', 'manual', 'released surface'] },
   'cli/init': { tests: ['cli'], campaigns: ['cluster init'], steps: ['command line', 'manual'] },

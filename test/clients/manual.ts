@@ -5,9 +5,9 @@
 // With --print, it also shows what each block has printed, from which a page's samples of output are taken.
 //
 // The blocks of a page run in one shell, in order, and the first command that fails ends the page. The shell starts in
-// an empty directory in which `npm start`, `npm run cluster`, `./milena` and `milena` work, and in which the SQS
-// clients are installed. It has a network of its own with loopback alone, so the default ports are free, and every
-// process that it starts ends with it.
+// an empty directory in which `npm start`, `npm run cluster`, `./milena`, `milena` and the package's exports work, and
+// in which the SQS clients are installed. It has a network of its own with loopback alone, so the default ports are
+// free, and every process that it starts ends with it.
 //
 // A comment on the line before a block changes how the block is run:
 //
@@ -58,7 +58,18 @@ const PAGES = [
   'docs/guides/security.md',
   'docs/guides/tiered-storage.md',
   'docs/guides/backups.md',
+  'docs/reference/jobs.md',
 ]
+
+/** A reference assumes a running node. Each of these gets one, and then the commands that it takes for granted. */
+const REFERENCES: Readonly<Record<string, () => string>> = {
+  'docs/reference/delay-and-views.md': () => '',
+  'docs/reference/instance-api.md': () =>
+    blocksOf('docs/reference/rest.md')[0]!.text + blocksOf('docs/start/first-instance.md')[1]!.text,
+  'docs/reference/logging.md': () => '',
+  'docs/reference/queues.md': () => 'milena queues create orders --group billing',
+  'docs/reference/rest.md': () => '',
+}
 
 const checkout = join(import.meta.dirname, '..', '..')
 const ISOLATED = ['--net', '--pid', '--fork', '--kill-child', '--mount-proc']
@@ -178,14 +189,24 @@ function prepare(scratch: string): string {
   symlinkSync(join(bin, 'milena'), join(clone, 'milena'))
   symlinkSync(join(checkout, 'dist'), join(clone, 'dist'))
   symlinkSync(modules, join(clone, 'node_modules'))
-  const { start, cluster } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).scripts
-  writeFileSync(join(clone, 'package.json'), JSON.stringify({ scripts: { start, cluster } }))
+  const { name, type, exports, scripts } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8'))
+  const { start, cluster } = scripts
+  writeFileSync(join(clone, 'package.json'), JSON.stringify({ name, type, exports, scripts: { start, cluster } }))
   return `export PATH='${bin}':$PATH XDG_CONFIG_HOME='${scratch}' npm_config_update_notifier=false\ncd '${clone}'`
 }
 
+/** These blocks are on no line of the page. */
+function setUpOf(page: string): Block[] {
+  if (REFERENCES[page] === undefined) return []
+  return [
+    { line: -1, mark: 'server', argument: '', text: 'npm start\n' },
+    { line: 0, mark: 'run', argument: '', text: `${REFERENCES[page]()}\ntrue\n` },
+  ]
+}
+
 async function runPage(page: string, scratch: string): Promise<void> {
-  const blocks = blocksOf(page)
-  assert.ok(blocks.length > 0, 'the page has no commands')
+  assert.ok(blocksOf(page).length > 0, 'the page has no commands')
+  const blocks = [...setUpOf(page), ...blocksOf(page)]
   const logOf = (block: Block) => join(scratch, `${block.line}.log`)
   for (const block of blocks) writeFileSync(logOf(block), '')
   const steps = blocks.map(
@@ -214,7 +235,7 @@ const { values: options, positionals } = parseArgs({ options: { print: { type: '
 const modules = await sqsModules()
 forgetAwsSettings()
 const report = new Report('manual')
-for (const page of positionals.length > 0 ? positionals : PAGES) {
+for (const page of positionals.length > 0 ? positionals : [...PAGES, ...Object.keys(REFERENCES)]) {
   const scratch = mkdtempSync(join(tmpdir(), 'milena-manual-'))
   await report.check(`the commands of ${page} work as printed`, () => runPage(page, scratch))
   rmSync(scratch, { recursive: true, force: true })

@@ -6,7 +6,7 @@ import { importsOf, linesWith, type SourceFile } from './source-files.ts'
 
 /** By the parent folder. */
 const ORDERS: Readonly<Record<string, readonly string[]>> = {
-  '': ['host protocol schemas', 'storage client', 'broker', 'service', 'console cli', 'deploy'],
+  '': ['host protocol schemas jobs', 'storage client', 'broker', 'service', 'console cli', 'deploy'],
   'broker/': [
     'metadata',
     'config',
@@ -82,6 +82,14 @@ export const brokerInterfaces: Rule = (file) => {
     .filter(({ target }) => isWithin(target, 'broker') && !allowed.some((one) => isWithin(target, `broker/${one}`)))
     .map(({ target, line }) => `${file.path}:${line}: ${target} is not in the broker's interface for this folder`)
 }
+
+/** Applications load the library for jobs without the broker. */
+export const jobsStandAlone: Rule = (file) =>
+  isWithin(file.path, 'jobs')
+    ? importsOf(file)
+        .filter(({ target }) => !target.startsWith('node:') && !isWithin(target, 'jobs'))
+        .map(({ target, line }) => `${file.path}:${line}: ${target} is not one of Node's modules`)
+    : []
 
 /** The error class of routes, DMS's codes, and statuses in code or in prose. */
 const HTTP_TERMS = /\b(ApiFailure|DMS_ERROR|10[25]\d{5}|40[04]\d{3}|(an?|HTTP|status:?|status ===) (40\d|429|50[37]))\b/

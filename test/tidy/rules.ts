@@ -147,13 +147,14 @@ const modules: Readonly<Record<string, readonly string[]>> = {
   'sqs-consumer': ['test/clients/sqs'],
   '@platformatic/kafka': ['test', 'bench'],
   milena: ['test', 'bench'],
+  'milena/jobs': ['test', 'bench'],
   tap: ['test'],
   'tap-parser': ['test'],
   tcompare: ['test'],
 }
 
 /** May use what the machine offers. */
-const isRim = (path: string) => /^(host\/real|cli|console|deploy|bench|test|scripts)\//.test(path)
+const isRim = (path: string) => /^(host\/real|cli|console|jobs|deploy|bench|test|scripts)\//.test(path)
 
 export const isWithin = (path: string, area: string) => path === area || path.startsWith(`${area}/`)
 
@@ -344,8 +345,8 @@ export const nothingUnfinished: Rule = (file) =>
 export const noEmptyPatterns: Rule = (file) =>
   linesWith(file.text, /\bmatch\(.*: \[\]/).map((line) => `${file.path}:${line}: [] matches anything; { length: 0 }`)
 
-/** The package's entry, and the service's view of the broker. */
-const barrels: readonly string[] = ['broker/index.ts', 'broker/api/service-port.ts']
+/** The package's entries, and the service's view of the broker. */
+const barrels: readonly string[] = ['broker/index.ts', 'jobs/index.ts', 'broker/api/service-port.ts']
 
 export const noBarrels: Rule = (file) => {
   if (barrels.includes(file.path)) return []

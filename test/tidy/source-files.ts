@@ -18,7 +18,7 @@ export interface Import {
   readonly line: number
 }
 
-const folders = 'host protocol schemas storage client broker service console cli deploy scripts bench test docs'
+const folders = 'host protocol schemas storage client broker service console cli jobs deploy scripts bench test docs'
 
 /** Files of the given endings in the source folders and the root, in order. */
 export function files(endings: readonly string[]): SourceFile[] {

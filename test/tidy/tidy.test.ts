@@ -1,7 +1,7 @@
 // The rules of the house hold; and each rule does complain where it should.
 
 import t from 'tap'
-import { brokerInterfaces, httpOnlyInApis, importOrder, unusedExceptions } from './import-order.ts'
+import { brokerInterfaces, httpOnlyInApis, importOrder, jobsStandAlone, unusedExceptions } from './import-order.ts'
 import {
   circles,
   coordinatorLayers,
@@ -37,6 +37,7 @@ function holds(name: string, rule: Rule, among = source): void {
 
 holds('imports point one way', importOrder)
 holds('the service and the command use the broker through their interfaces', brokerInterfaces)
+holds("the library for jobs imports only Node's own modules", jobsStandAlone)
 holds('only the APIs name an HTTP status or a DMS code', httpOnlyInApis)
 holds('the coordinators lie in layers', coordinatorLayers)
 holds('so does the storage', storageLayers)
@@ -90,6 +91,9 @@ t.test('the rules see what they forbid', async (t) => {
   t.notOk(complains(importOrder, 'broker/api/a.ts', importOf('../network/a.ts')))
   t.ok(complains(brokerInterfaces, 'service/a.ts', importOf('../broker/replication/partition.ts')))
   t.notOk(complains(brokerInterfaces, 'service/a.ts', importOf('../broker/api/service-port.ts')))
+  for (const target of ['../host/host.ts', 'yaml', 'milena'])
+    t.ok(complains(jobsStandAlone, 'jobs/a.ts', importOf(target)))
+  t.notOk(complains(jobsStandAlone, 'jobs/a.ts', importOf('node:http')))
   t.ok(complains(httpOnlyInApis, 'service/keys/a.ts', 'return { status: 404 }'))
   t.ok(complains(httpOnlyInApis, 'service/queues/a.ts', 'const code = 10240401'))
   t.notOk(complains(httpOnlyInApis, 'service/api/a.ts', 'return { status: 404 }'))

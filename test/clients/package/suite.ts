@@ -93,6 +93,50 @@ export const isFault = (error: unknown): error is ConfigError => error instanceo
 export const port: Promise<number> = started.then((broker) => broker.bootstrap)
 `
 
+/** Follows the imports. A job that is rejected with the other build's class must not be retried. */
+const JOBS = `
+Broker.start({ jobs: true }).then(async (broker) => {
+  const connection = broker.jobsConnection
+  const queue = new Queue('mail', { connection })
+  await queue.create()
+  await Promise.all([queue.send('bad'), queue.send('good')])
+  const work = (job) => {
+    console.log('ran ' + job.body)
+    if (job.body === 'bad') throw new RejectJob('no address')
+  }
+  const worker = new Worker('mail', work, { connection })
+  await new Promise((resolve) => worker.on('completed', resolve))
+  await worker.close()
+  await broker.stop()
+})
+`
+const JOBS_IMPORTS = {
+  'jobs.mjs': `import { createRequire } from 'node:module'
+    import { Broker } from 'milena'
+    import { Queue, Worker } from 'milena/jobs'
+    const { RejectJob } = createRequire(import.meta.url)('milena/jobs')`,
+  'jobs.cjs': `const { Broker } = require('milena')
+    const { Queue, RejectJob, Worker } = require('milena/jobs')`,
+}
+
+const TYPED_JOBS = `
+import { type Job, PostponeJob, Queue, ServiceError, Worker, type WorkerOptions } from 'milena/jobs'
+type Mail = { to: string }
+const workerOptions: Promise<WorkerOptions> = started.then((broker) => ({ connection: broker.jobsConnection }))
+const queue: Queue<Mail> = new Queue<Mail>('mail')
+export const id: Promise<string> = queue.send({ to: 'ada' }, { delayMs: 1 })
+export const worker: Worker<Mail> = new Worker('mail', (job: Job<Mail>) => job.body.to.length)
+worker.on('completed', (job) => job.body.to.length)
+export const others = [workerOptions, new PostponeJob(1)]
+export const statusOf = (error: unknown) => error instanceof ServiceError && error.status
+// @ts-expect-error: the body has another type.
+queue.send({ to: 1 })
+// @ts-expect-error: there are no priorities.
+queue.send({ to: 'ada' }, { priority: 1 })
+// @ts-expect-error: the body has no such member.
+new Worker<Mail>('mail', (job) => job.body.from)
+`
+
 export async function suite(_target: Target, report: Report): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'milena-package-'))
   const packed = join(folder, 'packed')
@@ -182,13 +226,19 @@ async function checkUse(report: Report, source: string, cwd: string): Promise<vo
     writeFileSync(join(cwd, 'instance.cjs'), WITH_INSTANCE)
     expect(await run(node, [join(cwd, 'instance.cjs')], { cwd }), /in memory is not supported/, /^RUNNING$/m)
   })
+  await report.check(`${source}: runs jobs with import and with require, and its process ends`, async () => {
+    for (const [name, imports] of Object.entries(JOBS_IMPORTS)) {
+      writeFileSync(join(cwd, name), imports + JOBS)
+      assert.equal(await run(node, [join(cwd, name)], { cwd }), 'ran bad\nran good')
+    }
+  })
   await report.check(`${source}: has types for modules of both kinds`, async () => {
     const modules = join(root, 'node_modules')
     const types = ['--types', 'node', '--typeRoots', join(modules, '@types')]
     const files = ['typed.mts', 'typed.cts'].map((name) => join(cwd, name))
     // Importing a name that has no declaration is an error.
     const names = Object.keys(await import('../../../broker/index.ts')).map((name) => `${name} as Exported${name}`)
-    for (const file of files) writeFileSync(file, `${TYPED}export { ${names.join(', ')} } from 'milena'\n`)
+    for (const file of files) writeFileSync(file, `${TYPED}${TYPED_JOBS}export { ${names.join(', ')} } from 'milena'\n`)
     const tsc = join(modules, 'typescript', 'bin', 'tsc')
     const options = ['--ignoreConfig', '--noEmit', '--strict', '--target', 'es2022', '--module', 'node16']
     await run(node, [tsc, ...options, ...types, ...files])

@@ -23,6 +23,7 @@ import { securing } from './securing.ts'
 import { Site } from './site.ts'
 import { validation, validationBesideRelease } from './validation.ts'
 import { versions } from './versions.ts'
+import { workers } from './workers.ts'
 
 const SUITES = {
   changes,
@@ -59,12 +60,16 @@ const SUITES = {
   validation,
   validationBesideRelease,
   fullDisk,
+  workers,
+  workersAtLength: (site: Site) => workers(site, [1, 2, 3], 4),
 }
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { path: { type: 'boolean' } } })
 if (!values.path) usePinnedEtcd()
 
+// The workers have steps of their own in CI.
+const usual = Object.keys(SUITES).filter((name) => !name.startsWith('workers'))
 const report = new Report('voters')
-for (const name of positionals.length > 0 ? positionals : Object.keys(SUITES)) {
+for (const name of positionals.length > 0 ? positionals : usual) {
   const site = new Site()
   // Each check of a suite builds on the earlier ones.
   for (const [fact, check] of Object.entries(SUITES[name](site))) {

@@ -1,0 +1,69 @@
+// The error of a call to the service, and the errors with which a job's function ends an attempt.
+
+import { inspect } from 'node:util'
+import { checkValue, delay } from './options.ts'
+
+/** The service keeps 1,000 bytes of a reason. */
+const MAX_REASON_LENGTH = 1000
+const BEING_CREATED = 10240032
+
+export class ServiceError extends Error {
+  override readonly name = 'ServiceError'
+  /** The HTTP status; null if no node has responded. */
+  readonly status: number | null
+  /** The error code of the REST API, if there is one. */
+  readonly code: number | null
+  /** A later call may succeed. The call that has failed may or may not have taken effect. */
+  readonly isTransient: boolean
+
+  constructor(message: string, facts: { status?: number; code?: number; isTransient?: boolean; cause?: unknown }) {
+    super(message, facts.cause === undefined ? undefined : { cause: facts.cause })
+    const { status = null, code = null } = facts
+    this.status = status
+    this.code = code
+    this.isTransient =
+      facts.isTransient ?? (status === null || status === 429 || status >= 500 || code === BEING_CREATED)
+  }
+}
+
+export const isTransient = (error: unknown): boolean => error instanceof ServiceError && error.isTransient
+
+/** How an attempt has ended, in the fields of an acknowledgement. */
+export interface Outcome {
+  readonly status: 'success' | 'fail' | 'reject' | 'release'
+  readonly reason?: string
+  readonly delay_time?: number
+}
+
+/** A process may load both the ES module and the CommonJS build, so `instanceof` would miss the other's errors. */
+const OUTCOME = Symbol.for('milena.jobs.outcome')
+
+/** Throw it if no attempt can succeed. The job becomes a dead letter at once. */
+export class RejectJob extends Error {
+  override readonly name = 'RejectJob'
+
+  constructor(reason: string, options?: ErrorOptions) {
+    super(reason, options)
+    Object.defineProperty(this, OUTCOME, { value: { status: 'reject', reason: reasonOf(this) } })
+  }
+}
+
+/** Throw it to get the job again later, without using an attempt. */
+export class PostponeJob extends Error {
+  override readonly name = 'PostponeJob'
+
+  constructor(delayMs: number) {
+    checkValue('The delay of PostponeJob', delayMs, delay)
+    super(`The job is postponed by ${delayMs} ms`)
+    Object.defineProperty(this, OUTCOME, { value: { status: 'release', delay_time: delayMs } })
+  }
+}
+
+/** undefined unless the error is a RejectJob or a PostponeJob. */
+export const chosenOutcome = (error: unknown): Outcome | undefined => Object(error)[OUTCOME]
+
+/** Anything can be thrown. */
+export function reasonOf(error: unknown): string {
+  const message: unknown = typeof error === 'string' ? error : Object(error).message
+  return (typeof message === 'string' && message !== '' ? message : inspect(error)).slice(0, MAX_REASON_LENGTH)
+}

@@ -1,0 +1,10 @@
+// milena/jobs: sends jobs to a queue and runs them, over the REST API. It imports only Node's own modules.
+//
+//   new Worker('mail', async (job) => deliver(job.body), { concurrency: 10 })
+//   await new Queue('mail').send({ to: 'ada@example.com' })
+
+export type { ConnectionOptions } from './connection.ts'
+export { PostponeJob, RejectJob, ServiceError } from './errors.ts'
+export type { Job } from './lock.ts'
+export { type JobState, Queue, type QueueOptions, type QueueSettings, type SendOptions } from './queue.ts'
+export { Worker, type WorkerOptions } from './worker.ts'

@@ -1,0 +1,66 @@
+// Checks what callers pass. An unknown option is refused, because its caller would believe that it is in effect.
+
+const OF_QUEUE = 'it is a setting of the whole queue: see Queue.create, or milena queues update'
+const NO_RETENTION = "jobs are kept for the queue's retention"
+const NO_REDIS = 'Milena is reached over HTTP: give urls, accessKey and secretKey'
+
+/** For the options of BullMQ and of its connections. */
+const ADVICE = new Map(
+  Object.entries({
+    attempts: `use maxAttempts; ${OF_QUEUE}`,
+    backoff: `use backoffMs; ${OF_QUEUE}`,
+    defaultJobOptions: 'set attempts, back-off and delay on the queue, with milena queues update',
+    delay: 'use delayMs',
+    jobId: 'Milena chooses the id; to send a job only once, use deduplicationId',
+    deduplication: 'use deduplicationId',
+    priority: 'there are no priorities; give urgent jobs a queue of their own',
+    lifo: 'the oldest job is delivered first',
+    repeat: 'use a schedule: milena queues schedules set',
+    parent: 'a job cannot wait for another',
+    removeOnComplete: NO_RETENTION,
+    removeOnFail: NO_RETENTION,
+    limiter: 'there are no rate limits; throw PostponeJob to slow down',
+    lockDuration: 'use lockSeconds',
+    host: NO_REDIS,
+    port: NO_REDIS,
+    url: NO_REDIS,
+  }),
+)
+
+/** Returns a description of the valid values if it refuses this one. */
+type Check = (value: unknown) => string | null
+
+export const text: Check = (value) => (typeof value === 'string' && value !== '' ? null : 'a string that is not empty')
+
+export const texts: Check = (value) =>
+  Array.isArray(value) && !value.some((one) => text(one)) ? null : 'an array of strings that are not empty'
+
+export const object: Check = (value) =>
+  typeof value === 'object' && value !== null && !Array.isArray(value) ? null : 'an object'
+
+export const integer =
+  (min: number, max: number): Check =>
+  (value) =>
+    Number.isInteger(value) && Number(value) >= min && Number(value) <= max ? null : `an integer from ${min} to ${max}`
+
+export const DAY_MS = 86_400_000
+export const delay = integer(0, 7 * DAY_MS)
+
+export function checkValue(name: string, value: unknown, check: Check): void {
+  const expected = check(value)
+  if (expected !== null) throw new TypeError(`${name} must be ${expected}`)
+}
+
+/** An option whose value is undefined counts as absent. */
+export function checkOptions<Options extends object>(options: Options, checks: Record<keyof Options, Check>): void {
+  checkValue('The options', options, object)
+  const known: Record<string, Check> = checks
+  for (const [name, value] of Object.entries(options)) {
+    if (value === undefined) continue
+    if (!Object.hasOwn(known, name)) {
+      const advice = ADVICE.get(name) ?? `the options are ${Object.keys(known).join(', ')}`
+      throw new TypeError(`Unknown option ${name}: ${advice}`)
+    }
+    checkValue(`The option ${name}`, value, known[name]!)
+  }
+}

@@ -1,0 +1,177 @@
+// Sends jobs to a queue, asks for their states, and cancels them.
+
+import { randomUUID } from 'node:crypto'
+import { Batcher } from './batcher.ts'
+import { Connection, type ConnectionOptions } from './connection.ts'
+import { isTransient, ServiceError } from './errors.ts'
+import { checkOptions, checkValue, DAY_MS, delay, integer, object, text, texts } from './options.ts'
+
+export interface QueueOptions {
+  readonly connection?: ConnectionOptions | undefined
+}
+
+export interface QueueSettings {
+  /** A job that has failed this often becomes a dead letter; 3 by default. */
+  readonly maxAttempts?: number | undefined
+  /** The wait after a first failure, which doubles with each further one; none by default. */
+  readonly backoffMs?: number | undefined
+}
+
+export interface SendOptions {
+  /** The queue's delay by default. */
+  readonly delayMs?: number | undefined
+  /** A FIFO queue keeps the order of the jobs with one key, and a fair queue takes the key for a tenant. */
+  readonly key?: string | undefined
+  /** Within the queue's window, a second job with this id is not stored, and its send resolves to the first's id. */
+  readonly deduplicationId?: string | undefined
+  readonly attributes?: Readonly<Record<string, unknown>> | undefined
+  readonly labels?: readonly string[] | undefined
+}
+
+export interface JobState {
+  // biome-ignore format: one state per line would be harder to read
+  readonly state:
+    | 'delayed' | 'waiting' | 'running' | 'retrying' | 'done' | 'cancelled' | 'expired' | 'dead' | 'skipped' | 'unknown'
+  /** A sentence for people. */
+  readonly detail: string
+  /** Including a running one. Unknown once the job has ended, unless it is dead. */
+  readonly attempts: number | undefined
+  /** When a delayed job or a retry is due, or when a running job's lock ends. */
+  readonly nextAt: Date | undefined
+  readonly lastError: string | undefined
+}
+
+type CancelResult = 'cancelled' | 'too_late' | 'not_found'
+type SendResult = { state: 0; id: string } | { state: 1; error: string; error_code: number }
+type GroupState = Pick<JobState, 'state' | 'detail' | 'attempts'> & {
+  name: string
+  next_at?: number
+  last_error?: string
+}
+
+/** The group that `milena queues create` makes. */
+export const DEFAULT_GROUP = 'default'
+const QUEUE_EXISTS = 10240017
+const UNKNOWN_JOB = 10240460
+/** Too many sends wait, an internal error, no leader, and a failed disk. */
+const TRANSIENT_CODES = new Set([10240407, 10250002, 10250003, 10250004])
+const MAX_STATE_REQUESTS = 16
+const SEND_CHECKS = { delayMs: delay, key: text, deduplicationId: text, attributes: object, labels: texts }
+
+export class Queue<Body = unknown> {
+  readonly name: string
+  readonly #path: string
+  readonly #connection: Connection
+  readonly #sends = new Batcher((messages) => this.#sendAll(messages))
+  readonly #cancellations = new Batcher((ids) => this.#cancelAll(ids))
+  readonly #lookUps = new Batcher(async ([id]) => [await this.#lookUp(id!)], {
+    maxRequests: MAX_STATE_REQUESTS,
+    maxCount: 1,
+  })
+
+  constructor(name: string, options: QueueOptions = {}) {
+    checkValue("The queue's name", name, text)
+    checkOptions(options, { connection: object })
+    this.name = name
+    this.#path = `/${encodeURIComponent(name)}`
+    this.#connection = new Connection(options.connection)
+  }
+
+  /** Creates the queue with the group `default`. Resolves to false if it exists, and then leaves it as it is. */
+  async create(settings: QueueSettings = {}): Promise<boolean> {
+    checkOptions(settings, { maxAttempts: integer(1, 1000), backoffMs: integer(0, DAY_MS / 2) })
+    const { maxAttempts = 3, backoffMs } = settings
+    const backoff = backoffMs === undefined ? undefined : { initial_delay: backoffMs }
+    const queue = { name: this.name, max_attempts: maxAttempts, backoff, groups: [{ name: DEFAULT_GROUP }] }
+    try {
+      await this.#call('', queue)
+      return true
+    } catch (error) {
+      if (error instanceof ServiceError && error.code === QUEUE_EXISTS) return false
+      throw error
+    }
+  }
+
+  /** Resolves to the job's id once it is stored. However often the request has to be repeated, it stores one job. */
+  async send(body: Body, options: SendOptions = {}): Promise<string> {
+    checkOptions(options, SEND_CHECKS)
+    const json: string | undefined = JSON.stringify(body)
+    if (json === undefined) throw new TypeError("A job's body must be a JSON value")
+    const { delayMs, key, deduplicationId, attributes, labels } = options
+    const rest = JSON.stringify({ delay_ms: delayMs, key, deduplication_id: deduplicationId, attributes, tags: labels })
+    return this.#sends.add(rest === '{}' ? `{"body":${json}}` : `{"body":${json},${rest.slice(1)}`)
+  }
+
+  /** Resolves to null if the queue retains no job with this id. */
+  async state(id: string, options: { readonly group?: string | undefined } = {}): Promise<JobState | null> {
+    checkValue("A job's id", id, text)
+    checkOptions(options, { group: text })
+    const { group = DEFAULT_GROUP } = options
+    const groups = await this.#lookUps.add(id)
+    if (groups === null) return null
+    const found = groups.find(({ name }) => name === group)
+    if (found === undefined) throw new TypeError(`The queue ${this.name} has no group ${group}`)
+    const { state, detail, attempts, next_at: nextAtMs, last_error: lastError } = found
+    return { state, detail, attempts, nextAt: nextAtMs === undefined ? undefined : new Date(nextAtMs), lastError }
+  }
+
+  /** Cancels a job that is delayed, or waits for a worker or a retry. */
+  async cancel(id: string): Promise<CancelResult> {
+    checkValue("A job's id", id, text)
+    return this.#cancellations.add(id)
+  }
+
+  /** Waits for the calls in progress, and closes the connections. Idle ones do not keep a process running. */
+  async close(): Promise<void> {
+    await Promise.all([this.#sends, this.#cancellations, this.#lookUps].map((calls) => calls.whenIdle()))
+    this.#connection.close()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  /** A repeat has all messages again, because the service recognizes each by its place in the request. */
+  async #sendAll(messages: string[]): Promise<(string | ServiceError)[]> {
+    const start = `{"return_id":true,"request_id":"${randomUUID()}","messages":[${messages.join()}]`
+    const results: (string | ServiceError)[] = []
+    try {
+      await this.#connection.repeat(async (ageMs) => {
+        const request = { path: `${this.#path}/messages`, body: `${start},"request_age":${ageMs}}` }
+        const response = await this.#connection.request<{ messages: SendResult[] }>(request)
+        for (const [at, result] of response.messages.entries()) {
+          if (typeof results[at] !== 'string') results[at] = result.state === 0 ? result.id : failureOf(result)
+        }
+        const transient = results.find(isTransient)
+        if (transient !== undefined) throw transient
+      })
+    } catch (error) {
+      // Once some messages are stored, each call gets its own result.
+      if (results.length === 0) throw error
+    }
+    return results
+  }
+
+  async #cancelAll(ids: string[]): Promise<CancelResult[]> {
+    const response = await this.#call<{ messages: { result: CancelResult }[] }>(`${this.#path}/messages/cancel`, {
+      ids,
+    })
+    return response.messages.map(({ result }) => result)
+  }
+
+  async #lookUp(id: string): Promise<GroupState[] | null> {
+    try {
+      return (await this.#call<{ groups: GroupState[] }>(`${this.#path}/jobs/${encodeURIComponent(id)}`)).groups
+    } catch (error) {
+      if (error instanceof ServiceError && error.code === UNKNOWN_JOB) return null
+      throw error
+    }
+  }
+
+  #call<Response>(path: string, body?: object): Promise<Response> {
+    return this.#connection.repeat(() => this.#connection.request<Response>({ path, body: JSON.stringify(body) }))
+  }
+}
+
+const failureOf = ({ error, error_code: code }: Extract<SendResult, { state: 1 }>): ServiceError =>
+  new ServiceError(error, { status: 201, code, isTransient: TRANSIENT_CODES.has(code) })

@@ -1,0 +1,149 @@
+import { Broker } from 'milena'
+import { PostponeJob, Queue, Worker } from 'milena/jobs'
+import t from 'tap'
+import { Authority, pemProperties } from '../harness/certificates.ts'
+import { until } from '../harness/until.ts'
+import { startSetting } from './setting.ts'
+
+const { connection, newQueue, newWorker, newProxy, rest, storedCount } = await startSetting(t)
+const through = (queue, options) => new Queue(queue.name, { connection: { ...connection, ...options } })
+
+t.test('create makes a queue once, with dead letters and a group', async (t) => {
+  await using queue = new Queue('made', { connection })
+  t.strictSame([await queue.create({ backoffMs: 500 }), await queue.create({ maxAttempts: 9 })], [true, false])
+  t.match(await rest('/made'), { max_attempts: 3, backoff: { initial_delay: 500 }, group_count: 1 })
+})
+
+t.test('concurrent sends share requests, within the limits of one, and keep their order', async (t) => {
+  const created = await newQueue({ queue_mode: 'FIFO' })
+  const counts = []
+  const urls = await newProxy(({ body }) => counts.push(JSON.parse(body).messages.length) && 'pass')
+  const queue = through(created, { urls, timeoutMs: 60_000 })
+  const bodies = [...Array(600).keys(), ...['é', 'è', 'ê'].map((letter) => letter.repeat(100_000))]
+  t.equal(new Set(await Promise.all(bodies.map((body) => queue.send(body)))).size, bodies.length)
+  t.strictSame(counts, [500, 101, 1, 1])
+  const received = await rest(`/${queue.name}/groups/default/messages?max_msgs=500`)
+  t.strictSame(
+    received.map(({ message }) => message.body),
+    bodies.slice(0, 500),
+  )
+})
+
+t.test('an invalid job fails only its own send', async (t) => {
+  const queue = await newQueue({ max_msg_size_byte: 1024 })
+  const sends = [
+    queue.send(1),
+    queue.send('x'.repeat(2000)),
+    queue.send(2),
+    queue.send(3, { labels: ['not valid'] }),
+    queue.send(4, { key: 'k'.repeat(200) }),
+    queue.send(JSON.parse('['.repeat(100) + ']'.repeat(100))),
+    queue.send(undefined),
+    queue.send(null),
+  ]
+  t.strictSame(
+    (await Promise.allSettled(sends)).map(({ reason }) => reason?.status ?? reason?.name ?? 'stored'),
+    ['stored', 400, 'stored', 400, 400, 400, 'TypeError', 'stored'],
+  )
+  t.equal(await storedCount(queue), 3)
+})
+
+t.test('a send whose response is lost, or whose node hangs, goes on at another node and stores one job', async (t) => {
+  const created = await newQueue()
+  const actions = ['lose the response', 'hang']
+  const urls = await Promise.all([1, 2, 3].map(() => newProxy(() => actions.shift() ?? 'pass')))
+  const queue = through(created, { urls, timeoutMs: 500 })
+  await Promise.all([queue.send('a'), queue.send('a')])
+  t.strictSame([actions, await storedCount(queue)], [[], 2])
+})
+
+t.test('a send fails rather than being repeated after the window of de-duplication', async (t) => {
+  const created = await newQueue({ deduplication_window: 1 })
+  const actions = ['hang']
+  const queue = through(created, { urls: await newProxy(() => actions.shift() ?? 'pass'), timeoutMs: 1100 })
+  await Promise.all([queue.send(1), queue.send(2)].map((send) => t.rejects(send, { status: 409 })))
+  t.equal(await storedCount(queue), 0)
+})
+
+t.test('a de-duplication id gives the id of the first job', async (t) => {
+  const queue = await newQueue()
+  t.equal(await queue.send(1, { deduplicationId: 'a' }), await queue.send(2, { deduplicationId: 'a' }))
+  t.equal(await storedCount(queue), 1)
+})
+
+t.test('calls fail after retryMs without a node, and at once for a mistake', async (t) => {
+  const queue = await newQueue()
+  const cutOff = through(queue, { urls: await newProxy(() => 'hang'), timeoutMs: 20, retryMs: 50 })
+  const sends = Array.from({ length: 1200 }, () =>
+    cutOff.send(1).catch((error) => `${error.status} ${error.isTransient}`),
+  )
+  t.strictSame([...new Set(await Promise.all(sends))], ['null true'])
+  await t.rejects(through(queue, { secretKey: 'wrong' }).send(1), { status: 401, isTransient: false })
+  await t.rejects(new Queue('missing', { connection }).send(1), /queues\/missing\/messages with 400: .*no queue/)
+})
+
+t.test('waiting jobs are cancelled together', async (t) => {
+  const queue = await newQueue()
+  const ids = await Promise.all([queue.send(1), queue.send(2, { delayMs: 60_000 })])
+  const results = await Promise.all([...ids, 'unknown'].map((id) => queue.cancel(id)))
+  t.strictSame(results, ['cancelled', 'cancelled', 'not_found'])
+  const [tooLong, valid] = await Promise.allSettled([queue.cancel('x'.repeat(2000)), queue.cancel(ids[0])])
+  t.strictSame([tooLong.reason.status, valid.value], [400, 'cancelled'])
+})
+
+t.test("a job's state follows its attempts", async (t) => {
+  const queue = await newQueue({ max_attempts: 2, backoff: { initial_delay: 3_600_000 } })
+  const ids = await Promise.all([queue.send('good'), queue.send('bad'), queue.send('later', { delayMs: 3_600_000 })])
+  const states = () => Promise.all(ids.map((id) => queue.state(id)))
+  t.match(await states(), [{ state: 'waiting' }, { state: 'waiting' }, { state: 'delayed', nextAt: Date }])
+  const work = ({ body }) => body === 'good' || Promise.reject(new Error('no luck'))
+  const { worker, completed, failed } = newWorker(t, queue, work)
+  await until('both attempts', () => completed.length + failed.length === 2)
+  await worker.close()
+  await queue.cancel(ids[2])
+  const retrying = { state: 'retrying', attempts: 1, lastError: 'no luck', nextAt: Date }
+  t.match(await states(), [{ state: 'done' }, retrying, { state: 'cancelled' }])
+  t.equal(await queue.state('no/such id?'), null)
+  await t.rejects(queue.state(ids[0], { group: 'other' }), /has no group other/)
+})
+
+t.test("BullMQ's options and events, and other mistakes, are refused", async (t) => {
+  const queue = await newQueue()
+  for (const name of ['priority', 'attempts', 'backoff', 'jobId', 'delay', 'repeat', 'removeOnComplete', 'toString']) {
+    await t.rejects(queue.send(1, { [name]: 1 }), new RegExp(`^Unknown option ${name}: `))
+  }
+  await t.rejects(queue.send('name', 'data'), /options must be an object/)
+  await t.rejects(queue.send(1, { delayMs: '5' }), /delayMs must be an integer/)
+  t.throws(() => new Queue('a', { connection, defaultJobOptions: {} }), /Unknown option defaultJobOptions/)
+  t.throws(() => new Queue('a', { connection: { host: 'localhost' } }), /Unknown option host: .*urls/)
+  t.throws(() => new Queue('a', { connection: null }), /connection must be an object/)
+  t.throws(() => through(queue, { urls: 'redis://127.0.0.1' }), /must have the form http/)
+  t.throws(() => through(queue, { urls: [] }), /must have a URL/)
+  t.throws(() => new Worker('a', () => {}, { connection, limiter: {} }), /Unknown option limiter/)
+  t.throws(() => new Worker('a', () => {}, { connection, concurrency: 0 }), /concurrency must be/)
+  t.throws(() => new Worker('a', './processor.js', { connection }), /must be a function/)
+  t.throws(() => new PostponeJob(-1), /must be an integer/)
+  const { worker } = newWorker(t, queue, () => {})
+  t.throws(() => worker.on('drained', () => {}), /Unknown event drained/)
+  await t.rejects(worker.close(true), /options must be an object/)
+  t.equal(await storedCount(queue), 0)
+})
+
+t.test('TLS trusts the given authority and no other', async (t) => {
+  const authority = new Authority()
+  const properties = { 'milena.service.listeners': 'https://127.0.0.1:0', ...pemProperties(authority.issue('CN=node')) }
+  await using broker = await Broker.start({ jobs: true, properties })
+  const secured = { ...broker.jobsConnection, ca: authority.certificate }
+  const queue = new Queue('secret', { connection: secured })
+  await queue.create()
+  await queue.send('job')
+  const { worker, completed, errors } = newWorker(t, queue, () => {}, { connection: secured })
+  await until('the job', () => completed.length === 1)
+  await worker.close()
+  t.strictSame(errors, [])
+  for (const ca of [undefined, new Authority().certificate]) {
+    await t.rejects(through(queue, { ...secured, ca }).send(1), { message: /certificate/, isTransient: false })
+  }
+  t.throws(() => through(queue, { ca: authority.certificate }), /ca needs https/)
+  t.throws(() => through(queue, { ...secured, ca: 'ca.pem' }), /PEM text/)
+})
