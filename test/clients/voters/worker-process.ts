@@ -10,8 +10,8 @@ const print = (line: string) => process.stdout.write(`${line}\n`)
 
 async function work({ id, body }) {
   print(`ran ${body} as ${id}`)
-  // Some jobs outlast a change of leader.
-  await sleep(/ 0 \d*0$/.test(body) ? 1000 : 30)
+  // The first job of each key 0 needs its lock renewed, and some others outlast a change of leader.
+  await sleep(body.endsWith(' 0 0') ? 12_000 : / 1 \d*0$/.test(body) ? 1000 : 30)
 }
 
 const options = { concurrency: 10, lockSeconds: Number(lockSeconds) }

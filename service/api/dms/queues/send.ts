@@ -93,7 +93,8 @@ export const sendRoute = (context: QueueContext): Route =>
     audit: null,
     handle: async ({ caller, params, body, source }) => {
       const needsIds = body.returnId === true || body.return_id === true
-      const ids = body.messages.map(() => newMessageId(context.services.host))
+      // With a request id, the partition's leader chooses the ids.
+      const ids = body.messages.map(() => (body.request_id ? null : newMessageId(context.services.host)))
       const outcomes = await send(context, caller, params.queue_id, (queue) => {
         checkRequestAge(queue, body.request_age ?? 0)
         const sources = source.member('messages')!.items()
