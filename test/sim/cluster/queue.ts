@@ -96,7 +96,8 @@ export async function logIn(cluster: FaultyCluster, pickNode: () => number) {
   const token = { 'X-Auth-Token': login.headers['X-Subject-Token']! }
   const projectId = parse(login).token.project.id
   const call = async (method: string, path: string, body?: unknown) => {
-    const base = `/${method === 'PATCH' || /\/(schedules|pause|resume|cancel|jobs)/.test(path) ? 'v2' : 'v1.0'}/${projectId}`
+    const isNewRoute = method === 'PATCH' || /\/(schedules|pause|resume|cancel|jobs)/.test(path)
+    const base = `/${isNewRoute ? 'v2' : 'v1.0'}/${projectId}`
     const response = await send(cluster, pickNode(), method, base + path, token, body)
     return response && { status: response.status, body: parse(response) }
   }
