@@ -71,10 +71,14 @@ export function register(command: Command, context: Context): void {
       const unchecked = findings.filter((one) => one.status !== 'ok' && one.cause === 'not-checked')
       const missed = unchecked.length === 0 ? '' : ` ${countOf(unchecked.length, 'check')} could not be made.`
       const [first] = [...problems, ...unknown]
-      output.result({ ok: first === undefined, findings }, found + missed)
+      output.result({ ok: first === undefined, findings: findings.map(jsonOf) }, found + missed)
       if (first !== undefined) context.exitCode = CAUSES[first.cause]
     })
 }
+
+/** The released JSON has the remedy in the field `cure`. */
+const jsonOf = (finding: Finding) =>
+  Object.fromEntries(Object.entries(finding).map(([key, value]) => [key === 'remedy' ? 'cure' : key, value]))
 
 function print(finding: Finding, output: Output): void {
   const label = finding.status === 'ok' || finding.status === 'note' ? finding.status : finding.status.toUpperCase()
@@ -82,7 +86,7 @@ function print(finding: Finding, output: Output): void {
   output.line(`${(isConsequence ? '  hence' : label).padEnd(9)}${finding.subject}: ${finding.message}`)
   // A consequence that is no problem can wait for the remedy for its cause.
   if (finding.status === 'ok' || (isConsequence && finding.status !== 'problem')) return
-  output.line(`${'  cure:'.padEnd(9)}${finding.cure}`)
+  output.line(`${'  cure:'.padEnd(9)}${finding.remedy}`)
 }
 
 /** Needs no running node, so it also serves before a first start or a restore. */

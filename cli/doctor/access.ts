@@ -24,7 +24,7 @@ export async function examineVisibility(client: KafkaClient, principal: string):
   if (topics.length === 0 && ((await clusterOperations(client)) & OPERATIONS.describe) === 0) {
     const message = `${principal} sees no topic and may not describe the cluster; --topic and --group examine more`
     return [
-      { subject, status: 'warning', cause: 'missing-acl', message, cure: grant(principal, '--topic NAME', ['read']) },
+      { subject, status: 'warning', cause: 'missing-acl', message, remedy: grant(principal, '--topic NAME', ['read']) },
     ]
   }
   const visible = countOf(topics.filter(({ isInternal }) => !isInternal).length, 'topic')
@@ -36,8 +36,8 @@ export async function examineTopic(client: KafkaClient, principal: string, name:
   const request = { topics: [{ name }], allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true }
   const [topic] = (await client.send('Metadata', request)).topics
   if (topic?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
-    const cure = `Create it with: milena topics create ${shellWord(name)}`
-    return { subject, status: 'problem', cause: 'missing-topic', message: 'it does not exist', cure }
+    const remedy = `Create it with: milena topics create ${shellWord(name)}`
+    return { subject, status: 'problem', cause: 'missing-topic', message: 'it does not exist', remedy }
   }
   const isHidden = topic?.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED
   const allowed = isHidden ? 0 : checked(topic, subject).topicAuthorizedOperations
@@ -49,7 +49,7 @@ export async function examineTopic(client: KafkaClient, principal: string, name:
     status: missing.length === 1 ? 'warning' : 'problem',
     cause: 'missing-acl',
     message: `${principal} may not ${missing.join(' or ')} it`,
-    cure: grant(principal, `--topic ${shellWord(name)}`, missing),
+    remedy: grant(principal, `--topic ${shellWord(name)}`, missing),
   }
 }
 
@@ -66,6 +66,6 @@ export async function examineGroup(client: KafkaClient, principal: string, id: s
     if (!hasCode(error, ErrorCode.GROUP_AUTHORIZATION_FAILED)) throw error
   }
   if ((allowed & OPERATIONS.read) !== 0) return { subject, status: 'ok', message: `${principal} may join it` }
-  const cure = grant(principal, `--group ${shellWord(id)}`, ['read'])
-  return { subject, status: 'problem', cause: 'missing-acl', message: `${principal} may not join it`, cure }
+  const remedy = grant(principal, `--group ${shellWord(id)}`, ['read'])
+  return { subject, status: 'problem', cause: 'missing-acl', message: `${principal} may not join it`, remedy }
 }

@@ -8,7 +8,7 @@ import type { Diagnosis, Finding } from './finding.ts'
 
 const ADDRESS_CAUSES = ['unknown-host', 'nothing-listening', 'no-route', 'no-response', 'http-port', 'wrong-protocol']
 
-const SHARED_CURE =
+const SHARED_REMEDY =
   'Give each broker an address of its own in advertised.listeners (in a container, KAFKA_ADVERTISED_LISTENERS), and ' +
   'restart those that had a wrong one.'
 
@@ -16,7 +16,7 @@ const SHARED_CURE =
 export const NO_BROKERS: Diagnosis = {
   cause: 'advertised-address',
   message: 'responds, but no broker advertises an address for this listener',
-  cure: 'Add the listener to advertised.listeners of every broker, and restart them. Or use another listener.',
+  remedy: 'Add the listener to advertised.listeners of every broker, and restart them. Or use another listener.',
 }
 
 /** One finding for each broker, by id. */
@@ -28,7 +28,7 @@ export function examineBrokers({ brokers, clusterId }: ResponseOf<'Metadata'>, e
     const others = brokers.filter((other) => other !== broker && formatAddress(other).toLowerCase() === address)
     if (others.length > 0) {
       const message = `${advertises}, the same address as ${brokersText(others.map(({ nodeId }) => nodeId))}`
-      return { subject, status: 'problem', cause: 'advertised-address', message, cure: SHARED_CURE }
+      return { subject, status: 'problem', cause: 'advertised-address', message, remedy: SHARED_REMEDY }
     }
     const { metadata, diagnosis } = await examine({ host: broker.host, port: broker.port }, examiner)
     if (metadata?.clusterId === clusterId) return { subject, status: 'ok', message: `${advertises}, which works` }
@@ -36,11 +36,11 @@ export function examineBrokers({ brokers, clusterId }: ResponseOf<'Metadata'>, e
     if (diagnosis !== null && !ADDRESS_CAUSES.includes(diagnosis.cause)) {
       return { subject, status: 'problem', ...diagnosis, message }
     }
-    const cure =
+    const remedy =
       `Set advertised.listeners of broker ${broker.nodeId} (in a container, KAFKA_ADVERTISED_LISTENERS) to an ` +
       'address at which this machine reaches it, and restart it. Clients in different networks need a listener ' +
       'each. If the address is right, the broker has just stopped or a firewall is in the way.'
-    return { subject, status: 'problem', cause: 'advertised-address', message, cure }
+    return { subject, status: 'problem', cause: 'advertised-address', message, remedy }
   }
   return Promise.all(brokers.toSorted((a, b) => a.nodeId - b.nodeId).map(examineBroker))
 }

@@ -108,13 +108,13 @@ const OTHERWISE = "Check that milena.remote.url leads to an S3-compatible servic
 
 function diagnose(step: Step, error: unknown): Diagnosis {
   if (error instanceof DiskError) {
-    const cure = 'Name a readable PEM file in milena.remote.ca.file.'
-    return { cause: 'certificate-untrusted', message: error.message, cure }
+    const remedy = 'Name a readable PEM file in milena.remote.ca.file.'
+    return { cause: 'certificate-untrusted', message: error.message, remedy }
   }
   if (!(error instanceof StoreError)) throw error
   const { message } = error
   const found = remediesFor(step).find(([pattern]) => pattern.test(message))
-  return { cause: found?.[1] ?? 'unexplained', message: message.trim(), cure: found?.[2] ?? OTHERWISE }
+  return { cause: found?.[1] ?? 'unexplained', message: message.trim(), remedy: found?.[2] ?? OTHERWISE }
 }
 
 /** `config` has a milena.remote.url. */
@@ -131,8 +131,8 @@ export async function* examineBucket(host: Host, config: BrokerConfig, timeoutMs
       if (await run(openStore(host, config, AbortSignal.timeout(timeoutMs)))) {
         return { subject, status: 'ok', message } satisfies Finding
       }
-      const cure = 'Use a store that reads and lists what was written at once, and put no cache before it.'
-      return { subject, status: 'problem', cause: 'bucket-inconsistent', message: wrong, cure } satisfies Finding
+      const remedy = 'Use a store that reads and lists what was written at once, and put no cache before it.'
+      return { subject, status: 'problem', cause: 'bucket-inconsistent', message: wrong, remedy } satisfies Finding
     } catch (error) {
       return { subject, status: 'problem', ...diagnose(step, error) } satisfies Finding
     }
@@ -153,5 +153,5 @@ export async function* examineBucket(host: Host, config: BrokerConfig, timeoutMs
     await store.delete(key)
     return list.status !== 'ok' || !(await isListed(store))
   })
-  yield removal.status === 'ok' ? removal : { ...removal, cure: `${removal.cure} Delete ${key} yourself.` }
+  yield removal.status === 'ok' ? removal : { ...removal, remedy: `${removal.remedy} Delete ${key} yourself.` }
 }

@@ -47,7 +47,7 @@ export async function examine(address: Address, examiner: Examiner): Promise<Exa
 }
 
 export function unexplained({ message }: ClientError): Diagnosis {
-  return { cause: 'unexplained', message, cure: "Try again, and look in the broker's log for the reason." }
+  return { cause: 'unexplained', message, remedy: "Try again, and look in the broker's log for the reason." }
 }
 
 function diagnoseListener(address: Address, { tls, protocol }: Probe, examiner: Examiner): Diagnosis | null {
@@ -57,14 +57,15 @@ function diagnoseListener(address: Address, { tls, protocol }: Probe, examiner: 
     return {
       cause: 'http-port',
       message: `${where} speaks ${tls === null ? 'HTTP' : 'HTTPS'}, and not the Kafka protocol`,
-      cure: "Give --bootstrap the broker's Kafka listener, usually port 9092. The REST API's URL belongs in --service.",
+      remedy:
+        "Give --bootstrap the broker's Kafka listener, usually port 9092. The REST API's URL belongs in --service.",
     }
   }
   if (protocol === 'other') {
     return {
       cause: 'wrong-protocol',
       message: `what listens at ${where} is not a Kafka listener`,
-      cure: 'Use the port that the property listeners of the broker names, usually 9092.',
+      remedy: 'Use the port that the property listeners of the broker names, usually 9092.',
     }
   }
   if (tls !== null && own === undefined) {
@@ -72,14 +73,14 @@ function diagnoseListener(address: Address, { tls, protocol }: Probe, examiner: 
     return {
       cause: 'tls-required',
       message: 'the listener uses TLS, but this client connects without it',
-      cure: `Add -X tls=true${authority}. In a properties file, set security.protocol to SSL or SASL_SSL.`,
+      remedy: `Add -X tls=true${authority}. In a properties file, set security.protocol to SSL or SASL_SSL.`,
     }
   }
   if (tls === null && own !== undefined && protocol === 'kafka') {
     return {
       cause: 'tls-not-used',
       message: 'this client connects with TLS, but the listener does not use it',
-      cure: "Use the port of the broker's TLS listener, or connect unencrypted with -X tls=false.",
+      remedy: "Use the port of the broker's TLS listener, or connect unencrypted with -X tls=false.",
     }
   }
   const ofTls = tls === null ? null : diagnoseTls(address, tls, protocol === 'closed', own)
@@ -87,7 +88,7 @@ function diagnoseListener(address: Address, { tls, protocol }: Probe, examiner: 
   return {
     cause: 'no-response',
     message: `${where} accepts connections, but ${protocol === 'closed' ? 'closes them' : 'does not respond'}`,
-    cure:
+    remedy:
       'A proxy or a published container port may have no broker behind it. Otherwise the broker is starting, ' +
       'overloaded or at its limit of connections (max.connections, max.connections.per.ip); see its log.' +
       (protocol === 'silent' ? ' A wrong MTU on the way has the same effect.' : ''),
@@ -99,7 +100,7 @@ async function diagnoseLogin(address: Address, error: ClientError, examiner: Exa
     return {
       cause: 'controller-listener',
       message: `${formatAddress(address)} serves no clients; it seems to be a controller's listener`,
-      cure: 'Use a listener that controller.listener.names does not name.',
+      remedy: 'Use a listener that controller.listener.names does not name.',
     }
   }
   const own = examiner.security.sasl?.mechanism
@@ -109,7 +110,7 @@ async function diagnoseLogin(address: Address, error: ClientError, examiner: Exa
     return {
       cause: 'sasl-not-used',
       message: `this client logs in by ${own}, but the listener does not use SASL`,
-      cure: "Use the port of the broker's SASL listener, or remove the setting mechanism.",
+      remedy: "Use the port of the broker's SASL listener, or remove the setting mechanism.",
     }
   }
   const usable = enabled.find(mechanismNamed)
@@ -119,14 +120,14 @@ async function diagnoseLogin(address: Address, error: ClientError, examiner: Exa
     return {
       cause: 'sasl-required',
       message: `the listener requires a SASL login by ${enabled.join(' or ')}, and none is set`,
-      cure: usable === undefined ? noneUsable : `Add -X mechanism=${usable} ${secret}.`,
+      remedy: usable === undefined ? noneUsable : `Add -X mechanism=${usable} ${secret}.`,
     }
   }
   if (!enabled.includes(own)) {
     return {
       cause: 'wrong-mechanism',
       message: `the listener does not accept ${own}, only ${enabled.join(', ')}`,
-      cure: usable === undefined ? noneUsable : `Use -X mechanism=${usable}.`,
+      remedy: usable === undefined ? noneUsable : `Use -X mechanism=${usable}.`,
     }
   }
   if (error.kind !== 'authentication') return null
@@ -134,7 +135,7 @@ async function diagnoseLogin(address: Address, error: ClientError, examiner: Exa
   return {
     cause: 'wrong-credentials',
     message: `the login by ${own} is refused: ${error.cause instanceof Error ? error.cause.message : error.message}`,
-    cure:
+    remedy:
       own === 'OAUTHBEARER'
         ? 'Check that the token has not expired, and that the broker expects its issuer and audience.'
         : `Check the user name and the password${scram}. The broker does not say which is wrong.`,

@@ -85,8 +85,7 @@ export interface Diagnosis {
   /** The name of the problem in that list from which it follows, if any. */
   readonly follows?: string
   readonly message: string
-  /** The remedy. The field has this name in the JSON output. */
-  readonly cure: string
+  readonly remedy: string
 }
 
 /**

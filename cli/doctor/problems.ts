@@ -63,8 +63,8 @@ export async function examineProblems(
 function withoutList(error: ClientError, isReview: boolean): Finding {
   if (error.kind !== 'unsupported') return unanswered(SUBJECT, error)
   const message = `only its metadata is checked: ${error.message}`
-  const cure = "Look at the brokers' metrics yourself."
-  return isReview ? unknown(SUBJECT, message, cure) : warning(SUBJECT, 'not-checked', message, cure)
+  const remedy = "Look at the brokers' metrics yourself."
+  return isReview ? unknown(SUBJECT, message, remedy) : warning(SUBJECT, 'not-checked', message, remedy)
 }
 
 function findingOf(kind: ProblemKind, queues: QueueNames, isReview: boolean): Finding & Diagnosis {
@@ -77,7 +77,7 @@ function findingOf(kind: ProblemKind, queues: QueueNames, isReview: boolean): Fi
     cause: cause ?? (isUnchecked ? 'not-checked' : 'cluster-problem'),
     problem: name,
     message: title.charAt(0).toLowerCase() + title.slice(1) + (subjects === 'cluster' ? '' : `: ${subjects}`),
-    cure: remedyText(kind),
+    remedy: remedyText(kind),
   }
 }
 

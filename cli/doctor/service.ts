@@ -17,17 +17,21 @@ export async function diagnoseService(
   const { tls, protocol, connectError } = found
   const unreachable = diagnoseConnection(address, found)
   if (unreachable !== null) {
-    const cure = 'Start the broker with --service HOST:PORT, or correct the URL. Apache Kafka has no REST API.'
-    return connectError === 'ECONNREFUSED' ? { ...unreachable, cure } : unreachable
+    const remedy = 'Start the broker with --service HOST:PORT, or correct the URL. Apache Kafka has no REST API.'
+    return connectError === 'ECONNREFUSED' ? { ...unreachable, remedy } : unreachable
   }
   if (protocol === 'kafka' || (protocol !== 'http' && tls === null)) {
     const message = `${url.host} is ${protocol === 'kafka' ? 'a Kafka listener, and ' : ''}not an HTTP server`
-    return { cause: 'wrong-protocol', message, cure: "Use the URL that the broker's log gives at its start." }
+    return { cause: 'wrong-protocol', message, remedy: "Use the URL that the broker's log gives at its start." }
   }
   if (isHttps === (tls === null)) {
     const scheme = isHttps ? 'http' : 'https'
     const message = `the server ${isHttps ? 'does not use' : 'uses'} TLS`
-    return { cause: isHttps ? 'tls-not-used' : 'tls-required', message, cure: `Use --service ${scheme}://${url.host}.` }
+    return {
+      cause: isHttps ? 'tls-not-used' : 'tls-required',
+      message,
+      remedy: `Use --service ${scheme}://${url.host}.`,
+    }
   }
   return tls === null ? null : diagnoseTls(address, tls, protocol !== 'http', own)
 }

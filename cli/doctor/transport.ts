@@ -26,7 +26,7 @@ export function diagnoseConnection(address: Address, { connectError, protocol }:
     return {
       cause: 'packets-lost',
       message: `${formatAddress(address)} reacts to small packets, while the large ones of TLS seem to be lost`,
-      cure:
+      remedy:
         'Compare the MTU of both machines with that of each tunnel or overlay network between them, and let ' +
         'firewalls pass the ICMP messages "fragmentation needed" and "packet too big".',
     }
@@ -36,14 +36,14 @@ export function diagnoseConnection(address: Address, { connectError, protocol }:
     return {
       cause: 'unknown-host',
       message: `the name ${address.host} does not resolve on this machine (${connectError})`,
-      cure: "Check its spelling, and this machine's DNS. A container's name resolves only inside its network.",
+      remedy: "Check its spelling, and this machine's DNS. A container's name resolves only inside its network.",
     }
   }
   if (connectError === 'ECONNREFUSED') {
     return {
       cause: 'nothing-listening',
       message: `nothing listens at ${formatAddress(address)}`,
-      cure:
+      remedy:
         'Start the broker (npm start, or milena serve), or correct the address. A broker in a container needs a ' +
         'published port, and one on another machine a listener that is not bound to 127.0.0.1.',
     }
@@ -51,7 +51,7 @@ export function diagnoseConnection(address: Address, { connectError, protocol }:
   return {
     cause: 'no-route',
     message: `${formatAddress(address)} does not respond to a TCP connection (${connectError})`,
-    cure: 'Check that the host is up, and that no firewall, security group or missing VPN blocks the port.',
+    remedy: 'Check that the host is up, and that no firewall, security group or missing VPN blocks the port.',
   }
 }
 
@@ -72,7 +72,7 @@ export function diagnoseTls(
     return {
       cause: 'tls-handshake',
       message: `the TLS handshake fails (${evidence})`,
-      cure:
+      remedy:
         'Both sides need a common version and cipher suite (ssl.enabled.protocols, ssl.cipher.suites). With TLS 1.2 ' +
         'this can also mean that the listener requires a client certificate: -X cert=FILE -X key=FILE.',
     }
@@ -81,7 +81,7 @@ export function diagnoseTls(
     return {
       cause: 'client-certificate-missing',
       message: `the listener requires a client certificate, and none is set (${evidence})`,
-      cure: 'Add -X cert=FILE -X key=FILE, with a certificate from an authority in the trust store of the broker.',
+      remedy: 'Add -X cert=FILE -X key=FILE, with a certificate from an authority in the trust store of the broker.',
     }
   }
   const misuse = usageProblem(certificate, 'client')
@@ -89,14 +89,14 @@ export function diagnoseTls(
     return {
       cause: 'client-certificate-refused',
       message: `the listener refuses the client certificate ${subjectOf(certificate)}: ${misuse} (${evidence})`,
-      cure: 'Use a certificate with the key usage digitalSignature and the extended key usage clientAuth.',
+      remedy: 'Use a certificate with the key usage digitalSignature and the extended key usage clientAuth.',
     }
   }
   const hasExpired = certificate.validToDate.getTime() < Date.now()
   return {
     cause: 'client-certificate-refused',
     message: `the listener refuses the client certificate ${subjectOf(certificate)} (${evidence})`,
-    cure: hasExpired
+    remedy: hasExpired
       ? `Renew the client certificate, which expired on ${dayOf(certificate.validToDate)}.`
       : `Add its authority, ${nameOf(certificate.issuer)}, to the trust store of the broker, or use another one.`,
   }
@@ -111,7 +111,7 @@ function diagnoseCertificate({ host }: Address, certificate: X509Certificate, ve
     return {
       cause: 'certificate-expired',
       message: isOwnFault ? `the server's certificate ${state}: ${dates}` : `an issuer of the certificate ${state}`,
-      cure: `Renew the certificate, or correct this machine's clock, which says ${dayOf(new Date())}.`,
+      remedy: `Renew the certificate, or correct this machine's clock, which says ${dayOf(new Date())}.`,
     }
   }
   if (verifyError === 'ERR_TLS_CERT_ALTNAME_INVALID') {
@@ -122,20 +122,20 @@ function diagnoseCertificate({ host }: Address, certificate: X509Certificate, ve
     return {
       cause: 'certificate-name',
       message: `the server's certificate is for ${names}, and not for ${host}`,
-      cure: `Connect by ${wanted}, or issue a certificate that has ${host} as a subject alternative name.`,
+      remedy: `Connect by ${wanted}, or issue a certificate that has ${host} as a subject alternative name.`,
     }
   }
   if (verifyError === 'INVALID_PURPOSE') {
     return {
       cause: 'certificate-untrusted',
       message: "the key usage of the server's certificate, or of an issuer, does not allow it to be a server's",
-      cure: 'Issue the certificate again, with the extended key usage serverAuth.',
+      remedy: 'Issue the certificate again, with the extended key usage serverAuth.',
     }
   }
   return {
     cause: 'certificate-untrusted',
     message: `the server's certificate is issued by ${nameOf(issuer)}, which is not trusted (${verifyError})`,
-    cure:
+    remedy:
       "Add -X ca=FILE, with that authority's certificate in PEM. If it is an intermediate authority, the key store " +
       'of the broker must hold the whole chain.',
   }

@@ -12,10 +12,10 @@ export async function examineFromOutside(client: KafkaClient, isReview: boolean)
   const topicsWith = (test: typeof isOffline) =>
     someOf(topics.filter(({ partitions }) => partitions.some(test)).map(({ name }) => name))
   const [offline, behind] = [topicsWith(isOffline), topicsWith(isUnderReplicated)]
-  const cure = 'Start or repair the brokers that milena topics describe names.'
+  const remedy = 'Start or repair the brokers that milena topics describe names.'
   const findings: Finding[] = []
-  if (offline) findings.push(problem('partitions', 'offline-partitions', `some have no leader in ${offline}`, cure))
-  if (behind) findings.push(warning('topics', 'under-replicated', `replicas are out of sync in ${behind}`, cure))
+  if (offline) findings.push(problem('partitions', 'offline-partitions', `some have no leader in ${offline}`, remedy))
+  if (behind) findings.push(warning('topics', 'under-replicated', `replicas are out of sync in ${behind}`, remedy))
   if (!isReview) return findings
   const down = someOf((await describeCluster(client)).brokers.filter(({ isFenced }) => isFenced).map(({ id }) => id))
   if (down) findings.push(problem('brokers', 'broker-down', `these are down: ${down}`, 'Start them, or remove them.'))

@@ -14,17 +14,24 @@ export interface BackupRisk {
     | 'unconfirmed-restore'
     | 'rehearsal'
   readonly message: string
-  /** The remedy. The field has this name in the JSON output. */
-  readonly cure: string
+  readonly remedy: string
 }
+
+/** The REST API has the remedy in the field `cure`. */
+export const riskJson = ({ remedy, ...rest }: BackupRisk) => ({ ...rest, cure: remedy })
 
 const MAX_NAMED = 5
 
-const risk = (status: BackupRisk['status'], cause: BackupRisk['cause'], message: string, cure: string): BackupRisk => ({
+const risk = (
+  status: BackupRisk['status'],
+  cause: BackupRisk['cause'],
+  message: string,
+  remedy: string,
+): BackupRisk => ({
   status,
   cause,
   message,
-  cure,
+  remedy,
 })
 
 /** A cluster without a bucket has this risk too, after its metadata was set back. */
@@ -50,8 +57,8 @@ export function* backupRisks(
       'Give every node the same value, or a failover changes what is saved.',
     )
   } else if (backup === null) {
-    const cure = 'Unless you back up the disks, set milena.backup.enable and milena.remote.url on every node.'
-    yield risk('note', 'no-backup', 'the cluster saves nothing in a bucket', cure)
+    const remedy = 'Unless you back up the disks, set milena.backup.enable and milena.remote.url on every node.'
+    yield risk('note', 'no-backup', 'the cluster saves nothing in a bucket', remedy)
   }
   if (backup?.restore === 'rehearsal') {
     const message = 'this node is a rehearsal, and nothing that clients write here is saved'
@@ -68,17 +75,17 @@ function* risksOfBucket(backup: BackupStatus): Generator<BackupRisk> {
   const { ageMs, problem, unsavedTopics, unsavedTopicCount, instanceCount } = backup
   if (!backup.hasMasterKey) {
     const message = 'without a master key, a restore lacks access keys and the other secrets'
-    const cure = 'Set milena.encryption.key.file on every node, and keep a copy of the key outside the cluster.'
-    yield risk('problem', 'no-master-key', message, cure)
+    const remedy = 'Set milena.encryption.key.file on every node, and keep a copy of the key outside the cluster.'
+    yield risk('problem', 'no-master-key', message, remedy)
   }
   if (backup.isMarkerLost) {
-    const cure = 'Check milena.remote.url on every node. If the old bucket is gone, run milena backups start-over.'
-    yield risk('problem', 'backup-damaged', "the bucket does not have this cluster's backup", cure)
+    const remedy = 'Check milena.remote.url on every node. If the old bucket is gone, run milena backups start-over.'
+    yield risk('problem', 'backup-damaged', "the bucket does not have this cluster's backup", remedy)
   } else if (backup.damage !== undefined) {
-    const cure = backup.isUnreadable
+    const remedy = backup.isUnreadable
       ? "Check the bucket's policy and its KMS key."
       : 'Find out what changes the bucket. milena backups verify names what each restore point lacks.'
-    yield risk('problem', 'backup-damaged', backup.damage, cure)
+    yield risk('problem', 'backup-damaged', backup.damage, remedy)
   }
   if (ageMs === null || ageMs > backup.expectedAgeMs) {
     const message = problem === null ? ageText(ageMs) : `${ageText(ageMs)}: ${problem}`
@@ -94,13 +101,14 @@ function* risksOfBucket(backup: BackupStatus): Generator<BackupRisk> {
   if (unsavedTopicCount > 0) {
     const names = unsavedTopics.length === 0 ? '' : `: ${listOf(unsavedTopics, unsavedTopicCount)}`
     const message = `a restore lacks the records of ${countOf(unsavedTopicCount, 'topic')}${names}`
-    const cure = 'If you need them, set milena.backup.enable=true on every node, and do not turn it off for the topic.'
-    yield risk('warning', 'not-saved', message, cure)
+    const remedy =
+      'If you need them, set milena.backup.enable=true on every node, and do not turn it off for the topic.'
+    yield risk('warning', 'not-saved', message, remedy)
   }
   if (instanceCount > 0) {
     const message = `a restore lacks ${countOf(instanceCount, 'dedicated instance')}`
-    const cure = "Instances need milena.backup.enable and a master key. The console's page of backups has details."
-    yield risk('warning', 'not-saved', message, cure)
+    const remedy = "Instances need milena.backup.enable and a master key. The console's page of backups has details."
+    yield risk('warning', 'not-saved', message, remedy)
   }
 }
 

@@ -61,9 +61,9 @@ t.test('a key that may only write learns each right that it lacks, and what is l
   const { findings, causes } = await examine({ ...S3, ...KEYS }, store)
   t.strictSame(causes, ['ok', 'bucket-rights', 'bucket-rights', 'bucket-rights'])
   t.match(findings.slice(1), [
-    { cure: /s3:GetObject/ },
-    { cure: /s3:ListBucket/ },
-    { cure: /s3:DeleteObject.* Delete doctor-\w{16} yourself/ },
+    { remedy: /s3:GetObject/ },
+    { remedy: /s3:ListBucket/ },
+    { remedy: /s3:DeleteObject.* Delete doctor-\w{16} yourself/ },
   ])
 })
 
@@ -79,11 +79,11 @@ t.test('a store that ignores a range or a deletion is inconsistent', async (t) =
 })
 
 t.test('a refused upload names server-side encryption as a possible cause', async (t) => {
-  for (const [response, cure] of [
+  for (const [response, remedy] of [
     [refusal(403, 'AccessDenied'), /s3:PutObject.* set milena\.remote\.sse/],
     [refusal(400, 'KMS.NotFoundException'), /kms:GenerateDataKey/],
   ] as const) {
     const store = responding(() => response)
-    t.match((await examine({ ...S3, ...KEYS }, store)).findings, [{ cure }])
+    t.match((await examine({ ...S3, ...KEYS }, store)).findings, [{ remedy }])
   }
 })

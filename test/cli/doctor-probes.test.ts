@@ -71,6 +71,6 @@ await t.test('a path that loses large packets is not taken for a node that close
   t.teardown(() => path.close())
   await once(path, 'listening')
   const address = { host: HOST, port: path.address().port }
-  t.match(diagnoseConnection(address, await probe(address, undefined, 2000)), { cause: 'packets-lost', cure: /MTU/ })
+  t.match(diagnoseConnection(address, await probe(address, undefined, 2000)), { cause: 'packets-lost', remedy: /MTU/ })
   t.equal(diagnoseConnection(tls, await probe(tls, undefined, 5000)), null)
 })

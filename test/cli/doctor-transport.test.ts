@@ -9,7 +9,7 @@ const address = { host: '127.0.0.1', port: 9093 }
 t.test('a wildcard is not advised as a name to connect by', async (t) => {
   const certificate = new X509Certificate(authority.issue('CN=node', { hosts: ['*.mq-headless'] }).chain)
   const facts = { certificate, verifyError: 'ERR_TLS_CERT_ALTNAME_INVALID', alert: null }
-  t.match(diagnoseTls(address, facts, false, undefined), { cure: /^Connect by a name that fits \(a \* stands for/ })
+  t.match(diagnoseTls(address, facts, false, undefined), { remedy: /^Connect by a name that fits \(a \* stands for/ })
 })
 
 t.test('a client certificate for servers only is not blamed on its authority', async (t) => {
@@ -17,6 +17,6 @@ t.test('a client certificate for servers only is not blamed on its authority', a
   const facts = { certificate: undefined, verifyError: null, alert: null }
   t.match(diagnoseTls(address, facts, true, own), {
     message: /lacks clientAuth/,
-    cure: /extended key usage clientAuth/,
+    remedy: /extended key usage clientAuth/,
   })
 })

@@ -17,7 +17,9 @@ const NAMES = [...SAFEGUARDS.map(({ name }) => name), 'milena.auto.format.enable
 function advised(properties: Record<string, string | undefined>, nodeCount = 3): string[] {
   const entryOf = (name) => ({ value: properties[name] ?? String(defaults.get(name) ?? ''), isSensitive: false })
   const findings = reviewSettings({ id: 1, configs: new Map(NAMES.map((name) => [name, entryOf(name)])) }, nodeCount)
-  return SAFEGUARDS.map(({ name }) => name).filter((name) => findings.some(({ cure }) => cure?.includes(`${name}=`)))
+  return SAFEGUARDS.map(({ name }) => name).filter((name) =>
+    findings.some(({ remedy }) => remedy?.includes(`${name}=`)),
+  )
 }
 
 t.test('the doctor misses no safeguard in the files of milena init', async (t) => {

@@ -41,6 +41,6 @@ export function reviewRestoreSize(downloadSize: number, logDirs: readonly LogDir
   const nodeCount = Math.ceil(downloadSize / (Math.min(...capacities) * USABLE_SHARE))
   if (nodeCount <= 1) return []
   const message = 'the backup is too large for a restore on one node of this size'
-  const cure = `Plan to restore with milena.remote.restore.nodes=${nodeCount} or more.`
-  return [{ subject: 'backups', status: 'warning', cause: 'backup-large', message, cure }]
+  const remedy = `Plan to restore with milena.remote.restore.nodes=${nodeCount} or more.`
+  return [{ subject: 'backups', status: 'warning', cause: 'backup-large', message, remedy }]
 }

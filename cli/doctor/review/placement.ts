@@ -43,8 +43,8 @@ export function reviewBrokers(
   if (without.length === 0 && zones.size >= SAFE_REPLICAS) return [...findings, ok('zones', someOf([...zones]))]
   const message =
     without.length > 0 ? `these brokers have none: ${someOf(without)}` : `there are only ${someOf([...zones])}`
-  const cure = 'Run brokers in three zones, and set broker.rack on each to the name of its zone.'
-  return [...findings, warning('zones', 'few-zones', message, cure)]
+  const remedy = 'Run brokers in three zones, and set broker.rack on each to the name of its zone.'
+  return [...findings, warning('zones', 'few-zones', message, remedy)]
 }
 
 type TopicRule = readonly [
@@ -52,7 +52,7 @@ type TopicRule = readonly [
   cause: Diagnosis['cause'],
   applies: (topic: ConfiguredTopic) => boolean,
   message: string,
-  cure: string,
+  remedy: string,
 ]
 
 function topicRules(brokers: readonly BrokerDescription[]): TopicRule[] {
@@ -110,9 +110,9 @@ function topicRules(brokers: readonly BrokerDescription[]): TopicRule[] {
 }
 
 export function reviewTopics(topics: readonly ConfiguredTopic[], brokers: readonly BrokerDescription[]): Finding[] {
-  return topicRules(brokers).flatMap(([verdict, cause, applies, message, cure]) => {
+  return topicRules(brokers).flatMap(([verdict, cause, applies, message, remedy]) => {
     const names = topics.filter(applies).map(({ name }) => name)
-    return names.length === 0 ? [] : verdict('topics', cause, `${message} in ${someOf(names)}`, cure)
+    return names.length === 0 ? [] : verdict('topics', cause, `${message} in ${someOf(names)}`, remedy)
   })
 }
 
@@ -129,8 +129,8 @@ export function reviewDisk(
   const message = `${path} has ${sizeText(usableBytes)} free, ${percent} %`
   const isListed = problems.some((kind) => findingsOn(kind, brokerId).some(({ part }) => part === path))
   if (percent >= AMPLE_FREE_PERCENT) return isListed ? null : ok(subject, message)
-  const cure =
+  const remedy =
     'Enlarge the volume, lower retention.ms or retention.bytes of the largest topics, or add a node and run ' +
     'milena cluster rebalance.'
-  return (percent < MIN_FREE_PERCENT ? problem : warning)(subject, 'disk-space', message, cure)
+  return (percent < MIN_FREE_PERCENT ? problem : warning)(subject, 'disk-space', message, remedy)
 }

@@ -57,15 +57,15 @@ function reviewCertificate(owner: string, { tls }: Probe, { host, security }: Ex
     chain.push(one.toString())
   }
   if (chain.length === 0) {
-    const cure = 'Read the metric milena_certificate_expiry_timestamp_seconds, or the file itself.'
-    return unknown(subject, 'it is shown only to a client with a certificate', cure)
+    const remedy = 'Read the metric milena_certificate_expiry_timestamp_seconds, or the file itself.'
+    return unknown(subject, 'it is shown only to a client with a certificate', remedy)
   }
   const endMs = expiryOf(chain, security.tls?.trusted ?? [])
   const days = (endMs - host.clock.now()) / DAY_MS
   const message = `it ${days < 0 ? 'expired' : 'expires'} on ${new Date(endMs).toISOString().slice(0, 10)}`
   if (days >= AMPLE_DAYS) return ok(subject, message)
-  const cure = 'Replace its file, for example after milena init DIRECTORY --renew. No restart is needed.'
-  return (days < MIN_DAYS ? problem : warning)(subject, 'certificate-expiring', message, cure)
+  const remedy = 'Replace its file, for example after milena init DIRECTORY --renew. No restart is needed.'
+  return (days < MIN_DAYS ? problem : warning)(subject, 'certificate-expiring', message, remedy)
 }
 
 /** On loopback only the users of that machine are concerned. */
@@ -87,10 +87,10 @@ export async function reviewListeners(broker: ConfiguredBroker, examiner: Examin
     if (!protocol.endsWith('SSL')) {
       if (controllerListenersOf(broker).includes(name)) return [openController(subject, listener, protocol)]
       const message = protocol === 'SASL_PLAINTEXT' ? 'it is not encrypted' : 'it has neither a login nor encryption'
-      const cure =
+      const remedy =
         `Map ${name} to SASL_SSL in listener.security.protocol.map; milena init writes a complete example. ` +
         'That locks out the clients and nodes that use it now, so move them to a second, secured listener first.'
-      return [exposed(listener)(subject, 'open-listener', message, cure)]
+      return [exposed(listener)(subject, 'open-listener', message, remedy)]
     }
     const address = reachedAt(listener, broker, endpointsOf(broker, 'advertised.listeners'))
     const found = await knock(address, broker, examiner)
@@ -102,8 +102,8 @@ export async function reviewListeners(broker: ConfiguredBroker, examiner: Examin
       const subject = `the ${name}`
       if (listener.name === 'HTTP') {
         const verdict = hasProxy ? warning : exposed(listener)
-        const cure = `Use https:// in ${property}, unless only a proxy with TLS can reach the port.`
-        return [verdict(name, 'open-listener', 'passwords and tokens are not encrypted', cure)]
+        const remedy = `Use https:// in ${property}, unless only a proxy with TLS can reach the port.`
+        return [verdict(name, 'open-listener', 'passwords and tokens are not encrypted', remedy)]
       }
       const address = reachedAt(listener, broker)
       const found = await knock(address, broker, examiner)
@@ -122,8 +122,8 @@ function reviewLogin(listener: Endpoint, protocol: string, found: Probe): Findin
   if (protocol === 'SASL_SSL') return ok(subject, 'it needs TLS and a login')
   if (found.protocol === 'closed') return ok(subject, 'it needs TLS and a client certificate')
   if (found.protocol !== 'kafka') return unknown(subject, 'it does not respond as a Kafka listener', FROM_INSIDE)
-  const cure = `Set listener.name.${listener.name.toLowerCase()}.ssl.client.auth=required, or use SASL_SSL.`
-  return exposed(listener)(subject, 'open-listener', 'it serves clients without a login or a certificate', cure)
+  const remedy = `Set listener.name.${listener.name.toLowerCase()}.ssl.client.auth=required, or use SASL_SSL.`
+  return exposed(listener)(subject, 'open-listener', 'it serves clients without a login or a certificate', remedy)
 }
 
 function controllerListenersOf(broker: ConfiguredBroker): string[] {
@@ -133,10 +133,15 @@ function controllerListenersOf(broker: ConfiguredBroker): string[] {
 
 function openController(subject: string, listener: Endpoint, protocol: string): Finding {
   const open = 'it has neither a login nor encryption, and all metadata passes through it'
-  const cure =
+  const remedy =
     `Replace ${listener.name} by a listener with SASL_SSL, or with SSL and client certificates. ` +
     'docs/guides/security.md says how to do that while the cluster runs.'
-  return exposed(listener)(subject, 'open-listener', protocol === 'SASL_PLAINTEXT' ? 'it is not encrypted' : open, cure)
+  return exposed(listener)(
+    subject,
+    'open-listener',
+    protocol === 'SASL_PLAINTEXT' ? 'it is not encrypted' : open,
+    remedy,
+  )
 }
 
 /** Of the controllers that are none of the brokers. They are judged by the protocol with which brokers call them. */
@@ -179,8 +184,8 @@ export async function reviewEtcd(brokers: readonly ConfiguredBroker[], examiner:
   )
   const reviewed = Array.from(new Map(named), async ([where, { member, broker }]): Promise<Finding[]> => {
     const subject = `etcd at ${where}`
-    const cure = 'Give etcd TLS, and client-cert-auth or a login; milena init writes a complete example.'
-    if (member.name === 'HTTP') return [exposed(member)(subject, 'open-etcd', 'it is not encrypted', cure)]
+    const remedy = 'Give etcd TLS, and client-cert-auth or a login; milena init writes a complete example.'
+    if (member.name === 'HTTP') return [exposed(member)(subject, 'open-etcd', 'it is not encrypted', remedy)]
     const found = await knock(member, broker, examiner)
     if (found === null) return [unreachable(subject, member)]
     const certificate = reviewCertificate(subject, found, examiner)
@@ -188,7 +193,7 @@ export async function reviewEtcd(brokers: readonly ConfiguredBroker[], examiner:
     const status = await anonymousRead(member, examiner.timeoutMs)
     if (status === 400 || status === 401) return [ok(subject, 'it needs TLS and a login'), certificate]
     if (status !== 200) return [unknown(subject, 'it does not respond as etcd', FROM_INSIDE), certificate]
-    return [exposed(member)(subject, 'open-etcd', 'anybody can read and change the metadata', cure), certificate]
+    return [exposed(member)(subject, 'open-etcd', 'anybody can read and change the metadata', remedy), certificate]
   })
   return (await Promise.all(reviewed)).flat()
 }

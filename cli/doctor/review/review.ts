@@ -73,19 +73,19 @@ async function reviewMetadata(client: KafkaClient, configured: readonly Configur
   const memberCount = Math.min(...configured.map((broker) => listOf(broker, 'milena.etcd.endpoints').length))
   if (memberCount >= SAFE_VOTERS) return [ok(subject, `the brokers know ${memberCount} members of etcd`)]
   if (memberCount > 0) {
-    const cure = 'Run three members, and name them all in milena.etcd.endpoints.'
+    const remedy = 'Run three members, and name them all in milena.etcd.endpoints.'
     return [
-      warning(subject, 'single-controller', `a broker knows only ${countOf(memberCount, 'member')} of etcd`, cure),
+      warning(subject, 'single-controller', `a broker knows only ${countOf(memberCount, 'member')} of etcd`, remedy),
     ]
   }
   const { length } = await describeVoters(client)
   if (length >= SAFE_VOTERS) return [ok(subject, `${length} voters keep it`)]
   const message = `with ${countOf(length, length === 1 ? 'controller' : 'voter')}, nothing fails over once one is lost`
-  const cure =
+  const remedy =
     length === 1
       ? 'Run three voters, as docs/guides/change-voters.md says.'
       : 'A majority of two is both of them. Add a third, as docs/guides/change-voters.md says.'
-  return [problem(subject, 'single-controller', message, cure)]
+  return [problem(subject, 'single-controller', message, remedy)]
 }
 
 async function reviewData(

@@ -50,11 +50,12 @@ function reviewSafeguards(broker: ConfiguredBroker, nodeCount: number): Finding[
   return off.map(({ name, value, risk }) => {
     // Only this safeguard prevents a loss of acknowledged records, and it needs no restart.
     if (name === RECOVERY_WAIT) {
-      const cure = `To wait for an operator instead, run: milena configs set --cluster ${name}=${value}`
-      return warning('elections', 'recovery-wait', risk, cure)
+      const remedy = `To wait for an operator instead, run: milena configs set --cluster ${name}=${value}`
+      return warning('elections', 'recovery-wait', risk, remedy)
     }
-    const cure = `Set ${name}=${value ?? 'FILE, with a file outside the data disks'}, and restart the nodes one by one.`
-    return { subject: 'safeguards', status: 'note', cause: 'safeguard-off', message: risk, cure }
+    const wanted = value ?? 'FILE, with a file outside the data disks'
+    const remedy = `Set ${name}=${wanted}, and restart the nodes one by one.`
+    return { subject: 'safeguards', status: 'note', cause: 'safeguard-off', message: risk, remedy }
   })
 }
 
@@ -88,12 +89,12 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
     given('new topics', [...factors, 'min.insync.replicas'], (subject) => {
       const low = factors.filter((name) => Number(text(name)) < replicas)
       if (low.length > 0) {
-        const cure = `Set ${low.map((name) => `${name}=${replicas}`).join(' ')}, and restart the brokers one by one.`
-        return problem(subject, 'low-replication', `they get fewer than ${replicas} replicas`, cure)
+        const remedy = `Set ${low.map((name) => `${name}=${replicas}`).join(' ')}, and restart the brokers one by one.`
+        return problem(subject, 'low-replication', `they get fewer than ${replicas} replicas`, remedy)
       }
       if (replicas === SAFE_REPLICAS && Number(text('min.insync.replicas')) < SAFE_MIN_ISR) {
-        const cure = `Run: milena configs set --cluster min.insync.replicas=${SAFE_MIN_ISR}`
-        return problem(subject, 'min-isr', 'one replica alone may acknowledge a write', cure)
+        const remedy = `Run: milena configs set --cluster min.insync.replicas=${SAFE_MIN_ISR}`
+        return problem(subject, 'min-isr', 'one replica alone may acknowledge a write', remedy)
       }
       return ok(subject, `replication factor ${text(FACTORS[0]!)}, min.insync.replicas ${text('min.insync.replicas')}`)
     }),
@@ -104,26 +105,26 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
     }),
     given('ACLs', ['authorizer.class.name'], (subject) => {
       if (text('authorizer.class.name') === '') {
-        const cure =
+        const remedy =
           'Set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer, and super.users to ' +
           'the administrators and the nodes. Clients without ACLs are then denied, so also set ' +
           'allow.everyone.if.no.acl.found=true until you have created theirs.'
-        return problem(subject, 'no-acls', 'every client may do everything', cure)
+        return problem(subject, 'no-acls', 'every client may do everything', remedy)
       }
       // Milena reports this property only if it is set.
       const isMilena = broker.configs.has('milena.flush.on.acks.all')
       return given(subject, isMilena ? [] : ['allow.everyone.if.no.acl.found'], () => {
         if (!isOn('allow.everyone.if.no.acl.found')) return ok(subject, 'what no ACL allows is denied')
-        const cure = 'Give the clients their ACLs, and remove allow.everyone.if.no.acl.found=true.'
-        return problem(subject, 'no-acls', 'every client may use the resources that have no ACL', cure)
+        const remedy = 'Give the clients their ACLs, and remove allow.everyone.if.no.acl.found=true.'
+        return problem(subject, 'no-acls', 'every client may use the resources that have no ACL', remedy)
       })
     }),
     given('master key', MASTER_KEYS, (subject) => {
       if (MASTER_KEYS.some(text)) return ok(subject, 'it is set')
-      const cure =
+      const remedy =
         'Write one with openssl rand -base64 32, unless another node has one. Keep a copy, and give every node ' +
         'the same file in milena.encryption.key.file.'
-      return problem(subject, 'no-master-key', 'there is none, so access keys and signing keys are unencrypted', cure)
+      return problem(subject, 'no-master-key', 'there is none, so access keys and signing keys are unencrypted', remedy)
     }),
     given('audit log', ['milena.audit.enable', 'milena.service.listeners'], (subject) => {
       const isImplied =
@@ -138,8 +139,8 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
         return warning(subject, 'exposed-metrics', message, 'Set milena.instances.ports to a range without that port.')
       }
       if (text('milena.http.listeners')) return ok(subject, 'they are served, without a login')
-      const cure = 'Set milena.http.listeners=http://HOST:9644, on a private network.'
-      return warning(subject, 'no-metrics', 'neither metrics nor health checks are served', cure)
+      const remedy = 'Set milena.http.listeners=http://HOST:9644, on a private network.'
+      return warning(subject, 'no-metrics', 'neither metrics nor health checks are served', remedy)
     }),
     ...reviewSafeguards(broker, brokerCount),
     ...reviewPolicies(broker),
@@ -148,8 +149,8 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
   if (brokerCount <= SAFE_REPLICAS) return findings
   const rebuilding = given('rebuilding', ['milena.auto.balance.enable'], (subject) => {
     if (isOn('milena.auto.balance.enable')) return ok(subject, 'the replicas of a lost broker are rebuilt')
-    const cure = 'Run: milena configs set --cluster milena.auto.balance.enable=true'
-    return warning(subject, 'no-rebuilding', 'the replicas of a lost broker wait for an operator', cure)
+    const remedy = 'Run: milena configs set --cluster milena.auto.balance.enable=true'
+    return warning(subject, 'no-rebuilding', 'the replicas of a lost broker wait for an operator', remedy)
   })
   return [...findings, rebuilding]
 }

@@ -8,19 +8,19 @@ export const ok = (subject: string, message: string): Finding => ({ subject, sta
 
 const withStatus =
   (status: 'problem' | 'warning') =>
-  (subject: string, cause: Diagnosis['cause'], message: string, cure: string): Finding => ({
+  (subject: string, cause: Diagnosis['cause'], message: string, remedy: string): Finding => ({
     subject,
     status,
     cause,
     message,
-    cure,
+    remedy,
   })
 
 export const problem = withStatus('problem')
 export const warning = withStatus('warning')
 
-export function unknown(subject: string, message: string, cure: string): Finding {
-  return { subject, status: 'unknown', cause: 'not-checked', message, cure }
+export function unknown(subject: string, message: string, remedy: string): Finding {
+  return { subject, status: 'unknown', cause: 'not-checked', message, remedy }
 }
 
 export const AS_ADMINISTRATOR =

@@ -69,9 +69,9 @@ export function BackupRisks({ risks, allClear }: { risks: Risks; allClear: strin
   )
 }
 
-function riskRow({ status, message, cure }: Risks[number]) {
+function riskRow({ status, message, cure: remedy }: Risks[number]) {
   const title = message.charAt(0).toUpperCase() + message.slice(1)
-  return <Row key={message} tone={status === 'problem' ? 'danger' : 'warning'} title={title} text={cure} />
+  return <Row key={message} tone={status === 'problem' ? 'danger' : 'warning'} title={title} text={remedy} />
 }
 
 interface RowProps {

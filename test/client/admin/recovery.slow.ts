@@ -75,7 +75,7 @@ await t.test('the wait of an elected replica is shown, and ends only without the
   const waits = await waitsOf('t')
   t.has(waits, [{ leader: 2, reason: 'absent', awaited: [3], leftMs: null, keptEndOffset: RECORD_COUNT }])
   t.match(await diagnosis('partitions_waiting'), [
-    { status: 'problem', cause: 'waiting-partitions', cure: /elect --unclean/ },
+    { status: 'problem', cause: 'waiting-partitions', remedy: /elect --unclean/ },
   ])
 
   t.strictSame(await run(endWaits(client, waits, 10_000)), {

@@ -2,7 +2,7 @@
 
 import { Type } from 'typebox'
 import { INSTANCE_BACKUPS, isEnding, toBeRestored } from '../../../../broker/api/service-port.ts'
-import { backupRisks } from '../../../../client/admin/backup-review.ts'
+import { backupRisks, riskJson } from '../../../../client/admin/backup-review.ts'
 import { callBackups } from '../../../../client/admin/backups.ts'
 import { StoreError } from '../../../../host/object-store.ts'
 import type { BackupRequest, BackupResults, PointSummary } from '../../../../protocol/backups.ts'
@@ -69,7 +69,7 @@ export function backupRoutes(context: AdminContext, { store, clients }: Instance
         return jsonResponse(200, {
           has_bucket: status !== null,
           age_ms: status?.ageMs ?? null,
-          risks: [...backupRisks(status, [])],
+          risks: Array.from(backupRisks(status, []), riskJson),
           checked_time: status?.checkedMs ?? null,
           instances: instances.map(({ id, name }) => {
             const { isSaved = false, problem = null } = catalog.get(INSTANCE_BACKUPS, id)?.value ?? {}

@@ -2,7 +2,7 @@
 
 import type { Static } from 'typebox'
 import { kindsOf } from '../../../../broker/api/service-port.ts'
-import { backupRisks, UNCONFIRMED_RESTORE } from '../../../../client/admin/backup-review.ts'
+import { backupRisks, riskJson, UNCONFIRMED_RESTORE } from '../../../../client/admin/backup-review.ts'
 import { formatAddress } from '../../../../host/network.ts'
 import { type BackupStatus, redacted } from '../../../../protocol/backups.ts'
 import { faultsOfBroker } from '../../../../protocol/problem-entries.ts'
@@ -101,7 +101,7 @@ function clusterOverview(
       queues: queues.filter((queue) => !visibility.isDeniedByPolicy('topic', topicOf(queue))).length,
     },
     problems: problemsOf(view, services.host.clock.now()),
-    backup: { age_ms: backup?.ageMs ?? null, risks },
+    backup: { age_ms: backup?.ageMs ?? null, risks: risks.map(riskJson) },
     history: history.map(({ timeMs, rates, lag, isLagComplete }) => ({
       time: timeMs,
       messages_in: rates && rounded(rates.recordsIn),

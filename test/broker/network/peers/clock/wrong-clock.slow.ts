@@ -256,7 +256,7 @@ await t.test(
     t.strictSame(await confirm(true), { isMatching: true, lagHours: 1, isAlarmed: true, count: 1 })
     const diagnose = async () =>
       (await cluster.runUntilSettled(examineProblems(client, [1], false))).find(({ subject }) => subject === 'clock')
-    t.match(await diagnose(), { status: 'warning', message: /broker 1$/, cure: /milena cluster confirm-clock/ })
+    t.match(await diagnose(), { status: 'warning', message: /broker 1$/, remedy: /milena cluster confirm-clock/ })
     t.strictSame(await confirm(false), { isMatching: true, lagHours: 1, isAlarmed: false, count: 3 })
     t.equal(await diagnose(), undefined)
     cluster.node(1).clockSkewMs = WRONG_MS
