@@ -56,7 +56,8 @@ export function createDownloadedTopic(
   // Such a broker would lead an empty partition, or let the restore point expire.
   const unable = [...image.brokers.values()].find((broker) => !supports(broker, 'downloads'))
   if (unable !== undefined) return refuse(`Broker ${unable.id} runs an earlier release, or has no bucket.`)
-  const { fill, replicationFactor, leaderEpoch, keeper: backupCoordinator }: NewDownload = JSON.parse(order.value)
+  const requested: NewDownload = JSON.parse(order.value)
+  const { fill: download, replicationFactor, leaderEpoch, keeper: backupCoordinator } = requested
   if (backupCoordinator && backupCoordinatorEpochOf(image, backupCoordinator.nodeId) !== backupCoordinator.epoch) {
     return refuse('Another node keeps the bucket now, and may have dropped the restore point. Try again.')
   }
@@ -70,8 +71,8 @@ export function createDownloadedTopic(
   })
   const notes = new NotesEdit(image)
   const restoredReplicas = replicationFactor > 1 ? replicationFactor : undefined
-  const refill = replicationFactor > 1 && countUsableNodes(image) > 1 ? fill : undefined
-  notes.set(RESOURCE.topic, topic.name, { fill, refill, isUnconfirmed: true, restoredReplicas })
+  const repeated = replicationFactor > 1 && countUsableNodes(image) > 1 ? download : undefined
+  notes.set(RESOURCE.topic, topic.name, { fill: download, refill: repeated, isUnconfirmed: true, restoredReplicas })
   return { ...decision, records: [restoreLevel(image, 1), ...records, ...notes.records()] }
 }
 
@@ -111,17 +112,25 @@ export function changeDownload(
 
 function recordsOf(state: ControllerState, change: DownloadChange): MetadataRecord[] {
   const { image } = state
-  const { topicId, holders = [], isPlaced, filledAt, lost, endsRefills, isConfirmed } = change
+  const {
+    topicId,
+    holders = [],
+    isPlaced,
+    filledAt: downloadedAt,
+    lost,
+    endsRefills: endsRepeats,
+    isConfirmed,
+  } = change
   const topic = image.topics.byId(topicId)
   if (topic === undefined) return []
-  const { fill } = topicNotes(image.configs, topic.name)
+  const { fill: download } = topicNotes(image.configs, topic.name)
   const notes = new NotesEdit(image)
   if (isConfirmed) notes.set(RESOURCE.topic, topic.name, { isUnconfirmed: undefined })
-  if (endsRefills) notes.set(RESOURCE.topic, topic.name, { refill: undefined })
+  if (endsRepeats) notes.set(RESOURCE.topic, topic.name, { refill: undefined })
   if (lost !== undefined) notes.set(RESOURCE.topic, topic.name, { fill: downloadWithLost(state, topic, lost) })
-  if (fill === undefined || !holders.every(([, id]) => isActive(image.brokers.get(id)))) return notes.records()
-  if (isPlaced) notes.set(RESOURCE.topic, topic.name, { fill: { ...fill, isPlaced } })
-  if (filledAt === epochSumOf(topic)) notes.set(RESOURCE.topic, topic.name, { fill: undefined })
+  if (download === undefined || !holders.every(([, id]) => isActive(image.brokers.get(id)))) return notes.records()
+  if (isPlaced) notes.set(RESOURCE.topic, topic.name, { fill: { ...download, isPlaced } })
+  if (downloadedAt === epochSumOf(topic)) notes.set(RESOURCE.topic, topic.name, { fill: undefined })
   const moves = holders
     .filter(([index, id]) => topic.partitions[index]!.leader !== id && downloadOf(image.configs, topic.name, index))
     .flatMap(([index, id]) => handOver(image, notes, { topic, index, partition: topic.partitions[index]! }, id))
@@ -159,12 +168,12 @@ function downloadWithLost(
   lost: readonly number[],
 ): DownloadSpec | undefined {
   const { configs } = state.image
-  const { fill, refill } = topicNotes(configs, topic.name)
+  const { fill: download, refill: repeated } = topicNotes(configs, topic.name)
   const added = lost.filter(
     (index) => hasLostOnlyCopy(topic.partitions[index]!) && !downloadOf(configs, topic.name, index),
   )
-  if (added.length === 0 || !canRepeatDownload(state, topic.name)) return fill
-  return { ...refill!, isPlaced: true, indexes: [...(fill?.indexes ?? []), ...added] }
+  if (added.length === 0 || !canRepeatDownload(state, topic.name)) return download
+  return { ...repeated!, isPlaced: true, indexes: [...(download?.indexes ?? []), ...added] }
 }
 
 /** Nothing has to be copied, because the partition has committed nothing that the restore point lacks. */

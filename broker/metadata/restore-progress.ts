@@ -75,7 +75,8 @@ export function restoreProgress({ configs }: MetadataImage): { step: RestoreStep
 
 /**
  * A broker's request in the form of a config: the JSON of a `NewDownload` in CreateTopics, and later of a
- * `DownloadChange`.
+ * `DownloadChange`. Nodes of other releases read that JSON, so its keys say fill and refill for a download and a
+ * repeated download.
  */
 export const CHANGE_DOWNLOAD = 'milena.controller.notes.fill'
 
@@ -101,6 +102,7 @@ export interface DownloadChange {
   readonly filledAt?: number
   /** The indexes of partitions that have lost their only copy. */
   readonly lost?: readonly number[]
+  /** No partition of the topic will be downloaded again. */
   readonly endsRefills?: true
   readonly isConfirmed?: true
 }
@@ -109,16 +111,18 @@ export interface DownloadChange {
 export const epochSumOf = ({ partitions }: TopicImage): number =>
   partitions.reduce((all, { leaderEpoch }) => all + leaderEpoch + 1, 0)
 
-export function topicsToDownload({ configs, topics }: MetadataImage): { topic: TopicImage; fill: DownloadSpec }[] {
-  return unfinishedTopics(configs).flatMap(([name, { fill }]) => (fill ? { topic: topics.byName(name)!, fill } : []))
+export function topicsToDownload({ configs, topics }: MetadataImage): { topic: TopicImage; download: DownloadSpec }[] {
+  return unfinishedTopics(configs).flatMap(([name, { fill: download }]) =>
+    download ? { topic: topics.byName(name)!, download } : [],
+  )
 }
 
 export const isInDownload = ({ indexes }: DownloadSpec, index: number): boolean => indexes?.includes(index) ?? true
 
 /** undefined unless the partition's records are being downloaded. */
 export function downloadOf(configs: ConfigsImage, topic: string, index: number): DownloadSpec | undefined {
-  const { fill } = topicNotes(configs, topic)
-  return fill && isInDownload(fill, index) ? fill : undefined
+  const { fill: download } = topicNotes(configs, topic)
+  return download && isInDownload(download, index) ? download : undefined
 }
 
 /** The ids of the restore points from which topics are being downloaded, or may be downloaded again. */
@@ -127,7 +131,7 @@ export const pointsInUse = (configs: ConfigsImage): Set<string> =>
 
 /** A topic that is being brought back is in no restore point yet, because it would make each of them partial. */
 export function topicsToSave({ configs, topics }: MetadataImage): TopicImage[] {
-  const isComingBack = ({ fill }: Notes) => fill?.sourceId !== undefined && fill.indexes === undefined
+  const isComingBack = ({ fill: download }: Notes) => download?.sourceId !== undefined && download.indexes === undefined
   return [...topics.values()].filter(({ name }) => !isComingBack(topicNotes(configs, name)))
 }
 

@@ -85,8 +85,8 @@ export function shortTopics(state: ClusterState, targets: readonly number[]): Ma
   for (const { name, partitions } of topics.values()) {
     const wanted = wantedReplication(state, name)
     if (wanted === null || (wanted.isAllOrNothing && targets.length < wanted.replicas)) continue
-    const { hasChosenReplicas, fill } = topicNotes(configs, name)
-    if (hasChosenReplicas || (fill !== undefined && fill.indexes === undefined)) continue
+    const { hasChosenReplicas, fill: download } = topicNotes(configs, name)
+    if (hasChosenReplicas || (download !== undefined && download.indexes === undefined)) continue
     const canGrow = (ids: readonly number[]) =>
       ids.length < wanted.replicas && targets.some((id) => !usesNodeOf(ids, id))
     if (partitions.some((partition) => canGrow(finalReplicas(partition)))) short.set(name, wanted.replicas)

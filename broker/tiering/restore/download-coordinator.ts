@@ -118,9 +118,9 @@ export class DownloadCoordinator {
     this.#log(progress)
     if (status.topics.length === 0 && topicsWithRepeatableDownload(status.image).length === 0) return null
     const movesOf = Map.groupBy(moves, ({ topic }) => topic)
-    const isDue = ({ topic, fill, isDownloaded }: TopicStatus): boolean => {
-      if (fill.isPlaced) return isDownloaded || movesOf.has(topic)
-      const hasNodes = awaitedNodes(status, fill) === null || overdue.has(EXPECTED_NODES)
+    const isDue = ({ topic, download, isDownloaded }: TopicStatus): boolean => {
+      if (download.isPlaced) return isDownloaded || movesOf.has(topic)
+      const hasNodes = awaitedNodes(status, download) === null || overdue.has(EXPECTED_NODES)
       return hasNodes && movesOf.has(topic) && !unplaced.has(topic.id)
     }
     const due = status.topics.filter(isDue)
@@ -144,8 +144,8 @@ export class DownloadCoordinator {
   #overdue(status: DownloadStatus, isStranded: (partition: PartitionImage) => boolean): Set<number> {
     const { host, config } = this.#context
     const nowMs = host.clock.monotonic()
-    const awaited = status.topics.flatMap(({ topic, fill }) =>
-      awaitedNodes(status, fill) ? EXPECTED_NODES : topic.partitions.filter(isStranded).map(holderOf),
+    const awaited = status.topics.flatMap(({ topic, download }) =>
+      awaitedNodes(status, download) ? EXPECTED_NODES : topic.partitions.filter(isStranded).map(holderOf),
     )
     if (awaitsSecondNode(status.image)) awaited.push(EXPECTED_NODES)
     this.#waits = new Map(awaited.map((id) => [id, this.#waits.get(id) ?? nowMs]))

@@ -30,17 +30,17 @@ export function* placeDownloads(
 ): Coroutine<Placement> {
   const moves: Placement['moves'][number][] = []
   const slots: Slot[] = []
-  for (const { topic, fill, sizes } of status.topics) {
+  for (const { topic, download, sizes } of status.topics) {
     yield
     for (const [index, size] of sizes?.entries() ?? []) {
-      if (!isInDownload(fill, index)) continue
+      if (!isInDownload(download, index)) continue
       const partition = topic.partitions[index]!
       // A reassignment has no leader to copy from, so the broker that the operator has chosen downloads instead.
       // Where a partition has been served, the reassignment is the balancer's, and its holder may be restarting.
       const brokerId = finalReplicas(partition)[0]!
-      const isChosen = !fill.indexes && partition.addingReplicas.includes(brokerId) && status.brokers.has(brokerId)
+      const isChosen = !download.indexes && partition.addingReplicas.includes(brokerId) && status.brokers.has(brokerId)
       if (isChosen) moves.push({ topic, index, size, brokerId })
-      else if (!fill.isPlaced) slots.push({ topic, index, size })
+      else if (!download.isPlaced) slots.push({ topic, index, size })
       else if (isAbandoned(partition)) slots.push({ topic, index, size, avoidedId: holderOf(partition) })
     }
   }

@@ -13,8 +13,8 @@ import { findPoint, withoutDownload } from './selection.ts'
 
 const EMPTY = { startOffset: 0, endOffset: 0 }
 
-export function sourceOf({ partitions }: Snapshot, fill: DownloadSpec, topicId: string, index: number): Source {
-  const { sourceId, isSkipped } = fill
+export function sourceOf({ partitions }: Snapshot, download: DownloadSpec, topicId: string, index: number): Source {
+  const { sourceId, isSkipped } = download
   const key = partitionKey(sourceId ?? topicId, index)
   const saved = partitions[key] ?? EMPTY
   return { key, saved: isSkipped ? withoutDownload(saved) : saved, hasNewId: sourceId !== undefined }

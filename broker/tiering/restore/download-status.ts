@@ -18,7 +18,7 @@ const CALL_TIMEOUT_MS = 3000
 
 export interface TopicStatus {
   readonly topic: TopicImage
-  readonly fill: DownloadSpec
+  readonly download: DownloadSpec
   /** The bytes to download for each partition; null if the restore point cannot be read. */
   readonly sizes: readonly number[] | null
   readonly doneSize: number
@@ -44,19 +44,24 @@ export async function pollDownloads(context: TieringContext, sources: DownloadSo
   const marked = topicsToDownload(image)
   const brokers = await askBrokers(context, marked.length === 0 ? [] : [...image.brokers.values()])
   const topics: TopicStatus[] = []
-  for (const [point, some] of Map.groupBy(marked, ({ fill }) => fill.point)) {
+  for (const [point, some] of Map.groupBy(marked, ({ download }) => download.point)) {
     const snapshot = await sources.snapshot(point).catch(messageOf)
-    for (const { topic, fill } of some) {
+    for (const { topic, download } of some) {
       if (budget.isOver) await budget.next()
-      const untouched = { topic, fill, doneSize: 0, isDownloaded: false }
+      const untouched = { topic, download, doneSize: 0, isDownloaded: false }
       if (typeof snapshot === 'string') {
         topics.push({ ...untouched, sizes: null, problem: snapshot })
         continue
       }
       const sizes = topic.partitions.map((_, index) =>
-        isInDownload(fill, index) ? sizeToRead(sourceOf(snapshot, fill, topic.id, index)) : 0,
+        isInDownload(download, index) ? sizeToRead(sourceOf(snapshot, download, topic.id, index)) : 0,
       )
-      topics.push({ ...untouched, sizes, problem: null, ...(fill.isPlaced && addUp(topic, fill, sizes, brokers)) })
+      topics.push({
+        ...untouched,
+        sizes,
+        problem: null,
+        ...(download.isPlaced && addUp(topic, download, sizes, brokers)),
+      })
     }
   }
   return { image, topics, brokers, targets: eligibleBrokers(image).filter((id) => brokers.has(id)) }
@@ -76,7 +81,7 @@ async function askBrokers({ calls }: TieringContext, brokers: readonly BrokerIma
 /** Also adds the topic to each broker's `leftSize`. */
 function addUp(
   topic: TopicImage,
-  fill: DownloadSpec,
+  download: DownloadSpec,
   sizes: readonly number[],
   brokers: Awaited<ReturnType<typeof askBrokers>>,
 ) {
@@ -86,7 +91,7 @@ function addUp(
   let isDownloaded = true
   let problem: string | null = null
   for (const [leader, indexes] of Map.groupBy(
-    fill.indexes ?? partitions.keys(),
+    download.indexes ?? partitions.keys(),
     (index) => partitions[index]!.leader,
   )) {
     const broker = brokers.get(leader)
@@ -95,7 +100,7 @@ function addUp(
     else broker.leftSize += sum(indexes.map((index) => sizes[index]!)) - (report?.doneSize ?? 0)
     if (report?.problem) problem = `broker ${leader}: ${report.problem}`
     doneSize += report?.doneSize ?? 0
-    isDownloaded &&= report?.filledAt === epochSum
+    isDownloaded &&= report?.downloadedAt === epochSum
   }
   return { doneSize, isDownloaded, problem }
 }
@@ -108,13 +113,13 @@ export function awaitedNodes({ targets }: DownloadStatus, { nodeCount = 1, isPla
 
 /** `unplaced` has the ids of the topics for which no node has the space. */
 export function progressOf(status: DownloadStatus, unplaced: ReadonlySet<string>): Omit<RestoreProgress, 'gaps'> {
-  const topics = status.topics.map(({ topic, fill, sizes, doneSize, problem }) => {
+  const topics = status.topics.map(({ topic, download, sizes, doneSize, problem }) => {
     const lack = unplaced.has(topic.id) ? `no node has the disk space for ${topic.name}; add disks or nodes` : null
-    const known = { name: topic.name, point: fill.point, size: sum(sizes ?? []), doneSize }
-    return { ...known, problem: problem ?? awaitedNodes(status, fill) ?? lack }
+    const known = { name: topic.name, point: download.point, size: sum(sizes ?? []), doneSize }
+    return { ...known, problem: problem ?? awaitedNodes(status, download) ?? lack }
   })
   const busy = [...status.brokers.values()].filter(({ leftSize }) => leftSize > 0)
   const leftMs = Math.ceil(Math.max(0, ...busy.map(({ leftSize, bytesPerMs }) => leftSize / bytesPerMs)))
-  const isRunning = status.topics.every(({ fill, problem }) => fill.isPlaced && problem === null)
+  const isRunning = status.topics.every(({ download, problem }) => download.isPlaced && problem === null)
   return { topics, leftMs: isRunning && Number.isFinite(leftMs) ? leftMs : null }
 }

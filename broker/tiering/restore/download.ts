@@ -1,6 +1,6 @@
-// Fills logs from a restore point, and ends the transactions that were open at its barrier. Each log is filled beside
-// the empty one and then swapped in, so it is empty or complete, and an interrupted restore goes on with the other
-// logs.
+// Downloads logs from a restore point, and ends the transactions that were open at its barrier. Each log is written
+// beside the empty one and then swapped in, so it is empty or complete, and an interrupted restore goes on with the
+// other logs.
 
 import { type ObjectStore, StoreError } from '../../../host/object-store.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
@@ -29,7 +29,7 @@ export interface DownloadOptions extends Pick<TieringContext, 'host' | 'catalog'
 }
 
 export interface Job extends Source {
-  /** The replica neither leads nor follows while it is filled. */
+  /** The replica neither leads nor follows during the download. */
   readonly partition: Partition
   readonly acceptsGaps: boolean
   /** The replica has been given a role since, so its log may have newer records than the restore point. */
@@ -58,7 +58,7 @@ export function freeSizeOf({ host, replicas }: Pick<DownloadOptions, 'host' | 'r
 export class Download {
   readonly #options: DownloadOptions
   readonly #startMs: number
-  /** The bytes downloaded so far for each log that is being filled. */
+  /** The bytes so far of each log that is being downloaded. */
   readonly #readSizes = new Map<Partition, number>()
   #readSize = 0
 
@@ -105,7 +105,7 @@ export class Download {
     const filler = copies.begin(empty)
     const { log } = filler
     try {
-      const gaps = await this.#fill(job, filler, tails)
+      const gaps = await this.#downloadRecords(job, filler, tails)
       if (log.logEndOffset !== saved.endOffset) throw new Error(`its copy ends at offset ${log.logEndOffset}`)
       // The source of a mirrored topic decides its transactions.
       if (!isMirrored(log.config)) await this.#endTransactions(job, filler)
@@ -119,7 +119,7 @@ export class Download {
     }
   }
 
-  async #fill(job: Job, filler: LogFiller, tails: ReadPieces): Promise<Gap[]> {
+  async #downloadRecords(job: Job, filler: LogFiller, tails: ReadPieces): Promise<Gap[]> {
     const { host, store } = this.#options
     const { log } = filler
     const renew = await job.renewer?.()

@@ -28,7 +28,7 @@ export const ReportDownloads = privateCall(
       topicId: uuid(),
       doneSize: float64(),
       /** The topic's `epochSumOf` at which this broker has downloaded all its partitions; -1 if it has not. */
-      filledAt: float64(),
+      downloadedAt: float64(),
       problem: string({ nullable: true }),
     }),
   },
@@ -71,7 +71,7 @@ export class LocalDownloads {
     calls.serve(ReportDownloads, () => ({
       freeSize: freeSizeOf(this.#options),
       bytesPerMs: this.#download.bytesPerMs,
-      topics: topicsToDownload(metadata.image).map(({ topic, fill }) => this.#reportOf(topic, fill)),
+      topics: topicsToDownload(metadata.image).map(({ topic, download }) => this.#reportOf(topic, download)),
     }))
     if (this.#held.size > 0) task.wake()
   }
@@ -115,9 +115,9 @@ export class LocalDownloads {
       failure = problem
     }
     const unplanned = [...this.#held].filter(([, { job }]) => job === undefined)
-    for (const [fill, entries] of Map.groupBy(unplanned, ([partition]) => this.#downloadOf(partition))) {
-      if (!fill?.isPlaced) continue
-      await this.#plan(sources, master, fill, entries).catch((error: unknown) => {
+    for (const [download, entries] of Map.groupBy(unplanned, ([partition]) => this.#downloadOf(partition))) {
+      if (!download?.isPlaced) continue
+      await this.#plan(sources, master, download, entries).catch((error: unknown) => {
         for (const [partition] of entries) fail(partition, messageOf(error))
       })
     }
@@ -136,24 +136,25 @@ export class LocalDownloads {
   async #plan(
     sources: DownloadSources,
     master: KeyWrapper,
-    fill: DownloadSpec,
+    download: DownloadSpec,
     entries: [Partition, Held][],
   ): Promise<void> {
     const { host, config } = this.#context
-    const { point, sourceId } = fill
+    const { point, sourceId } = download
     const snapshot = await sources.snapshot(point)
     const keys = sourceId === undefined ? null : await unwrapSavedKeys(master, snapshot, sourceId)
-    const acceptsGaps = fill.acceptsGaps ?? (sourceId === undefined && config.get('milena.remote.restore.accept.gaps'))
+    const acceptsGaps =
+      download.acceptsGaps ?? (sourceId === undefined && config.get('milena.remote.restore.accept.gaps'))
     for (const [partition, held] of entries) {
       const renewal = keys && { renewer: () => batchRenewer(host.random, keys, sourceId!, partition) }
-      const source = sourceOf(snapshot, fill, partition.topicId, partition.index)
+      const source = sourceOf(snapshot, download, partition.topicId, partition.index)
       held.job = { ...source, ...renewal, partition, acceptsGaps, isOutdated: () => this.#held.get(partition) !== held }
     }
   }
 
-  #reportOf(topic: TopicImage, fill: DownloadSpec) {
+  #reportOf(topic: TopicImage, download: DownloadSpec) {
     const own = topic.partitions.flatMap(({ leader, leaderEpoch }, index): Held | [] => {
-      if (leader !== this.#context.config.nodeId || !isInDownload(fill, index)) return []
+      if (leader !== this.#context.config.nodeId || !isInDownload(download, index)) return []
       const partition = this.#options.replicas.partitionById(topic.id, index)
       return (partition?.leaderEpoch === leaderEpoch && this.#held.get(partition)) || {}
     })
@@ -163,7 +164,7 @@ export class LocalDownloads {
     return {
       topicId: topic.id,
       doneSize: own.reduce((all, { job }) => all + (job ? this.#download.doneSizeOf(job) : 0), 0),
-      filledAt: unfinished.length === 0 ? epochSumOf(topic) : -1,
+      downloadedAt: unfinished.length === 0 ? epochSumOf(topic) : -1,
       problem: stuck?.problem ?? null,
     }
   }

@@ -67,14 +67,14 @@ export function downloadNotes(
   const expectsNodes = nodeCount > 1 || (config.role.isOnEtcd && asksForReplicas(config))
   const acceptsGaps = config.get('milena.remote.restore.accept.gaps')
   const source = { point: point.id, ...(acceptsGaps && { acceptsGaps }) }
-  const fill = nodeCount > 1 ? { ...source, nodeCount } : undefined
-  const refill = expectsNodes ? { ...source, nodeCount: Math.max(2, nodeCount) } : undefined
+  const download = nodeCount > 1 ? { ...source, nodeCount } : undefined
+  const repeated = expectsNodes ? { ...source, nodeCount: Math.max(2, nodeCount) } : undefined
   const notesOf = ({ name, replicationFactor }: SavedTopic): DownloadNotes => {
-    const again = replicationFactor > 1 ? refill : undefined
+    const again = replicationFactor > 1 ? repeated : undefined
     const isState = isInternalTopic(name) || name === snapshot.schemaTopic || name === snapshot.schemas?.topic
     if (isState) return { refill: again && { ...again, isState } }
     const isSkipped = config.get('milena.remote.restore.skip').includes(name)
-    return isSkipped ? { refill: again && { ...again, isSkipped } } : { fill, refill: again }
+    return isSkipped ? { refill: again && { ...again, isSkipped } } : { fill: download, refill: again }
   }
   return new Map(snapshot.topics.map((topic) => [topic.id, notesOf(topic)]))
 }

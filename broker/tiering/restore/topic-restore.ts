@@ -48,9 +48,9 @@ export async function createFromPoint(
   }
   // A master key that is missing is reported now, and not by a download that cannot end.
   await unwrapSavedKeys(master, snapshot, sourceId)
-  const fill = { point: point.id, sourceId, ...(acceptsGaps && { acceptsGaps }) }
+  const download = { point: point.id, sourceId, ...(acceptsGaps && { acceptsGaps }) }
   const order: NewDownload = {
-    fill,
+    fill: download,
     replicationFactor,
     leaderEpoch: leaderEpoch + EPOCH_GAP,
     keeper: backupCoordinator,

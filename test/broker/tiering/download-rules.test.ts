@@ -45,11 +45,11 @@ t.test('the tier decides a transaction whose marker lies behind its end', async 
   t.equal(await isCommittedInTier(store, source, 8n, 40), false, 'one that begins behind the tier is undecided')
 })
 
-function statusOf(sizes: number[], brokers: object[], fill = {}, replicas = {}) {
+function statusOf(sizes: number[], brokers: object[], download = {}, replicas = {}) {
   const partitions = sizes.map(() => ({ replicas: [1], addingReplicas: [], removingReplicas: [], ...replicas }))
   return {
     image: MetadataImage.empty,
-    topics: [{ topic: { id: 'id', name: 'a', partitions }, fill, sizes, doneSize: 0, problem: null }],
+    topics: [{ topic: { id: 'id', name: 'a', partitions }, download, sizes, doneSize: 0, problem: null }],
     brokers: new Map(brokers.map((one, at) => [at + 1, { freeSize: Infinity, leftSize: 0, ...one }])),
     targets: brokers.map((_, at) => at + 1),
   }

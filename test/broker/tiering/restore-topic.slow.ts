@@ -186,7 +186,7 @@ t.test('a restore is refused until a new backup coordinator has written the list
   t.strictSame(await recordsOf(cluster, 'copy'), THREE)
 })
 
-t.test('no client can mark a topic as one to be filled', async (t) => {
+t.test('no client can mark a topic as one to be downloaded', async (t) => {
   const cluster = await backedUp()
   const name = 'milena.controller.notes.fill'
   t.match(await cluster.configure({ [name]: '{}' }), /Unknown topic config/)

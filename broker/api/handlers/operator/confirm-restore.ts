@@ -104,7 +104,7 @@ function checkConfirmable({ config, metadata }: Services): void {
   const { image } = metadata
   const lacksReplicas = (topic: TopicImage) =>
     topicNotes(image.configs, topic.name).isRestored && holdsConfirmation({ image, config }, topic)
-  const isDownloading = topicsToDownload(image).some(({ fill }) => fill.sourceId === undefined)
+  const isDownloading = topicsToDownload(image).some(({ download }) => download.sourceId === undefined)
   if (isDownloading || downloadedTopics(image).some(lacksReplicas)) {
     throw new BackupError('the restore has not ended; see milena backups progress')
   }
