@@ -10,7 +10,7 @@ import type { GroupMachine } from './model/group-machine.ts'
 import type { GroupRunOptions, Joiner } from './model/group-shards.ts'
 import { ModernGroup } from './modern/modern-group.ts'
 
-/** What each takes in the heap, in bytes, with ids of ordinary length. */
+/** The heap size in bytes of a group and of a member, with ids of ordinary length. */
 const GROUP_SIZE = 2560
 const MEMBER_SIZE = 2560
 /** A group with fewer members is not what fills the limit, so its consumers can still be restarted. */

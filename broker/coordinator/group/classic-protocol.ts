@@ -1,5 +1,5 @@
-// The requests of the classic protocol, by the kind of the group that they meet: a classic group, or a consumer group,
-// which may have members that speak it. Empty groups of some kinds give way to a classic one; their offsets stay.
+// Dispatches the requests of the classic protocol by group type, since a consumer group may have classic members too. A
+// join replaces an empty consumer or streams group with a classic group, which keeps the offsets.
 
 import type { RequestOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'

@@ -1,5 +1,5 @@
-// How a position that a mirror has copied differs from one that a client of this cluster has written. A mirror updates
-// only marked positions, so a restore point keeps the marks (docs/reference/formats.md).
+// Marks the positions that a mirror has copied, to tell them from those that this cluster's clients have written. A
+// mirror updates only marked positions, so a restore point keeps the marks (docs/reference/formats.md).
 
 import type { GroupMachine } from './model/group-machine.ts'
 import type { GroupRecord } from './model/group-records.ts'

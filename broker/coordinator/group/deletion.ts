@@ -1,5 +1,5 @@
-// What is deleted on request: single offsets (OffsetDelete, KIP-496), whole groups (DeleteGroups, KIP-229), the offsets
-// of topics that are gone.
+// Deletes single offsets (OffsetDelete, KIP-496), whole groups (DeleteGroups, KIP-229), and the offsets of deleted
+// topics.
 
 import type { ApiError } from '../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -20,11 +20,11 @@ export interface DeleteOffsetsTopic {
 
 export interface DeleteOffsetsResponse {
   readonly errorCode: number
-  /** In the order of the request. */
+  /** The error codes, in the order of the request's topics and partitions. */
   readonly topics: readonly (readonly number[])[]
 }
 
-/** Offsets of topics that the members are subscribed to stay: they would be committed again, or be missed. */
+/** The offsets of subscribed topics are not deleted, because the members still depend on them. */
 export function deleteOffsets(
   machine: GroupMachine,
   groupId: string,
@@ -35,7 +35,7 @@ export function deleteOffsets(
   const errorCode = group?.deleteOffsetsError() ?? ErrorCode.GROUP_ID_NOT_FOUND
   if (group === undefined || errorCode !== ErrorCode.NONE) return reply.only({ errorCode, topics: [] })
   const records: GroupRecord[] = []
-  /** One tombstone for each partition, however often the request names it. */
+  /** Each partition gets one tombstone, however often the request names it. */
   const deleted = new Set<string>()
   const responses = topics.map(({ name, partitions }) => {
     const isSubscribed = group.isSubscribedTo(name)
@@ -83,7 +83,7 @@ function hasDeliveryState(group: Group): boolean {
   return group instanceof ShareGroup && group.state.initialized.size + group.state.initializing.size > 0
 }
 
-/** What makes a group and all its offsets disappear; offsets first, for an offset without a group would make one. */
+/** The offsets' tombstones come first, because replaying an offset without its group would create a simple group. */
 function groupTombstones(machine: GroupMachine, group: Group): GroupRecord[] {
   const { groupId } = group
   const offsets = machine.offsets.partitionsOf(groupId)
@@ -91,7 +91,7 @@ function groupTombstones(machine: GroupMachine, group: Group): GroupRecord[] {
   return [...tombstones, ...group.tombstones()]
 }
 
-/** Topics are deleted, and with them what was committed for them. */
+/** Also drops the deleted topics from the state of share groups. */
 export function deleteOffsetsOfTopics(machine: GroupMachine, topics: readonly string[]): GroupOutcome {
   const records: GroupRecord[] = []
   const names = new Set(topics)
@@ -106,7 +106,10 @@ export function deleteOffsetsOfTopics(machine: GroupMachine, topics: readonly st
   return { records, inPieces: true, refused: () => {} }
 }
 
-/** For new topics. While the metadata is unconfirmed, an offset without a topic id may be that of an earlier topic. */
+/**
+ * Called for new topics while the metadata is unconfirmed. An offset without a topic id may then belong to an earlier
+ * topic of the same name.
+ */
 export function deleteOffsetsWithoutId({ offsets }: GroupMachine, topics: readonly string[]): GroupOutcome {
   const names = new Set(topics)
   const records = [...offsets.groupsWith(names)].flatMap((groupId) =>
@@ -119,8 +122,9 @@ export function deleteOffsetsWithoutId({ offsets }: GroupMachine, topics: readon
 }
 
 /**
- * The log is loaded: offsets go whose topic was deleted before their tombstones were written, or while nobody here led
- * the log. Nothing commits an offset of a topic that there is not. Kafka keeps them until they expire.
+ * Deletes the offsets of topics that were deleted before their tombstones were written, or while this broker did not
+ * lead the shard. That is safe, because no client can commit an offset of an unknown topic. Kafka keeps such offsets
+ * until they expire.
  */
 export function deleteOffsetsOfLostTopics(machine: GroupMachine): GroupOutcome {
   const { offsets, topics, groups, host } = machine
@@ -143,6 +147,6 @@ export function deleteOffsetsOfLostTopics(machine: GroupMachine): GroupOutcome {
       topics: lost.size,
     })
   }
-  // They are there at the next load.
+  // If the log refuses the tombstones, the next load tries again.
   return { records, inPieces: true, refused: () => {} }
 }

@@ -1,6 +1,6 @@
-// The group coordinator as the handlers see it: takes requests, finds the shard of the group, words what comes back.
-// What depends on a request's version, and what is wrong before a group is looked at, is decided here; the rest in the
-// state machine. Source: GroupCoordinatorService and KafkaApis of Apache Kafka.
+// The handlers' interface to the group coordinator. It validates a request, runs it on the group's shard, and builds
+// the response. Differences between request versions are handled here, and the groups' rules in the state machine.
+// Source: GroupCoordinatorService and KafkaApis of Apache Kafka.
 
 import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
@@ -51,7 +51,7 @@ export interface GroupCoordinatorOptions {
   readonly config: GroupConfig
   readonly topics: TopicLookup
   readonly stateLimit?: StateLimit
-  /** As LeadershipCheck, for a partition of the groups' topic. Without it, the leadership is taken for granted. */
+  /** The LeadershipCheck for a partition of `__consumer_offsets`. By default, the leadership is assumed. */
   readonly confirmLeadership?: (index: number) => boolean | Promise<boolean>
 }
 
@@ -87,12 +87,12 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
     this.#logLimiter = new LogRateLimiter(host.clock)
   }
 
-  /** As partitionOf, or, while the topic does not exist, the one that it is going to be. */
+  /** Like `partitionOf`, but predicts the partition while `__consumer_offsets` does not exist yet. */
   partitionToBeOf(groupId: string): number {
     return this.partitionOf(groupId) ?? coordinatorPartition(groupId, this.config.get('offsets.topic.num.partitions'))
   }
 
-  /** Shards that are loading forget their offsets once they are loaded. */
+  /** A shard that is loading deletes the topics' offsets once it has loaded. */
   onTopicsDeleted(names: readonly string[]): void {
     this.runOnAllOnceLoaded((machine) => deleteOffsetsOfTopics(machine, names))
   }
@@ -152,7 +152,7 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
 
   joinGroup(context: GroupRequestContext, request: RequestOf<'JoinGroup'>): Promise<ResponseInputOf<'JoinGroup'>> {
     const { apiVersion } = context
-    // Null names no protocol from v7 on; before, an empty string does.
+    // The protocol name is nullable only from v7. Earlier versions send an empty string instead.
     const word = (response: ResponseInputOf<'JoinGroup'>): ResponseInputOf<'JoinGroup'> =>
       apiVersion < 7 && response.protocolName === null ? { ...response, protocolName: '' } : response
     const { groupId, memberId, sessionTimeoutMs } = request
@@ -186,7 +186,7 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
     return this.run(
       request.groupId,
       (machine, reply) => syncGroup(machine, request, reply),
-      // The client takes it for a reason to join again, which it may do as soon as the group is loaded.
+      // REBALANCE_IN_PROGRESS makes the client rejoin, which succeeds as soon as the group is loaded.
       (errorCode) =>
         failed(errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.REBALANCE_IN_PROGRESS : errorCode),
       ADDS_STATE,
@@ -283,7 +283,7 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
         return reply.only({ errorCode, topics: fetched })
       },
       (errorCode) => {
-        // Consumers before 3.9 do not expect the other one here.
+        // Consumers before Kafka 3.9 do not expect COORDINATOR_NOT_AVAILABLE in this response.
         const isAway = errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE
         return { errorCode: isAway ? ErrorCode.NOT_COORDINATOR : errorCode, topics: [] }
       },
@@ -330,7 +330,7 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
     )
   }
 
-  /** False also while the group's shard is loading or is led elsewhere. */
+  /** This is also false while the group's shard is loading, or is led by another broker. */
   isShareGroup(groupId: string): boolean {
     const partition = this.partitionOf(groupId)
     return partition !== undefined && this.shard(partition)?.machine?.groups.get(groupId) instanceof ShareGroup
@@ -352,7 +352,7 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
   }
 }
 
-/** The request's memory is used again, and the group keeps them. A name that comes twice counts once. */
+/** The group keeps the metadata, but the request's buffer is reused. Only the first protocol of each name counts. */
 function copyProtocols(protocols: readonly MemberProtocol[]): MemberProtocol[] {
   const byName = new Map<string, MemberProtocol>()
   for (const { name, metadata } of protocols) {

@@ -1,4 +1,4 @@
-// The group coordinator put together with the parts of a broker that it lives on.
+// Creates the group coordinator, and connects it to the broker's metadata and replicas.
 
 import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -18,7 +18,7 @@ export interface GroupServices {
   readonly groupTopic: CoordinatorTopic
 }
 
-/** To be called before any replica becomes a leader, because coordinators learn only of later elections. */
+/** This must be called before any replica becomes a leader, because coordinators learn only of later elections. */
 export function createGroupServices(dependencies: CoordinatorDependencies): GroupServices {
   const { host, config, metadata, replicas, leadership, createTopics, stateLimit } = dependencies
   const topics = new ImageTopics(() => metadata.image)

@@ -108,7 +108,7 @@ export class GroupStateMachine implements GroupMachine, StateMachine<GroupRecord
       this.offsets.delete(groupId, topic, partition)
       return
     }
-    // Offsets without a group: a consumer that assigns itself. Its group is there as long as its offsets are.
+    // An offset without a group comes from a consumer that assigns partitions manually, and creates a simple group.
     if (!this.groups.has(groupId)) this.groups.set(groupId, new ClassicGroup(groupId, Number(value.commitTimestamp)))
     this.offsets.commit(groupId, topic, partition, { ...value, recordOffset: offset }, producerId)
   }

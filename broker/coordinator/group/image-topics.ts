@@ -1,4 +1,4 @@
-// Topics as groups look them up, out of the metadata image.
+// Implements the groups' TopicLookup on the metadata image.
 
 import { getOrCreate } from '../../../host/memory/maps.ts'
 import type { MetadataImage, TopicImage } from '../../metadata/image.ts'
@@ -13,7 +13,7 @@ export class ImageTopics implements TopicLookup {
     this.#image = image
   }
 
-  /** The image has a topic that was not there before. */
+  /** Must be called whenever the image gains a topic. */
   onNewTopics(): void {
     this.#versionWithNewTopics = this.version()
   }

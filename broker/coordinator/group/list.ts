@@ -1,11 +1,11 @@
-// ListGroups, for one shard: groups of every kind.
+// ListGroups returns one shard's groups of every type.
 
 import type { ResponseInputOf } from '../../../protocol/apis.ts'
 import type { GroupMachine } from './model/group-machine.ts'
 
 export type ListedGroup = ResponseInputOf<'ListGroups'>['groups'][number]
 
-/** Filters are without regard to case; an empty one lets everything through. */
+/** The filters ignore case, and an empty filter matches every group. */
 export function listGroups(machine: GroupMachine, states: readonly string[], types: readonly string[]): ListedGroup[] {
   const wantedStates = new Set(states.map((state) => state.toLowerCase()))
   const wantedTypes = new Set(types.map((type) => type.toLowerCase()))

@@ -1,6 +1,6 @@
-// A classic group: members that agree on a generation, and a leader among them that assigns (KIP-62, KIP-345 static
-// members, KIP-394 member ids, KIP-429 cooperative rebalancing). This file holds what a group is; what happens to it is
-// in rebalance.ts and in the files of the requests.
+// The state of a classic group. Its members agree on a generation, and one of them, the leader, assigns the partitions
+// (KIP-62; static members, KIP-345; member ids, KIP-394; cooperative rebalancing, KIP-429). The transitions are in
+// rebalance.ts and in the files for each request.
 //
 //              a member joins                       all have joined, or the rebalance timeout
 //      Empty ────────────────▶ PreparingRebalance ────────────────▶ CompletingRebalance
@@ -8,14 +8,14 @@
 //        └──── no member left ────┼───┘ └──── joined, left, expired ──────┘     │ the leader's assignment
 //                                 └───────────────────────────── Stable ◀───────┘ is in the log
 //
-//      Dead: the group is not there (deleted, expired, or never was).
+//      Dead: the group does not exist.
 //
-// The log knows of Empty and Stable only, as one record with the whole group. Whoever is in between when the broker
-// stops finds its generation gone, and joins again.
+// Only the states Empty and Stable are in the log, as one record for the whole group. If the broker stops during a
+// rebalance, the members find their generation unknown, and rejoin.
 //
-// Invariants: staticMembers maps onto members; leaderId is a member or null; awaitingJoinCount and protocolCounts are
-// sums over members; pendingJoin (ids given out, not yet used: KIP-394) and members are disjoint; pendingSync is part
-// of members.
+// Invariants: every value of `staticMembers` is a key of `members`. `leaderId` is a member's id or null.
+// `awaitingJoinCount` and `#protocolCounts` are sums over the members. `pendingJoin`, which has the member ids that
+// were issued but not used yet, is disjoint from `members`. `pendingSync` is a subset of `members`.
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -39,7 +39,7 @@ const PREVIOUS_STATES: Readonly<Record<ClassicGroupState, readonly ClassicGroupS
   Stable: ['CompletingRebalance'],
 }
 
-/** The protocol type of consumers, whose metadata we can read. */
+/** The coordinator can parse the members' metadata only for this protocol type. */
 const CONSUMER_PROTOCOL_TYPE = 'consumer'
 
 export class ClassicGroup implements Group {
@@ -48,10 +48,10 @@ export class ClassicGroup implements Group {
   readonly shouldExpire = true
   state: ClassicGroupState = 'Empty'
   previousState: ClassicGroupState = 'Empty'
-  /** In ms; -1 if it was loaded from an old record version without this field. */
+  /** When the state last changed, in ms; -1 if the group was loaded from an old record version without this field. */
   stateTimestamp: number
   generationId = 0
-  /** null: never had members; its offsets were committed by a consumer that assigns itself. */
+  /** This is null if the group has never had members, as with consumers that assign partitions manually. */
   protocolType: string | null = null
   protocolName: string | null = null
   leaderId: string | null = null
@@ -60,9 +60,9 @@ export class ClassicGroup implements Group {
   readonly staticMembers = new Map<string, string>()
   readonly pendingJoin = new Set<string>()
   readonly pendingSync = new Set<string>()
-  /** During the initial rebalance: somebody joined, so wait a little longer for more. */
+  /** Whether a member has joined during the initial rebalance delay, which is then extended. */
   newMemberAdded = false
-  /** null: not known, for the members do not speak the consumer protocol. */
+  /** This is null if the subscriptions are unknown, as when the members do not use the consumer protocol type. */
   subscribedTopics: ReadonlySet<string> | null = null
   readonly lateTopics = new LateTopics()
   awaitingJoinCount = 0
@@ -81,7 +81,7 @@ export class ClassicGroup implements Group {
     return this.protocolType ?? ''
   }
 
-  /** Nothing but offsets, of a consumer that assigns itself. */
+  /** A simple group has only offsets, from consumers that assign partitions manually. */
   get isSimple(): boolean {
     return this.protocolType === null && this.isEmpty
   }
@@ -102,7 +102,7 @@ export class ClassicGroup implements Group {
     return this.members.size === this.awaitingJoinCount && this.pendingJoin.size === 0
   }
 
-  /** The longest of its members'. */
+  /** The group's rebalance timeout is the longest among its members. */
   get rebalanceTimeoutMs(): number {
     let longest = 0
     for (const member of this.members.values()) longest = Math.max(longest, member.rebalanceTimeoutMs)
@@ -155,7 +155,7 @@ export class ClassicGroup implements Group {
     if (member.join !== null) this.awaitingJoinCount++
   }
 
-  /** A static member has come back under a new member id: everything else stays as it was. */
+  /** Moves a static member to a new member id. It keeps its assignment, and the leadership if it has that. */
   replaceStatic(member: ClassicMember, newMemberId: string): ClassicMember {
     const { memberId, groupInstanceId } = member
     if (groupInstanceId === null) throw new Error(`assertion: ${memberId} of ${this.groupId} is no static member`)
@@ -170,14 +170,14 @@ export class ClassicGroup implements Group {
     return replacement
   }
 
-  /** Whether a member with these protocols could be in the group: one of them must be known to everybody. */
+  /** A member may join only if it offers a protocol that all present members support. */
   supportsProtocols(protocolType: string, protocols: readonly MemberProtocol[]): boolean {
     if (this.state === 'Empty') return protocolType !== '' && protocols.length > 0
     if (this.protocolType !== protocolType) return false
     return protocols.some(({ name }) => this.#isSupportedByAll(name))
   }
 
-  /** Among the protocols that all members support, the one that most prefer. A tie goes to the current one. */
+  /** Returns the protocol that most members prefer among those that all support. The current protocol wins a tie. */
   selectProtocol(): string {
     const votes = new Map<string, number>()
     for (const member of this.members.values()) {
@@ -193,7 +193,7 @@ export class ClassicGroup implements Group {
     return winner
   }
 
-  /** False when nobody has joined. A leader that has not joined loses the lead to one that has. */
+  /** Replaces a leader that has not rejoined with a member that has. Returns false if no member has rejoined. */
   electJoinedLeader(): boolean {
     const leader = this.leaderId === null ? undefined : this.members.get(this.leaderId)
     if (leader !== undefined && leader.join !== null) return true
@@ -213,7 +213,7 @@ export class ClassicGroup implements Group {
     this.transitionTo(this.members.size === 0 ? 'Empty' : 'CompletingRebalance', now)
   }
 
-  /** Where nothing is known of subscriptions, a group of consumers counts as subscribed to everything. */
+  /** A group of consumers whose subscriptions are unknown counts as subscribed to every topic. */
   isSubscribedTo(topic: string): boolean {
     return this.subscribedTopics?.has(topic) ?? this.usesConsumerProtocol
   }
@@ -228,7 +228,7 @@ export class ClassicGroup implements Group {
     else this.lateTopics.onTopicsChanged()
   }
 
-  /** NONE, UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID: the instance has come back under another member id meanwhile. */
+  /** Returns NONE, UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID if the instance id now belongs to another member id. */
   memberError(memberId: string, groupInstanceId: string | null): number {
     if (groupInstanceId !== null) {
       const current = this.staticMembers.get(groupInstanceId)
@@ -241,13 +241,13 @@ export class ClassicGroup implements Group {
   commitError({ generationId, memberId, groupInstanceId }: CommitRequest, isTransactional = false): number {
     if (generationId < 0 && this.state === 'Empty') return ErrorCode.NONE
     if (generationId < 0 && memberId === '' && groupInstanceId === null) {
-      // A transactional producer need not be a member: its coordinator fences it (before KIP-447 nothing else did).
+      // Before KIP-447, a transactional producer named no member. Its transaction coordinator fences it instead.
       return isTransactional ? ErrorCode.NONE : ErrorCode.UNKNOWN_MEMBER_ID
     }
     const errorCode = this.memberError(memberId, groupInstanceId)
     if (errorCode !== ErrorCode.NONE) return errorCode
     if (generationId !== this.generationId) return ErrorCode.ILLEGAL_GENERATION
-    // It has not seen its assignment of this generation: it may no longer own what it commits.
+    // The member has not got this generation's assignment yet, so it may no longer own the partitions that it commits.
     const isTooEarly = this.state === 'CompletingRebalance' && !isTransactional
     return isTooEarly ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE
   }
@@ -256,7 +256,7 @@ export class ClassicGroup implements Group {
     return null
   }
 
-  /** Classic members fetch without saying who they are. */
+  /** A classic member's OffsetFetch carries no member id, so there is nothing to check. */
   fetchError(): number {
     return ErrorCode.NONE
   }
@@ -264,19 +264,19 @@ export class ClassicGroup implements Group {
   retainedSince(topic: string, offset: CommittedOffset): number | null {
     const committedAt = Number(offset.commitTimestamp)
     if (this.protocolType === null) return committedAt
-    // Somebody may have set an offset since, for when the group comes back.
+    // An offset may have been committed after the group became empty, and then its retention starts later.
     if (this.state === 'Empty') return Math.max(this.stateTimestamp, committedAt)
     const isKnown = this.usesConsumerProtocol && this.subscribedTopics !== null
     return isKnown && this.state === 'Stable' && !this.isSubscribedTo(topic) ? committedAt : null
   }
 
-  /** Kafka 4.4 leaves the message of v3 empty. */
+  /** As in Kafka 4.4, the error has no message, although DeleteGroups v3 has a field for one. */
   deleteError(): ApiError | null {
     return this.state === 'Empty' ? null : { errorCode: ErrorCode.NON_EMPTY_GROUP, errorMessage: null }
   }
 
   deleteOffsetsError(): number {
-    // Whose subscriptions cannot be read may be subscribed to anything.
+    // Members of another protocol type may subscribe to any topic, because their metadata cannot be parsed.
     return this.state === 'Empty' || this.usesConsumerProtocol ? ErrorCode.NONE : ErrorCode.NON_EMPTY_GROUP
   }
 
@@ -284,7 +284,7 @@ export class ClassicGroup implements Group {
     return [groupTombstone(this.groupId)]
   }
 
-  /** Makes the group what a record says. What the log does not hold stays with the members that the record names. */
+  /** Applies a group record. A member that the record names keeps its state that is not in the log. */
   restore(value: GroupMetadataValue): void {
     const named = new Set(value.members.map(({ memberId }) => memberId))
     for (const memberId of [...this.members.keys()]) {
@@ -315,7 +315,7 @@ export class ClassicGroup implements Group {
         sessionTimeoutMs: stored.sessionTimeout,
         protocols,
       })
-      // An earlier record may have had the instance under another member id; that one is gone by now.
+      // If an earlier record had this instance id under another member id, `restore` has removed that member.
       this.add(member, protocolType, null)
     } else if (
       !member.supports(protocolName) ||
@@ -324,7 +324,7 @@ export class ClassicGroup implements Group {
       this.update(member, protocols)
     }
     member.sessionTimeoutMs = stored.sessionTimeout
-    // Brokers before 0.10.1 knew one timeout only.
+    // Brokers before Kafka 0.10.1 stored only the session timeout.
     member.rebalanceTimeoutMs = stored.rebalanceTimeout === -1 ? stored.sessionTimeout : stored.rebalanceTimeout
     member.assignment = stored.assignment
   }
@@ -341,7 +341,7 @@ export class ClassicGroup implements Group {
     }
   }
 
-  /** Every version of the subscription begins as version 0, which is therefore how all are read. */
+  /** Every version of a subscription begins with the fields of version 0, so all are read as that version. */
   #subscriptions(): ReadonlySet<string> | null {
     if (!this.usesConsumerProtocol) return null
     const topics = new Set<string>()
@@ -354,7 +354,7 @@ export class ClassicGroup implements Group {
         for (const topic of ConsumerProtocolSubscription.decode(metadata.subarray(2), 0).topics) topics.add(topic)
       }
     } catch (error) {
-      // Not what it claims to be; then nothing is known.
+      // One malformed subscription makes the group's subscriptions unknown.
       if (error instanceof MalformedRequest) return null
       throw error
     }
@@ -362,7 +362,6 @@ export class ClassicGroup implements Group {
   }
 }
 
-/** The group, if there is one and it is a classic one. */
 export function classicGroup(machine: GroupMachine, groupId: string): ClassicGroup | undefined {
   const group = machine.groups.get(groupId)
   return group instanceof ClassicGroup ? group : undefined

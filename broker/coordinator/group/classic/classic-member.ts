@@ -1,5 +1,4 @@
-// A member of a classic group. What the log holds of it is in the first block; the rest ends with the broker or with
-// the rebalance.
+// A member of a classic group. The fields up to `assignment` are in the log, and the others exist only in memory.
 
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
 import type { Reply } from '../../runtime/reply.ts'
@@ -7,7 +6,7 @@ import type { Reply } from '../../runtime/reply.ts'
 export type JoinReply = Reply<ResponseInputOf<'JoinGroup'>>
 export type SyncReply = Reply<ResponseInputOf<'SyncGroup'>>
 
-/** One way to assign partitions that a member supports, with what it says to the leader under it. */
+/** An assignment protocol that a member supports, with the metadata that the leader gets if it is selected. */
 export interface MemberProtocol {
   readonly name: string
   readonly metadata: Uint8Array
@@ -27,23 +26,21 @@ export const EMPTY_BYTES = new Uint8Array(0)
 
 export class ClassicMember {
   readonly memberId: string
-  /** Not null for a static member, which keeps its place when it comes back within its session timeout. */
+  /** Only a static member has this id. It keeps its assignment if it returns within its session timeout. */
   readonly groupInstanceId: string | null
   readonly clientId: string
   readonly clientHost: string
   rebalanceTimeoutMs: number
   sessionTimeoutMs: number
-  /** In the member's order of preference. After a load only the one that the group uses. */
+  /** The protocols are in the member's order of preference. After a load, only the group's protocol is known. */
   protocols: readonly MemberProtocol[]
   assignment: Uint8Array = EMPTY_BYTES
 
-  /**
-   * Has not been through a rebalance: while its join is parked its client cannot send heartbeats, and it may expire.
-   */
+  /** The member has not completed a rebalance yet, so it can expire even while its JoinGroup is parked. */
   isNew = false
   /** The member's parked JoinGroup, while the group waits for the other members. */
   join: JoinReply | null = null
-  /** Likewise for SyncGroup, while the leader works out the assignment. */
+  /** The member's parked SyncGroup, while the leader computes the assignment. */
   sync: SyncReply | null = null
 
   constructor(input: MemberInput) {
@@ -75,7 +72,7 @@ export class ClassicMember {
     return this.protocols.some(({ name }) => name === protocolName)
   }
 
-  /** The same protocols, in the same order, with the same metadata. */
+  /** Whether the member has exactly these protocols, in this order and with this metadata. */
   matches(protocols: readonly MemberProtocol[]): boolean {
     if (protocols.length !== this.protocols.length) return false
     return this.protocols.every((own, index) => {

@@ -1,5 +1,5 @@
-// DescribeGroups, for one shard. A group that is not there is described as Dead; from v6 on also as an
-// error (KIP-1043).
+// DescribeGroups returns a classic group's state and members. An unknown group is described as Dead, and from v6 also
+// gets an error (KIP-1043).
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'

@@ -1,4 +1,4 @@
-// Heartbeat, in a classic group: a member is alive, and learns whether it must join again.
+// Heartbeat extends the session of a classic group's member, and tells the member whether it must rejoin.
 
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'

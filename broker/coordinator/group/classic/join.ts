@@ -27,17 +27,19 @@ import {
 } from './rebalance.ts'
 
 export interface JoinRequest extends Omit<RequestOf<'JoinGroup'>, 'protocols'> {
-  /** Copies: the group keeps them. No name twice. */
+  /** The metadata is copied out of the request, because the group keeps it. No name occurs twice. */
   readonly protocols: readonly MemberProtocol[]
   readonly clientId: string
   readonly clientHost: string
-  /** v4+: a member must have an id before it joins. */
+  /** From v4, a dynamic member must get a member id before it joins. */
   readonly requiresMemberId: boolean
-  /** v9+: a static leader that rejoins a stable group can skip the assignment. */
+  /** From v9, a static leader that rejoins a stable group can skip the assignment. */
   readonly canSkipAssignment: boolean
 }
 
-/** Member ids given out and not used yet, each with a timer; a client that joins in a loop must not fill the memory. */
+/**
+ * Limits the member ids that are issued but not used yet, so that a client that joins in a loop cannot fill the heap.
+ */
 const MAX_PENDING_MEMBERS = 10_000
 
 export function joinError(errorCode: number, memberId: string): ResponseInputOf<'JoinGroup'> {
@@ -48,7 +50,7 @@ export function refuseJoin(reply: JoinReply, errorCode: number, memberId: string
   return reply.only(joinError(errorCode, memberId))
 }
 
-/** A new group is in the log before anybody learns of it. `tombstones`: of an empty one of another kind. */
+/** A new group is in the log before any client learns of it. `tombstones` delete an empty group of another type. */
 export function joinNewClassic(
   machine: GroupMachine,
   tombstones: readonly GroupRecord[],
@@ -74,7 +76,7 @@ export function joinNewClassic(
       const group = classicGroup(machine, groupId)
       if (group === undefined) throw new Error(`assertion: ${groupId} is not there after it was created`)
       const outcome = joinClassic(machine, group, request, reply)
-      // An initial rebalance waits at least for the end of this event.
+      // An initial rebalance always waits for a timer, so this join cannot complete it.
       if (outcome.records.length > 0) throw new Error(`assertion: the first join of ${groupId} wrote records`)
     },
     refused: (errorCode) => reply.sendError(errorCode),
@@ -88,10 +90,10 @@ export function joinClassic(
   reply: JoinReply,
 ): GroupOutcome {
   const { memberId, groupInstanceId } = request
-  // A static member that comes back has its place still, under the id that it has forgotten.
+  // A static member that rejoins without a member id is still in the group under its former id.
   const formerId = memberId === '' && groupInstanceId !== null ? group.staticMembers.get(groupInstanceId) : undefined
   if (!hasRoom(machine, group, formerId ?? memberId)) {
-    // Somebody who was a member, but comes when the places are taken.
+    // A former member loses its place if the group has filled up before it rejoins.
     group.remove(memberId)
     endSession(machine, group, memberId)
     refuseJoin(reply, ErrorCode.GROUP_MAX_SIZE_REACHED, '')
@@ -102,14 +104,14 @@ export function joinClassic(
   }
   if (memberId === '') return joinAsNew(machine, group, request, reply)
   if (group.pendingJoin.has(memberId)) {
-    // Ids that wait to be used belong to dynamic members only.
+    // Only dynamic members are issued a member id before they join.
     if (request.groupInstanceId !== null) return refuseJoin(reply, ErrorCode.UNKNOWN_MEMBER_ID, memberId)
     return addMember(machine, group, memberId, request, reply)
   }
   return rejoin(machine, group, request, reply)
 }
 
-/** While members join, those that are waiting count, so that a limit which became smaller drops the last to come. */
+/** During a rebalance only the members that have rejoined count, so that a lowered limit drops the last to arrive. */
 function hasRoom({ config }: GroupMachine, group: ClassicGroup, memberId: string): boolean {
   const groupMaxSize = config.get('group.max.size')
   const member = group.members.get(memberId)
@@ -204,7 +206,7 @@ function replaceStaticMember(
   extendSession(machine, group, memberId)
   if (group.state === 'Stable' && group.selectProtocol() === group.protocolName) {
     const response = (): void => reply.send(replacedResponse(group, member, request.canSkipAssignment, leaderBefore))
-    // Too large a record, perhaps: nobody else's business.
+    // A refusal, for example of a record that is too large, fails only this join and starts no rebalance.
     const refused = (errorCode: number): void => reply.send(joinError(coordinatorErrorOf(errorCode), ''))
     return { records: [groupRecord(group)], applied: response, refused }
   }

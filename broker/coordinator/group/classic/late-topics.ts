@@ -13,7 +13,7 @@ import type { ClassicMember } from './classic-member.ts'
 const VERSION_SIZE = 2
 
 export class LateTopics {
-  /** Always a part of the group's subscription. */
+  /** The names are always a subset of the group's subscription. */
   #names: string[] = []
   /** False while none of the names can have appeared since the last check, which keeps heartbeats cheap. */
   #isCheckDue = false
@@ -41,7 +41,7 @@ export class LateTopics {
   }
 }
 
-/** null if an assignment is not in the consumer protocol. Every version of that begins as version 0. */
+/** Returns null if an assignment is not in the consumer protocol. Every version of that can be read as version 0. */
 function assignedTopics(members: Iterable<ClassicMember>): Set<string> | null {
   const names = new Set<string>()
   try {

@@ -1,5 +1,5 @@
-// LeaveGroup, of a classic group: members go, several at once since v3. An administrator may name a static member by
-// its instance alone, without its member id.
+// LeaveGroup removes members from a classic group, and from v3 several at once. An administrator may name a static
+// member by its instance id alone.
 
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'

@@ -1,11 +1,11 @@
-// Ids of members as Kafka makes them.
+// Generates the member ids of classic groups in Kafka's format.
 
 import type { Random } from '../../../../host/host.ts'
 
 /** The most characters taken from the client id. A full-length one would not fit into a record or a response. */
 const MAX_PREFIX_LENGTH = 10_000
 
-/** The client's or instance's name and a random UUID (version 4). */
+/** `prefix` is the instance id or the client id. A random UUID of version 4 follows it. */
 export function newMemberId(random: Random, prefix: string): string {
   const bytes = random.fill(new Uint8Array(16))
   bytes[6] = (bytes[6]! & 0x0f) | 0x40

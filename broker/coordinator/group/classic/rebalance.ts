@@ -1,8 +1,9 @@
-// How a classic group gets from one generation to the next: who is waited for and how long, who leads, who is dropped.
+// Takes a classic group from one generation to the next: waits for its members, elects a leader, and evicts the members
+// that are late.
 //
-// Timers, by key: `session GROUP MEMBER` until a member (or an id given out and not used yet) counts as gone, `join
-// GROUP` until the rebalance goes on without those who have not joined, `sync GROUP` until those who did not fetch
-// their assignment are dropped. Source: GroupMetadataManager of Apache Kafka.
+// There are three timers. `session` removes a member, or an unused member id, whose session has expired. `join`
+// completes the rebalance without the members that have not rejoined. `sync` evicts the members that have not fetched
+// their assignment. Source: GroupMetadataManager of Apache Kafka.
 
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -14,7 +15,9 @@ import { memberTimer } from '../model/member-timers.ts'
 import { type ClassicGroup, classicGroup } from './classic-group.ts'
 import { type ClassicMember, EMPTY_BYTES } from './classic-member.ts'
 
-/** Their rebalance timeouts may be 0, and what comes round again and again must leave time for others. */
+/**
+ * The wait for static members repeats, and their rebalance timeouts may be 0, so it needs a minimum to avoid a spin.
+ */
 const MIN_WAIT_FOR_STATIC_MS = 1000
 
 const joinTimer = (group: ClassicGroup): string => `join ${group.groupId}`
@@ -47,7 +50,6 @@ export function groupRecord(
   return { kind: 'group', groupId, value }
 }
 
-/** Arms or extends the session of a member. */
 export function extendSession(
   machine: GroupMachine,
   group: ClassicGroup,
@@ -61,19 +63,19 @@ export function endSession(machine: GroupMachine, group: ClassicGroup, memberId:
   machine.timers.cancel(sessionTimer(group, memberId))
 }
 
-/** The group is deleted: nothing of it may wake up again. */
+/** No timer may fire for a group that has been deleted. */
 export function forgetClassicTimers(machine: GroupMachine, group: ClassicGroup): void {
   machine.timers.cancel(joinTimer(group))
   machine.timers.cancel(syncTimer(group))
   for (const memberId of [...group.members.keys(), ...group.pendingJoin]) endSession(machine, group, memberId)
 }
 
-/** After a load: every member gets a whole session to show up in. */
+/** After a load, every member gets a full session timeout to send its next heartbeat. */
 export function resumeClassicGroup(machine: GroupMachine, group: ClassicGroup): GroupOutcome {
   for (const memberId of group.members.keys()) extendSession(machine, group, memberId)
   // The log does not say which topics existed when the leader assigned.
   group.lateTopics.update(group.subscribedTopics, () => true)
-  // The limit may have become smaller; a rebalance keeps those who come first.
+  // The size limit may have been lowered. A rebalance keeps the members that rejoin first.
   if (group.members.size > machine.config.get('group.max.size'))
     return prepareRebalance(machine, group, 'over its maximum size')
   const isWithoutLeader = group.members.size > 0 && group.leaderId === null
@@ -81,18 +83,18 @@ export function resumeClassicGroup(machine: GroupMachine, group: ClassicGroup): 
   return NOTHING
 }
 
-/** A member has committed, which proves that it is alive. */
+/** A commit proves that the member is alive, so it extends the session. */
 export function onClassicCommit(machine: GroupMachine, group: ClassicGroup, memberId: string): void {
   if (!group.members.has(memberId)) return
   if (group.state === 'Stable' || group.state === 'PreparingRebalance') extendSession(machine, group, memberId)
 }
 
-/** A change of membership: begins a rebalance, or moves the one that is under way. */
+/** After a change of membership, this starts a rebalance, or completes the running one if all members have joined. */
 export function rebalanceOrCompleteJoin(machine: GroupMachine, group: ClassicGroup, reason: string): GroupOutcome {
   return group.canRebalance ? prepareRebalance(machine, group, reason) : completeJoinIfAllJoined(machine, group)
 }
 
-/** The initial rebalance is left alone: it ends with its delay. */
+/** An initial rebalance is not completed here, because it must wait for its delay. */
 export function completeJoinIfAllJoined(machine: GroupMachine, group: ClassicGroup): GroupOutcome {
   if (group.state !== 'PreparingRebalance' || !group.hasAllMembersJoined) return NOTHING
   return group.previousState === 'Empty' ? NOTHING : completeJoin(machine, group)
@@ -130,8 +132,8 @@ function scheduleJoin(machine: GroupMachine, group: ClassicGroup, atLeastMs = 0)
 }
 
 /**
- * Consumers of a new group start within moments of each other: whoever comes puts the end off, up to the rebalance
- * timeout.
+ * The consumers of a new group start within moments of each other. So each new member extends the initial delay, up to
+ * the rebalance timeout.
  */
 function scheduleInitialJoin(machine: GroupMachine, group: ClassicGroup, delayMs: number, remainingMs: number): void {
   machine.timers.schedule(joinTimer(group), delayMs, () => {
@@ -143,7 +145,7 @@ function scheduleInitialJoin(machine: GroupMachine, group: ClassicGroup, delayMs
   })
 }
 
-/** The next generation begins with those who have joined, and with the static members, who may be restarting. */
+/** The next generation has the members that have rejoined, and all static members, because those may be restarting. */
 function completeJoin(machine: GroupMachine, group: ClassicGroup): GroupOutcome {
   machine.timers.cancel(joinTimer(group))
   group.newMemberAdded = false
@@ -151,7 +153,7 @@ function completeJoin(machine: GroupMachine, group: ClassicGroup): GroupOutcome 
     if (member.join === null && !member.isStatic) evict(machine, group, member, 'rebalance')
   }
   if (!group.electJoinedLeader() && group.members.size > 0) {
-    // Only static members are left, none of which is there: wait for them, or for their sessions to end.
+    // Only static members remain, and none has rejoined. The group waits until one does, or their sessions expire.
     scheduleJoin(machine, group, MIN_WAIT_FOR_STATIC_MS)
     return NOTHING
   }
@@ -173,7 +175,7 @@ function completeJoin(machine: GroupMachine, group: ClassicGroup): GroupOutcome 
   return NOTHING
 }
 
-/** The leader learns who the members are and what they want; the others get an empty list. */
+/** Only the leader gets the list of members with their metadata. */
 export function joinResponse(group: ClassicGroup, member: ClassicMember): ResponseInputOf<'JoinGroup'> {
   const { memberId } = member
   return {
@@ -197,13 +199,13 @@ export function membersForLeader(group: ClassicGroup): ResponseInputOf<'JoinGrou
   }))
 }
 
-/** Hands every member that waits its assignment, or an error. */
+/** Answers every parked SyncGroup with the member's assignment, or with the error. */
 export function respondToSyncs(machine: GroupMachine, group: ClassicGroup, errorCode: number): void {
   for (const member of group.members.values()) {
     if (member.sync === null) continue
     member.sync.send(syncResponse(group, member, errorCode))
     member.sync = null
-    // Its session could not expire while it waited.
+    // The session could not expire while the request was parked, so it restarts now.
     extendSession(machine, group, member.memberId)
   }
 }
@@ -223,15 +225,15 @@ export function resetAssignments(machine: GroupMachine, group: ClassicGroup, err
   respondToSyncs(machine, group, errorCode)
 }
 
-/** The member has asked for its assignment. */
+/** Records that the member has sent its SyncGroup. */
 export function noteSync(machine: GroupMachine, group: ClassicGroup, memberId: string): void {
   group.pendingSync.delete(memberId)
   if (group.pendingSync.size === 0) machine.timers.cancel(syncTimer(group))
 }
 
-/** Takes a member out; what becomes of the group is the caller's to see to. */
+/** The caller must then start or complete a rebalance. */
 export function removeMember(machine: GroupMachine, group: ClassicGroup, member: ClassicMember): void {
-  // If its client is still there, it joins again, as somebody new.
+  // UNKNOWN_MEMBER_ID makes a client that is still alive rejoin as a new member.
   member.join?.send({
     errorCode: ErrorCode.UNKNOWN_MEMBER_ID,
     protocolName: null,
@@ -266,7 +268,7 @@ function onSessionExpired(machine: GroupMachine, group: ClassicGroup, memberId: 
   return completeJoinIfNobodyIsMissing(machine, group)
 }
 
-/** Unlike completeJoinIfAllJoined this ends an initial rebalance too. */
+/** Unlike `completeJoinIfAllJoined`, this also completes an initial rebalance. */
 function completeJoinIfNobodyIsMissing(machine: GroupMachine, group: ClassicGroup): GroupOutcome {
   return group.state === 'PreparingRebalance' && group.hasAllMembersJoined ? completeJoin(machine, group) : NOTHING
 }

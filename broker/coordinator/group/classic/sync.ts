@@ -48,7 +48,7 @@ function syncError(group: ClassicGroup, request: SyncRequest): number {
   return group.state === 'Empty' ? ErrorCode.UNKNOWN_MEMBER_ID : ErrorCode.NONE
 }
 
-/** The record makes the group Stable and gives every member its part; whom the leader forgot gets nothing. */
+/** Replaying the record makes the group Stable. A member that the leader has omitted gets an empty assignment. */
 function assign(machine: GroupMachine, group: ClassicGroup, { assignments }: SyncRequest): GroupOutcome {
   const byMember = new Map(assignments.map(({ memberId, assignment }) => [memberId, new Uint8Array(assignment)]))
   const assignmentOf = ({ memberId }: ClassicMember): Uint8Array => byMember.get(memberId) ?? EMPTY_BYTES
@@ -64,7 +64,7 @@ function assign(machine: GroupMachine, group: ClassicGroup, { assignments }: Syn
         protocol: protocolName,
       })
     },
-    // Too large a record, perhaps: the members may try again, with less.
+    // The record may have been too large. A new rebalance lets the members try again.
     refused: (errorCode) => {
       resetAssignments(machine, group, coordinatorErrorOf(errorCode))
       prepareRebalance(machine, group, `the assignment was not stored, error ${errorCode}`)

@@ -72,7 +72,10 @@ export function joinConsumers(
   }
 }
 
-/** The member after its step, or as it joins the classic group that follows; a number: why it may not. */
+/**
+ * Returns the member after its reconciliation step, or unreconciled if its join downgrades the group. A number is an
+ * error code.
+ */
 function take(
   machine: GroupMachine,
   update: MemberUpdate,
@@ -95,7 +98,7 @@ function take(
   return after
 }
 
-/** A protocol that all classic members know. */
+/** Whether the request offers a protocol that all classic members of the group support. */
 function supports(group: ConsumerGroup, { protocolType, protocols }: JoinRequest): boolean {
   if (protocolType !== CONSUMER_PROTOCOL || protocols.length === 0) return false
   return protocols.some(({ name }) => (group.classicProtocolCounts.get(name) ?? 0) === group.classicCount)
@@ -116,7 +119,7 @@ function joined(member: ConsumerMember, request: JoinRequest, { topics, rackId }
   }
 }
 
-/** Nobody leads, so that nobody assigns. */
+/** The response names no leader, so that no client computes an assignment. */
 function joinResponse({ memberId, memberEpoch, classic }: ConsumerMember): ResponseInputOf<'JoinGroup'> {
   return {
     errorCode: ErrorCode.NONE,
@@ -136,7 +139,7 @@ interface ClassicRequest {
   readonly generationId: number
 }
 
-/** The classic member that a request may speak for; a number: the error. */
+/** Returns the classic member that sent the request, or an error code. */
 function findMember(group: ConsumerGroup, request: ClassicRequest): [ConsumerMember, ClassicMemberMetadata] | number {
   const { memberId, groupInstanceId, generationId } = request
   const member = groupInstanceId === null ? group.members.get(memberId) : group.staticMember(groupInstanceId)
@@ -191,7 +194,7 @@ export function heartbeatConsumers(
   extendSession(machine, group.groupId, member)
   const mustJoin =
     member.memberEpoch < group.assignmentEpoch ||
-    // Heartbeats of this protocol work out no target: when nobody else is left, its members have to join for it.
+    // A classic heartbeat computes no target assignment, so a due one needs a rejoin if no other member triggers it.
     isTargetDue(machine, group) ||
     (group.classicCount === group.members.size && haveTopicsChanged(machine, group)) ||
     member.state === MEMBER_STATE.unrevokedPartitions ||
@@ -209,7 +212,7 @@ function haveTopicsChanged(machine: GroupMachine, group: ConsumerGroup): boolean
   return false
 }
 
-/** To join now would bring it nothing. */
+/** Whether another member still owns a partition of this member's target, so that a rejoin would be premature. */
 function waitsForOthers(group: ConsumerGroup, member: ConsumerMember): boolean {
   for (const [topicId, partitions] of group.targetOf(member.memberId)) {
     const assigned = member.assigned.get(topicId)

@@ -1,11 +1,11 @@
-// A consumer group (KIP-848): what it is, and how a record changes it. What its members do is in the files of the
-// requests. Members may speak the classic protocol, while a group moves from one to the other.
+// The state of a consumer group (KIP-848). The handling of requests is in the other files of this folder. During an
+// upgrade or a downgrade, some members use the classic protocol.
 //
 //      Empty ──▶ Assigning: the group epoch is ahead of the target ──▶ Reconciling: a member is behind ──▶ Stable
 //
-// Invariants, sums over members: subscriptions (by name and by resolved expression), regexCounts, assignorCounts,
-// classicCount, classicProtocolCounts; partitionEpochs holds every partition that a member has or has yet to give up.
-// Source: ConsumerGroup of Apache Kafka.
+// Invariants: `subscriptions`, `regexCounts`, `assignorCounts`, `classicCount` and `classicProtocolCounts` are sums
+// over the members and their resolved regular expressions. `#partitionEpochs` has every partition that is assigned or
+// pending revocation. Source: ConsumerGroup of Apache Kafka.
 
 import { getOrCreate } from '../../../../host/memory/maps.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -38,13 +38,13 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment> imple
   readonly resolvedRegexes = new Map<string, ResolvedRegex>()
   readonly assignorCounts = new Map<string, number>()
   classicCount = 0
-  /** By protocol name, how many of the classic members support it. */
+  /** How many classic members support each protocol, by protocol name. */
   readonly classicProtocolCounts = new Map<string, number>()
-  /** By topic id, by partition: epoch of the member that has it, which no other may get until it lets go. */
+  /** The epoch of each partition's owner, by topic id and partition. No other member gets an owned partition. */
   readonly #partitionEpochs = new Map<string, Map<number, number>>()
-  /** A record of Kafka before 4.1, to be deleted at the next occasion. */
+  /** Whether the log has the partition metadata of Kafka before 4.1, which the next metadata refresh deletes. */
   hasPartitionMetadata = false
-  /** Its regular expressions are about to be resolved: once at a time. */
+  /** Whether the group's regular expressions are being resolved. Only one resolution runs at a time. */
   isResolving = false
   /** Classic members that were asked to rejoin and have not yet. */
   readonly awaitedJoins = new Set<string>()
@@ -70,7 +70,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment> imple
     this.refreshIfSubscribed(this.subscriptions, names)
   }
 
-  /** The assignor that most members ask for; null: none of them does. */
+  /** The assignor that most members ask for, or null if no member names one. */
   get preferredAssignor(): string | null {
     return mostWanted(this.assignorCounts)
   }
@@ -80,7 +80,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment> imple
     return this.#partitionEpochs.get(topicId)?.get(partition) ?? -1
   }
 
-  /** When the expressions were resolved last, ms, and on which image. */
+  /** When the regular expressions were last resolved, in ms, and the offset of the metadata image that was used. */
   get lastResolved(): { readonly timestamp: number; readonly version: number } {
     const { value } = this.resolvedRegexes.values().next()
     return value ?? { timestamp: Number.NEGATIVE_INFINITY, version: 0 }
@@ -108,7 +108,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment> imple
     return generationId > member.memberEpoch ? wrongEpoch(member) : ErrorCode.NONE
   }
 
-  /** A member that is behind may commit what it has had since (KIP-1251). */
+  /** A member may commit with an older epoch the partitions that it has owned since then (KIP-1251). */
   commitCheck({ generationId, memberId }: CommitRequest): CommitPartitionCheck | null {
     const member = this.members.get(memberId)
     if (member === undefined || generationId >= member.memberEpoch) return null
@@ -134,7 +134,10 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment> imple
     return ErrorCode.NONE
   }
 
-  /** In Kafka's order. `renamed`: the records of a member stand under another id in the same batch. */
+  /**
+   * The tombstones are in the order in which Kafka writes them. `renamed` is for a static member whose records have
+   * moved to a new member id earlier in the same batch.
+   */
   tombstones(renamed: { readonly from: string; readonly to: string } | null = null): GroupRecord[] {
     const { groupId } = this
     const memberIds = [...this.members.keys()].map((memberId) => (memberId === renamed?.from ? renamed.to : memberId))
@@ -182,7 +185,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment> imple
 const wrongEpoch = ({ classic }: ConsumerMember): number =>
   classic === null ? ErrorCode.STALE_MEMBER_EPOCH : ErrorCode.ILLEGAL_GENERATION
 
-/** The name breaks a tie. The order of `counts` must not, since each heartbeat changes that order. */
+/** The name breaks a tie, because the order of `counts` changes with each heartbeat. */
 export function mostWanted(counts: ReadonlyMap<string, number>): string | null {
   let winner: string | null = null
   let most = 0
@@ -192,7 +195,7 @@ export function mostWanted(counts: ReadonlyMap<string, number>): string | null {
   return winner
 }
 
-/** A topic that nobody is subscribed to any more is dropped. */
+/** A topic that loses its last subscriber is removed from `topics`. */
 export function countTopic(topics: Map<string, Subscription>, topic: string, byName: number, byRegex: number): void {
   const old = topics.get(topic)
   const next = { byName: (old?.byName ?? 0) + byName, byRegex: (old?.byRegex ?? 0) + byRegex }
@@ -200,7 +203,6 @@ export function countTopic(topics: Map<string, Subscription>, topic: string, byN
   else topics.set(topic, next)
 }
 
-/** The group, if there is one and it is a consumer group. */
 export function consumerGroup(machine: GroupMachine, groupId: string): ConsumerGroup | undefined {
   const group = machine.groups.get(groupId)
   return group instanceof ConsumerGroup ? group : undefined

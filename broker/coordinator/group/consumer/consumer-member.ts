@@ -1,13 +1,12 @@
-// A member of a consumer group (KIP-848), and what of it the log holds: what it asked for (MemberMetadata) and where
-// it stands (CurrentMemberAssignment). Never changed, only replaced. A classic member, which speaks JoinGroup and is
-// served as if its group were a classic one, has `classic`.
+// A member of a consumer group (KIP-848). The log has its metadata and its current assignment. The object is immutable.
+// Only a member that uses the classic protocol has the field `classic`.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { ConsumerGroupMemberMetadataValue } from '../../../../protocol/messages/group-state/consumer-groups.ts'
 import { type ModernMember, NEW_MEMBER } from '../modern/modern-group.ts'
 
 /**
- * Where a member stands on its way to its target:
+ * The states of a member's reconciliation with its target assignment:
  *
  *   stable ──▶ unrevoked: has partitions to give up, and says when it has ──▶ unreleased: waits for partitions that
  *     ▲                                                                    │  others have yet to give up
@@ -16,7 +15,7 @@ import { type ModernMember, NEW_MEMBER } from '../modern/modern-group.ts'
 export const MEMBER_STATE = { stable: 0, unrevokedPartitions: 1, unreleasedPartitions: 2, unknown: 127 } as const
 export type MemberState = (typeof MEMBER_STATE)[keyof typeof MEMBER_STATE]
 
-/** By topic id, by partition: the epoch at which the member got it (KIP-1251), from when on its commits count. */
+/** Assignment epochs by topic id and partition. A commit with an earlier epoch is refused (KIP-1251). */
 export type EpochAssignment = ReadonlyMap<string, ReadonlyMap<number, number>>
 
 export const NOTHING_ASSIGNED: EpochAssignment = new Map()
@@ -26,7 +25,7 @@ export type ClassicMemberMetadata = NonNullable<ConsumerGroupMemberMetadataValue
 export interface ConsumerMember extends ModernMember {
   readonly rebalanceTimeoutMs: number
   readonly subscribedTopicNames: ReadonlySet<string>
-  /** Empty or null: none. */
+  /** Both null and the empty string mean that the member has no regular expression. */
   readonly subscribedTopicRegex: string | null
   readonly serverAssignor: string | null
   readonly classic: ClassicMemberMetadata | null
@@ -59,7 +58,7 @@ export function isReconciledTo(member: ConsumerMember, epoch: number): boolean {
   return member.state === MEMBER_STATE.stable && member.memberEpoch === epoch
 }
 
-/** The same request would be stored for both, and both stand at the same place. */
+/** Whether the members have the same metadata and the same current assignment. */
 export function equalMembers(a: ConsumerMember, b: ConsumerMember): boolean {
   return equalClassic(a.classic, b.classic) && isDeepStrictEqual({ ...a, classic: null }, { ...b, classic: null })
 }

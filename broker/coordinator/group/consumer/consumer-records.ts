@@ -76,7 +76,7 @@ function toEpochPartitions(assignment: EpochAssignment): EpochPartitions {
   })
 }
 
-/** Records before KIP-1251 have no epochs: what a member has counts as got at its own epoch. */
+/** Records from before KIP-1251 have no assignment epochs, so their partitions get the member's epoch. */
 export function fromEpochPartitions(topics: EpochPartitions, memberEpoch: number): EpochAssignment {
   const ownEpoch = Math.max(memberEpoch, 0)
   const assignment = new Map<string, Map<number, number>>()

@@ -1,4 +1,4 @@
-// ConsumerGroupDescribe, for one shard: what the members have, and what they are going to have.
+// ConsumerGroupDescribe returns the current and target assignments of a group's members.
 
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
 import type { GroupMachine } from '../model/group-machine.ts'

@@ -15,9 +15,9 @@ import { CONSUMER_PROTOCOL, writeAssignment } from './embedded-protocol.ts'
 import { mayMigrate } from './migration-policy.ts'
 
 export interface Replacement {
-  /** A static member of the newer protocol … */
+  /** A static member that uses the consumer protocol. */
   readonly leaving: ConsumerMember
-  /** … whose place one of the classic protocol takes. */
+  /** The classic member that takes over the instance id of `leaving`. */
   readonly joining: ConsumerMember
 }
 
@@ -41,7 +41,7 @@ export function canDowngradeReplacing(
   return mayMigrate(config, 'downgrade') && group.members.size <= config.get('group.max.size')
 }
 
-/** `reason`: why the members must join. */
+/** `reason` is logged for the rebalance that follows. */
 export function downgrade(
   machine: GroupMachine,
   group: ConsumerGroup,
@@ -60,7 +60,7 @@ export function downgrade(
     const restored = classicGroup(machine, groupId)
     if (restored === undefined) throw new Error(`assertion: ${groupId} is not there after it became a classic group`)
     for (const member of classic.members.values()) {
-      // The log has of a member's protocols only the one in use.
+      // The record has only the selected protocol, so each member's other protocols are restored here.
       const known = restored.members.get(member.memberId)
       if (known !== undefined) restored.update(known, member.protocols)
       extendSession(machine, restored, member.memberId)

@@ -1,5 +1,5 @@
-// What classic members say to each other inside JoinGroup and SyncGroup, which a consumer group has to read and write
-// when it serves them: their subscription, and their assignment. A version that is not known yet is read as the latest
+// Reads and writes the subscriptions and assignments that classic consumers embed in JoinGroup and SyncGroup. A
+// consumer group needs them to serve classic members. A version that is newer than the latest known one is read as that
 // one. Source: ConsumerProtocol of Apache Kafka.
 
 import { MalformedRequest } from '../../../../protocol/errors.ts'
@@ -13,7 +13,7 @@ import type { Assignment, TopicPartitions } from '../modern/assignment.ts'
 export const CONSUMER_PROTOCOL = 'consumer'
 const LATEST_VERSION = 3
 
-/** null: it is not what it should be. */
+/** Returns null if the bytes are malformed. */
 export function readSubscription(metadata: Uint8Array): ConsumerProtocolSubscription | null {
   return readVersioned(metadata, (bytes, version) => ConsumerProtocolSubscription.decode(bytes, version))
 }
@@ -22,7 +22,7 @@ export function readAssignment(assignment: Uint8Array): ConsumerProtocolAssignme
   return readVersioned(assignment, (bytes, version) => ConsumerProtocolAssignment.decode(bytes, version))
 }
 
-/** In the version of what the member has said. */
+/** The assignment gets the version of the member's subscription, `metadata`, so that the client can read it. */
 export function writeAssignment(topics: TopicLookup, assignment: Assignment, metadata: Uint8Array): Uint8Array {
   const version = Math.min(versionOf(metadata) ?? 0, LATEST_VERSION)
   const assignedPartitions = [...assignment].flatMap(([topicId, partitions]) => {
@@ -33,7 +33,7 @@ export function writeAssignment(topics: TopicLookup, assignment: Assignment, met
   return Buffer.concat([Uint8Array.of(version >> 8, version), body])
 }
 
-/** By id; topics that are gone are left out. */
+/** Replaces topic names with topic ids. Topics that do not exist are left out. */
 export function withIds(
   topics: TopicLookup,
   named: readonly { readonly topic: string; readonly partitions: readonly number[] }[],

@@ -1,6 +1,6 @@
-// Who speaks, and in which group: checks of ids and epochs. A static member may take the place of the one that ran
-// under its instance id before, when that has said that it is away, or when one of the two speaks the classic
-// protocol; and its own once more.
+// Finds the consumer group and the member of a request, and checks its ids and epoch. A static member may replace the
+// previous member with its instance id if that member has left temporarily, or if either uses the classic protocol. It
+// may also repeat its own join.
 
 import { randomUuid } from '../../../../host/random/random-uuid.ts'
 import type { ApiError } from '../../../../protocol/api-error.ts'
@@ -19,7 +19,7 @@ export function findGroup(machine: GroupMachine, groupId: string): ConsumerGroup
   return consumerGroup(machine, groupId) ?? groupNotFound(machine, groupId, 'consumer', 'Consumer group')
 }
 
-/** The group that a member may join: a new one, or a classic one that becomes one of consumers. */
+/** Returns the group to join, which may be new. A classic group is upgraded, or replaced if it is empty. */
 export function enterGroup(machine: GroupMachine, groupId: string, draft: Draft): ConsumerGroup | ApiError {
   const group = machine.groups.get(groupId)
   if (group === undefined) return new ConsumerGroup(groupId)
@@ -31,13 +31,13 @@ export function enterGroup(machine: GroupMachine, groupId: string, draft: Draft)
 }
 
 export interface EntryRequest {
-  /** Empty: it has none yet. */
+  /** The id is empty if the member has none yet. */
   readonly memberId: string
   readonly memberEpoch: number
   readonly instanceId: string | null
   readonly owned: readonly TopicPartitions[] | null
   readonly isClassic: boolean
-  /** A classic member that has no id yet. */
+  /** Whether a classic member has sent its JoinGroup without a member id. */
   readonly isUnknown?: boolean
 }
 

@@ -1,4 +1,4 @@
-// Removes members from a consumer group: they leave, or are fenced after a timeout.
+// Removes members that have left a consumer group or have timed out.
 
 import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
@@ -13,8 +13,8 @@ import { groupEpochRecord, regexTombstone } from './consumer-records.ts'
 import { canDowngradeWithout, downgrade } from './downgrade.ts'
 
 /**
- * Takes members out of the group; the others are given what they had with the next target. Kafka refuses what does not
- * fit into one batch of its log (some 4,000 members).
+ * The next target assignment gives the members' partitions to the others. The removal may span several batches, whereas
+ * Kafka refuses one that exceeds a batch (about 4,000 members).
  */
 export function fenceMembers(
   machine: GroupMachine,
@@ -40,7 +40,10 @@ export function fenceMembers(
   }
 }
 
-/** Those that are left may be few enough. If they are not, they are served as they are. */
+/**
+ * Retries a downgrade that did not fit into one batch, without the members that have left. If it is still too large,
+ * the group stays a consumer group.
+ */
 function downgradeRest(machine: GroupMachine, groupId: string): GroupOutcome {
   const group = consumerGroup(machine, groupId)
   if (group === undefined || !canDowngradeWithout(machine, group, [])) return NOTHING
@@ -50,8 +53,8 @@ function downgradeRest(machine: GroupMachine, groupId: string): GroupOutcome {
 }
 
 /**
- * The new epoch comes first and the records of a member stay together: whatever of it a crash leaves is a group whose
- * next target goes by the members that are left.
+ * The new group epoch is written first, and each member's records stay in one batch. So after a crash at any point, the
+ * next target assignment is computed for the members that remain.
  */
 function removeMembers(machine: GroupMachine, group: ConsumerGroup, members: readonly ConsumerMember[]): GroupOutcome {
   const { groupId } = group
@@ -78,7 +81,7 @@ function removeMembers(machine: GroupMachine, group: ConsumerGroup, members: rea
   }
 }
 
-/** The types that follow the first one of removalRecords. */
+/** The record types that follow the first of a member's `removalRecords`, and so must not begin a batch. */
 const FURTHER_OF_MEMBER = new Set(['ConsumerGroupTargetAssignmentMember', 'ConsumerGroupMemberMetadata'])
 
 function regexesOfNobodyElse(group: ConsumerGroup, members: readonly ConsumerMember[]): string[] {

@@ -11,7 +11,7 @@ export interface HeartbeatRequest extends RequestOf<'ConsumerGroupHeartbeat'> {
   readonly mayDescribe: (topic: string) => boolean
 }
 
-/** Without the throttle time, which is the same for all APIs. */
+/** The throttle time is left out, because it is added in one place for all APIs. */
 export type HeartbeatResponse = Omit<ResponseInputOf<'ConsumerGroupHeartbeat'>, 'throttleTimeMs'>
 export type HeartbeatReply = Reply<HeartbeatResponse>
 

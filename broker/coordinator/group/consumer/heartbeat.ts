@@ -61,7 +61,7 @@ const LOST: ApiError = {
     'The consumer group member is in a unknown state. The member must abandon all its partitions and rejoin.',
 }
 
-/** What a heartbeat leaves out is as it was. */
+/** A field that the heartbeat omits keeps its value. */
 function updatedMember(member: ConsumerMember, request: HeartbeatRequest): ConsumerMember {
   const { instanceId, rackId, rebalanceTimeoutMs, serverAssignor, subscribedTopicNames, subscribedTopicRegex } = request
   return {

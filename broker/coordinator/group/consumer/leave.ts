@@ -1,4 +1,4 @@
-// Members leave. A static member that says so is only away.
+// Handles members that leave a consumer group. A static member may leave temporarily.
 
 import { isApiError } from '../../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../../protocol/apis.ts'
@@ -15,7 +15,7 @@ import { currentAssignmentRecord } from './consumer-records.ts'
 import { fenceMembers } from './fence.ts'
 import { type HeartbeatReply, type HeartbeatRequest, heartbeatError, refuseHeartbeat } from './heartbeat-response.ts'
 
-/** ConsumerGroupHeartbeat with epoch -1 or -2. */
+/** Handles a ConsumerGroupHeartbeat with epoch -1 or -2. */
 export function leaveConsumerGroup(
   machine: GroupMachine,
   group: ConsumerGroup,
@@ -32,7 +32,7 @@ export function leaveConsumerGroup(
   return responded(outcome, reply, response)
 }
 
-/** Its session goes on, and with it everything that it has. */
+/** The static member keeps its partitions until its session expires. */
 function goAway({ groupId }: ConsumerGroup, member: ConsumerMember): GroupOutcome {
   const away = {
     ...member,
@@ -43,7 +43,7 @@ function goAway({ groupId }: ConsumerGroup, member: ConsumerMember): GroupOutcom
   return { records: [currentAssignmentRecord(groupId, away)] }
 }
 
-/** LeaveGroup, by which classic members go, and administrators let members of both protocols go. */
+/** Handles LeaveGroup, with which classic members leave, and administrators remove members of either protocol. */
 export function leaveConsumers(
   machine: GroupMachine,
   group: ConsumerGroup,

@@ -1,34 +1,33 @@
-// A member that speaks, by a heartbeat of either protocol: laid over its group as that stands.
+// The change that a ConsumerGroupHeartbeat or a JoinGroup makes to one member, before it is written to the log.
 
 import type { GroupMachine } from '../model/group-machine.ts'
 import { count } from '../modern/counts.ts'
 import { type ConsumerGroup, mostWanted } from './consumer-group.ts'
 import type { ConsumerMember } from './consumer-member.ts'
 
-/** A member that speaks: as it was before, and as it is now. */
+/** The member that sent the request, before and after the request's fields are applied. */
 export interface MemberUpdate {
   readonly group: ConsumerGroup
   readonly before: ConsumerMember
   readonly after: ConsumerMember
-  /** The static member whose place it takes. */
+  /** The static member that this member replaces. */
   readonly replaces: ConsumerMember | null
-  /** The topics that the member may see. Absent for a classic member, which starts no refresh of expressions. */
+  /** Whether the member may describe a topic. A classic member lacks this, and resolves no regular expressions. */
   readonly mayDescribe?: (topic: string) => boolean
 }
 
 export interface Subscribed {
   readonly groupEpoch: number
-  /** Asked only when a target is due: it looks at every topic. */
+  /** This visits every subscribed topic, so it is called only when a target assignment is due. */
   readonly isHomogeneous: () => boolean
   readonly hasSubscriptionChanged: boolean
 }
 
-/** The first one of group.consumer.assignors. */
 export function defaultAssignor(machine: GroupMachine): string {
   return machine.config.get('group.consumer.assignors')?.[0] ?? 'uniform'
 }
 
-/** With what the update asks for now. */
+/** Returns the assignor that most members ask for once the update is applied. */
 export function preferredAssignor(machine: GroupMachine, { group, before, after }: MemberUpdate): string {
   const counts = new Map(group.assignorCounts)
   if (before.serverAssignor !== null) count(counts, before.serverAssignor, -1)

@@ -1,7 +1,8 @@
-// What heartbeats of both protocols have in common: the member's part in the group changes, the group epoch with it, a
-// new target is worked out when the last one is old enough, and the member takes a step towards it. Everything is
-// decided on the group as it stands, with the member that speaks laid over it; records say what comes of it.
-// Source: GroupMetadataManager.consumerGroupHeartbeat and classicGroupJoinToConsumerGroup of Apache Kafka.
+// The three steps that ConsumerGroupHeartbeat and a classic member's JoinGroup share. The member's subscription is
+// stored, which may bump the group epoch. A new target assignment is computed if one is due. Then the member is
+// reconciled with its target. Each step reads the stored group together with the member's update, and changes the group
+// only through records. Source: GroupMetadataManager.consumerGroupHeartbeat and classicGroupJoinToConsumerGroup of
+// Apache Kafka.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { ApiError } from '../../../../protocol/api-error.ts'
@@ -31,7 +32,9 @@ import { awaitRevocation, endRevocation } from './timers.ts'
 
 type RegexChange = 'none' | 'updated' | 'updated and resolved'
 
-/** Stores what the member asks for; the group epoch grows if that, or the topics behind it, have changed. */
+/**
+ * Stores the member's metadata, and bumps the group epoch if its subscription or the subscribed topics have changed.
+ */
 export function subscribe(
   machine: GroupMachine,
   update: MemberUpdate,
@@ -48,14 +51,14 @@ export function subscribe(
   const regexChange = changeRegex(machine, update, draft)
   if (typeof regexChange === 'object') return regexChange
   const hasRegexChanged = regexChange !== 'none'
-  // Matches of a new expression are not known yet: the epoch grows when they are. A classic member has none.
+  // A new regular expression bumps the epoch only once it is resolved. A classic member can only drop one.
   const bump =
     takesTwoPlaces(update) ||
     (isClassic
       ? haveTopicsChanged || hasRegexChanged
       : haveTopicsChanged || regexChange === 'updated and resolved' || hasAssignorChanged(machine, update))
   const hasSubscriptionChanged = haveTopicsChanged || hasRegexChanged
-  // One that subscribes to nothing changes no subscription, and is a member nevertheless.
+  // A new member must be counted even if it subscribes to nothing, and so causes no bump.
   const isNew = !group.members.has(after.memberId) && update.replaces === null
   const memberCount = group.members.size + (isNew ? 1 : 0)
   if (!bump && !group.hasMetadataExpired(machine.host.clock.monotonic())) {
@@ -66,7 +69,7 @@ export function subscribe(
   return { ...refreshMetadata(machine, update, draft, bump, memberCount), hasSubscriptionChanged }
 }
 
-/** A static member comes back under the id of another member: what that one had must go to somebody. */
+/** Whether a static member rejoins with the id of another member, whose partitions must then be reassigned. */
 function takesTwoPlaces({ group, after, replaces }: MemberUpdate): boolean {
   return replaces !== null && replaces.memberId !== after.memberId && group.members.has(after.memberId)
 }
@@ -132,7 +135,7 @@ export interface Target {
   readonly target: Assignment
 }
 
-/** The last target is of an earlier epoch, and old enough for the next one. */
+/** Whether the target assignment is behind the group epoch, and the assignment interval has passed. */
 export function isTargetDue(machine: GroupMachine, group: ConsumerGroup, groupEpoch = group.groupEpoch): boolean {
   if (group.assignmentEpoch >= groupEpoch) return false
   return !group.isTargetYoung(
@@ -141,7 +144,7 @@ export function isTargetDue(machine: GroupMachine, group: ConsumerGroup, groupEp
   )
 }
 
-/** The target that the update is to go for: a new one, if one is due and the last one is not too young. */
+/** Returns the member's target assignment, which is recomputed first if that is due. */
 export function targetOf(machine: GroupMachine, update: MemberUpdate, subscribed: Subscribed, draft: Draft): Target {
   const { group, after, replaces } = update
   const last = { epoch: group.assignmentEpoch, target: group.targetOf(replaces?.memberId ?? after.memberId) }
@@ -150,7 +153,7 @@ export function targetOf(machine: GroupMachine, update: MemberUpdate, subscribed
   return { epoch: subscribed.groupEpoch, target: targets.get(after.memberId) ?? NO_PARTITIONS }
 }
 
-/** The update's next step; null: it must be fenced. */
+/** Returns the member after its next reconciliation step, or null if it must be fenced. */
 export function approach(
   machine: GroupMachine,
   { group, after }: MemberUpdate,

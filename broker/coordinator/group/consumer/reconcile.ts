@@ -9,17 +9,17 @@ export interface Reconciliation {
   readonly member: ConsumerMember
   readonly targetEpoch: number
   readonly target: Assignment
-  /** What it is no longer subscribed to goes at once, whatever the target says. */
+  /** If this is set, the partitions of unsubscribed topics are revoked at once, whatever the target says. */
   readonly hasSubscriptionChanged: boolean
-  /** Topics that it is subscribed to and that exist. */
+  /** Whether the topic exists and the member subscribes to it. */
   readonly isSubscribedTo: (topicId: string) => boolean
   /** The epoch of the partition's owner; -1 if it has none. */
   readonly partitionEpoch: (topicId: string, partition: number) => number
-  /** What it says that it owns; null: it did not say. */
+  /** The partitions that the member reports as owned, or null if the request omits them. */
   readonly owned: readonly TopicPartitions[] | null
 }
 
-/** The member as it is from now on, itself if nothing changes; null: it must be fenced. */
+/** Returns the updated member, the same object if nothing changes, or null if the member must be fenced. */
 export function reconcile(given: Reconciliation): ConsumerMember | null {
   const { member, targetEpoch, hasSubscriptionChanged, owned } = given
   switch (member.state) {
@@ -37,7 +37,7 @@ export function reconcile(given: Reconciliation): ConsumerMember | null {
   }
 }
 
-/** Not to say what it owns counts as owning everything. */
+/** A member that omits its owned partitions (null) is taken to own all of them still. */
 function ownsAnyOf(owned: readonly TopicPartitions[] | null, assignment: EpochAssignment): boolean {
   if (owned === null) return true
   return owned.some(({ topicId, partitions }) => {
@@ -71,7 +71,7 @@ function moveOn(given: Reconciliation, memberEpoch: number): ConsumerMember {
     const kept = new Map([...current].filter(([partition]) => wanted.has(partition)))
     const surplus = new Map([...current].filter(([partition]) => !wanted.has(partition)))
     const missing = [...wanted].filter((partition) => !kept.has(partition))
-    // What it is giving up itself it may have back.
+    // A member may get back a partition that it is revoking itself.
     const isFree = (partition: number): boolean =>
       partitionEpoch(topicId, partition) === -1 || member.pendingRevocation.get(topicId)?.has(partition) === true
     const free = missing.filter(isFree)

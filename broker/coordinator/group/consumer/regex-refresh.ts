@@ -1,7 +1,7 @@
-// What the regular expressions of a group match is looked at away from the heartbeat that asks: when a new one comes,
-// when topics of new names have come, and at group.consumer.regex.refresh.interval.ms; not more often than every ten
-// seconds. Members learn of it with their next heartbeat. As in Kafka, an expression matches only the topics that the
-// member whose heartbeat starts the refresh may describe.
+// Resolves a group's regular expressions in the background. A heartbeat starts that if an expression is new, if topics
+// have been created, or after group.consumer.regex.refresh.interval.ms, but at most every ten seconds. Members get the
+// result with their next heartbeat. As in Kafka, an expression matches only the topics that the member whose heartbeat
+// starts the refresh may describe.
 
 import { isDeepStrictEqual } from 'node:util'
 import { TimeBudget } from '../../../../host/scheduling/coroutines.ts'
@@ -16,7 +16,7 @@ import type { ResolvedRegex } from './resolved-regex.ts'
 
 const LEAST_INTERVAL_MS = 10_000
 
-/** `regexes`: those of the group, with what the member that speaks asks for now. */
+/** `regexes` counts the members of each expression, including the change that this heartbeat makes. */
 export function refreshRegexes(
   machine: GroupMachine,
   groupId: string,
@@ -58,7 +58,7 @@ export function refreshRegexes(
   })
 }
 
-/** Every expression against every name, a turn at a time. One that is built to be slow takes 0.1 s for a name. */
+/** Matches every expression against every topic name in time slices, because one hostile match can take 0.1 s. */
 class Matching {
   readonly results = new Map<string, ResolvedRegex>()
   readonly #regexes: string[]
@@ -74,7 +74,7 @@ class Matching {
     this.#timestamp = timestamp
   }
 
-  /** True: it is done. */
+  /** Returns true when all expressions are resolved. */
   advance(budget: TimeBudget): boolean {
     for (;;) {
       const regex = this.#regexes.at(-1)
@@ -103,7 +103,7 @@ function conclude(machine: GroupMachine, groupId: string, { results }: Matching)
   for (const [regex, resolved] of results) {
     if (!group.regexCounts.has(regex)) continue
     const old = group.resolvedRegexes.get(regex)?.topics ?? new Set<string>()
-    // Who has come to it from another one has left that one's partitions to the others, also when this one has none.
+    // A member that switched to this expression has released partitions for the others, even if it matches nothing.
     if (!group.resolvedRegexes.has(regex) && group.members.size > 1) bump = true
     if (!isDeepStrictEqual(old, resolved.topics)) {
       bump = true
@@ -114,6 +114,6 @@ function conclude(machine: GroupMachine, groupId: string, { results }: Matching)
   }
   const hash = metadataHash(machine.topics, subscriptions.keys())
   if (bump || hash !== group.metadataHash) records.push(groupEpochRecord(groupId, group.groupEpoch + 1, hash))
-  // It is tried again with a later heartbeat.
+  // If the log refuses the records, a later heartbeat starts the resolution again.
   return { records, refused: () => {} }
 }

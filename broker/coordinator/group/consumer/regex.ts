@@ -1,6 +1,5 @@
-// Regular expressions over topic names, with RE2's syntax and in linear time: RE2JS, a port of the RE2/J that Kafka
-// takes. JavaScript's own would track back for as long as a client likes. Loaded when the first one comes: most brokers
-// never see any.
+// Matches topic names in linear time with RE2JS, a port of the RE2/J that Kafka uses. With JavaScript's own engine, a
+// client could cause unlimited backtracking. RE2JS is loaded at its first use, because most brokers never need it.
 
 import type { RE2JS } from 're2js'
 import { MAX_PROGRAM_SIZE, programSize } from '../../../config/regex-size.ts'
@@ -16,12 +15,12 @@ export function isRegexEngineLoaded(): boolean {
 }
 
 /**
- * UTF-16 units. It takes 0.1 s to read one of this length, in the worst case, while everybody waits; Kafka has no
- * limit, and names of topics have 249.
+ * The limit is in UTF-16 code units. Compiling an expression of this length can block the event loop for 0.1 s. Kafka
+ * has no limit, but a topic name has at most 249 characters.
  */
 const MAX_LENGTH = 4096
 
-/** Null: valid; else what is wrong, as Kafka words it. */
+/** Returns null for a valid expression, and otherwise an error message in Kafka's wording. */
 export function regexProblem(regex: string): string | null {
   if (regex.length > MAX_LENGTH) {
     return `SubscribedTopicRegex has ${regex.length} characters; the maximum is ${MAX_LENGTH}.`
@@ -32,7 +31,7 @@ export function regexProblem(regex: string): string | null {
   return `SubscribedTopicRegex \`${regex}\` is not a valid regular expression: ${compiled}.`
 }
 
-/** Whether an expression matches a whole name; an invalid one, as another broker may have let in, matches nothing. */
+/** The matcher tests whole names. An invalid expression, which another broker may have accepted, matches nothing. */
 export function regexMatcher(regex: string): (name: string) => boolean {
   const isTooLarge = regex.length > MAX_LENGTH || programSize(regex) > MAX_PROGRAM_SIZE
   const compiled = isTooLarge ? 'too large' : compile(regex)

@@ -1,4 +1,4 @@
-// How the records of `__consumer_offsets` change consumer groups.
+// Applies the records of `__consumer_offsets` to consumer groups.
 
 import type { GroupMachine } from '../model/group-machine.ts'
 import type { ConsumerRecord } from '../model/group-records.ts'
@@ -16,7 +16,7 @@ export function replayConsumer(machine: GroupMachine, record: ConsumerRecord): v
   if (record.type === 'ConsumerGroupMetadata' && record.value === null) machine.groups.delete(groupId)
 }
 
-/** Changes the group alone. */
+/** This changes only the group object, so it also works on a group that is not in the state machine yet. */
 export function applyRecord(group: ConsumerGroup, record: ConsumerRecord): void {
   switch (record.type) {
     case 'ConsumerGroupMetadata':

@@ -1,5 +1,5 @@
-// The requests of consumer groups as the handlers see them: what is wrong before a group is looked at, and the way to
-// the shard. Source: GroupCoordinatorService and KafkaApis of Apache Kafka.
+// The handlers' entry points for consumer groups. Each validates its request, and runs it on the group's shard. Source:
+// GroupCoordinatorService and KafkaApis of Apache Kafka.
 
 import { type ApiError, invalidRequest } from '../../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../../protocol/apis.ts'

@@ -1,9 +1,9 @@
-// What a regular expression of a group's members matched when it was last looked at.
+// The topics that a subscribed regular expression matched when it was last resolved.
 
 export interface ResolvedRegex {
   readonly topics: ReadonlySet<string>
-  /** Offset of the metadata image that it was resolved on. */
+  /** The offset of the metadata image that was used. */
   readonly version: number
-  /** When, ms. */
+  /** When the expression was resolved, in ms since the Unix epoch. */
   readonly timestamp: number
 }

@@ -1,4 +1,5 @@
-// The target assignment of a consumer group: the assignor is asked, and what has changed is written.
+// Computes a consumer group's target assignment with its assignor, and writes records for the members whose target has
+// changed.
 
 import { isDeepStrictEqual } from 'node:util'
 import type { GroupMachine } from '../model/group-machine.ts'
@@ -15,7 +16,7 @@ import { type MemberUpdate, preferredAssignor, type Subscribed } from './member-
 
 export const ASSIGNORS: Readonly<Record<string, Assign>> = { uniform: assignUniform, range: assignRange }
 
-/** Whether all members are subscribed to the same topics. `regexes`: how many members have each. */
+/** Whether all members subscribe to the same topics. `regexes` counts the members of each regular expression. */
 export function isHomogeneous(
   subscriptions: ReadonlyMap<string, Subscription>,
   regexes: ReadonlyMap<string, number>,
@@ -27,7 +28,7 @@ export function isHomogeneous(
   return counts.every(({ byName, byRegex }) => byRegex === 1 && byName <= 0)
 }
 
-/** The new targets of all members, by member id. */
+/** Returns the new target assignments by member id. */
 export function retarget(
   machine: GroupMachine,
   update: MemberUpdate,
@@ -45,7 +46,7 @@ export function retarget(
     partitionCount,
   })
   for (const { memberId } of members) {
-    // A static member that comes back has had its former target written under its new id by now.
+    // An earlier record of this request has copied a replaced static member's target to its new member id.
     const old =
       memberId === after.memberId && replaces !== null
         ? group.targetOf(replaces.memberId)
@@ -58,8 +59,8 @@ export function retarget(
 }
 
 /**
- * The last targets without partitions that there are not, or that another member has as well: what a leader of the
- * classic protocol has assigned became the group's first target. Assignors take it for granted.
+ * Removes partitions that do not exist, or that two members have, from the previous targets. The assignors assume that
+ * there are none, but an upgraded group's first target is whatever its classic leader assigned.
  */
 function withoutNonsense(
   members: readonly AssignedMember[],
@@ -90,7 +91,7 @@ function assignedMembers(machine: GroupMachine, { group, after, replaces }: Memb
     if (!ids.has(name)) ids.set(name, machine.topics.idOf(name))
     return ids.get(name)
   }
-  /** A thousand members with one expression for ten thousand topics have them in common. */
+  /** Members with equal subscriptions share one set, since each of a thousand members may match ten thousand topics. */
   const bySubscription = new Map<string, ReadonlySet<string>>()
   const topicIdsOf = ({ subscribedTopicNames }: ConsumerMember, regex: string): ReadonlySet<string> => {
     const subscription = JSON.stringify([regex, ...subscribedTopicNames])
@@ -111,7 +112,7 @@ function assignedMembers(machine: GroupMachine, { group, after, replaces }: Memb
   let isKnown = false
   for (const member of group.members.values()) {
     const speaks = member.memberId === (replaces ?? after).memberId
-    // A static member may come back under the id of another member, whose place it takes as well.
+    // A static member that rejoins with the id of another member replaces that member too.
     if (!speaks && member.memberId === after.memberId) continue
     if (speaks) isKnown = true
     members.push(assigned(speaks ? after : member, group.targetOf(member.memberId)))

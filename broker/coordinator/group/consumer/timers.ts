@@ -13,7 +13,7 @@ import { fenceMembers } from './fence.ts'
 
 const SESSION_EXPIRED = 'its session has expired'
 
-/** Every member gets a whole session to show up in. */
+/** After a load, every member gets a full session timeout to send its next heartbeat. */
 export function resumeConsumers(machine: GroupMachine, group: ConsumerGroup): void {
   for (const member of group.members.values()) {
     extendSession(machine, group.groupId, member)
@@ -31,7 +31,7 @@ export function extendSession(machine: GroupMachine, groupId: string, { memberId
 export function awaitRevocation(machine: GroupMachine, groupId: string, member: ConsumerMember): void {
   const { memberId, memberEpoch, rebalanceTimeoutMs } = member
   machine.timers.schedule(memberTimer('rebalance', groupId, memberId), rebalanceTimeoutMs, () => {
-    // It has come further since.
+    // A member with another epoch has finished this revocation, or has left.
     if (consumerGroup(machine, groupId)?.members.get(memberId)?.memberEpoch !== memberEpoch) return NOTHING
     return fence(machine, groupId, memberId, `it did not leave epoch ${memberEpoch} in ${rebalanceTimeoutMs} ms`)
   })

@@ -22,15 +22,15 @@ import { mayMigrate } from './migration-policy.ts'
 import { applyRecord } from './replay.ts'
 import { extendSession } from './timers.ts'
 
-/** The group as it is after the records, which are in the draft. */
+/** Adds the records of the upgrade to the draft, and returns the consumer group that they produce. */
 export function upgrade(machine: GroupMachine, classic: ClassicGroup, draft: Draft): ConsumerGroup | ApiError {
   const { groupId } = classic
-  // Generations go on as epochs; but epoch 0 is what members join with.
+  // The generation becomes the group epoch. That must not be 0, which is the epoch of a member that joins.
   const epoch = Math.max(1, classic.generationId)
   const obstacle = upgradeObstacle(machine, classic)
   if (obstacle !== null) return refuse(machine, groupId, obstacle)
   const all: Converted[] = []
-  // Between two generations the one in use may be unknown to those who have joined again.
+  // During a rebalance, members that have rejoined may no longer support the previous generation's protocol.
   const protocolName = classic.selectProtocol()
   for (const member of classic.members.values()) {
     const converted = convert(machine, epoch, member, protocolName)
@@ -39,11 +39,11 @@ export function upgrade(machine: GroupMachine, classic: ClassicGroup, draft: Dra
   }
   const owners = new Owners(machine.topics, epoch)
   for (const { member, assigned } of all) owners.give(member, assigned)
-  // What a leader has taken from a cooperative member that one may be reading still, until it joins again without it.
+  // A cooperative member may still read a partition that the leader has revoked, until it rejoins without it.
   for (const { member, owned } of all) owners.give(member, owned)
   const members = all.map(({ member }) => member)
   const names = new Set(members.flatMap(({ subscribedTopicNames }) => [...subscribedTopicNames]))
-  // Without its hash the next epoch is due, or who comes back in place of another would change nothing.
+  // If partitions are unassigned, a hash of 0 forces a new epoch, which replacing a static member alone would not.
   const hash = owners.haveAllOf(names) ? metadataHash(machine.topics, names) : 0n
   const records: ConsumerRecord[] = [
     ...members.map((member) => memberRecord(groupId, member)),
@@ -81,13 +81,13 @@ function upgradeObstacle({ config }: GroupMachine, classic: ClassicGroup): strin
 
 interface Converted {
   readonly member: Omit<ConsumerMember, 'assigned'> & { readonly assigned: Map<string, Map<number, number>> }
-  /** By the leader, for the last generation that it has assigned; nothing once the next one is being assigned. */
+  /** The partitions from the leader's last assignment. The list is empty while the next assignment is awaited. */
   readonly assigned: readonly TopicPartitions[]
-  /** As it said when it joined last; nothing, unless it is cooperative. */
+  /** The partitions that the member reported as owned in its last JoinGroup. Only a cooperative member reports any. */
   readonly owned: readonly TopicPartitions[]
 }
 
-/** A string: why it cannot be done. */
+/** Returns the reason as a string if the member cannot be converted. */
 function convert(
   machine: GroupMachine,
   epoch: number,
@@ -127,7 +127,7 @@ function convert(
   }
 }
 
-/** One for each partition: a leader may have given one to two, and Kafka loads no log where both own it. */
+/** Gives each partition one owner. A leader may have assigned it twice, and Kafka cannot load a log with two owners. */
 class Owners {
   readonly #topics: TopicLookup
   readonly #epoch: number

@@ -1,4 +1,4 @@
-// What a commit of offsets asks of a group, whichever request it came with: OffsetCommit, or TxnOffsetCommit.
+// The common form of OffsetCommit and TxnOffsetCommit, as a group checks it.
 
 import type { TransactionProducer } from '../../runtime/state-machine.ts'
 
@@ -6,7 +6,7 @@ export interface CommitPartition {
   readonly partitionIndex: number
   readonly committedOffset: bigint
   readonly committedLeaderEpoch: number
-  /** Only OffsetCommit v1 has it. Retention counts from this time; -1n means now. */
+  /** Only OffsetCommit v1 has this field. Retention counts from this time, and -1n means now. */
   readonly commitTimestamp?: bigint
   readonly committedMetadata: string | null
 }
@@ -22,13 +22,13 @@ export interface CommitRequest {
   readonly generationId: number
   readonly memberId: string
   readonly groupInstanceId: string | null
-  /** -1n: the broker's retention. Versions 2 to 4 have it. */
+  /** Only OffsetCommit v2 to v4 have this field. With -1n, the broker's retention applies. */
   readonly retentionTimeMs: bigint
   readonly topics: readonly CommitTopic[]
   readonly apiVersion: number
-  /** Whose transaction decides whether the offsets count. */
+  /** The producer of a transactional commit. The offsets take effect only if its transaction commits. */
   readonly producer?: TransactionProducer
 }
 
-/** Whether a member may commit a partition though its epoch is behind; the error code. */
+/** Returns the error code for one partition of a commit whose member epoch is behind. */
 export type CommitPartitionCheck = (topicId: string, partition: number) => number

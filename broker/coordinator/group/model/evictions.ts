@@ -1,7 +1,7 @@
 // The groups that keep losing members to timeouts, for the list of problems.
 //
-// Consumers that are killed one after another are no such loop. So of the members that a group has at an eviction, no
-// further one counts: the next has to have joined since.
+// Consumers that are killed one after another must not count as such a loop. So after an eviction, the next one counts
+// only if its member has joined since.
 
 import type { Clock } from '../../../../host/host.ts'
 import { keyPart } from '../../../../host/memory/text-key.ts'
@@ -10,9 +10,9 @@ import { clientOf, type GroupRequestContext } from './request-context.ts'
 
 /** The pause is three times the default of max.poll.interval.ms. */
 export const EVICTION_PACE: Pace = { lastingPeriods: 3, maxPauseMs: 900_000 }
-/** Further groups wait for room. */
+/** While this many groups are tracked, the evictions of further groups are ignored. */
 const MAX_GROUPS = 1000
-/** The connection that has joined first is forgotten first. */
+/** At this limit, the connection that joined first is forgotten. */
 const MAX_CONNECTIONS = 10_000
 /** The reason with which Java's consumer leaves (KIP-800). */
 const POLL_TIMEOUT = /poll timeout has expired/
@@ -57,7 +57,7 @@ export class Evictions {
     this.#clock = clock
   }
 
-  /** The coordinator removes the member. */
+  /** Called when the coordinator removes a member after a timeout. */
   onTimeout(
     { groupId, members }: { readonly groupId: string; readonly members: { keys(): Iterable<string> } },
     { memberId, clientId, clientHost }: { memberId: string; clientId: string; clientHost: string },
@@ -97,7 +97,7 @@ export class Evictions {
     else if (request.memberEpoch < 0) this.onLeave(connection, request.groupId, null)
   }
 
-  /** Has to be called regularly, because it also removes what has ended. */
+  /** This must be called regularly, because it also removes the streaks that have ended. */
   *lasting(): Generator<Pick<Entry, 'streak' | 'last'>> {
     const nowMs = this.#clock.monotonic()
     for (const [key, entry] of this.#byGroup) {

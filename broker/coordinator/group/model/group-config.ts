@@ -4,9 +4,9 @@ import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { BrokerConfigName, BrokerConfigValue } from '../../../config/broker-configs.ts'
 
 export interface GroupConfig {
-  /** What was set for one group while running, as text. */
+  /** Returns the dynamic configs of one group, as text. */
   ownValues(groupId: string): ReadonlyMap<string, string>
-  /** A server property. */
+  /** Returns a broker property. */
   get<Name extends BrokerConfigName>(name: Name): BrokerConfigValue<Name>
   /** Whether a topic that the metadata lacks is known to be deleted. */
   readonly mayDeleteUnknown: boolean
@@ -25,7 +25,7 @@ export function groupConfigOf(config: BrokerConfig, ownValues: GroupConfig['ownV
 }
 
 /**
- * How long a joining member that has no member id yet (JoinGroup below v4) is kept while its request is parked: it
- * cannot send heartbeats, and a client that gave up would join again and again as somebody new. Kafka's constant.
+ * How long a new member is kept while its first JoinGroup is parked. Below v4, a client that times out rejoins as
+ * another new member, so abandoned members must expire. The value is Kafka's.
  */
 export const NEW_MEMBER_JOIN_TIMEOUT_MS = 5 * 60_000

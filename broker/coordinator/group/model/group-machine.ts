@@ -21,14 +21,14 @@ export interface GroupMachine {
   readonly timers: ShardTimers<GroupRecord>
   readonly groups: Map<string, Group>
   readonly offsets: OffsetStore
-  /** All shards share it. */
+  /** All shards share this object. */
   readonly evictions: Evictions
 
   now(): number
 
-  /** A member has committed: it is alive, where its kind takes that for a proof. */
+  /** Called when a member commits offsets, which extends its session in a classic group. */
   onCommit(group: Group, memberId: string): void
 
-  /** The group is deleted, whatever its kind: nothing of it may wake up again. */
+  /** Cancels all timers of a deleted group of any type. */
   forgetTimers(group: Group): void
 }

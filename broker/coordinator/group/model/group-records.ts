@@ -1,7 +1,7 @@
-// The records of `__consumer_offsets` as the state machine sees them, and their bytes: a key that begins with the type
-// (int16), a value that begins with its version. Written at the versions that Kafka 4.4 writes: GroupMetadataValue 3,
-// OffsetCommitValue 4 (1 where the client gave a retention, which later versions have no field for, 3 where the topic
-// has no id). While old clients are served, `oldReadersFormat` replaces version 4.
+// Encodes and decodes the records of `__consumer_offsets`. A key begins with its type (int16), and a value with its
+// version. The versions are those that Kafka 4.4 writes: 3 for GroupMetadataValue, and 4 for OffsetCommitValue. An
+// offset gets version 1 if the client gave a retention, which later versions cannot store, and version 3 if its topic
+// has no id. While old clients are served, `oldReadersFormat` replaces version 4.
 //
 //   type  0, 1  an offset of a group          3 … 8, 16   consumer groups (KIP-848)
 //         2     a classic group              10 … 15      share groups (KIP-932)
@@ -26,14 +26,14 @@ export interface OffsetRecord {
   readonly groupId: string
   readonly topic: string
   readonly partition: number
-  /** null: the offset is deleted. */
+  /** The value is null in a tombstone. */
   readonly value: OffsetCommitValue | null
 }
 
 export interface GroupMetadataRecord {
   readonly kind: 'group'
   readonly groupId: string
-  /** null: the group is deleted. */
+  /** The value is null in a tombstone. */
   readonly value: GroupMetadataValue | null
 }
 
@@ -42,12 +42,12 @@ export type ConsumerRecord = Extract<(typeof groupRecords)['record'], { type: `C
   readonly kind: 'consumer'
 }
 
-/** The records of share groups (KIP-932), likewise. */
+/** The decoded records of share groups (KIP-932). */
 export type ShareGroupRecord = Extract<(typeof groupRecords)['record'], { type: `ShareGroup${string}` }> & {
   readonly kind: 'share'
 }
 
-/** The records of streams groups (KIP-1071), likewise. */
+/** The decoded records of streams groups (KIP-1071). */
 export type StreamsRecord = Extract<(typeof groupRecords)['record'], { type: `StreamsGroup${string}` }> & {
   readonly kind: 'streams'
 }
@@ -135,13 +135,13 @@ export function offsetTombstone(groupId: string, topic: string, partition: numbe
   return { kind: 'offset', groupId, topic, partition, value: null }
 }
 
-/** A record of the three newer kinds as Kafka 4.4 writes it; null: its tombstone. */
+/** Builds a record of a consumer, share or streams group as Kafka 4.4 writes it. A null value makes a tombstone. */
 export function modernRecord<Type extends ModernRecord['type']>(
   type: Type,
   key: ModernRecordOf<Type>['key'],
   value: ModernRecordOf<Type>['value'],
 ): ModernRecordOf<Type> {
-  // The compiler does not see that key and value belong to the type, which the signature has made sure of.
+  // The signature ensures that the key and the value match the type, but the compiler cannot infer that here.
   const record = { type, version: value === null ? -1 : 0, key, value } as StateRecord
   return kindOf(record) as ModernRecordOf<Type>
 }
@@ -167,11 +167,11 @@ function decodeValue<T>(
 ): T {
   const version = prefixOf(value)
   if (!message.supports(version)) throw new MalformedRequest(`a record of unknown version ${version}`)
-  // The decoded value's byte fields are views; the memory under them is used again.
+  // The value is copied, because decoded byte fields are views and the read buffer is reused.
   return message.decode(new Uint8Array(value.subarray(PREFIX_SIZE)), version)
 }
 
-/** Byte fields of the decoded value are views; the memory under them is used again. */
+/** The value is copied, because decoded byte fields are views and the read buffer is reused. */
 function decodeModern(key: Uint8Array, value: Uint8Array | null): GroupRecord | null {
   const record = groupRecords.decode(key, value === null ? null : new Uint8Array(value))
   return record === undefined ? null : kindOf(record)

@@ -1,4 +1,4 @@
-// The group coordinator as the requests of a kind see it: the way from a group's id to the shard that has it.
+// The interface through which the requests of each group type reach the shard of a group.
 
 import { mapDistinct } from '../../../../host/scheduling/in-windows.ts'
 import type { ApiError } from '../../../../protocol/api-error.ts'
@@ -16,15 +16,15 @@ export interface Joiner {
   readonly instanceId: string | null
 }
 
-/** What an event that `addsState` would add to its group. */
+/** Describes what an event with `addsState` would add to its group, for the admission check. */
 export interface GroupRunOptions extends RunOptions {
   readonly client?: CreatingClient
-  /** Set if the request asks for a place in the group, which its sender may have already. */
+  /** This is set if the request asks to join the group. The sender may be a member already. */
   readonly joiner?: Joiner | undefined
   readonly commits?: readonly CommitTopic[]
 }
 
-/** For the groups whose members have epochs. A member can always leave. */
+/** The options for a consumer, share or streams heartbeat. A leave adds no state, so no limit refuses it. */
 export function heartbeatOptions(
   client: CreatingClient,
   { memberId, memberEpoch, instanceId = null }: { memberId: string; memberEpoch: number; instanceId?: string | null },
@@ -35,7 +35,7 @@ export function heartbeatOptions(
 export interface GroupShards {
   readonly config: GroupConfig
   readonly topics: TopicLookup
-  /** Loads the package for topic hashes, which the heartbeats of all but classic groups need. Null on success. */
+  /** Loads the package for topic hashes, which all but classic groups need. Returns null on success. */
   loadHashPackage(): ApiError | null
   /** Runs an event on the shard of the group. */
   run<T>(
@@ -44,7 +44,7 @@ export interface GroupShards {
     onError: OnError<T>,
     options?: GroupRunOptions,
   ): Promise<T>
-  /** Runs an event on the shard of a partition of `__consumer_offsets`; undefined: there is none. */
+  /** Runs an event on the shard of a partition of `__consumer_offsets`. An undefined partition fails the event. */
   runOn<T>(
     partition: number | undefined,
     event: (machine: GroupMachine, reply: Reply<T>) => GroupOutcome,

@@ -1,12 +1,12 @@
-// What every kind of group answers for, whatever its members speak: questions, without effect. How a kind plugs in:
+// The interface that every group type implements. Each type, here called KIND, consists of these parts:
 //
-//   KIND/KIND-group.ts       a class that implements Group: what a group of the kind is
+//   KIND/KIND-group.ts       the class that implements Group
 //   KIND/KIND-records.ts     its records, and KIND/replay.ts: the only place where its state changes
-//   KIND/*.ts                what its requests do, as functions (machine, request, reply) → GroupOutcome
-//   KIND/requests.ts         the same as the handlers see it, by way of GroupShards
-//   modern/*.ts              what kinds whose members have epochs have in common
-//   group-records.ts         a type of its records beside ConsumerRecord, and the kind in kindOf
-//   group-state-machine.ts   a case in replay(), and what a load and a deletion mean to its timers
+//   KIND/*.ts                its requests, as functions (machine, request, reply) → GroupOutcome
+//   KIND/requests.ts         the handlers' entry points, which run those functions through GroupShards
+//   modern/*.ts              the code that consumer, share and streams groups have in common
+//   group-records.ts         its record type beside ConsumerRecord, and a case in kindOf
+//   group-state-machine.ts   a case in replay(), and the handling of its timers after a load and a deletion
 //
 // Source: Group of Apache Kafka.
 
@@ -20,47 +20,47 @@ export type GroupType = 'classic' | 'consumer' | 'share' | 'streams'
 export interface Group {
   readonly groupId: string
   readonly type: GroupType
-  /** The name as ListGroups reports it. */
+  /** The name of the state, as ListGroups reports it. */
   readonly stateName: string
   readonly listedProtocolType: string
 
   readonly members: { readonly size: number }
 
-  /** Nobody is in it, nor about to be. */
+  /** Whether the group has no members, and no join is pending. */
   readonly isEmpty: boolean
 
-  /** Nothing but offsets, of a consumer that assigns itself: it gives way to a group of any kind. */
+  /** A simple group has only offsets, from consumers that assign partitions manually. Any group type may replace it. */
   readonly isSimple: boolean
 
-  /** It goes by itself when it is empty and its offsets are gone. */
+  /** Whether the group is deleted automatically once it is empty and has no offsets. */
   readonly shouldExpire: boolean
 
   isSubscribedTo(topic: string): boolean
 
-  /** The topics that its members are known to read. */
+  /** The topics that the members are known to read. */
   topicsRead(): Iterable<string>
 
-  /** These topics were created, deleted or changed; the group may be subscribed to none of them. */
+  /** Called with topics that were created, deleted or changed. The group may subscribe to none of them. */
   onTopicsChanged(names: ReadonlySet<string>): void
 
-  /** What keeps a commit from being taken; NONE: nothing. */
+  /** Returns the error code for a whole commit, or NONE if the group accepts it. */
   commitError(commit: CommitRequest, isTransactional: boolean): number
 
-  /** What is asked of every partition besides; null: nothing. */
+  /** Returns a further check for each partition of the commit, or null if none is needed. */
   commitCheck(commit: CommitRequest): CommitPartitionCheck | null
 
-  /** The same of a fetch of offsets by a member (v9+); without a member id it is nobody's. */
+  /** Returns the error code for an OffsetFetch. From v9, that request may name a member and its epoch. */
   fetchError(memberId: string | null, memberEpoch: number): number
 
-  /** Since when the retention of an offset runs, ms; null: it does not. */
+  /** Returns the time in ms from which the offset's retention counts, or null if the offset must not expire. */
   retainedSince(topic: string, offset: CommittedOffset): number | null
 
-  /** What keeps DeleteGroups from deleting it. */
+  /** Returns the error for DeleteGroups, or null if the group may be deleted. */
   deleteError(): ApiError | null
 
-  /** What keeps OffsetDelete from deleting any of its offsets. */
+  /** Returns the error code for a whole OffsetDelete request, or NONE. */
   deleteOffsetsError(): number
 
-  /** What makes it disappear, but for its offsets. */
+  /** Returns the records that delete the group, without those for its offsets. */
   tombstones(): GroupRecord[]
 }

@@ -16,7 +16,7 @@ export function cancelMemberTimer(machine: GroupMachine, kind: MemberTimer, grou
   machine.timers.cancel(memberTimer(kind, groupId, memberId))
 }
 
-/** The member is gone: nothing of it may wake up again. */
+/** No timer may fire for a member that has been removed. */
 export function forgetMember(machine: GroupMachine, groupId: string, memberId: string): void {
   for (const kind of MEMBER_TIMERS) cancelMemberTimer(machine, kind, groupId, memberId)
 }

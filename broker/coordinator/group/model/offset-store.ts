@@ -1,22 +1,22 @@
-// The committed offsets of all groups of one shard, and those that open transactions have yet to commit: they count
-// only when the marker of their producer says so, and then only if nothing later was committed in between. Changed by
-// replay alone.
+// The committed offsets of all groups of one shard, and the pending offsets of open transactions. A pending offset
+// takes effect at its producer's commit marker, unless a later record has committed the same partition. Only the replay
+// of records changes this store.
 
 import { getOrCreate } from '../../../../host/memory/maps.ts'
 import type { OffsetCommitValue } from '../../../../protocol/messages/group-state/offsets.ts'
 
 export interface CommittedOffset extends Readonly<OffsetCommitValue> {
-  /** Where in the shard's log the commit stands. */
+  /** The offset of the commit's record in the shard's log. */
   readonly recordOffset: number
 }
 
-/** By topic, by partition. */
+/** Offsets by topic name and partition. */
 export type TopicOffsets = ReadonlyMap<string, ReadonlyMap<number, CommittedOffset>>
 
 type Partitions = Map<number, CommittedOffset>
 type Topics = Map<string, Partitions>
 
-/** What an offset without metadata takes in the heap, and what a group's first offset of a topic adds, in bytes. */
+/** The heap size in bytes of an offset without metadata, and what a group's first offset of a topic adds to that. */
 const OFFSET_SIZE = 200
 const TOPIC_SIZE = 300
 
@@ -28,9 +28,9 @@ class OffsetTable {
   readonly groups = new Map<string, Topics>()
   /** The groups that have offsets of each topic, so that deleting a topic does not visit every group. */
   readonly groupsByTopic = new Map<string, Set<string>>()
-  /** By group, until its offsets change. */
+  /** A token for each group, which is dropped when the group's offsets change. */
   readonly revisions = new Map<string, object>()
-  /** An estimate, in bytes. */
+  /** The estimated size in bytes. */
   heapSize = 0
 
   get(groupId: string, topic: string, partition: number): CommittedOffset | undefined {
@@ -73,10 +73,10 @@ const NO_OFFSETS: TopicOffsets = new Map()
 export class OffsetStore {
   readonly #committed = new OffsetTable()
   readonly #pending = new Map<bigint, OffsetTable>()
-  /** Producers with an open transaction that has offsets of the group. */
+  /** The ids of the producers whose open transactions have offsets of a group, by group id. */
   readonly #openTransactions = new Map<string, Set<bigint>>()
 
-  /** An estimate in bytes, without the pending offsets: their transactions end soon. */
+  /** The estimated size in bytes. Pending offsets are not counted, because their transactions end soon. */
   get heapSize(): number {
     return this.#committed.heapSize
   }
@@ -89,7 +89,7 @@ export class OffsetStore {
     return this.#committed.get(groupId, topic, partition)
   }
 
-  /** The same object for as long as the group's committed offsets stay the same, as the key of a cache. */
+  /** Returns a cache key: the same object for as long as the group's committed offsets stay the same. */
   revisionOf(groupId: string): object {
     const { groups, revisions } = this.#committed
     if (groups.has(groupId) && !revisions.has(groupId)) revisions.set(groupId, {})
@@ -133,7 +133,7 @@ export class OffsetStore {
     return groupIds
   }
 
-  /** Every partition of the group that has an offset, committed or pending; for deletion. `only`: of these topics. */
+  /** Returns the group's partitions that have a committed or pending offset. `only` limits them to some topics. */
   partitionsOf(groupId: string, only: ReadonlySet<string> | null = null): { topic: string; partition: number }[] {
     const topics = new Map<string, Set<number>>()
     const note = (table: OffsetTable | undefined): void => {
@@ -149,7 +149,7 @@ export class OffsetStore {
     return [...topics].flatMap(([topic, partitions]) => [...partitions].map((partition) => ({ topic, partition })))
   }
 
-  /** What there is of an offset, committed or pending. */
+  /** Returns the partition's committed offset and all its pending offsets. */
   all(groupId: string, topic: string, partition: number): CommittedOffset[] {
     const committed = this.#committed.get(groupId, topic, partition)
     const offsets = committed === undefined ? [] : [committed]
@@ -193,7 +193,7 @@ export class OffsetStore {
     }
   }
 
-  /** The transaction has nothing of the group any more. */
+  /** Records that the producer's transaction no longer has offsets of the group. */
   #leave(groupId: string, producerId: bigint): void {
     const producers = this.#openTransactions.get(groupId)
     producers?.delete(producerId)
@@ -202,7 +202,7 @@ export class OffsetStore {
 
   #settle(groupId: string, topic: string, partition: number, offset: CommittedOffset): void {
     const current = this.#committed.get(groupId, topic, partition)
-    // Compaction may have kept only one of the two: their order in the log decides, not that of the marker.
+    // The later record wins, wherever the marker is, because compaction may keep only that one.
     if (current !== undefined && current.recordOffset > offset.recordOffset) return
     this.#committed.put(groupId, topic, partition, offset)
   }

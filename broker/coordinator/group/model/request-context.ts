@@ -1,4 +1,4 @@
-// What a handler's RequestContext has that groups care for, and what is asked of every heartbeat of a modern member.
+// The part of a handler's RequestContext that groups need, and helpers for reading their requests.
 
 import type { CreatingClient } from '../../../network/clients/creators.ts'
 
@@ -6,12 +6,12 @@ export interface GroupRequestContext extends CreatingClient {
   readonly apiVersion: number
 }
 
-/** The client as members are described by it; the host in Java's way to print an address that was never a name. */
+/** The host gets a leading slash, because Kafka reports it as Java prints an address without a host name. */
 export function clientOf({ clientId, clientHost }: GroupRequestContext): { clientId: string; clientHost: string } {
   return { clientId: clientId ?? '', clientHost: clientHost.startsWith('/') ? clientHost : `/${clientHost}` }
 }
 
-/** Said, but nothing. */
+/** Whether the text is present, but empty or only white space. */
 export function isBlank(text: string | null): boolean {
   return text !== null && text.trim() === ''
 }

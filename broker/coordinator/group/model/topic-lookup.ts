@@ -1,15 +1,15 @@
-// What groups need to know of topics, as the metadata image has them at this moment.
+// The facts about topics that groups need, from the current metadata image.
 
 export interface TopicLookup {
-  /** undefined: no such topic. */
+  /** Returns undefined if the topic does not exist. */
   idOf(name: string): string | undefined
   nameOf(topicId: string): string | undefined
-  /** 0: no such topic. */
+  /** Returns 0 if the topic does not exist. */
   partitionCount(name: string): number
-  /** Racks of the brokers that have a replica; those without a rack are left out. */
+  /** Returns the racks of the partition's replicas. Brokers without a rack are left out. */
   racksOf(name: string, partition: number): readonly string[]
   names(): Iterable<string>
-  /** Offset of the image. */
+  /** Returns the offset of the metadata image. */
   version(): number
   /** The version of the last image that added a topic name. */
   versionWithNewTopics(): number

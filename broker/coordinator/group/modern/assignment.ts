@@ -1,9 +1,9 @@
-// Which partitions belong to somebody: partitions by topic id, as the records of modern groups hold them.
+// A member's partitions by topic id, as the records of consumer and share groups store them.
 
 import type { TopicLookup } from '../model/topic-lookup.ts'
 
 export type Partitions = ReadonlySet<number>
-/** Partitions by topic id. A topic without partitions is left out. */
+/** Partitions by topic id. A topic without partitions has no entry. */
 export type Assignment = ReadonlyMap<string, Partitions>
 
 export const NO_PARTITIONS: Assignment = new Map()
@@ -17,17 +17,17 @@ export function toAssignment(topics: readonly TopicPartitions[]): Assignment {
   return new Map(topics.map(({ topicId, partitions }) => [topicId, new Set(partitions)]))
 }
 
-/** An assignment, or one that knows more of each partition. */
+/** An Assignment, or a map that also has an epoch for each partition. */
 type ByTopic = ReadonlyMap<string, { keys(): Iterable<number> }>
 
-/** Partitions of a topic in ascending order. */
+/** Each topic's partitions are sorted in ascending order. */
 export function toTopicPartitions(assignment: ByTopic): { topicId: string; partitions: number[] }[] {
   return [...assignment].map(([topicId, partitions]) => {
     return { topicId, partitions: [...partitions.keys()].sort((a, b) => a - b) }
   })
 }
 
-/** As descriptions have it: topics that are gone are left out. */
+/** Adds the topic names for a Describe response. Deleted topics are left out. */
 export function toNamedPartitions(topics: TopicLookup, assignment: ByTopic) {
   return toTopicPartitions(assignment).flatMap(({ topicId, partitions }) => {
     const topicName = topics.nameOf(topicId)
@@ -36,8 +36,8 @@ export function toNamedPartitions(topics: TopicLookup, assignment: ByTopic) {
 }
 
 /**
- * What a static member that is away has, by topic or subtopology, by partition the epoch at which it got it: whoever
- * comes back under the instance begins at epoch 0, and may commit from then on.
+ * Resets the assignment epochs of a static member that leaves temporarily. Its replacement starts at member epoch 0,
+ * and must be able to commit these partitions or tasks.
  */
 export function withEpochZero(
   held: ReadonlyMap<string, ReadonlyMap<number, number>>,

@@ -6,23 +6,23 @@ import type { Assignment } from './assignment.ts'
 export interface AssignedMember {
   readonly memberId: string
   readonly instanceId: string | null
-  /** Topics that exist. */
+  /** The subscribed topics that exist. */
   readonly topicIds: ReadonlySet<string>
-  /** Its last target. */
+  /** The member's previous target assignment. */
   readonly target: Assignment
 }
 
 export interface AssignorInput {
   readonly members: readonly AssignedMember[]
-  /** All are subscribed to the same topics. */
+  /** Whether all members subscribe to the same topics. */
   readonly isHomogeneous: boolean
   partitionCount(topicId: string): number
 }
 
-/** The new target of every member, by member id; whoever is missing gets nothing. */
+/** Returns the new target assignments by member id. A member without an entry gets no partitions. */
 export type Assign = (input: AssignorInput) => ReadonlyMap<string, Assignment>
 
-/** A target while it is worked out. */
+/** A mutable target assignment, for use inside an assignor. */
 export type Draft = Map<string, Set<number>>
 
 export function draftOf(assignment: Assignment): Draft {

@@ -1,4 +1,4 @@
-// The records that consumer, share and streams groups have alike. Their types differ only in the prefix.
+// The records that consumer, share and streams groups have in common. Their types differ only in the prefix.
 
 import { type GroupRecord, modernRecord } from '../model/group-records.ts'
 import type { GroupKind } from './modern-group.ts'

@@ -1,4 +1,4 @@
-// Counts by name that drop what nobody counts any more.
+// Reference counts by name. A name whose count reaches zero is removed.
 
 export function count(counts: Map<string, number>, name: string, difference: 1 | -1): void {
   const next = (counts.get(name) ?? 0) + difference

@@ -1,5 +1,5 @@
-// Who a member is that speaks: what is wrong with the ids and epochs that it goes by, and whether there is room for it.
-// Words are Apache Kafka's.
+// Checks the member id, instance id and epoch of a heartbeat, and whether the group has room for the member. The error
+// messages are Apache Kafka's.
 
 import { type ApiError, apiError, isApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -28,14 +28,14 @@ export function unknownInstance(instanceId: string): ApiError {
   return apiError(ErrorCode.UNKNOWN_MEMBER_ID, `Instance id ${instanceId} is unknown.`)
 }
 
-/** The instance has come back under another member id meanwhile. */
+/** Returns an error if the instance id now belongs to another member id. */
 export function fencedInstance(current: ModernMember, memberId: string, instanceId: string): ApiError | null {
   if (current.memberId === memberId) return null
   const words = `Static member ${memberId} with instance id ${instanceId} was fenced by member ${current.memberId}.`
   return apiError(ErrorCode.FENCED_INSTANCE_ID, words)
 }
 
-/** The member that has the instance id has not said that it is away. */
+/** The error for a join while the member that has the instance id has not left. */
 function unreleasedInstance(current: ModernMember, memberId: string, instanceId: string): ApiError {
   return apiError(
     ErrorCode.UNRELEASED_INSTANCE_ID,
@@ -44,7 +44,7 @@ function unreleasedInstance(current: ModernMember, memberId: string, instanceId:
   )
 }
 
-/** There is no room for one more. A static member takes the place that it has. */
+/** Returns an error if the group is full. A known member or instance id needs no further room. */
 export function fullError(
   group: ModernGroup<ModernMember, unknown> & { readonly type: GroupKind },
   limit: number,
@@ -57,7 +57,7 @@ export function fullError(
   return apiError(ErrorCode.GROUP_MAX_SIZE_REACHED, words)
 }
 
-/** The member that the ids name. */
+/** A static member is looked up by its instance id, and must have the given member id. */
 export function findMember<M extends ModernMember>(
   group: ModernGroup<M, unknown>,
   { memberId, instanceId }: MemberIds,
@@ -74,21 +74,21 @@ interface Entry<M, Target> extends MemberIds {
   readonly memberEpoch: number
   readonly isJoining: boolean
   newMember(memberId: string): M
-  /** The request claims nothing beyond the member's assignment. */
+  /** Whether the request reports only partitions or tasks that are assigned to the member. */
   claimsNoMore(member: M): boolean
-  /** The static member may be replaced even if it has not said that it is away. */
+  /** Whether this static member may be replaced although it has not left. */
   givesWay?(member: M): boolean
   recordsOf(member: M, target: Target): GroupRecord[]
 }
 
 export interface Entered<M> {
-  /** As the group knows it, or one that nobody knows yet. */
+  /** The member before the heartbeat's fields are applied. It may not be in the group yet. */
   readonly before: M
-  /** The static member whose place it takes. */
+  /** The static member that this member replaces. */
   readonly replaces: M | null
 }
 
-/** Checks the ids and the epoch of a heartbeat. A static member that joins takes the place of its instance. */
+/** Checks the ids and the epoch of a heartbeat. A static member that joins replaces the one with its instance id. */
 export function enter<M extends ModernMember, Target>(
   machine: GroupMachine,
   group: ModernGroup<M, Target> & { readonly type: GroupKind },
@@ -107,7 +107,7 @@ export function enter<M extends ModernMember, Target>(
   }
   const current = instanceId === null ? undefined : group.staticMember(instanceId)
   if (current === undefined) return { before: group.members.get(memberId) ?? entry.newMember(memberId), replaces: null }
-  // The same member retrying after a lost response is not a conflict.
+  // A member that repeats its own join after a lost response is not in conflict with itself.
   if (current.memberId !== memberId) {
     const isReleased = current.memberEpoch === LEAVE_STATIC_EPOCH || entry.givesWay?.(current)
     if (!isReleased) return unreleasedInstance(current, memberId, instanceId!)

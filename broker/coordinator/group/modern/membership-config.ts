@@ -1,18 +1,18 @@
-// What counts for the membership of one group of the newer kinds: what was set for it while running, else what the
-// server says.
+// The effective timeouts and intervals of a consumer, share or streams group. A dynamic group config overrides the
+// broker's property.
 
 import type { GroupConfig } from '../model/group-config.ts'
 
 export interface MembershipConfig {
   readonly sessionTimeoutMs: number
   readonly heartbeatIntervalMs: number
-  /** Between two targets, at least. */
+  /** The minimum time between two computations of the target assignment. */
   readonly assignmentIntervalMs: number
 }
 
 type Key = 'session.timeout.ms' | 'heartbeat.interval.ms' | 'assignment.interval.ms'
 
-/** The server's bounds may have changed since a value was set: it is brought within them, as in Kafka. */
+/** As in Kafka, a group's value is clamped to the broker's bounds, which may have changed since it was set. */
 export function membershipConfig(
   config: GroupConfig,
   kind: 'consumer' | 'share' | 'streams',

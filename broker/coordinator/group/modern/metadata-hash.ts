@@ -1,6 +1,6 @@
-// A number that changes when the topics of a group do (KIP-1101): their ids, names, partitions and the racks of those.
-// It stands in the record of the group epoch; as it is Kafka's, a group that moves between brokers does not rebalance.
-// Source: Utils.computeTopicHash and computeGroupHash of Apache Kafka.
+// The hash of a group's topics (KIP-1101), which covers their ids, names, partition counts and racks. It is stored with
+// the group epoch. It equals Kafka's hash, so a group that moves between Kafka and Milena does not rebalance. Source:
+// Utils.computeTopicHash and computeGroupHash of Apache Kafka.
 
 import type { TopicLookup } from '../model/topic-lookup.ts'
 import { xxh3 } from './xxh3.ts'
@@ -18,7 +18,7 @@ export function topicHash(topics: TopicLookup, name: string): bigint {
   const sink = new Sink()
   sink.bytes.push(0)
   const id = Buffer.from(topics.idOf(name) ?? '', 'base64url')
-  // Java gives the id as two numbers, high half first.
+  // Java hashes a UUID as two longs, with the high half first.
   sink.long(id.readBigUInt64BE(0))
   sink.long(id.readBigUInt64BE(8))
   sink.string(name)
@@ -34,7 +34,7 @@ export function topicHash(topics: TopicLookup, name: string): bigint {
   return BigInt.asIntN(64, xxh3(Uint8Array.from(sink.bytes)))
 }
 
-/** Numbers little endian; a string as its UTF-16 units and their count. */
+/** Writes numbers in little-endian order, and a string as its UTF-16 code units followed by their count. */
 class Sink {
   readonly bytes: number[] = []
 

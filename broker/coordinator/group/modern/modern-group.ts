@@ -1,29 +1,29 @@
-// What consumer, share and streams groups have in common: members with epochs of their own, a group epoch that grows
-// with every change of members, subscriptions or topics, and a target assignment that is worked out for a group epoch
-// and that the members are then moved to, one by one.
+// The base of consumer, share and streams groups. The group epoch grows with every change of members, subscriptions or
+// topics. A target assignment is computed for one group epoch, and each member is then reconciled with it and gets that
+// epoch.
 //
-//   group epoch  ≥  assignment epoch  ≥  epoch of every member          (members behind are still being moved)
+//   group epoch  ≥  assignment epoch  ≥  epoch of every member          (a member that is behind is reconciling)
 //
-// Everything here is a fold over records but for `metadataDeadline`, which says when the topics are to be looked at
-// again. Invariant: staticMembers maps onto members. Source: ModernGroup of Apache Kafka.
+// All fields but `metadataDeadline` are rebuilt by replaying records. Invariant: every value of `staticMembers` is a
+// key of `members`. Source: ModernGroup of Apache Kafka.
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 
-/** OffsetCommit and OffsetFetch carry member epochs since then. */
+/** The first version in which OffsetCommit and OffsetFetch carry a member epoch. */
 export const MEMBER_EPOCH_SINCE = 9
-/** Far enough away to be never; the topics are looked at again when one of them changes. */
+/** This interval practically never ends. A change of a subscribed topic triggers the refresh instead. */
 export const METADATA_REFRESH_MS = 0x7fffffff
-/** A heartbeat with this epoch: the member leaves. */
+/** A member leaves by sending a heartbeat with this epoch. */
 export const LEAVE_EPOCH = -1
-/** A static member is away, and may come back within its session timeout. */
+/** A static member leaves temporarily with this epoch, and may return within its session timeout. */
 export const LEAVE_STATIC_EPOCH = -2
 
 export type GroupKind = 'consumer' | 'share' | 'streams'
 
 export interface ModernMember {
   readonly memberId: string
-  /** Not null: a static member, which keeps its place when it comes back within its session timeout. */
+  /** Only a static member has an instance id. It keeps its assignment if it returns within its session timeout. */
   readonly instanceId: string | null
   readonly rackId: string | null
   readonly clientId: string
@@ -54,10 +54,10 @@ export abstract class ModernGroup<M extends ModernMember, Target> {
   /** Member id by instance id. */
   readonly staticMembers = new Map<string, string>()
   assignmentEpoch = 1
-  /** When the target was worked out, ms; 0: not known. */
+  /** When the target assignment was computed, in ms since the Unix epoch; 0 if unknown. */
   assignmentTimestamp = 0
   readonly targetAssignment = new Map<string, Target>()
-  /** Until when the topics count as looked at, monotonic ms, and for which group epoch. 0: look now. */
+  /** When the metadata hash must be recomputed, in monotonic ms, and the group epoch at which that was set. */
   metadataDeadline = { at: 0, groupEpoch: 0 }
 
   constructor(groupId: string) {
@@ -70,7 +70,7 @@ export abstract class ModernGroup<M extends ModernMember, Target> {
     return this.members.size === 0
   }
 
-  /** What keeps DeleteGroups from deleting it. */
+  /** Returns the error for DeleteGroups, or null if the group may be deleted. */
   deleteError(): ApiError | null {
     return this.isEmpty ? null : { errorCode: ErrorCode.NON_EMPTY_GROUP, errorMessage: null }
   }
@@ -90,13 +90,13 @@ export abstract class ModernGroup<M extends ModernMember, Target> {
     return this.targetAssignment.get(memberId) ?? this.noTarget
   }
 
-  /** As a record says; null: its tombstone. */
+  /** Applies the value of a TargetAssignmentMetadata record, which is null for a tombstone. */
   setAssignmentEpoch(stored: { readonly assignmentEpoch: number; readonly assignmentTimestamp: bigint } | null): void {
     this.assignmentEpoch = stored?.assignmentEpoch ?? -1
     this.assignmentTimestamp = Number(stored?.assignmentTimestamp ?? 0n)
   }
 
-  /** Likewise. */
+  /** A `target` of null is the tombstone of the member's target assignment. */
   setTarget(memberId: string, target: Target | null): void {
     if (target === null) this.targetAssignment.delete(memberId)
     else this.targetAssignment.set(memberId, target)
@@ -108,7 +108,7 @@ export abstract class ModernGroup<M extends ModernMember, Target> {
     return assignmentTimestamp > 0 && now >= assignmentTimestamp && now < assignmentTimestamp + intervalMs
   }
 
-  /** Makes the next heartbeat look at the topics again, if one of `changed` is among `subscribed`. */
+  /** Makes the next heartbeat recompute the metadata hash, if one of `changed` is among `subscribed`. */
   refreshIfSubscribed(subscribed: ReadonlyMap<string, unknown>, changed: ReadonlySet<string>): void {
     const [fewer, more] = subscribed.size < changed.size ? [subscribed, changed] : [changed, subscribed]
     for (const name of fewer.keys()) {
@@ -124,7 +124,7 @@ export abstract class ModernGroup<M extends ModernMember, Target> {
     return now >= this.metadataDeadline.at || this.groupEpoch < this.metadataDeadline.groupEpoch
   }
 
-  /** Adds a member or replaces what is known of it. */
+  /** Adds the member, or replaces the one with its id. */
   update(member: M): void {
     const old = this.members.get(member.memberId)
     if (old !== undefined) this.tally(old, -1)
@@ -140,11 +140,11 @@ export abstract class ModernGroup<M extends ModernMember, Target> {
     if (member === undefined) return
     this.tally(member, -1)
     this.members.delete(memberId)
-    // A static member that was replaced is dropped after its replacement has come.
+    // The instance id may already belong to the member that has replaced this one.
     const { instanceId } = member
     if (instanceId !== null && this.staticMembers.get(instanceId) === memberId) this.staticMembers.delete(instanceId)
   }
 
-  /** Adds the member to the group's sums over its members, or takes it out of them. */
+  /** Adds the member to the group's counts and indexes (1), or removes it from them (-1). */
   protected abstract tally(member: M, sign: 1 | -1): void
 }

@@ -1,9 +1,10 @@
-// The group that a record of one of the modern kinds changes. As in Kafka a tombstone for what is not there changes
-// nothing, for compaction may have taken away what it ended; a simple group, which is nothing but offsets, gives way.
+// Finds or creates the consumer, share or streams group that a replayed record changes. As in Kafka, a tombstone for an
+// unknown group is ignored, because compaction may have removed the earlier records. A simple group, which has only
+// offsets, is replaced.
 
 import type { Group } from '../model/group.ts'
 
-/** `hasValue`: the record is no tombstone, and brings its group into being. */
+/** `hasValue` is false for a tombstone, which creates no group. */
 export function replayedGroup<G extends Group>(
   groups: Map<string, Group>,
   Kind: new (groupId: string) => G,

@@ -1,4 +1,4 @@
-// The outcome of a request together with its response.
+// Attaches a response to the outcome of a request.
 
 import type { Reply } from '../../runtime/reply.ts'
 import type { GroupOutcome } from '../model/group-machine.ts'

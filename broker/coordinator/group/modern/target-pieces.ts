@@ -1,4 +1,5 @@
-// Targets of some thousands of members do not fit into one batch of `__consumer_offsets`.
+// Lets a target assignment span several batches, because one for thousands of members does not fit into a single batch
+// of `__consumer_offsets`.
 
 import type { GroupOutcome } from '../model/group-machine.ts'
 import type { GroupRecord } from '../model/group-records.ts'
@@ -10,8 +11,8 @@ const TARGETS: readonly string[] = [
 ]
 
 /**
- * Target assignments may be written in several batches. Those that a crash leaves incomplete belong to no epoch yet,
- * and are recomputed. The records of a group that changes its type stay in one batch.
+ * A target assignment that a crash leaves incomplete belongs to no epoch yet, and is recomputed. The records of a group
+ * that changes its type must stay in one batch.
  */
 export function inPiecesByTarget(records: readonly GroupRecord[]): Partial<GroupOutcome> {
   if (records.some(({ kind }) => kind === 'group')) return {}

@@ -20,7 +20,7 @@ let hash: ((input: Uint8Array) => bigint) | undefined
 /** Set while WebAssembly is being compiled, and to the error if that has failed. */
 let compilation: 'running' | PackageUnavailable | undefined
 
-/** False: WebAssembly is being compiled, and a later call will succeed. Throws PackageUnavailable. */
+/** Returns false while WebAssembly is being compiled, so the caller must try again. Throws PackageUnavailable. */
 export function loadXxhash(): boolean {
   if (hash !== undefined) return true
   if (compilation === 'running') return false

@@ -1,8 +1,8 @@
-// Offsets expire, and groups with nothing left of them are deleted: KIP-211. A member that is there keeps the offsets
-// of what it is subscribed to; a group without members keeps all of them for the retention after the last member left;
-// one that never had members, or had them by the newer protocols, each for the retention after its commit, as in Kafka.
-// An explicit expiry (commits of v2 to v4) holds instead.
-// A share group stays until it is deleted: where it has come to is not kept in offsets of this kind.
+// Expires offsets, and deletes empty groups that have none left (KIP-211). The offsets of subscribed topics do not
+// expire while the group has members. In an empty classic group, retention counts from when the last member left, or
+// from a later commit. In the other groups it counts from each commit, as in Kafka. An explicit expiry time
+// (OffsetCommit v2 to v4) replaces the retention. A share group never expires, because its progress is not stored in
+// these offsets.
 
 import { earliestTime } from '../../../../host/earliest-time.ts'
 import { scheduleSweep } from '../../runtime/sweep.ts'
@@ -40,12 +40,12 @@ export function expire(machine: GroupMachine, groups: Iterable<Group>): GroupOut
     applied: () => {
       for (const group of deleted) machine.forgetTimers(group)
     },
-    // They are as old at the next check.
+    // If the log refuses the tombstones, the next check finds the same offsets again.
     refused: () => {},
   }
 }
 
-/** How many offsets of the group are left. */
+/** Adds the tombstones of expired offsets to `records`, and returns how many offsets the group has left. */
 function expireOffsets(machine: GroupMachine, group: Group, records: GroupRecord[]): number {
   const { groupId } = group
   let left = 0

@@ -15,7 +15,7 @@ type Source = { readonly errorCode: number } | { readonly topic: number; readonl
 
 export interface SplitCommit {
   readonly known: readonly CommitTopic[]
-  /** For each topic and partition of the request. */
+  /** The source of the error code for each topic and partition of the request. */
   readonly sources: readonly (readonly Source[])[]
 }
 

@@ -1,6 +1,5 @@
-// OffsetCommit: by a member of the current generation, or by whoever assigns itself (generation -1, no member id) while
-// the group has no members. Topics come by name here, with their ids; names and ids are resolved in
-// group-coordinator.ts.
+// Handles OffsetCommit. The sender must be a current member, unless the group is empty and the sender assigns
+// partitions manually (generation -1, no member id). The caller has already resolved the names and ids of the topics.
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
@@ -46,7 +45,7 @@ export function commitOffsets(
   }
 }
 
-/** One partition that the member may not commit is enough to refuse all. */
+/** The whole commit is refused if the member may not commit one of its partitions. */
 function stalePartitionError(check: CommitPartitionCheck | null, { topics }: CommitRequest): number {
   if (check === null) return ErrorCode.NONE
   for (const { topicId, partitions } of topics) {
@@ -60,7 +59,7 @@ function stalePartitionError(check: CommitPartitionCheck | null, { topics }: Com
 
 function missingGroupError({ generationId, apiVersion, producer }: CommitRequest): number {
   if (generationId < 0) return ErrorCode.NONE
-  // Only clients since then understand that a group is not there; TxnOffsetCommit v6 is as OffsetCommit v10.
+  // Clients know GROUP_ID_NOT_FOUND from OffsetCommit v9, and from TxnOffsetCommit v6, which arrives here as v10.
   return apiVersion >= (producer === undefined ? 9 : 10) ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION
 }
 
@@ -74,7 +73,7 @@ function offsetRecord(
   partition: CommitPartition,
   metadata: string,
 ): GroupRecord {
-  // The one version of the record that has room for an expiry has none for epoch and id.
+  // The only record version with an expiry time has no fields for the leader epoch and the topic id.
   const expires = retentionTimeMs !== -1n
   const { commitTimestamp = -1n } = partition
   const value = {

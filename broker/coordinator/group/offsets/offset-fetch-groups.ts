@@ -15,10 +15,10 @@ type Response = ResponseInputOf<'OffsetFetch'>
 
 export interface GroupFetch {
   readonly groupId: string
-  /** By name; null: all. */
+  /** The topics by name, or null for all topics of the group. */
   readonly topics: readonly FetchTopic[] | null
   readonly requireStable: boolean
-  /** Null and -1: nobody in particular. */
+  /** A request that does not come from a member has the id null and the epoch -1. */
   readonly memberId: string | null
   readonly memberEpoch: number
 }
@@ -110,7 +110,7 @@ function nameTopics(
   return { known, unknown }
 }
 
-/** All offsets of a group, by id: a topic that has been deleted has none, and is left out. */
+/** Adds the topic ids to a list of all offsets of a group. A deleted topic has no id, and is left out. */
 function withIds(topics: readonly FetchedTopic[], lookup: TopicLookup): FetchedTopic[] {
   return topics.flatMap((topic) => {
     const topicId = lookup.idOf(topic.name)

@@ -1,5 +1,5 @@
-// OffsetFetch, for one group. What is asked and not there comes as offset -1, never as an error: a group that nobody
-// has committed to looks like one that does not exist.
+// Handles OffsetFetch for one group. A partition without a committed offset gets the offset -1 and no error, so an
+// unknown group looks like one without commits.
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
@@ -8,7 +8,7 @@ import type { CommittedOffset } from '../model/offset-store.ts'
 
 export interface FetchTopic {
   readonly name: string
-  /** Echoed; ZERO_UUID where topics go by name. */
+  /** The response echoes this id. It is ZERO_UUID in versions that name topics by name. */
   readonly topicId: string
   readonly partitionIndexes: readonly number[]
 }
@@ -28,7 +28,8 @@ export interface FetchedTopic {
 }
 
 /**
- * `topics` null: all that the group has. `requireStable`: an offset that an open transaction may change is an error.
+ * `topics` is null for all offsets of the group. With `requireStable`, an offset that an open transaction may change
+ * gets an error.
  */
 export function fetchOffsets(
   machine: GroupMachine,

@@ -1,6 +1,6 @@
-// TxnOffsetCommit: offsets that count when the transaction of their producer is committed. Checked like any commit,
-// but that a producer which says nothing of itself as a member is let in (before KIP-447 none did). Source:
-// OffsetMetadataManager.commitTransactionalOffset.
+// Handles TxnOffsetCommit, whose offsets take effect when the producer's transaction commits. It is checked like
+// OffsetCommit, except that the producer need not name a member, which none did before KIP-447. Source:
+// OffsetMetadataManager.commitTransactionalOffset of Apache Kafka.
 
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -10,7 +10,7 @@ import type { GroupShards } from '../model/group-shards.ts'
 import { type CommitResponse, commitError, commitOffsets } from './offset-commit.ts'
 import { assembleCommit, splitCommit } from './offset-commit-topics.ts'
 
-/** TxnOffsetCommit and OffsetCommit name topics by id from different versions on; below, by name. */
+/** TxnOffsetCommit has topic ids from v6. The shared code takes the equivalent version of OffsetCommit, 9 or 10. */
 const TOPIC_IDS_SINCE = 6
 const BY_NAME = 9
 const BY_ID = 10
@@ -59,12 +59,12 @@ export async function commitTransactionalOffsets(
   return respondWith(apiVersion >= TOPIC_IDS_SINCE ? codes : codes.map((partitions) => partitions.map(wording)))
 }
 
-/** What clients of transactions before v6 understand. */
+/** Clients of TxnOffsetCommit before v6 do not know STALE_MEMBER_EPOCH. */
 function wording(errorCode: number): number {
   return errorCode === ErrorCode.STALE_MEMBER_EPOCH ? ErrorCode.ILLEGAL_GENERATION : errorCode
 }
 
-/** The marker of a transaction that has committed offsets to groups of a partition. Appends before it returns. */
+/** Writes a transaction's marker to a partition of `__consumer_offsets`. The append happens before this returns. */
 export function endGroupTransaction(groups: GroupShards, partition: number, end: TransactionEnd): Promise<number> {
   return groups.runOn<number>(
     partition,

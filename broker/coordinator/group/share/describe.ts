@@ -1,4 +1,4 @@
-// ShareGroupDescribe, for one group. A group that is not there is described as Dead.
+// ShareGroupDescribe returns the members of a share group and their assignments.
 
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
 import type { GroupMachine } from '../model/group-machine.ts'

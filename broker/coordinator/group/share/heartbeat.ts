@@ -97,7 +97,7 @@ function progress(
   }
 }
 
-/** The group epoch grows with the subscriptions, the topics behind them, and what of them may be assigned. */
+/** Bumps the group epoch if the subscriptions, the subscribed topics or the initialized partitions have changed. */
 function refreshMetadata(
   machine: GroupMachine,
   group: ShareGroup,
@@ -120,7 +120,7 @@ function refreshMetadata(
   return { groupEpoch, topics }
 }
 
-/** Partitions of the group's topics that nobody keeps state of yet. */
+/** Returns the subscribed partitions whose state the share coordinator must initialize, and records them as such. */
 function partitionsToInitialize(
   machine: GroupMachine,
   group: ShareGroup,
@@ -167,7 +167,7 @@ function targetOf(
   const last = { epoch: group.assignmentEpoch, assignment: group.targetOf(update.memberId), isNew: false }
   if (group.assignmentEpoch >= groupEpoch) return last
   const { assignmentIntervalMs } = membershipConfig(machine.config, 'share', groupId)
-  // What was initialised meanwhile is waited for: by members that have nothing.
+  // Newly initialized partitions do not wait for the assignment interval, because members may be idle without them.
   if (group.isTargetYoung(machine.now(), assignmentIntervalMs) && !group.hasNewState) return last
   const isBroadcast = machine.config.ownValues(groupId).get('milena.broadcast.enable')?.trim().toLowerCase() === 'true'
   const assign = isBroadcast ? assignAll : assignSimple
@@ -190,7 +190,7 @@ function assignable(machine: GroupMachine, group: ShareGroup, update: ShareMembe
   }))
 }
 
-/** What there is state of, of topics that are there. */
+/** A partition can be assigned if its state is initialized and its topic still exists. */
 function assignablePartitions(machine: GroupMachine, { state }: ShareGroup): Map<string, ReadonlySet<number>> {
   const partitions = new Map<string, ReadonlySet<number>>()
   for (const [topicId, topic] of state.initialized) {

@@ -1,4 +1,5 @@
-// A member leaves a share group, or is removed from it. The others get its share with the next target.
+// Removes a member that has left a share group or has timed out. The next target assignment gives its partitions to the
+// other members.
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { Reply } from '../../runtime/reply.ts'

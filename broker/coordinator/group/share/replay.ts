@@ -1,4 +1,4 @@
-// How the records of `__consumer_offsets` change share groups.
+// Applies the records of `__consumer_offsets` to share groups.
 
 import type { GroupMachine } from '../model/group-machine.ts'
 import type { ShareGroupRecord } from '../model/group-records.ts'

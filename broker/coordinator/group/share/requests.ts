@@ -1,5 +1,5 @@
-// The requests of share groups as the handlers see them: what is wrong before a group is looked at, the way to the
-// shard, and what is asked of the share coordinator in between.
+// The handlers' entry points for share groups. Each validates its request, runs it on the group's shard, and calls the
+// share coordinator where partitions need state.
 
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -14,7 +14,7 @@ import { type ShareHeartbeat, type ShareHeartbeatResponse, shareHeartbeatError }
 import { stateInitialized } from './state-plans.ts'
 import type { StatePartitions } from './state-topics.ts'
 
-/** share.auto.offset.reset decides when records are first asked for. */
+/** With this start offset, share.auto.offset.reset decides at the first fetch. */
 const UNDECIDED_OFFSET = -1
 const MAX_MEMBER_ID_LENGTH = 36
 const NO_ROOM = 'A broker has no room for more share partitions; see milena problems.'
@@ -43,7 +43,7 @@ export async function shareGroupHeartbeat(
   const senderEpoch = shareState.senderEpoch(request.groupId)
   const { response, toInitialize } = await beat(request)
   if (toInitialize.length === 0) return response
-  // Kafka lets the member find out with its next heartbeat, which is five seconds away.
+  // This response waits for the new partitions. In Kafka they come with the next heartbeat, five seconds later.
   const errorCode = await initialize(groups, shareState, request.groupId, senderEpoch, toInitialize)
   // A new member would otherwise wait for its first partitions without learning why.
   const isNew = request.memberEpoch === 0 && !toInitialize.some(({ areAdded }) => areAdded)
@@ -59,7 +59,7 @@ export async function shareGroupHeartbeat(
   return { ...second.response, assignment: second.response.assignment ?? response.assignment ?? null }
 }
 
-/** Resolves to the error of a partition that is not done, which the next heartbeat tries again, or to NONE. */
+/** Resolves to NONE, or to the error of a partition that has failed. The next heartbeat retries that partition. */
 async function initialize(
   groups: GroupShards,
   shareState: ShareStateClient,
@@ -76,7 +76,7 @@ async function initialize(
   }))
   const isWhole = ({ partitions }: StatePartitions, index: number) =>
     partitions.length === topics[index]!.partitions.length
-  // Those of a new topic together: what comes later of a known one is read from its start.
+  // A new topic counts only as a whole, because a partition that is added to a known topic is read from offset 0.
   const usable = done.filter((topic, index) => (topic.areAdded ? topic.partitions.length > 0 : isWhole(topic, index)))
   await groups.run<number>(
     groupId,
@@ -87,7 +87,7 @@ async function initialize(
   return codes.find((errorCode) => errorCode !== ErrorCode.NONE) ?? ErrorCode.NONE
 }
 
-/** Resolves to what became of each partition. */
+/** Resolves to a function that returns each partition's error code. */
 export async function initializeState(
   shareState: ShareStateClient,
   groupId: string,

@@ -1,12 +1,12 @@
-// A share group (KIP-932): members that are given records of the same partitions, and the partitions that it has
-// delivery state of. What its members do is in the files of the requests.
+// The state of a share group (KIP-932): its members, which may consume the same partitions, and the partitions for
+// which it has delivery state. The handling of requests is in the other files of this folder.
 //
 //   Empty ⇄ Stable
 //
 //   partition   subscribed to ──▶ initializing: the share coordinator is asked ──▶ initialized: may be assigned
 //               deleting: the group's offsets of the topic are being deleted there
 //
-// Invariant: subscriptions holds how many members name each topic. Source: ShareGroup of Apache Kafka.
+// Invariant: `subscriptions` counts the members that subscribe to each topic. Source: ShareGroup of Apache Kafka.
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { Group } from '../model/group.ts'
@@ -27,9 +27,9 @@ export class ShareGroup extends ModernGroup<ShareMember, Assignment> implements 
   readonly listedProtocolType = 'share'
   readonly subscriptions = new Map<string, number>()
   state: StateTopics = NO_STATE
-  /** More may be assigned than when the target was worked out. */
+  /** Whether the initialized partitions have changed since the target assignment was computed. */
   hasNewState = false
-  /** When partitions were last sent to the share coordinator, monotonic ms: it is asked again after a while. */
+  /** When the share coordinator was last asked to initialize partitions, in monotonic ms. Retries count from then. */
   initializingSince = Number.NEGATIVE_INFINITY
 
   get stateName(): 'Empty' | 'Stable' {
@@ -52,7 +52,7 @@ export class ShareGroup extends ModernGroup<ShareMember, Assignment> implements 
     for (const topic of member.subscribedTopicNames) count(this.subscriptions, topic, sign)
   }
 
-  /** It has no offsets of the kind that consumers commit. */
+  /** A share group has no committed offsets. */
   commitError(): number {
     return ErrorCode.GROUP_ID_NOT_FOUND
   }
@@ -61,7 +61,7 @@ export class ShareGroup extends ModernGroup<ShareMember, Assignment> implements 
     return null
   }
 
-  /** Nobody is told that it has none of these. */
+  /** OffsetFetch for a share group finds no offsets, and is not an error. */
   fetchError(): number {
     return ErrorCode.NONE
   }
@@ -82,7 +82,7 @@ export class ShareGroup extends ModernGroup<ShareMember, Assignment> implements 
     ]
   }
 
-  /** A partition that may be assigned, and that no target has. */
+  /** Whether an initialized partition is in no member's target assignment. */
   get hasUnassigned(): boolean {
     if (this.isEmpty) return false
     const targets = [...this.targetAssignment.values()]
@@ -95,13 +95,12 @@ export class ShareGroup extends ModernGroup<ShareMember, Assignment> implements 
   }
 }
 
-/** The group, if there is one and it is a share group. */
 export function shareGroup(machine: GroupMachine, groupId: string): ShareGroup | undefined {
   const group = machine.groups.get(groupId)
   return group instanceof ShareGroup ? group : undefined
 }
 
-/** One that is not there yet, nor in the machine before its records are. undefined: there is one of another kind. */
+/** Returns a group that is not in the state machine yet, or undefined if a group of another type has the id. */
 export function newShareGroup(machine: GroupMachine, groupId: string): ShareGroup | undefined {
   const group = machine.groups.get(groupId)
   if (group !== undefined && !group.isSimple) return undefined

@@ -1,5 +1,5 @@
-// A member of a share group, and what of it the log holds. Never changed, only replaced. Members of a share group take
-// nothing from each other, so that a member has its target at once.
+// A member of a share group, as the log stores it. The object is immutable. Partitions are not exclusive in a share
+// group, so a member gets its target assignment at once, without a revocation.
 
 import { type Assignment, NO_PARTITIONS } from '../modern/assignment.ts'
 import { type ModernMember, NEW_MEMBER } from '../modern/modern-group.ts'

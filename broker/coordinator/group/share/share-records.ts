@@ -5,7 +5,7 @@ import { type Assignment, toTopicPartitions } from '../modern/assignment.ts'
 import type { ShareMember } from './share-member.ts'
 import type { StateTopics } from './state-topics.ts'
 
-/** MemberState.STABLE: there is no other. */
+/** Kafka's MemberState.STABLE is the only state that a member of a share group can have. */
 const STABLE = 0
 
 export function groupEpochRecord(groupId: string, epoch: number, metadataHash: bigint): ShareGroupRecord {
@@ -29,7 +29,7 @@ export function currentAssignmentRecord(groupId: string, member: ShareMember): S
   return modernRecord('ShareGroupCurrentMemberAssignment', { groupId, memberId }, value)
 }
 
-/** Which partitions the group has delivery state of. */
+/** This record lists the partitions for which the group has delivery state. */
 export function stateRecord(groupId: string, topics: StateTopics): ShareGroupRecord {
   const toInfo = (of: StateTopics['initialized']) =>
     [...of].map(([topicId, { name, partitions }]) => {

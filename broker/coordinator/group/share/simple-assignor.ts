@@ -1,18 +1,17 @@
-// The assignor of share groups, `simple`: every partition goes to as many members as it takes for every member to have
-// one, and members have about as many as each other. What a member has it keeps, as far as that allows. Source:
-// SimpleAssignor (KIP-932), whose aims these are.
+// The assignor of share groups, `simple`. Each partition goes to as many members as are needed for every member to have
+// one, and the members get about equally many. A member keeps its partitions as far as that allows. It has the aims of
+// Kafka's SimpleAssignor (KIP-932).
 
 import type { Assignment } from '../modern/assignment.ts'
 
 export interface AssignableMember {
   readonly memberId: string
-  /** By id. */
   readonly topicIds: ReadonlySet<string>
   readonly current: Assignment
 }
 
 /**
- * `partitions`: those that may be assigned, by topic id. The result does not depend on the order of members and topics.
+ * `partitions` has the assignable partitions by topic id. The order of members and topics does not affect the result.
  */
 export function assignSimple(
   members: readonly AssignableMember[],
@@ -20,7 +19,7 @@ export function assignSimple(
 ): Map<string, Assignment> {
   const sorted = [...members].sort((a, b) => (a.memberId < b.memberId ? -1 : 1))
   const result = new Map(sorted.map(({ memberId }) => [memberId, new Map<string, Set<number>>()]))
-  // Members with the same subscription share all of its partitions; topics that not all have are shared one by one.
+  // Topics with the same subscribers are balanced together, and each such set independently of the others.
   for (const topicIds of topicSets(sorted, [...partitions.keys()].sort())) {
     const users = sorted.filter((member) => member.topicIds.has(topicIds[0]!))
     const targets = topicIds.flatMap((topicId) =>
@@ -40,7 +39,7 @@ export function assignAll(
   return new Map(members.map((member) => [member.memberId, subscribed(member)]))
 }
 
-/** Topics with the same users, together. */
+/** Groups the topics by their set of subscribers. */
 function topicSets(members: readonly AssignableMember[], topicIds: readonly string[]): string[][] {
   const sets = new Map<string, string[]>()
   for (const topicId of topicIds) {

@@ -1,7 +1,7 @@
-// What becomes of a share group's offsets outside its members' heartbeats. The group says which partitions it has state
-// of, the share coordinator has the state; each change is one event here before and one after it is made there, so that
-// what a crash leaves half done is known, and done again when it is asked for again. Source: GroupMetadataManager,
-// ShareGroupOffsets handling of GroupCoordinatorService.
+// Changes a share group's list of partitions with state, while the share coordinator holds the state itself. Each
+// change is recorded here before and after the share coordinator makes it. So a change that a crash interrupts is
+// known, and a repeated request completes it. Source: GroupMetadataManager and the handling of share group offsets in
+// GroupCoordinatorService of Apache Kafka.
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -19,7 +19,7 @@ import {
   withPartitions,
 } from './state-topics.ts'
 
-/** The share coordinator keeps state of some of those it was asked for: they may be assigned. */
+/** `done` are those of the `asked` partitions that the share coordinator has initialized. They become assignable. */
 export function stateInitialized(
   machine: GroupMachine,
   groupId: string,
@@ -30,7 +30,7 @@ export function stateInitialized(
   const group = shareGroup(machine, groupId)
   if (group === undefined) return reply.only(ErrorCode.GROUP_ID_NOT_FOUND)
   const { state } = group
-  // The others are asked for with the next heartbeat again.
+  // The next heartbeat asks again for the partitions that have failed.
   const initializing = withoutPartitions(state.initializing, asked)
   return change(group, { ...state, initializing, initialized: withPartitions(state.initialized, done) }, reply)
 }
@@ -50,7 +50,7 @@ export function knownState(machine: GroupMachine, groupId: string, reply: Reply<
   return reply.only({ topics: shareGroup(machine, groupId)?.state.initialized ?? new Map(), refusal: null })
 }
 
-/** The epoch at which a group without members has its offsets set. It may be a group that was not there before. */
+/** `stateEpoch` is the epoch for the new start offsets of an empty group. Setting offsets may create the group. */
 export interface Alteration {
   readonly refusal: ApiError | null
   readonly stateEpoch: number
@@ -75,7 +75,7 @@ export function beginAlteration(
       stateRecord(groupId, { ...state, initializing }),
     ],
     applied: () => {
-      // Whoever joins meanwhile leaves them alone.
+      // This keeps a member that joins meanwhile from initializing the same partitions.
       const altered = shareGroup(machine, groupId)
       if (altered !== undefined) altered.initializingSince = machine.host.clock.monotonic()
       reply.send({ refusal: null, stateEpoch })
@@ -92,7 +92,7 @@ export interface Deletion {
   readonly groupEpoch: number
 }
 
-/** Offsets of topics; `topicIds` null: of all, for the group is about to be deleted. */
+/** Marks topics as being deleted. `topicIds` is null for all topics, when the group itself is to be deleted. */
 export function beginDeletion(
   machine: GroupMachine,
   groupId: string,
@@ -146,7 +146,7 @@ function emptyProblem(machine: GroupMachine, groupId: string, group: ShareGroup 
   return fault && { ...fault, errorMessage: 'The group is not empty.' }
 }
 
-/** Topics are deleted; the share coordinator forgets their state of itself. */
+/** Drops deleted topics from the group's list. The share coordinator deletes their state by itself. */
 export function forgetTopics(group: ShareGroup, names: ReadonlySet<string>): GroupRecord[] {
   const { initializing, initialized, deleting } = group.state
   const isKept = ([, topic]: [string, StateTopic]) => !names.has(topic.name)

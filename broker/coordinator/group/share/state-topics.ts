@@ -1,27 +1,27 @@
-// The partitions that a share group has delivery state of, at the share coordinator, or is about to have or to lose.
+// The partitions whose delivery state the share coordinator has for a share group, is initializing or is deleting.
 
 export interface StateTopic {
   readonly name: string
   readonly partitions: ReadonlySet<number>
 }
 
-/** By topic id. */
+/** All three maps are keyed by topic id. */
 export interface StateTopics {
   readonly initializing: ReadonlyMap<string, StateTopic>
   readonly initialized: ReadonlyMap<string, StateTopic>
-  /** Names. */
+  /** The values are topic names. */
   readonly deleting: ReadonlyMap<string, string>
 }
 
 export const NO_STATE: StateTopics = { initializing: new Map(), initialized: new Map(), deleting: new Map() }
 
-/** Partitions that the group is to have delivery state of. */
+/** The partitions of one topic whose delivery state is to be initialized. */
 export interface StatePartitions {
   readonly topicId: string
   readonly name: string
   readonly partitions: readonly number[]
   readonly stateEpoch: number
-  /** Others of the topic are known: nothing that is written to these may be passed over. */
+  /** The group already has other partitions of the topic, so it must not skip any record of these. */
   readonly areAdded?: boolean
 }
 

@@ -1,4 +1,4 @@
-// Members of share groups that are not heard of any more are removed.
+// Removes the members of a share group whose sessions have expired.
 
 import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
@@ -7,7 +7,7 @@ import { membershipConfig } from '../modern/membership-config.ts'
 import { removeMember } from './leave.ts'
 import { type ShareGroup, shareGroup } from './share-group.ts'
 
-/** The log is loaded: every member gets a whole session to show up in. */
+/** After a load, every member gets a full session timeout to send its next heartbeat. */
 export function resumeShareGroup(machine: GroupMachine, group: ShareGroup): void {
   group.hasNewState = group.hasUnassigned
   for (const memberId of group.members.keys()) extendSession(machine, group.groupId, memberId)

@@ -1,5 +1,5 @@
-// A topology held against the topics that there are: how many tasks each subtopology has, which internal topics are to
-// be made, and what keeps the group from working. Source: InternalTopicManager of Apache Kafka.
+// Checks a topology against the existing topics. The result says how many tasks each subtopology has, which internal
+// topics must be created, and what keeps the group from running. Source: InternalTopicManager of Apache Kafka.
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -16,25 +16,25 @@ import type { Subtopology, TopicInfo, Topology } from './topology.ts'
 
 export interface ConfiguredSubtopology {
   readonly taskCount: number
-  /** Stateful ones have standby tasks. */
+  /** Only a stateful subtopology has standby tasks. */
   readonly isStateful: boolean
-  /** As it was handed in, with partition counts filled in. */
+  /** The subtopology that the member sent, with the partition counts of its internal topics. */
   readonly subtopology: Subtopology
 }
 
 export interface ConfiguredTopology {
-  /** Offset of the metadata image that it was held against. */
+  /** The offset of the metadata image against which the topology was checked. */
   readonly version: number
   readonly epoch: number
-  /** By id, in order; empty when topics are missing or wrong that are not made by the broker. */
+  /** By id, in sorted order. The map is empty if a source topic is missing or a partition count is wrong. */
   readonly subtopologies: ReadonlyMap<string, ConfiguredSubtopology>
-  /** Internal ones, with the partitions that they shall have. */
+  /** The internal topics to create, with their partition counts. */
   readonly missingTopics: readonly TopicInfo[]
-  /** null: tasks may be given out. */
+  /** Tasks are assigned only while this is null. */
   readonly fault: TopicStatus | null
 }
 
-/** A refusal: a topology of which nothing can be made. */
+/** Returns an error only for an invalid topology. A missing or wrong topic is reported in `fault`. */
 export function configureTopology(topics: TopicLookup, topology: Topology): ConfiguredTopology | ApiError {
   const version = topics.version()
   const { epoch, subtopologies } = topology

@@ -1,4 +1,4 @@
-// StreamsGroupDescribe, for one shard: the topology, what the members have, and what they are going to have. Source:
+// StreamsGroupDescribe returns a group's topology, and the current and target assignments of its members. Source:
 // StreamsGroup.asDescribedGroup of Apache Kafka.
 
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
@@ -55,7 +55,7 @@ export function describeStreamsGroup(
   }
 }
 
-/** With the partition counts of internal topics, once they are all there. */
+/** The description has the partition counts of the internal topics only once all those topics exist. */
 function describeTopology({ topology, configured }: StreamsGroup): DescribedTopology | null {
   if (topology === null) return null
   const isReady = configured !== null && configured.fault === null

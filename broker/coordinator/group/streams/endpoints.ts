@@ -1,5 +1,5 @@
-// Which partitions the processes serve under their endpoints, for interactive queries: the inputs of the tasks that
-// their members have. Source: EndpointToPartitionsManager of Apache Kafka.
+// Lists the partitions that each endpoint serves for interactive queries. They are the inputs of the tasks of the
+// endpoint's member. Source: EndpointToPartitionsManager of Apache Kafka.
 
 import type { TopicLookup } from '../model/topic-lookup.ts'
 import type { ConfiguredTopology } from './configured-topology.ts'

@@ -1,5 +1,5 @@
-// Who speaks, and in which group: checks of ids and epochs. A static member may take the place of the one that ran
-// under its instance id before, when that has said that it is away; and its own once more.
+// Finds the streams group and the member of a heartbeat, and checks its ids and epoch. A static member may replace the
+// previous member with its instance id once that member has left temporarily. It may also repeat its own join.
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
@@ -16,7 +16,7 @@ export function findGroup(machine: GroupMachine, groupId: string): StreamsGroup 
   return streamsGroup(machine, groupId) ?? groupNotFound(machine, groupId, 'streams', 'Streams group')
 }
 
-/** The group that a member may join: the one there is, or a new one, for which an empty classic one gives way. */
+/** Returns the group to join, which may be new. A new group replaces an empty classic group with the same id. */
 export function enterGroup(machine: GroupMachine, groupId: string, draft: Draft): StreamsGroup | ApiError {
   const group = machine.groups.get(groupId)
   if (group === undefined) return new StreamsGroup(groupId)

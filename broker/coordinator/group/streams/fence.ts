@@ -1,4 +1,4 @@
-// Removes a member from a streams group: it leaves, or is fenced after a timeout.
+// Removes a member that has left a streams group or has timed out.
 
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import { forgetMember } from '../model/member-timers.ts'
@@ -7,7 +7,7 @@ import type { StreamsGroup } from './streams-group.ts'
 import type { StreamsMember } from './streams-member.ts'
 import { groupEpochRecord } from './streams-records.ts'
 
-/** Takes a member out of the group; the others are given what it had with the next target. */
+/** The next target assignment gives the member's tasks to the other members. */
 export function fenceMember(machine: GroupMachine, group: StreamsGroup, { memberId }: StreamsMember): GroupOutcome {
   const { groupId } = group
   const groupEpoch = group.groupEpoch + 1

@@ -1,5 +1,4 @@
-// A group that was empty gives out tasks for the first time when a delay is over, for more members may be about to
-// come: timer `initial GROUP`.
+// Delays the first target assignment of a group that was empty, because more members may be about to join.
 
 import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
@@ -12,7 +11,6 @@ import { type StreamsGroup, streamsGroup } from './streams-group.ts'
 
 const initialTimer = (groupId: string): string => `initial ${groupId}`
 
-/** The first member has come; others may be about to. */
 export function delayFirstTarget(machine: GroupMachine, groupId: string): void {
   const group = streamsGroup(machine, groupId)
   if (group === undefined || group.isDelayed) return
@@ -20,7 +18,7 @@ export function delayFirstTarget(machine: GroupMachine, groupId: string): void {
   machine.timers.schedule(initialTimer(groupId), streamsConfig(machine.config, groupId).initialRebalanceDelayMs, () => {
     group.isDelayed = false
     if (streamsGroup(machine, groupId) !== group) return NOTHING
-    // The next heartbeat does it if the log refuses.
+    // If the log refuses these records, the next heartbeat computes the target assignment.
     const records = firstTarget(machine, group)
     return { records, ...inPiecesByTarget(records), refused: () => {} }
   })
@@ -30,12 +28,11 @@ export function forgetFirstTarget(machine: GroupMachine, groupId: string): void 
   machine.timers.cancel(initialTimer(groupId))
 }
 
-/** The delay of a new group is over. */
 function firstTarget(machine: GroupMachine, group: StreamsGroup): GroupRecord[] {
   const { topology, groupEpoch } = group
   if (group.isEmpty || topology === null || group.assignmentEpoch >= groupEpoch) return []
   const configured = group.configured ?? configureTopology(machine.topics, topology)
-  // It was refused when it was handed in.
+  // The heartbeat that sent this invalid topology has already been refused.
   if ('errorCode' in configured) return []
   const records: GroupRecord[] = []
   retarget(machine, group, { groupEpoch, configured }, null, records)

@@ -12,12 +12,12 @@ export interface HeartbeatRequest extends RequestOf<'StreamsGroupHeartbeat'> {
   readonly clientHost: string
 }
 
-/** Without the throttle time, which is the same for all APIs. */
+/** The throttle time is left out, because it is added in one place for all APIs. */
 export type HeartbeatResponse = Omit<ResponseInputOf<'StreamsGroupHeartbeat'>, 'throttleTimeMs'>
 
 export interface HeartbeatResult {
   readonly response: HeartbeatResponse
-  /** Internal topics that are to be made. */
+  /** The internal topics that the caller must create. */
   readonly missingTopics: readonly TopicInfo[]
 }
 

@@ -92,7 +92,7 @@ function onlyKnown<T>(value: T): T {
   return Object.fromEntries(known.map(([name, field]) => [name, onlyKnown(field)])) as T
 }
 
-/** The group's topology; the member's, if the group has none. An old member may go on with an old one. */
+/** A group without a topology takes the member's. A member with an older topology epoch may stay in the group. */
 function topologyOf(group: StreamsGroup, { topology }: HeartbeatRequest): Topology | ApiError {
   const own = topology === null ? null : new Topology(onlyKnown(topology))
   const known = group.topology ?? own
@@ -101,7 +101,7 @@ function topologyOf(group: StreamsGroup, { topology }: HeartbeatRequest): Topolo
   return invalidRequest('Topology updates are not supported yet.')
 }
 
-/** What a heartbeat leaves out is as it was, but for the endpoint of a member that joins. */
+/** A field that the heartbeat omits keeps its value, except for the endpoint of a member that joins. */
 function updatedMember(member: StreamsMember, request: HeartbeatRequest): StreamsMember {
   const { instanceId, rackId, rebalanceTimeoutMs, topology, processId, userEndpoint, clientTags } = request
   const isJoining = request.memberEpoch === 0
@@ -187,7 +187,7 @@ function responseFor(
     activeTasks: sendsAssignment ? toTaskIds(active) : null,
     standbyTasks: sendsAssignment ? toTaskIds(standby) : null,
     warmupTasks: sendsAssignment ? toTaskIds(warmup) : null,
-    // A group that is about to exist counts from 0 again.
+    // The endpoint epoch of a group that this heartbeat creates starts at 0.
     endpointInformationEpoch: isKnown ? endpointEpoch : 0,
     partitionsByUserEndpoint:
       endpointEpoch === request.endpointInformationEpoch
@@ -198,8 +198,8 @@ function responseFor(
 }
 
 /**
- * The member reports other tasks than it was assigned, so the response may have been lost. Kafka does not resend it,
- * and the tasks stall until the next change.
+ * If a member reports other tasks than it was assigned, a response may have been lost. Kafka does not resend the
+ * assignment, so there the tasks stall until the next change.
  */
 function hasMissedTasks(request: HeartbeatRequest, { assigned }: StreamsMember): boolean {
   const owned = ownedBy(request)
@@ -213,7 +213,7 @@ function shutdown(memberId: string): TopicStatus {
   return { statusCode: STATUS.shutdownApplication, statusDetail }
 }
 
-/** v1+: of clients that know the status. */
+/** Clients know this status only from v1. */
 function missingTags(machine: GroupMachine, request: HeartbeatRequest, { clientTags }: StreamsMember): TopicStatus[] {
   if (request.apiVersion < 1) return []
   const missing = rackAwareTags(assignmentConfigs(machine.config, request.groupId)).filter(

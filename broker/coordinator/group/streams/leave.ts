@@ -1,4 +1,5 @@
-// Members leave. A static member that says so is only away.
+// Handles a StreamsGroupHeartbeat with epoch -1, by which a member leaves, or -2, by which a static member leaves
+// temporarily.
 
 import { isApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -15,7 +16,6 @@ import type { StreamsMember } from './streams-member.ts'
 import { currentAssignmentRecord } from './streams-records.ts'
 import { NONE_HELD } from './tasks.ts'
 
-/** StreamsGroupHeartbeat with epoch -1 or -2. */
 export function leaveStreamsGroup(
   machine: GroupMachine,
   { groupId, memberId, memberEpoch, instanceId, shutdownApplication }: HeartbeatRequest,
@@ -32,7 +32,7 @@ export function leaveStreamsGroup(
   return responded(outcome, reply, { response, missingTopics: [] })
 }
 
-/** Its session goes on, and with it everything that it has. */
+/** The static member keeps its tasks until its session expires. */
 function goAway({ groupId }: StreamsGroup, member: StreamsMember): GroupOutcome {
   const { assigned } = member
   const away = {

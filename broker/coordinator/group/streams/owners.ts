@@ -1,5 +1,5 @@
-// Which processes hold which tasks of a streams group, or have yet to give them up. A process may hold a task in one
-// role only, in one of its threads, for the threads share the task's state on disk.
+// Tracks which processes own the tasks of a streams group, including the tasks that are pending revocation. A process
+// may own a task in only one role and one thread, because its threads share the task's state on disk.
 
 import type { StreamsMember } from './streams-member.ts'
 import { eachTask, type HeldTasks, type Tasks, taskKey } from './tasks.ts'
@@ -7,9 +7,9 @@ import { eachTask, type HeldTasks, type Tasks, taskKey } from './tasks.ts'
 const NOBODY: ReadonlySet<string> = new Set()
 
 export class TaskOwners {
-  /** Process by task. */
+  /** Process ids by task key. */
   readonly #active = new Map<string, string>()
-  /** Processes by task. */
+  /** Sets of process ids by task key. */
   readonly #standby = new Map<string, Set<string>>()
   readonly #warmup = new Map<string, Set<string>>()
 

@@ -1,6 +1,6 @@
-// How many partitions the internal topics of a topology get. A repartition topic that is not given a number has as many
-// as the subtopology that writes it has tasks, and topics that are read together (copartitioned) have the same number;
-// a changelog has a partition a task. Source: RepartitionTopics, CopartitionedTopicsEnforcer and ChangelogTopics of
+// Decides the partition counts of a topology's internal topics. A repartition topic without an explicit count gets one
+// partition for each task of the subtopology that writes it. Copartitioned topics get equal counts, and a changelog
+// gets one partition for each task. Source: RepartitionTopics, CopartitionedTopicsEnforcer and ChangelogTopics of
 // Apache Kafka.
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
@@ -24,7 +24,7 @@ export const STATUS = {
   missingClientTags: 6,
 } as const
 
-/** By topic. */
+/** Partition counts by topic name. */
 export type PartitionCounts = ReadonlyMap<string, number>
 /** The partition count of a topic that exists or is planned; otherwise 0. */
 type CountOf = (topic: string) => number
@@ -33,12 +33,12 @@ export function wrongPartitions(statusDetail: string): TopicStatus {
   return { statusCode: STATUS.incorrectlyPartitionedTopics, statusDetail }
 }
 
-/** Subtopologies, with those that are looked at again when a topic before theirs is decided on. */
+/** Limits the visits to subtopologies, because each link in a chain of repartition topics may need another pass. */
 const MAX_LOOKED = 10_000_000
 
 const invalid = (errorMessage: string): ApiError => ({ errorCode: ErrorCode.STREAMS_INVALID_TOPOLOGY, errorMessage })
 
-/** All source topics exist. `existing`: of a topic that does; 0: there is none. */
+/** All source topics must exist. `existing` returns a topic's partition count, or 0 if the topic does not exist. */
 export function decidePartitionCounts(
   subtopologies: readonly Subtopology[],
   existing: CountOf,
@@ -61,7 +61,7 @@ export function taskCount({ sourceTopics, repartitionSourceTopics }: Subtopology
   return Math.max(largest(sourceTopics.map(countOf)), largest(ofRepartition))
 }
 
-/** 0 at least. Not by a call with all of them: it takes some ten thousand. */
+/** Returns at least 0. Spreading a long list into Math.max would overflow the stack. */
 const largest = (counts: readonly number[]): number => counts.reduce((most, count) => Math.max(most, count), 0)
 
 function decideRepartitionTopics(
@@ -128,14 +128,14 @@ function copartition(
   return null
 }
 
-/** The repartition topics of the whole topology. `fixed`: those with an explicit partition count. */
+/** The repartition topics of the whole topology. Those in `fixed` have an explicit partition count. */
 interface RepartitionTopics {
   readonly fixed: ReadonlySet<string>
   readonly fixedCounts: ReadonlySet<number>
   readonly flexible: ReadonlySet<string>
 }
 
-/** One group of copartitioned topics: what its repartition topics are to have. */
+/** Returns the partition counts for the repartition topics of one copartition group, or the status of a mismatch. */
 function enforce(
   topics: ReadonlySet<string>,
   { fixed, fixedCounts, flexible }: RepartitionTopics,
@@ -145,7 +145,7 @@ function enforce(
   const names = [...topics].sort()
   const repartition = names.filter((name) => fixed.has(name) || flexible.has(name))
   const others = names.filter((name) => !fixed.has(name) && !flexible.has(name))
-  // Where there is nothing but repartition topics, Kafka wants all fixed ones of the whole topology to be equal.
+  // If the group has only repartition topics, Kafka requires equal counts of all fixed topics in the whole topology.
   const counts = others.length > 0 ? new Set(others.map(countOf)) : fixedCounts
   if (counts.size > 1) {
     const listed = (others.length > 0 ? others : repartition).map((name) => `${name}=${countOf(name)}`).join(', ')

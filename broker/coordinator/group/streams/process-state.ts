@@ -1,5 +1,5 @@
-// A process while tasks are being assigned: its members, what each of them gets, and how much that is. Source:
-// ProcessState of Apache Kafka.
+// The sticky assignor's record of one process: its members, the tasks of each, and its load. Source: ProcessState of
+// Apache Kafka.
 
 import { Heap } from '../../../../host/scheduling/heap.ts'
 import { taskKey } from './tasks.ts'
@@ -24,19 +24,19 @@ export class ProcessState {
   readonly shares = new Map<string, Share>()
   readonly #tasks = new Set<string>()
   #taskCount = 0
-  /** Members; null: they have been given tasks since. */
+  /** The member ids by task count. `add` resets this to null, because it changes a count outside the heap. */
   #byLoad: Heap<string> | null = null
 
   addMember(memberId: string): void {
     this.shares.set(memberId, { active: [], standby: [] })
   }
 
-  /** Tasks a member. */
+  /** The average number of tasks per member. */
   get load(): number {
     return this.#taskCount / this.shares.size
   }
 
-  /** In whatever role. */
+  /** Whether any member of the process has the task, in any role. */
   has({ key }: Task): boolean {
     return this.#tasks.has(key)
   }
@@ -46,7 +46,7 @@ export class ProcessState {
     return share === undefined ? 0 : share.active.length + share.standby.length
   }
 
-  /** How many tasks the member has then. */
+  /** Returns the member's new task count. */
   add(memberId: string, task: Task, role: keyof Share): number {
     this.#byLoad = null
     return this.#add(memberId, task, role)

@@ -1,6 +1,6 @@
-// What a heartbeat moves on: the group epoch when members, topology, topics or configs have changed, the target when it
-// is behind the group epoch and may be worked out, the member towards its target. Everything is decided on the group as
-// it stands, with the member that speaks laid over it; records say what comes of it. Source:
+// The three steps of a streams heartbeat. The group epoch is bumped if the members, topology, topics or configs have
+// changed. A new target assignment is computed if one is due. Then the member is reconciled with its target. Each step
+// reads the stored group together with the member's update, and changes the group only through records. Source:
 // GroupMetadataManager.streamsGroupHeartbeat of Apache Kafka.
 
 import { isDeepStrictEqual } from 'node:util'
@@ -28,14 +28,14 @@ import { isSame, NO_TASKS, type TaskSets } from './tasks.ts'
 import { awaitRevocation, endRevocation } from './timers.ts'
 import type { Topology } from './topology.ts'
 
-/** A member that speaks: as it was before, and as it is now. */
+/** The member that sent the heartbeat, before and after the heartbeat's fields are applied. */
 export interface MemberUpdate {
   readonly group: StreamsGroup
   readonly before: StreamsMember
   readonly after: StreamsMember
-  /** The static member whose place it takes. */
+  /** The static member that this member replaces. */
   readonly replaces: StreamsMember | null
-  /** The group's, or the one that it hands in. */
+  /** The group's topology, or the member's if the group has none yet. */
   readonly topology: Topology
 }
 
@@ -49,14 +49,14 @@ export interface Prepared {
   readonly configured: ConfiguredTopology
 }
 
-/** Stores what the member asks for; the group epoch grows if that, or what a target depends on, has changed. */
+/** Stores the member's metadata, and bumps the group epoch if an input of the target assignment has changed. */
 export function prepare(machine: GroupMachine, update: MemberUpdate, draft: StreamsDraft): Prepared | ApiError {
   const { group, before, after, topology } = update
   const { groupId } = group
   let bump = false
   if (!equalMetadata(before, after) || !equalPlace(before, after)) {
     draft.records.push(memberRecord(groupId, after))
-    // A static member that comes back as it was disturbs nobody.
+    // A static member that rejoins with the same inputs to the assignor causes no rebalance.
     bump = after.instanceId === null || !equalPlace(before, after)
   }
   if (group.topology === null) draft.records.push(topologyRecord(groupId, topology.value))
@@ -96,7 +96,7 @@ export interface Target {
   readonly target: TaskSets
 }
 
-/** The target that the update is to go for: a new one, if one is due and nothing holds it up. */
+/** Returns the member's target assignment, which is recomputed if it is outdated and no delay applies. */
 export function targetOf(machine: GroupMachine, update: MemberUpdate, prepared: Prepared, draft: StreamsDraft): Target {
   const { group, after, replaces } = update
   const { initialRebalanceDelayMs, assignmentIntervalMs } = streamsConfig(machine.config, group.groupId)
@@ -119,7 +119,7 @@ const delayed = (reason: string): TopicStatus => ({
   statusDetail: `Assignment delayed due to the configured ${reason}.`,
 })
 
-/** The new targets of all members, by member id; those that have changed are written. */
+/** Returns the new target assignments by member id, and adds records for those that have changed. */
 export function retarget(
   machine: GroupMachine,
   group: StreamsGroup,
@@ -143,7 +143,7 @@ export function retarget(
         })
       : new Map<string, TaskSets>()
   for (const memberId of members.keys()) {
-    // A static member that comes back has had its former target written under its new id by now.
+    // An earlier record of this heartbeat has copied a replaced static member's target to its new member id.
     const wasId = replaces !== null && memberId === update?.after.memberId ? replaces.memberId : memberId
     const old = group.targetAssignment.get(wasId)
     const target = targets.get(memberId) ?? NO_TASKS
@@ -153,7 +153,7 @@ export function retarget(
   return targets
 }
 
-/** The update's next step; null: it must be fenced. */
+/** Returns the member after its next reconciliation step, or null if it must be fenced. */
 export function approach(
   machine: GroupMachine,
   { group, after }: MemberUpdate,

@@ -1,7 +1,7 @@
-// One step of a member towards its target: give up what it shall not have, then take what others have let go. It gets
-// the target's epoch only when it has nothing left to give up; what somebody else still holds it gets later, heartbeat
-// by heartbeat. A task that the member keeps in another role changes the role without being given up, for its state
-// stays on the same disk:
+// One reconciliation step of a member towards its target assignment. The member first revokes the tasks that it must
+// lose, and moves to the target's epoch only when none is left to revoke. It gets tasks that others still own in later
+// heartbeats. A task that the member keeps in another role is not revoked in between, because its state stays on the
+// same disk:
 //
 //   active ──▶ standby                  at once, while the active copy is given up
 //   standby ◀─▶ warm-up                 at once
@@ -19,11 +19,11 @@ export interface Reconciliation {
   readonly targetEpoch: number
   readonly target: TaskSets
   readonly owners: TaskOwners
-  /** What it says that it has; null: it did not say, which counts as everything. */
+  /** The tasks that the member reports. If it omits them (null), it is taken to own all its tasks still. */
   readonly owned: TaskSets | null
 }
 
-/** The member as it is from now on, itself if nothing changes; null: it must be fenced. */
+/** Returns the updated member, the same object if nothing changes, or null if the member must be fenced. */
 export function reconcile(given: Reconciliation): StreamsMember | null {
   const { member, targetEpoch, owned } = given
   switch (member.state) {
@@ -40,22 +40,22 @@ export function reconcile(given: Reconciliation): StreamsMember | null {
   }
 }
 
-/** Tasks while they are moved about. */
+/** A mutable set of tasks with their assignment epochs, by subtopology id and partition. */
 type Draft = Map<string, Map<number, number>>
 type Role = 'active' | 'standby' | 'warmup'
 type Drafts = Readonly<Record<Role, Draft>>
 
 interface Difference {
-  /** What it has and shall have. */
+  /** The tasks that are in both the current and the target assignment. */
   readonly kept: Drafts
   readonly toRevoke: Drafts
-  /** What it may have now. */
+  /** The new tasks that no other member blocks. */
   readonly toAssign: Drafts
-  /** There is more that it shall have, and others still hold. */
+  /** Whether the target has further tasks that other members have not released yet. */
   readonly isWaiting: boolean
 }
 
-/** `memberEpoch`: while it has something to give up. */
+/** `memberEpoch` is the epoch that the member gets if it must revoke tasks first. */
 function moveOn(given: Reconciliation, memberEpoch: number): StreamsMember {
   const { member, targetEpoch, owned } = given
   const { kept, toRevoke, toAssign, isWaiting } = difference(given)
@@ -96,7 +96,7 @@ function difference(given: Reconciliation): Difference {
   return { kept, toRevoke, toAssign, isWaiting }
 }
 
-/** Whether nobody holds the task in a way that keeps the member from having it in the role. */
+/** Whether the member may take a task in each role, given the task's present owners. */
 const isFree: Readonly<Record<Role, (given: Reconciliation, subtopologyId: string, partition: number) => boolean>> = {
   active: (given, subtopologyId, partition) =>
     given.owners.active(subtopologyId, partition) === undefined &&
@@ -121,7 +121,7 @@ const isFree: Readonly<Record<Role, (given: Reconciliation, subtopologyId: strin
   },
 }
 
-/** By another member of the same process. */
+/** Whether another member of the same process has the task in this role. */
 function isHeldBeside(
   { owners, member }: Reconciliation,
   role: 'standby' | 'warmup',
@@ -149,7 +149,7 @@ function changeRoles({ assigned }: StreamsMember, kept: Drafts, toRevoke: Drafts
   }
 }
 
-/** Copies that are to become active are not given up; they stay what they are until the active copy is free. */
+/** A standby or warm-up task that is to become active keeps its role until the active task is released. */
 function promote(given: Reconciliation, kept: Drafts, toRevoke: Drafts, toAssign: Drafts): void {
   const { member, target, owned } = given
   const promoted = (role: 'standby' | 'warmup') =>

@@ -1,4 +1,4 @@
-// How the records of `__consumer_offsets` change streams groups.
+// Applies the records of `__consumer_offsets` to streams groups.
 
 import type { GroupMachine } from '../model/group-machine.ts'
 import type { StreamsRecord } from '../model/group-records.ts'
@@ -109,7 +109,7 @@ function applyCurrentAssignment(
 
 type HeldTaskIds = NonNullable<RecordOf<'StreamsGroupCurrentMemberAssignment'>['value']>['activeTasks']
 
-/** Records before KIP-1251 have no epochs: what a member has counts as got at its own epoch. */
+/** Records from before KIP-1251 have no assignment epochs, so their tasks get the member's epoch. */
 function toEpochTasks(ids: HeldTaskIds, memberEpoch: number): EpochTasks {
   return new Map(
     ids.map(({ subtopologyId, partitions, assignmentEpochs }) => {

@@ -1,9 +1,9 @@
-// The assignor `sticky`: a task stays with the member that has it, goes to one that has its state, or to the process
-// with the least to do, in this order, as long as nobody gets more than its share. Then standby tasks of stateful
-// subtopologies, each on another process than the active one, by the same preferences.
+// The assignor `sticky`. An active task stays with its owner if that member is within its quota. Otherwise it goes to a
+// member that has its state, or else to the least loaded process. The standby tasks of stateful subtopologies follow
+// the same preferences, and no process gets two copies of a task.
 //
-// Shares shrink as members fill up: when one has the most that it may have, the rest is divided anew among the others,
-// so that the last ones are not left with nothing. Source: StickyTaskAssignor of Apache Kafka.
+// When a member reaches its quota, the quota is recomputed for the others, so that the last members do not end up with
+// nothing. Source: StickyTaskAssignor of Apache Kafka.
 
 import { Heap } from '../../../../host/scheduling/heap.ts'
 import type { ConfiguredSubtopology } from './configured-topology.ts'
@@ -14,25 +14,24 @@ import { eachTask, hasTask, type TaskSets, taskKey } from './tasks.ts'
 export interface AssignedMember {
   readonly memberId: string
   readonly processId: string
-  /** What it has now. */
+  /** The member's current assignment. */
   readonly assigned: Pick<TaskSets<ReadonlyMap<string, ReadonlyMap<number, number>>>, 'active' | 'standby'>
   readonly offsets: TaskOffsets | undefined
 }
 
 export interface AssignorInput {
   readonly members: readonly AssignedMember[]
-  /** In the order of their ids. */
+  /** The subtopologies are sorted by id. */
   readonly subtopologies: ReadonlyMap<string, ConfiguredSubtopology>
   readonly standbyReplicas: number
 }
 
-/** A member, and its process. */
 interface Holder {
   readonly memberId: string
   readonly state: ProcessState
 }
 
-/** How many tasks a member may have: what is left, divided by those who have room. */
+/** A member's quota is the number of remaining tasks, divided among the members that are not full yet. */
 class Quota {
   #tasks: number
   #members: number
@@ -44,7 +43,7 @@ class Quota {
     this.perMember = this.#divide()
   }
 
-  /** A member has that many now. */
+  /** `count` is the new task count of the member that has just got a task. */
   onAssigned(count: number): void {
     if (count !== this.perMember) return
     this.#members--
@@ -57,7 +56,7 @@ class Quota {
   }
 }
 
-/** The new target of every member, by member id. */
+/** Returns the new target assignments by member id. */
 export function assignSticky(input: AssignorInput): Map<string, TaskSets> {
   const assignment = new StickyAssignment(input)
   assignment.assignActive()
@@ -68,9 +67,9 @@ export function assignSticky(input: AssignorInput): Map<string, TaskSets> {
 class StickyAssignment {
   readonly #input: AssignorInput
   readonly #processes = new Map<string, ProcessState>()
-  /** Who has the active task. */
+  /** The current owner of each active task, by task key. */
   readonly #formerActive = new Map<string, Holder>()
-  /** Who has its state, best first. */
+  /** The members that have a task's state, by task key. The best candidate comes first. */
   readonly #formerStandby = new Map<string, Holder[]>()
   readonly #active: Quota
   readonly #all: Quota
@@ -144,12 +143,12 @@ class StickyAssignment {
     }
     const processes = this.#byLoad()
     for (const [task, replicas] of left.sort(([a], [b]) => bySubtopology(b, a))) {
-      // There may not be as many processes as replicas are wanted.
+      // There may be too few processes for all the standby replicas.
       for (let replica = 0; replica < replicas && this.#giveStandby(task, processes); replica++);
     }
   }
 
-  /** Where its state is already. */
+  /** Assigns a standby replica to a member that already has the task's state. Returns false if none qualifies. */
   #keepStandby(task: Task): boolean {
     const hasRoom = ({ state, memberId }: Holder): boolean => state.taskCount(memberId) < this.#all.perMember
     const active = this.#formerActive.get(task.key)
@@ -171,7 +170,7 @@ class StickyAssignment {
     return Heap.of(this.#processes.values(), ({ load }) => load)
   }
 
-  /** To the least loaded process that does not have the task. */
+  /** Assigns a standby replica to the least loaded process that lacks the task. Returns false if there is none. */
   #giveStandby(task: Task, processes: Heap<ProcessState>): boolean {
     const passedBy: ProcessState[] = []
     let state = processes.take()
@@ -204,7 +203,7 @@ interface Candidate {
   readonly offset: bigint
 }
 
-/** Standby tasks come first, then on-disk state known only from task offsets, as after a process restart. */
+/** A candidate has the standby task, or reports offsets for state on its disk, as it does after a restart. */
 function collectCandidates(candidates: Map<string, Candidate[]>, member: AssignedMember, holder: Holder): void {
   const { assigned, offsets: reported = NO_OFFSETS } = member
   const add = (subtopologyId: string, partition: number, isStandby: boolean, offset: bigint): void => {
@@ -224,7 +223,10 @@ function collectCandidates(candidates: Map<string, Candidate[]>, member: Assigne
   }
 }
 
-/** Less than the best so far both as a process and as a member, as Kafka has it; `without`: that lacks this task. */
+/**
+ * As in Kafka, a candidate beats the best so far only if both its process and its member have less load. Processes that
+ * have the task `without` are skipped.
+ */
 function leastLoaded(holders: readonly Holder[], without: Task | null): Holder | undefined {
   let best: Holder | undefined
   for (const holder of holders) {

@@ -1,10 +1,10 @@
-// What counts for one streams group: what was set for it while running, else what the server says.
+// The effective configs of a streams group. A dynamic group config overrides the broker's property.
 
 import type { GroupConfig } from '../model/group-config.ts'
 import { type MembershipConfig, membershipConfig } from '../modern/membership-config.ts'
 
 export interface StreamsConfig extends MembershipConfig {
-  /** How long a group without members waits for more of them than the first. */
+  /** How long a group that was empty waits for further members after the first has joined. */
   readonly initialRebalanceDelayMs: number
   readonly taskOffsetIntervalMs: number
   readonly acceptableRecoveryLag: number
@@ -34,7 +34,7 @@ export function streamsConfig(config: GroupConfig, groupId: string): StreamsConf
 const STANDBY_REPLICAS = 'num.standby.replicas'
 const RACK_AWARE_TAGS = 'rack.aware.assignment.tags'
 
-/** What a target depends on besides members and topics: it stands in the group's record, a change makes a new epoch. */
+/** The configs that affect the target assignment. They are stored with the group epoch, and a change bumps it. */
 export type AssignmentConfigs = ReadonlyMap<string, string>
 
 export function assignmentConfigs(config: GroupConfig, groupId: string): AssignmentConfigs {
@@ -56,11 +56,11 @@ export function standbyReplicas(configs: AssignmentConfigs): number {
   return Number(configs.get(STANDBY_REPLICAS) ?? '0')
 }
 
-/** Keys of client tags. */
+/** Returns the keys of the client tags that each member is expected to have. */
 export function rackAwareTags(configs: AssignmentConfigs): string[] {
   const tags = configs.get(RACK_AWARE_TAGS)?.trim() ?? ''
   return tags === '' ? [] : tags.split(/\s*,\s*/)
 }
 
-/** The only one there is; `streams.assignor.name` may name another one, which then counts as this. */
+/** This is the only assignor. It is also used if `streams.assignor.name` names another. */
 export const DEFAULT_ASSIGNOR = 'sticky'

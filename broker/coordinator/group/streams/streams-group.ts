@@ -1,12 +1,12 @@
-// A streams group (KIP-1071): threads of Kafka Streams processes that share the tasks of a topology. What its members
-// do is in the files of the requests.
+// A streams group (KIP-1071). Its members are threads of Kafka Streams processes, which share the tasks of a topology.
+// The handling of their requests is in the other files of this folder.
 //
 //      Empty ──▶ NotReady: topics are missing ──▶ Assigning: the group epoch is ahead of the target
 //                                                     ──▶ Reconciling: a member is behind ──▶ Stable
 //
-// Invariant: the owners hold every task that a member has or has yet to give up, with the process of the member. Not in
-// the log: `configured`, `taskOffsets`, `endpointEpoch`, `shutdownRequestedBy`, `isDelayed`. Source: StreamsGroup of
-// Apache Kafka.
+// Invariant: `owners` has every task that is assigned or pending revocation, with its member's process. The fields
+// `configured`, `taskOffsets`, `endpointEpoch`, `shutdownRequestedBy` and `isDelayed` are not in the log. Source:
+// StreamsGroup of Apache Kafka.
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { CommitPartitionCheck, CommitRequest } from '../model/commit-request.ts'
@@ -37,13 +37,13 @@ export class StreamsGroup extends ModernGroup<StreamsMember, TaskSets> implement
   failedDescriptionTopologyEpoch = -1
   readonly owners = new TaskOwners()
   configured: ConfiguredTopology | null = null
-  /** As the members last reported them, by member id. */
+  /** The task offsets that each member last reported, by member id. */
   readonly taskOffsets = new Map<string, TaskOffsets>()
-  /** Grows with every change of who serves which partitions under which endpoint. */
+  /** This epoch grows whenever an endpoint, or the partitions that it serves, change. */
   endpointEpoch = 0
   /** The member that asked to shut down the application. All members are notified until the group is empty. */
   shutdownRequestedBy: string | null = null
-  /** The first members are waited for. */
+  /** Whether the initial rebalance delay is running. */
   isDelayed = false
 
   get topology(): Topology | null {
@@ -73,7 +73,7 @@ export class StreamsGroup extends ModernGroup<StreamsMember, TaskSets> implement
     return [...(this.topology?.requiredTopics ?? [])].filter((topic) => this.isSubscribedTo(topic))
   }
 
-  /** Heartbeats look at the topics whenever the metadata has changed. */
+  /** Nothing is needed here, because a heartbeat checks the topics after every change of the metadata. */
   onTopicsChanged(): void {}
 
   protected tally(member: StreamsMember, sign: 1 | -1): void {
@@ -99,7 +99,7 @@ export class StreamsGroup extends ModernGroup<StreamsMember, TaskSets> implement
     return isKnown ? ErrorCode.NONE : ErrorCode.STALE_MEMBER_EPOCH
   }
 
-  /** A member that is behind may commit the inputs of active tasks that it has had since (KIP-1251). */
+  /** A member may commit with an older epoch the inputs of active tasks that it has owned since then (KIP-1251). */
   commitCheck({ generationId, memberId, topics }: CommitRequest): CommitPartitionCheck | null {
     const member = this.members.get(memberId)
     if (member === undefined || generationId >= member.memberEpoch) return null
@@ -128,7 +128,7 @@ export class StreamsGroup extends ModernGroup<StreamsMember, TaskSets> implement
     return ErrorCode.NONE
   }
 
-  /** In Kafka's order. */
+  /** The tombstones are in the order in which Kafka writes them. */
   tombstones(): GroupRecord[] {
     const { groupId } = this
     const memberIds = [...this.members.keys()]
@@ -140,7 +140,6 @@ export class StreamsGroup extends ModernGroup<StreamsMember, TaskSets> implement
   }
 }
 
-/** The group, if there is one and it is a streams group. */
 export function streamsGroup(machine: GroupMachine, groupId: string): StreamsGroup | undefined {
   const group = machine.groups.get(groupId)
   return group instanceof StreamsGroup ? group : undefined

@@ -1,12 +1,12 @@
-// A member of a streams group: one stream thread of one process. What it asked for (MemberMetadata) and where it stands
-// (CurrentMemberAssignment) are in the log. Never changed, only replaced. Source: StreamsGroupMember of Apache Kafka.
+// A member of a streams group is one stream thread of one process. The log has its metadata and its current assignment.
+// The object is immutable. Source: StreamsGroupMember of Apache Kafka.
 
 import { isDeepStrictEqual } from 'node:util'
 import { type ModernMember, NEW_MEMBER } from '../modern/modern-group.ts'
 import { type HeldTasks, NONE_HELD } from './tasks.ts'
 
 /**
- * Where a member stands on its way to its target:
+ * The states of a member's reconciliation with its target assignment:
  *
  *   stable ──▶ unrevoked: has tasks to give up, and says when it has ──▶ unreleased: waits for tasks that others
  *     ▲                                                               │  have yet to give up
@@ -24,7 +24,7 @@ export interface Endpoint {
 export interface StreamsMember extends ModernMember {
   readonly rebalanceTimeoutMs: number
   readonly topologyEpoch: number
-  /** Threads of one process share its state: no two of them may hold the same task. */
+  /** The threads of a process share its state on disk, so no two of them may own the same task. */
   readonly processId: string
   readonly userEndpoint: Endpoint | null
   readonly clientTags: ReadonlyMap<string, string>
@@ -53,7 +53,7 @@ export function isReconciledTo(member: StreamsMember, epoch: number): boolean {
   return member.state === MEMBER_STATE.stable && member.memberEpoch === epoch
 }
 
-/** They ask for the same. */
+/** Whether both members would have the same metadata record. */
 export function equalMetadata(a: StreamsMember, b: StreamsMember): boolean {
   return (
     a.instanceId === b.instanceId &&
@@ -65,7 +65,7 @@ export function equalMetadata(a: StreamsMember, b: StreamsMember): boolean {
   )
 }
 
-/** What a target depends on is the same. */
+/** Whether the members agree in every field whose change requires a new target assignment. */
 export function equalPlace(a: StreamsMember, b: StreamsMember): boolean {
   return (
     a.topologyEpoch === b.topologyEpoch &&

@@ -1,12 +1,12 @@
-// How far the state of tasks is, and how far it could be, as the members report it: sums over the offsets of their
-// changelogs. Not in the log. Source: MemberTaskOffsets of Apache Kafka.
+// The progress of each task's state as the members report it. An offset or an end offset is the sum over the task's
+// changelogs. The reports are kept only in memory. Source: MemberTaskOffsets of Apache Kafka.
 
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { inOrder } from './tasks.ts'
 
 type Reported = RequestOf<'StreamsGroupHeartbeat'>['taskOffsets']
 
-/** By subtopology id, by partition. */
+/** Offsets by subtopology id and partition. */
 type Offsets = ReadonlyMap<string, ReadonlyMap<number, bigint>>
 
 export interface TaskOffsets {
@@ -16,7 +16,7 @@ export interface TaskOffsets {
 
 export const NO_OFFSETS: TaskOffsets = { offsets: new Map(), endOffsets: new Map() }
 
-/** What is not reported stays; a string: what is wrong with it. */
+/** A list that is null keeps its earlier values. Returns an error message if a list is invalid. */
 export function reportOffsets(before: TaskOffsets, offsets: Reported, endOffsets: Reported): TaskOffsets | string {
   const reported = offsets === null ? before.offsets : toOffsets(offsets)
   if (typeof reported === 'string') return reported
@@ -25,7 +25,7 @@ export function reportOffsets(before: TaskOffsets, offsets: Reported, endOffsets
   return { offsets: reported, endOffsets: reportedEnds }
 }
 
-/** More than any application has tasks: what is kept in memory of a member has an end. */
+/** Limits the memory that a member's report takes. The limit is far above the task count of a real application. */
 const MAX_REPORTED = 100_000
 
 function toOffsets(reported: NonNullable<Reported>): Offsets | string {

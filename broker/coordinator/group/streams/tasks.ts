@@ -1,17 +1,17 @@
-// The tasks of streams groups. A subtopology has one task a partition of its inputs; a task has one active copy, which
-// processes, and may have standby copies, which keep its state, and warm-up copies, which build it up before they take
-// over.
+// Sets of tasks in a streams group. A subtopology has one task for each partition of its input topics. The active copy
+// of a task processes records. Standby copies replicate its state, and warm-up copies restore that state before they
+// take over.
 
-/** Partitions of a subtopology; of active tasks with the epochs at which they were got. */
+/** The partitions of one subtopology: a set, or for active tasks a map from the partition to its assignment epoch. */
 export interface TaskPartitions {
   has(partition: number): boolean
   keys(): Iterable<number>
   readonly size: number
 }
 
-/** By subtopology id. A subtopology without tasks is left out. */
+/** Partitions by subtopology id. A subtopology without tasks has no entry. */
 export type Tasks = ReadonlyMap<string, ReadonlySet<number>>
-/** By subtopology id, by partition: the epoch from when on the member's commits count (KIP-1251). */
+/** Assignment epochs by subtopology id and partition. A commit with an earlier epoch is refused (KIP-1251). */
 export type EpochTasks = ReadonlyMap<string, ReadonlyMap<number, number>>
 type AnyTasks = ReadonlyMap<string, TaskPartitions>
 
@@ -21,7 +21,7 @@ export interface TaskSets<Active extends AnyTasks = Tasks> {
   readonly warmup: Tasks
 }
 
-/** What a member has. */
+/** A member's assigned tasks, or those pending revocation. Only the active tasks have assignment epochs. */
 export type HeldTasks = TaskSets<EpochTasks>
 
 export const NO_TASKS: TaskSets = { active: new Map(), standby: new Map(), warmup: new Map() }
@@ -32,7 +32,6 @@ export interface TaskIds {
   readonly partitions: readonly number[]
 }
 
-/** Names one task. */
 export function taskKey(subtopologyId: string, partition: number): string {
   return `${subtopologyId} ${partition}`
 }
@@ -41,7 +40,7 @@ export function toTasks(ids: readonly TaskIds[]): Tasks {
   return new Map(ids.map(({ subtopologyId, partitions }) => [subtopologyId, new Set(partitions)]))
 }
 
-/** Subtopologies and partitions in order. */
+/** The result is sorted by subtopology id and partition. */
 export function toTaskIds(tasks: AnyTasks): { subtopologyId: string; partitions: number[] }[] {
   return inOrder(tasks).map(([subtopologyId, partitions]) => ({ subtopologyId, partitions: sorted(partitions) }))
 }
@@ -79,13 +78,13 @@ function isSameTasks(a: AnyTasks, b: AnyTasks): boolean {
   return isWithin(a, b)
 }
 
-/** Every task of `a` is one of `b`. */
+/** Whether `a` is a subset of `b`. */
 export function isWithin(a: AnyTasks, b: AnyTasks): boolean {
   for (const [subtopologyId, partition] of eachTask(a)) if (!hasTask(b, subtopologyId, partition)) return false
   return true
 }
 
-/** They have a task in common, in the same role. */
+/** Whether `a` and `b` have a task in common in the same role. */
 export function overlap(a: TaskSets<AnyTasks>, b: TaskSets<AnyTasks>): boolean {
   return meet(a.active, b.active) || meet(a.standby, b.standby) || meet(a.warmup, b.warmup)
 }

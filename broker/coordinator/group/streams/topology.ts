@@ -1,6 +1,5 @@
-// The topology of a streams application as its members hand it in: subtopologies, each with the topics that it reads,
-// writes through and keeps its state in. Of internal topics (repartition, changelog) it says how they are to be made.
-// Source: StreamsTopology of Apache Kafka.
+// The topology of a streams application as its members send it. Each subtopology names its source, repartition and
+// changelog topics, and says how to create the internal ones. Source: StreamsTopology of Apache Kafka.
 
 import type { StreamsGroupTopologyValue } from '../../../../protocol/messages/group-state/streams-groups.ts'
 
@@ -9,9 +8,9 @@ export type TopicInfo = Subtopology['repartitionSourceTopics'][number]
 
 export class Topology {
   readonly value: StreamsGroupTopologyValue
-  /** All that must be there before tasks are given out: sources, repartition topics, changelogs. */
+  /** The source, repartition and changelog topics. All must exist before tasks are assigned. */
   readonly requiredTopics: ReadonlySet<string>
-  /** Subtopology id by the topic that it reads. */
+  /** The id of the subtopology that reads each topic, by topic name. */
   readonly #readers = new Map<string, string>()
 
   constructor(value: StreamsGroupTopologyValue) {
@@ -28,18 +27,18 @@ export class Topology {
     return this.value.epoch
   }
 
-  /** By id, in the order of ids. */
+  /** The subtopologies are sorted by id. */
   get subtopologies(): Subtopology[] {
     return [...this.value.subtopologies].sort((a, b) => (a.subtopologyId < b.subtopologyId ? -1 : 1))
   }
 
-  /** The subtopology that reads a topic. */
+  /** Returns the id of the subtopology that reads the topic. */
   readerOf(topic: string): string | undefined {
     return this.#readers.get(topic)
   }
 
   equals(other: Topology): boolean {
-    // Numbers and text, in one order of fields: both were decoded by the same schema.
+    // JSON can compare the two, because the same schema has decoded both into numbers and strings in one field order.
     return this.epoch === other.epoch && JSON.stringify(this.subtopologies) === JSON.stringify(other.subtopologies)
   }
 }

@@ -1,10 +1,10 @@
-// Who has least and who has most among the subscribers of one topic, while partitions go from the one to the other.
+// Picks the least and the most loaded subscribers of one topic, while its partitions move between them.
 //
 //   members sorted by load     [ least loaded range ) … … … [ most loaded range ) excluded
 //                                both ranges grow towards the middle, one level of load at a time
 //
-// The loads themselves are the caller's to change, by one for each member that is handed out here.
-// Source: UniformHeterogeneousAssignmentBuilder.MemberAssignmentBalancer of Apache Kafka.
+// The caller must change a member's load by one each time that the member is returned. Source:
+// UniformHeterogeneousAssignmentBuilder.MemberAssignmentBalancer of Apache Kafka.
 
 export class Balancer {
   readonly #loads: readonly number[]
@@ -21,7 +21,7 @@ export class Balancer {
     this.#loads = loads
   }
 
-  /** How far the members' loads are apart. */
+  /** Returns the difference between the highest and the lowest load of the members. */
   begin(members: readonly number[]): number {
     const loads = this.#loads
     this.#members = [...members].sort((a, b) => loads[a]! - loads[b]! || a - b)
@@ -51,7 +51,7 @@ export class Balancer {
     return this.#members[this.#nextLeast++]!
   }
 
-  /** -1: all are excluded. */
+  /** Returns -1 if all members are excluded. */
   nextMostLoaded(): number {
     if (this.#nextMost < this.#mostStart) {
       const isUsedUp = this.#mostEnd <= this.#mostStart && this.#mostStart > 0
@@ -62,7 +62,7 @@ export class Balancer {
     return this.#nextMost < 0 ? -1 : this.#members[this.#nextMost--]!
   }
 
-  /** The one handed out last has nothing to give. */
+  /** Excludes the member that `nextMostLoaded` last returned, because it has no partition to give up. */
   excludeMostLoaded(): void {
     const index = this.#nextMost + 1
     const excluded = this.#members[index]!

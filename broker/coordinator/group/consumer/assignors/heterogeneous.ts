@@ -1,12 +1,13 @@
-// The uniform assignor where members are subscribed to different topics: everybody keeps what it still may have, what
-// is free goes to whoever has least, and then partitions move from those with most to those with least, topic by topic,
-// until a round moves nothing. Source: UniformHeterogeneousAssignmentBuilder of Apache Kafka.
+// The uniform assignor for members with different subscriptions. Each member keeps its partitions of the topics that it
+// still subscribes to, and unassigned partitions go to the least loaded members. Then partitions move from the most to
+// the least loaded members, topic by topic, until a round moves none. Source: UniformHeterogeneousAssignmentBuilder of
+// Apache Kafka.
 
 import type { Assignment } from '../../modern/assignment.ts'
 import { type AssignorInput, type Draft, draftOf, give, take } from '../../modern/assignor.ts'
 import { Balancer } from './balancer.ts'
 
-/** Balancing gets better with every round, and need not end by itself. */
+/** Each round improves the balance, but the rounds may not converge by themselves. */
 const MAX_ROUNDS = 16
 const NOBODY = -1
 
@@ -17,11 +18,11 @@ export function assignHeterogeneous(input: AssignorInput): ReadonlyMap<string, A
 class Builder {
   readonly #input: AssignorInput
   readonly #drafts: Draft[]
-  /** Partitions that a member has, by its index. */
+  /** The number of partitions of each member, by member index. */
   readonly #loads: number[]
-  /** Indexes of members by topic id, ascending. */
+  /** The indexes of each topic's subscribers in ascending order, by topic id. */
   readonly #subscribers = new Map<string, number[]>()
-  /** Index of the member that has it, by partition. */
+  /** The index of each partition's owner, by topic id and partition. */
   readonly #owners = new Map<string, number[]>()
   readonly #balancer: Balancer
 
@@ -89,7 +90,7 @@ class Builder {
     }
   }
 
-  /** How many partitions moved. */
+  /** Returns how many partitions have moved. */
   #balanceTopic(topicId: string): number {
     const owners = this.#owners.get(topicId)!
     if (this.#balancer.begin(this.#subscribers.get(topicId)!) <= 1) return 0
@@ -129,7 +130,7 @@ class Builder {
     this.#loads[to]!++
   }
 
-  /** Most partitions a subscriber first, then fewest subscribers. */
+  /** Topics with more partitions per subscriber come first, and among equals those with fewer subscribers. */
   #sorted(topicIds: Iterable<string>): string[] {
     const shareOf = (topicId: string): number => this.#owners.get(topicId)!.length / this.#countOf(topicId)
     return [...topicIds].sort(
@@ -142,7 +143,7 @@ class Builder {
   }
 }
 
-/** As Java compares them: two signed numbers, the high half first. */
+/** Compares topic ids as Java compares UUIDs: as two signed longs, with the high half first. */
 function compareIds(a: string, b: string): number {
   const [left, right] = [Buffer.from(a, 'base64url'), Buffer.from(b, 'base64url')]
   for (const half of [0, 8]) {

@@ -1,5 +1,6 @@
-// The range assignor: each topic's partitions in runs, to its members in the order of their instance ids, then of their
-// member ids. Members of the same place get the same partitions of every topic. Source: RangeAssignor of Apache Kafka.
+// The range assignor. It splits each topic's partitions into contiguous ranges, and gives them to the subscribers in
+// the order of their instance ids and then their member ids. So members with equal subscriptions get the same partition
+// numbers of topics of equal size. Source: RangeAssignor of Apache Kafka.
 
 import type { Assignment } from '../../modern/assignment.ts'
 import type { Assign, AssignedMember } from '../../modern/assignor.ts'
@@ -49,5 +50,5 @@ function byInstanceThenMember(a: AssignedMember, b: AssignedMember): number {
   return b.instanceId !== null ? 1 : compare(a.memberId, b.memberId)
 }
 
-/** By UTF-16 units, as Java compares strings. */
+/** Compares strings by UTF-16 code units, as Java does. */
 const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0)

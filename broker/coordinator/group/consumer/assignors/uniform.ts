@@ -1,6 +1,6 @@
-// The uniform assignor, which is Kafka's default: everybody gets as many partitions as the others, or one more, and
-// keeps what it has as far as that allows. Members with different subscriptions take another way (heterogeneous.ts).
-// Source: UniformAssignor, UniformHomogeneousAssignmentBuilder of Apache Kafka.
+// The uniform assignor, which is Kafka's default. The members' partition counts differ by at most one, and each member
+// keeps as many of its partitions as that allows. Groups with different subscriptions use heterogeneous.ts. Source:
+// UniformAssignor and UniformHomogeneousAssignmentBuilder of Apache Kafka.
 
 import type { Assignment } from '../../modern/assignment.ts'
 import {
@@ -47,7 +47,7 @@ function assignHomogeneous({ members, partitionCount }: AssignorInput): Readonly
   return targets
 }
 
-/** Each member's share: some get one partition more than the others. */
+/** Each member's quota. If the partitions do not divide evenly, some members get one extra partition. */
 class Quotas {
   readonly #least: number
   #extraCount: number
@@ -57,12 +57,15 @@ class Quotas {
     this.#extraCount = partitionCount % memberCount
   }
 
-  /** How many the next member may keep. */
+  /** How many partitions the next member may keep. */
   get next(): number {
     return this.#extraCount > 0 ? this.#least + 1 : this.#least
   }
 
-  /** A member that would have to be given the extra one leaves it to another, while enough of them are to come. */
+  /**
+   * Returns how many partitions the member must still get. If it does not own an extra partition already, it leaves
+   * that to a later member, as long as enough members remain.
+   */
   settle(room: number, membersLeft: number): number {
     if (this.#extraCount === 0) return room
     if (room > 0 && membersLeft > this.#extraCount) return room - 1
@@ -71,7 +74,7 @@ class Quotas {
   }
 }
 
-/** Takes away what the member may not keep; how many it may be given yet. */
+/** Removes the partitions that the member may not keep, and returns how far it is below its quota. */
 function revokeSurplus(draft: Draft, topicIds: ReadonlySet<string>, quota: number, unassigned: Partition[]): number {
   let room = quota
   for (const [topicId, partitions] of [...draft]) {
