@@ -1,7 +1,7 @@
 // A voter that catches up from a snapshot, whose rename over the former database a power failure then undoes.
 
 import assert from 'node:assert/strict'
-import { linkSync, readdirSync, renameSync } from 'node:fs'
+import { copyFileSync, linkSync, readdirSync, renameSync } from 'node:fs'
 import { Agent, request } from 'node:http'
 import { eventually } from '../../harness/until.ts'
 import { type Site, WAIT } from './site.ts'
@@ -47,6 +47,9 @@ export function lostSnapshot(site: Site) {
       assert.equal(records.length, 1)
       renameSync(inFolder('db'), inFolder(`${records[0]!.split('-')[1]}.db`))
       renameSync(former, inFolder('db'))
+      // An earlier crash has interrupted a later snapshot, from another leader, before etcd had noted it in its log.
+      const unnoted = (1_000_000).toString(16).padStart(16, '0')
+      copyFileSync(inFolder(records[0]), inFolder(`${records[0]!.split('-')[0]}-${unnoted}.snap`))
       await site.start(2, 3)
       assert.equal(await site.memberId(3), id)
       assert.equal(await version(3), expected)

@@ -18,10 +18,11 @@ export function installLostSnapshot({ disk, logger }: Pick<Host, 'disk' | 'logge
   const folder = snapshotFolder(dataPath)
   if (!disk.exists(folder)) return
   const indexes = disk.list(folder).flatMap(({ name }) => SNAPSHOT_RECORD.exec(name)?.[1] ?? [])
-  const latest = indexes.sort().at(-1)
+  // A record above the index of `db` is one that etcd installs itself, or that never reached its log.
+  const applied = storedAppliedIndex(disk, dataPath)
+  const latest = indexes.sort().findLast((index) => BigInt(`0x${index}`) <= applied)
   const received = `${folder}/${latest}.snap.db`
   if (latest === undefined || !disk.exists(received)) return
-  if (storedAppliedIndex(disk, dataPath) < BigInt(`0x${latest}`)) return
   disk.rename(received, databasePath(dataPath))
   disk.syncDirectory(folder)
   logger.info('this voter has installed a snapshot of the metadata that it had received before a power failure')
