@@ -71,6 +71,11 @@ export async function moveFromEtcd(
       votersProblem = error.message
       return null
     })
+    const theirId = access?.founding.clusterId ?? clusterId
+    if (theirId !== clusterId) {
+      const found = `the voters are those of cluster ${theirId}, but this node belongs to ${clusterId}`
+      throw new ConfigError(`${found}: check the voters' addresses`)
+    }
     const voters = access && {
       client: (await connectEtcd(node, undefined, access.endpoints)).client,
       name: config.get('milena.cluster.name'),

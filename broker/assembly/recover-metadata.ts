@@ -201,7 +201,7 @@ async function findInEtcd({ host, config }: Node, client: EtcdClient, known: Kno
   const clusterName = config.get('milena.cluster.name')
   const name = instanceId === undefined ? clusterName : instanceClusterName(clusterName, instanceId)
   const store = new LogStore(client, name)
-  const misplaced = known.states.find((state) => !mayOffer(state, store.keys))
+  const misplaced = known.states.find((state) => !mayOffer(state, client, store.keys))
   if (misplaced !== undefined) {
     const found = `the copy ${misplaced.name} is from ${misplaced.applied.etcdPrefix} in etcd`
     throw new RecoveryError(`${found}, and not from ${store.keys.prefix}: correct milena.cluster.name`)

@@ -255,7 +255,7 @@ export class EtcdJoin {
   async #tellOthers({ name }: StartStep, etcd: Etcd, seen: SeenMetadata): Promise<void> {
     const { host, config } = this.#node
     const { keys } = this.#store
-    if (!mayOffer(seen, keys)) return
+    if (!mayOffer(seen, this.#client, keys)) return
     const wasMember = wasMarked(this.#facts, etcd)
     const awaitsVoters = name === 'voters behind' || name === 'awaited etcd'
     const hasLost = wasMember && (name === 'etcd behind' || (awaitsVoters && !this.#hasOffered))

@@ -242,20 +242,74 @@ export const fromSecuredEtcd = (site: Site) => {
   }
 }
 
-export const fromLostEtcd = (site: Site) => {
+/** The cluster has a name, which its nodes' copies record and which voters cannot have. */
+function namedCluster(site: Site) {
   let etcd: RealEtcd
-  const { startOnEtcd, startWaiting } = stepsOf(site, () => ({ 'milena.etcd.endpoints': etcd.endpoints }))
+  const steps = stepsOf(site, () => ({ 'milena.etcd.endpoints': etcd.endpoints, 'milena.cluster.name': 'shop' }))
+  const start = async () => {
+    etcd = await RealEtcd.start()
+    site.cleanUps.push(() => etcd.stop())
+    await steps.startOnEtcd(1, 2, 3)
+    await site.write('before')
+    return etcd
+  }
+  return { ...steps, start }
+}
+
+export const fromLostEtcd = (site: Site) => {
+  const { start, startWaiting } = namedCluster(site)
   return {
     "without their etcd, the nodes' copies bring the metadata to the voters": async () => {
-      etcd = await RealEtcd.start()
-      site.cleanUps.push(() => etcd.stop())
-      await startOnEtcd(1, 2, 3)
-      await site.write('before')
+      const etcd = await start()
       await site.stop('SIGTERM', 1, 2, 3)
       await etcd.killAll()
       await startWaiting(1, 2, 3)
       expect(await site.command(['metadata', 'recover', site.file(2), '--yes']), /Recovered the metadata/)
       await site.ready(1, 2, 3)
+      await site.checkWhole()
+    },
+  }
+}
+
+/** Nodes 4 to 6 are the voters of another cluster, which waits for its own move. */
+export const fromEtcdChecks = (site: Site) => {
+  let etcd: RealEtcd
+  const { start, oldFile, move, startOnEtcd, startWaiting } = namedCluster(site)
+  const head = async () => (await etcd.ctl('get', '/milena/shop/head', '--print-value-only')).trim()
+  return {
+    'the voters of another cluster do not get the metadata': async () => {
+      etcd = await start()
+      await site.stop('SIGTERM', 1, 2, 3)
+      site.brokerIds = [1, 2, 3, 4, 5, 6]
+      site.voterIds = [4, 5, 6]
+      const other = stepsOf(site, () => ({ 'milena.etcd.endpoints': etcd.endpoints }))
+      await other.startOnEtcd(4)
+      await site.stop('SIGTERM', 4)
+      for (const id of [5, 6]) site.launch(id)
+      await other.startWaiting(4)
+      expect(await move(1, oldFile()), /the voters are those of cluster \S+, but this node belongs to/)
+      refuse(await head(), /:moved/)
+      await site.stop('SIGKILL', 4, 5, 6)
+      site.brokerIds = site.voterIds = [1, 2, 3]
+    },
+    'an etcd that lacks what only other nodes have seen is not sealed': async () => {
+      const earlier = await head()
+      await startOnEtcd(2, 3)
+      await site.stop('SIGTERM', 2, 3)
+      const latest = await head()
+      await etcd.ctl('put', '/milena/shop/head', earlier)
+      await startWaiting(1, 2, 3)
+      expect(await move(1, oldFile()), /lacks metadata that the nodes have seen/)
+      assert.equal(await head(), earlier)
+      await etcd.ctl('put', '/milena/shop/head', latest)
+    },
+    'two nodes serve after all have crashed at the end of the move, and the third fills a new disk': async () => {
+      expect(await move(0, oldFile()), /has moved to the voters/)
+      await Promise.all([site.stop('SIGKILL', 1, 2, 3), etcd.killAll()])
+      site.wipe(1)
+      await site.start(2, 3)
+      await site.start(1)
+      await site.write('after')
       await site.checkWhole()
     },
   }

@@ -10,7 +10,7 @@ import { balancer, changes, moves } from './changes.ts'
 import { controllerConfigs } from './controller-configs.ts'
 import { serversOf } from './dynamic-site.ts'
 import { cores, fullDisk, instances, restore } from './features.ts'
-import { fromEtcd, fromLostEtcd, fromSecuredEtcd } from './from-etcd.ts'
+import { fromEtcd, fromEtcdChecks, fromLostEtcd, fromSecuredEtcd } from './from-etcd.ts'
 import { lifeCycle } from './life-cycle.ts'
 import { lostSnapshot } from './lost-snapshot.ts'
 import { growth, recovery, rollback } from './metadata.ts'
@@ -47,6 +47,7 @@ const SUITES = {
   controllerConfigs,
   growth,
   fromEtcd,
+  fromEtcdChecks,
   fromSecuredEtcd,
   fromLostEtcd,
   recovery,

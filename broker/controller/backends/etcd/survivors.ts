@@ -70,7 +70,8 @@ export class Survivor {
   async #offer(): Promise<void> {
     const { host, config, client, store, clusterId, seen } = this.#options
     await seen.flush()
-    if (!mayOffer(seen, store.keys) || (this.#hasOffered && (await this.#copies.isOffered(config.nodeId)))) return
+    if (!mayOffer(seen, client, store.keys)) return
+    if (this.#hasOffered && (await this.#copies.isOffered(config.nodeId))) return
     if (!this.#hasOffered) await reportStale(client, store.keys, config.nodeId, clusterId)
     if (((await store.readState()).cluster?.clusterId ?? clusterId) !== clusterId) return
     await offerCopies(host, config, client)

@@ -106,9 +106,14 @@ export function instancesOnEtcd({ disk }: Host, config: BrokerConfig): Map<strin
   return new Map([...instanceLogDirs(disk, config)].filter(([, path]) => isMarked(disk, path, 'etcd')))
 }
 
-/** A copy has credentials, so a node with a mistyped milena.cluster.name must not leave it under that name. */
-export const mayOffer = ({ applied }: { readonly applied: CopyMark | null }, { prefix }: Keys): boolean =>
-  applied !== null && (applied.etcdPrefix ?? prefix) === prefix
+/**
+ * A copy has credentials, so a node with a mistyped milena.cluster.name must not leave it under that name. Voters have
+ * no such setting, and take the copies that a cluster has made under its name in a separate etcd.
+ */
+export function mayOffer({ applied }: { readonly applied: CopyMark | null }, client: EtcdClient, keys: Keys): boolean {
+  const isOfVoters = client.endpoints[0]?.voterId !== undefined
+  return applied !== null && (isOfVoters || (applied.etcdPrefix ?? keys.prefix) === keys.prefix)
+}
 
 /** Offers the copies of the node's cores and instances too, because those do not start while the node refuses to. */
 export async function offerCopies(host: Host, config: BrokerConfig, client: EtcdClient): Promise<void> {
