@@ -183,13 +183,17 @@ function failureOf(error: unknown, lineNumber: number | null, written: string): 
     const exitCode = error instanceof ProduceError ? kafkaFailure(error).exitCode : ExitCode.FAILED
     return new CommandFailure(error.message, exitCode, isUnknown ? 'The record may be stored.' : `${written}.`)
   }
+  const writtenBefore = (line: number | null) =>
+    line === 1 ? `${written}.` : `${written}. All lines before line ${line} are stored.`
   if (error instanceof ProduceError) {
-    const rest = error.mayBeStored ? 'that line and later ones may be stored' : 'not that line, and perhaps later ones'
-    const hint = `${written}: all before line ${error.tag}; ${rest}.`
+    const rest = error.mayBeStored
+      ? `Line ${error.tag} and later lines may be stored.`
+      : `Line ${error.tag} is not stored, but later lines may be.`
+    const hint = `${writtenBefore(error.tag)} ${rest}`
     return new CommandFailure(`line ${error.tag}: ${error.message}`, kafkaFailure(error).exitCode, hint)
   }
   if (error instanceof ClientError) {
-    const hint = `${written}: all before line ${lineNumber}, and no others.`
+    const hint = `${writtenBefore(lineNumber)} Nothing from line ${lineNumber} on is stored.`
     return new CommandFailure(`line ${lineNumber}: ${error.message}`, ExitCode.FAILED, hint)
   }
   const hint = `${written}${lineNumber ? `, up to line ${lineNumber}` : ''}.`

@@ -143,7 +143,10 @@ async function checkInput(cli: Cli, report: Report, producer: kafkajs.Producer):
     const lines = Array.from({ length: 300 }, (_, index) => `line ${index}`)
     const running = cli.start('produce rec-small', { input: null, exitCode: 1 })
     running.child.stdin.write(`${lines.join('\n')}\n${'x'.repeat(3000)}\nafter\n`)
-    expect((await running.ended).stderr, /line 301: .*MESSAGE_TOO_LARGE/, /Wrote 300 records/)
+    const hint = /Wrote 300 records to rec-small\. All lines before line 301 are stored\. Line 301 is not stored, but/
+    expect((await running.ended).stderr, /line 301: .*MESSAGE_TOO_LARGE/, hint)
+    const first = await cli.run('produce rec-small', { input: `${'x'.repeat(3000)}\n`, exitCode: 1 })
+    expect(first.stderr, /Wrote 0 records to rec-small\. Line 1 is not stored, but later lines may be\./)
     assert.deepEqual(await valuesOf(cli, 'rec-small'), lines)
   })
   await report.check('more than the buffer holds arrives, and a reader that leaves is no error', async () => {
