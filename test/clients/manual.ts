@@ -59,15 +59,19 @@ const PAGES = [
   'docs/guides/tiered-storage.md',
   'docs/guides/backups.md',
   'docs/reference/jobs.md',
+  'docs/reference/one-controller.md',
 ]
 
 /** A reference assumes a running node. Each of these gets one, and then the commands that it takes for granted. */
 const REFERENCES: Readonly<Record<string, () => string>> = {
+  'docs/reference/cli.md': () =>
+    'echo one | milena produce orders\nmilena profiles set other --bootstrap 127.0.0.1:9092',
   'docs/reference/delay-and-views.md': () => '',
   'docs/reference/instance-api.md': () =>
     blocksOf('docs/reference/rest.md')[0]!.text + blocksOf('docs/start/first-instance.md')[1]!.text,
   'docs/reference/logging.md': () => '',
-  'docs/reference/queues.md': () => 'milena queues create orders --group billing',
+  'docs/reference/queues.md': () =>
+    'milena queues create orders --group billing\nid=$(milena queues send orders one --ids)',
   'docs/reference/rest.md': () => '',
 }
 
