@@ -15,7 +15,7 @@ export interface Condition {
   /** What it means for clients and data. */
   readonly meaning: string
   readonly remedy: string
-  /** The page that says more, from docs/, such as `guides/etcd.md#alarms`. */
+  /** The page that says more, from docs/, such as `guides/cluster.md#faults`. */
   readonly manual?: string
   /** What a finding's `count` counts, in the singular. */
   readonly unit?: string

@@ -65,9 +65,7 @@ const conditions = {
     alerts: ['MilenaCriticalProblem', 'MilenaNoSingleController'],
     title: 'Brokers reach no controller',
     meaning: 'Partitions are still served, but nothing fails over and no topic can be changed.',
-    remedy:
-      'Check their network. If no broker reaches a controller, start its node, or a majority of the voters ' +
-      "or of a separate etcd's members.",
+    remedy: 'Check their network. If no broker reaches a controller, start its node, or a majority of the voters.',
     manual: 'guides/cluster.md#faults',
     hasPlainDetail: true,
     service: () => SERVICES.controller,
