@@ -1,5 +1,5 @@
 // What is stored since release 0.6. This checkout must serve what the releases have stored. Release 0.5 must serve it
-// too, and keep it for the next upgrade, as docs/guides/upgrade.md promises under "Going back to 0.5".
+// too, and keep it for the next upgrade, as "Going back to 0.5" in docs/guides/upgrade-older.md promises.
 
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
