@@ -70,8 +70,9 @@ const REFERENCES: Readonly<Record<string, () => string>> = {
   'docs/reference/instance-api.md': () =>
     blocksOf('docs/reference/rest.md')[0]!.text + blocksOf('docs/start/first-instance.md')[1]!.text,
   'docs/reference/logging.md': () => '',
-  'docs/reference/queues.md': () =>
-    'milena queues create orders --group billing\nid=$(milena queues send orders one --ids)',
+  'docs/reference/queues.md': () => `milena queues create orders --group billing
+id=$(milena queues send orders one --ids)
+milena queues receive orders --wait 30s --fail --delay 1h`,
   'docs/reference/rest.md': () => '',
 }
 
