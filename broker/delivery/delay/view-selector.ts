@@ -38,7 +38,8 @@ export class ViewSelector implements Selector {
   /** The source has its own retention. */
   trim(): void {}
 
-  convert(record: SourceRecord): RecordInput {
-    return record
+  /** The view has offsets of its own. */
+  convert({ key, value, timestamp, encodedHeaders }: SourceRecord): RecordInput {
+    return { key, value, timestamp, encodedHeaders }
   }
 }
