@@ -13,7 +13,7 @@ export interface Outgoing {
   /** Messages with different scopes are never duplicates of each other. */
   readonly deduplicationScope?: string | undefined
   /** Identifies a message without a de-duplication id, so that its sender can repeat the whole request. */
-  readonly request?: { readonly id: string; readonly place: number } | undefined
+  readonly request?: { readonly id: string; readonly place: number; readonly checksum: number } | undefined
   /** The bytes that count towards the size limits; by default, `payloadSize`. */
   readonly size?: number | undefined
 }

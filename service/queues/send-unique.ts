@@ -35,7 +35,7 @@ export async function sendUnique(
     const kept = headers.filter((header) => header.key !== ID_HEADER)
     if (deduplicationId !== undefined) kept.push(textHeader(DEDUPLICATION_ID_HEADER, deduplicationId))
     const parts = [projectId, deduplicationId ?? request?.id ?? newUuid(services.host.random), deduplicationScope ?? '']
-    if (deduplicationId === undefined && request !== undefined) parts.push(`place ${request.place}`)
+    if (deduplicationId === undefined && request !== undefined) parts.push(`place ${request.place} ${request.checksum}`)
     if (queue.purgeCount !== undefined) parts.push(`purge ${queue.purgeCount}`)
     // Here the key chooses the partition, so only messages with one key can be compared.
     if (isKafkaMode(queue.mode) && key !== null) parts.push(Buffer.from(key).toString('base64'))

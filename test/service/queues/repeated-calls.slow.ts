@@ -79,6 +79,25 @@ await t.test('a request id', async (t) => {
     t.strictSame(await drain(cluster, group), ['a'])
   })
 
+  await t.test('other messages under the same request id are stored', async (t) => {
+    const { queue, group } = await cluster.createQueue({})
+    for (const sent of [['a', 'b'], ['b'], ['c']]) {
+      await send(queue, { request_id: 'r', messages: sent.map((body) => ({ body })) })
+    }
+    t.strictSame(await drain(cluster, group), ['a', 'b', 'b', 'c'])
+  })
+
+  await t.test('a repeat is refused if a shorter window has forgotten its first attempt', async (t) => {
+    const { queue, group } = await cluster.createQueue({ deduplication_window: 1 })
+    const request = { request_id: 'r', messages: [{ body: 'a' }] }
+    await send(queue, request)
+    await cluster.nodes.simulation.run(2000)
+    await cluster.ok('PATCH', queue, { deduplication_window: 300 })
+    const late = await cluster.call('POST', `${queue}/messages`, { ...request, request_age: 2500 })
+    t.strictSame(failure(late), [409, 10540001])
+    t.strictSame(await drain(cluster, group), ['a'])
+  })
+
   await t.test('a repeat after the window is refused', async (t) => {
     const { queue, group } = await cluster.createQueue({ deduplication_window: 1 })
     const request = { request_id: 'r', messages: [{ body: 'a' }] }

@@ -2,6 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import type { JsonSource } from '../../../../client/records/json-source.ts'
+import { crc32c } from '../../../../protocol/records/crc32c.ts'
 import { MAX_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
 import { invalid } from '../../../errors.ts'
 import { ApiFailure, commonErrors, DMS_ERROR } from '../../../http/failure.ts'
@@ -96,9 +97,13 @@ export const sendRoute = (context: QueueContext): Route =>
       // With a request id, the partition's leader chooses the ids.
       const ids = body.messages.map(() => (body.request_id ? null : newMessageId(context.services.host)))
       const outcomes = await send(context, caller, params.queue_id, (queue) => {
-        checkRequestAge(queue, body.request_age ?? 0)
+        checkRequestAge(queue, body.request_age ?? 0, context.services.host.clock.now())
         const sources = source.member('messages')!.items()
-        const requestAt = (place: number) => (body.request_id ? { id: body.request_id, place } : undefined)
+        // The checksum keeps a message from being dropped as the repeat of another, if a request id is used again.
+        const requestAt = (place: number) =>
+          body.request_id
+            ? { id: body.request_id, place, checksum: crc32c(Buffer.from(sources[place]!.text)) }
+            : undefined
         return body.messages.map((message, at) => toOutgoing(message, sources[at]!, ids[at]!, requestAt(at)))
       })
       if (outcomes.every(({ failure }) => failure !== null)) throw outcomes[0]!.failure
@@ -114,8 +119,9 @@ export const sendRoute = (context: QueueContext): Route =>
   })
 
 /** After the window, the leader would not recognize the repeat, and would store its messages again. */
-function checkRequestAge(queue: Queue, ageMs: number): void {
-  if (ageMs < settingsOf(queue).deduplicationWindowMs) return
+function checkRequestAge(queue: Queue, ageMs: number, nowMs: number): void {
+  const isForgotten = ageMs > 0 && nowMs - ageMs <= (queue.idsExpiredUntilMs ?? 0)
+  if (ageMs < settingsOf(queue).deduplicationWindowMs && !isForgotten) return
   const message = "The messages may be stored already, and the queue's deduplication_window is too short to tell."
   throw new ApiFailure(409, DMS_ERROR.invalidField, message)
 }
