@@ -4,7 +4,7 @@ import { keepDigits, tryJson } from '../../../protocol/json.ts'
 import { cronMistake, DEFAULT_TIME_ZONE, timeZoneMistake } from '../../queues/schedules/due-times.ts'
 import { ADDED_ATTRIBUTES } from '../../queues/schedules/message.ts'
 import type { ShownQueue } from '../dms/queues/queues.ts'
-import type { WholeSchedule } from '../dms/queues/schedules.ts'
+import type { ShownSchedule, WholeSchedule } from '../dms/queues/schedules.ts'
 import type { Path } from './mistakes.ts'
 import { type Difference, difference, type Plan, type RestApi, statusOf, type Target } from './plan.ts'
 import type { DeclaredSchedule, Resources } from './schema.ts'
@@ -38,6 +38,17 @@ export async function planSchedules(plan: Plan, target: Target, { schedules = []
       await rest.call('PUT', url(), wanted)
     }
     plan.changes.push({ path, action: found ? 'update' : 'create', type: 'schedule', name, differences, make })
+  }
+  // Applying a file deletes nothing, so a schedule that is renamed or moved would otherwise run twice unnoticed.
+  if (!plan.changes.some(({ type, action }) => type === 'schedule' && action === 'create')) return
+  const declared = new Set(schedules.map(({ queue, name }) => `${queue}/${name}`))
+  for (const queue of new Set([...schedules.map((one) => one.queue), ...queues.map((one) => one.name)])) {
+    if (!ids.has(queue)) continue
+    const listed = await rest.call<{ schedules: ShownSchedule[] }>('GET', `${queuesPath}/${ids.get(queue)}/schedules`)
+    for (const { name, status } of listed.schedules) {
+      if (status !== 'active' || declared.has(`${queue}/${name}`)) continue
+      plan.notes.push(`the schedule ${queue}/${name} keeps sending; if a new one replaces it, delete it`)
+    }
   }
 }
 

@@ -46,6 +46,17 @@ await t.test('a declared schedule sends, is in backups, and is set again only if
   t.notMatch(nodes.log(1), '1234567890123')
 })
 
+await t.test('a schedule that is renamed or moved in the file is reported, because it keeps sending', async (t) => {
+  const nodes = new Nodes()
+  await start(nodes, FILE)
+  t.notMatch(nodes.log(1), 'keeps sending')
+  await start(nodes, FILE.replace('name: tick', 'name: tock'))
+  t.match(nodes.log(1), 'the schedule jobs/tick keeps sending')
+  t.notMatch(nodes.log(1), 'the schedule jobs/tock keeps sending')
+  await start(nodes, FILE.replace('queue: jobs', 'queue: other').replace('queues:', 'queues:\n  - name: other'))
+  t.match(nodes.log(1), 'the schedule jobs/tock keeps sending')
+})
+
 await t.test('mistakes are reported with their lines', async (t) => {
   const wrong = FILE.replace('queue: jobs', 'queue: job').replace('* * * * * *', '0 0 30 2 *')
   await t.rejects(start(new Nodes(), wrong), /yaml:6: there is no queue job; .*yaml:7: .*never due/)
