@@ -198,6 +198,17 @@ await t.test('workers of SQS and Kafka see a pause as an empty queue, and get no
   t.notMatch((await cluster.metrics()).join(), CANCELLATIONS_ID)
 })
 
+await t.test('the list of queues names the paused groups to those who may see groups', async (t) => {
+  const { id, queue, groups } = await cluster.createQueue({}, [{ name: 'a' }, { name: 'b' }])
+  const listed = async () => (await cluster.ok('GET', '/queues')).queues.find((one) => one.id === id).paused_groups
+  t.equal(await listed(), undefined)
+  await cluster.ok('POST', `${groups[1]}/pause`)
+  t.strictSame(await listed(), ['b'])
+  const policies = [{ effect: 'Deny', users: ['admin'], actions: ['DMS:GetGroups'] }]
+  await cluster.ok('PUT', `${queue}/policies`, { policies })
+  t.equal(await listed(), undefined)
+})
+
 await t.test("a move task takes a paused group's messages", async (t) => {
   const [source, target] = [await cluster.createQueue({}), await cluster.createQueue({})]
   await cancel(source.queue, (await send(source.queue, { body: 1 }, { body: 2 })).slice(1))
