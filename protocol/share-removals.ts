@@ -18,6 +18,12 @@ export interface RemovedRange extends OffsetRange {
   readonly cause: RemovalCause
 }
 
+/** The group's `count`th reset has made it deliver the records from `offset` on again. */
+interface Reset {
+  readonly offset: number
+  readonly count: number
+}
+
 export interface Removals {
   /** Grows with each change by a leader, so that the coordinator can ignore a write that was overtaken. */
   readonly revision: number
@@ -32,6 +38,8 @@ export interface Removals {
   readonly knownOffset: number
   /** Ascending. */
   readonly ranges: readonly RemovedRange[]
+  /** The last resets that no later one has covered, ascending. Release 0.7 does not record them. */
+  readonly resets: readonly Reset[]
 }
 
 /** The next leader that loads the state exempts what has expired by then. */
@@ -40,6 +48,7 @@ export const UNDECIDED = -1
 export const RECENT_MS = 72 * 3_600_000
 /** Every write of the state has them all. */
 const MAX_RANGES = 32
+const MAX_RESETS = 8
 const TAG = 10_002
 const VERSION = 0
 
@@ -51,6 +60,7 @@ export const NO_REMOVALS: Removals = {
   exemptOffset: 0,
   knownOffset: 0,
   ranges: [],
+  resets: [],
 }
 
 export const recentlyExpired = ({ recentCount, lastExpiredAtMs }: Removals, nowMs: number): number =>
@@ -68,6 +78,20 @@ export function withRanges(removals: Removals, added: readonly OffsetRange[], ca
   const forgottenEnd = (ranges.at(-MAX_RANGES - 1)?.lastOffset ?? -1) + 1
   return { ...removals, knownOffset: Math.max(removals.knownOffset, forgottenEnd), ranges: ranges.slice(-MAX_RANGES) }
 }
+
+export const resetCountOf = (removals: Removals | undefined): number => removals?.resets.at(-1)?.count ?? 0
+
+export function withReset(removals: Removals, offset: number): Removals {
+  const resets = [
+    ...removals.resets.filter((one) => one.offset < offset),
+    { offset, count: resetCountOf(removals) + 1 },
+  ]
+  return { ...removals, resets: resets.slice(-MAX_RESETS) }
+}
+
+/** Whether a reset after the first `count` ones has brought the record back. */
+export const isResetSince = ({ resets }: Removals, offset: number, count: number): boolean =>
+  resets.some((reset) => reset.offset <= offset && reset.count > count)
 
 /** Without what it says of the offsets from `endOffset` on. The counts stay. */
 export function cutRemovals(removals: Removals, endOffset: number): Removals {
@@ -93,6 +117,7 @@ const RemovalsValue = header('RemovalsValue', versions(VERSION, VERSION, { flexi
   exemptOffset: float64(),
   knownOffset: float64(),
   ranges: array({ firstOffset: float64(), lastOffset: float64(), cause: int8() }),
+  resets: array({ offset: float64(), count: float64() }, { tag: 0 }),
 })
 
 /** Most writes repeat the value of the last one. */
@@ -102,7 +127,7 @@ export function encodeRemovals(removals: Removals): Uint8Array {
   let bytes = encoded.get(removals)
   if (bytes === undefined) {
     const ranges = removals.ranges.map((range) => ({ ...range, cause: CAUSES.indexOf(range.cause) }))
-    bytes = RemovalsValue.encodeBytes({ ...removals, version: VERSION, ranges }, VERSION)
+    bytes = RemovalsValue.encodeBytes({ ...removals, version: VERSION, ranges, resets: [...removals.resets] }, VERSION)
     encoded.set(removals, bytes)
   }
   return bytes

@@ -19,6 +19,8 @@ export const ONLY_GROUP_HEADER = 'dms.only.group'
 export const CAUSE_HEADER = 'dms.cause'
 /** On a dead letter: the timestamp of its original. */
 export const TIMESTAMP_HEADER = '__dlq.errors.timestamp'
+/** On a dead letter: how often its group had been reset (protocol/share-removals.ts). */
+export const RESETS_HEADER = '__dlq.errors.resets'
 /** On a dead letter whose original was deleted or unreadable, with the value `true`. */
 export const CONTENT_LOST_HEADER = '__dlq.errors.content.lost'
 /** On a message that has passed a dead letter queue: when it entered its first queue, in epoch milliseconds. */

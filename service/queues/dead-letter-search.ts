@@ -21,13 +21,14 @@ export async function findDeadLetters(
   topic: string,
   messages: readonly Position[],
   sinceMs: number,
+  isWanted = (_letter: ConsumedRecord) => true,
 ) {
   const isOf = ({ partition, offset }: Position, origin: ReturnType<typeof originOf>) =>
     origin.partition === partition && origin.message_offset === offset
   const present = (letter: ConsumedRecord) => letter
   const accepts = (letter: ConsumedRecord) => {
     const origin = originOf(letter)
-    return messages.some((message) => isOf(message, origin))
+    return messages.some((message) => isOf(message, origin)) && isWanted(letter)
   }
   const since = Math.max(0, Math.floor(sinceMs) - MAX_CLOCK_SKEW_MS)
   const request = { order: 'oldest', from_time: since, limit: messages.length } as const

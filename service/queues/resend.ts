@@ -70,9 +70,9 @@ export async function resend(
       if (records === null) return { resent, complete: true, tooLarge: [...tooLarge] }
       const earlyMs = startMs + (resent * 1000) / rate - clock.monotonic()
       if (earlyMs > 0) await sleep(timers, Math.ceil(earlyMs))
-      const refused = await move(context, target, letters, records)
+      const { movedCount, refused } = await move(context, target, letters, records)
       for (const offset of refused) tooLarge.add(offset)
-      resent += records.length - refused.length
+      resent += movedCount
     }
   } catch (error) {
     throw withProgress(error, `Resent before that: ${resent}.`)
@@ -194,13 +194,17 @@ function chosenLetters({ services }: QueueContext, letters: Subscription, offset
   }
 }
 
-/** Resolves to the offsets of the letters that are too large for the queue, which are unlocked again. */
+/** `refused` has the offsets of the letters that are too large for the queue, which are unlocked again. */
 async function move(context: QueueContext, target: GrantedGroup, from: Subscription, records: readonly LockedRecord[]) {
   const destinationOf = (): Destination => {
     target.caller.confirm()
     return { queue: target.queue, groupId: target.group.id }
   }
-  const tooLarge = await transfer(context, { from, destinationOf }, records)
+  let movedCount = 0
+  const onMoved = (count: number): void => {
+    movedCount += count
+  }
+  const tooLarge = await transfer(context, { from, destinationOf, onMoved }, records)
   await context.services.sessionless.giveBack(from, tooLarge)
-  return tooLarge.map(({ offset }) => offset)
+  return { movedCount, refused: tooLarge.map(({ offset }) => offset) }
 }

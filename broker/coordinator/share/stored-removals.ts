@@ -7,6 +7,7 @@ import {
   UNDECIDED,
   unknownBelow,
   withRanges,
+  withReset,
 } from '../../../protocol/share-removals.ts'
 import { openRanges, type ShareState } from './share-state.ts'
 
@@ -14,7 +15,8 @@ import { openRanges, type ShareState } from './share-state.ts'
 export function afterReset(state: ShareState | undefined, startOffset: number, exemptOffset: number): Removals {
   const before = state ?? { startOffset: 0, batches: [] }
   const removals = state?.removals ?? unknownBelow(NO_REMOVALS, before.startOffset)
-  const kept = cutRemovals(removals, Math.max(0, startOffset))
+  const offset = Math.max(0, startOffset)
+  const kept = cutRemovals(state === undefined ? removals : withReset(removals, offset), offset)
   return { ...withRanges(kept, openRanges(before, startOffset), 'reset'), exemptOffset }
 }
 

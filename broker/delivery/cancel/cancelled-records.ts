@@ -17,6 +17,8 @@ import type { SnapshotRoom } from '../share/snapshot-room.ts'
 
 /** Per partition, among the records that its log still has. */
 export const MAX_CANCELLED = 250_000
+/** So many offsets stay after the log has deleted their records, because a dead letter can outlive its original. */
+const MAX_OUTLIVING = 10_000
 /** A coordinator on another broker refuses more than 20,000 batches. */
 const MAX_WRITE_OFFSETS = 5000
 /** The stored count has 32 bits, and then begins again. */
@@ -101,7 +103,7 @@ export class CancelledRecords {
   add(offsets: readonly number[]): void {
     if (!this.#isLoaded) throw new Error(`assertion: ${offsets} are cancelled before the load`)
     if (offsets.length === 0) return
-    this.#offsets.splice(0, this.#indexFrom(this.#partition.log.earliestOffset))
+    this.#offsets.splice(0, Math.max(0, this.#indexFrom(this.#partition.log.earliestOffset) - MAX_OUTLIVING))
     for (const offset of offsets) {
       this.#offsets.splice(this.#indexFrom(offset), 0, offset)
       this.#unsaved.push(offset)
@@ -148,7 +150,7 @@ export class CancelledRecords {
       if (!partition.isLeader || partition.isClosed || partition.leaderEpoch !== leaderEpoch) return false
       const offsets = this.#unsaved.slice(0, MAX_WRITE_OFFSETS).sort((a, b) => a - b)
       const deliveryCompleteCount = (this.#savedCount + offsets.length) % COUNT_MODULUS
-      const startOffset = Math.max(this.#startOffset, partition.log.earliestOffset)
+      const startOffset = Math.max(this.#startOffset, Math.min(this.#offsets[0]!, partition.log.earliestOffset))
       const write = { stateEpoch: 0, leaderEpoch, startOffset, deliveryCompleteCount, batches: batchesOf(offsets) }
       snapshotRoom.reserve(this.#offsets.length)
       const { errorCode } = await persister.write(this.#key, write)

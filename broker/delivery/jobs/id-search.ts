@@ -3,6 +3,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
+import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { lastPassing } from '../../../protocol/binary-search.ts'
 import type { VisitedRecord } from '../../../protocol/records/log-record.ts'
 import type { RecordReader } from '../../../protocol/records/varint.ts'
@@ -14,6 +15,8 @@ import { readDerivedId, readStoredId } from './message-id.ts'
 const BLOCK_OFFSETS = 1024
 /** For the whole broker: 32 MiB of hashes. */
 const MAX_BLOCKS = 8192
+/** The blocks of one partition that are read at a time. Each read holds a buffer, and searches come by the hundred. */
+const MAX_READS = 2
 /** A search that is repeated after this time goes on with the blocks that it has kept. */
 export const SEARCH_LIMIT_MS = 10_000
 
@@ -32,6 +35,7 @@ export class IdSearch {
   readonly #host: Host
   /** The sorted hashes of complete blocks, in the order in which the blocks were read. */
   readonly #blocks = new Map<string, Uint32Array>()
+  readonly #reads = new WeakMap<Partition, Semaphore>()
 
   constructor(host: Host) {
     this.#host = host
@@ -46,13 +50,9 @@ export class IdSearch {
     const first = Math.max(range.from, log.earliestOffset)
     const rangeEnd = Math.min(range.end, committedOffset)
     if (first >= rangeEnd) return true
-    for (let base = first - (first % BLOCK_OFFSETS); base < rangeEnd; base += BLOCK_OFFSETS) {
-      if (budget.isOver) await budget.next()
-      const key = `${topicId}:${index}:${leaderEpoch}:${base}`
-      const known = this.#blocks.get(key)
-      const [from, end] = [Math.max(base, range.from), Math.min(base + BLOCK_OFFSETS, rangeEnd)]
-      if (known !== undefined && !wanted.some((hash) => includes(known, hash))) continue
-      if (range.isWanted?.(from, end) === false) continue
+    const reads = this.#reads.get(partition) ?? new Semaphore(MAX_READS)
+    this.#reads.set(partition, reads)
+    const readBlock = async (key: string, from: number, end: number): Promise<boolean> => {
       const hashes: number[] = []
       for (let next = from; Math.max(next, log.earliestOffset) < end; ) {
         if (this.#host.clock.monotonic() >= endMs) return false
@@ -68,9 +68,24 @@ export class IdSearch {
         })
         if (budget.isOver) await budget.next()
       }
-      if (known === undefined && end - from === BLOCK_OFFSETS) this.#keep(key, hashes)
+      if (!this.#blocks.has(key) && end - from === BLOCK_OFFSETS) this.#keep(key, hashes)
+      return true
+    }
+    for (let base = first - (first % BLOCK_OFFSETS); base < rangeEnd; base += BLOCK_OFFSETS) {
+      if (budget.isOver) await budget.next()
+      const key = `${topicId}:${index}:${leaderEpoch}:${base}`
+      const [from, end] = [Math.max(base, range.from), Math.min(base + BLOCK_OFFSETS, rangeEnd)]
+      if (!this.#mayHave(key, wanted) || range.isWanted?.(from, end) === false) continue
+      // While this search waits, another may read the block.
+      const isInTime = await reads.run(() => !this.#mayHave(key, wanted) || readBlock(key, from, end))
+      if (!isInTime) return false
     }
     return true
+  }
+
+  #mayHave(key: string, wanted: Uint32Array): boolean {
+    const known = this.#blocks.get(key)
+    return known === undefined || wanted.some((hash) => includes(known, hash))
   }
 
   #keep(key: string, hashes: readonly number[]): void {

@@ -21,6 +21,7 @@ import {
   CAUSE_HEADER,
   CONTENT_LOST_HEADER,
   DEAD_LETTER_HEADERS,
+  RESETS_HEADER,
   TIMESTAMP_HEADER,
 } from '../../../protocol/records/queue-headers.ts'
 import type { LogConfig } from '../../../storage/log/log-config.ts'
@@ -40,6 +41,7 @@ export interface DeadLetter extends OffsetRange {
   readonly ending: Ending
   /** As the consumer gave it. May be empty. */
   readonly failureReason: string
+  readonly resetCount: number
 }
 
 /** What is configured, read at each attempt. */
@@ -47,7 +49,7 @@ export interface DeadLetterSettings {
   /** The group's dead letter topic. */
   readonly topic: string
   readonly copiesRecords: boolean
-  /** A queue group's letters also say their cause and the time of the original. */
+  /** A queue group's letters also say their cause, the time of the original and the number of the group's resets. */
   readonly isQueue: boolean
   /** The prefix that the cluster requires of dead letter topics. */
   readonly prefix: string
@@ -283,6 +285,7 @@ function recordOf(
   const headers = headersOf(letter, offset)
   if (isLost) headers.push({ key: CONTENT_LOST_HEADER, value: encoder.encode('true') })
   if (isQueue) headers.push({ key: CAUSE_HEADER, value: encoder.encode(letter.ending) })
+  if (isQueue) headers.push({ key: RESETS_HEADER, value: encoder.encode(`${letter.resetCount}`) })
   if (isQueue && source) headers.push({ key: TIMESTAMP_HEADER, value: encoder.encode(`${source.timestamp}`) })
   const copied = source ? (source.encodedHeaders ?? encodeHeaders(source.headers)) : null
   const encodedHeaders = copied && editHeaders(copied, DEAD_LETTER_HEADERS, headers)

@@ -13,6 +13,7 @@ import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { OffsetRange } from '../../../protocol/offset-ranges.ts'
 import { NO_TOKEN, type StateBatch } from '../../../protocol/share-record-state.ts'
+import { resetCountOf } from '../../../protocol/share-removals.ts'
 import { owningGroup } from '../../../protocol/subscribers.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { type CopyResult, copyResult } from '../copy/calls.ts'
@@ -40,7 +41,7 @@ export interface OutboxParts {
   readonly host: { readonly clock: Clock; readonly timers: Timers }
   readonly share: Owner
   readonly records: InFlightRecords
-  readonly tracker: Pick<RemovalTracker, 'note'>
+  readonly tracker: Pick<RemovalTracker, 'note' | 'removals'>
   readonly copySender: CopySender
   readonly deadLetters: DeadLetters
   /** Resolves to an error code once the batches are durable. */
@@ -107,7 +108,7 @@ export class Outbox {
 
   /** None while one is in doubt, because the others would overtake it. */
   #letters(): DeadLetter[] {
-    const { share, records } = this.#parts
+    const { share, records, tracker } = this.#parts
     if (this.#isFenced || [...this.#inDoubt].some(({ isMoving }) => !isMoving)) return []
     const runs = [...records.leaving].filter(
       (run) => !run.isPending && !run.isMoving && run.last >= records.startOffset,
@@ -122,6 +123,7 @@ export class Outbox {
         deliveryCount,
         ending,
         failureReason: reason,
+        resetCount: resetCountOf(tracker.removals),
         reason: messageOf(ending, deliveryCount < share.settings.maxDeliveryCount),
       }))
   }

@@ -3,7 +3,8 @@
 
 import { ClientError } from '../../../client/errors.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
-import { decodeRemovals, type RemovalCause } from '../../../protocol/share-removals.ts'
+import { RESETS_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { decodeRemovals, isResetSince, type RemovalCause } from '../../../protocol/share-removals.ts'
 import { ServiceError } from '../../errors.ts'
 import type { QueueGroup } from '../access.ts'
 import { cancelledTest } from '../cancel.ts'
@@ -11,6 +12,8 @@ import type { QueueContext } from '../context.ts'
 import { findDeadLetters } from '../dead-letter-search.ts'
 import { deadLettersOf } from '../delivery.ts'
 import { CANCELLED, type JobState, type JobStatus, letterStatus, openStatus, unknownStatus } from '../jobs/states.ts'
+import { headerText } from '../message-format.ts'
+import { deadLetterRetentionMs } from '../reconcile/resources.ts'
 import { settingsOf } from '../settings.ts'
 import { deliveryOf, groupState, isOpen, runAt, shareState, skipReason } from './delivery-state.ts'
 import { holderNames } from './locks.ts'
@@ -57,7 +60,7 @@ export type Letters = { readonly letter: ConsumedRecord | undefined; readonly is
 interface Evidence {
   /** With `isFresh`, the result must not be older than this call. */
   isCancelled(isFresh: boolean): Promise<boolean>
-  findLetter(): Promise<Letters>
+  findLetter(isWanted: (letter: ConsumedRecord) => boolean): Promise<Letters>
 }
 
 /** The record's status under the names of fates. `maySeeLetters`: the caller may read the group's dead letters. */
@@ -67,11 +70,12 @@ export async function fateOf(
   record: ConsumedRecord,
   maySeeLetters: boolean,
 ) {
-  const findLetter = async (): Promise<Letters> => {
+  const findLetter: Evidence['findLetter'] = async (isWanted) => {
     if (!maySeeLetters) return null
     const position = { partition: record.partition, offset: Number(record.offset) }
     const topic = deadLettersOf(context, target).groupId
-    const { letters, isComplete } = await findDeadLetters(context, topic, [position], Number(record.timestamp))
+    const sinceMs = Number(record.timestamp)
+    const { letters, isComplete } = await findDeadLetters(context, topic, [position], sinceMs, isWanted)
     return { letter: letters[0], isComplete }
   }
   const isCancelled = async () => (await cancelledTest(context, target.queue))(record)
@@ -115,19 +119,25 @@ export async function statusOfRecord(
   const removals = decodeRemovals(deliveries.removals)
   const removed = removals?.ranges.find(({ firstOffset, lastOffset }) => firstOffset <= offset && offset <= lastOffset)
   if (removed !== undefined) return REMOVED[removed.cause]
+  const ageMs = context.services.host.clock.now() - Number(record.timestamp)
+  const unrecorded = unknownStatus('The group is done with it, but has no record of how it has ended.')
   if (state !== 'acknowledged' && group.deadLetters !== null) {
-    const found = await findLetter()
+    // A letter from before a reset says nothing of the deliveries since. One of release 0.7 has no count of resets.
+    const isOfLastRun = ({ headers }: ConsumedRecord) =>
+      !removals || !isResetSince(removals, offset, Number(headerText(headers, RESETS_HEADER) ?? Infinity))
+    const found = await findLetter(isOfLastRun)
     if (found === null) return unknownStatus("You may not search the group's dead letters for it.")
     if (found.letter !== undefined) return await statusOfLetter(context, target, found.letter)
     if (!found.isComplete) return unknownStatus('There are too many dead letters to search them all for it.')
+    // Logs are deleted in segments, so a dead letter can go before its original.
+    if (ageMs >= deadLetterRetentionMs(queue)) return unrecorded
   }
   if (group.isBroadcast) return unknownStatus('Each subscriber of a broadcast group has a position of its own.')
-  const unrecorded = unknownStatus('The group is done with it, but has no record of how it has ended.')
   if (removals !== undefined) {
     return offset < removals.knownOffset ? unrecorded : { state: 'done', detail: 'A worker has acknowledged it.' }
   }
   // An ordinary consumer group and a leader on release 0.5 keep no removals.
-  const mayHaveExpired = context.services.host.clock.now() - Number(record.timestamp) >= settingsOf(queue).retentionMs
+  const mayHaveExpired = ageMs >= settingsOf(queue).retentionMs
   return mayHaveExpired ? unrecorded : { state: 'done', detail: 'Acknowledged, unless a reset has skipped it.' }
 }
 

@@ -1,5 +1,5 @@
 // A job's state in each group, by its id. A redrive or a move task appends a copy with the same id, so the search goes
-// on to the end of the queue if the first record has left a group in one of these ways.
+// on to the end of the queue if the first record may have left a group in one of these ways.
 
 import { MAX_CLOCK_SKEW_MS, timeOfId } from '../../../broker/api/service-port.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
@@ -22,6 +22,8 @@ const CUT_SHORT = 'The search for the job was cut short. A repeated request sear
 interface InGroup {
   readonly status: JobStatus
   readonly record: ConsumedRecord | undefined
+  /** The job has been a dead letter, and a reset has brought it back. */
+  readonly isReplayed?: boolean
 }
 
 /** Resolves to a record of the job, and to its state in each group that the caller may see. Throws ServiceError. */
@@ -36,7 +38,7 @@ export async function describeJob(context: QueueContext, caller: ProjectCaller, 
   const inGroups = () => Promise.all(groups.map((group) => inGroup(lookup, { queue, group }, located)))
   let found = await inGroups()
   const first = located.records[0]?.record
-  if (first !== undefined && timeOfId(id) !== null && found.some(({ status }) => mayHaveCopy(status))) {
+  if (first !== undefined && timeOfId(id) !== null && found.some(mayHaveCopy)) {
     const all = await search(lookup, topicOf(queue), Number(first.timestamp) - MAX_CLOCK_SKEW_MS)
     const hasMore = all.records.length > located.records.length
     located = { ...located, ...(hasMore && all), isComplete: all.isComplete }
@@ -53,16 +55,24 @@ export async function describeJob(context: QueueContext, caller: ProjectCaller, 
 
 const isOpen = ({ state }: JobStatus): boolean => OPEN_STATES.includes(state)
 
-const mayHaveCopy = ({ state, deadletter_offset }: JobStatus): boolean =>
-  state === 'skipped' || state === 'unknown' || (state === 'dead' && deadletter_offset === undefined)
+/** A cancellation spares a copy that a worker holds. */
+const mayHaveCopy = ({ status: { state, deadletter_offset }, isReplayed = false }: InGroup): boolean =>
+  isReplayed ||
+  ['skipped', 'unknown', 'cancelled'].includes(state) ||
+  (state === 'dead' && deadletter_offset === undefined)
 
 async function inGroup(lookup: Lookup, target: QueueGroup, { records, delayed }: Located): Promise<InGroup> {
   const { context } = lookup
   const statuses: JobStatus[] = []
+  let isReplayed = false
   for (const { record, isCancelled: wasCancelled } of records) {
     if (skipReason(target.group, record) === 'other group') continue
     const isCancelled = async (isFresh: boolean) => wasCancelled || (isFresh && (await isCancelledNow(lookup, record)))
-    const findLetter = () => letterOf(lookup, target, record)
+    const findLetter = async (isWanted: (letter: ConsumedRecord) => boolean): Promise<Letters> => {
+      const found = await lettersOf(lookup, target, record)
+      isReplayed ||= found?.letters.every(isWanted) === false
+      return found && { letter: found.letters.findLast(isWanted), isComplete: found.isComplete }
+    }
     const status = await statusOfRecord(context, target, record, { isCancelled, findLetter })
     // A copy can be cancelled while a worker holds the original, and that worker may then finish the job.
     if (status !== CANCELLED || statuses.at(-1)?.state !== 'done') statuses.push(status)
@@ -71,21 +81,23 @@ async function inGroup(lookup: Lookup, target: QueueGroup, { records, delayed }:
   else if (delayed) statuses.push({ state: 'delayed', detail: 'Not due yet.', attempts: 0, next_at: delayed.dueAtMs })
   const open = OPEN_STATES.flatMap((state) => statuses.filter((status) => status.state === state))
   const status = open[0] ?? statuses.at(-1)
-  return status === undefined ? await withoutRecord(lookup, target) : { status, record: undefined }
+  return status === undefined ? await withoutRecord(lookup, target) : { status, record: undefined, isReplayed }
 }
 
-async function letterOf(lookup: Lookup, target: QueueGroup, original: ConsumedRecord): Promise<Letters> {
+async function lettersOf(lookup: Lookup, target: QueueGroup, original: ConsumedRecord) {
   const found = await searchLetters(lookup, target, Number(original.timestamp))
-  const letter = found?.records.findLast(({ record }) => {
-    const { partition, message_offset: offset } = originOf(record)
+  const isOfOriginal = (letter: ConsumedRecord) => {
+    const { partition, message_offset: offset } = originOf(letter)
     return partition === original.partition && offset === Number(original.offset)
-  })
-  return found && { letter: letter?.record, isComplete: found.isComplete }
+  }
+  return (
+    found && { letters: found.records.map(({ record }) => record).filter(isOfOriginal), isComplete: found.isComplete }
+  )
 }
 
-/** A dead letter is kept for longer than its original. */
+/** A dead letter is kept for longer than its original. The time in the id may be wrong, so all are searched. */
 async function withoutRecord(lookup: Lookup, target: QueueGroup): Promise<InGroup> {
-  const found = await searchLetters(lookup, target, timeOfId(lookup.id) ?? 0)
+  const found = await searchLetters(lookup, target, 0)
   if (found?.isComplete === false) return { status: unknownStatus(CUT_SHORT), record: undefined }
   const record = found?.records.at(-1)?.record
   if (record === undefined) return { status: unknownStatus("The queue no longer has the group's message."), record }

@@ -3,10 +3,10 @@
 
 import { BROKER, timeOfId } from '../../../broker/api/service-port.ts'
 import { inletName } from '../../../broker/metadata/derived-topics.ts'
+import { readChunks } from '../../../client/records/reader.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { ProjectCaller } from '../../caller.ts'
-import { scan } from '../../messages/scan.ts'
 import { type QueueContext, topicImage } from '../context.ts'
 import { isKafkaMode, type Queue, topicOf } from '../definition.ts'
 import { kafkaFailure } from '../errors.ts'
@@ -19,6 +19,8 @@ const WINDOWS = [
   [2000, 10_000],
   [60_000, Infinity],
 ] as const
+/** For each offset that is read. A response has at least one batch nevertheless. */
+const READ_SIZE = 2048
 
 export interface Lookup {
   readonly context: QueueContext
@@ -107,7 +109,10 @@ export async function isCancelledNow({ context, id }: Lookup, record: ConsumedRe
   return records.some(({ isCancelled }) => isCancelled)
 }
 
-/** The first records from `first` to `last` that the log still has: all of them, unless they are large. */
+/**
+ * The first records from `first` to `last` that the log still has: all of them, unless they are large. The leader has
+ * named these offsets, so they are read even behind an open transaction.
+ */
 export async function readRecords(
   context: QueueContext,
   topic: string,
@@ -115,7 +120,10 @@ export async function readRecords(
   first: number,
   last: number,
 ) {
-  const request = { partition, from_offset: `${first}`, to_offset: `${last}`, limit: last - first + 1 }
-  const options = { present: (record: ConsumedRecord) => record }
-  return (await scan(context.localClient.as(BROKER), topic, { ...request, order: 'oldest' }, options)).messages
+  const ranges = [{ partition, offset: BigInt(first), endOffset: BigInt(last + 1) }]
+  const options = { isolation: 'read_uncommitted', maxBytes: (last - first + 1) * READ_SIZE } as const
+  for await (const { records } of readChunks(context.localClient.as(BROKER), topic, ranges, options)) {
+    if (records.length > 0) return records
+  }
+  return []
 }

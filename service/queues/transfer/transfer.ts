@@ -97,7 +97,9 @@ async function withoutCancelled(node: QueueNode, how: Transfer, records: readonl
   const tests = new Map<string, Awaited<ReturnType<typeof cancelledTest>>>()
   const cancelled: LockedRecord[] = []
   for (const record of records) {
-    const { queue } = how.destinationOf(record)
+    const { queue: known } = how.destinationOf(record)
+    // A resend keeps the definition with which it began, and the first cancellation may have come since.
+    const queue = node.store.get(known.id) ?? known
     if (!queue.hasCancellations || sourceOf(record)?.queueId !== queue.id) continue
     if (!tests.has(queue.id)) tests.set(queue.id, await cancelledTest(node, queue))
     const { partition, message_offset: offset } = originOf(record)

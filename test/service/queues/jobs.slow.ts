@@ -2,62 +2,17 @@
 
 import t from 'tap'
 import { timeOfId } from '../../../broker/delivery/jobs/message-id.ts'
-import { buildBatch } from '../../../protocol/records/builder.ts'
 import { SqsClient } from '../api/sqs/sqs-client.ts'
+import { HOUR_MS, jobClient, jobPath, LETTERS, SHORT } from './job-client.ts'
 import { bodies, failure, QueueCluster } from './queue-cluster.ts'
 
-const LETTERS = { redrive_policy: 'enable', max_consume_count: 3 }
 const KINDS = { standard: {}, fair: { fair: true }, FIFO: { queue_mode: 'FIFO' } }
-const SHORT = { retention_seconds: 60, deduplication_window: 1 }
-const HOUR_MS = 3_600_000
 
 const cluster = await QueueCluster.start(1, { 'milena.audit.enable': 'true', 'milena.queues.max.per.project': '50' })
 const { nodes } = cluster
-const wait = (ms: number) => nodes.simulation.run(ms)
+const { wait, receive, status, states, reset, redrive, send, cancel, answer, drain, restart, produce } =
+  jobClient(cluster)
 const nowMs = () => nodes.node(1).wallClockMs()
-const receive = (group: string, count = 10) => cluster.receive(group, `time_wait=1&max_msgs=${count}`)
-const jobPath = (queue: string, id: string) => `${queue}/jobs/${encodeURIComponent(id)}`
-const status = async (queue: string, id: string) => (await cluster.ok('GET', jobPath(queue, id))).groups[0]
-const states = async (queue: string, id: string) =>
-  (await cluster.ok('GET', jobPath(queue, id))).groups.map(({ state }) => state)
-const reset = (group: string) => cluster.ok('POST', `${group}/reset-message-offset`, { position: 'begin' })
-const redrive = (group: string) => cluster.ok('POST', `${group}/deadletters/resend`, {})
-
-async function send(queue: string, ...messages: object[]): Promise<string[]> {
-  return (await cluster.ok('POST', `${queue}/messages`, { messages, return_id: true })).messages.map(({ id }) => id)
-}
-
-async function cancel(queue: string, ...ids: string[]): Promise<string[]> {
-  return (await cluster.ok('POST', `${queue}/messages/cancel`, { ids })).messages.map(({ result }) => result)
-}
-
-async function answer(group: string, { handler }, status: string, more = {}) {
-  await cluster.ok('POST', `${group}/ack`, { message: [{ handler, status, ...more }] })
-  await wait(500)
-}
-
-async function drain(group: string): Promise<unknown[]> {
-  const all: unknown[] = []
-  for (let got = await receive(group); got.length > 0 && all.length < 100; got = await receive(group)) {
-    all.push(...bodies(got))
-    await cluster.ack(group, got)
-  }
-  return all.sort()
-}
-
-async function restart(): Promise<void> {
-  await cluster.startNode(1)
-  await wait(5000)
-}
-
-/** Appends records as a Kafka producer does. Each is given by its headers. */
-async function produce(topic: string, ...records: Record<string, string>[]): Promise<void> {
-  const headersOf = (given) => Object.entries(given).map(([key, value]) => ({ key, value: Buffer.from(value) }))
-  const all = records.map((given) => ({ key: null, value: Buffer.from('1'), headers: headersOf(given) }))
-  const partition = nodes.services(1).replicas.partition(topic, 0)
-  t.equal(partition.appendAsLeader(buildBatch({ timestamp: 1, records: all }), 'client').errorCode, 0)
-  await wait(100)
-}
 
 /** Makes the node look as if it ran release 0.7. */
 async function asEarlierRelease<Result>(work: () => Promise<Result>): Promise<Result> {
@@ -227,6 +182,22 @@ await t.test('a search that is cut short says so', async (t) => {
   jobs.find = async () => ({ errorCode: 0, isComplete: false, records: [] })
   t.match(await cluster.call('GET', jobPath(queue, 'none')), { status: 503, text: /cut short/ })
   delete jobs.find
+})
+
+await t.test('concurrent searches of one partition share their reads', async (t) => {
+  const readsOf = async (count: number) => {
+    const { queue, topic } = await cluster.createQueue(KINDS.FIFO)
+    for (let batch = 0; batch < 10; batch++) await produce(topic, ...Array(1024).fill({}))
+    await restart()
+    const { log } = nodes.services(1).replicas.partition(topic, 0)
+    const reads = t.capture(log, 'read', log.read)
+    const calls = Array.from({ length: count }, (_, at) => cluster.begin('GET', jobPath(queue, `unknown-${at}`)))
+    const statuses = (await cluster.complete(Promise.all(calls))).map(({ status }) => status)
+    t.strictSame(statuses, Array(count).fill(404))
+    return reads().length
+  }
+  const [alone, together] = [await readsOf(1), await readsOf(100)]
+  t.ok(alone >= 10 && together <= 3 * alone, `${together} reads for 100 searches, and ${alone} for one`)
 })
 
 await t.test('a job that is cancelled during its look-up is not shown as done', async (t) => {

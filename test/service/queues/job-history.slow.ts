@@ -1,0 +1,120 @@
+// The state and the cancellation of a job that has several records, or whose records have expired at different times.
+
+import t from 'tap'
+import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { openTransaction } from '../../harness/open-transaction.ts'
+import { HOUR_MS, jobClient, jobPath, LETTERS, SHORT } from './job-client.ts'
+import { QueueCluster } from './queue-cluster.ts'
+
+const cluster = await QueueCluster.start(1, { 'transaction.state.log.num.partitions': '1' })
+const { nodes } = cluster
+const { wait, receive, status, states, reset, redrive, send, cancel, answer, drain, restart, produce } =
+  jobClient(cluster)
+const FIFO = { queue_mode: 'FIFO' }
+/** By then the log has deleted a message with the short retention. */
+const DELETED_MS = 900_000
+
+async function rejectAll(group: string): Promise<void> {
+  for (const job of await receive(group)) await answer(group, job, 'reject')
+}
+
+await t.test('a dead job that a reset brings back has the state of its last run', async (t) => {
+  const { queue, group } = await cluster.createQueue({ ...LETTERS, partition_count: 1 })
+  const ids = await send(queue, { body: 0 }, { body: 1 }, { body: 2 })
+  const all = async () => [await status(queue, ids[0]), await status(queue, ids[1]), await status(queue, ids[2])]
+  await rejectAll(group)
+  await cluster.ok('POST', `${group}/reset-message-offset`, { message_offset: 1, partition: 0 })
+  const [succeeding, failing] = await receive(group)
+  await answer(group, succeeding, 'success')
+  await answer(group, failing, 'reject', { reason: 'again' })
+  const expected = [{ state: 'dead' }, { state: 'done' }, { state: 'dead', last_error: 'again' }]
+  t.has(await all(), expected)
+  await reset(group, 'end')
+  await restart()
+  t.has(await all(), expected)
+  const { groups } = await cluster.ok('GET', `${queue}/messages/0/1/fate`)
+  t.equal(groups[0].state, 'acknowledged')
+  await reset(group)
+  await drain(group)
+  t.has(await all(), Array(3).fill({ state: 'done' }))
+})
+
+await t.test('a job is not shown as cancelled while a worker holds its copy', async (t) => {
+  const { queue, group } = await cluster.createQueue({ ...LETTERS, partition_count: 1 })
+  const [id] = await send(queue, { body: 1 })
+  await rejectAll(group)
+  await redrive(group)
+  await reset(group)
+  const [original] = await receive(group)
+  await answer(group, original, 'release')
+  t.strictSame([await cancel(queue, id), await states(queue, id)], [['too_late'], ['running']])
+})
+
+await t.test('a job is not shown as done after a reset while its copy waits', async (t) => {
+  const { queue, group } = await cluster.createQueue({ ...LETTERS, partition_count: 1 })
+  const [id] = await send(queue, { body: 1 })
+  await rejectAll(group)
+  await redrive(group)
+  await reset(group)
+  await cluster.ack(group, await receive(group, 1))
+  t.strictSame(await states(queue, id), ['waiting'])
+})
+
+await t.test("a queue's first cancellation holds for a redrive that has already begun", async (t) => {
+  const { queue, group } = await cluster.createQueue({ ...LETTERS, ...FIFO })
+  const ids = await send(queue, ...[0, 1, 2, 3, 4].map((body) => ({ body })))
+  await rejectAll(group)
+  await reset(group)
+  const resending = cluster.begin('POST', `${group}/deadletters/resend`, { rate: 1 })
+  await wait(500)
+  t.strictSame(await cancel(queue, ids[4]), ['cancelled'])
+  t.strictSame((await cluster.complete(resending)).body, { resent: 4, complete: true })
+  t.strictSame(await drain(group), [0, 0, 1, 1, 2, 2, 3, 3])
+})
+
+await t.test('a cancellation holds for a dead letter that outlives its message', async (t) => {
+  const { queue, group } = await cluster.createQueue({ ...LETTERS, ...SHORT, ...FIFO })
+  const [id] = await send(queue, { body: 1 }, { body: 2 })
+  await rejectAll(group)
+  await reset(group)
+  t.strictSame(await cancel(queue, id), ['cancelled'])
+  await drain(group)
+  await wait(DELETED_MS)
+  t.strictSame(await cancel(queue, ...(await send(queue, { body: 3 }))), ['cancelled'])
+  await restart()
+  await redrive(group)
+  t.strictSame(await drain(group), [2])
+})
+
+await t.test('a dead letter that outlives its message is found although its id has a wrong time', async (t) => {
+  const { queue, group, topic } = await cluster.createQueue({ ...LETTERS, ...SHORT })
+  const id = 'ffffffff-ffff-7fff-8fff-ffffffffffff'
+  await produce(topic, { 'dms.id': id })
+  await rejectAll(group)
+  await wait(DELETED_MS)
+  t.has(await cluster.call('GET', jobPath(queue, id)), { status: 200, body: { groups: [{ state: 'dead' }] } })
+})
+
+await t.test('a job behind an open transaction is found', async (t) => {
+  const { queue, group, topic } = await cluster.createQueue(FIFO)
+  const end = await cluster.complete(openTransaction(nodes.localClient(1).as(BROKER), 'writer', topic, 1))
+  const [id] = await send(queue, { body: 1 })
+  t.has(await cluster.call('GET', jobPath(queue, id)), { status: 200, body: { groups: [{ state: 'waiting' }] } })
+  await cluster.complete(end(false))
+  t.strictSame([await drain(group), await states(queue, id)], [[1], ['done']])
+})
+
+await t.test('a dead job is not shown as done once its dead letter has expired', async (t) => {
+  const { queue, group } = await cluster.createQueue({ ...LETTERS, ...FIFO })
+  const [id] = await send(queue, { body: 'dead' })
+  await rejectAll(group)
+  // This message keeps the first one's segment for five more hours.
+  nodes.node(1).clockSkewMs += 5 * HOUR_MS
+  await cluster.logIn()
+  const [later] = await send(queue, { body: 'later' })
+  await drain(group)
+  nodes.node(1).clockSkewMs += 68 * HOUR_MS
+  await wait(DELETED_MS)
+  await cluster.logIn()
+  t.strictSame([await states(queue, id), await states(queue, later)], [['unknown'], ['done']])
+})
