@@ -28,6 +28,8 @@ async function fillLog(site: Site, id: number): Promise<void> {
 export function lostSnapshot(site: Site) {
   const inFolder = (name = '') => site.path(3, 'milena-quorum', 'etcd', 'member', 'snap', name)
   const version = async (id: number) => (await site.etcd(id, 'kv/range', { key: KEY })).kvs?.[0].version
+  const duplicate = site.path(3, 'milena-quorum', 'duplicate.db')
+  let received = ''
   const former = site.path(3, 'milena-quorum', 'former.db')
   return {
     'a voter that was away for long catches up from a snapshot': async () => {
@@ -45,7 +47,9 @@ export function lostSnapshot(site: Site) {
       await site.stop('SIGKILL', 1, 2, 3)
       const records = readdirSync(inFolder()).filter((name) => name.endsWith('.snap'))
       assert.equal(records.length, 1)
-      renameSync(inFolder('db'), inFolder(`${records[0]!.split('-')[1]}.db`))
+      received = inFolder(`${records[0]!.split('-')[1]}.db`)
+      copyFileSync(inFolder('db'), duplicate)
+      renameSync(inFolder('db'), received)
       renameSync(former, inFolder('db'))
       // An earlier crash has interrupted a later snapshot, from another leader, before etcd had noted it in its log.
       const unnoted = (1_000_000).toString(16).padStart(16, '0')
@@ -53,7 +57,16 @@ export function lostSnapshot(site: Site) {
       await site.start(2, 3)
       assert.equal(await site.memberId(3), id)
       assert.equal(await version(3), expected)
+    },
+    'a snapshot that has arrived twice replaces a good database, and the log brings back the rest': async () => {
+      await site.etcd(3, 'kv/put', { key: KEY })
+      const [id, expected] = [await site.memberId(3), await version(3)]
+      await site.stop('SIGTERM', 2, 3)
+      renameSync(duplicate, received)
+      await site.start(1, 3)
       await site.nodes.get(3)!.printed(/has installed a snapshot/, WAIT.limitMs)
+      assert.equal(await site.memberId(3), id)
+      assert.equal(await version(3), expected)
     },
   }
 }
