@@ -2,7 +2,7 @@
 
 import { isInternalTopic } from '../../protocol/internal-topics.ts'
 import { type PartRule, type SchemaRule, STRATEGIES, type Strategy } from '../../protocol/records/schema-rule.ts'
-import { isQueueGroup, isQueueTopic, VIEW_SOURCE } from '../metadata/derived-topics.ts'
+import { isQueueTopic, VIEW_SOURCE } from '../metadata/derived-topics.ts'
 import { boolean, string } from './config-row.ts'
 
 export const PARTS = ['key', 'value'] as const
@@ -57,8 +57,7 @@ export function strategyOf(text: string | null | undefined): Strategy | undefine
 
 /** The broker itself writes to these topics, and could do nothing about a refusal. */
 export function isExempt(topic: string, own: Own, registryTopic: string): boolean {
-  const isOfQueue = isQueueTopic(topic) || isQueueGroup(topic)
-  return isInternalTopic(topic) || isOfQueue || topic === registryTopic || own.has(VIEW_SOURCE)
+  return isInternalTopic(topic) || isQueueTopic(topic) || topic === registryTopic || own.has(VIEW_SOURCE)
 }
 
 /** null for a topic without validation. A stored strategy that is unknown gives way to the default. */

@@ -162,24 +162,19 @@ class CheckOfBatch implements BatchCheck {
     if (known !== undefined) return known
     const prefix = strategy === 'TopicRecordNameStrategy' ? `${topic}-` : ''
     const versions = typeof id === 'number' ? state.withId(id) : state.withHash(id)
+    let schema: Version | undefined
+    let target: string | undefined
     for (const version of versions) {
-      const schema = state.schemaOf(version.id, version.context)!
-      // Readers get `schema` for the id, which is another one if a second registry has issued the id again.
-      if (version.deleted || schema.digest !== version.digest) continue
-      const hasPath = isByRecord && schema.schemaType === 'PROTOBUF'
-      let subject = subjectOf(topic, part)
-      if (isByRecord) {
-        const names = this.#checks.recordNames.get(schema)
-        if (names === undefined) {
-          this.#unnamed ??= new Map()
-          getOrCreate(this.#unnamed, id, () => new Set<Version>()).add(schema)
-        }
-        const name = names?.get(hasPath ? path : '')
-        if (name === undefined) continue
-        subject = prefix + name
+      if (version.deleted) continue
+      // Thousands of subjects may share an id, and finding its schema takes a pass over them.
+      if (schema?.id !== version.id || schema.context !== version.context) {
+        schema = state.schemaOf(version.id, version.context)!
+        const name = isByRecord ? this.#recordName(id, schema, path) : subjectOf(topic, part)
+        target = name === undefined ? undefined : targetOf(state, prefix + name)
       }
-      if (version.subject !== targetOf(state, subject)) continue
-      passed.set(hasPath ? `${id} ${path}` : id, schema)
+      // Readers get `schema` for the id, which is another one if a second registry has issued the id again.
+      if (version.subject !== target || version.digest !== schema.digest) continue
+      passed.set(isByRecord && schema.schemaType === 'PROTOBUF' ? `${id} ${path}` : id, schema)
       return schema
     }
     if (this.#unnamed?.has(id)) return null
@@ -191,6 +186,15 @@ class CheckOfBatch implements BatchCheck {
       'wrong_subject',
       `${names}, which is not in the subject ${subject} (${strategy}), or is deleted`,
     )
+  }
+
+  /** undefined if the record has no name, or if the schema's names are not known yet. */
+  #recordName(id: SchemaId, schema: Version, path: string): string | undefined {
+    const names = this.#checks.recordNames.get(schema)
+    if (names !== undefined) return names.get(schema.schemaType === 'PROTOBUF' ? path : '')
+    this.#unnamed ??= new Map()
+    getOrCreate(this.#unnamed, id, () => new Set<Version>()).add(schema)
+    return undefined
   }
 
   #refuse(reason: SchemaReason, text: string): string {

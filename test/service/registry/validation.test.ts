@@ -7,10 +7,11 @@ import { loadForwarders } from '../../../broker/delivery/delay/delay.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CODECS } from '../../../protocol/records/layout.ts'
 import { DELAY_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { RegistryState } from '../../../service/registry/state.ts'
 import { Nodes, setConfig } from '../../harness/nodes.ts'
 import * as transactions from '../../harness/transactional-client.ts'
 import { message, messageSet, OLD_CODECS } from '../../protocol/records/old-messages.ts'
-import { REGISTRY, RegistryClient, record } from './client.ts'
+import { foreignBatch, foreignVersion, REGISTRY, RegistryClient, record } from './client.ts'
 import { batch, CONTENT, framed, IDS, indexesOf, text } from './validated.ts'
 
 await loadConverter()
@@ -184,6 +185,23 @@ t.test("a delayed record is checked at the inlet, by its topic's subject and pre
   t.equal((await client.fetch('later', 0)).read.length, 1)
   t.equal(await setConfig(client, 'later', 'milena.value.content.validation', null), NONE)
   t.equal(await codeOf('later.delayed', delayed(text('plain'))), NONE)
+})
+
+t.test('a topic whose name ends like that of a queue group is validated', async (t) => {
+  const topic = 'catalog-550e8400-e29b-41d4-a716-446655440000'
+  await client.createTopic(topic, 1, IDS)
+  t.equal(await codeOf(topic, text('plain')), INVALID_RECORD)
+})
+
+t.test('the schema of an id is looked up once, however many subjects share it or have deleted it', async (t) => {
+  const shared = (subject: string, deleted: boolean) => foreignVersion(subject, 1, 5000, { ...record('S'), deleted })
+  const others = Array.from({ length: 2000 }, (_, index) => shared(`old-${index}-value`, index % 2 === 0))
+  await client.produce('_schemas', foreignBatch(...others, shared('shared-value', false)))
+  await client.createTopic('shared', 1, IDS)
+  t.equal(await codeOf('shared', framed(5000)), NONE)
+  const lookUps = t.capture(RegistryState.prototype, 'schemaOf', RegistryState.prototype.schemaOf)
+  t.equal(await codeOf('shared', framed(5000)), NONE)
+  t.equal(lookUps().length, 1)
 })
 
 t.test('the configs are refused where they cannot work, and are listed only where they are set', async (t) => {
