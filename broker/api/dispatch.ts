@@ -32,6 +32,10 @@ import type { ControlServices, Services } from './services.ts'
 
 /** Responses are encoded back to back into buffers of this size. A buffer is freed when its last response is sent. */
 const RESPONSE_MEMORY_SIZE = 16 * 1024
+/** How often a paused connection asks whether it may go on. */
+const PAUSE_MS = 5
+/** A paused connection holds the requests that it has read, so pauses end when this share of the memory is used. */
+const MAX_PAUSED_SHARE = 0.75
 
 interface Route<Parts> extends CountedApi {
   readonly row: HandlerRow<Parts>
@@ -42,7 +46,9 @@ interface Route<Parts> extends CountedApi {
   readonly work: { readonly small: Work; readonly large: Work }
 }
 
-export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'shares'>>> implements RequestDispatcher {
+export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'shares' | 'requestMemory'>>>
+  implements RequestDispatcher
+{
   readonly #services: Parts
   readonly #logger: Logger
   readonly #routes: (Route<Parts> | undefined)[] = []
@@ -81,7 +87,14 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
   }
 
   pauseMs(peer: Peer): number {
-    return this.#services.quotas.cpuPauseMs(peer.listener)
+    const { quotas, requestMemory } = this.#services
+    const session = this.#sessions.get(peer.connectionId)
+    if (session?.isPaused) {
+      const hasRoom = requestMemory !== undefined && requestMemory.used < requestMemory.limit * MAX_PAUSED_SHARE
+      if (session.inFlight > 0 && hasRoom) return PAUSE_MS
+      session.isPaused = false
+    }
+    return quotas.cpuPauseMs(peer.listener)
   }
 
   respondEarly(peer: Peer): boolean {
@@ -210,6 +223,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
         onDisconnect: null,
         longPoll: null,
         inFlight: 0,
+        isPaused: false,
         isFollower: false,
         isClosed: false,
       }

@@ -58,6 +58,8 @@ export interface ConnectionSession {
   longPoll: LongPoll | null
   /** Requests without a response. On a closed connection they may never get one. */
   inFlight: number
+  /** The next request waits until `inFlight` is 0. */
+  isPaused: boolean
   /** A Fetch of this connection has been accepted as that of another node. */
   isFollower: boolean
   isClosed: boolean
@@ -161,6 +163,10 @@ export class ServedCall implements RequestContext {
 
   get refusedPartitions(): RefusedPartitions {
     return this.#session.refusedPartitions
+  }
+
+  pauseConnection(): void {
+    this.#session.isPaused = true
   }
 
   onDisconnect(run: () => void, longPoll?: LongPoll): void {

@@ -4,7 +4,6 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Host } from '../../host/host.ts'
 import type { Loggers, NamedLogger } from '../../host/logging/loggers.ts'
 import type { ApiName } from '../../protocol/apis.ts'
-import type { UnwrittenMemory } from '../../storage/durability/commit/write-coalescer.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { VoterEntry } from '../config/controllers.ts'
 import type { ElectedBackend } from '../controller/backends/backend.ts'
@@ -42,6 +41,7 @@ import type { MirrorsOnDemand } from '../mirror/on-demand.ts'
 import type { ClientList } from '../network/clients/client-list.ts'
 import type { LimitedState, StateLimit } from '../network/clients/state-limit.ts'
 import type { ListenerAddress } from '../network/listeners.ts'
+import type { MemoryBudget } from '../network/memory-budget.ts'
 import type { ClusterClock } from '../network/peers/clock/cluster-clock.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
 import type { PulledCalls } from '../network/peers/pulled-calls.ts'
@@ -125,7 +125,7 @@ export interface Services extends ControlServices {
   readonly responseMemory: FetchMemory
   readonly oldFormats: OldFormats
   /** The budget for requests. Producers are not read from while it is exhausted. */
-  readonly requestMemory: UnwrittenMemory
+  readonly requestMemory: MemoryBudget
   readonly transactions: TransactionCoordinator
   readonly verifier: TransactionVerifier
   readonly producerIds: ProducerIds

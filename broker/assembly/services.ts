@@ -48,7 +48,7 @@ export function createServices(
   const { requests: requestMemory, responses: consumerMemory } = node.budgets
   const queueStorage = new StorageQuota({ host: hostOf('service'), nodeId, config, metadata, replicas, catalog, calls })
   shutdownHooks.push(() => queueStorage.stop())
-  const schemaValidation = new SchemaValidation(new SchemaRefusals(host.clock, metadata), requestMemory.limit)
+  const schemaValidation = new SchemaValidation(new SchemaRefusals(host.clock, metadata))
   const validations = new ValidationQueue(host, requestMemory, schemaValidation)
   const producing = { replicas, router, leadership, verifier, requestMemory, validations, queueStorage }
   const shares = createSharePartitions({

@@ -92,6 +92,9 @@ export abstract class Produce extends DelayedProduce {
   /** Is told of each batch that schema validation has refused. */
   protected onSchemaRefusal(_topic: string, _reason: SchemaReason): void {}
 
+  /** A batch waits in a long backlog, so the sender's next requests should wait until this one is done. */
+  protected onCrowded(): void {}
+
   /** Called instead of `onDone` when a step that ran in a later turn has thrown. */
   protected abstract onBug(): void
 
@@ -172,13 +175,20 @@ export abstract class Produce extends DelayedProduce {
       await this.#pauseOf(partition)
       return converted
     }
-    this.postpone(produced)
-    this.#context.validations.acceptConverted(partition, messages, convert, (acceptance) => {
-      this.resume(produced, () => {
-        if (acceptance instanceof Uint8Array && !this.#admit(partition, acceptance, produced)) return
-        this.#append(partition, acceptance, 'validated-client', null, produced)
-      })
+    const append = (acceptance: Acceptance): void => {
+      if (acceptance instanceof Uint8Array && !this.#admit(partition, acceptance, produced)) return
+      this.#append(partition, acceptance, 'validated-client', null, produced)
+    }
+    const acceptance = this.#context.validations.acceptConverted(partition, messages, convert, (later) => {
+      this.resume(produced, () => append(later))
     })
+    if (acceptance === null) this.#awaitValidation(partition, produced)
+    else append(acceptance)
+  }
+
+  #awaitValidation(partition: Partition, produced: ProducedPartition): void {
+    this.postpone(produced)
+    if (this.#context.validations.isCrowded(partition)) this.onCrowded()
   }
 
   #validateAndAppend(
@@ -206,7 +216,7 @@ export abstract class Produce extends DelayedProduce {
       // The request has timed out, so the producer's later batches must wait for this one to be sent again.
       if (!isAwaited) partition.log.producers.refused(batch)
     })
-    if (acceptance === null) this.postpone(produced)
+    if (acceptance === null) this.#awaitValidation(partition, produced)
     else append(acceptance, this.#transactionError(partition))
   }
 

@@ -2,7 +2,8 @@
 
 import type { Clock } from '../../../host/host.ts'
 import { getOrCreate } from '../../../host/memory/maps.ts'
-import type { AppendResult } from '../../../storage/log/append-result.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { type AppendResult, appendError } from '../../../storage/log/append-result.ts'
 import type { Acceptance } from '../../../storage/log/append-validator.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { ClientIdentity } from '../../network/clients/client.ts'
@@ -23,6 +24,12 @@ export interface SchemaRefusal extends AppendResult {
 }
 
 export const isSchemaRefusal = (acceptance: Acceptance): acceptance is SchemaRefusal => 'schemaReason' in acceptance
+
+/** Every client retries after this error, and knows that nothing was stored. */
+export const uncheckedError = (why: string): SchemaRefusal => ({
+  ...appendError(ErrorCode.NOT_ENOUGH_REPLICAS, `the schemas of the batch cannot be checked now: ${why}`),
+  schemaReason: 'unavailable',
+})
 
 /** The batch was not judged, and its producer sends it again. */
 export const isUnchecked = (acceptance: Acceptance): boolean =>

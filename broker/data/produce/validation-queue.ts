@@ -8,7 +8,8 @@
 // Small batches are validated at once, unless their request has already used up its turn: then in slices. A batch for
 // an encrypted topic also waits here while the topic's keys are loaded, and so does one for a paused partition.
 //
-// Every batch for a topic with schema validation passes here, whichever way it has come.
+// Every batch for a topic with schema validation passes here, whichever way it has come. Only a batch that finds
+// its topic's backlog full (schema-backlog.ts) gets its result out of order, and is not appended.
 
 import type { Host } from '../../../host/host.ts'
 import { release, retain } from '../../../host/memory/slab.ts'
@@ -16,13 +17,14 @@ import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
-import type { UnwrittenMemory } from '../../../storage/durability/commit/write-coalescer.ts'
 import { appendError } from '../../../storage/log/append-result.ts'
 import { type Acceptance, acceptIfSmall, acceptInPool, acceptProduced } from '../../../storage/log/append-validator.ts'
 import type { LogConfig } from '../../../storage/log/log-config.ts'
 import { whenKeysLoaded } from '../../../storage/log-cipher.ts'
+import type { MemoryBudget } from '../../network/memory-budget.ts'
 import type { Partition } from '../../replication/partition.ts'
-import { isUnchecked } from './schema-refusals.ts'
+import { SchemaBacklog } from './schema-backlog.ts'
+import { uncheckedError } from './schema-refusals.ts'
 import type { SchemaValidation } from './schema-validation.ts'
 
 type Append = (acceptance: Acceptance) => void
@@ -32,18 +34,20 @@ const MAX_IN_POOL = 4
 
 export class ValidationQueue {
   readonly #host: Host
-  readonly #memory: UnwrittenMemory
+  readonly #memory: MemoryBudget
   readonly #schemas: SchemaValidation
+  readonly #backlog: SchemaBacklog
   /** The last pending append of each partition that has any. It never rejects. */
   readonly #last = new Map<Partition, Promise<void>>()
   readonly #poolJobs = new Semaphore(MAX_IN_POOL)
   readonly #sliceJobs = new Semaphore(1)
   readonly #slices: TimeBudget
 
-  constructor(host: Host, memory: UnwrittenMemory, schemas: SchemaValidation) {
+  constructor(host: Host, memory: MemoryBudget, schemas: SchemaValidation) {
     this.#host = host
     this.#memory = memory
     this.#schemas = schemas
+    this.#backlog = new SchemaBacklog(memory.limit)
     this.#slices = new TimeBudget(host, 'bulk', 'batch validation')
   }
 
@@ -52,6 +56,12 @@ export class ValidationQueue {
     const { config, cipher } = partition.log
     if (config.compressionType !== 'producer' || config.schemaRule !== null || cipher?.isLoading) return true
     return this.#last.size > 0 && this.#last.has(partition)
+  }
+
+  /** Whether the sender of a batch that waits here should be paused. */
+  isCrowded({ log }: Partition): boolean {
+    const { schemaRule } = log.config
+    return schemaRule !== null && this.#backlog.isCrowded(schemaRule.topic)
   }
 
   /** Returns the result of the validation if the batch need not wait. Otherwise null, and `append` is called later. */
@@ -74,17 +84,16 @@ export class ValidationQueue {
       if (needsKeys) await whenKeysLoaded(partition.log)
       return known ?? (await this.#later(batch, config, now, isOverdue))
     }
-    this.#enqueue(partition, batch, validate, append)
-    return null
+    return this.#enqueue(partition, batch, validate, append)
   }
 
-  /** As `accept`, for messages of an old format, of which `convert` makes the batch. `append` is called later. */
+  /** As `accept`, for messages of an old format, of which `convert` makes the batch. */
   acceptConverted(
     partition: Partition,
     messages: Uint8Array,
     convert: () => Promise<Acceptance>,
     append: Append,
-  ): void {
+  ): Acceptance | null {
     const { log } = partition
     const now = this.#host.clock.now()
     const before = this.#last.get(partition)
@@ -96,7 +105,7 @@ export class ValidationQueue {
       if (!(batch instanceof Uint8Array)) return batch
       return this.#atOnce(batch, log.config, now) ?? (await this.#later(batch, log.config, now, false))
     }
-    this.#enqueue(partition, messages, validate, append)
+    return this.#enqueue(partition, messages, validate, append)
   }
 
   /** null if the batch is large, or has to wait for its schemas. */
@@ -113,11 +122,19 @@ export class ValidationQueue {
     return mayBeSmall ? pass(config) : this.#inPool(batch, config, now)
   }
 
-  #enqueue(partition: Partition, batch: Uint8Array, validate: () => Promise<Acceptance>, append: Append): void {
+  /** Returns null, or the refusal of a batch for which there is no room. */
+  #enqueue(partition: Partition, batch: Uint8Array, validate: () => Promise<Acceptance>, append: Append) {
+    const rule = partition.log.config.schemaRule
+    const size = batch.length
+    if (rule !== null && !this.#backlog.add(rule.topic, size)) {
+      return uncheckedError('too many batches of the topic are waiting')
+    }
     const pending = this.#inOrder(this.#last.get(partition), batch, validate, append).then(() => {
+      if (rule !== null) this.#backlog.remove(rule.topic, size)
       if (this.#last.get(partition) === pending) this.#last.delete(partition)
     })
     this.#last.set(partition, pending)
+    return null
   }
 
   async #inOrder(
@@ -133,8 +150,7 @@ export class ValidationQueue {
         this.#logBug(error)
         return appendError(ErrorCode.UNKNOWN_SERVER_ERROR, 'the batch could not be validated')
       })
-      // A batch that has to be sent again must not hold the producers' memory until its topic has caught up.
-      if (!isUnchecked(acceptance)) await before
+      await before
       append(acceptance)
     } catch (error) {
       this.#logBug(error)
@@ -142,7 +158,6 @@ export class ValidationQueue {
       release(batch)
       this.#memory.releaseUnwritten(batch.length)
     }
-    await before
   }
 
   #logBug(error: unknown): void {

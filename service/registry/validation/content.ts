@@ -40,8 +40,8 @@ const MAX_PIECE_RECORDS = 1000
 const SMALL_SIZE = 1024 * 1024
 /** Of the records of a compressed batch, which stay in memory during its check. */
 const MAX_DECOMPRESSED_SIZE = 32 * 1024 * 1024
-/** Of all topics, the batches between those two sizes that are checked at a time. */
-const MAX_LARGE_BATCHES = 4
+/** The batches between those two sizes that are checked at a time, of all ordinary topics and of all costly ones. */
+const MAX_LARGE_BATCHES = { ordinary: 4, costly: 1 }
 /** The thread's time for one batch. The largest batch of ordinary records takes a few seconds. */
 const MAX_BATCH_MS = 20_000
 /** A job is meant to end after 20 ms. After one of this length, its topic counts as costly for COSTLY_FOR_MS. */
@@ -58,7 +58,8 @@ export class ContentChecks {
   readonly #budget: TimeBudget
   /** For each topic that has a batch here. */
   readonly #turns = new Map<string, Semaphore>()
-  readonly #largeBatches = new Semaphore(MAX_LARGE_BATCHES)
+  readonly #largeBatches = new Semaphore(MAX_LARGE_BATCHES.ordinary)
+  readonly #largeCostlyBatches = new Semaphore(MAX_LARGE_BATCHES.costly)
 
   constructor(host: Host) {
     this.#host = host
@@ -68,7 +69,7 @@ export class ContentChecks {
   }
 
   workerOf(topic: string): SchemaWorker {
-    return (this.#costlyUntilMs.get(topic) ?? 0) > this.#host.clock.monotonic() ? this.#costlyWorker : this.#worker
+    return this.#isCostly(topic) ? this.#costlyWorker : this.#worker
   }
 
   async close(): Promise<void> {
@@ -79,7 +80,8 @@ export class ContentChecks {
   async faultsOf(topic: string, batch: Uint8Array, state: RegistryState, read: ReadRecord): Promise<RecordFault[]> {
     const turns = getOrCreate(this.#turns, topic, () => new Semaphore(BATCHES_PER_TOPIC))
     try {
-      return await turns.run(() => this.#withRecords(batch, (records) => this.#check(topic, records, state, read)))
+      const check = (records: Uint8Array) => this.#check(topic, records, state, read)
+      return await turns.run(() => this.#withRecords(topic, batch, check))
     } catch (error) {
       throw error instanceof WorkerUnavailable ? new SchemasUnavailable(error.message) : error
     } finally {
@@ -87,7 +89,11 @@ export class ContentChecks {
     }
   }
 
-  #withRecords<Result>(batch: Uint8Array, use: (records: Uint8Array) => Promise<Result>): Promise<Result> {
+  #withRecords<Result>(
+    topic: string,
+    batch: Uint8Array,
+    use: (records: Uint8Array) => Promise<Result>,
+  ): Promise<Result> {
     const codec = batchCodec(viewOf(batch), 0)!
     const sent = batch.subarray(RECORDS)
     try {
@@ -95,7 +101,8 @@ export class ContentChecks {
     } catch (error) {
       if (!(error instanceof OversizeBatch)) throw error
     }
-    return this.#largeBatches.run(async () =>
+    const largeBatches = this.#isCostly(topic) ? this.#largeCostlyBatches : this.#largeBatches
+    return largeBatches.run(async () =>
       use(
         await this.#host.offload(
           (nextTurn) => decompressInPool(codec, sent, MAX_DECOMPRESSED_SIZE, nextTurn),
@@ -144,6 +151,10 @@ export class ContentChecks {
       if (error instanceof SchemaError || error instanceof RegistryError) return error.message
       throw error
     }
+  }
+
+  #isCostly(topic: string): boolean {
+    return (this.#costlyUntilMs.get(topic) ?? 0) > this.#host.clock.monotonic()
   }
 
   #markCostly(topic: string): void {

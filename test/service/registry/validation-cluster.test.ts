@@ -6,40 +6,12 @@ import { schemaConfigError } from '../../../broker/controller/validated-topics.t
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { RegistryStore } from '../../../service/registry/store.ts'
 import { SimulatedCluster } from '../../harness/cluster.ts'
-import { createReplicated, Nodes, setConfig } from '../../harness/nodes.ts'
+import { Nodes, setConfig } from '../../harness/nodes.ts'
 import { problemsAt, textOf } from '../../harness/problems.ts'
-import { REGISTRY, RegistryClient, record } from './client.ts'
-import { batch, CONTENT, framed, IDS, text } from './validated.ts'
+import { REGISTRY, record } from './client.ts'
+import { batch, framed, IDS, inSequence, sendAll, start, text } from './validated.ts'
 
 const { NONE, INVALID_RECORD, INVALID_CONFIG, NOT_ENOUGH_REPLICAS } = ErrorCode
-
-/** Node 1 has the registry and its topic. Node 2 is only a broker, and leads `orders`. */
-async function start(configs = IDS, properties = {}) {
-  const nodes = await Nodes.start(1, REGISTRY)
-  const registry = new RegistryClient(nodes)
-  const id = await registry.register('orders-value', record('R', 'a'))
-  await nodes.start(2, properties)
-  const client = await nodes.connect(2)
-  await createReplicated(client, 'orders', [2], configs)
-  await nodes.simulation.run(500)
-  return { nodes, registry, id, client }
-}
-
-/** Sends all batches before the first response has come. */
-async function sendAll(nodes: Nodes, client, batches: readonly Uint8Array[], name = 'orders') {
-  const responses = batches.map((records) =>
-    client.send('Produce', 9, {
-      acks: -1,
-      timeoutMs: 30_000,
-      topicData: [{ name, partitionData: [{ index: 0, records }] }],
-    }),
-  )
-  const all = await nodes.simulation.complete(Promise.all(responses))
-  return all.map((response) => response.responses[0].partitionResponses[0].errorCode)
-}
-
-const inSequence = (values) =>
-  values.map((value, baseSequence) => batch([value], { producerId: 9n, producerEpoch: 0, baseSequence }))
 
 t.test('an id that another node has just issued is accepted, in the order of the batches', async (t) => {
   const { nodes, registry, id, client } = await start()
@@ -80,27 +52,6 @@ t.test('while the registry cannot be read, a write is to be retried, and nothing
   t.not((await client.produce('orders', batches[1])).errorCode, NONE)
   t.strictSame(await sendAll(nodes, client, batches), [NONE, NONE])
   t.equal((await client.fetch('orders', 0)).read.length, 3)
-})
-
-t.test("batches that wait take only a share of the producers' memory, and the rest is to be retried", async (t) => {
-  const { nodes, id, client } = await start(CONTENT, { 'queued.max.request.bytes': String(8 << 20) })
-  await createReplicated(client, 'plain', [2])
-  const { requestMemory, schemaValidation } = nodes.services(2)
-  await client.produce('orders', batch([framed(id)]))
-  const { promise: stalled, resolve: resume } = Promise.withResolvers()
-  t.capture(schemaValidation.source.checks.contents, 'faultsOf', () => stalled)
-  const large = batch([framed(id, Buffer.alloc(500_000))])
-  const topicData = [{ name: 'orders', partitionData: [{ index: 0, records: large }] }]
-  const responses = Array.from({ length: 40 }, () =>
-    client.send('Produce', 9, { acks: 1, timeoutMs: 30_000, topicData }),
-  )
-  await nodes.simulation.run(1000)
-  t.ok(requestMemory.used <= 2 << 20, `${requestMemory.used} bytes are held`)
-  t.strictSame(await sendAll(nodes, await nodes.connect(2), [large], 'plain'), [NONE])
-  resume([])
-  const all = await nodes.simulation.complete(Promise.all(responses))
-  const codes = all.map((response) => response.responses[0].partitionResponses[0].errorCode)
-  t.strictSame(codes.slice(0, 5), [NONE, NONE, NONE, NONE, NOT_ENOUGH_REPLICAS])
 })
 
 t.test('validation cannot be turned on without a registry, or beside an earlier release', async (t) => {

@@ -66,6 +66,10 @@ class ProduceCall extends Produce {
     })
   }
 
+  protected override onCrowded(): void {
+    this.#call.pauseConnection?.()
+  }
+
   protected override awaitHead(): void {
     this.#call.whenHead(this)
   }
