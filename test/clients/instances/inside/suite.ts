@@ -7,6 +7,7 @@ import { Fixture, ORDER } from './fixture.ts'
 import { checkGroups } from './groups.ts'
 import { checkHttpAccess } from './http-access.ts'
 import { checkMessages } from './messages.ts'
+import { checkSchemas } from './schemas.ts'
 import { checkSettings } from './settings.ts'
 import { checkTopics } from './topics.ts'
 import { checkUsers } from './users.ts'
@@ -15,6 +16,15 @@ export async function inside(report: Report): Promise<void> {
   await using service = await Service.start()
   const fixture = new Fixture(service.api, await service.api.create(ORDER))
   // The first counts all topics, and the last restarts the instance.
-  const parts = [checkTopics, checkUsers, checkGroups, checkMessages, checkHttpAccess, checkAccess, checkSettings]
+  const parts = [
+    checkTopics,
+    checkUsers,
+    checkGroups,
+    checkMessages,
+    checkSchemas,
+    checkHttpAccess,
+    checkAccess,
+    checkSettings,
+  ]
   for (const part of parts) await part(report, fixture)
 }
