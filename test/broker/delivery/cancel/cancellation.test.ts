@@ -6,8 +6,9 @@ t.test("a leader neither cancels nor lists before it has applied the caller's me
   const cluster = await MovingCluster.start([1], { 'milena.cancel.enable': 'true' })
   const { cancellation, metadata } = cluster.nodes.services(1)
   const topic = metadata.image.topics.byName(TOPIC)!
+  const choice = { groupIds: [], ids: ['id'], includesEnded: false }
   const ask = async () => [
-    (await cluster.nodes.simulation.complete(cancellation.cancel(topic, 0, [], ['id']))).errorCode,
+    (await cluster.nodes.simulation.complete(cancellation.cancel(topic, 0, choice))).errorCode,
     await cluster.nodes.simulation.complete(cancellation.list(topic, 0)),
   ]
   t.strictSame(await ask(), [ErrorCode.NONE, new Set()])
