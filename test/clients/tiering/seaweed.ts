@@ -12,6 +12,11 @@ import { forgetAwsSettings } from '../sqs/environment.ts'
 
 const INSTALL_LIMIT_MS = 600_000
 const START_LIMIT_MS = 180_000
+/**
+ * The parts of SeaweedFS reach each other through sockets with fixed names in /tmp, where those of another test's
+ * server would replace them. So it gets a /tmp of its own, and finds its directory at /mnt.
+ */
+const WITH_OWN_TMP = 'mount --bind . /mnt; mount -t tmpfs tmpfs /tmp; cd /mnt; exec "$0" "$@"'
 const prefix = join(cacheDir(), 'seaweedfs')
 const program = join(prefix, 'bin', 'weed')
 
@@ -43,11 +48,12 @@ export async function startSeaweed(directory: string, bucket: string, boundHost 
   writeFileSync(join(directory, 's3.json'), JSON.stringify({ identities }))
   const volumes = ['-master.volumeSizeLimitMB=512', '-volume.max=50', '-volume.minFreeSpace=0']
   const addresses = ['-ip=127.0.0.1', `-ip.bind=${boundHost}`]
-  const args = ['server', ...addresses, `-dir=${directory}`, '-s3', '-s3.config=s3.json', ...volumes]
-  const server = new Child(program, args, { cwd: directory })
+  const args = ['server', ...addresses, '-dir=/mnt', '-s3', '-s3.config=s3.json', ...volumes]
+  const server = new Child('unshare', ['--mount', 'sh', '-ec', WITH_OWN_TMP, program, ...args], { cwd: directory })
   for (const end = performance.now() + START_LIMIT_MS; server.running && performance.now() < end; await sleep(250)) {
     await put(`/${bucket}`, '')
-    if (await put(`/${bucket}/ready`, 'x')) return server
+    // After its first object, a new server takes no other for some seconds.
+    if ((await put(`/${bucket}/ready`, 'x')) && (await put(`/${bucket}/ready`, 'x'))) return server
   }
   throw new Error(`SeaweedFS has not started:\n${server.lines.slice(-20).join('\n')}`)
 }

@@ -13,8 +13,6 @@ export async function nameBucket({ fleet, follow }: Site): Promise<void> {
   await follow('deploy.md', stepTitle(3), (script) =>
     script
       .replace('https://s3.example.com', `http://${ADDRESS.replace('127.0.0.1', ROUTER)}`)
-      // A new SeaweedFS takes some seconds for its first large object.
-      .replace('milena doctor', '$& --timeout 2m')
       .replace('AKIAEXAMPLE', KEYS['milena.remote.access.key'])
       .replace('bucket-secret', KEYS['milena.remote.secret.key']),
   )
