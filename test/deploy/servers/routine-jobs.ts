@@ -97,11 +97,12 @@ await step('the CA is changed, and the voters refuse the old certificates', asyn
   await bash('cp -a prod/node-4 old')
   await job('Changing the CA', LAST_HOSTS)
   for (const [at, host] of LAST_HOSTS.entries()) {
+    // The administrator's profile would add a password to the login.
     const login = (folder: string) =>
-      `milena configs describe --broker ${at + 2} --bootstrap-controller ${host}:9094 ` +
+      `env -u MILENA_PROFILES_FILE milena configs describe --broker ${at + 2} --bootstrap-controller ${host}:9094 ` +
       `-X ca=prod/admin/ca.pem -X cert=${folder}/node.pem -X key=${folder}/node.pem`
     await bash(login('prod/node-4'))
-    await bash(`! ${login('old')}`)
+    expect(await bash(`! ${login('old')} 2>&1`), /certificate|TLS/)
   }
 })
 
