@@ -30,6 +30,7 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
 const SETTLE_AFTER_MS = 1_000
+const EXIT_AFTER_MS = 1_000
 const GROWN_BY = 32 * 1024 * 1024
 /** A second counts as idle if the event loop was busy for less than this share of it. */
 const MAX_IDLE_UTILIZATION = 0.05
@@ -141,3 +142,6 @@ const { run } = await import('./command.ts')
 const whenUp = () => setTimeout(settle, SETTLE_AFTER_MS).unref()
 const setV8Flag = setsFlags ? setFlagsFromString : null
 process.exitCode = await run(process.argv.slice(2), { whenLoaded: () => optimise(true), whenUp, setV8Flag })
+// An attempt to connect to a dead machine keeps the process alive for up to two minutes, which is longer than systemd
+// or Kubernetes waits for a stopped node.
+setTimeout(() => process.exit(), EXIT_AFTER_MS).unref()

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
 import t from 'tap'
 import { milenaCommand } from '../clients/built.ts'
+import { Child } from '../harness/child.ts'
 import { retried, until } from '../harness/until.ts'
 
 const milena = milenaCommand(join(import.meta.dirname, '..', '..'))
@@ -88,6 +89,15 @@ t.test('one line says what is served where; a signal ends it cleanly', async (t)
   command.process.kill('SIGTERM')
   t.equal(await command.ended, 0)
   t.match(command.output, /\nmilena has stopped\n$/)
+})
+
+t.test('the process of a stopped broker ends, although a socket is still open', async (t) => {
+  const opensSocket = "--import=data:text/javascript,(await import('node:net')).createServer().listen(0,'127.0.0.1')"
+  const words = [opensSocket, ...milena, 'serve', '--listen', '127.0.0.1:0', '--data', 'held']
+  const broker = new Child(process.execPath, words, { cwd: directory })
+  await broker.printed(/ serves /)
+  broker.kill('SIGTERM')
+  t.equal(await broker.exited(), 0)
 })
 
 t.test('a broker stops cleanly whose terminal, and whose readers, have gone', async (t) => {

@@ -85,10 +85,8 @@ await step('a voter gets another name and address', async () => {
 
 await step('a voter is removed, and the observer takes its place', async () => {
   await withoutRestarts(LAST_HOSTS, () => job('Removing a node', LAST_HOSTS))
-  await site.report.check('the removed node has stopped cleanly, and for good', async () => {
-    const state = await on(mq(1), 'systemctl is-active milena || systemctl is-enabled milena || true')
-    assert.equal(state, 'inactive\ndisabled', await on(mq(1), 'journalctl -o cat -n 60 -u milena'))
-  })
+  const state = await on(mq(1), 'systemctl is-active milena || systemctl is-enabled milena || true')
+  assert.equal(state, 'inactive\ndisabled')
   await fleet.get(mq(1)).powerOff()
   await retried(() => asAdmin('milena queues list'))
 })
@@ -102,7 +100,7 @@ await step('the CA is changed, and the voters refuse the old certificates', asyn
       `env -u MILENA_PROFILES_FILE milena configs describe --broker ${at + 2} --bootstrap-controller ${host}:9094 ` +
       `-X ca=prod/admin/ca.pem -X cert=${folder}/node.pem -X key=${folder}/node.pem`
     await bash(login('prod/node-4'))
-    expect(await bash(`! ${login('old')} 2>&1`), /certificate|TLS/)
+    expect(await bash(`! ${login('old')} 2>&1`), /the peer closed the connection|TLS/)
   }
 })
 
