@@ -293,6 +293,10 @@ export class ServedCall implements RequestContext {
     if (throttleTimeMs > NOT_THROTTLED) this.mute(throttleTimeMs)
   }
 
+  withinSession(waitMs: number): number {
+    return this.#session.authenticator?.withinSession(waitMs) ?? waitMs
+  }
+
   exemptFromQuotas(): void {
     this.#requestThrottleMs = 0
     if (this.api.name === 'Fetch') this.#session.isFollower = true

@@ -64,6 +64,8 @@ export interface Call<Name extends ApiName> extends RequestContext {
   respond(response: ResponseInputOf<Name>): void
   /** The throttle time from the request quota, if one is set. The request is charged once, at the first call. */
   requestThrottleMs(): number
+  /** Cuts a wait for records at the end of the SASL session, because the rights of its token end there too. */
+  withinSession(waitMs: number): number
   /** Client quotas do not apply to replication. */
   exemptFromQuotas(): void
   /** Calls `waiter` once the connection's earlier requests have their responses, which may be now. */

@@ -102,6 +102,12 @@ export class Authenticator implements OpenSession {
     return this.#state.name === 'complete' && !isExpired && !this.#isWithdrawn?.()
   }
 
+  /** How much of a wait that begins now lies within the session. */
+  withinSession(waitMs: number): number {
+    if (this.#expiresAtMs === Number.POSITIVE_INFINITY) return waitMs
+    return Math.min(waitMs, Math.floor(this.#expiresAtMs - this.#listener.host.clock.monotonic()))
+  }
+
   /** True if the request may be dispatched. Otherwise the authenticator has taken the frame and replies to the slot. */
   admits(frame: Uint8Array, slot: ResponseSlot): boolean {
     const state = this.#state

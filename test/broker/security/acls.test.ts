@@ -170,6 +170,34 @@ t.test('a fetch and a share fetch that are waiting get no records after a revoca
   }
 })
 
+t.test('a fetch and a share fetch wait no longer than their SASL session lasts', async (t) => {
+  const { world, admin, alice, advance } = await start(t, { 'connections.max.reauth.ms': '10000' })
+  const topicId = await admin.createTopic('orders')
+  await grant(admin, allow('read', 'topic', 'orders'), allow('read', 'group', 'g'))
+  await alice.request('FindCoordinator', 4, { coordinatorKeys: ['g'] })
+  await admin.request('FindCoordinator', 6, { keyType: 2, coordinatorKeys: [`g:${topicId}:0`] })
+  await advance(1000)
+  const member = { groupId: 'g', memberId: 'm' }
+  await alice.request('ShareGroupHeartbeat', 1, { ...member, memberEpoch: 0, subscribedTopicNames: ['orders'] })
+  const newSession = async (user: string) => logIn(await world.connect(), user)
+  const wait = { maxWaitMs: 3_600_000, minBytes: 1 }
+  const partitions = [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 1000 }]
+  const topics = [{ topic: 'orders', topicId, partitions }]
+  const shared = [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }]
+  const share = { ...member, ...wait, maxRecords: 10, batchSize: 10, forgottenTopicsData: [], shareSessionEpoch: 0 }
+  const waiting = [
+    (await newSession('alice')).send('Fetch', 13, { ...wait, isolationLevel: 0, topics }),
+    (await newSession('alice')).send('Fetch', 3, { ...wait, topics }),
+    (await newSession('alice')).send('ShareFetch', 1, { ...share, topics: shared }),
+  ]
+  await advance(15_000)
+  await (await newSession('admin')).produce('orders', batchOf(['secret']))
+  for (const { responses } of await world.simulation.complete(Promise.all(waiting))) {
+    const received = responses.flatMap(({ partitions }) => partitions)
+    t.notOk(received.some(({ errorCode, records }) => errorCode !== NONE || records?.length > 0))
+  }
+})
+
 t.test('a regular expression matches only the topics that the member may describe', async (t) => {
   const { admin, alice, advance } = await start(t)
   const visible = await admin.createTopic('a-visible')

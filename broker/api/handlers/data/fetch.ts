@@ -65,7 +65,7 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
     reader: follower === null ? consumerKind(request) : 'follower',
     minSize: Math.min(request.minBytes, follower === null ? maxSize : 1),
     maxSize,
-    maxWaitMs: request.maxWaitMs,
+    maxWaitMs: call.withinSession(request.maxWaitMs),
     readCommitted: follower === null && request.isolationLevel === READ_COMMITTED,
     awaitsHighWatermark: follower !== null && selectsByRack,
     readsStored: isRepair,

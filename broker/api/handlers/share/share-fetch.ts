@@ -130,7 +130,7 @@ function serve(
   const quotaSize = quota === null ? Number.POSITIVE_INFINITY : quota.maxAtOnce(call.quotaClient)
   const limits = {
     memberId: session.memberId,
-    maxWaitMs: request.maxWaitMs,
+    maxWaitMs: call.withinSession(request.maxWaitMs),
     minSize: request.minBytes,
     maxSize: Math.min(request.maxBytes, services.config.get('fetch.max.bytes'), quotaSize),
     maxRecords: request.maxRecords,
