@@ -26,8 +26,14 @@ export function superUsersFault(properties: Readonly<Record<string, string>>): s
   return isValid ? null : `Invalid value ${text.trim()} for configuration super.users: ${rule}`
 }
 
-/** Without the claim, a group among the super users is left over from a plug-in of Kafka, and is ignored. */
 export function* groupErrors(properties: Readonly<Record<string, string>>): Iterable<string> {
+  // The settings of SASL take a listener's prefix, but with one this property would leave every denial unenforced.
+  for (const name of Object.keys(properties)) {
+    if (name.startsWith('listener.name.') && name.endsWith(`.${GROUPS_CLAIM}`)) {
+      yield `${name}: all listeners share the claim, so set ${GROUPS_CLAIM} without a prefix`
+    }
+  }
+  // Without the claim, a group among the super users is left over from a plug-in of Kafka, and is ignored.
   const group = parseSuperUsers(properties['super.users'] ?? '').find((one) => one.startsWith(GROUP_PREFIX))
   if (group !== undefined && properties[GROUPS_CLAIM] !== undefined) {
     yield `super.users has ${group}, but only users can be super users; give the group its rights with ACLs`

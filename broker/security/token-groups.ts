@@ -16,8 +16,8 @@ export function groupsIn(claims: TokenClaims, claim: string | null): Groups {
   // The provider has put the claim elsewhere (OpenID Connect Core, 5.6.2), as Entra ID does with too many groups.
   if (claim === null || Object.hasOwn(Object(claims['_claim_names']), claim)) return UNKNOWN_GROUPS
   const value = claimAt(claims, claim)
-  // Some providers write a single group as a string. One with separators may be a list, or one group's name.
-  const names = typeof value === 'string' && !/[\s,;]/.test(value) ? [value] : value
+  // Some providers write a single group as a string. One with separators or brackets may be an encoded list.
+  const names = typeof value === 'string' && !/[\s,;|[\]]/.test(value) ? [value] : value
   if (!Array.isArray(names) || !names.every((name) => typeof name === 'string' && name !== '')) return UNKNOWN_GROUPS
   const groups = [...new Set(names)].map((name) => GROUP_PREFIX + name)
   return Buffer.byteLength(groups.join('')) <= MAX_GROUPS_SIZE ? groups : UNKNOWN_GROUPS

@@ -42,6 +42,7 @@ function readers(acls, properties = ON) {
 t.test('a claim gives groups only if it leaves no doubt', async (t) => {
   t.strictSame(groupsIn({ groups: ['a', 'CN=b, O=c', 'a'] }, 'groups'), ['Group:a', 'Group:CN=b, O=c'])
   t.strictSame(groupsIn({ groups: 'a' }, 'groups'), ['Group:a'])
+  t.strictSame(groupsIn({ groups: '/eu/team:a' }, 'groups'), ['Group:/eu/team:a'])
   t.strictSame(groupsIn({ groups: [] }, 'groups'), [])
   t.strictSame(groupsIn({ realm: { roles: ['a'] } }, 'realm.roles'), ['Group:a'])
   const longest = 'x'.repeat(MAX_GROUPS_SIZE - 'Group:'.length)
@@ -52,6 +53,9 @@ t.test('a claim gives groups only if it leaves no doubt', async (t) => {
     '',
     'a b',
     'a,b',
+    'a|b',
+    '["a"]',
+    '[a]',
     7,
     { a: true },
     ['a', 7],
@@ -88,6 +92,14 @@ t.test('without the property, the ACLs of groups match nobody', async (t) => {
   t.equal(readers([allowing('User:*', 'read', 'topic', '*'), denying('Group:*', 'read', 'topic', '*')], {}), '1111')
   t.match(aclMistake({ principal: 'Group:dev' }, false), /matches nobody/)
   t.equal(aclMistake({ principal: 'Group:Domain Users' }, true), null)
+})
+
+t.test("the claim with a listener's prefix stops the start", async (t) => {
+  for (const prefix of ['listener.name.clients.', 'listener.name.clients.oauthbearer.']) {
+    for (const others of [{}, ON]) {
+      t.match(checkProperties({ ...others, [prefix + GROUPS_CLAIM]: 'roles' }).errors.join(), /without a prefix/)
+    }
+  }
 })
 
 t.test("a group's ACL ends allow.everyone.if.no.acl.found for its resource, as any ACL does", async (t) => {
