@@ -4,8 +4,10 @@
 import type { Entry } from '../../../broker/coordinator/catalog/entries.ts'
 import { isSameSecret } from '../../../client/connection/sasl/scram-keys.ts'
 import type { HttpRequest } from '../../../host/http.ts'
+import type { Groups } from '../../../protocol/acl.ts'
 import type { Caller, Named, Role } from '../../caller.ts'
 import { LISTENER_NAME } from '../../caller.ts'
+import { unavailable } from '../../errors.ts'
 import type { Authentication } from '../../http/dispatcher.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { isProjectId, namesProject } from '../../http/project-names.ts'
@@ -53,6 +55,7 @@ const wrongSignature = () => invalid('The access key is unknown or disabled, or 
 
 const wrongKey = () => invalid('The access key is unknown or disabled, or its secret does not match.')
 const NO_BODY = new Uint8Array(0)
+const GROUPS_CHANGED = "Try again: a later login has changed the user's groups."
 
 export class Authenticator implements Authentication {
   readonly tokens: Tokens
@@ -127,10 +130,14 @@ export class Authenticator implements Authentication {
       const known = callerOf(lookUp(), request, credentials)
       // The user or the role may have been created at another node a moment ago.
       if (known === null || !isSufficient(known)) await this.#identity.sync()
+      let first: Caller | undefined
       return () => {
         try {
           const caller = callerOf(lookUp(), request, credentials)
           if (caller === null) throw credentials.ended()
+          first ??= caller
+          // A handler goes on with the caller that it was given, so its decisions would use the former groups.
+          if (!isSameGroups(first.groups, caller.groups)) throw unavailable(GROUPS_CHANGED)
           return caller
         } catch (error) {
           throw audited(error)
@@ -241,6 +248,11 @@ function parsePlainKey(authorization: string): { id: string; secret: string } | 
   const text = scheme.toLowerCase() === 'basic' ? Buffer.from(value, 'base64').toString() : value
   const colon = text.indexOf(':')
   return colon < 0 ? null : { id: text.slice(0, colon), secret: text.slice(colon + 1) }
+}
+
+function isSameGroups(one: Groups, other: Groups): boolean {
+  if (one === other || one === null || other === null) return one === other
+  return one.length === other.length && new Set([...one, ...other]).size === one.length
 }
 
 function callerOf(session: ScopedUser | null, { peer }: HttpRequest, credentials: Credentials): Caller | null {
