@@ -24,6 +24,7 @@ import { erasure } from './checks/erasure.ts'
 import { etcd } from './checks/etcd.ts'
 import { evictions } from './checks/evictions.ts'
 import { fencing } from './checks/fencing.ts'
+import { groupDenials } from './checks/group-denials.ts'
 import { groups } from './checks/groups.ts'
 import { jobs } from './checks/jobs.ts'
 import { loneStart } from './checks/lone-start.ts'
@@ -60,6 +61,7 @@ export const CHECKS: readonly Check[] = [
   bucket,
   mirrors,
   security,
+  groupDenials,
   machine,
   reassignments,
   copies,

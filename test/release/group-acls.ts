@@ -98,6 +98,10 @@ try {
   await report.check('a node goes back to 0.7, which reads the stored user', async () => {
     await cluster.start(oldId, [], released)
     await eventually('the message is sent', async () => (await sendNote(oldId, session)).status < 300)
+    const { token } = await logIn(cluster.addressOf(newId, 'service'))
+    await eventually('the ignored denial is a problem', async () =>
+      /group_denials_ignored/.test(JSON.stringify((await rest(newId, token, 'GET', '/milena/v1/problems')).body)),
+    )
   })
 } finally {
   await cluster.stop()

@@ -83,6 +83,11 @@ async function delegationLogin(name: string, isValid: boolean, user: string, gro
   })
 }
 
+async function scoped(token: string, projectId: string): Promise<string> {
+  const auth = { identity: { methods: ['token'], token: { id: token } }, scope: { project: { id: projectId } } }
+  return (await rest(1, '', 'POST', '/v3/auth/tokens', { auth })).headers.get('X-Subject-Token')!
+}
+
 function expectOutcomes(output: string, logins: readonly Login[]): void {
   for (const { name, isValid } of logins) {
     expect(output, new RegExp(isValid ? `^accepted ${name}$` : `^refused ${name} .*authorization`, 'im'))
@@ -239,13 +244,37 @@ try {
     for (const id of IDS) await eventually('the denial holds', async () => (await send(id)).status === 403)
   })
 
+  await report.check('a waiting receive gets nothing once a later login has a denied group', async () => {
+    const { projectId, token: ofAdmin } = await logIn(cluster.addressOf(1, 'service'))
+    const queues = `/v2/${projectId}/queues`
+    const queue = `${queues}/${(await rest(1, ofAdmin, 'POST', queues, { name: 'secrets' })).body.id}`
+    await rest(1, ofAdmin, 'POST', `${queue}/groups`, { groups: [{ name: 'readers' }] })
+    await cluster.grant(denying('Group:leavers', 'read', 'topic', '*'))
+    const token = await scoped(await cluster.signOn(1, 'lena', ['staff', 'dev']), projectId)
+    const receive = (as: string, seconds: number) =>
+      rest(1, as, 'GET', `${queue}/groups/readers/messages?time_wait=${seconds}`)
+    const send = (body: string) => rest(1, ofAdmin, 'POST', `${queue}/messages`, { messages: [{ body }] })
+    const receiveDuringLogin = async (groups: string[], body: string) => {
+      const waiting = receive(token, 60)
+      // This later call waits for a second, so the first one has begun to wait when it ends.
+      await receive(ofAdmin, 1)
+      await cluster.signOn(1, 'lena', groups)
+      await send(body)
+      return await waiting
+    }
+    await eventually('the group is ready', async () => (await receive(token, 1)).status === 200)
+    expect(JSON.stringify((await receiveDuringLogin(['dev', 'staff'], 'public')).body), /public/)
+    const refused = await receiveDuringLogin(['staff', 'leavers'], 'secret')
+    assert.equal(refused.status, 503, JSON.stringify(refused.body))
+    assert.equal((await receive(token, 1)).status, 403)
+    expect(JSON.stringify((await receive(ofAdmin, 60)).body), /secret/)
+  })
+
   await report.check("a schedule stops when its owner's group is denied", async () => {
     const { projectId, token: ofAdmin } = await logIn(cluster.addressOf(1, 'service'))
     const queues = `/v2/${projectId}/queues`
     const { id } = (await rest(1, ofAdmin, 'POST', queues, { name: 'jobs' })).body
-    const unscoped = await cluster.signOn(1, 'hugo', ['staff', 'contractors'])
-    const auth = { identity: { methods: ['token'], token: { id: unscoped } }, scope: { project: { id: projectId } } }
-    const token = (await rest(1, '', 'POST', '/v3/auth/tokens', { auth })).headers.get('X-Subject-Token')!
+    const token = await scoped(await cluster.signOn(1, 'hugo', ['staff', 'contractors']), projectId)
     const path = `${queues}/${id}/schedules/tick`
     const created = await rest(1, token, 'PUT', path, { cron: '@hourly', message: { body: 'tick' } })
     assert.ok(created.status < 300, JSON.stringify(created.body))
@@ -267,6 +296,18 @@ try {
       /"reason":"unknown groups"/,
       /"principal":"Group:interns"/,
     )
+  })
+
+  await report.check('the denials of groups are a problem once no broker has the claim', async () => {
+    const { token } = await logIn(cluster.addressOf(3, 'service'))
+    const isListed = async () => {
+      const { status, body } = await rest(3, token, 'GET', '/milena/v1/problems')
+      assert.equal(status, 200)
+      return JSON.stringify(body).includes('group_denials_ignored')
+    }
+    assert.equal(await isListed(), false)
+    for (const id of [1, 2]) await cluster.start(id, [])
+    await eventually('the problem is listed', () => retried(isListed))
   })
 } finally {
   await cluster.stop()

@@ -1,0 +1,54 @@
+// ACLs that deny a group while some broker ignores them. Nothing else shows this, since their members are served.
+
+import { GROUP_PREFIX, GROUPS_CLAIM, PERMISSION } from '../../../protocol/acl.ts'
+import type { AclsImage } from '../../metadata/acls-image.ts'
+import { GROUP_ACLS_FEATURE, isListedByAny, supports } from '../../metadata/features.ts'
+import type { MetadataImage } from '../../metadata/image.ts'
+import { CLUSTER, check } from '../condition.ts'
+
+export const groupDenials = check({
+  what: 'the ACLs of groups',
+  conditions: {
+    group_denials_ignored: {
+      severity: 'warning',
+      title: 'ACLs that deny groups are ignored',
+      meaning: 'The members of these groups can do whatever their other ACLs allow.',
+      remedy:
+        `Upgrade every broker, and set \`${GROUPS_CLAIM}\`. Or find the denials with ` +
+        '`milena acls list`, and replace them with denials of users.',
+      manual: 'guides/security.md#acls-for-groups',
+      unit: 'ACL',
+      isSeenByAll: true,
+      hasPlainDetail: true,
+    },
+  },
+  start({ config, metadata }) {
+    let counted: AclsImage | null = null
+    let count = 0
+    return function* () {
+      const { image } = metadata
+      const detail = config.get('authorizer.class.name') === '' ? null : whyIgnored(image)
+      if (detail === null) return
+      if (image.acls !== counted) count = countGroupDenials(image.acls)
+      counted = image.acls
+      if (count > 0) yield { name: 'group_denials_ignored', subject: CLUSTER, count, detail }
+    }
+  },
+})
+
+function whyIgnored({ brokers }: MetadataImage): string | null {
+  if (!isListedByAny(brokers.values(), GROUP_ACLS_FEATURE)) return `no broker has ${GROUPS_CLAIM}`
+  const broker = [...brokers.values()].find((one) => !supports(one, 'groupAcls'))
+  return broker === undefined ? null : `broker ${broker.id} is Kafka or an earlier release`
+}
+
+function countGroupDenials(acls: AclsImage): number {
+  let count = 0
+  for (const pattern of acls.patterns()) {
+    for (const [principal, own] of pattern) {
+      if (principal.startsWith(GROUP_PREFIX))
+        count += own.filter((acl) => acl.permissionType === PERMISSION.deny).length
+    }
+  }
+  return count
+}
