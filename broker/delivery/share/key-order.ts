@@ -12,13 +12,19 @@
 // alone, and such messages get every other response at most, so that a record that always fails does not starve the
 // other keys.
 
-import { DueHeap } from '../delay/due-heap.ts'
+import { Heap } from '../../../host/scheduling/heap.ts'
 import { type Acquisition, endOfBatch, type FetchedBatches } from './acquisition.ts'
 import type { InFlightRecords } from './in-flight-records.ts'
 import { isAvailable, isCompleted } from './in-flight-run.ts'
 import { KeyIndex, type KeyQueue } from './key-index.ts'
 import { type KeyedRead, KeyedReads, type Locked } from './keyed-reads.ts'
 import type { RecordOrder } from './record-order.ts'
+
+/** A key that waits for a consumer. The entry is void once its per-key queue has another generation. */
+interface FreeKey {
+  readonly firstOffset: number
+  readonly generation: number
+}
 
 export class KeyOrder implements RecordOrder {
   readonly #records: InFlightRecords
@@ -30,10 +36,9 @@ export class KeyOrder implements RecordOrder {
   #startOffset: number
   /** The per-key queues whose records have changed since they were last looked at. */
   readonly #changed = new Set<KeyQueue>()
-  /** An entry has a free key's first offset, and its queue's generation as `size`. A later generation voids it. */
-  readonly #free = new DueHeap()
-  /** The same for free keys that begin with a possible poison message, in the order of their generations. */
-  readonly #possiblePoison = new DueHeap()
+  readonly #free = new Heap<FreeKey>((a, b) => a.firstOffset < b.firstOffset)
+  /** The free keys that begin with a possible poison message, in the order in which they became free. */
+  readonly #possiblePoison = new Heap<FreeKey>((a, b) => a.generation < b.generation)
   #lastGeneration = 0
   #isPoisonNext = true
   isSearching = false
@@ -101,9 +106,8 @@ export class KeyOrder implements RecordOrder {
     if (keyQueue.head === null || !isAvailable(this.#records.runFrom(keyQueue.head.first)!)) return
     keyQueue.generation = ++this.#lastGeneration
     const { first } = keyQueue.head
-    if (this.#records.mayBePoison(this.#records.runFrom(first)!))
-      this.#possiblePoison.push(keyQueue.generation, first, keyQueue.generation)
-    else this.#free.push(first, first, keyQueue.generation)
+    const heap = this.#records.mayBePoison(this.#records.runFrom(first)!) ? this.#possiblePoison : this.#free
+    heap.add({ firstOffset: first, generation: keyQueue.generation })
   }
 
   #indexMore(read: KeyedRead): void {
@@ -120,11 +124,11 @@ export class KeyOrder implements RecordOrder {
     return (this.#isPoisonNext ? this.#firstOf(this.#possiblePoison) : undefined) ?? this.#firstOf(this.#free)
   }
 
-  #firstOf(heap: DueHeap): KeyQueue | undefined {
-    for (let entry = heap.first; entry !== null; entry = heap.first) {
-      const keyQueue = this.#index.keyQueueAt(entry.offset)
-      if (keyQueue?.generation === entry.size) return keyQueue
-      heap.removeFirst()
+  #firstOf(heap: Heap<FreeKey>): KeyQueue | undefined {
+    for (let entry = heap.first; entry !== undefined; entry = heap.first) {
+      const keyQueue = this.#index.keyQueueAt(entry.firstOffset)
+      if (keyQueue?.generation === entry.generation) return keyQueue
+      heap.take()
     }
     return undefined
   }
