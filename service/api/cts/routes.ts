@@ -17,7 +17,8 @@ import { scan } from '../milena/audit/scan.ts'
 import { MAX_SHOWN_RESOURCES } from '../milena/audit/schemas.ts'
 import { Decimal, nullable } from '../milena/values.ts'
 
-const QUEUE_PATH = /\/queues\/([^/]+)(?:\/groups\/([^/]+))?/
+/** The project's place is spelled out, because a project can have the name `queues`. */
+const QUEUE_PATH = /\/v[\d.]+\/[^/]+\/queues\/([^/]+)(?:\/groups\/([^/]+))?/
 const TRACKER = 'system'
 /** More than the console's scans read, because the OpenStack client asks only once and does not follow the marker. */
 const MAX_RECORDS = 100_000

@@ -72,6 +72,21 @@ await t.test('two nodes', async (t) => {
     t.notMatch(await traces(outsider), new RegExp(`pay.*oll|${queue}`))
   })
 
+  await t.test('a project with the name queues hides its queues too', async (t) => {
+    const [owner, hand] = [
+      await admin.addUser('owner', 'full', 'queues'),
+      await admin.addUser('hand', 'user', 'queues'),
+    ]
+    await owner.expect(201, 'POST', '/v2/queues/queues', { name: 'bonus' })
+    const policies = [{ effect: 'Deny', users: ['hand'], actions: ['DMS:*'] }]
+    await owner.expect(204, 'PUT', '/v2/queues/queues/bonus/policies', { policies })
+    t.equal((await hand.call('DELETE', '/v2/queues/queues/bonus')).status, 403)
+    await cluster.nodes.simulation.run(5000)
+    const traces = async (user: RestClient) => (await user.expect(200, 'GET', '/v2.0/queues/system/trace')).text
+    t.match(await traces(owner), /queues\/bonus/)
+    t.notMatch(await traces(hand), /bonus/)
+  })
+
   await t.test('options of BullMQ and SQS are refused instead of ignored', async (t) => {
     const refusal = async (method: string, path: string, body?: object) => {
       const response = await cluster.call(method, path, body)
