@@ -1,5 +1,5 @@
 // ACLs of groups on three voters, with a real identity provider, Java's and Python's clients, and kafka-acls.
-// Node 3 lacks the property that names the claim.
+// After the checks of those clients, which may ask any node, node 3 lacks the property that names the claim.
 //
 //   node --conditions=milena-source test/clients/security/groups.ts
 
@@ -95,7 +95,7 @@ function expectOutcomes(output: string, logins: readonly Login[]): void {
 }
 
 try {
-  await Promise.all(IDS.map((id) => cluster.start(id, id === 3 ? [] : [READS_GROUPS])))
+  await Promise.all(IDS.map((id) => cluster.start(id, [READS_GROUPS])))
   await retried(() => createTopic(admin, { name: 'everywhere', replicationFactor: 3 }))
   await place(TOPIC, 1)
   await cluster.grant(allowing('User:ian', 'write', 'topic', TOPIC), allowing('User:olga', 'write', 'topic', TOPIC))
@@ -177,6 +177,7 @@ try {
     client.close()
   })
 
+  await cluster.start(3, [])
   await report.check(
     'forwarded requests have the rights of groups, and a node without the claim fails closed',
     async () => {
