@@ -98,7 +98,7 @@ export interface PendingDeletions {
   /** The topics that were restored, and have been deleted since. */
   readonly deletedTopics: readonly string[]
   readonly points: readonly PointSummary[]
-  /** Present if the metadata was set back, or a bucket was adopted. */
+  /** Present if the metadata was rolled back, or a bucket was adopted. */
   readonly setBack?: RollbackDeletions
   /** Present if the node has waited for other nodes since its start, and no restore awaits a confirmation. */
   readonly awaitsNodes?: true

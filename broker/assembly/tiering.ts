@@ -58,7 +58,7 @@ export async function startTiering(
   return tiering
 }
 
-/** Metadata that was set back is a restore too, so this does not depend on a bucket. Returns what stops it. */
+/** Metadata that was rolled back is a restore too, so this does not depend on a bucket. Returns what stops it. */
 function remindOfConfirmation({ logger, timers }: Host, metadata: ControlPlane['metadata']): () => void {
   const remind = (): void => {
     if (!isUnconfirmed(metadata.image.configs)) return

@@ -1,7 +1,7 @@
 // Decides whether a broker may delete something by itself. The rule is that unconfirmed metadata deletes nothing: it
 // may have too short a retention, or lack a topic that exists. The metadata is unconfirmed for one of two reasons:
 //
-//   restore   it was restored or set back, or a bucket is being adopted, and the operator has not confirmed that
+//   restore   it was restored or rolled back, or a bucket is being adopted, and the operator has not confirmed that
 //   alone     too few nodes have accepted it since this broker's start (assembly/lone-start.ts)
 //
 // Every automatic deletion asks `mayDelete`. Retention and compaction ask through the holds in a log's config.
@@ -100,7 +100,7 @@ export class Confirmation {
     if (reason === null) return config
     if (reason === 'restore') {
       const held = withHold(config, { reason, compaction })
-      // No ISR of metadata that was set back can be trusted.
+      // No ISR of metadata that was rolled back can be trusted.
       return this.isAfterRollback ? { ...held, uncleanLeaderElectionEnable: false } : held
     }
     const [isTimeNew, isSizeNew] = ['retention.ms', 'retention.bytes'].map((key) => this.#wasSetSinceStart(topic, key))

@@ -52,7 +52,7 @@ export function loadLog(quorum: Quorum, applied?: AppliedMetadata): LoadedLog {
   return { replay, sizes: { snapshot: bytes?.length ?? 0, log: logSize }, hasRestoreRecord }
 }
 
-/** A log that was set back may have grown to the same offset and epoch again, so the last batch is compared. */
+/** A log that was rolled back may have grown to the same offset and epoch again, so the last batch is compared. */
 function isPrefixOf(quorum: Quorum, { image, mark }: AppliedMetadata): boolean {
   if (image.offset + 1 !== mark.endOffset || image.offset < quorum.logStartOffset) return false
   if (mark.endOffset > quorum.logEndOffset) return false

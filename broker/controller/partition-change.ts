@@ -78,7 +78,7 @@ export function isEligible({ isr, eligibleLeaderReplicas, lastKnownElr }: Partit
 
 /**
  * Whether an eligible replica has every acknowledged record on its disk, and so keeps them through a crash. Kafka's
- * brokers do not fsync, and metadata that was set back may list a replica that has fallen behind since.
+ * brokers do not fsync, and metadata that was rolled back may list a replica that has fallen behind since.
  */
 export function isFsyncEvidence(
   { brokers, configs }: MetadataImage,

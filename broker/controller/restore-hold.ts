@@ -11,8 +11,8 @@ import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './de
 import { restoreLevel } from './downloaded-topics.ts'
 
 /**
- * For metadata that was set back. No broker may act on that metadata before it has all of these records. The marker of
- * an earlier restore is replaced, because it does not cover the restore points that were taken after it.
+ * For metadata that was rolled back. No broker may act on that metadata before it has all of these records. The marker
+ * of an earlier restore is replaced, because it does not cover the restore points that were taken after it.
  */
 export function holdDeletions(image: MetadataImage, value = ROLLBACK): MetadataRecord[] {
   const notes = new NotesEdit(image)

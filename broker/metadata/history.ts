@@ -129,10 +129,13 @@ export interface Seen {
  * What keeps a node from starting on the image:
  *
  *   newer copy    its copy has changes that the image lacks, and that no restore has given up
- *   set back      the image lacks only changes of which no copy is left, but ids and epochs have not skipped ahead
+ *   rolled back   the image lacks only changes of which no copy is left, but ids and epochs have not skipped ahead
  */
-export function stalenessOf(image: MetadataImage, { nodeId, copied, applied }: Seen): 'newer copy' | 'set back' | null {
+export function stalenessOf(
+  image: MetadataImage,
+  { nodeId, copied, applied }: Seen,
+): 'newer copy' | 'rolled back' | null {
   if (copied !== null && !continues(image, copied) && !supersedingRestore(image, copied, nodeId)) return 'newer copy'
   if (applied === null || continues(image, applied)) return null
-  return generationOf(positionOf(image)) > generationOf(applied) ? null : 'set back'
+  return generationOf(positionOf(image)) > generationOf(applied) ? null : 'rolled back'
 }

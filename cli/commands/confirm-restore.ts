@@ -40,7 +40,7 @@ async function confirm(context: Context): Promise<void> {
 }
 
 function printPending(output: Output, pending: PendingDeletions): void {
-  const { topics, deletedTopics, points, setBack, restoredTopics, instances, awaitsNodes } = pending
+  const { topics, deletedTopics, points, setBack: rollback, restoredTopics, instances, awaitsNodes } = pending
   if (awaitsNodes) output.line('Too few nodes have started. They may have newer settings, users and ACLs.')
   if (restoredTopics) output.line(`These topics were restored: ${restoredTopics.join(', ')}.`)
   output.line(topics.length === 0 ? 'Retention would delete no record now.' : 'Retention would delete up to this much:')
@@ -55,9 +55,9 @@ function printPending(output: Output, pending: PendingDeletions): void {
   }
   if (instances) printInstances(output, instances)
   if (deletedTopics.length > 0) output.line(`These topics were deleted after the restore: ${deletedTopics.join(', ')}.`)
-  if (setBack) printRollback(output, setBack)
+  if (rollback) printRollback(output, rollback)
   if (awaitsNodes) output.line('If the cluster takes backups, those beyond milena.backup.retention.ms would expire.')
-  if (awaitsNodes || restoredTopics || setBack?.hasBucket === false) return
+  if (awaitsNodes || restoredTopics || rollback?.hasBucket === false) return
   output.line(`${countOf(points.length, 'inherited restore point')} would expire now.`)
   if (points.length > 0) printPoints(output, points)
   output.line(

@@ -34,7 +34,7 @@ const risk = (
   remedy,
 })
 
-/** A cluster without a bucket has this risk too, after its metadata was set back. */
+/** A cluster without a bucket has this risk too, after its metadata was rolled back. */
 export const UNCONFIRMED_RESTORE = risk(
   'warning',
   'unconfirmed-restore',

@@ -59,7 +59,7 @@ export function lossIn(
   }
   if (cluster.clusterId !== clusterId) return `${keys.prefix} in etcd now belongs to cluster ${cluster.clusterId}`
   if (head.endOffset >= applied.endOffset && head.epoch >= applied.epoch) return null
-  return `the metadata log in etcd ends at offset ${head.endOffset} of epoch ${head.epoch}, so etcd was set back`
+  return `the metadata log in etcd ends at offset ${head.endOffset} of epoch ${head.epoch}, so etcd was rolled back`
 }
 
 export interface EtcdJoinOptions {
@@ -313,7 +313,7 @@ export class EtcdJoin {
     if (!seen.accepts(image)) {
       const setting = this.#founding === null ? 'milena.etcd.endpoints' : 'the other voters'
       const advice = `start the node once without ${setting}, which recovers it`
-      throw new StorageFault(storage.metadata!.path, `has a metadata log that was set back: ${advice}`)
+      throw new StorageFault(storage.metadata!.path, `has a metadata log that was rolled back: ${advice}`)
     }
     const hasTiering = this.#node.config.get('remote.log.storage.system.enable')
     const reason = image.metadataVersion === 0 ? null : unsupportedFeature(image, hasTiering)

@@ -1,5 +1,5 @@
 // The files in which a broker records the metadata that it has seen. They are never served. By them a restarted broker
-// notices metadata that was set back, and from a copy the metadata can be recovered (recovery/).
+// notices metadata that was rolled back, and from a copy the metadata can be recovered (recovery/).
 //
 //   milena-metadata-copy        in the first log directory: a line of JSON (the CopyMark), and a KRaft snapshot
 //   milena-controller-copy      the same on the controller's node, where the first name asks for a restore

@@ -43,7 +43,7 @@ export function beforeFirstRecord(disk: Disk, directory: string): void {
 export const isSuperseded = (disk: Disk, directory: string): boolean => disk.exists(`${directory}/${SUPERSEDED_FILE}`)
 
 export function supersededReason(caller: string): string {
-  const found = `lacks the metadata that ${caller} has had from this controller, so it was replaced or set back`
+  const found = `lacks the metadata that ${caller} has had from this controller, so it was replaced or rolled back`
   const ifRight = `delete ${SUPERSEDED_FILE} in it only if the caller is no broker of this cluster`
   return `${found}: mount its disk, or ${RECOVER}; ${ifRight}`
 }

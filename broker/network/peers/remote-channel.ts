@@ -171,7 +171,7 @@ export class RemoteChannel implements ControllerChannel {
       const seenEpoch = Math.max(this.#leaderEpoch, position.epoch)
       if (leaderEpoch < seenEpoch) {
         // A member of a Raft quorum may merely lag.
-        if (!client.serves('Vote')) this.mismatch = "the controller's metadata log was set back"
+        if (!client.serves('Vote')) this.mismatch = "the controller's metadata log was rolled back"
         // An epoch without a record may have been that of a wrong log, so it proves nothing against this one.
         const kind = leaderEpoch < position.epoch ? OtherLog : ControllerUnavailable
         this.#fail(client, `its controller epoch ${leaderEpoch} is below ${seenEpoch}, which was seen before`, kind)

@@ -27,7 +27,7 @@ export interface LogPlacementOptions {
   readonly isCordoned: (path: string) => boolean
   /** The rate limit of moves between log directories; Infinity: none. */
   readonly moveBytesPerSecond: () => number
-  /** Whether the metadata has been set back, and the operator has not confirmed that yet. */
+  /** Whether the metadata has been rolled back, and the operator has not confirmed that yet. */
   readonly isRestored: () => boolean
   readonly metadataVersion: () => number
   readonly isControllerKafka: () => boolean
@@ -215,7 +215,7 @@ export class LogPlacement {
         directory.markStray(topic, partition, { mayReturn: served === undefined })
       }
       if (strays.length > 0) directory.dropStrayEndOffsets()
-      // Unless the metadata was set back, such entries are those of deleted logs.
+      // Unless the metadata was rolled back, such entries are those of deleted logs.
       if (this.#options.isRestored()) directory.keepJournaledLogs(isReplica)
     }
   }
@@ -224,7 +224,7 @@ export class LogPlacement {
   removeAbandonedCopies(isUnavailable: (topic: string, index: number) => boolean): void {
     // The start has yet to promote the copies, or to resume their moves.
     if (!this.#hasStarted) return
-    // Metadata that was set back may not know the replica of which a copy is all that is left.
+    // Metadata that was rolled back may not know the replica of which a copy is all that is left.
     if (this.#options.isRestored()) return
     for (const { staged } of this.directories) staged.removeLeftovers(isUnavailable)
   }

@@ -164,7 +164,7 @@ t.test('the only controller stays eligible if it stops while the other replica i
   t.strictSame(model.roles.slice(0, 3), [2, [2], [1]])
 })
 
-t.test('while the metadata is set back, a removed replica of two is given up at once', async (t) => {
+t.test('while the metadata is rolled back, a removed replica of two is given up at once', async (t) => {
   const model = new ControllerModel(PAIR)
   const config = { resourceType: RESOURCE.broker, resourceName: '', name: UNCONFIRMED, value: ROLLBACK }
   model.run(({ image }) => ({ records: [recordMaker(image)('ConfigRecord', config)], response: null }))

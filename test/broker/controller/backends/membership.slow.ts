@@ -170,9 +170,9 @@ t.test('a controller with a lower epoch is not followed', async (t) => {
   const client = await cluster.connect(2)
   await client.createTopic('t')
   cluster.node(1).crash()
-  await t.rejects(cluster.start(1, { 'log.dirs': '/wiped', 'milena.cluster.id': clusterId }), /replaced or set back/)
+  await t.rejects(cluster.start(1, { 'log.dirs': '/wiped', 'milena.cluster.id': clusterId }), /replaced or rolled back/)
   await cluster.simulation.run(40_000)
-  t.match(cluster.logLines(2).join('\n'), /the controller is not followed .*was set back/)
+  t.match(cluster.logLines(2).join('\n'), /the controller is not followed .*was rolled back/)
   t.strictSame(
     (await client.request('Metadata', 12, { topics: null })).topics.map(({ name }) => name),
     ['t'],

@@ -337,7 +337,7 @@ t.test('a recovered partition waits for the absent disk of its only in-sync repl
 t.test('a stale node waits for the recovery once another node has refused the log', async (t) => {
   const cluster = await withStaleNode()
   const head = cluster.etcd.store.get('/milena/default/head')
-  await t.rejects(cluster.start(2), /etcd was set back/)
+  await t.rejects(cluster.start(2), /etcd was rolled back/)
   const starting = cluster.launch(1)
   await cluster.simulation.run(10_000)
   t.equal(cluster.etcd.store.get('/milena/default/head'), head)
@@ -459,7 +459,7 @@ async function stoppedSingleNode() {
   return { cluster, segment, old }
 }
 
-t.test('a single node whose log was set back restores it from its own copy', async (t) => {
+t.test('a single node whose log was rolled back restores it from its own copy', async (t) => {
   const { cluster, segment, old } = await stoppedSingleNode()
   writeFile(cluster.node(1).restart().disk, segment, old)
   for (let count = 0; count < 2; count++) await cluster.start(1)

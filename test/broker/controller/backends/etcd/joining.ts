@@ -174,11 +174,11 @@ t.test('a restored etcd is not followed, and the copy of a node brings back what
   cluster.etcd.store.restore(backup)
   await cluster.write('during')
   await cluster.simulation.run(1000)
-  for (const id of [1, 2]) t.equal(cluster.logged(id, /not followed any more.*so etcd was set back/), 1)
+  for (const id of [1, 2]) t.equal(cluster.logged(id, /not followed any more.*so etcd was rolled back/), 1)
   for (const id of [1, 2]) cluster.node(id).kill()
   const [highest, lower] = [await offsetOfCopy(cluster, 1), await offsetOfCopy(cluster, 3)]
   t.ok(highest > lower)
-  await t.rejects(cluster.start(1, { [RESTORE]: String(lower) }), /was set back/)
+  await t.rejects(cluster.start(1, { [RESTORE]: String(lower) }), /was rolled back/)
   await cluster.start(1, { [RESTORE]: String(highest) })
   await cluster.startAll([2, 3])
   t.strictSame(await cluster.read(), ['first', 'during'])

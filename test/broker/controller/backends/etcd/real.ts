@@ -111,7 +111,7 @@ async function restored(etcd: RealEtcd, nodes: Nodes): Promise<void> {
   await etcd.ctl('snapshot', 'save', backup)
   await create(client, 'newer')
   await etcd.restore(backup)
-  await nodes.logs(/not followed any more.*etcd was set back/)
+  await nodes.logs(/not followed any more.*etcd was rolled back/)
   assert.equal(await client.produce('newer', ['served meanwhile']), 0)
   await nodes.stop()
   const refusal = await nodes.start(1).then(() => 'started', String)
