@@ -9,7 +9,7 @@ import type { Services } from '../api/services.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { Catalog } from '../coordinator/catalog/catalog.ts'
 import { CatalogUnavailable } from '../coordinator/catalog/entries.ts'
-import { topicNotes } from '../metadata/controller-notes.ts'
+import { topicAnnotations } from '../metadata/controller-annotations.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { DISTANT_PRODUCER_IDS } from '../metadata/mirrored-topics.ts'
 import {
@@ -84,10 +84,10 @@ export function refuseIgnoredRestore(node: NodeSetup, { metadata: { image } }: C
   throw new RestoreError(`this node belongs to a cluster that has topics and was not restored; ${advice}`)
 }
 
-/** Release 0.3 has left no notes, but only the gap in the producer ids. */
+/** Release 0.3 has left no annotations, but only the gap in the producer ids. */
 function wasRestored({ topics, configs, nextProducerId }: MetadataImage): boolean {
   if (nextProducerId >= PRODUCER_ID_GAP && nextProducerId < DISTANT_PRODUCER_IDS) return true
-  return [...topics.values()].some(({ name }) => topicNotes(configs, name).isRestored)
+  return [...topics.values()].some(({ name }) => topicAnnotations(configs, name).isRestored)
 }
 
 /** Runs before the registration, because a restore cannot begin once a second node has registered. */

@@ -7,10 +7,10 @@
 
 import { getOrCreate } from '../../host/memory/maps.ts'
 import { nodeOf } from '../../protocol/broker-ids.ts'
-import type { AutomaticMoves } from '../../protocol/controller-notes.ts'
+import type { AutomaticMoves } from '../../protocol/controller-annotations.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC, MOVES_TOPIC } from '../../protocol/internal-topics.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
-import { automaticMoves } from '../metadata/controller-notes.ts'
+import { automaticMoves } from '../metadata/controller-annotations.ts'
 import { delayTargetOf, hasInlet, inletName, isQueueTopic } from '../metadata/derived-topics.ts'
 import { isHistory } from '../metadata/history.ts'
 import { ConfigsImage, RESOURCE } from '../metadata/image.ts'

@@ -8,7 +8,7 @@
 
 import { isInternalTopic } from '../../protocol/internal-topics.ts'
 import { type LogConfig, withHold } from '../../storage/log/log-config.ts'
-import { topicNotes } from '../metadata/controller-notes.ts'
+import { topicAnnotations } from '../metadata/controller-annotations.ts'
 import { type ConfigsImage, RESOURCE } from '../metadata/image.ts'
 import { isAfterRollback, unconfirmedRestore } from '../metadata/restore-progress.ts'
 
@@ -64,7 +64,7 @@ export class Confirmation {
 
   #isHeldByRestore(subject: Subject, topic: string): boolean {
     const isRestored = unconfirmedRestore(this.#configs()) !== null
-    const { isRestored: isInherited, isUnconfirmed } = topicNotes(this.#configs(), topic)
+    const { isRestored: isInherited, isUnconfirmed } = topicAnnotations(this.#configs(), topic)
     const isTopicRestored = this.#isAdopting || isUnconfirmed === true || (isRestored && isInherited === true)
     switch (subject) {
       case 'records':

@@ -5,7 +5,7 @@
 // one under its own: log.retention.ms inherits from log.retention.hours, and still shows no synonym while only that one
 // is set.
 
-import { NOTES } from '../../protocol/controller-notes.ts'
+import { CONTROLLER_ANNOTATIONS } from '../../protocol/controller-annotations.ts'
 import type { BrokerConfig } from './broker-config.ts'
 import { type BrokerConfigName, brokerConfigRow, brokerConfigs, serverSynonymsOf } from './broker-configs.ts'
 import { clientMetricsConfigs } from './client-metrics/configs.ts'
@@ -118,13 +118,23 @@ export function describeTopicValues(config: BrokerConfig, own: ReadonlyMap<strin
   return inheriting(config, topicConfigs, own, CONFIG_SOURCE.topic)
 }
 
-/** The controller's notes among a topic's values. Tools that copy or compare a topic's configs must not see them. */
-export function describeNotes(own: ReadonlyMap<string, string>): DescribedConfig[] {
-  const value = own.get(NOTES)
+/**
+ * The controller's annotations among a topic's values. Tools that copy or compare a topic's configs must not see them.
+ */
+export function describeAnnotations(own: ReadonlyMap<string, string>): DescribedConfig[] {
+  const value = own.get(CONTROLLER_ANNOTATIONS)
   const row = string(null, { doc: "The controller's own moves of the topic, and the choices that it must not undo." })
   return value === undefined
     ? []
-    : [described(NOTES, row, value, [{ name: NOTES, value, source: CONFIG_SOURCE.topic }], true)]
+    : [
+        described(
+          CONTROLLER_ANNOTATIONS,
+          row,
+          value,
+          [{ name: CONTROLLER_ANNOTATIONS, value, source: CONFIG_SOURCE.topic }],
+          true,
+        ),
+      ]
 }
 
 export const ENCRYPTION = 'milena.encryption.enable'
@@ -183,7 +193,7 @@ export function describeBroker(config: BrokerConfig): DescribedConfig[] {
   const names = new Set(Object.keys(brokerConfigs))
   for (const name of config.dynamicDefaults().keys()) names.add(name)
   for (const name of config.dynamicValues().keys()) names.add(name)
-  names.delete(NOTES)
+  names.delete(CONTROLLER_ANNOTATIONS)
   const entries: DescribedConfig[] = []
   const hasTenants = config.role.isInstanceBroker
   for (const name of names) {
@@ -202,7 +212,7 @@ export function describeBroker(config: BrokerConfig): DescribedConfig[] {
 
 /** All brokers: only what was set for them while running, as it was spelt. */
 export function describeBrokerDefault(config: BrokerConfig): DescribedConfig[] {
-  const values = [...config.dynamicDefaults()].filter(([name]) => name !== NOTES)
+  const values = [...config.dynamicDefaults()].filter(([name]) => name !== CONTROLLER_ANNOTATIONS)
   return values.map(([name, text]) => {
     const row = dynamicConfigRow(name)
     const shown = isSensitive(row) ? null : text

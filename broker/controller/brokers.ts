@@ -19,7 +19,7 @@ import { type PartitionRef, partitionsLedBy, partitionsWhere } from '../metadata
 import type { MetadataRecord } from '../metadata/records.ts'
 import { isReplacedMachine } from '../metadata/replaced-machines.ts'
 import { firstTieredTopic } from '../metadata/unsupported-features.ts'
-import { voidKeyNotes } from './data-key-note.ts'
+import { voidKeyAnnotations } from './data-key-annotation.ts'
 import {
   type ControllerState,
   canLead,
@@ -31,7 +31,7 @@ import {
   recordMaker,
   URGENT_HAND_OVER_LIMIT_MS,
 } from './decision.ts'
-import { noteFormerDirectories, noteRival } from './former-directories.ts'
+import { annotateFormerDirectories, annotateRival } from './former-directories.ts'
 import { changePartition, type Loss, NO_LEADER, nextState, recordsFor } from './partition-change.ts'
 import { recordFaults } from './unhealthy-brokers.ts'
 
@@ -58,7 +58,7 @@ export function registerBroker(state: ControllerState, request: RequestOf<'Broke
       !existing.inControlledShutdown &&
       !isRestart(existing, request)
     ) {
-      return { ...refuse(ErrorCode.DUPLICATE_BROKER_REGISTRATION), records: noteRival(state, request) }
+      return { ...refuse(ErrorCode.DUPLICATE_BROKER_REGISTRATION), records: annotateRival(state, request) }
     }
   }
   if (!supportsFeatures(image, request)) return refuse(ErrorCode.UNSUPPORTED_VERSION)
@@ -70,8 +70,8 @@ export function registerBroker(state: ControllerState, request: RequestOf<'Broke
   const changes = amended
     ? []
     : [
-        ...voidKeyNotes(image, request),
-        ...noteFormerDirectories(state, request),
+        ...voidKeyAnnotations(image, request),
+        ...annotateFormerDirectories(state, request),
         ...endIncarnation(state, existing, request),
       ]
   const brokerEpoch = amended ? existing.epoch : BigInt(state.nextOffset + changes.length)

@@ -4,7 +4,7 @@
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
-import { NOTES } from '../../protocol/controller-notes.ts'
+import { CONTROLLER_ANNOTATIONS } from '../../protocol/controller-annotations.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { brokerConfigRow } from '../config/broker-configs.ts'
 import { type ConfigRow, changedList } from '../config/config-row.ts'
@@ -14,7 +14,7 @@ import type { MetadataRecord } from '../metadata/records.ts'
 import { RESTORING, UNCONFIRMED } from '../metadata/restore-progress.ts'
 import { ELR_VERSION } from './bootstrap.ts'
 import { resourceConfigError } from './config-validation.ts'
-import { noteDeadLetterSetters } from './dead-letter-setters.ts'
+import { annotateDeadLetterSetters } from './dead-letter-setters.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 import { derivedOnAlter, isFixedConfig } from './derived-topics.ts'
 import { configEntries, metadataAllowance } from './metadata-limit.ts'
@@ -110,7 +110,7 @@ function derivedRecords(
   { resourceType, resourceName }: Pick<Resource, 'resourceType' | 'resourceName'>,
   changes: Changes,
 ): MetadataRecord[] | ApiError {
-  if (resourceType === RESOURCE.group) return noteDeadLetterSetters(state, resourceName, changes)
+  if (resourceType === RESOURCE.group) return annotateDeadLetterSetters(state, resourceName, changes)
   if (resourceType !== RESOURCE.topic) return []
   const current = state.image.configs.of(resourceType, resourceName)
   const differing = [...changes].filter(([name, value]) => (current.get(name) ?? null) !== value)
@@ -158,8 +158,13 @@ function incrementalChanges(state: ControllerState, resource: Resource): Changes
 const MAX_VALUE_SIZE = 32_767
 
 function changesError(state: ControllerState, type: number, name: string, changes: Changes): ApiError | null {
-  // A broker's configs may have any name. A topic's notes are protected as a fixed config.
-  const reserved = type === RESOURCE.broker ? [NOTES, RESTORING] : type === RESOURCE.group ? [NOTES] : []
+  // A broker's configs may have any name. A topic's annotations are protected as a fixed config.
+  const reserved =
+    type === RESOURCE.broker
+      ? [CONTROLLER_ANNOTATIONS, RESTORING]
+      : type === RESOURCE.group
+        ? [CONTROLLER_ANNOTATIONS]
+        : []
   if (type === RESOURCE.broker && changes.get(UNCONFIRMED) !== null) reserved.push(UNCONFIRMED)
   const own = reserved.find((key) => changes.has(key))
   if (own !== undefined) return apiError(ErrorCode.INVALID_CONFIG, `Only the controller can change ${own}.`)
@@ -174,7 +179,7 @@ function changesError(state: ControllerState, type: number, name: string, change
   const values = new Map<string, string | null>(
     stored.filter(([key]) => type !== RESOURCE.topic || topicConfigRow(key) !== undefined),
   )
-  if (type === RESOURCE.group) values.delete(NOTES)
+  if (type === RESOURCE.group) values.delete(CONTROLLER_ANNOTATIONS)
   for (const [key, value] of changes) {
     if (value === null) values.delete(key)
     else values.set(key, value)

@@ -35,7 +35,7 @@ import {
 import { bootstrapRecords, MIN_ISR } from './bootstrap.ts'
 import { brokerHeartbeat, fenceStale, registerBroker } from './brokers.ts'
 import { alterClientQuotas } from './client-quotas.ts'
-import { noteDataKey } from './data-key-note.ts'
+import { annotateDataKey } from './data-key-annotation.ts'
 import type { ControllerState, Decision } from './decision.ts'
 import {
   createDelegationToken,
@@ -82,7 +82,7 @@ const deciders: { readonly [Name in ControllerApi]: Decide<Name> } = {
   CreatePartitions: createPartitions,
   AlterConfigs: (state, request) => endingRestores(state.image, alterConfigsForUser(state, request)),
   IncrementalAlterConfigs: (state, request) =>
-    noteDataKey(state, request) ??
+    annotateDataKey(state, request) ??
     changeLinks(state, request) ??
     changeDownload(state, request) ??
     holdForBucket(state, request) ??

@@ -1,18 +1,23 @@
-// Notes who has directed a share group's records into a dead letter topic. The topics that a group will consume are not
-// known then, so the broker that copies a record checks that these callers may read it.
+// Records who has directed a share group's records into a dead letter topic. The topics that a group will consume are
+// not known then, so the broker that copies a record checks that these callers may read it.
 
 import { BROKER_PRINCIPAL } from '../../protocol/acl.ts'
-import { type Caller, NOTES, type Notes, notesText } from '../../protocol/controller-notes.ts'
+import {
+  type Annotations,
+  annotationsText,
+  type Caller,
+  CONTROLLER_ANNOTATIONS,
+} from '../../protocol/controller-annotations.ts'
 import { parseSuperUsers } from '../config/authorizer-settings.ts'
 import { copiesDeadLetters, DEAD_LETTER_TOPIC, groupText } from '../config/group-configs.ts'
-import { notesIn } from '../metadata/controller-notes.ts'
+import { annotationsIn } from '../metadata/controller-annotations.ts'
 import { awaitsUpgrade } from '../metadata/features.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { type ControllerState, recordMaker } from './decision.ts'
 
 /** For a valid change of a group's configs. */
-export function noteDeadLetterSetters(
+export function annotateDeadLetterSetters(
   state: ControllerState,
   groupId: string,
   changes: ReadonlyMap<string, string | null>,
@@ -25,28 +30,33 @@ export function noteDeadLetterSetters(
   }
   const topic = groupText(after, DEAD_LETTER_TOPIC)
   const caller = callerOf(state)
-  let notes: Notes = notesIn(before)
-  // Naming the same topic again replaces the noted callers, but must not stop a group that has worked without.
-  const isConfirmed = changes.has(DEAD_LETTER_TOPIC) && (hasSetter(notes) || caller === 'super user')
+  let annotations: Annotations = annotationsIn(before)
+  // Naming the same topic again replaces the recorded callers, but must not stop a group that has worked without.
+  const isConfirmed = changes.has(DEAD_LETTER_TOPIC) && (hasSetter(annotations) || caller === 'super user')
   const isNamed = isConfirmed || topic !== groupText(before, DEAD_LETTER_TOPIC)
   const isCopyingNew = copiesDeadLetters(after) && !copiesDeadLetters(before)
-  if (topic === '') notes = {}
-  else if (isNamed) notes = caller === 'super user' ? { isDeadLetterTopicTrusted: true } : { deadLetterTopicBy: caller }
-  // A note of who has named the topic must not vouch for a caller that cannot be noted.
-  else if (isCopyingNew && caller === undefined) notes = {}
-  else if (isCopyingNew) notes = { ...notes, deadLetterCopiesBy: caller === 'super user' ? undefined : caller }
-  const value = notesText(notes)
-  if (value === (before.get(NOTES) ?? null)) return []
+  if (topic === '') annotations = {}
+  else if (isNamed)
+    annotations = caller === 'super user' ? { isDeadLetterTopicTrusted: true } : { deadLetterTopicBy: caller }
+  // An annotation of who has named the topic must not vouch for a caller that cannot be recorded.
+  else if (isCopyingNew && caller === undefined) annotations = {}
+  else if (isCopyingNew)
+    annotations = { ...annotations, deadLetterCopiesBy: caller === 'super user' ? undefined : caller }
+  const value = annotationsText(annotations)
+  if (value === (before.get(CONTROLLER_ANNOTATIONS) ?? null)) return []
   const make = recordMaker(state.image)
-  return [make('ConfigRecord', { resourceType: RESOURCE.group, resourceName: groupId, name: NOTES, value })]
+  return [
+    make('ConfigRecord', { resourceType: RESOURCE.group, resourceName: groupId, name: CONTROLLER_ANNOTATIONS, value }),
+  ]
 }
 
-const hasSetter = (notes: Notes): boolean => (notes.deadLetterTopicBy ?? notes.deadLetterCopiesBy) !== undefined
+const hasSetter = (annotations: Annotations): boolean =>
+  (annotations.deadLetterTopicBy ?? annotations.deadLetterCopiesBy) !== undefined
 
-/** undefined for a caller that is not noted. */
+/** undefined for a caller that is not recorded. */
 function callerOf({ config, image, principal, clientHost }: ControllerState): Caller | 'super user' | undefined {
   if (config.get('authorizer.class.name') === '' || principal === '' || principal === BROKER_PRINCIPAL) return undefined
-  // As the controller, an earlier release would refuse every change of a group that has notes.
+  // As the controller, an earlier release would refuse every change of a group that has annotations.
   if (awaitsUpgrade(image.brokers, 'deadLetterSetters')) return undefined
   return parseSuperUsers(config.get('super.users')).includes(principal) ? 'super user' : { principal, clientHost }
 }

@@ -2,7 +2,7 @@
 // deleted in the same metadata batch as its topic, so no broker sees one without the other.
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
-import { NOTES } from '../../protocol/controller-notes.ts'
+import { CONTROLLER_ANNOTATIONS } from '../../protocol/controller-annotations.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../protocol/internal-topics.ts'
 import {
@@ -53,7 +53,7 @@ const isViewConfig = (name: string): boolean => name.startsWith('milena.view.')
 
 /** A config that no request changes once the topic exists. */
 export function isFixedConfig(name: string): boolean {
-  return name === DELAY_TARGET_ID || name === NOTES || isViewConfig(name) || isMirrorConfig(name)
+  return name === DELAY_TARGET_ID || name === CONTROLLER_ANNOTATIONS || isViewConfig(name) || isMirrorConfig(name)
 }
 
 export interface Parent {

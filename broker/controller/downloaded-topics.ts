@@ -4,10 +4,10 @@
 import { BROKER_PRINCIPAL } from '../../protocol/acl.ts'
 import { apiError } from '../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
-import { type DownloadSpec, NOTES, parseNotes } from '../../protocol/controller-notes.ts'
+import { CONTROLLER_ANNOTATIONS, type DownloadSpec, parseAnnotations } from '../../protocol/controller-annotations.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
-import { topicNotes } from '../metadata/controller-notes.ts'
+import { topicAnnotations } from '../metadata/controller-annotations.ts'
 import { RESTORE_FEATURE, supports } from '../metadata/features.ts'
 import { type MetadataImage, RESOURCE, type TopicImage } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
@@ -26,7 +26,7 @@ import {
   UNCONFIRMED,
   unfinishedTopics,
 } from '../metadata/restore-progress.ts'
-import { NotesEdit } from './balance/notes-edit.ts'
+import { AnnotationsEdit } from './balance/annotations-edit.ts'
 import { canRepeatDownload, countUsableNodes, hasLostOnlyCopy } from './balance/restored-replicas.ts'
 import {
   type ControllerState,
@@ -40,7 +40,7 @@ import { type PartitionRef, partitionsOf, RECOVERED, recordsFor } from './partit
 import { directoryFor, newPartition } from './placement.ts'
 import { createTopics, refusal } from './topics.ts'
 
-/** Creates the topic and its note in one batch. Returns null for any other request. */
+/** Creates the topic and its annotation in one batch. Returns null for any other request. */
 export function createDownloadedTopic(
   state: ControllerState,
   request: RequestOf<'CreateTopics'>,
@@ -69,11 +69,16 @@ export function createDownloadedTopic(
     const { topicId, partitionId, replicas } = record.value
     return newPartition(state, topicId, partitionId, replicas, leaderEpoch)
   })
-  const notes = new NotesEdit(image)
+  const annotations = new AnnotationsEdit(image)
   const restoredReplicas = replicationFactor > 1 ? replicationFactor : undefined
   const repeated = replicationFactor > 1 && countUsableNodes(image) > 1 ? download : undefined
-  notes.set(RESOURCE.topic, topic.name, { fill: download, refill: repeated, isUnconfirmed: true, restoredReplicas })
-  return { ...decision, records: [restoreLevel(image, 1), ...records, ...notes.records()] }
+  annotations.set(RESOURCE.topic, topic.name, {
+    fill: download,
+    refill: repeated,
+    isUnconfirmed: true,
+    restoredReplicas,
+  })
+  return { ...decision, records: [restoreLevel(image, 1), ...records, ...annotations.records()] }
 }
 
 export const restoreLevel = (image: MetadataImage, featureLevel: 0 | 1): MetadataRecord =>
@@ -91,7 +96,8 @@ export function endingRestores<Response>(image: MetadataImage, decision: Decisio
     if (record.type !== 'ConfigRecord') continue
     const { resourceType, resourceName, name, value } = record.value
     if (resourceType === RESOURCE.broker && resourceName === '' && name === UNCONFIRMED) isHeld = value !== null
-    if (resourceType === RESOURCE.topic && name === NOTES && !isUnfinished(parseNotes(value))) left.delete(resourceName)
+    if (resourceType === RESOURCE.topic && name === CONTROLLER_ANNOTATIONS && !isUnfinished(parseAnnotations(value)))
+      left.delete(resourceName)
   }
   return left.size > 0 || isHeld ? decision : { ...decision, records: [...decision.records, restoreLevel(image, 0)] }
 }
@@ -123,18 +129,19 @@ function recordsOf(state: ControllerState, change: DownloadChange): MetadataReco
   } = change
   const topic = image.topics.byId(topicId)
   if (topic === undefined) return []
-  const { fill: download } = topicNotes(image.configs, topic.name)
-  const notes = new NotesEdit(image)
-  if (isConfirmed) notes.set(RESOURCE.topic, topic.name, { isUnconfirmed: undefined })
-  if (endsRepeats) notes.set(RESOURCE.topic, topic.name, { refill: undefined })
-  if (lost !== undefined) notes.set(RESOURCE.topic, topic.name, { fill: downloadWithLost(state, topic, lost) })
-  if (download === undefined || !holders.every(([, id]) => isActive(image.brokers.get(id)))) return notes.records()
-  if (isPlaced) notes.set(RESOURCE.topic, topic.name, { fill: { ...download, isPlaced } })
-  if (downloadedAt === epochSumOf(topic)) notes.set(RESOURCE.topic, topic.name, { fill: undefined })
+  const { fill: download } = topicAnnotations(image.configs, topic.name)
+  const annotations = new AnnotationsEdit(image)
+  if (isConfirmed) annotations.set(RESOURCE.topic, topic.name, { isUnconfirmed: undefined })
+  if (endsRepeats) annotations.set(RESOURCE.topic, topic.name, { refill: undefined })
+  if (lost !== undefined) annotations.set(RESOURCE.topic, topic.name, { fill: downloadWithLost(state, topic, lost) })
+  if (download === undefined || !holders.every(([, id]) => isActive(image.brokers.get(id))))
+    return annotations.records()
+  if (isPlaced) annotations.set(RESOURCE.topic, topic.name, { fill: { ...download, isPlaced } })
+  if (downloadedAt === epochSumOf(topic)) annotations.set(RESOURCE.topic, topic.name, { fill: undefined })
   const moves = holders
     .filter(([index, id]) => topic.partitions[index]!.leader !== id && downloadOf(image.configs, topic.name, index))
-    .flatMap(([index, id]) => handOver(image, notes, { topic, index, partition: topic.partitions[index]! }, id))
-  return [...moves, ...notes.records()]
+    .flatMap(([index, id]) => handOver(image, annotations, { topic, index, partition: topic.partitions[index]! }, id))
+  return [...moves, ...annotations.records()]
 }
 
 /**
@@ -146,17 +153,17 @@ export function takeOverRestore({ image }: ControllerState, brokerId: number): D
   const broker = image.brokers.get(brokerId)
   if (point === undefined || broker === undefined) return { records: [], response: false }
   const due = [...partitionsOf(image)].filter(({ topic, partition }) => {
-    if (partition.replicas.length > 1) return topicNotes(image.configs, topic.name).isRestored
+    if (partition.replicas.length > 1) return topicAnnotations(image.configs, topic.name).isRestored
     return partition.replicas[0] !== brokerId || !isInOnlineDirectory(broker, partition)
   })
   if (due.length === 0) return { records: [], response: false }
-  const notes = new NotesEdit(image)
+  const annotations = new AnnotationsEdit(image)
   const step = { resourceType: RESOURCE.broker, resourceName: '', name: RESTORING, value: `state:${point}` }
   // A controller that has served ends at the new step, so it writes one batch. The catalog says who moves the rest.
   const now = restoreProgress(image) === null ? due.filter(({ topic }) => topic.name === CATALOG_TOPIC) : due
-  const moves = now.flatMap((ref) => handOver(image, notes, ref, brokerId))
+  const moves = now.flatMap((ref) => handOver(image, annotations, ref, brokerId))
   return {
-    records: [recordMaker(image)('ConfigRecord', step), ...moves, ...notes.records()],
+    records: [recordMaker(image)('ConfigRecord', step), ...moves, ...annotations.records()],
     response: true,
     divisible: true,
   }
@@ -168,7 +175,7 @@ function downloadWithLost(
   lost: readonly number[],
 ): DownloadSpec | undefined {
   const { configs } = state.image
-  const { fill: download, refill: repeated } = topicNotes(configs, topic.name)
+  const { fill: download, refill: repeated } = topicAnnotations(configs, topic.name)
   const added = lost.filter(
     (index) => hasLostOnlyCopy(topic.partitions[index]!) && !downloadOf(configs, topic.name, index),
   )
@@ -177,14 +184,19 @@ function downloadWithLost(
 }
 
 /** Nothing has to be copied, because the partition has committed nothing that the restore point lacks. */
-function handOver(image: MetadataImage, notes: NotesEdit, ref: PartitionRef, brokerId: number): MetadataRecord[] {
+function handOver(
+  image: MetadataImage,
+  annotations: AnnotationsEdit,
+  ref: PartitionRef,
+  brokerId: number,
+): MetadataRecord[] {
   const { topic, index, partition } = ref
   const broker = image.brokers.get(brokerId)!
   const kept = isInOnlineDirectory(broker, partition)
     ? partition.directories[partition.replicas.indexOf(brokerId)]
     : undefined
   // The balancer would take the end of its move for a user's cancellation, and pause.
-  notes.setMove(topic.name, index, null)
+  annotations.setMove(topic.name, index, null)
   const next = {
     ...partition,
     replicas: [brokerId],

@@ -6,7 +6,7 @@ import { isKafka, supports } from '../metadata/features.ts'
 import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { REHEARSAL, ROLLBACK, rollbackUpTo, UNCONFIRMED, unconfirmedRestore } from '../metadata/restore-progress.ts'
-import { NotesEdit } from './balance/notes-edit.ts'
+import { AnnotationsEdit } from './balance/annotations-edit.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 import { restoreLevel } from './downloaded-topics.ts'
 
@@ -15,12 +15,12 @@ import { restoreLevel } from './downloaded-topics.ts'
  * of an earlier restore is replaced, because it does not cover the restore points that were taken after it.
  */
 export function holdDeletions(image: MetadataImage, value = ROLLBACK): MetadataRecord[] {
-  const notes = new NotesEdit(image)
-  // A topic may have got its data key after this metadata, so the lack of a note proves nothing. It may also have
-  // committed records since, which a second download would replace.
+  const annotations = new AnnotationsEdit(image)
+  // A topic may have got its data key after this metadata, so the lack of an annotation proves nothing. It may also
+  // have committed records since, which a second download would replace.
   for (const { name } of image.topics.values())
-    notes.set(RESOURCE.topic, name, { isRestored: true, areKeysNoted: undefined, refill: undefined })
-  return [...notes.records(), ...stateRecords(image, value)]
+    annotations.set(RESOURCE.topic, name, { isRestored: true, areKeysNoted: undefined, refill: undefined })
+  return [...annotations.records(), ...stateRecords(image, value)]
 }
 
 /**

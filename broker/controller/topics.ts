@@ -9,7 +9,7 @@ import { isInternalTopic, METADATA_TOPIC } from '../../protocol/internal-topics.
 import { ZERO_UUID } from '../../protocol/wire.ts'
 import { JOURNAL_NAME } from '../../storage/durability/journal/journal-layout.ts'
 import { describeTopicValues } from '../config/describe.ts'
-import { topicNotes } from '../metadata/controller-notes.ts'
+import { topicAnnotations } from '../metadata/controller-annotations.ts'
 import { DELAY_ENABLE, enablesDelay, inletName } from '../metadata/derived-topics.ts'
 import { collisionKey, type MetadataImage, RESOURCE, type TopicImage } from '../metadata/image.ts'
 import { linkConfigs, linkIn } from '../metadata/mirrored-topics.ts'
@@ -320,7 +320,7 @@ function addPartitions(
       : topic.assignments.map((assignment) => assignment.brokerIds)
   if ('errorCode' in replicas) return replicas
   // These partitions may have existed before a restore. Their manifests and share states would fence a lower epoch.
-  const restoredEpoch = topicNotes(image.configs, existing.name).isRestored ? first!.leaderEpoch : 0
+  const restoredEpoch = topicAnnotations(image.configs, existing.name).isRestored ? first!.leaderEpoch : 0
   const records: MetadataRecord[] = []
   for (const [index, nodes] of replicas.entries()) {
     const invalid = topic.assignments === null ? null : assignmentError(image, nodes, factor)

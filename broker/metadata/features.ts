@@ -96,7 +96,7 @@ const CAPABILITIES = {
   packs: { release: '0.5', feature: TIERING_FEATURE, level: 3 },
   mirrors: { release: '0.4', feature: MIRROR_FEATURE, level: 1 },
   mirrorExtras: { release: '0.5', feature: MIRROR_FEATURE, level: 2 },
-  dataKeyNotes: { release: '0.4', feature: MASTER_KEY_FEATURE, level: 2 },
+  dataKeyAnnotations: { release: '0.4', feature: MASTER_KEY_FEATURE, level: 2 },
   downloads: { release: '0.5', feature: TIERING_FEATURE, level: 3 },
   reportsMoves: { release: '0.5', feature: TIERING_FEATURE, level: 3 },
   holdsRollback: { release: '0.5', feature: RESTORE_FEATURE, level: 1 },

@@ -1,5 +1,5 @@
 // Keeps a machine that was replaced from taking its node id back while its successor restarts. A broker that registers
-// with none of its id's directories is a successor, and the controller notes the former directories.
+// with none of its id's directories is a successor, and the controller records the former directories.
 //
 // A node that has started once without its disk looks the same, and must be able to return to that disk. So the former
 // directories are refused only if they are on another machine: it has another address, or has run beside the successor.
@@ -7,7 +7,7 @@
 // A machine runs all its cores or none. So core 0 is judged for all of them, and starts the others once it is admitted.
 
 import { isFurtherCore, nodeOf } from '../../protocol/broker-ids.ts'
-import { brokerNotes } from './controller-notes.ts'
+import { brokerAnnotations } from './controller-annotations.ts'
 import type { BrokerImage, EndPoint, MetadataImage } from './image.ts'
 import { leaderlessPartitions } from './partition-search.ts'
 
@@ -24,7 +24,7 @@ export const sharesDirectory = ({ logDirs }: Pick<Applicant, 'logDirs'>, others:
 export function successorOf({ brokers, configs }: MetadataImage, applicant: Applicant): BrokerImage | undefined {
   const broker = brokers.get(applicant.brokerId)
   if (broker === undefined || sharesDirectory(applicant, broker.logDirs)) return undefined
-  return sharesDirectory(applicant, brokerNotes(configs, broker.id).formerDirs) ? broker : undefined
+  return sharesDirectory(applicant, brokerAnnotations(configs, broker.id).formerDirs) ? broker : undefined
 }
 
 export function isReplacedMachine(image: MetadataImage, applicant: Applicant): boolean {
@@ -34,7 +34,7 @@ export function isReplacedMachine(image: MetadataImage, applicant: Applicant): b
   const hasItsAddress = listeners.every(({ host, port }) =>
     successor.endPoints.some((one) => one.host === host && one.port === port),
   )
-  if (hasItsAddress && !sharesDirectory(applicant, brokerNotes(image.configs, brokerId).rivalDirs)) return false
+  if (hasItsAddress && !sharesDirectory(applicant, brokerAnnotations(image.configs, brokerId).rivalDirs)) return false
   const isOnApplicant = (id: number, directory = '') =>
     id === brokerId ? logDirs.includes(directory) : nodeOf(id) === brokerId && precedes(image, id, directory, successor)
   // The applicant may have the only copy of a partition that waits for its disk.
@@ -45,6 +45,6 @@ export function isReplacedMachine(image: MetadataImage, applicant: Applicant): b
 
 /** Whether a further core had the directory before the successor came, which may have fewer cores. */
 function precedes({ brokers, configs }: MetadataImage, id: number, directory: string, successor: BrokerImage): boolean {
-  const isFormer = brokerNotes(configs, id).formerDirs?.includes(directory) === true
+  const isFormer = brokerAnnotations(configs, id).formerDirs?.includes(directory) === true
   return isFormer || (brokers.get(id)?.epoch ?? -1n) < successor.epoch
 }

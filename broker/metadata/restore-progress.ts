@@ -1,11 +1,11 @@
 // How far a restore from the bucket has come (broker/tiering/restore/). It is a config of the cluster, written before
 // the first restored record and removed after the last, so a half-restored cluster never serves clients. Topics
-// whose records are downloaded later have the note `fill` until then.
+// whose records are downloaded later have the annotation `fill` until then.
 
 import { UNCONFIRMED_CONFIG } from '../../protocol/backups.ts'
-import type { DownloadSpec, Notes } from '../../protocol/controller-notes.ts'
+import type { Annotations, DownloadSpec } from '../../protocol/controller-annotations.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
-import { notesIn, topicNotes } from './controller-notes.ts'
+import { annotationsIn, topicAnnotations } from './controller-annotations.ts'
 import { delayTargetOf } from './derived-topics.ts'
 import { type ConfigsImage, type MetadataImage, type PartitionImage, RESOURCE, type TopicImage } from './image.ts'
 
@@ -30,14 +30,16 @@ export const isRehearsal = (configs: ConfigsImage): boolean => unconfirmedRestor
 /** A rehearsal cannot be confirmed, so it does not count. */
 export function isUnconfirmed(configs: ConfigsImage): boolean {
   const marker = unconfirmedRestore(configs)
-  return marker === null ? unfinishedTopics(configs).some(([, notes]) => notes.isUnconfirmed) : marker !== REHEARSAL
+  return marker === null
+    ? unfinishedTopics(configs).some(([, annotations]) => annotations.isUnconfirmed)
+    : marker !== REHEARSAL
 }
 
 /** The topic was restored with fewer replicas than it had, and that is not confirmed. An inlet goes with its topic. */
 export function isBeingRestored(configs: ConfigsImage, topic: string): boolean {
-  const notes = topicNotes(configs, delayTargetOf(configs, topic) ?? topic)
-  if (notes.restoredReplicas === undefined) return false
-  return notes.isUnconfirmed === true || (notes.isRestored === true && unconfirmedRestore(configs) !== null)
+  const annotations = topicAnnotations(configs, delayTargetOf(configs, topic) ?? topic)
+  if (annotations.restoredReplicas === undefined) return false
+  return annotations.isUnconfirmed === true || (annotations.isRestored === true && unconfirmedRestore(configs) !== null)
 }
 
 export const isAfterRollback = (configs: ConfigsImage): boolean =>
@@ -121,7 +123,7 @@ export const isInDownload = ({ indexes }: DownloadSpec, index: number): boolean 
 
 /** undefined unless the partition's records are being downloaded. */
 export function downloadOf(configs: ConfigsImage, topic: string, index: number): DownloadSpec | undefined {
-  const { fill: download } = topicNotes(configs, topic)
+  const { fill: download } = topicAnnotations(configs, topic)
   return download && isInDownload(download, index) ? download : undefined
 }
 
@@ -131,11 +133,12 @@ export const pointsInUse = (configs: ConfigsImage): Set<string> =>
 
 /** A topic that is being brought back is in no restore point yet, because it would make each of them partial. */
 export function topicsToSave({ configs, topics }: MetadataImage): TopicImage[] {
-  const isComingBack = ({ fill: download }: Notes) => download?.sourceId !== undefined && download.indexes === undefined
-  return [...topics.values()].filter(({ name }) => !isComingBack(topicNotes(configs, name)))
+  const isComingBack = ({ fill: download }: Annotations) =>
+    download?.sourceId !== undefined && download.indexes === undefined
+  return [...topics.values()].filter(({ name }) => !isComingBack(topicAnnotations(configs, name)))
 }
 
-const stateTopics = new WeakMap<ConfigsImage, readonly [topic: string, notes: Notes][]>()
+const stateTopics = new WeakMap<ConfigsImage, readonly [topic: string, annotations: Annotations][]>()
 
 /**
  * A restore that expects further nodes has written the state, which is its internal topics and the schemas, and some of
@@ -161,19 +164,19 @@ export function stateOnOneNode(image: MetadataImage): { brokerId: number; point:
 export const settledReplicas = ({ replicas, addingReplicas }: PartitionImage): number[] =>
   replicas.filter((id) => !addingReplicas.includes(id))
 
-export const isUnfinished = ({ fill, refill, isUnconfirmed }: Notes): boolean =>
+export const isUnfinished = ({ fill, refill, isUnconfirmed }: Annotations): boolean =>
   fill !== undefined || refill !== undefined || isUnconfirmed === true
 
-const unfinished = new WeakMap<ConfigsImage, [topic: string, notes: Notes][]>()
+const unfinished = new WeakMap<ConfigsImage, [topic: string, annotations: Annotations][]>()
 
 /** The configs are searched once after each change. */
-export function unfinishedTopics(configs: ConfigsImage): readonly [topic: string, notes: Notes][] {
+export function unfinishedTopics(configs: ConfigsImage): readonly [topic: string, annotations: Annotations][] {
   const known = unfinished.get(configs)
   if (known !== undefined) return known
-  const found: [string, Notes][] = []
+  const found: [string, Annotations][] = []
   for (const [{ type, name }, values] of configs) {
-    const notes = notesIn(values)
-    if (type === RESOURCE.topic && isUnfinished(notes)) found.push([name, notes])
+    const annotations = annotationsIn(values)
+    if (type === RESOURCE.topic && isUnfinished(annotations)) found.push([name, annotations])
   }
   unfinished.set(configs, found)
   return found

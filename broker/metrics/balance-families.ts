@@ -1,8 +1,8 @@
 // The controller's own moves, and the replicas that wait for one.
 
 import { type Family, family, single } from '../../host/metrics/exposition.ts'
-import { MOVE_REASONS } from '../../protocol/controller-notes.ts'
-import { automaticMoves } from '../metadata/controller-notes.ts'
+import { MOVE_REASONS } from '../../protocol/controller-annotations.ts'
+import { automaticMoves } from '../metadata/controller-annotations.ts'
 import type { MetricSources } from './sources.ts'
 
 export function balanceFamilies({

@@ -1,6 +1,6 @@
 // The reassignments that Milena's controller has started by itself. They give way to a user's, and block no command.
 
-import { type MoveReason, NOTES, parseNotes } from '../../protocol/controller-notes.ts'
+import { CONTROLLER_ANNOTATIONS, type MoveReason, parseAnnotations } from '../../protocol/controller-annotations.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { partitionKey } from '../partitions.ts'
 import type { Move } from '../planner/layout.ts'
@@ -13,10 +13,12 @@ export interface AutomaticMove extends Move {
 /** By partitionKey. A move is listed for a moment after it has ended. Kafka and earlier releases report none. */
 export async function describeAutomaticMoves(client: KafkaClient, topics: readonly string[]) {
   const found = new Map<string, AutomaticMove>()
-  for (const [topic, entries] of await describeTopicConfigs(client, [...new Set(topics)], { keys: [NOTES] })) {
-    const { moves = {} } = parseNotes(entries.find(({ name }) => name === NOTES)?.value)
-    for (const [index, noted] of Object.entries(moves)) {
-      const move = { ...noted, topic, partition: Number(index) }
+  for (const [topic, entries] of await describeTopicConfigs(client, [...new Set(topics)], {
+    keys: [CONTROLLER_ANNOTATIONS],
+  })) {
+    const { moves = {} } = parseAnnotations(entries.find(({ name }) => name === CONTROLLER_ANNOTATIONS)?.value)
+    for (const [index, annotated] of Object.entries(moves)) {
+      const move = { ...annotated, topic, partition: Number(index) }
       found.set(partitionKey(move), move)
     }
   }

@@ -30,7 +30,7 @@ export interface PartitionFailure extends TopicPartition {
 }
 
 const ELECTION_TYPES = { preferred: 0, unclean: 1 }
-const NOTES_PROPAGATION_MS = 200
+const ANNOTATION_PROPAGATION_MS = 200
 
 /** Sorted. The order of `from` is not known, because the controller reports only the union of both lists. */
 export async function listReassignments(client: KafkaClient): Promise<Reassignment[]> {
@@ -48,9 +48,9 @@ export async function listReassignments(client: KafkaClient): Promise<Reassignme
 
 /** Without those that the controller has started by itself. */
 export async function listUserReassignments(client: KafkaClient): Promise<Reassignment[]> {
-  const retries = new Retries(client.host, NOTES_PROPAGATION_MS)
+  const retries = new Retries(client.host, ANNOTATION_PROPAGATION_MS)
   let suspects = await listReassignments(client)
-  // The controller lists a move before the broker has its note, and a move can end before its note is read.
+  // The controller lists a move before the broker has its annotation, and a move can end before its annotation is read.
   while (suspects.length > 0) {
     const automatic = await describeAutomaticMoves(
       client,

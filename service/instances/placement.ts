@@ -1,7 +1,7 @@
 // Chooses the nodes and the ports of an instance's brokers. A zone is a rack.
 
 import {
-  brokerNotes,
+  brokerAnnotations,
   instanceClusterName,
   isMilena,
   parsePortRange,
@@ -49,7 +49,7 @@ const zoneOf = ({ config }: PlacementServices, { rack }: BrokerImage): string =>
 
 /** An operator has moved the node's last replica away, as before removing it. */
 export const isDrained = ({ metadata }: PlacementServices, nodeId: number): boolean =>
-  brokerNotes(metadata.image.configs, nodeId).isDrained === true
+  brokerAnnotations(metadata.image.configs, nodeId).isDrained === true
 
 const isUsable = (services: PlacementServices, { id, fenced, inControlledShutdown }: BrokerImage): boolean =>
   !fenced && !inControlledShutdown && !isDrained(services, id) && !services.silentNodeIds?.includes(id)

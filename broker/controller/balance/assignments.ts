@@ -1,7 +1,7 @@
 // Questions about assignments and brokers that growing and balancing share.
 
 import { isHealthy } from '../../metadata/broker-health.ts'
-import { brokerNotes } from '../../metadata/controller-notes.ts'
+import { brokerAnnotations } from '../../metadata/controller-annotations.ts'
 import { isMilena } from '../../metadata/features.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/image.ts'
 import { directoryOf, isInOnlineDirectory } from '../decision.ts'
@@ -33,6 +33,6 @@ export function eligibleBrokers(image: MetadataImage): number[] {
   const usable = [...image.brokers.values()].filter((broker) => isMilena(broker) && takesReplicas(broker))
   return usable
     .map(({ id }) => id)
-    .filter((id) => isHealthy(image, id) && brokerNotes(image.configs, id).isDrained !== true)
+    .filter((id) => isHealthy(image, id) && brokerAnnotations(image.configs, id).isDrained !== true)
     .sort((left, right) => left - right)
 }

@@ -5,7 +5,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { hasFault } from '../../metadata/broker-health.ts'
-import { brokerNotes } from '../../metadata/controller-notes.ts'
+import { brokerAnnotations } from '../../metadata/controller-annotations.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { Decision } from '../decision.ts'
 import type { ClusterState } from '../partition-change.ts'
@@ -119,7 +119,7 @@ export class Balancer {
   #announceNodes({ brokers, configs }: MetadataImage, gone: readonly number[]): void {
     const all = [...brokers.values()]
     const fenced = this.#nodes.isMostlyDown ? all.filter((one) => one.fenced).map(({ id }) => id) : []
-    const drained = all.map(({ id }) => id).filter((id) => brokerNotes(configs, id).isDrained === true)
+    const drained = all.map(({ id }) => id).filter((id) => brokerAnnotations(configs, id).isDrained === true)
     this.#announce('warn', 'most nodes are down, so no replica is moved', fenced)
     this.#announce('warn', 'nodes stay down, so their replicas are rebuilt wherever another node can take them', gone)
     this.#announce('info', 'drained nodes get no replicas until a reassignment gives them one', drained)

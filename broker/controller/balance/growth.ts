@@ -12,7 +12,7 @@ import {
   TRANSACTION_TOPIC,
 } from '../../../protocol/internal-topics.ts'
 import { tryJson } from '../../../protocol/json.ts'
-import { brokerNotes, topicNotes } from '../../metadata/controller-notes.ts'
+import { brokerAnnotations, topicAnnotations } from '../../metadata/controller-annotations.ts'
 import { delayTargetOf, hasInlet, inletName, isQueueTopic } from '../../metadata/derived-topics.ts'
 import { type MetadataImage, type PartitionImage, RESOURCE, type TopicImage } from '../../metadata/image.ts'
 import { MIN_ISR } from '../bootstrap.ts'
@@ -59,7 +59,7 @@ export function wantedReplication({ image, config }: ClusterState, topic: string
   }
   if (isQueueTopic(name)) return SAFE
   if (DEAD_LETTER_TOPIC.test(name) && config.topicConfigs(name).has('errors.deadletterqueue.group.enable')) return SAFE
-  const { restoredReplicas } = topicNotes(image.configs, name)
+  const { restoredReplicas } = topicAnnotations(image.configs, name)
   if (restoredReplicas !== undefined) return { replicas: restoredReplicas, minIsr: 1 }
   return config.role.isInstanceBroker ? orderedReplication(image, name) : null
 }
@@ -85,7 +85,7 @@ export function shortTopics(state: ClusterState, targets: readonly number[]): Ma
   for (const { name, partitions } of topics.values()) {
     const wanted = wantedReplication(state, name)
     if (wanted === null || (wanted.isAllOrNothing && targets.length < wanted.replicas)) continue
-    const { hasChosenReplicas, fill: download } = topicNotes(configs, name)
+    const { hasChosenReplicas, fill: download } = topicAnnotations(configs, name)
     if (hasChosenReplicas || (download !== undefined && download.indexes === undefined)) continue
     const canGrow = (ids: readonly number[]) =>
       ids.length < wanted.replicas && targets.some((id) => !usesNodeOf(ids, id))
@@ -118,7 +118,7 @@ function dueOfTopic(state: ClusterState, { name, partitions }: TopicImage): Rais
   const { minIsr = 1, replicas = 0, isAllOrNothing = false } = wantedReplication(state, name) ?? {}
   if (minIsr <= 1 || config.logConfigFor(name).minInsyncReplicas > 1) return null
   // An inlet takes the value from its topic.
-  if (delayTargetOf(image.configs, name) !== null || topicNotes(image.configs, name).hasChosenMinIsr) return null
+  if (delayTargetOf(image.configs, name) !== null || topicAnnotations(image.configs, name).hasChosenMinIsr) return null
   const inlet = hasInlet(image.configs, name) ? image.topics.byName(inletName(name)) : undefined
   const leastReplicas = isAllOrNothing ? replicas : Math.max(SAFE.replicas, minIsr)
   const isReady = (one: PartitionImage) => one.replicas.length >= leastReplicas && keepsWriting(one, minIsr)
@@ -130,7 +130,7 @@ function dueOfCluster({ image, config }: ClusterState): Raised | null {
   const minIsr = Number(config.staticValues.get(MIN_ISR) ?? 1)
   if (minIsr <= 1 || config.dynamicDefaults().get(MIN_ISR) !== '1') return null
   if (countNodesOf(image.brokers) <= minIsr) return null
-  if (brokerNotes(image.configs, '').hasChosenMinIsr === true) return null
+  if (brokerAnnotations(image.configs, '').hasChosenMinIsr === true) return null
   return inheritorsKeepWriting(image, minIsr) ? { topic: '', minIsr } : null
 }
 

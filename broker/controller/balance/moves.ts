@@ -1,17 +1,17 @@
 // Starts, withdraws and concludes the controller's own moves. Each is an ordinary reassignment, so the rules of
-// reassignments.ts protect its last complete copy. A note in the same batch says that the move is the controller's, and
-// makes the brokers throttle it.
+// reassignments.ts protect its last complete copy. An annotation in the same batch says that the move is the
+// controller's, and makes the brokers throttle it.
 //
-//   planned ── start ──▶ running ── its new replicas are in sync ──▶ complete ── conclude ──▶ (no note)
+//   planned ── start ──▶ running ── its new replicas are in sync ──▶ complete ── conclude ──▶ (no annotation)
 //                         │  ▲                                                      ▲
 //                         │  └── withdraw: a target has failed, or a node is back   │
 //                         └── a user cancels it ────────────────────────────────────┘
 
 import { addedReplicas } from '../../../client/planner/layout.ts'
 import { secondOnNode } from '../../../protocol/broker-ids.ts'
-import { notesText } from '../../../protocol/controller-notes.ts'
+import { annotationsText } from '../../../protocol/controller-annotations.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { automaticMoves, brokerNotes, topicNotes } from '../../metadata/controller-notes.ts'
+import { automaticMoves, brokerAnnotations, topicAnnotations } from '../../metadata/controller-annotations.ts'
 import { hasInlet, inletName } from '../../metadata/derived-topics.ts'
 import { type MetadataImage, type PartitionImage, RESOURCE } from '../../metadata/image.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
@@ -19,15 +19,15 @@ import { isBeingRestored } from '../../metadata/restore-progress.ts'
 import type { Decision } from '../decision.ts'
 import { type ClusterState, changePartition, losesRecords, NO_LEADER, sameList } from '../partition-change.ts'
 import { alterReassignments } from '../reassignments.ts'
+import { AnnotationsEdit } from './annotations-edit.ts'
 import { finalReplicas, isReassigning, sameMembers } from './assignments.ts'
-import { NotesEdit } from './notes-edit.ts'
 import { isMovable, isVacated, type PlannedMove } from './plans.ts'
 import type { SpaceBudget } from './space.ts'
 
 /** Moves that one decision starts, whose records must fit into one batch. */
 const MAX_STARTED = 200
 /** Leaves room below the 32,767 bytes that a config record can hold. */
-const MAX_NOTES_SIZE = 24_000
+const MAX_ANNOTATIONS_SIZE = 24_000
 
 export interface MoveEvent extends PlannedMove {
   readonly outcome: 'started' | "made within a user's reassignment" | 'complete' | 'withdrawn' | 'cancelled by a user'
@@ -37,14 +37,14 @@ export interface MoveEvent extends PlannedMove {
 
 /** The records of one decision. */
 class Changes {
-  readonly notes: NotesEdit
+  readonly annotations: AnnotationsEdit
   readonly records: MetadataRecord[] = []
   readonly events: MoveEvent[] = []
   readonly #state: ClusterState
 
   constructor(state: ClusterState) {
     this.#state = state
-    this.notes = new NotesEdit(state.image)
+    this.annotations = new AnnotationsEdit(state.image)
   }
 
   /** Returns false if the reassignment is refused. null cancels the one in progress. */
@@ -57,7 +57,7 @@ class Changes {
   }
 
   get decision(): Decision<readonly MoveEvent[]> {
-    return { records: [...this.records, ...this.notes.records()], response: this.events }
+    return { records: [...this.records, ...this.annotations.records()], response: this.events }
   }
 }
 
@@ -74,14 +74,14 @@ export function reviewMoves(state: ClusterState, failedIds: readonly number[]): 
   const { image } = state
   const changes = new Changes(state)
   for (const { move, partition } of ownMoves(image)) {
-    const isAsNoted = partition !== undefined && sameMembers(finalReplicas(partition), move.to)
-    if (isAsNoted && isReassigning(partition)) {
+    const isAsAnnotated = partition !== undefined && sameMembers(finalReplicas(partition), move.to)
+    if (isAsAnnotated && isReassigning(partition)) {
       withdraw(changes, move, partition, image, failedIds)
       continue
     }
-    changes.notes.setMove(move.topic, move.partition, null)
-    if (!isAsNoted) changes.events.push({ ...move, outcome: 'cancelled by a user' })
-    if (!isAsNoted || sameList(move.from, move.to)) continue
+    changes.annotations.setMove(move.topic, move.partition, null)
+    if (!isAsAnnotated) changes.events.push({ ...move, outcome: 'cancelled by a user' })
+    if (!isAsAnnotated || sameList(move.from, move.to)) continue
     changes.events.push({ ...move, outcome: 'complete' })
     if (partition.leader === NO_LEADER || move.to[0] === move.from[0]) continue
     const ref = { topic: image.topics.byName(move.topic)!, index: move.partition, partition }
@@ -100,7 +100,9 @@ function withdraw(
   failedIds: readonly number[],
 ): void {
   const behind = addingReplicas.filter((id) => !isr.includes(id))
-  const failed = behind.filter((id) => failedIds.includes(id) || brokerNotes(image.configs, id).isDrained === true)
+  const failed = behind.filter(
+    (id) => failedIds.includes(id) || brokerAnnotations(image.configs, id).isDrained === true,
+  )
   const leaving = move.from.filter((id) => !move.to.includes(id))
   const returned = move.reason === 'rebuild' ? leaving.filter((id) => isr.includes(id)) : []
   const dropped = [...new Set([...failed, ...behind])].slice(0, Math.max(failed.length, returned.length))
@@ -112,7 +114,7 @@ function withdraw(
   // A list with an unregistered broker is refused, and only a cancellation can return to it.
   if (!changes.reassign(move, isUndone && !to.every((id) => image.brokers.has(id)) ? null : to)) return
   const { reason, from } = move
-  changes.notes.setMove(move.topic, move.partition, { reason, from, to })
+  changes.annotations.setMove(move.topic, move.partition, { reason, from, to })
   changes.events.push({ ...move, outcome: 'withdrawn', failedIds: failed })
 }
 
@@ -141,7 +143,7 @@ export function startMoves(
       count(addedReplicas(move).filter((id) => !partition.isr.includes(id)))
   }
   const started = new Set<string>()
-  /** The topics whose notes have no room for another move. */
+  /** The topics whose annotations have no room for another move. */
   const full = new Set<string>()
   for (const move of planned) {
     if (started.size >= MAX_STARTED) break
@@ -150,7 +152,7 @@ export function startMoves(
     if (full.has(move.topic)) continue
     const together = withInlet(image, move)
     const hasRoom = ({ topic }: PlannedMove) =>
-      (notesText(changes.notes.of(RESOURCE.topic, topic)) ?? '').length < MAX_NOTES_SIZE
+      (annotationsText(changes.annotations.of(RESOURCE.topic, topic)) ?? '').length < MAX_ANNOTATIONS_SIZE
     if (!together.every(hasRoom)) {
       full.add(move.topic)
       continue
@@ -179,7 +181,7 @@ function withInlet({ configs, topics }: MetadataImage, move: PlannedMove): Plann
   const topic = inletName(move.topic)
   const inlet = hasInlet(configs, move.topic) ? topics.partition(topic, move.partition) : undefined
   const from = inlet === undefined ? [] : finalReplicas(inlet)
-  const keepsItsFactor = move.reason === 'growth' && topicNotes(configs, topic).hasChosenReplicas
+  const keepsItsFactor = move.reason === 'growth' && topicAnnotations(configs, topic).hasChosenReplicas
   return sameMembers(from, move.from) && !keepsItsFactor ? [move, { ...move, topic, from }] : [move]
 }
 
@@ -196,14 +198,15 @@ function start(changes: Changes, image: MetadataImage, move: PlannedMove): boole
   const { topic, partition, reason, to } = move
   const current = image.topics.partition(topic, partition)!
   // A user's reassignment gets another target, and stays the user's: it keeps its throttle, and is never withdrawn.
-  if (isReassigning(current) && topicNotes(image.configs, topic).moves?.[partition] === undefined) {
+  if (isReassigning(current) && topicAnnotations(image.configs, topic).moves?.[partition] === undefined) {
     changes.events.push({ ...move, outcome: "made within a user's reassignment" })
     return true
   }
   const from = current.replicas.filter((id) => !current.addingReplicas.includes(id))
-  changes.notes.setMove(topic, partition, { reason, from, to })
+  changes.annotations.setMove(topic, partition, { reason, from, to })
   // A node that loses the topic's replicas to a rebuild may get its share again when it returns.
-  if (reason === 'rebuild') for (const id of move.from) if (!to.includes(id)) changes.notes.setVacated(topic, id, false)
+  if (reason === 'rebuild')
+    for (const id of move.from) if (!to.includes(id)) changes.annotations.setVacated(topic, id, false)
   changes.events.push({ ...move, from, outcome: 'started' })
   return true
 }

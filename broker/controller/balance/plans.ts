@@ -5,8 +5,8 @@ import { canJoin, Draft, type Slot } from '../../../client/planner/draft.ts'
 import { addedReplicas, type Layout, type Move, type PlanPartition } from '../../../client/planner/layout.ts'
 import type { Steps } from '../../../client/planner/steps.ts'
 import { countNodes } from '../../../protocol/broker-ids.ts'
-import type { MoveReason } from '../../../protocol/controller-notes.ts'
-import { automaticMoves, topicNotes } from '../../metadata/controller-notes.ts'
+import type { MoveReason } from '../../../protocol/controller-annotations.ts'
+import { automaticMoves, topicAnnotations } from '../../metadata/controller-annotations.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/image.ts'
 import {
@@ -62,9 +62,9 @@ export function isMovable(
   if (reason === 'rebuild' ? !canBeRebuilt(state, topic, partition) : partition.leader === NO_LEADER) return false
   if (downloadOf(image.configs, topic, index) !== undefined) return false
   if (restoreProgress(image) !== null) return false
-  const isStateCopy = reason === 'growth' && topicNotes(image.configs, topic).refill?.isState
+  const isStateCopy = reason === 'growth' && topicAnnotations(image.configs, topic).refill?.isState
   if (!isStateCopy && stateOnOneNode(image) !== null) return false
-  const isAutomatic = topicNotes(image.configs, topic).moves?.[index] !== undefined
+  const isAutomatic = topicAnnotations(image.configs, topic).moves?.[index] !== undefined
   if (isReassigning(partition) || isAutomatic) return reason === 'rebuild' && (isAutomatic || isStuck(image, partition))
   return reason !== 'balance' || partition.isr.length === partition.replicas.length
 }
@@ -89,7 +89,7 @@ function isStuck(image: MetadataImage, partition: PartitionImage): boolean {
 }
 
 export function isVacated({ configs }: MetadataImage, topic: string, brokerId: number): boolean {
-  return topicNotes(configs, topic).vacated?.includes(brokerId) ?? false
+  return topicAnnotations(configs, topic).vacated?.includes(brokerId) ?? false
 }
 
 export function* planRepairs(state: ClusterState, targets: readonly number[], gone: Gone, space: SpacePoll): Planning {
@@ -180,11 +180,11 @@ function* planGrowth(
   for (const slot of draft.slots.filter((one) => factors.has(one.topic) && isMovable(state, one, 'growth'))) {
     yield
     // See restored-replicas.ts for why the second replica comes alone.
-    const isSecond = slot.from.length === 1 && topicNotes(state.image.configs, slot.topic).refill !== undefined
+    const isSecond = slot.from.length === 1 && topicAnnotations(state.image.configs, slot.topic).refill !== undefined
     while (slot.to.length < (isSecond ? 2 : factors.get(slot.topic)!)) if (!draft.place(slot, null)) break
   }
   // After a restore on one node, that node is the preferred leader of every partition.
-  const isRestored = ({ topic }: Slot) => topicNotes(state.image.configs, topic).restoredReplicas !== undefined
+  const isRestored = ({ topic }: Slot) => topicAnnotations(state.image.configs, topic).restoredReplicas !== undefined
   yield* draft.levelLeaders((slot) => slot.to.length > slot.from.length && isRestored(slot))
   return { moves: draft.moves().map((move) => ({ reason: 'growth', ...move })), unplacedCount: draft.unplacedCount }
 }

@@ -5,14 +5,14 @@
 // The rule reads only the metadata, and therefore holds from the moment at which another node registers. It ends with
 // the confirmation, so that a node which is added much later stops no writes.
 //
-// While a topic has the note `refill`, the minimum is at least two, even without another node, and its partitions get
-// their second replica in a move of its own. So a partition with one replica has committed nothing since the restore
-// point, and can be restored again if that replica is lost. The internal topics cannot be restored one by one, so no
-// partition commits until all of them have a second replica (`stateOnOneNode`).
+// While a topic has the annotation `refill`, the minimum is at least two, even without another node, and its partitions
+// get their second replica in a move of its own. So a partition with one replica has committed nothing since the
+// restore point, and can be restored again if that replica is lost. The internal topics cannot be restored one by one,
+// so no partition commits until all of them have a second replica (`stateOnOneNode`).
 
 import { countNodes } from '../../../protocol/broker-ids.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
-import { brokerNotes, topicNotes } from '../../metadata/controller-notes.ts'
+import { brokerAnnotations, topicAnnotations } from '../../metadata/controller-annotations.ts'
 import { isMilena, supports } from '../../metadata/features.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts'
 import {
@@ -29,7 +29,7 @@ import { wantedReplication } from './growth.ts'
 /** Nodes that are down count, as they do for a new topic. */
 export function countUsableNodes({ brokers, configs }: MetadataImage): number {
   const usable = [...brokers.values()].filter(
-    (broker) => isMilena(broker) && takesReplicas(broker) && !brokerNotes(configs, broker.id).isDrained,
+    (broker) => isMilena(broker) && takesReplicas(broker) && !brokerAnnotations(configs, broker.id).isDrained,
   )
   return countNodes(usable.map(({ id }) => id))
 }
@@ -38,13 +38,13 @@ export function countUsableNodes({ brokers, configs }: MetadataImage): number {
 export function restoredFactor(state: ClusterState, topic: string): number {
   const { configs } = state.image
   if (!isBeingRestored(configs, topic)) return 0
-  const { hasChosenReplicas, restoredReplicas = Number.POSITIVE_INFINITY } = topicNotes(configs, topic)
+  const { hasChosenReplicas, restoredReplicas = Number.POSITIVE_INFINITY } = topicAnnotations(configs, topic)
   return hasChosenReplicas ? 0 : Math.min(restoredReplicas, wantedReplication(state, topic)?.replicas ?? 0)
 }
 
 /** For how many replicas of each partition the restore waits; 0 unless the topic is being restored. */
 export function awaitedCount(state: ClusterState, topic: string): number {
-  return minIsrDuringRestore(state, topic, topicNotes(state.image.configs, topic).refill ? 2 : 0)
+  return minIsrDuringRestore(state, topic, topicAnnotations(state.image.configs, topic).refill ? 2 : 0)
 }
 
 /** The topic's min.insync.replicas, capped by the nodes, raised to `least`, and capped by its final replicas. */
@@ -57,8 +57,8 @@ function minIsrDuringRestore(state: ClusterState, topic: string, least: number):
 
 /**
  * On how many nodes a write with acks=all must be. The first node needs the catalog to keep the bucket and to lead
- * tiered partitions, so the catalog commits on one node, and itself refuses all other entries meanwhile. Its note
- * `refill` never raises its minimum, because only a leader of the catalog that can commit removes such notes.
+ * tiered partitions, so the catalog commits on one node, and itself refuses all other entries meanwhile. Its annotation
+ * `refill` never raises its minimum, because only a leader of the catalog that can commit removes such annotations.
  */
 export function restoredMinimum(state: ClusterState, topic: string): number {
   if (topic !== CATALOG_TOPIC) return awaitedCount(state, topic)
@@ -72,10 +72,10 @@ export function awaitsReplicas(state: ClusterState, topic: string, replicas: rea
   return minimum > 1 && countNodes(replicas) < minimum
 }
 
-/** Whether the note `refill` keeps the topic from committing on one disk. */
+/** Whether the annotation `refill` keeps the topic from committing on one disk. */
 export function canRepeatDownload(state: ClusterState, topic: string): boolean {
   const { brokers, configs } = state.image
-  if (topicNotes(configs, topic).refill === undefined || restoredFactor(state, topic) < 2) return false
+  if (topicAnnotations(configs, topic).refill === undefined || restoredFactor(state, topic) < 2) return false
   return [...brokers.values()].every((broker) => supports(broker, 'repeatedDownloads'))
 }
 
@@ -98,5 +98,7 @@ export function partitionsAwaitingReplicas(state: ClusterState, { name, partitio
 /** The topics being restored whose records are downloaded. */
 export function downloadedTopics({ configs, topics }: MetadataImage): TopicImage[] {
   if (!isUnconfirmed(configs)) return []
-  return [...topics.values()].filter(({ name }) => isBeingRestored(configs, name) && !topicNotes(configs, name).fill)
+  return [...topics.values()].filter(
+    ({ name }) => isBeingRestored(configs, name) && !topicAnnotations(configs, name).fill,
+  )
 }

@@ -4,8 +4,8 @@
 
 import type { Host } from '../../../host/host.ts'
 import { hasFurtherCores } from '../../../protocol/broker-ids.ts'
+import { automaticMoves } from '../../metadata/controller-annotations.ts'
 import { NotCommitted } from '../../metadata/controller-channel.ts'
-import { automaticMoves } from '../../metadata/controller-notes.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { ControllerState, Decision } from '../decision.ts'
 import type { ClusterState } from '../partition-change.ts'

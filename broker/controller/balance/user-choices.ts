@@ -1,11 +1,12 @@
-// Deciders for the requests in which a user makes a choice that the controller must not undo later. Each adds notes to
-// the records of the plain decider. They do so while balancing is off too, because it can be switched on at any time.
+// Deciders for the requests in which a user makes a choice that the controller must not undo later. Each adds
+// annotations to the records of the plain decider. They do so while balancing is off too, because it can be switched on
+// at any time.
 
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { isReservedTopic } from '../../../protocol/internal-topics.ts'
+import { annotationsIn, topicAnnotations } from '../../metadata/controller-annotations.ts'
 import type { ControllerApi } from '../../metadata/controller-channel.ts'
-import { notesIn, topicNotes } from '../../metadata/controller-notes.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import { MIN_ISR } from '../bootstrap.ts'
 import { unregisterBroker } from '../brokers.ts'
@@ -14,17 +15,17 @@ import type { ControllerState, Decision } from '../decision.ts'
 import { type ClusterState, partitionsOf } from '../partition-change.ts'
 import { alterReassignments } from '../reassignments.ts'
 import { createTopics } from '../topics.ts'
+import { AnnotationsEdit } from './annotations-edit.ts'
 import { finalReplicas } from './assignments.ts'
 import { wantedReplication } from './growth.ts'
-import { NotesEdit } from './notes-edit.ts'
 
 type Decider<Name extends ControllerApi> = (
   state: ControllerState,
   request: RequestOf<Name>,
 ) => Decision<ResponseInputOf<Name>>
 
-function withNotes<Response>(decision: Decision<Response>, notes: NotesEdit): Decision<Response> {
-  return { ...decision, records: [...decision.records, ...notes.records()] }
+function withAnnotations<Response>(decision: Decision<Response>, annotations: AnnotationsEdit): Decision<Response> {
+  return { ...decision, records: [...decision.records, ...annotations.records()] }
 }
 
 export function reassignForUser(
@@ -33,7 +34,7 @@ export function reassignForUser(
 ): Decision<ResponseInputOf<'AlterPartitionReassignments'>> {
   const { image } = state
   const decision = alterReassignments(state, request)
-  const notes = new NotesEdit(image)
+  const annotations = new AnnotationsEdit(image)
   /** The new replicas, by `topic-partition`. */
   const targets = new Map<string, readonly number[]>()
   const losers = new Set<number>()
@@ -43,27 +44,27 @@ export function reassignForUser(
       const partition = image.topics.partition(name, index)
       const errorCode = decision.response.responses[topicPlace]?.partitions[place]?.errorCode
       if (partition === undefined || errorCode !== ErrorCode.NONE) continue
-      // The balancer learns from its remaining note that a user has cancelled its move.
-      if (replicas === null && topicNotes(image.configs, name).moves?.[index] !== undefined) continue
+      // The balancer learns from its remaining annotation that a user has cancelled its move.
+      if (replicas === null && topicAnnotations(image.configs, name).moves?.[index] !== undefined) continue
       const from = partition.replicas.filter((id) => !partition.addingReplicas.includes(id))
       const to = replicas ?? from
-      notes.setMove(name, index, null)
+      annotations.setMove(name, index, null)
       targets.set(`${name}-${index}`, to)
       for (const id of to.filter((one) => !finalReplicas(partition).includes(one))) {
-        notes.setVacated(name, id, false)
-        notes.set(RESOURCE.broker, String(id), { isDrained: undefined })
+        annotations.setVacated(name, id, false)
+        annotations.set(RESOURCE.broker, String(id), { isDrained: undefined })
       }
       if (replicas === null) continue
       for (const id of partition.replicas) if (!to.includes(id)) losers.add(id)
       vacated.push(...finalReplicas(partition).filter((id, rank) => (rank === 0 ? to[0] !== id : !to.includes(id))))
       if (to.length < from.length && wantedReplication(state, name) !== null) {
-        notes.set(RESOURCE.topic, name, { hasChosenReplicas: true })
+        annotations.set(RESOURCE.topic, name, { hasChosenReplicas: true })
       }
     }
-    for (const id of vacated) notes.setVacated(name, id, true)
+    for (const id of vacated) annotations.setVacated(name, id, true)
   }
-  for (const id of emptied(image, losers, targets)) notes.set(RESOURCE.broker, String(id), { isDrained: true })
-  return withNotes(decision, notes)
+  for (const id of emptied(image, losers, targets)) annotations.set(RESOURCE.broker, String(id), { isDrained: true })
+  return withAnnotations(decision, annotations)
 }
 
 /** Those of the brokers that keep no replica. One that the controller is just giving them does not count. */
@@ -71,7 +72,7 @@ function emptied(image: MetadataImage, brokerIds: ReadonlySet<number>, targets: 
   const empty = new Set([...brokerIds].filter((id) => image.brokers.has(id)))
   for (const { topic, index, partition } of partitionsOf(image)) {
     if (empty.size === 0) break
-    const isAutomatic = topicNotes(image.configs, topic.name).moves?.[index] !== undefined
+    const isAutomatic = topicAnnotations(image.configs, topic.name).moves?.[index] !== undefined
     const kept = finalReplicas(partition).filter((id) => !(isAutomatic && partition.addingReplicas.includes(id)))
     for (const id of targets.get(`${topic.name}-${index}`) ?? kept) empty.delete(id)
   }
@@ -83,12 +84,17 @@ export const unregisterForUser: Decider<'UnregisterBroker'> = (state, request) =
   const decision = unregisterBroker(state, request)
   if (decision.response.errorCode !== ErrorCode.NONE) return decision
   const { brokerId } = request
-  const notes = new NotesEdit(state.image)
-  notes.set(RESOURCE.broker, String(brokerId), { isDrained: undefined, formerDirs: undefined, rivalDirs: undefined })
+  const annotations = new AnnotationsEdit(state.image)
+  annotations.set(RESOURCE.broker, String(brokerId), {
+    isDrained: undefined,
+    formerDirs: undefined,
+    rivalDirs: undefined,
+  })
   for (const [{ type, name }, values] of state.image.configs) {
-    if (type === RESOURCE.topic && notesIn(values).vacated !== undefined) notes.setVacated(name, brokerId, false)
+    if (type === RESOURCE.topic && annotationsIn(values).vacated !== undefined)
+      annotations.setVacated(name, brokerId, false)
   }
-  return withNotes(decision, notes)
+  return withAnnotations(decision, annotations)
 }
 
 /**
@@ -96,15 +102,15 @@ export const unregisterForUser: Decider<'UnregisterBroker'> = (state, request) =
  */
 export const createTopicsForUser: Decider<'CreateTopics'> = (state, request) => {
   const decision = createTopics(state, request)
-  const notes = new NotesEdit(state.image)
+  const annotations = new AnnotationsEdit(state.image)
   const created = new Set(decision.records.flatMap((one) => (one.type === 'TopicRecord' ? one.value.name : [])))
   for (const { name, assignments, configs } of request.topics) {
     if (assignments.length === 0 || !created.has(name) || isReservedTopic(name)) continue
     if (wantedReplication(state, name) === null) continue
     const hasChosenMinIsr = configs.some((config) => config.name === MIN_ISR) || undefined
-    notes.set(RESOURCE.topic, name, { hasChosenReplicas: true, hasChosenMinIsr })
+    annotations.set(RESOURCE.topic, name, { hasChosenReplicas: true, hasChosenMinIsr })
   }
-  return withNotes(decision, notes)
+  return withAnnotations(decision, annotations)
 }
 
 export const alterConfigsForUser: Decider<'AlterConfigs'> = (state, request) =>
@@ -120,15 +126,16 @@ function withMinIsrChoices<Response extends ResponseInputOf<'AlterConfigs'>>(
   decision: Decision<Response>,
   { replacesAll }: { readonly replacesAll: boolean },
 ): Decision<Response> {
-  const notes = new NotesEdit(state.image)
+  const annotations = new AnnotationsEdit(state.image)
   for (const [place, { resourceType, resourceName, configs }] of resources.entries()) {
     if (validateOnly || decision.response.responses[place]?.errorCode !== ErrorCode.NONE) continue
     const named = configs.find(({ name }) => name === MIN_ISR)
     const isDropped = replacesAll && state.image.configs.of(resourceType, resourceName).has(MIN_ISR)
     if (named === undefined ? !isDropped : Number(named.value) > 1) continue
-    if (isRaisable(state, resourceType, resourceName)) notes.set(resourceType, resourceName, { hasChosenMinIsr: true })
+    if (isRaisable(state, resourceType, resourceName))
+      annotations.set(resourceType, resourceName, { hasChosenMinIsr: true })
   }
-  return withNotes(decision, notes)
+  return withAnnotations(decision, annotations)
 }
 
 function isRaisable(state: ClusterState, type: number, name: string): boolean {

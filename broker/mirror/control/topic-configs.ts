@@ -5,7 +5,7 @@
 import { type ConfigEntry, describeTopicConfigs } from '../../../client/admin/configs.ts'
 import { asClientError } from '../../../client/errors.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { NOTES, parseNotes } from '../../../protocol/controller-notes.ts'
+import { CONTROLLER_ANNOTATIONS, parseAnnotations } from '../../../protocol/controller-annotations.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MirrorError, type MirrorFinding, type MirrorSettings } from '../../../protocol/mirrors.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -67,11 +67,13 @@ export async function readConfigs(source: KafkaClient, names: readonly string[])
   }
 }
 
-/** Milena shows encryption that a topic inherits only if it is asked by name, and release 0.4 only in the notes. */
+/**
+ * Milena shows encryption that a topic inherits only if it is asked by name, and release 0.4 only in the annotations.
+ */
 async function encryptedTopics(source: KafkaClient, names: readonly string[]): Promise<Set<string>> {
-  const entries = await describeTopicConfigs(source, names, { keys: [ENCRYPTION, NOTES] })
+  const entries = await describeTopicConfigs(source, names, { keys: [ENCRYPTION, CONTROLLER_ANNOTATIONS] })
   const proves = ({ name, value }: ConfigEntry) =>
-    name === NOTES ? parseNotes(value).hasDataKey : name === ENCRYPTION && value === 'true'
+    name === CONTROLLER_ANNOTATIONS ? parseAnnotations(value).hasDataKey : name === ENCRYPTION && value === 'true'
   return new Set(names.filter((name) => entries.get(name)?.some(proves)))
 }
 

@@ -11,8 +11,8 @@ import {
   UNKNOWN_GROUPS,
   WILDCARD,
 } from '../../../protocol/acl.ts'
-import type { Caller } from '../../../protocol/controller-notes.ts'
-import { notesIn } from '../../metadata/controller-notes.ts'
+import type { Caller } from '../../../protocol/controller-annotations.ts'
+import { annotationsIn } from '../../metadata/controller-annotations.ts'
 import { delayTargetOf, isQueueGroup, isQueueTopic, viewSourceOf } from '../../metadata/derived-topics.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import { NO_AUDIT } from '../audit/audit.ts'
@@ -33,8 +33,8 @@ export interface DeadLetterRoute {
 export function deadLetterDenial(services: Services, route: DeadLetterRoute): string | null {
   if (!services.authorizer.isEnabled) return null
   const { groupId, source, target } = route
-  const notes = notesIn(services.metadata.image.configs.of(RESOURCE.group, groupId))
-  for (const setter of [notes.deadLetterTopicBy, notes.deadLetterCopiesBy]) {
+  const annotations = annotationsIn(services.metadata.image.configs.of(RESOURCE.group, groupId))
+  for (const setter of [annotations.deadLetterTopicBy, annotations.deadLetterCopiesBy]) {
     if (setter === undefined) continue
     // The copies go on after the setter's login has ended, and its groups may have changed since.
     const { isAllowed, reason } = accessOf(services, setter, UNKNOWN_GROUPS).decide('read', 'topic', source)
@@ -45,7 +45,7 @@ export function deadLetterDenial(services: Services, route: DeadLetterRoute): st
         : 'allow that, or set the dead letter topic again as a principal that may'
     return `${setter.principal} has set up the group's dead letters, and may not read ${source}: ${remedy}`
   }
-  if (notes.deadLetterTopicBy !== undefined || notes.isDeadLetterTopicTrusted) return null
+  if (annotations.deadLetterTopicBy !== undefined || annotations.isDeadLetterTopicTrusted) return null
   if (isOfQueue(services.metadata.image, route)) return null
   const principal = possibleBeneficiary(services, route)
   if (principal === null) return null
@@ -63,7 +63,7 @@ function isOfQueue({ acls }: MetadataImage, { groupId, source, target, prefix }:
   return hasNames && acls.ofPattern(RESOURCE_TYPE.topic, PATTERN_TYPE.prefixed, target)?.has(BROKER_PRINCIPAL) === true
 }
 
-/** Where no note names the setter, it may have been any principal with AlterConfigs on the group. */
+/** Where no annotation names the setter, it may have been any principal with AlterConfigs on the group. */
 function possibleBeneficiary(services: Services, route: DeadLetterRoute): string | null {
   const { groupId, source, target } = route
   const named = namedHosts(services.metadata.image, route)

@@ -4,11 +4,11 @@
 //
 // A topic is encrypted if its config says so, or if it has ever had a key. The config can be lost, as under Apache
 // Kafka, which drops configs that it does not know. A key is therefore recorded in the catalog, in the controller's
-// notes (key-notes.ts), and in each node's list (key-marker.ts).
+// annotations (key-annotations.ts), and in each node's list (key-marker.ts).
 //
 // A node that knows of a master key on any node, or has ever known an encrypted topic, appends to no user topic after
 // its start until it has asked the other nodes for their lists, and has one complete record: the catalog, or else the
-// notes, or else the list of a node that has the catalog.
+// annotations, or else the list of a node that has the catalog.
 //
 // If any registered broker encrypts by default, all do, so that a node which lacks the setting stores nothing in the
 // clear.
@@ -27,9 +27,9 @@ import type { MetadataLoader } from '../../metadata/loader.ts'
 import { type PrivateCalls, privateCall } from '../../network/peers/private-calls.ts'
 import { AwaitedCatalog } from './awaited-catalog.ts'
 import { Nonces } from './batch-sealer.ts'
+import { KeyAnnotations } from './key-annotations.ts'
 import { KeyMaintenance } from './key-maintenance.ts'
 import { KeyMarker } from './key-marker.ts'
-import { KeyNotes } from './key-notes.ts'
 import { KeyRing, type KeyRingOptions } from './key-ring.ts'
 import { DATA_KEYS, KeyStore, SECRETS } from './key-store.ts'
 import { KeyWatch } from './key-watch.ts'
@@ -40,7 +40,7 @@ import { SealedSearch, type SealedSearchOptions } from './sealed-search.ts'
 import { Secrets } from './secrets.ts'
 
 /** A slow or absent controller causes this, and it ends by itself. */
-const NOT_NOTED = 'the controller has not yet recorded that the topic is encrypted'
+const NOT_ANNOTATED = 'the controller has not yet recorded that the topic is encrypted'
 
 /** Makes a topic encrypted, and returns once the called broker seals its batches. */
 const EncryptTopic = privateCall(
@@ -79,7 +79,7 @@ export class Encryption implements LogCiphers {
   readonly #parts: KeyRingOptions & PartitionCipherOptions
   readonly #maintenance: KeyMaintenance
   readonly #marker: KeyMarker
-  readonly #notes: KeyNotes
+  readonly #annotations: KeyAnnotations
   readonly #lists: ListExchange
   readonly #errors: LogRateLimiter
   /** By topic id. */
@@ -97,18 +97,18 @@ export class Encryption implements LogCiphers {
     const { host, metadata, catalog, calls, master } = options
     this.#options = options
     this.#errors = new LogRateLimiter(host.clock)
-    this.#notes = new KeyNotes(options)
+    this.#annotations = new KeyAnnotations(options)
     const sealed = new SealedSearch(options)
     const store = new KeyStore(host, catalog, master, metadata, sealed, (id) => this.#beforeFirstKey(id))
     const onFailure = (owner: string, problem: string) => this.#report(owner, problem)
     this.keyWatch = new KeyWatch({ host, nodeId: options.config.nodeId, metadata, calls, store })
     this.#parts = { host, metadata, catalog, store, nonces: new Nonces(host.random), onFailure }
-    this.#maintenance = new KeyMaintenance({ ...options, store, notes: this.#notes })
+    this.#maintenance = new KeyMaintenance({ ...options, store, annotations: this.#annotations })
     const secretKeys = new KeyRing(this.#parts, SECRETS)
     this.secrets = new Secrets(secretKeys, host.random)
     this.#marker = new KeyMarker(host, options.directories, (id) => metadata.image.topics.byId(id) !== undefined)
     for (const id of this.#marker.topicIds) this.#topic(id)
-    for (const { name } of metadata.image.topics.values()) this.#listIfNoted(name)
+    for (const { name } of metadata.image.topics.values()) this.#listIfAnnotated(name)
     this.#lists = new ListExchange({
       ...options,
       nodeId: options.config.nodeId,
@@ -131,14 +131,15 @@ export class Encryption implements LogCiphers {
     })
     catalog.onStatusChange(() => this.#endWaitIfKnown())
     metadata.subscribe((_image, { deletedTopics, changedConfigs, changedBrokers }) => {
-      for (const { name } of changedConfigs) this.#listIfNoted(name)
+      for (const { name } of changedConfigs) this.#listIfAnnotated(name)
       for (const { id } of deletedTopics) {
         this.#topics.delete(id)
         this.#marker.remove(id)
       }
       if (deletedTopics.length + changedConfigs.length + changedBrokers.size === 0) return
       this.#endWaitIfKnown()
-      if (deletedTopics.length + changedConfigs.length > 0 || !this.#notes.areComplete) this.#maintenance.request()
+      if (deletedTopics.length + changedConfigs.length > 0 || !this.#annotations.areComplete)
+        this.#maintenance.request()
     })
     calls.serve(EncryptTopic, async ({ topicId }) => ({ problem: await this.#encryptTopic(topicId) }))
   }
@@ -228,7 +229,7 @@ export class Encryption implements LogCiphers {
 
   get #knowsTopics(): boolean {
     const { catalog } = this.#options
-    const hasOtherRecord = this.#isCatalogLate && (this.#notes.areComplete || this.#lists.isComplete)
+    const hasOtherRecord = this.#isCatalogLate && (this.#annotations.areComplete || this.#lists.isComplete)
     return (catalog.isLoaded || !catalog.exists || hasOtherRecord) && this.#lists.hasAsked
   }
 
@@ -241,18 +242,18 @@ export class Encryption implements LogCiphers {
   async #beforeFirstKey(topicId: string): Promise<void> {
     const topic = this.#options.metadata.image.topics.byId(topicId)
     if (topic === undefined) return
-    const outcome = await this.#notes.add(topic)
-    if (outcome === 'noted' || (outcome === 'unsupported' && !this.#notes.areComplete)) return
-    throw new KeyUnavailable(NOT_NOTED)
+    const outcome = await this.#annotations.add(topic)
+    if (outcome === 'annotated' || (outcome === 'unsupported' && !this.#annotations.areComplete)) return
+    throw new KeyUnavailable(NOT_ANNOTATED)
   }
 
   #isConfigured(topic: string): boolean {
     return this.#options.config.logConfigFor(topic).isEncrypted || this.#isEncryptedByOthers(topic)
   }
 
-  #listIfNoted(name: string): void {
+  #listIfAnnotated(name: string): void {
     const topic = this.#options.metadata.image.topics.byName(name)
-    if (topic !== undefined && mayBeEncrypted(name) && this.#notes.has(name)) this.#list(topic.id)
+    if (topic !== undefined && mayBeEncrypted(name) && this.#annotations.has(name)) this.#list(topic.id)
   }
 
   #list(topicId: string): void {
@@ -301,7 +302,7 @@ export class Encryption implements LogCiphers {
     failures?.repeated('loading encryption keys', problem, 0, name)
     if (!this.#errors.take()) return
     const topic = name ?? owner
-    if (problem === NOT_NOTED) logger.warn('encryption: the first write to a topic waits', { topic, problem })
+    if (problem === NOT_ANNOTATED) logger.warn('encryption: the first write to a topic waits', { topic, problem })
     else logger.error('encryption: a topic cannot be served; its data is left as it is', { topic, problem })
   }
 }

@@ -1,6 +1,6 @@
 // What the catalog's leader does to the stored keys, periodically and after a config change: it wraps them under a new
 // master key, adds the versions that are due, removes the keys of deleted topics, and restores the config and the
-// note of topics that have keys. Every step is a conditional write, so a pass can stop anywhere and be repeated.
+// annotation of topics that have keys. Every step is a conditional write, so a pass can stop anywhere and be repeated.
 
 import type { Host } from '../../../host/host.ts'
 import { BROKER_PRINCIPAL, NO_GROUPS } from '../../../protocol/acl.ts'
@@ -13,7 +13,7 @@ import { LeaderTask } from '../../coordinator/catalog/leader-task.ts'
 import type { ControllerChannel } from '../../metadata/controller-channel.ts'
 import { isListedByAny, MASTER_KEY_FEATURE } from '../../metadata/features.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
-import type { KeyNotes } from './key-notes.ts'
+import type { KeyAnnotations } from './key-annotations.ts'
 import { DATA_KEYS, type KeyStore, SECRETS, type StoredKeys } from './key-store.ts'
 import { type MasterKey, masterVersionOf } from './master-key.ts'
 
@@ -32,7 +32,7 @@ export interface KeyMaintenanceOptions {
   readonly catalog: Catalog
   readonly master: MasterKey
   readonly store: KeyStore
-  readonly notes: KeyNotes
+  readonly annotations: KeyAnnotations
 }
 
 export class KeyMaintenance {
@@ -71,23 +71,27 @@ export class KeyMaintenance {
   }
 
   get #isResponsible(): boolean {
-    return this.#task.isActive && (this.#hasKeys || this.#lacksNotes)
+    return this.#task.isActive && (this.#hasKeys || this.#lacksAnnotations)
   }
 
   get #hasKeys(): boolean {
     return this.#options.catalog.get(DATA_KEYS, SECRETS) !== undefined
   }
 
-  get #lacksNotes(): boolean {
-    const { metadata, notes } = this.#options
-    return isListedByAny(metadata.image.brokers.values(), MASTER_KEY_FEATURE) && notes.areKept && !notes.areComplete
+  get #lacksAnnotations(): boolean {
+    const { metadata, annotations } = this.#options
+    return (
+      isListedByAny(metadata.image.brokers.values(), MASTER_KEY_FEATURE) &&
+      annotations.areKept &&
+      !annotations.areComplete
+    )
   }
 
   async #pass(): Promise<void> {
-    const { catalog, notes } = this.#options
-    const lacksNotes = this.#lacksNotes
+    const { catalog, annotations } = this.#options
+    const lacksAnnotations = this.#lacksAnnotations
     await catalog.sync()
-    if (lacksNotes) await notes.complete(catalog.list(DATA_KEYS).map(({ key }) => key))
+    if (lacksAnnotations) await annotations.complete(catalog.list(DATA_KEYS).map(({ key }) => key))
     if (!this.#hasKeys) return
     // A part that fails does not hold up the others, and the next pass repeats it.
     await this.#rewrapAll().catch((error) => this.#report(error))
@@ -124,7 +128,7 @@ export class KeyMaintenance {
   }
 
   async #maintainTopic(entry: Entry<StoredKeys>): Promise<void> {
-    const { host, config, metadata, catalog, store, notes } = this.#options
+    const { host, config, metadata, catalog, store, annotations } = this.#options
     const { image } = metadata
     const topic = image.topics.byId(entry.key)
     if (topic === undefined) {
@@ -133,7 +137,7 @@ export class KeyMaintenance {
       if (isDeleted) await catalog.write([remove(DATA_KEYS, entry.key, entry.revision)])
       return
     }
-    await notes.add(topic)
+    await annotations.add(topic)
     const { isEncrypted, minKeyVersion, keyRotationMs } = config.logConfigFor(topic.name)
     if (!isEncrypted && !this.#unsettable.has(topic.id)) await this.#enable(topic.name, topic.id)
     const { versions } = entry.value

@@ -1,6 +1,6 @@
-// Copies the other brokers' lists of encrypted topics (key-marker.ts). Where the controller keeps no notes, a node that
-// is new or was down has no other way to learn of a topic without its config and its key. Each broker is asked until it
-// has responded once in its epoch, and only in a cluster where some broker has a master key.
+// Copies the other brokers' lists of encrypted topics (key-marker.ts). Where the controller keeps no annotations, a
+// node that is new or was down has no other way to learn of a topic without its config and its key. Each broker is
+// asked until it has responded once in its epoch, and only in a cluster where some broker has a master key.
 
 import type { Host } from '../../../host/host.ts'
 import { Task } from '../../../host/scheduling/task.ts'

@@ -2,7 +2,7 @@
 // where the bucket has each partition's records.
 
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
-import { NOTES } from '../../../protocol/controller-notes.ts'
+import { CONTROLLER_ANNOTATIONS } from '../../../protocol/controller-annotations.ts'
 import { CANCELLATIONS_ID } from '../../../protocol/share-record-state.ts'
 import { type BackupCopy, copyPrefixOf } from '../../../storage/remote/backup-copy.ts'
 import { type Manifest, prefixOf } from '../../../storage/remote/manifest.ts'
@@ -13,7 +13,7 @@ import type { Catalog } from '../../coordinator/catalog/catalog.ts'
 import type { ProgressTable } from '../../coordinator/moves/progress.ts'
 import type { ShareKey } from '../../coordinator/share/share-machine.ts'
 import type { ShareProgress } from '../../coordinator/share/share-state.ts'
-import { topicNotes } from '../../metadata/controller-notes.ts'
+import { topicAnnotations } from '../../metadata/controller-annotations.ts'
 import { isHistory } from '../../metadata/history.ts'
 import { type ConfigResource, type MetadataImage, type PartitionImage, RESOURCE } from '../../metadata/image.ts'
 import { topicsToSave, UNCONFIRMED } from '../../metadata/restore-progress.ts'
@@ -161,7 +161,8 @@ export function stateOf(image: MetadataImage, catalog: Catalog, isSealed: boolea
   const configs = [...image.configs].flatMap(([{ type, name }, all]) => {
     if (isHistory(type, name)) return []
     const values = [...all].filter(([key]) => {
-      if ((key === NOTES && type !== RESOURCE.group) || key.includes('.replication.throttled.')) return false
+      if ((key === CONTROLLER_ANNOTATIONS && type !== RESOURCE.group) || key.includes('.replication.throttled.'))
+        return false
       if (type !== RESOURCE.broker) return true
       if (key === UNCONFIRMED) return false
       const isClear = (brokerConfigRow(key)?.type ?? 'PASSWORD') !== 'PASSWORD'
@@ -184,6 +185,6 @@ export function stateOf(image: MetadataImage, catalog: Catalog, isSealed: boolea
 
 /** A topic that has not regained its replicas since an earlier restore is still owed them. */
 function replicationFactorOf({ configs }: MetadataImage, name: string, partition: PartitionImage): number {
-  const { restoredReplicas = 0, hasChosenReplicas } = topicNotes(configs, name)
+  const { restoredReplicas = 0, hasChosenReplicas } = topicAnnotations(configs, name)
   return Math.max(finalReplicas(partition).length, hasChosenReplicas ? 0 : restoredReplicas)
 }

@@ -1,13 +1,13 @@
 // Leads the download of topics from a restore point, as the catalog's leader. It serves both a restore that is spread
 // over several nodes and a single topic that is brought back.
 //
-//   the topic has the note `fill` ─▶ each partition gets one broker ─▶ all have downloaded ─▶ the note is removed
+//   `fill` is set on the topic   ─▶ each partition gets one broker ─▶ all have downloaded ─▶ `fill` is removed
 //                                    (download-placement.ts)           (local-downloads.ts)   ─▶ the replicas grow
 //
-// No replica leads while the note exists. So clients see all records or none, and a partition can be given to another
-// broker at any time. All state is in the metadata and in the logs, so any node can take over. The restore is finished
-// when the partitions also have enough replicas (replica-progress.ts). One that loses its only copy before that gets
-// the note `fill` again (repeated-downloads.ts).
+// No replica leads while that annotation exists. So clients see all records or none, and a partition can be given to
+// another broker at any time. All state is in the metadata and in the logs, so any node can take over. The restore is
+// finished when the partitions also have enough replicas (replica-progress.ts). One that loses its only copy before
+// that gets the annotation `fill` again (repeated-downloads.ts).
 
 import { alterConfigs } from '../../../client/admin/configs.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -17,7 +17,7 @@ import { BackupError, type RestoreProgress } from '../../../protocol/backups.ts'
 import { sum } from '../../../protocol/sum.ts'
 import { NO_LEADER } from '../../controller/partition-change.ts'
 import { LeaderTask } from '../../coordinator/catalog/leader-task.ts'
-import { topicNotes } from '../../metadata/controller-notes.ts'
+import { topicAnnotations } from '../../metadata/controller-annotations.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/image.ts'
 import { CHANGE_DOWNLOAD, type DownloadChange, epochSumOf, isUnfinished } from '../../metadata/restore-progress.ts'
 import { messageOf, type TieringContext } from '../context.ts'
@@ -73,7 +73,7 @@ export class DownloadCoordinator {
     })
     signal.addEventListener('abort', () => this.#task.stop())
     metadata.subscribe(({ configs }, { changedConfigs, deletedTopics }) => {
-      if (deletedTopics.length > 0 || changedConfigs.some(({ name }) => isUnfinished(topicNotes(configs, name))))
+      if (deletedTopics.length > 0 || changedConfigs.some(({ name }) => isUnfinished(topicAnnotations(configs, name))))
         this.#task.wake()
     })
   }

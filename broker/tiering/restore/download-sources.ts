@@ -2,7 +2,7 @@
 // it.
 
 import { NoSuchPoint } from '../../../protocol/backups.ts'
-import type { DownloadSpec } from '../../../protocol/controller-notes.ts'
+import type { DownloadSpec } from '../../../protocol/controller-annotations.ts'
 import { partitionKey } from '../../../storage/remote/manifest.ts'
 import { pointsInUse } from '../../metadata/restore-progress.ts'
 import type { TieringContext } from '../context.ts'

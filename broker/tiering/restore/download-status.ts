@@ -3,7 +3,7 @@
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import type { RestoreProgress } from '../../../protocol/backups.ts'
 import { countNodes } from '../../../protocol/broker-ids.ts'
-import type { DownloadSpec } from '../../../protocol/controller-notes.ts'
+import type { DownloadSpec } from '../../../protocol/controller-annotations.ts'
 import { sum } from '../../../protocol/sum.ts'
 import { eligibleBrokers } from '../../controller/balance/assignments.ts'
 import { supports } from '../../metadata/features.ts'

@@ -4,7 +4,7 @@
 
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { Task } from '../../../host/scheduling/task.ts'
-import type { DownloadSpec } from '../../../protocol/controller-notes.ts'
+import type { DownloadSpec } from '../../../protocol/controller-annotations.ts'
 import { array, float64, string, uuid, versions } from '../../../protocol/schema.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import { downloadOf, epochSumOf, isInDownload, topicsToDownload } from '../../metadata/restore-progress.ts'
@@ -85,7 +85,7 @@ export class LocalDownloads {
       return true
     }
     if (!this.#held.has(partition)) return false
-    // The note may be gone together with the topic, or because another broker has downloaded the partition.
+    // The annotation may be gone together with the topic, or because another broker has downloaded the partition.
     if (metadata.image.topics.byId(partition.topicId)?.partitions[partition.index]?.leader !== config.nodeId)
       return true
     this.forget(partition)

@@ -1,5 +1,5 @@
-// Decides which restored partitions are downloaded again, and when a topic no longer needs its note `refill`. The rule
-// that makes a second download safe is in controller/balance/restored-replicas.ts.
+// Decides which restored partitions are downloaded again, and when a topic no longer needs its annotation `refill`. The
+// rule that makes a second download safe is in controller/balance/restored-replicas.ts.
 
 import { countNodes } from '../../../protocol/broker-ids.ts'
 import { eligibleBrokers } from '../../controller/balance/assignments.ts'

@@ -12,7 +12,7 @@ import {
   restoredFactor,
 } from '../../controller/balance/restored-replicas.ts'
 import { type ClusterState, NO_LEADER } from '../../controller/partition-change.ts'
-import { topicNotes } from '../../metadata/controller-notes.ts'
+import { topicAnnotations } from '../../metadata/controller-annotations.ts'
 import { holderOf } from './download-status.ts'
 import { awaitsSecondNode } from './repeated-downloads.ts'
 
@@ -33,9 +33,9 @@ export function topicsAwaitingReplicas(state: ClusterState, only: string | null 
       ? null
       : `the copying of ${name} to other nodes has not begun; if this lasts, check their disk space`
   }
-  // A topic with the note `refill` waits for its second node only for a limited time (repeated-downloads.ts).
+  // A topic with the annotation `refill` waits for its second node only for a limited time (repeated-downloads.ts).
   const lacksNodes = (name: string) =>
-    fitCount < awaitedCount(state, name) && topicNotes(state.image.configs, name).refill === undefined
+    fitCount < awaitedCount(state, name) && topicAnnotations(state.image.configs, name).refill === undefined
   return waiting
     .filter(({ topic: { name } }) => name === (only ?? name))
     .map((one) => ({

@@ -24,7 +24,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Controller } from '../../controller/controller.ts'
 import { recordMaker } from '../../controller/decision.ts'
 import type { Catalog } from '../../coordinator/catalog/catalog.ts'
-import { topicNotes } from '../../metadata/controller-notes.ts'
+import { topicAnnotations } from '../../metadata/controller-annotations.ts'
 import { RESOURCE, type TopicImage } from '../../metadata/image.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
@@ -49,7 +49,7 @@ import { inheritedSettings, keptTiers, restoredRecords } from './restored-metada
 import { type PositionsOptions, writePositions } from './restored-positions.ts'
 import { type Source, sizeToRead } from './saved-records.ts'
 import { skipIssuedIds, writeSchemas } from './saved-schemas.ts'
-import { chosenPoint, chosenTime, downloadNotes, selected } from './selection.ts'
+import { chosenPoint, chosenTime, downloadAnnotations, selected } from './selection.ts'
 
 const RECORDS_PER_APPEND = 500
 /** A marker this old is not from a running cluster, even if the clocks differ by minutes. */
@@ -112,10 +112,11 @@ export class Restore {
     const asOf = chosenTime(point, config)
     await writeCatalog(catalog, snapshot, { metadataOffset: metadata.image.offset, markerCount, asOf })
     const { topics, configs } = metadata.image
-    const isDue = (topic?: TopicImage) => topic !== undefined && topicNotes(configs, topic.name).fill === undefined
+    const isDue = (topic?: TopicImage) =>
+      topic !== undefined && topicAnnotations(configs, topic.name).fill === undefined
     const sources = sourcesOf(snapshot, (id) => isDue(topics.byId(id)))
     await this.#download(replicas, sources)
-    await this.#note(RESTORING, `groups:${hasServed ? point.id : point.key}`)
+    await this.#setClusterConfig(RESTORING, `groups:${hasServed ? point.id : point.key}`)
     return restored
   }
 
@@ -132,20 +133,20 @@ export class Restore {
     await this.#writeSchemas(parts.client, snapshot).catch((error: unknown) => {
       throw error instanceof ClientError ? new RestoreError(`the schemas cannot be written: ${error.message}`) : error
     })
-    await this.#note(RESTORING, null)
+    await this.#setClusterConfig(RESTORING, null)
     this.#report(point, snapshot)
   }
 
   async #writeMetadata({ point, snapshot }: Restored, replicas: DownloadOptions['replicas']): Promise<void> {
     const { host, config, metadata, controller } = this.#options
-    const downloads = downloadNotes(point, snapshot, config)
+    const downloads = downloadAnnotations(point, snapshot, config)
     if (restoreProgress(metadata.image) === null) {
       if (metadata.image.brokers.size > 1) throw new RestoreError('another node has joined; begin anew with one node')
       const sources = sourcesOf(snapshot, (id) => downloads.get(id)?.fill === undefined)
       checkSpace(freeSizeOf({ host, replicas }), sources)
     }
-    if (config.get('milena.remote.read.only')) await this.#note(UNCONFIRMED, REHEARSAL)
-    await this.#note(RESTORING, `state:${point.key}`)
+    if (config.get('milena.remote.read.only')) await this.#setClusterConfig(UNCONFIRMED, REHEARSAL)
+    await this.#setClusterConfig(RESTORING, `state:${point.key}`)
     await this.#append([...restoredRecords(snapshot, controller.image, config.nodeId, downloads)])
     await this.#append([
       ...inheritedSettings(snapshot, controller.image, config),
@@ -211,7 +212,7 @@ export class Restore {
       { ...point, ...figuresOf(snapshot), id: idOf(marker), timeMs, replacedMs: null, pin: null },
     ]
     await this.#snapshots.write(marker, points, snapshot)
-    await this.#note(UNCONFIRMED, marker)
+    await this.#setClusterConfig(UNCONFIRMED, marker)
     return Number(idOf(marker))
   }
 
@@ -237,7 +238,7 @@ export class Restore {
     throw new RestoreError(`the cluster ${marker.clusterId} still uses the bucket; stop all its nodes first`)
   }
 
-  #note(name: string, value: string | null): Promise<void> {
+  #setClusterConfig(name: string, value: string | null): Promise<void> {
     const make = recordMaker(this.#options.controller.image)
     return this.#append([make('ConfigRecord', { resourceType: RESOURCE.broker, resourceName: '', name, value })])
   }

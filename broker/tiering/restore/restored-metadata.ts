@@ -1,6 +1,6 @@
 // The metadata records that bring a snapshot's topics, configs, ACLs, users and quotas back, on one broker.
 
-import { NOTES, notesText } from '../../../protocol/controller-notes.ts'
+import { annotationsText, CONTROLLER_ANNOTATIONS } from '../../../protocol/controller-annotations.ts'
 import { AUDIT_TOPIC, isInternalTopic } from '../../../protocol/internal-topics.ts'
 import { partitionKey } from '../../../storage/remote/manifest.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -14,14 +14,14 @@ import { decodeRecord, type MetadataRecord } from '../../metadata/records.ts'
 import { EPOCH_GAP, isUnfinished, PRODUCER_ID_GAP } from '../../metadata/restore-progress.ts'
 import type { SavedTopic, Snapshot } from '../points/snapshot.ts'
 import { differingDefaults } from '../points/topic-defaults.ts'
-import type { DownloadNotes } from './selection.ts'
+import type { DownloadAnnotations } from './selection.ts'
 
 /** Leaves out what the image has, so an interrupted restore can go on, and the new node's own users stay. */
 export function* restoredRecords(
   snapshot: Snapshot,
   image: MetadataImage,
   nodeId: number,
-  downloads: ReadonlyMap<string, DownloadNotes>,
+  downloads: ReadonlyMap<string, DownloadAnnotations>,
 ): Generator<MetadataRecord> {
   const make = recordMaker(image)
   const level = [...downloads.values()].some(isUnfinished) ? 1 : 0
@@ -77,12 +77,17 @@ function* partitionRecords(
   topic: SavedTopic,
   image: MetadataImage,
   nodeId: number,
-  downloads: DownloadNotes | undefined,
+  downloads: DownloadAnnotations | undefined,
 ) {
   const { name, id, replicationFactor, partitionCount, leaderEpoch } = topic
   const restoredReplicas = replicationFactor > 1 ? replicationFactor : undefined
-  const value = notesText({ isRestored: true, restoredReplicas, ...downloads })
-  yield recordMaker(image)('ConfigRecord', { resourceType: RESOURCE.topic, resourceName: name, name: NOTES, value })
+  const value = annotationsText({ isRestored: true, restoredReplicas, ...downloads })
+  yield recordMaker(image)('ConfigRecord', {
+    resourceType: RESOURCE.topic,
+    resourceName: name,
+    name: CONTROLLER_ANNOTATIONS,
+    value,
+  })
   for (let index = image.topics.byId(id)?.partitions.length ?? 0; index < partitionCount; index++) {
     yield newPartition({ image }, id, index, [nodeId], leaderEpoch + EPOCH_GAP)
   }

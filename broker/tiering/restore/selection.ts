@@ -1,6 +1,6 @@
 // Which restore point a restore takes, and which of its records.
 
-import type { Notes } from '../../../protocol/controller-notes.ts'
+import type { Annotations } from '../../../protocol/controller-annotations.ts'
 import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { RestoreError } from '../../metadata/restore-progress.ts'
@@ -51,17 +51,17 @@ export function selected(snapshot: Snapshot, config: BrokerConfig): Snapshot {
   return { ...snapshot, partitions: Object.fromEntries(partitions) }
 }
 
-export type DownloadNotes = Pick<Notes, 'fill' | 'refill'>
+export type DownloadAnnotations = Pick<Annotations, 'fill' | 'refill'>
 
 /**
  * By topic id. A topic with `fill` is downloaded once the other nodes have joined. The first node needs the state
  * itself. With etcd, it expects a second node even if it downloads everything, unless it is set up to be alone.
  */
-export function downloadNotes(
+export function downloadAnnotations(
   point: RestorePoint,
   snapshot: Snapshot,
   config: BrokerConfig,
-): Map<string, DownloadNotes> {
+): Map<string, DownloadAnnotations> {
   if (config.get('milena.remote.read.only')) return new Map()
   const nodeCount = config.get('milena.remote.restore.nodes')
   const expectsNodes = nodeCount > 1 || (config.role.isOnEtcd && asksForReplicas(config))
@@ -69,14 +69,14 @@ export function downloadNotes(
   const source = { point: point.id, ...(acceptsGaps && { acceptsGaps }) }
   const download = nodeCount > 1 ? { ...source, nodeCount } : undefined
   const repeated = expectsNodes ? { ...source, nodeCount: Math.max(2, nodeCount) } : undefined
-  const notesOf = ({ name, replicationFactor }: SavedTopic): DownloadNotes => {
+  const annotationsOf = ({ name, replicationFactor }: SavedTopic): DownloadAnnotations => {
     const again = replicationFactor > 1 ? repeated : undefined
     const isState = isInternalTopic(name) || name === snapshot.schemaTopic || name === snapshot.schemas?.topic
     if (isState) return { refill: again && { ...again, isState } }
     const isSkipped = config.get('milena.remote.restore.skip').includes(name)
     return isSkipped ? { refill: again && { ...again, isSkipped } } : { fill: download, refill: again }
   }
-  return new Map(snapshot.topics.map((topic) => [topic.id, notesOf(topic)]))
+  return new Map(snapshot.topics.map((topic) => [topic.id, annotationsOf(topic)]))
 }
 
 /** The factors for transactions and share groups do not count, because a single node that uses neither leaves them. */

@@ -10,7 +10,7 @@ import { sum } from '../../../protocol/sum.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { topicConfigRow } from '../../config/log-configs.ts'
 import { isFixedConfig } from '../../controller/derived-topics.ts'
-import { topicNotes } from '../../metadata/controller-notes.ts'
+import { topicAnnotations } from '../../metadata/controller-annotations.ts'
 import { isQueueTopic } from '../../metadata/derived-topics.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import { CHANGE_DOWNLOAD, EPOCH_GAP, isUnfinished, type NewDownload } from '../../metadata/restore-progress.ts'
@@ -64,7 +64,7 @@ function checkNames({ config, metadata }: TieringContext, { topic, name }: Topic
   const advice = 'choose another name with --as'
   if (isInternalTopic(topic)) throw new BackupError(`${topic} is internal, and is restored only with its cluster`)
   // A request whose response was lost meets its own topic when it is repeated.
-  if (isUnfinished(topicNotes(metadata.image.configs, name))) {
+  if (isUnfinished(topicAnnotations(metadata.image.configs, name))) {
     const next = `see milena backups progress, or ${advice}`
     throw new BackupError(`a restore has already created the topic ${name}, which is never overwritten; ${next}`)
   }

@@ -41,7 +41,7 @@ export class InstanceRuntime {
     catalog.subscribe(AUTHORITIES, () => this.#wakeAll())
     catalog.onStatusChange(() => this.#wakeAll())
     metadata.subscribe((_image, { changedBrokers, changedConfigs }) => {
-      // The controller notes in a node's configs that it is drained.
+      // The controller records in a node's configs that it is drained.
       const isOfNode = [...changedConfigs].some(({ type }) => type === RESOURCE.broker)
       if (changedBrokers.size > 0 || isOfNode) this.#wakeAll()
     })

@@ -12,7 +12,7 @@ import {
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { type AclBinding, PERMISSION } from '../../../protocol/acl.ts'
 import { countNodesOf } from '../../../protocol/broker-ids.ts'
-import { NOTES } from '../../../protocol/controller-notes.ts'
+import { CONTROLLER_ANNOTATIONS } from '../../../protocol/controller-annotations.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { START_IF_UNSET } from '../../../protocol/messages/share-groups/alter-share-group-offsets.ts'
 import type { Pattern } from './acls.ts'
@@ -137,8 +137,8 @@ export class Admin {
     if (response?.results[0]?.errorCode === ErrorCode.NON_EMPTY_GROUP) return false
     this.#expect(`deleting the group ${groupId}`, response?.results, ErrorCode.GROUP_ID_NOT_FOUND)
     const own = this.#services.metadata.image.configs.of(RESOURCE.group, groupId)
-    // The controller removes its notes with the dead letter topic.
-    const names = [...own.keys()].filter((name) => name !== NOTES)
+    // The controller removes its annotations with the dead letter topic.
+    const names = [...own.keys()].filter((name) => name !== CONTROLLER_ANNOTATIONS)
     await this.#setConfigs(RESOURCE.group, groupId, Object.fromEntries(names.map((name) => [name, null])))
     return true
   }

@@ -20,7 +20,7 @@ t.test('each release has the capabilities of its registration', async (t) => {
   t.strictSame(supporting('tiering'), ['0.3', '0.4'])
   t.strictSame(supporting('restorePoints'), ['0.4'])
   t.strictSame(supporting('mirrors'), ['0.4'])
-  t.strictSame(awaited('dataKeyNotes'), ['0.3'])
+  t.strictSame(awaited('dataKeyAnnotations'), ['0.3'])
 })
 
 t.test('a higher level of this release takes no capability from earlier ones', async (t) => {

@@ -14,7 +14,7 @@ import { Authorizer } from '../../../broker/security/acl/authorizer.ts'
 import { NO_AUDIT } from '../../../broker/security/audit/audit.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { PERMISSION } from '../../../protocol/acl.ts'
-import { NOTES } from '../../../protocol/controller-notes.ts'
+import { CONTROLLER_ANNOTATIONS } from '../../../protocol/controller-annotations.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC, METADATA_TOPIC_ID } from '../../../protocol/internal-topics.ts'
 import { REJECT } from '../../../protocol/share-record-state.ts'
@@ -298,7 +298,11 @@ t.test('a dead letter gets no content that the client who set it up may not read
   t.equal(await set(alice, 'milena.delivery.limit', '3'), NONE)
   t.strictSame(await reject('a'), [], 'she has only turned copying on')
   const resources = [
-    { resourceType: RESOURCE.group, resourceName: 'g', configs: [{ name: NOTES, value: null, configOperation: 1 }] },
+    {
+      resourceType: RESOURCE.group,
+      resourceName: 'g',
+      configs: [{ name: CONTROLLER_ANNOTATIONS, value: null, configOperation: 1 }],
+    },
   ]
   const { responses } = await alice.request('IncrementalAlterConfigs', 1, { resources, validateOnly: false })
   t.equal(responses[0]!.errorCode, ErrorCode.INVALID_CONFIG)
@@ -317,7 +321,7 @@ t.test('dead letters of an unknown setter wait while someone could gain access t
   // The names only resemble those of a queue.
   const GROUP = 'billing-00000000-0000-0000-0000-000000000000'
   const LETTERS = `dlq.${GROUP}`
-  // A controller without an authorizer leaves no note, as do an earlier release and Kafka's controller.
+  // A controller without an authorizer leaves no annotation, as do an earlier release and Kafka's controller.
   const { world, admin: author } = await start(t, { ...PROPERTIES, 'authorizer.class.name': '' })
   const topicId = await author.createTopic('q')
   await author.createTopic(LETTERS, 1, { 'errors.deadletterqueue.group.enable': 'true' })

@@ -11,7 +11,7 @@ import { deadLetterDenial } from '../../../broker/security/acl/dead-letter-acces
 import { groupsIn, MAX_GROUPS_SIZE } from '../../../broker/security/token-groups.ts'
 import { aclMistake } from '../../../client/admin/acl-mistakes.ts'
 import { CLUSTER_NAME, GROUPS_CLAIM, PERMISSION } from '../../../protocol/acl.ts'
-import { NOTES, notesText } from '../../../protocol/controller-notes.ts'
+import { annotationsText, CONTROLLER_ANNOTATIONS } from '../../../protocol/controller-annotations.ts'
 import { allow, SECURED } from './secured.ts'
 
 const ON = { [GROUPS_CLAIM]: 'groups' }
@@ -134,9 +134,14 @@ t.test("a group's right to write entitles to a producer id", async (t) => {
 
 t.test("dead letters neither use a group's right nor escape its denial", async (t) => {
   const route = { groupId: 'g', source: 'orders', target: 'dlq', prefix: '' }
-  const value = notesText({ deadLetterTopicBy: { principal: 'User:alice', clientHost: '127.0.0.1' } })
-  const note = newRecord('ConfigRecord', 33, { resourceType: RESOURCE.group, resourceName: 'g', name: NOTES, value })
-  const denialOf = (acls, records = [note]) => deadLetterDenial(servicesOf(acls, ON, records), route)
+  const value = annotationsText({ deadLetterTopicBy: { principal: 'User:alice', clientHost: '127.0.0.1' } })
+  const annotation = newRecord('ConfigRecord', 33, {
+    resourceType: RESOURCE.group,
+    resourceName: 'g',
+    name: CONTROLLER_ANNOTATIONS,
+    value,
+  })
+  const denialOf = (acls, records = [annotation]) => deadLetterDenial(servicesOf(acls, ON, records), route)
   const ofAlice = allowing('User:alice', 'read', 'topic', 'orders')
   t.equal(denialOf([ofAlice]), null)
   t.match(denialOf([allowing('Group:dev', 'read', 'topic', 'orders')]), /may not read orders/)

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { confirmRestore, pendingDeletions } from '../../../broker/api/handlers/operator/confirm-restore.ts'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
-import { NotesEdit } from '../../../broker/controller/balance/notes-edit.ts'
+import { AnnotationsEdit } from '../../../broker/controller/balance/annotations-edit.ts'
 import { holdDeletions } from '../../../broker/controller/restore-hold.ts'
 import { MILENA_FEATURE, RESTORE_FEATURE } from '../../../broker/metadata/features.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
@@ -236,9 +236,9 @@ t.test('an adoption holds from the start, outlasts its property, and is confirme
 t.test('metadata that goes back to the time of a restore lets no node begin that restore again', async (t) => {
   const cluster = await withoutBucket()
   const controller = cluster.nodes.services(1).activeController()!
-  const notes = new NotesEdit(controller.image)
-  notes.set(RESOURCE.topic, TOPIC, { refill: { point: '1', isState: true } })
-  await cluster.nodes.simulation.complete(controller.appendRestored(notes.records()))
+  const annotations = new AnnotationsEdit(controller.image)
+  annotations.set(RESOURCE.topic, TOPIC, { refill: { point: '1', isState: true } })
+  await cluster.nodes.simulation.complete(controller.appendRestored(annotations.records()))
   await hold(cluster)
   t.equal(stateOf(cluster), ROLLBACK)
   t.equal(stateOnOneNode(controller.image), null)

@@ -8,7 +8,7 @@ import { groupConfigs } from '../../../config/group-configs.ts'
 import { dynamicConfigRow } from '../../../config/listener-configs.ts'
 import { topicConfigRow } from '../../../config/log-configs.ts'
 import { ALTER } from '../../../controller/configs.ts'
-import { isDataKeyNote } from '../../../controller/data-key-note.ts'
+import { isDataKeyAnnotation } from '../../../controller/data-key-annotation.ts'
 import { tokenSecretOf, tokenWithHmac } from '../../../metadata/delegation-tokens.ts'
 import { RESOURCE } from '../../../metadata/image.ts'
 import type { AuditedResource } from '../../../security/audit/audit.ts'
@@ -49,9 +49,10 @@ export const MANAGEMENT_OPERATIONS: { readonly [Name in ApiName]?: DescribeOpera
       })),
     ),
   AlterConfigs: ({ resources }) => resources.flatMap(configChanges),
-  // The first write to an encrypted topic waits for its note, which must not depend on the controller's audit spool.
+  // The first write to an encrypted topic waits for its annotation, which must not depend on the controller's audit
+  // spool.
   IncrementalAlterConfigs: (request, _services, { principal }) =>
-    isDataKeyNote(principal, request) ? [] : request.resources.flatMap(configChanges),
+    isDataKeyAnnotation(principal, request) ? [] : request.resources.flatMap(configChanges),
   AlterClientQuotas: ({ entries }) =>
     entries.flatMap(({ entity, ops }) => {
       const names = entity.map(({ entityType, entityName }) => `${entityType}=${entityName ?? '<default>'}`).join(',')

@@ -8,17 +8,17 @@ import { TimeBudget } from '../../../../host/scheduling/coroutines.ts'
 import { Semaphore } from '../../../../host/scheduling/semaphore.ts'
 import { type ApiError, apiError, invalidRequest } from '../../../../protocol/api-error.ts'
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
-import { NOTES } from '../../../../protocol/controller-notes.ts'
+import { CONTROLLER_ANNOTATIONS } from '../../../../protocol/controller-annotations.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import {
   CONFIG_SOURCE,
   type DescribedConfig,
+  describeAnnotations,
   describeBroker,
   describeBrokerDefault,
   describeClientMetricsValues,
   describeGroupValues,
   describeInheritedEncryption,
-  describeNotes,
   describeTopicValues,
   ENCRYPTION,
 } from '../../../config/describe.ts'
@@ -48,11 +48,13 @@ export const describeConfigs = controlHandler('DescribeConfigs', async (services
     if ('errorCode' in found) return { ...found, resourceType, resourceName, configs: [] }
     described += found.length
     const keys = (configurationKeys?.length ?? 0) === 0 ? null : new Set(configurationKeys)
-    const asksForNotes = resourceType === RESOURCE.topic && keys?.has(NOTES) === true
-    const notes = asksForNotes ? describeNotes(services.metadata.image.configs.of(resourceType, resourceName)) : []
+    const asksForAnnotations = resourceType === RESOURCE.topic && keys?.has(CONTROLLER_ANNOTATIONS) === true
+    const annotations = asksForAnnotations
+      ? describeAnnotations(services.metadata.image.configs.of(resourceType, resourceName))
+      : []
     const asksForEncryption = resourceType === RESOURCE.topic && keys?.has(ENCRYPTION) === true
     const encryption = asksForEncryption ? describeInheritedEncryption(services.config, resourceName) : []
-    const configs = [...found, ...notes, ...encryption]
+    const configs = [...found, ...annotations, ...encryption]
       .filter(({ name }) => keys === null || keys.has(name))
       .map((config) => ({
         ...config,

@@ -3,7 +3,7 @@
 
 import { type ApiError, apiError, invalidRequest } from '../../../../protocol/api-error.ts'
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
-import { NOTES } from '../../../../protocol/controller-notes.ts'
+import { CONTROLLER_ANNOTATIONS } from '../../../../protocol/controller-annotations.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { brokerConfigRow } from '../../../config/broker-configs.ts'
 import { changedList, configFault, splitList } from '../../../config/config-row.ts'
@@ -100,9 +100,9 @@ export async function kindProblem(
     case RESOURCE.clientMetrics:
       return null
     case RESOURCE.group:
-      // The notes grant access to records, and Kafka's controller may store any name.
-      if (!resource.configs.some(({ name }) => name === NOTES)) return null
-      return apiError(ErrorCode.INVALID_CONFIG, `Only the controller can change ${NOTES}.`)
+      // The annotations grant access to records, and Kafka's controller may store any name.
+      if (!resource.configs.some(({ name }) => name === CONTROLLER_ANNOTATIONS)) return null
+      return apiError(ErrorCode.INVALID_CONFIG, `Only the controller can change ${CONTROLLER_ANNOTATIONS}.`)
     case RESOURCE.broker:
       // These checks depend on the broker that the client asked.
       if (isForwarded) return null

@@ -15,7 +15,7 @@ import {
 } from '../../../controller/balance/restored-replicas.ts'
 import type { ClusterState } from '../../../controller/partition-change.ts'
 import { INSTANCE_BACKUPS, isEnding, SAVED_INSTANCES } from '../../../coordinator/catalog/instance-backups.ts'
-import { topicNotes } from '../../../metadata/controller-notes.ts'
+import { topicAnnotations } from '../../../metadata/controller-annotations.ts'
 import type { TopicImage } from '../../../metadata/image.ts'
 import {
   CHANGE_DOWNLOAD,
@@ -34,7 +34,7 @@ export async function confirmRestore(services: Services): Promise<null> {
   checkConfirmable(services)
   const client = services.clientAs(BROKER)
   for (const { id, name } of heldTopics(services)) {
-    if (!topicNotes(services.metadata.image.configs, name).isUnconfirmed) continue
+    if (!topicAnnotations(services.metadata.image.configs, name).isUnconfirmed) continue
     const change: DownloadChange = { topicId: id, isConfirmed: true }
     await alterConfigs(client, topicResource(name), { [CHANGE_DOWNLOAD]: JSON.stringify(change) })
   }
@@ -50,7 +50,7 @@ export async function pendingDeletions(services: Services): Promise<PendingDelet
   checkConfirmable(services)
   const held = heldTopics(services)
   const isOfTopics = unconfirmedRestore(metadata.image.configs) === null
-  if (isOfTopics && !held.some(({ name }) => topicNotes(metadata.image.configs, name).isUnconfirmed)) {
+  if (isOfTopics && !held.some(({ name }) => topicAnnotations(metadata.image.configs, name).isUnconfirmed)) {
     if (!confirmation.awaitsNodes) return null
     const topics = await overLimits(services, [...metadata.image.topics.values()], undefined)
     return { topics, deletedTopics: [], points: [], awaitsNodes: true }
@@ -84,7 +84,7 @@ async function overLimits(services: Services, held: readonly TopicImage[], bucke
 function heldTopics({ config, metadata: { image } }: Services): TopicImage[] {
   const isHeld = (topic: TopicImage) =>
     config.confirmation.holdReason('records', topic.name) === 'restore' &&
-    !topicNotes(image.configs, topic.name).fill &&
+    !topicAnnotations(image.configs, topic.name).fill &&
     !holdsConfirmation({ image, config }, topic)
   return [...image.topics.values()].filter(isHeld)
 }
@@ -103,7 +103,7 @@ function heldInstances({ catalog }: Services): NonNullable<PendingDeletions['ins
 function checkConfirmable({ config, metadata }: Services): void {
   const { image } = metadata
   const lacksReplicas = (topic: TopicImage) =>
-    topicNotes(image.configs, topic.name).isRestored && holdsConfirmation({ image, config }, topic)
+    topicAnnotations(image.configs, topic.name).isRestored && holdsConfirmation({ image, config }, topic)
   const isDownloading = topicsToDownload(image).some(({ download }) => download.sourceId === undefined)
   if (isDownloading || downloadedTopics(image).some(lacksReplicas)) {
     throw new BackupError('the restore has not ended; see milena backups progress')

@@ -1,6 +1,6 @@
 // Tells an operator what one state of the metadata has that another lacks. No password or key is shown.
 
-import { NOTES } from '../../../../protocol/controller-notes.ts'
+import { CONTROLLER_ANNOTATIONS } from '../../../../protocol/controller-annotations.ts'
 import { brokerConfigRow } from '../../../config/broker-configs.ts'
 import { isHistory } from '../../../metadata/history.ts'
 import { type MetadataImage, RESOURCE } from '../../../metadata/image.ts'
@@ -39,7 +39,7 @@ function* ofConfigs(taken: MetadataImage, other: MetadataImage): Generator<strin
     const subject = type === RESOURCE.broker && name === '' ? 'the cluster' : `${RESOURCE_WORDS[type]} ${name}`
     const [ours, theirs] = [taken.configs.of(type, name), other.configs.of(type, name)]
     for (const key of new Set([...ours.keys(), ...theirs.keys()])) {
-      if (key === NOTES || ours.get(key) === theirs.get(key)) continue
+      if (key === CONTROLLER_ANNOTATIONS || ours.get(key) === theirs.get(key)) continue
       const isSecret = type === RESOURCE.broker && (brokerConfigRow(key)?.type ?? 'PASSWORD') === 'PASSWORD'
       if (!theirs.has(key)) yield `lacks ${key} for ${subject}`
       else yield `has ${isSecret ? `another ${key}` : `${key}=${theirs.get(key)}`} for ${subject}`

@@ -5,7 +5,7 @@ import { describeAutomaticMoves } from '../../../../client/admin/automatic-moves
 import { unregisterBroker } from '../../../../client/admin/cluster.ts'
 import { describeLogDirs } from '../../../../client/admin/log-dirs.ts'
 import { cancelReassignments, listUserReassignments } from '../../../../client/admin/reassignments.ts'
-import { NOTES } from '../../../../protocol/controller-notes.ts'
+import { CONTROLLER_ANNOTATIONS } from '../../../../protocol/controller-annotations.ts'
 import { UNCLEAN } from '../../replication/compacted.ts'
 import { Balanced, DELAY_MS, ENABLED, RATE, RECORD_COUNT, SLOW } from './balanced.ts'
 
@@ -24,7 +24,7 @@ t.test('nothing is rebuilt until balancing is on and the delay is over, and then
   await cluster.reaches(() => cluster.replicas('t'), [[5, 1, 2]])
   await cluster.reaches(async () => (await cluster.describe('t'))[0]!.leader, 5)
   t.strictSame(await cluster.read('t'), WRITTEN)
-  t.strictSame(await cluster.configs('t', [NOTES]), {})
+  t.strictSame(await cluster.configs('t', [CONTROLLER_ANNOTATIONS]), {})
   t.equal(cluster.countLogged('automatic move complete'), 1)
 })
 
@@ -38,8 +38,8 @@ t.test('a rebuild is throttled and limited, and the next controller finishes it'
   const both = [`t-0>${spare}`, `t-1>${spare}`]
   await cluster.reaches(() => cluster.moving(), both)
   t.strictSame(await cluster.runUntilSettled(listUserReassignments(cluster.client)), [])
-  const noted = await cluster.runUntilSettled(describeAutomaticMoves(cluster.client, ['t']))
-  t.match(noted.get('t-0'), { reason: 'rebuild', from: [kept, first, lost], to: [kept, first, spare] })
+  const annotated = await cluster.runUntilSettled(describeAutomaticMoves(cluster.client, ['t']))
+  t.match(annotated.get('t-0'), { reason: 'rebuild', from: [kept, first, lost], to: [kept, first, spare] })
   t.strictSame([await cluster.configs('t'), await cluster.configs(kept)], [{}, {}], "no config of the user's changes")
 
   cluster.takeDown(first, 'kill')
@@ -49,7 +49,7 @@ t.test('a rebuild is throttled and limited, and the next controller finishes it'
   t.strictSame(await cluster.moving(), both)
   await cluster.configure('', FAST)
   await cluster.reaches(async () => (await cluster.load('t')).replicas[lost - 1], 0)
-  await cluster.reaches(() => cluster.configs('t', [NOTES]), {})
+  await cluster.reaches(() => cluster.configs('t', [CONTROLLER_ANNOTATIONS]), {})
 })
 
 t.test('a rebuild goes elsewhere if its target dies, and is withdrawn if the node returns', async (t) => {
@@ -224,12 +224,12 @@ t.test('a target whose disk fills up is given up, and metrics count what is left
   t.strictSame(await cluster.replicas('t'), [[1, 2, 5]])
 })
 
-t.test("no client can change the controller's notes", async (t) => {
+t.test("no client can change the controller's annotations", async (t) => {
   const cluster = await Balanced.with(2)
   await cluster.create('t', [[1]])
   for (const subject of ['t', 2, '']) {
-    const forged = cluster.configure(subject, { [NOTES]: '{"format":1,"isDrained":true}' })
-    await t.rejects(forged, { message: new RegExp(NOTES) }, `of '${subject}'`)
+    const forged = cluster.configure(subject, { [CONTROLLER_ANNOTATIONS]: '{"format":1,"isDrained":true}' })
+    await t.rejects(forged, { message: new RegExp(CONTROLLER_ANNOTATIONS) }, `of '${subject}'`)
   }
 })
 

@@ -1,12 +1,12 @@
 import t, { type Test } from 'tap'
 import type { Properties } from '../../../../broker/config/properties.ts'
 import { ABSENT, catalogKind, put as putEntry, remove } from '../../../../broker/coordinator/catalog/entries.ts'
-import { topicNotes } from '../../../../broker/metadata/controller-notes.ts'
+import { topicAnnotations } from '../../../../broker/metadata/controller-annotations.ts'
 import { MASTER_KEY_FEATURE, MILENA_FEATURE } from '../../../../broker/metadata/features.ts'
 import { refusal as callRefusal, PrivateCalls } from '../../../../broker/network/peers/private-calls.ts'
-import { KeyNotes } from '../../../../broker/security/encryption/key-notes.ts'
+import { KeyAnnotations } from '../../../../broker/security/encryption/key-annotations.ts'
 import { DATA_KEYS } from '../../../../broker/security/encryption/key-store.ts'
-import { NOTE_DATA_KEY } from '../../../../protocol/controller-notes.ts'
+import { ANNOTATE_DATA_KEY } from '../../../../protocol/controller-annotations.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../../../protocol/internal-topics.ts'
 import { batchSize, computeCrc, viewOf } from '../../../../protocol/records/batch.ts'
@@ -53,10 +53,10 @@ function withChecksum(bytes: Uint8Array): Uint8Array {
 }
 
 /** As under Apache Kafka's controllers. */
-function withoutNotes(t: Test): void {
-  const original = Object.getOwnPropertyDescriptor(KeyNotes.prototype, 'areKept')!
-  Object.defineProperty(KeyNotes.prototype, 'areKept', { get: () => false })
-  t.teardown(() => Object.defineProperty(KeyNotes.prototype, 'areKept', original))
+function withoutAnnotations(t: Test): void {
+  const original = Object.getOwnPropertyDescriptor(KeyAnnotations.prototype, 'areKept')!
+  Object.defineProperty(KeyAnnotations.prototype, 'areKept', { get: () => false })
+  t.teardown(() => Object.defineProperty(KeyAnnotations.prototype, 'areKept', original))
 }
 
 async function offsetAt(client: Client, name: string, timestamp: number) {
@@ -342,7 +342,7 @@ t.test('a damaged catalog is not truncated, and only plain topics are served unt
 })
 
 t.test('a topic stays encrypted after a restart although its config and its data key are both lost', async (t) => {
-  withoutNotes(t)
+  withoutAnnotations(t)
   const nodes = await Nodes.start(1, { ...WITH_KEY, ...ENCRYPTED })
   let client = await nodes.connect(1)
   const names = ['first', 'second']
@@ -368,7 +368,7 @@ t.test('a topic stays encrypted after a restart although its config and its data
 })
 
 t.test('a node that joins after a topic has lost its config and its key keeps the topic encrypted', async (t) => {
-  withoutNotes(t)
+  withoutAnnotations(t)
   const nodes = await Nodes.start(1, { ...WITH_KEY, ...ENCRYPTED })
   const { simulation } = nodes
   const client = await nodes.connect(1)
@@ -511,29 +511,32 @@ t.test('a lone node without the catalog tells plain topics from encrypted ones b
   t.match(await produce(1, 'secret', 1), NO_KEYS)
   t.strictSame(nodes.filesWith(1, 'HIDDEN'), [])
   const { id } = nodes.services(1).metadata.image.topics.byName('open')!
-  const forged = await setConfig(await nodes.connect(1), 'open', NOTE_DATA_KEY, id)
-  t.equal(forged, ErrorCode.INVALID_CONFIG, 'no client can add the note')
+  const forged = await setConfig(await nodes.connect(1), 'open', ANNOTATE_DATA_KEY, id)
+  t.equal(forged, ErrorCode.INVALID_CONFIG, 'no client can add the annotation')
 })
 
 const UNKNOWN = { errorCode: KAFKA_STORAGE_ERROR, errorMessage: /unknown whether the topic is encrypted/ }
 
-t.test('without the catalog and the notes, a topic that no node lists is not taken for a plain one', async (t) => {
-  withoutNotes(t)
-  const { nodes, produce } = await withoutCatalog()
-  nodes.node(2).host.disk.remove('/data/milena-encrypted')
-  for (const id of [1, 2]) await nodes.start(id)
-  t.match([await produce(1, 'secret', 1), await produce(2, 'secret')], [UNKNOWN, UNKNOWN])
-})
+t.test(
+  'without the catalog and the annotations, a topic that no node lists is not taken for a plain one',
+  async (t) => {
+    withoutAnnotations(t)
+    const { nodes, produce } = await withoutCatalog()
+    nodes.node(2).host.disk.remove('/data/milena-encrypted')
+    for (const id of [1, 2]) await nodes.start(id)
+    t.match([await produce(1, 'secret', 1), await produce(2, 'secret')], [UNKNOWN, UNKNOWN])
+  },
+)
 
-t.test('the notes are not trusted if the controller has refused them, as that of 0.3 does', async (t) => {
-  const { add } = KeyNotes.prototype
-  KeyNotes.prototype.add = async () => 'unsupported'
-  const { nodes, produce } = await withoutCatalog().finally(() => Object.assign(KeyNotes.prototype, { add }))
+t.test('the annotations are not trusted if the controller has refused them, as that of 0.3 does', async (t) => {
+  const { add } = KeyAnnotations.prototype
+  KeyAnnotations.prototype.add = async () => 'unsupported'
+  const { nodes, produce } = await withoutCatalog().finally(() => Object.assign(KeyAnnotations.prototype, { add }))
   await nodes.start(1)
   t.match(await produce(1, 'secret', 1), UNKNOWN)
 })
 
-/** The notes are complete, and then node 2 registers as release 0.3 does. */
+/** The annotations are complete, and then node 2 registers as release 0.3 does. */
 async function downgrade(nodes: Nodes) {
   await nodes.simulation.complete(nodes.services(1).catalog.write([putEntry(catalogKind('thing'), 'a', 1, ABSENT)]))
   await nodes.simulation.run(1000)
@@ -547,7 +550,7 @@ async function restartSecond(nodes: Nodes) {
   await nodes.start(2, { ...WITH_KEY, ...ENCRYPTED })
 }
 
-t.test('after a broker of 0.3, the notes count only once they have been compared with the catalog', async (t) => {
+t.test('after a broker of 0.3, the annotations count only once they have been compared with the catalog', async (t) => {
   const early = await withoutCatalog(downgrade)
   await early.nodes.start(1)
   t.match(await early.produce(1, 'secret', 1), UNKNOWN)
@@ -557,19 +560,19 @@ t.test('after a broker of 0.3, the notes count only once they have been compared
   t.match(await produce(1, 'secret', 1), NO_KEYS)
 })
 
-t.test('a catalog without keys completes the notes, also if the controller is on another node', async (t) => {
+t.test('a catalog without keys completes the annotations, also if the controller is on another node', async (t) => {
   const nodes = await Nodes.start(2)
   const { catalog, metadata } = nodes.services(1)
-  withoutNotes(t)
+  withoutAnnotations(t)
   await nodes.simulation.complete(catalog.write([putEntry(catalogKind('thing'), 'a', 1, ABSENT)]))
   const topics = [{ name: CATALOG_TOPIC, partitions: [{ partitionIndex: 0, replicas: [2] }] }]
   await (await nodes.connect(1)).request('AlterPartitionReassignments', 0, { timeoutMs: 10_000, topics })
   await nodes.simulation.run(2000)
   t.notOk(catalog.isLeader)
-  Object.defineProperty(KeyNotes.prototype, 'areKept', { get: () => true })
+  Object.defineProperty(KeyAnnotations.prototype, 'areKept', { get: () => true })
   await restartSecond(nodes)
   await nodes.simulation.run(2000)
-  t.ok(topicNotes(metadata.image.configs, CATALOG_TOPIC).areKeysNoted)
+  t.ok(topicAnnotations(metadata.image.configs, CATALOG_TOPIC).areKeysNoted)
 })
 
 t.test('a cluster without encryption appends while the catalog cannot be read', async (t) => {

@@ -1,18 +1,20 @@
-// What the controller remembers about a topic, a group, a broker or the cluster beyond Kafka's own records. The notes
-// are JSON in a config of their subject, so they are written in the same batch as the change that they describe, and
-// reach the next controller. No client can change them, and DescribeConfigs does not list them.
+// What the controller remembers about a topic, a group, a broker or the cluster beyond Kafka's own records. The
+// annotations are JSON in a config of their subject, so they are written in the same batch as the change that they
+// describe, and reach the next controller. No client can change them, and DescribeConfigs does not list them.
 
 import { tryJson } from './json.ts'
 
-export const NOTES = 'milena.controller.notes'
+export const CONTROLLER_ANNOTATIONS = 'milena.controller.notes'
 /** No config: a broker sets this name to a topic's id, which gives that topic `hasDataKey` or `areKeysNoted`. */
-export const NOTE_DATA_KEY = 'milena.controller.notes.data.key'
+export const ANNOTATE_DATA_KEY = 'milena.controller.notes.data.key'
 const FORMAT = 1
 
 export const MOVE_REASONS = ['rebuild', 'growth', 'balance', 'cores'] as const
 export type MoveReason = (typeof MOVE_REASONS)[number]
 
-/** A reassignment that the controller has started by itself. The note is removed shortly after the move has ended. */
+/**
+ * A reassignment that the controller has started by itself. The annotation is removed shortly after the move has ended.
+ */
 export interface AutomaticMove {
   readonly reason: MoveReason
   readonly from: readonly number[]
@@ -28,7 +30,10 @@ export interface Caller {
   readonly clientHost: string
 }
 
-/** From where a topic downloads its records. The notes store it as `fill`, and for a repeated download as `refill`. */
+/**
+ * From where a topic downloads its records. The annotations store it as `fill`, and for a repeated download as
+ * `refill`.
+ */
 export interface DownloadSpec {
   /** The id of a restore point. */
   readonly point: string
@@ -47,7 +52,7 @@ export interface DownloadSpec {
   readonly isState?: true
 }
 
-export interface Notes {
+export interface Annotations {
   /** On a topic: the moves that the controller has started by itself. */
   readonly moves?: AutomaticMoves | undefined
   /** On a topic: the brokers from which a user has taken one of its replicas or preferred leaderships. */
@@ -84,19 +89,19 @@ export interface Notes {
   readonly deadLetterCopiesBy?: Caller | undefined
 }
 
-export const NO_NOTES: Notes = {}
+export const NO_ANNOTATIONS: Annotations = {}
 
-/** Notes of another format count as none. So does other text, which Kafka's controller lets a client store. */
-export function parseNotes(text: string | null | undefined): Notes {
-  if (text === null || text === undefined) return NO_NOTES
-  const { format, ...notes } = tryJson(text) ?? {}
-  return format === FORMAT ? notes : NO_NOTES
+/** Annotations of another format count as none. So does other text, which Kafka's controller lets a client store. */
+export function parseAnnotations(text: string | null | undefined): Annotations {
+  if (text === null || text === undefined) return NO_ANNOTATIONS
+  const { format, ...annotations } = tryJson(text) ?? {}
+  return format === FORMAT ? annotations : NO_ANNOTATIONS
 }
 
-/** null if the notes are empty. */
-export function notesText(notes: Notes): string | null {
+/** null if the annotations are empty. */
+export function annotationsText(annotations: Annotations): string | null {
   const isEmpty = (value: unknown) =>
     value === undefined || (typeof value === 'object' && Object.keys(value ?? {}).length === 0)
-  const kept = Object.entries(notes).filter(([, value]) => !isEmpty(value))
+  const kept = Object.entries(annotations).filter(([, value]) => !isEmpty(value))
   return kept.length === 0 ? null : JSON.stringify({ format: FORMAT, ...Object.fromEntries(kept) })
 }

@@ -1,18 +1,19 @@
-// Has the controller note in the metadata which topics have a data key. Every leader has the metadata, so it can tell
+// Has the controller annotate the topics that have a data key. Every leader has the metadata, so it can tell
 // a plain topic from an encrypted one without the catalog, even if it was down when the key was made.
 //
-// Earlier releases, and brokers under Kafka's controllers, make keys without notes. So the lack of a note proves
-// nothing until key maintenance has noted all keys and recorded that. From then on no key is made before its note.
+// Earlier releases, and brokers under Kafka's controllers, make keys without annotations. So the lack of an annotation
+// proves nothing until key maintenance has annotated all topics with keys and recorded that. From then on no key is
+// made before its annotation.
 
 import type { Host } from '../../../host/host.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
 import { BROKER_PRINCIPAL, NO_GROUPS } from '../../../protocol/acl.ts'
 import { apis } from '../../../protocol/apis.ts'
-import { NOTE_DATA_KEY } from '../../../protocol/controller-notes.ts'
+import { ANNOTATE_DATA_KEY } from '../../../protocol/controller-annotations.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
+import { topicAnnotations } from '../../metadata/controller-annotations.ts'
 import { type ControllerChannel, NotCommitted } from '../../metadata/controller-channel.ts'
-import { topicNotes } from '../../metadata/controller-notes.ts'
 import { awaitsUpgrade } from '../../metadata/features.ts'
 import { type MetadataImage, RESOURCE, type TopicImage } from '../../metadata/image.ts'
 
@@ -20,49 +21,49 @@ import { type MetadataImage, RESOURCE, type TopicImage } from '../../metadata/im
 const TIMEOUT_MS = 1000
 const SET = 0
 
-type Outcome = 'noted' | 'unsupported' | 'failed'
+type Outcome = 'annotated' | 'unsupported' | 'failed'
 
-export interface KeyNotesOptions {
+export interface KeyAnnotationsOptions {
   readonly host: Host
   readonly metadata: { readonly image: MetadataImage }
   readonly controller: Pick<ControllerChannel, 'send' | 'isKafka'>
 }
 
-export class KeyNotes {
-  readonly #options: KeyNotesOptions
-  /** The brokers when a controller of an earlier release last refused a note. Its upgrade changes them. */
+export class KeyAnnotations {
+  readonly #options: KeyAnnotationsOptions
+  /** The brokers when a controller of an earlier release last refused an annotation. Its upgrade changes them. */
   #refusedWith: MetadataImage['brokers'] | null = null
 
-  constructor(options: KeyNotesOptions) {
+  constructor(options: KeyAnnotationsOptions) {
     this.#options = options
   }
 
-  /** Whether new keys get notes. Apache Kafka's controllers store none. */
+  /** Whether new keys get annotations. Apache Kafka's controllers store none. */
   get areKept(): boolean {
     const { controller, metadata } = this.#options
-    return controller.isKafka !== true && !awaitsUpgrade(metadata.image.brokers, 'dataKeyNotes')
+    return controller.isKafka !== true && !awaitsUpgrade(metadata.image.brokers, 'dataKeyAnnotations')
   }
 
-  /** Whether a topic without a note has no key. */
+  /** Whether a topic without an annotation has no key. */
   get areComplete(): boolean {
-    return this.areKept && topicNotes(this.#options.metadata.image.configs, CATALOG_TOPIC).areKeysNoted === true
+    return this.areKept && topicAnnotations(this.#options.metadata.image.configs, CATALOG_TOPIC).areKeysNoted === true
   }
 
   /** `topicIds` are the owners of all keys. They must have been read from the catalog after `areKept` was true. */
   async complete(topicIds: readonly string[]): Promise<void> {
     const { topics } = this.#options.metadata.image
     for (const topic of [...topicIds.map((id) => topics.byId(id)), topics.byName(CATALOG_TOPIC)]) {
-      if (topic !== undefined && (await this.add(topic)) !== 'noted') return
+      if (topic !== undefined && (await this.add(topic)) !== 'annotated') return
     }
   }
 
   has(topic: string): boolean {
-    return topicNotes(this.#options.metadata.image.configs, topic).hasDataKey === true
+    return topicAnnotations(this.#options.metadata.image.configs, topic).hasDataKey === true
   }
 
   async add(topic: TopicImage): Promise<Outcome> {
     const { host, metadata } = this.#options
-    if (this.has(topic.name)) return 'noted'
+    if (this.has(topic.name)) return 'annotated'
     if (!this.areKept || this.#refusedWith === metadata.image.brokers) return 'unsupported'
     // The channel's own timeout does not apply to a controller in this process.
     try {
@@ -84,13 +85,13 @@ export class KeyNotes {
       principal: BROKER_PRINCIPAL,
       groups: NO_GROUPS,
     }
-    const configs = [{ name: NOTE_DATA_KEY, configOperation: SET, value: id }]
+    const configs = [{ name: ANNOTATE_DATA_KEY, configOperation: SET, value: id }]
     // No request may name a reserved topic, and the controller goes by the id.
     const resourceName = name === CATALOG_TOPIC ? id : name
     const request = { resources: [{ resourceType: RESOURCE.topic, resourceName, configs }], validateOnly: false }
     const { responses } = await controller.send('IncrementalAlterConfigs', request, { client, timeoutMs: TIMEOUT_MS })
     const errorCode = responses[0]?.errorCode
-    if (errorCode !== ErrorCode.INVALID_CONFIG) return errorCode === ErrorCode.NONE ? 'noted' : 'failed'
+    if (errorCode !== ErrorCode.INVALID_CONFIG) return errorCode === ErrorCode.NONE ? 'annotated' : 'failed'
     this.#refusedWith = brokers
     return 'unsupported'
   }
