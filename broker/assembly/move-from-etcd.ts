@@ -1,5 +1,5 @@
 // Puts together what `milena cluster move-from-etcd` needs of a node: its settings for the voters, its copy of the
-// metadata, and clients of both stores. All checks come before the seal.
+// metadata, and clients of both stores. All checks come before the keys are marked.
 
 import { DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
@@ -14,7 +14,7 @@ import { EtcdError } from '../controller/backends/etcd/etcd-error.ts'
 import { LogStore } from '../controller/backends/etcd/store.ts'
 import { connectEtcd } from '../controller/backends/etcd-backend.ts'
 import { findMarker } from '../controller/backends/marker.ts'
-import { readSealable } from '../controller/backends/move/etcd-seal.ts'
+import { readMarkableKeys } from '../controller/backends/move/etcd-move-marker.ts'
 import { hasMoved, instanceIdsIn, moveToVoters, type Store } from '../controller/backends/move/from-etcd.ts'
 import { EtcdCopies, instancesOnEtcd } from '../controller/backends/recovery/etcd-copies.ts'
 import { findEtcdLog } from '../controller/backends/recovery/etcd-log.ts'
@@ -43,7 +43,7 @@ export interface MoveFromEtcdResult {
 
 /**
  * The node runs with `properties` from now on. Of `previous`, only the properties for the separate etcd count.
- * `confirm` is called after the checks and before the seal, and may reject. Without it, nothing is changed.
+ * `confirm` is called between the checks and the marking, and may reject. Without it, nothing is changed.
  * @throws {ConfigError} for a problem that the operator can correct.
  */
 export async function moveFromEtcd(
@@ -63,7 +63,7 @@ export async function moveFromEtcd(
     const etcd = await connectSeparate(host, previous, shutdownHooks)
     const listInstances = () => findInstances(etcd, instancesOnEtcd(host, config).size > 0)
     const store = new LogStore(etcd.client, etcd.name)
-    const isSealed = Boolean((await readSealable(etcd.client, store.keys))?.foundingId)
+    const isMarked = Boolean((await readMarkableKeys(etcd.client, store.keys))?.foundingId)
 
     let votersProblem: string | null = null
     const access = await findVoters(node).catch((error: unknown) => {
@@ -82,14 +82,14 @@ export async function moveFromEtcd(
       foundingId: access.founding.id,
     }
     const isMoved = voters !== null && (await hasMoved(etcd, voters))
-    if (!isSealed) {
+    if (!isMarked) {
       const offered = voters === null ? [] : (await new EtcdCopies(voters.client, voters.name).read(clusterId)).states
       await checkWhole(host, etcd, clusterId, withOwn(offered, statesOfNode(host, config)))
     }
     const result = { clusterId, instanceIds: await listInstances(), votersProblem }
     if (isMoved) return { ...result, state: 'moved' }
-    if (confirm === null || voters === null) return { ...result, state: isSealed ? 'sealed' : 'unchanged' }
-    if (!isSealed) await confirm()
+    if (confirm === null || voters === null) return { ...result, state: isMarked ? 'sealed' : 'unchanged' }
+    if (!isMarked) await confirm()
     await moveToVoters(etcd, voters, listInstances)
     return { ...result, state: 'moved' }
   } catch (error) {

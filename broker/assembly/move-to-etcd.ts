@@ -43,7 +43,7 @@ const NO_TARGET = `the settings name no etcd: set milena.etcd.endpoints, or seve
 export interface MoveResult extends MoveProgress, Pick<LeavingNode, 'nodeId' | 'clusterId' | 'isBroker'> {
   /** As `name=value`: the settings that end with a node which is only a controller, unless the brokers have them. */
   readonly endingSettings: readonly string[]
-  /** What the broker's clients may notice. Only a check before the seal looks for these. */
+  /** What the broker's clients may notice. Only a check of an unmarked node looks for these. */
   readonly changedSettings: readonly SettingChange[]
 }
 
@@ -64,7 +64,7 @@ export async function moveToEtcd(
   const namesSeveral = (voterCount || serverCount) > 1
   const hasOneServer = voterCount === 0 && serverCount === 1
   if (isToVoters && !namesSeveral && !hasOneServer) throw new ConfigError(NO_TARGET)
-  // The seal makes such a node a voter at its start.
+  // The move marker makes such a node a voter at its start.
   const properties = roleOf(given).home === 'own log' ? { ...given, [JOINS_VOTERS]: 'true' } : given
   const shutdownHooks: ShutdownHook[] = []
   const config = new BrokerConfig(properties)
@@ -74,7 +74,7 @@ export async function moveToEtcd(
     const node = new LeavingNode(context)
     const { nodeId, clusterId, isBroker } = node
     // One bootstrap server is enough for a dynamic quorum, so only the log tells whether there are several voters.
-    if (isToVoters && hasOneServer && action !== 'undo' && !node.seal.exists) {
+    if (isToVoters && hasOneServer && action !== 'undo' && !node.moveMarker.exists) {
       if ((node.readLog()?.voters.length ?? 0) < 2) throw new ConfigError(NO_TARGET)
     }
     // Listeners, keys and logins that would stop the broker's start have to fail while there is a way back.

@@ -46,7 +46,7 @@ async function move(context: Context, settings: readonly string[], etcd: string)
   const start = votersProblem === null ? 'Run' : 'Restart all nodes with their new settings, and run'
   const lines = {
     unchanged: [`${subject} can move.`, `${start} this without --dry-run.`],
-    sealed: [`${subject} is sealed, but has not been copied yet.`, `${start} this without --dry-run.`],
+    sealed: [`${subject} is marked for the move, but has not been copied yet.`, `${start} this without --dry-run.`],
     moved: [`${subject} has moved to the voters.`, 'The nodes go on by themselves, and no longer need etcd.'],
   }[state]
   output.result(snakeCase({ ...result, dryRun: isDryRun }), () => {

@@ -67,8 +67,11 @@ async function move(context: Context, settings: readonly string[], options: Opti
       ? [`Node ${nodeId} can start with its old settings.`]
       : [`Node ${nodeId} is ready. Stop the cluster, and run this without --dry-run on ${missing}.`, wayBack],
     sealed: isToVoters
-      ? [`Node ${nodeId} is sealed. Seal ${missing} too, and then start all nodes with milena serve.`, wayBack]
-      : [`Node ${nodeId} is sealed. The move waits for ${missing}.`, wayBack],
+      ? [
+          `Node ${nodeId} is marked for the move. Mark ${missing} too, and then start all nodes with milena serve.`,
+          wayBack,
+        ]
+      : [`Node ${nodeId} is marked for the move, which waits for ${missing}.`, wayBack],
     moved: [
       `The metadata of cluster ${clusterId} has moved to ${place}. There is no way back to Kafka's controllers.`,
       isBroker || isToVoters

@@ -1,7 +1,7 @@
 // Moves a cluster from its separate etcd to voters, in a short stop. The nodes that have a member of etcd become the
 // voters, and `milena cluster move-from-etcd` on the first node does the work.
 //
-//   check each node ──▶ restart all as voters ──▶ save the plan ──▶ seal and copy ──▶ stop etcd
+//   check each node ──▶ restart all as voters ──▶ save the plan ──▶ mark and copy ──▶ stop etcd
 //
 // Until the plan is saved, `milena servers apply` goes back. The plan is saved only when the voters have formed their
 // quorum, and from then on the directory has FORMER_ETCD until the metadata has moved.
@@ -96,7 +96,7 @@ function withVoters({ hasEtcdAuthority: _, etcdPeers: __, ...plan }: Plan): Plan
   return { ...plan, metadata: 'voters', nodes }
 }
 
-/** All stop before any starts, so that no restart has a fallback, which would name an etcd that is sealed by then. */
+/** All stop before any starts, so that no restart has a fallback, which would name an etcd that is marked by then. */
 async function restartTogether(job: Job, nodes: readonly Service[]): Promise<void> {
   const due = nodes.filter(({ isRunning, needsRestart }) => !isRunning || needsRestart)
   await Promise.all(due.map((node) => node.stop()))

@@ -27,9 +27,9 @@ import { survivorIds } from './etcd/survivors.ts'
 import { openLocalQuorum } from './local-backend.ts'
 import { mark, unmark } from './marker.ts'
 import { CONTROLLER_COPY } from './metadata-copy.ts'
+import { IMPORTED_SUFFIX, MoveMarker } from './move/move-marker.ts'
 import { chooseLog, missingText } from './move/move-record.ts'
 import type { MoveStore } from './move/move-store.ts'
-import { IMPORTED_SUFFIX, Seal } from './move/seal.ts'
 import { reportToVoters } from './move/to-voters.ts'
 import { EtcdCopies, mayOffer, offerCopies } from './recovery/etcd-copies.ts'
 import { findEtcdLog } from './recovery/etcd-log.ts'
@@ -125,7 +125,7 @@ export class EtcdJoin {
       if (step.action === 'join') return { result: null }
       if (step.action === 'move') {
         if (step.name === 'move to voters') await reportToVoters(this.#node, this.#moves)
-        new Seal(host.disk, config).setLogAside()
+        new MoveMarker(host.disk, config).setLogAside()
         opened = this.#readOpened(storage, seen)
         return null
       }
@@ -159,7 +159,7 @@ export class EtcdJoin {
   #readOpened({ clusterId, first, metadata }: NodeStorage, seen: SeenMetadata): OpenedOnEtcd {
     const { host, config } = this.#node
     this.#facts = { ...this.#facts, directories: { ...this.#facts.directories, ...readUse(host.disk, config) } }
-    const seal = new Seal(host.disk, config)
+    const moveMarker = new MoveMarker(host.disk, config)
     const hasLog = metadata !== null && hasMetadataLog(host.disk, `${metadata.path}/${METADATA_LOG}`)
     return {
       path: first.path,
@@ -167,7 +167,7 @@ export class EtcdJoin {
       isSingle: metadata !== null,
       importId: hasLog ? metadata.directoryId : null,
       hasBegunImport: false,
-      sealedFor: seal.isPending ? seal.readMoveId() : null,
+      markedFor: moveMarker.isPending ? moveMarker.readMoveId() : null,
       lastSource: seen.applied && (seen.applied.controllers === undefined ? 'other' : 'one controller'),
       copyEndOffset: seen.copied?.endOffset ?? null,
     }
@@ -178,7 +178,7 @@ export class EtcdJoin {
     const { keys } = this.#store
     const isEmpty = cluster === null && head === null
     const isFirstJoin = opened !== null && cluster !== null && this.#facts.directories.markers.etcd === undefined
-    const asksMove = isEmpty || isFirstJoin || Boolean(opened?.sealedFor)
+    const asksMove = isEmpty || isFirstJoin || Boolean(opened?.markedFor)
     return {
       kind: 'etcd',
       name: this.#name,

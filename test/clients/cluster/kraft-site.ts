@@ -80,7 +80,7 @@ export function kafkaOf(classPath: string) {
     format: (id: number, ...words: string[]) =>
       run('java', [...jvm, 'kafka.tools.StorageTool', 'format', '--config', configOf(id), ...words]),
     start: (id: number) => start(id, ['java', ...jvm, 'kafka.Kafka', configOf(id)], /Kafka Server started/),
-    async assertSealedOut(id: number) {
+    async assertRefusesToStart(id: number) {
       expect(await run('java', [...jvm, 'kafka.Kafka', configOf(id)], { exitCode: 1 }), /milena-moved-to-etcd/)
     },
   }

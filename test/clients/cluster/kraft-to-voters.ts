@@ -88,8 +88,8 @@ const firstAttempt = {
     })
   },
   async 'Kafka runs again after an undo, although Milena has started on all nodes but one voter'() {
-    await onEach(NODES, async (id) => expect(await move(id, ['--yes']), /is sealed/))
-    await kafka.assertSealedOut(LAST_VOTER)
+    await onEach(NODES, async (id) => expect(await move(id, ['--yes']), /is marked/))
+    await kafka.assertRefusesToStart(LAST_VOTER)
     await onEach(OTHERS, (id) => site.startMilena(id, '', /waiting (to join|for) the voters/))
     await onEach(OTHERS, site.stop)
     await onEach(NODES, async (id) => expect(await move(id, ['--undo']), /can start with its old settings/))
@@ -136,7 +136,7 @@ const steps = {
     const id = VOTERS[1]!
     await site.stop(id)
     expect(await move(id, ['--undo'], 1), /cannot go back/)
-    await kafka.assertSealedOut(id)
+    await kafka.assertRefusesToStart(id)
     await site.admin('topics create later --replicas 2')
   },
   async 'all nodes start again from the same files'() {

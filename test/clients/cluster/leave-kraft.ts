@@ -47,10 +47,10 @@ await site.runSteps('leaving KRaft', {
     expect(await site.move(1, [], 1), /locked by another process/)
   },
   ...(hard && {
-    async 'Kafka cannot open a sealed node, and takes it back after an undo'() {
+    async 'Kafka cannot open a marked node, and takes it back after an undo'() {
       await site.stop(3)
       expect(await site.move(3), /waits for nodes 1, 2/)
-      await kafka.assertSealedOut(3)
+      await kafka.assertRefusesToStart(3)
       await site.move(3, ['--undo'])
       await kafka.start(3)
       await site.untilInSync()
@@ -65,7 +65,7 @@ await site.runSteps('leaving KRaft', {
   async 'a node cannot return to Kafka, and the others go on without it'() {
     await site.stop(3)
     expect(await site.move(3, ['--undo'], 1), /cannot go back/)
-    await kafka.assertSealedOut(3)
+    await kafka.assertRefusesToStart(3)
     await site.admin('topics create later --replicas 2')
   },
 })

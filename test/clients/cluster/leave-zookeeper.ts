@@ -98,9 +98,9 @@ await site.runSteps('leaving ZooKeeper', {
   'Kafka takes back the directory of broker 2': () => replace(2, kafka.start),
   'the metadata moves, and no client fails': () => clients.measure(moveToEtcd),
   async 'neither Kafka nor Milena serves with the old settings'() {
-    await kafka.assertSealedOut(CONTROLLER)
+    await kafka.assertRefusesToStart(CONTROLLER)
     await replace(1, async (id) => {
-      await kafka.assertSealedOut(id)
+      await kafka.assertRefusesToStart(id)
       const waiting = new MilenaProcess(['serve', site.configOf(id)])
       await waiting.printed(/waiting for a controller/)
       await waiting.stop('SIGTERM')

@@ -107,7 +107,7 @@ export const fromEtcd = (site: Site) => {
       await retried(async () => expect(await move(1, oldFile()), /the cluster still has a controller in etcd/))
       refuse(await stored(), /:moved/)
     },
-    'the nodes can go back until the seal': async () => {
+    'the nodes can go back until the keys are marked': async () => {
       await site.stop('SIGTERM', 1, 2, 3, 4)
       await startOnEtcd(1, 2, 3, 4)
       await site.write('back')
@@ -123,7 +123,7 @@ export const fromEtcd = (site: Site) => {
       await Promise.all([command.stop('SIGKILL'), site.stop('SIGKILL', 1, 2, 3, 4), etcd.killAll()])
       await etcd.restartAll()
       await startWaiting(1, 2, 3, 4)
-      expect(await move(0, oldFile(), '--dry-run'), /is sealed, but has not been copied yet/)
+      expect(await move(0, oldFile(), '--dry-run'), /is marked for the move, but has not been copied yet/)
     },
     'the same command finishes the move, and the waiting nodes go on': async () => {
       expect(await move(0, oldFile()), /and of 1 dedicated instance has moved to the voters/)
@@ -137,8 +137,8 @@ export const fromEtcd = (site: Site) => {
       expect(await site.command([...instance, 'consume', 'orders', '--until', 'end']), /teapot/)
     },
     'forgotten nodes of both releases neither lead, nor start, nor recover the old keys': async () => {
-      const sealed = await stored()
-      const refusals = { 5: /is sealed, because the cluster has moved to voters/, 6: /has layout version 1000/ }
+      const marked = await stored()
+      const refusals = { 5: /has a move marker, because the cluster has moved to voters/, 6: /has layout version 1000/ }
       for (const id of [5, 6]) site.nodes.get(id)!.kill('SIGCONT')
       for (const id of [5, 6]) {
         await site.nodes.get(id)!.printed(refusals[id], WAIT.limitMs)
@@ -153,7 +153,7 @@ export const fromEtcd = (site: Site) => {
           expect(command.output, refusals[id])
         }
       }
-      assert.equal(await stored(), sealed)
+      assert.equal(await stored(), marked)
     },
     'they join with the new settings, and nothing waits for a confirmation': async () => {
       site.brokerIds = [1, 2, 3, 4, 5, 6]
@@ -214,7 +214,7 @@ export const fromSecuredEtcd = (site: Site) => {
       await site.stop('SIGTERM', 1, 2, 3)
       await startWaiting(1, 2, 3)
     },
-    'a wrong login and a damaged log stop the command before the seal': async () => {
+    'a wrong login and a damaged log stop the command before it marks the keys': async () => {
       expect(await move(1, oldFile({ 'milena.etcd.password': 'wrong' })), /authentication failed/)
       const ctl = (...words: string[]) => etcd.ctl(...tls, '--user=root:root', ...words)
       const head = (await ctl('get', '/milena/default/head', '--print-value-only')).trim()
@@ -232,12 +232,12 @@ export const fromSecuredEtcd = (site: Site) => {
       await site.admin(async (admin) => assert.equal((await admin.describeCluster()).brokers.length, 6))
       await site.checkWhole()
     },
-    'new voters do not get the sealed keys, which are out of date': async () => {
+    'new voters do not get the marked keys, which are out of date': async () => {
       await site.stop('SIGTERM', 1, 2, 3)
       await etcd.restartAll()
       for (const id of [1, 2, 3]) site.wipe(id, 'milena-quorum')
       await Promise.all([1, 2, 3].map((id) => site.launch(id).printed(/the voters lack metadata/, WAIT.limitMs)))
-      expect(await move(1, oldFile()), /sealed for a move to other voters/)
+      expect(await move(1, oldFile()), /marked for a move to other voters/)
     },
   }
 }
@@ -292,7 +292,7 @@ export const fromEtcdChecks = (site: Site) => {
       await site.stop('SIGKILL', 4, 5, 6)
       site.brokerIds = site.voterIds = [1, 2, 3]
     },
-    'an etcd that lacks what only other nodes have seen is not sealed': async () => {
+    'an etcd that lacks what only other nodes have seen is not marked': async () => {
       const earlier = await head()
       await startOnEtcd(2, 3)
       await site.stop('SIGTERM', 2, 3)

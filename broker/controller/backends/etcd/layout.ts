@@ -12,7 +12,8 @@
 //                 /move                          JSON: the nodes that have left a KRaft quorum (move/move-record.ts)
 //                 /copies/, /copy-parts/         the copies of nodes that refuse the log (recovery/etcd-copies.ts)
 //
-// A move to voters leaves the keys in place, and seals `cluster` and `head` (move/etcd-seal.ts).
+// A move to voters leaves the keys in place, and puts a move marker into `cluster` and `head`
+// (move/etcd-move-marker.ts).
 
 import type { LogPosition } from '../../../metadata/controller-channel.ts'
 import type { KeyValue } from './client.ts'
@@ -22,7 +23,7 @@ import { parseObject } from './response.ts'
 /** To be raised with any change that an older release would misread. */
 const LAYOUT_VERSION = 2
 /** The layout of a cluster that has moved to voters. Every release refuses it, and no real layout will reach it. */
-export const SEALED_LAYOUT = 1000
+export const MOVED_LAYOUT = 1000
 
 /** A cluster without a tiered topic keeps layout 1, so that release 0.2 can take part in it. */
 export const layoutOf = ({ isTiered }: Head): number => (isTiered ? 2 : 1)
@@ -150,9 +151,12 @@ export function parseCluster(entry: KeyValue): ClusterRecord {
   if (layout <= LAYOUT_VERSION) {
     return parseRecord<Omit<ClusterRecord, 'importedFrom'>>(entry, { layout: 'number', clusterId: 'string' })
   }
-  if (layout === SEALED_LAYOUT) {
+  if (layout === MOVED_LAYOUT) {
     const advice = 'give this node the settings for them, as docs/guides/etcd.md says'
-    throw new EtcdError('refused', `${entry.key} in etcd is sealed, because the cluster has moved to voters: ${advice}`)
+    throw new EtcdError(
+      'refused',
+      `${entry.key} in etcd has a move marker, because the cluster has moved to voters: ${advice}`,
+    )
   }
   const found = `${entry.key} in etcd has layout version ${layout}, and this release knows ${LAYOUT_VERSION}`
   throw new EtcdError('refused', `${found}: upgrade this node`)

@@ -1,9 +1,10 @@
 // Moves the metadata from a separate etcd to voters that have formed their quorum and wait for it.
 //
-//   seal the cluster ──▶ seal and copy each dedicated instance ──▶ copy the cluster ──▶ the nodes go on
+//   mark the cluster ──▶ mark and copy each dedicated instance ──▶ copy the cluster ──▶ the nodes go on
 //
-// The cluster's seal is the commit point. Each step follows from the two stores alone, so a move that was interrupted
-// is repeated. Every write to the voters compares that they have no cluster yet, so a late one changes nothing.
+// The cluster's move marker is the commit point. Each step follows from the two stores alone, so a move that was
+// interrupted is repeated. Every write to the voters compares that they have no cluster yet, so a late one changes
+// nothing.
 //
 // The voters do not join the members of that etcd: they would get the keys of its other applications, and its members
 // could neither reach their sockets nor, if they are older, survive their version.
@@ -14,7 +15,7 @@ import { EtcdError } from '../etcd/etcd-error.ts'
 import { endOf, Keys } from '../etcd/layout.ts'
 import { LOG_PAGE, PART_SIZE, SNAPSHOT_PAGE } from '../etcd/store.ts'
 import { RECOVER } from '../seen-metadata.ts'
-import { readSealable, type Sealable, writeSeal } from './etcd-seal.ts'
+import { type MarkableKeys, readMarkableKeys, writeMoveMarker } from './etcd-move-marker.ts'
 
 /** etcd takes 128 operations in a transaction by default. */
 const MAX_PUTS = 100
@@ -46,49 +47,49 @@ export async function instanceIdsIn({ client, name }: Store): Promise<string[]> 
 
 /** Changes nothing. Resolves to whether the move has ended. Rejects if these voters cannot take the metadata. */
 export async function hasMoved(etcd: Store, voters: Voters): Promise<boolean> {
-  const sealedFor = (await readSealable(etcd.client, new Keys(etcd.name)))?.foundingId ?? null
-  refuseOtherVoters(sealedFor, voters)
+  const markedFor = (await readMarkableKeys(etcd.client, new Keys(etcd.name)))?.foundingId ?? null
+  refuseOtherVoters(markedFor, voters)
   const { head } = new Keys(voters.name)
   if ((await voters.client.txn([], [{ get: head }])).found.size === 0) return false
-  if (sealedFor !== null) return true
+  if (markedFor !== null) return true
   const advice = 'check their addresses; new voters begin a cluster unless one of them has the directories of a node'
   throw new EtcdError('refused', `the voters have metadata already: ${advice}`)
 }
 
-/** `listInstances` is called again after the seal, when no further instance can be created. */
+/** `listInstances` is called again once the cluster is marked, when no further instance can be created. */
 export async function moveToVoters(etcd: Store, voters: Voters, listInstances: () => Promise<string[]>): Promise<void> {
   const keysOf = (id: string) => [etcd, voters].map(({ name }) => new Keys(instanceClusterName(name, id)))
   for (const id of await listInstances())
-    refuseRunning(await readSealable(etcd.client, keysOf(id)[0]!), `instance ${id}`)
+    refuseRunning(await readMarkableKeys(etcd.client, keysOf(id)[0]!), `instance ${id}`)
   const [from, to] = [new Keys(etcd.name), new Keys(voters.name)]
-  const sealed = await seal(etcd, from, voters, 'the cluster')
-  if (sealed === null) throw new EtcdError('refused', `etcd has no cluster at ${from.prefix}`)
+  const marked = await mark(etcd, from, voters, 'the cluster')
+  if (marked === null) throw new EtcdError('refused', `etcd has no cluster at ${from.prefix}`)
   for (const id of await listInstances()) {
     const [instanceFrom, instanceTo] = keysOf(id)
-    const instance = await seal(etcd, instanceFrom!, voters, `instance ${id}`)
+    const instance = await mark(etcd, instanceFrom!, voters, `instance ${id}`)
     if (instance !== null) await copy(etcd, instanceFrom!, instance, voters, instanceTo!)
   }
-  await copy(etcd, from, sealed, voters, to)
+  await copy(etcd, from, marked, voters, to)
 }
 
 /** A round of the loop is repeated only after some write has succeeded. */
-async function seal({ client }: Store, keys: Keys, voters: Voters, subject: string): Promise<Sealable | null> {
+async function mark({ client }: Store, keys: Keys, voters: Voters, subject: string): Promise<MarkableKeys | null> {
   for (;;) {
-    const found = await readSealable(client, keys)
+    const found = await readMarkableKeys(client, keys)
     refuseOtherVoters(found?.foundingId ?? null, voters)
     if (found === null || found.foundingId !== null) return found
     refuseRunning(found, subject)
-    await writeSeal(client, keys, found, voters.foundingId)
+    await writeMoveMarker(client, keys, found, voters.foundingId)
   }
 }
 
 /** `cluster` and `head` come last, and make the log visible. Keys with a lease and the nodes' copies stay behind. */
-async function copy({ client }: Store, from: Keys, sealed: Sealable, voters: Voters, to: Keys): Promise<void> {
+async function copy({ client }: Store, from: Keys, marked: MarkableKeys, voters: Voters, to: Keys): Promise<void> {
   const clusterHead = new Keys(voters.name).head
   for (;;) {
     const { found } = await voters.client.txn([], [{ get: clusterHead }, { get: to.head }])
     const head = found.get(to.head)
-    if (found.has(clusterHead) || head?.value.toString() === sealed.head) return
+    if (found.has(clusterHead) || head?.value.toString() === marked.head) return
     // An instance may have a log from a recovery that was interrupted.
     const unchanged: Compare[] = [
       { key: clusterHead, modRevision: ABSENT },
@@ -104,8 +105,8 @@ async function copy({ client }: Store, from: Keys, sealed: Sealable, voters: Vot
     await voters.client.txn(unchanged, [
       ...(records.has(from.snapshot) ? [] : [{ deleteFrom: to.snapshot, to: `${to.snapshot}\0` }]),
       ...Array.from(records.values(), putOf),
-      { put: to.cluster, value: sealed.cluster },
-      { put: to.head, value: sealed.head },
+      { put: to.cluster, value: marked.cluster },
+      { put: to.head, value: marked.head },
     ])
   }
 }
@@ -126,13 +127,13 @@ function* batchesOf(entries: readonly KeyValue[]): Generator<KeyValue[]> {
 }
 
 /** The first voters may have served since, and a second copy would begin a second history. */
-function refuseOtherVoters(sealedFor: string | null, { foundingId }: Voters): void {
-  if (sealedFor === null || sealedFor === foundingId) return
+function refuseOtherVoters(markedFor: string | null, { foundingId }: Voters): void {
+  if (markedFor === null || markedFor === foundingId) return
   const advice = `check the voters' addresses; if those voters have lost their disks, ${RECOVER}`
-  throw new EtcdError('refused', `etcd is sealed for a move to other voters: ${advice}`)
+  throw new EtcdError('refused', `etcd is marked for a move to other voters: ${advice}`)
 }
 
-function refuseRunning(found: Sealable | null, subject: string): void {
+function refuseRunning(found: MarkableKeys | null, subject: string): void {
   if (found === null || !found.hasController || found.foundingId !== null) return
   const advice = 'stop every node that uses this etcd, and allow a node that was killed 20 s to lose its lease'
   throw new EtcdError('unavailable', `${subject} still has a controller in etcd: ${advice}`)

@@ -1,4 +1,5 @@
-// The directories of a node that leaves its KRaft quorum: what they hold, whether the node is stopped, and their seal.
+// The directories of a node that leaves its KRaft quorum: what they hold, whether the node is stopped, and their move
+// marker.
 
 import { NetworkError } from '../../../../host/network.ts'
 import { nodeOf } from '../../../../protocol/broker-ids.ts'
@@ -12,7 +13,7 @@ import { partitionsOf } from '../../partition-change.ts'
 import { readStoredLog, type StoredMetadata } from '../../stored-log.ts'
 import type { NodeContext } from '../backend.ts'
 import { findMarker, isMarked, mark, unmark } from '../marker.ts'
-import { Seal } from './seal.ts'
+import { MoveMarker } from './move-marker.ts'
 
 type Context = Pick<NodeContext, 'host' | 'config' | 'shutdownHooks'>
 
@@ -24,7 +25,7 @@ export class LeavingNode {
   readonly directoryId: string | null
   /** False for a node that is only a controller, which a separate etcd makes unnecessary. */
   readonly isBroker: boolean
-  readonly seal: Seal
+  readonly moveMarker: MoveMarker
   readonly #context: Context
   readonly #paths: readonly string[]
   #isLocked: boolean
@@ -36,7 +37,7 @@ export class LeavingNode {
     this.#context = context
     this.nodeId = config.nodeId
     this.path = config.metadataDirPath
-    this.seal = new Seal(host.disk, config)
+    this.moveMarker = new MoveMarker(host.disk, config)
     const controllerNames = (config.get('controller.listener.names') ?? []).map((name) => name.toUpperCase())
     this.isBroker = this.#listeners.some(({ name }) => !controllerNames.includes(name))
     this.#paths = [...new Set([this.path, ...(this.isBroker ? logDirPaths(config.get('log.dirs')) : [])])]
@@ -54,17 +55,17 @@ export class LeavingNode {
   /** Whether the node has started on etcd, after a move or without one. */
   get isOnEtcd(): boolean {
     const { host, config } = this.#context
-    return this.seal.exists ? !this.seal.isPending : findMarker(host.disk, config, ['etcd']) !== null
+    return this.moveMarker.exists ? !this.moveMarker.isPending : findMarker(host.disk, config, ['etcd']) !== null
   }
 
   /** null on a Milena broker, which does not keep its log. @throws {StorageFault} if Milena cannot serve the log. */
   readLog(): StoredMetadata | null {
     const { host, config } = this.#context
     if (findMarker(host.disk, config, ['brokerOnly']) !== null) return null
-    const stored = readStoredLog(host.disk, this.seal.logPath)
+    const stored = readStoredLog(host.disk, this.moveMarker.logPath)
     if (stored === null) {
       const advice = 'correct metadata.log.dir, or let Kafka run on this node until it has caught up'
-      throw new StorageFault(this.seal.logPath, `holds no metadata: ${advice}`)
+      throw new StorageFault(this.moveMarker.logPath, `holds no metadata: ${advice}`)
     }
     const reason = unsupportedFeature(stored.image, this.isBroker && config.get('remote.log.storage.system.enable'))
     if (reason !== null) throw new StorageFault(this.path, reason)
@@ -99,19 +100,19 @@ export class LeavingNode {
     this.#isLocked = true
   }
 
-  /** The seal stops Kafka, and the markers stop every release of Milena that has the old settings. */
-  sealFor(moveId: string, isForVoters = false): void {
-    this.seal.write(moveId)
+  /** The move marker stops Kafka, and the other markers stop every release of Milena that has the old settings. */
+  markFor(moveId: string, isForVoters = false): void {
+    this.moveMarker.write(moveId)
     if (isForVoters) for (const path of this.#paths) mark(this.#context.host.disk, path, 'voters')
     for (const path of this.#paths) mark(this.#context.host.disk, path, 'etcd')
   }
 
-  unseal(): void {
+  unmark(): void {
     for (const path of this.#paths) unmark(this.#context.host.disk, path, 'etcd')
     for (const path of this.#paths.filter((one) => isMarked(this.#context.host.disk, one, 'voters'))) {
       unmark(this.#context.host.disk, path, 'voters')
     }
-    this.seal.remove()
+    this.moveMarker.remove()
   }
 
   get #listeners() {

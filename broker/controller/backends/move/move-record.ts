@@ -1,7 +1,7 @@
 // What the nodes of a move have reported in etcd, and the rule that chooses the log to import.
 //
 // The rule is that of a Raft election: a log wins if no log in a majority of its own voters is newer. It then has every
-// committed record. The logs of that majority are sealed, so the old quorum can never commit another one.
+// committed record. The logs of that majority are marked, so the old quorum can never commit another one.
 
 import type { LogPosition } from '../../../metadata/controller-channel.ts'
 import type { Voter } from '../../stored-log.ts'
@@ -16,7 +16,7 @@ export interface OfferedLog extends LogPosition {
   readonly crc: number
 }
 
-/** Says that a node is stopped and sealed. */
+/** Says that a node is stopped, and marked for the move. */
 export interface NodeReport {
   readonly nodeId: number
   readonly directoryId: string | null
@@ -26,7 +26,7 @@ export interface NodeReport {
 
 export interface MoveRecord {
   readonly version: number
-  /** Random. It ties the seals to this etcd and this cluster name. */
+  /** Random. It ties the move markers to this etcd and this cluster name. */
   readonly id: string
   readonly clusterId: string
   readonly reports: readonly NodeReport[]
@@ -58,6 +58,6 @@ export function missingText(missingIds: readonly number[]): string {
 }
 
 export function otherMoveText(prefix: string): string {
-  const advice = 'set milena.etcd.endpoints and milena.cluster.name as they were when it was sealed'
-  return `is sealed for a move that ${prefix} in etcd does not have: ${advice}`
+  const advice = 'set milena.etcd.endpoints and milena.cluster.name as they were when it was marked'
+  return `is marked for a move that ${prefix} in etcd does not have: ${advice}`
 }

@@ -1,10 +1,10 @@
 // One node's part in moving the metadata from a KRaft quorum to etcd. Every node takes these steps while it is stopped,
 // in any order, and the last one imports the newest log (move-record.ts).
 //
-//   on KRaft ── seal ──▶ sealed ── report ──▶ reported ── any node's import ──▶ moved ── start ──▶ on etcd
-//       ◀───── unseal ─────┘ ◀──── withdraw ─────┘
+//   on KRaft ── mark ──▶ marked ── report ──▶ reported ── any node's import ──▶ moved ── start ──▶ on etcd
+//       ◀───── unmark ─────┘ ◀──── withdraw ─────┘
 //
-// A node is sealed for as long as etcd has its report. Each step follows from the disk and from etcd alone, so a
+// A node is marked for as long as etcd has its report. Each step follows from the disk and from etcd alone, so a
 // command that was interrupted can be repeated.
 
 import type { Host } from '../../../../host/host.ts'
@@ -45,7 +45,7 @@ export class Move {
     const { cluster, move } = await this.#readUsable()
     if (cluster !== null) return MOVED
     await this.#store.checkWritable()
-    if (this.#node.seal.exists) return { state: 'sealed', missingIds: chooseLog(move!, []).missingIds }
+    if (this.#node.moveMarker.exists) return { state: 'sealed', missingIds: chooseLog(move!, []).missingIds }
     const stored = this.#node.readLog()
     const isMissing = (id: number) => !move?.reports.some(({ nodeId }) => nodeId === id)
     return { state: 'unchanged', missingIds: stored === null ? [] : nodeIdsOf(stored).filter(isMissing) }
@@ -54,7 +54,7 @@ export class Move {
   /** A round of the loops here is repeated only after some node's write has succeeded. */
   async run(lostIds: readonly number[]): Promise<MoveProgress> {
     // A node that has reported needs no lock, which its waiting broker may hold.
-    if (!this.#hasReported(await this.#readUsable())) await this.#sealAndReport()
+    if (!this.#hasReported(await this.#readUsable())) await this.#markAndReport()
     for (;;) {
       const { cluster, move, revision } = await this.#readUsable()
       if (cluster !== null) return MOVED
@@ -68,23 +68,23 @@ export class Move {
     const node = this.#node
     const tooLate = new StorageFault(node.path, 'cannot go back: the metadata has moved to etcd')
     if (node.isOnEtcd) throw tooLate
-    if (node.seal.exists) await node.lock()
+    if (node.moveMarker.exists) await node.lock()
     for (let firstRevision: string | undefined; ; ) {
       const state = await this.#read()
       const { cluster, move, revision } = state
       if (move !== null && move.clusterId === node.clusterId && cluster?.importedFrom === move.id) throw tooLate
-      if (!node.seal.exists) return UNCHANGED
+      if (!node.moveMarker.exists) return UNCHANGED
       // The report of an interrupted command may be in flight, and can succeed until the revision changes.
       firstRevision ??= revision
       if (cluster !== null || (revision !== firstRevision && !this.#hasReported(state))) break
       await this.#store.withdraw(move!, revision, node.nodeId)
     }
     await node.lock()
-    node.unseal()
+    node.unmark()
     return UNCHANGED
   }
 
-  async #sealAndReport(): Promise<void> {
+  async #markAndReport(): Promise<void> {
     const node = this.#node
     await node.lock()
     let state = await this.#readUsable()
@@ -94,7 +94,7 @@ export class Move {
       await this.#store.begin(randomUuid(this.#host.random), node.clusterId)
       state = await this.#readUsable()
     }
-    node.sealFor(state.move.id)
+    node.markFor(state.move.id)
     const report = await this.#upload(stored)
     while (state.cluster === null && !this.#hasReported(state)) {
       await this.#store.report(state.move!, state.revision, report)
@@ -117,27 +117,28 @@ export class Move {
     return move?.reports.some(({ nodeId }) => nodeId === this.#node.nodeId) ?? false
   }
 
-  /** A sealed node gets a state with its own move. Another etcd cannot tell whether that move has ended. */
+  /** A marked node gets a state with its own move. Another etcd cannot tell whether that move has ended. */
   async #read(): Promise<MoveState> {
     const state = await this.#store.read()
-    const moveId = this.#node.seal.readMoveId()
+    const moveId = this.#node.moveMarker.readMoveId()
     if (moveId === null || moveId === state.move?.id) return state
     throw new StorageFault(this.#node.path, otherMoveText(this.#store.keys.prefix))
   }
 
   /** Also refuses a name that is in use, and that includes a rehearsal on copies of the directories. */
   async #readUsable(): Promise<MoveState> {
-    const { path, clusterId, nodeId, seal, isOnEtcd } = this.#node
+    const { path, clusterId, nodeId, moveMarker, isOnEtcd } = this.#node
     const state = await this.#read()
     const { cluster, move } = state
-    if (isOnEtcd && (cluster === null || !seal.exists)) throw new StorageFault(path, 'has its metadata in etcd already')
+    if (isOnEtcd && (cluster === null || !moveMarker.exists))
+      throw new StorageFault(path, 'has its metadata in etcd already')
     const refuse = (what: string): never => {
-      const advice = `${seal.exists ? 'go back with --undo, and ' : ''}choose an unused milena.cluster.name`
+      const advice = `${moveMarker.exists ? 'go back with --undo, and ' : ''}choose an unused milena.cluster.name`
       throw new StorageFault(path, `cannot move to ${this.#store.keys.prefix} in etcd, which has ${what}: ${advice}`)
     }
     if (cluster !== null && (move === null || cluster.importedFrom !== move.id)) refuse(`cluster ${cluster.clusterId}`)
     if (move !== null && move.clusterId !== clusterId) refuse(`a move of cluster ${move.clusterId}`)
-    if (this.#hasReported(state) && !seal.exists) refuse(`a move from another directory of node ${nodeId}`)
+    if (this.#hasReported(state) && !moveMarker.exists) refuse(`a move from another directory of node ${nodeId}`)
     return state
   }
 }

@@ -1,8 +1,8 @@
 // The move of move.ts to an etcd that the voters run. That etcd exists only while the nodes run, so the command only
-// seals a node, and the node's start reports its log. These files lie beside the seal:
+// marks a node, and the node's start reports its log. These files lie beside the move marker:
 //
 //   milena-without    the ids of the nodes that the move does not wait for, separated by commas
-//   milena-reported   the voters may have this node's report, so the seal has to stay
+//   milena-reported   the voters may have this node's report, so the move marker has to stay
 
 import type { Host } from '../../../../host/host.ts'
 import { readTextFile, replaceFile } from '../../../../storage/checkpoint.ts'
@@ -13,9 +13,9 @@ import { EtcdError } from '../etcd/etcd-error.ts'
 import { findQuorumDirectory } from '../marker.ts'
 import { LeavingNode, nodeIdsOf } from './leaving-node.ts'
 import { Move, type MoveProgress } from './move.ts'
+import { REPORTED } from './move-marker.ts'
 import { missingText } from './move-record.ts'
 import type { MoveStore } from './move-store.ts'
-import { REPORTED } from './seal.ts'
 
 const WITHOUT = 'milena-without'
 
@@ -35,26 +35,26 @@ export class MoveToVoters {
     refuseOtherMove(node)
   }
 
-  /** The command cannot know which of the other nodes are sealed, so it names them all. */
+  /** The command cannot know which of the other nodes are marked, so it names them all. */
   check(): MoveProgress {
     const node = this.#node
     if (node.isOnEtcd) {
-      if (node.seal.exists) return { state: 'moved', missingIds: [] }
+      if (node.moveMarker.exists) return { state: 'moved', missingIds: [] }
       throw new StorageFault(node.path, 'has no metadata log that could move')
     }
     const stored = node.readLog()
     const ids = stored === null ? [] : nodeIdsOf(stored)
-    if (!node.seal.exists) return { state: 'unchanged', missingIds: ids }
+    if (!node.moveMarker.exists) return { state: 'unchanged', missingIds: ids }
     return { state: 'sealed', missingIds: ids.filter((id) => id !== node.nodeId) }
   }
 
   async run(lostIds: readonly number[]): Promise<MoveProgress> {
     const node = this.#node
-    // A sealed node needs no lock, which its waiting start may hold.
-    if (!node.seal.exists) await node.lock()
+    // A marked node needs no lock, which its waiting start may hold.
+    if (!node.moveMarker.exists) await node.lock()
     if (this.check().state === 'moved') return this.check()
-    node.sealFor(moveIdOf(node), true)
-    replaceFile(this.#host.disk, node.seal.logPath, WITHOUT, lostIds.join())
+    node.markFor(moveIdOf(node), true)
+    replaceFile(this.#host.disk, node.moveMarker.logPath, WITHOUT, lostIds.join())
     return { state: 'sealed', missingIds: this.check().missingIds.filter((id) => !lostIds.includes(id)) }
   }
 
@@ -62,14 +62,14 @@ export class MoveToVoters {
     const { disk } = this.#host
     const node = this.#node
     await node.lock()
-    if (node.isOnEtcd || disk.exists(`${node.seal.logPath}/${REPORTED}`)) {
+    if (node.isOnEtcd || disk.exists(`${node.moveMarker.logPath}/${REPORTED}`)) {
       throw new StorageFault(node.path, 'cannot go back: the voters have formed their quorum')
     }
     // Kafka refuses a folder that is no partition.
     const quorumPath = findQuorumDirectory(disk, this.#config)
     if (quorumPath !== null) disk.removeDirectory(quorumPath)
-    disk.remove(`${node.seal.logPath}/${WITHOUT}`)
-    if (node.seal.exists) node.unseal()
+    disk.remove(`${node.moveMarker.logPath}/${WITHOUT}`)
+    if (node.moveMarker.exists) node.unmark()
     return { state: 'unchanged', missingIds: [] }
   }
 }
@@ -78,13 +78,13 @@ export class MoveToVoters {
 export async function reportToVoters(context: NodeContext, store: MoveStore): Promise<null> {
   const { host } = context
   const node = new LeavingNode(context, true)
-  const { logPath } = node.seal
+  const { logPath } = node.moveMarker
   refuseOtherMove(node)
   if ((await store.read()).move === null) await store.begin(moveIdOf(node), node.clusterId)
   const { cluster, move } = await store.read()
   if (move?.id !== moveIdOf(node) || (cluster !== null && cluster.importedFrom !== move.id)) {
     const advice = "check the voters' addresses in the settings, or go back with milena cluster move-from-kraft --undo"
-    throw new StorageFault(node.path, `is sealed for a move, but the voters have other metadata: ${advice}`)
+    throw new StorageFault(node.path, `is marked for a move, but the voters have other metadata: ${advice}`)
   }
   if (!host.disk.exists(`${logPath}/${REPORTED}`)) replaceFile(host.disk, logPath, REPORTED, '')
   const lostIds = (readTextFile(host.disk, `${logPath}/${WITHOUT}`)?.match(/\d+/g) ?? []).map(Number)
@@ -95,9 +95,9 @@ export async function reportToVoters(context: NodeContext, store: MoveStore): Pr
 }
 
 function refuseOtherMove(node: LeavingNode): void {
-  if ((node.seal.readMoveId() ?? moveIdOf(node)) === moveIdOf(node)) return
+  if ((node.moveMarker.readMoveId() ?? moveIdOf(node)) === moveIdOf(node)) return
   throw new StorageFault(
     node.path,
-    'is sealed for a move to a separate etcd: use the settings with which it was sealed',
+    'is marked for a move to a separate etcd: use the settings with which it was marked',
   )
 }

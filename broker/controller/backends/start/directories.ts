@@ -16,7 +16,7 @@ import { isKafka } from '../../../metadata/features.ts'
 import { hasMetadataLog } from '../../log-check.ts'
 import type { StoredMetadata } from '../../stored-log.ts'
 import { exists, findMarker, MARKER_KINDS } from '../marker.ts'
-import { Seal } from '../move/seal.ts'
+import { MoveMarker } from '../move/move-marker.ts'
 import { isBeingReplaced } from '../recovery/local-log.ts'
 import { findUnmigrated } from '../zookeeper.ts'
 import type { Directories, Format } from './facts.ts'
@@ -54,18 +54,18 @@ export function isFormatted(disk: Disk, config: BrokerConfig): boolean {
 
 /** Whether the directories have been those of a cluster. Those that Kafka's tool has only formatted have not. */
 export function hasMetadata(disk: Disk, config: BrokerConfig): boolean {
-  const seal = new Seal(disk, config)
-  if (seal.exists || findMarker(disk, config) !== null || hasMetadataLog(disk, seal.logPath)) return true
+  const moveMarker = new MoveMarker(disk, config)
+  if (moveMarker.exists || findMarker(disk, config) !== null || hasMetadataLog(disk, moveMarker.logPath)) return true
   // The metadata log may be on a disk that is not mounted, or that the settings no longer name.
   return logDirPaths(config.get('log.dirs')).some((path) => unlessFailed(() => hasLogs(disk, path), false))
 }
 
 /** Whether the directories are opened as a single node's: they were never a member's, or an import is unfinished. */
 export function hasOwnMetadata(disk: Disk, config: BrokerConfig): boolean {
-  const seal = new Seal(disk, config)
+  const moveMarker = new MoveMarker(disk, config)
   // A broker's directory may still have the copy of the log that Kafka kept there.
-  if (seal.exists || findMarker(disk, config, ['brokerOnly']) !== null) return false
-  return findMarker(disk, config) === null || hasMetadataLog(disk, seal.logPath)
+  if (moveMarker.exists || findMarker(disk, config, ['brokerOnly']) !== null) return false
+  return findMarker(disk, config) === null || hasMetadataLog(disk, moveMarker.logPath)
 }
 
 function formatOf(disk: Disk, path: string): Format | null {
@@ -81,9 +81,9 @@ function hasLogs(disk: Disk, path: string): boolean {
 }
 
 async function readOwnLog(disk: Disk, config: BrokerConfig): Promise<StoredMetadata | null> {
-  const seal = new Seal(disk, config)
-  if (seal.exists || findMarker(disk, config) !== null) return null
-  return (await import('../../stored-log.ts')).readStoredLog(disk, seal.logPath)
+  const moveMarker = new MoveMarker(disk, config)
+  if (moveMarker.exists || findMarker(disk, config) !== null) return null
+  return (await import('../../stored-log.ts')).readStoredLog(disk, moveMarker.logPath)
 }
 
 async function hasSharedLog(disk: Disk, config: BrokerConfig): Promise<boolean> {

@@ -14,7 +14,7 @@ const CONTROLLER_FIRST = "this node was a broker of one controller, so start tha
 const MOVE_FIRST = "to leave Kafka's controllers, run milena cluster move-from-kraft on every node first"
 
 const isOfVoters = ({ holderIds }: Etcd): boolean => holderIds !== null
-const isSealed = ({ opened }: Etcd): boolean => opened !== null && opened.sealedFor !== null
+const isMarked = ({ opened }: Etcd): boolean => opened !== null && opened.markedFor !== null
 const isImport = ({ opened }: Etcd): boolean => opened !== null && opened.importId !== null
 const isSameCluster = ({ opened, cluster }: Etcd): boolean => opened !== null && opened.clusterId === cluster?.clusterId
 
@@ -73,32 +73,32 @@ function lostMetadata(node: NodeFacts, etcd: Etcd): Explanation {
   return { path, message: `belongs to cluster ${clusterId}, but ${loss}: ${advice}` }
 }
 
-/** A node that is sealed joins only the cluster that its own move has created. */
-const SEALED = [
+/** A node that is marked joins only the cluster that its own move has created. */
+const MARKED = [
   {
     name: 'move to voters',
     action: 'move',
-    when: 'The directories are sealed for a move to the voters. The node reports its log, and waits for the others.',
-    applies: (_, etcd) => isSealed(etcd) && isOfVoters(etcd),
+    when: 'The directories are marked for a move to the voters. The node reports its log, and waits for the others.',
+    applies: (_, etcd) => isMarked(etcd) && isOfVoters(etcd),
   },
   {
     name: 'finished move',
     action: 'move',
-    when: 'They are sealed for a move to a separate etcd, which has created the cluster.',
-    applies: (_, etcd) => isSealed(etcd) && etcd.cluster?.importedFrom === etcd.opened!.sealedFor,
+    when: 'They are marked for a move to a separate etcd, which has created the cluster.',
+    applies: (_, etcd) => isMarked(etcd) && etcd.cluster?.importedFrom === etcd.opened!.markedFor,
   },
   {
     name: 'unfinished move',
     action: 'wait',
     when: 'That move has not finished.',
-    applies: (_, etcd) => isSealed(etcd) && etcd.cluster === null && etcd.move?.id === etcd.opened!.sealedFor,
+    applies: (_, etcd) => isMarked(etcd) && etcd.cluster === null && etcd.move?.id === etcd.opened!.markedFor,
     explain: unfinishedMove,
   },
   {
     name: 'other move',
     action: 'refuse',
     when: 'etcd does not know that move.',
-    applies: (_, etcd) => isSealed(etcd),
+    applies: (_, etcd) => isMarked(etcd),
     explain: (_, { opened, prefix }) => ({ path: opened!.path, message: otherMoveText(prefix) }),
   },
 ] as const satisfies readonly Case<Etcd>[]
@@ -300,4 +300,4 @@ const OWN_HISTORY = [
   { name: 'member', action: 'join', when: 'etcd has all that this node has seen.', applies: () => true },
 ] as const satisfies readonly Case<Etcd>[]
 
-export const ETCD_CASES = [...SEALED, ...EMPTY_ETCD, ...UNFORMATTED, ...OTHER_HISTORY, ...OWN_HISTORY] as const
+export const ETCD_CASES = [...MARKED, ...EMPTY_ETCD, ...UNFORMATTED, ...OTHER_HISTORY, ...OWN_HISTORY] as const

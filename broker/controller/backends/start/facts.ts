@@ -114,8 +114,8 @@ export interface OpenedOnEtcd extends Opened {
   readonly importId: string | null
   /** This start has read that log, marked the directories, and tried to write etcd. */
   readonly hasBegunImport: boolean
-  /** The id of the move for which they are sealed, until their first start on etcd. */
-  readonly sealedFor: string | null
+  /** The id of the move for which they are marked, until their first start on etcd. */
+  readonly markedFor: string | null
   /** From whom the node last had metadata; null if it has no record of any. */
   readonly lastSource: 'one controller' | 'other' | null
   /** The end of its copy of the metadata. */

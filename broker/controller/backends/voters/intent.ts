@@ -3,7 +3,7 @@
 import { type ControllerEntry, controllersOf, type VoterEntry, votersOf } from '../../../config/controllers.ts'
 import type { QuorumVoters } from '../../quorum.ts'
 import type { NodeContext } from '../backend.ts'
-import { REPORTED, Seal } from '../move/seal.ts'
+import { MoveMarker, REPORTED } from '../move/move-marker.ts'
 import { hasMetadata } from '../start/directories.ts'
 import { readFormat } from '../start/format.ts'
 import { isThisNode } from '../start/named-controllers.ts'
@@ -45,7 +45,7 @@ export async function readBeginning(node: Node): Promise<Beginning> {
  */
 async function readWrittenVoters({ host: { disk }, config }: Node): Promise<QuorumVoters | null> {
   if (!hasMetadata(disk, config)) return readFormat(disk, config.metadataDirPath)
-  const { isPending, logPath } = new Seal(disk, config)
+  const { isPending, logPath } = new MoveMarker(disk, config)
   if (!isPending || disk.exists(`${logPath}/${REPORTED}`)) return null
   return (await import('../../stored-log.ts')).readStoredLog(disk, logPath)?.recordedVoters ?? null
 }

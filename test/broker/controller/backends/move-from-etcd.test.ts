@@ -1,4 +1,4 @@
-// The seal and the copy of a move to voters, interrupted at each call. One model of etcd stands for both stores.
+// The move marker and the copy of a move to voters, interrupted at each call. One model of etcd stands for both stores.
 
 import t from 'tap'
 import { etcdEndpoints } from '../../../../broker/config/etcd.ts'
@@ -66,7 +66,7 @@ t.test('a move that fails at any call is finished by the next, and its last writ
   }
 })
 
-t.test('after the seal, neither a controller nor a takeover that has begun can write', async (t) => {
+t.test('once the keys are marked, neither a controller nor a takeover that has begun can write', async (t) => {
   const { simulation, client, move } = setUp()
   await move()
   for (const name of ['old', `old.${INSTANCE}`]) {
@@ -77,7 +77,7 @@ t.test('after the seal, neither a controller nor a takeover that has begun can w
   }
 })
 
-t.test('nothing is sealed while the cluster or an instance has a controller', async (t) => {
+t.test('nothing is marked while the cluster or an instance has a controller', async (t) => {
   for (const name of ['old', `old.${INSTANCE}`]) {
     const { store, move } = setUp()
     store.set(`/milena/${name}/leader`, '{}')
@@ -86,14 +86,14 @@ t.test('nothing is sealed while the cluster or an instance has a controller', as
   }
 })
 
-t.test('voters with metadata, other voters and a seal of a later release are refused', async (t) => {
+t.test('voters with metadata, other voters and a move marker of a later release are refused', async (t) => {
   const { store, simulation, client, stores, move } = setUp()
   const backup = store.backup()
   store.set('/milena/default/head', '1:1:other')
   await t.rejects(simulation.complete(hasMoved(...stores())), /the voters have metadata already/)
   store.restore(backup)
   await move()
-  await t.rejects(simulation.complete(hasMoved(...stores(client, 'second'))), /sealed for a move to other voters/)
+  await t.rejects(simulation.complete(hasMoved(...stores(client, 'second'))), /marked for a move to other voters/)
   store.set('/milena/old/cluster', store.get('/milena/old/cluster')!.replace('"version":1', '"version":2'))
   await t.rejects(move(), /of a later release/)
 })

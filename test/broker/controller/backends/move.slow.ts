@@ -25,7 +25,7 @@ import {
 t.setTimeout(600_000)
 
 const ALL = [1, 2, 3, 4]
-const SEAL = `${LOG}/milena-moved-to-etcd.log`
+const MOVE_MARKER = `${LOG}/milena-moved-to-etcd.log`
 const recorded = await recordDirectories()
 
 type Action = Parameters<typeof moveToEtcd>[2]
@@ -79,14 +79,15 @@ class Stopped extends EtcdCluster {
     this.etcd.onRequest = () => {}
     if (left >= 0) this.node(id).crash()
     this.node(id).restart()
-    this.assertReportedAreSealed()
+    this.assertReportedAreMarked()
     return left < 0
   }
 
-  assertReportedAreSealed(): void {
+  assertReportedAreMarked(): void {
     const { reports = [] } = JSON.parse(this.etcd.store.get('/milena/default/move') ?? '{}')
     for (const { nodeId } of reports) {
-      for (const path of [SEAL, '/data/milena-etcd']) assert.ok(this.diskOf(nodeId).exists(path), `${nodeId}: ${path}`)
+      for (const path of [MOVE_MARKER, '/data/milena-etcd'])
+        assert.ok(this.diskOf(nodeId).exists(path), `${nodeId}: ${path}`)
     }
   }
 
@@ -194,9 +195,9 @@ t.test('of an undo and the import exactly one succeeds, also if etcd applies req
     await cluster.simulation.complete(Promise.allSettled([last, cluster.begin(2, 'undo')]))
     cluster.etcd.unknownOutcomeChance = 0
     await cluster.simulation.run(3000)
-    cluster.assertReportedAreSealed()
+    cluster.assertReportedAreMarked()
     const undone = await cluster.move(2, 'undo').then(({ state }) => state, String)
-    outcomes.add(`${(await cluster.move(3)).state}, ${cluster.diskOf(2).exists(SEAL)}, ${undone}`)
+    outcomes.add(`${(await cluster.move(3)).state}, ${cluster.diskOf(2).exists(MOVE_MARKER)}, ${undone}`)
   }
   t.match([...outcomes].sort(), [/^moved, true, .*cannot go back/, 'sealed, false, unchanged'])
 })
@@ -230,7 +231,7 @@ t.test('neither a rehearsal on copies nor another name in etcd passes for the mo
   await t.rejects(cluster.move(1), /has a move from another directory of node 1/)
   await t.rejects(cluster.start(4), /run milena cluster move-from-kraft/)
   await cluster.move(2, 'run', { more: { 'milena.cluster.name': 'real' } })
-  const message = /is sealed for a move that \/milena\/default\/ in etcd does not have/
+  const message = /is marked for a move that \/milena\/default\/ in etcd does not have/
   await t.rejects(cluster.move(2, 'undo'), message)
   await t.rejects(cluster.start(2), message)
 })
@@ -278,7 +279,8 @@ t.test('an undo can follow a broker that has waited, whose logs still count as n
   abort.abort(new Error('enough'))
   await cluster.simulation.complete(waiting)
   await cluster.move(3, 'undo')
-  for (const path of [SEAL, '/data/.kafka_cleanshutdown', '/data/milena-must-start-first']) t.notOk(disk.exists(path))
+  for (const path of [MOVE_MARKER, '/data/.kafka_cleanshutdown', '/data/milena-must-start-first'])
+    t.notOk(disk.exists(path))
 })
 
 t.test('a node that is only a controller names the settings that the brokers have to take over', async (t) => {
@@ -324,7 +326,7 @@ t.test('a node that has not served since the move can join an etcd that was rest
   for (const id of [3, 4]) {
     await t.rejects(cluster.start(id))
     await t.rejects(cluster.move(id))
-    for (const path of [SEAL, `${LOG}/milena-started`]) writeFiles(cluster.diskOf(id), [[path, '']])
+    for (const path of [MOVE_MARKER, `${LOG}/milena-started`]) writeFiles(cluster.diskOf(id), [[path, '']])
   }
   // After a restore, a partition waits until its replicas have compared their logs.
   await cluster.assertServes([3, 4, 2])

@@ -66,11 +66,11 @@ function* nodes() {
 const OPENED = { path: '/d', clusterId: 'A' }
 const openedOnEtcd = product({
   kind: [
-    { isSingle: false, importId: null, hasBegunImport: false, sealedFor: null },
-    { isSingle: false, importId: null, hasBegunImport: false, sealedFor: 'move' },
-    { isSingle: true, importId: null, hasBegunImport: false, sealedFor: null },
-    { isSingle: true, importId: 'own', hasBegunImport: false, sealedFor: null },
-    { isSingle: true, importId: 'own', hasBegunImport: true, sealedFor: null },
+    { isSingle: false, importId: null, hasBegunImport: false, markedFor: null },
+    { isSingle: false, importId: null, hasBegunImport: false, markedFor: 'move' },
+    { isSingle: true, importId: null, hasBegunImport: false, markedFor: null },
+    { isSingle: true, importId: 'own', hasBegunImport: false, markedFor: null },
+    { isSingle: true, importId: 'own', hasBegunImport: true, markedFor: null },
   ],
   seen: [
     { lastSource: null, copyEndOffset: null },
@@ -159,16 +159,16 @@ const INVARIANTS = {
     ({ store, step }) =>
       !(step.action === 'join' && store.opened?.importId) || store.cluster.importedFrom === store.opened.importId,
   ),
-  'a sealed node does nothing but its own move': onEtcd(
+  'a marked node does nothing but its own move': onEtcd(
     ({ store, step }) =>
-      !store.opened?.sealedFor ||
+      !store.opened?.markedFor ||
       (!serves(step) && (step.action !== 'move' || store.holderIds !== null || store.cluster.importedFrom === 'move')),
   ),
   'open directories join only a log that is current': onEtcd(
     ({ store, step }) => !(step.action === 'join' && store.opened !== null) || store.history.is === 'current',
   ),
   'a member whose cluster is current joins it': onEtcd(({ directories, store, step }) => {
-    const isMember = directories.markers.etcd && store.opened?.isSingle === false && !store.opened.sealedFor
+    const isMember = directories.markers.etcd && store.opened?.isSingle === false && !store.opened.markedFor
     const isCurrent = store.cluster?.clusterId === 'A' && [undefined, 'current'].includes(store.history?.is)
     return !(isMember && isCurrent) || ['read', 'join'].includes(step.action)
   }),

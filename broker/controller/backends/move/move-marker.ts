@@ -19,7 +19,7 @@ const STARTED_FILE = 'milena-started'
 /** See to-voters.ts. */
 export const REPORTED = 'milena-reported'
 
-export class Seal {
+export class MoveMarker {
   readonly logPath: string
   readonly #disk: Disk
   readonly #parent: string
@@ -34,12 +34,12 @@ export class Seal {
     return exists(this.#disk, `${this.logPath}/${FILE}`)
   }
 
-  /** The node is sealed, and has not started on etcd yet. */
+  /** The node is marked, and has not started on etcd yet. */
   get isPending(): boolean {
     return this.exists && !exists(this.#disk, `${this.logPath}/${STARTED_FILE}`)
   }
 
-  /** The move for which the log is sealed; null if it is not sealed. */
+  /** The move for which the log is marked; null if it is not marked. */
   readMoveId(): string | null {
     const path = `${this.logPath}/${FILE}`
     const text = readTextFile(this.#disk, path)
@@ -60,7 +60,7 @@ export class Seal {
     this.#disk.syncDirectory(this.logPath)
   }
 
-  /** Moves the files one by one, so that the seal never leaves its place. The next call finishes an interrupted one. */
+  /** Moves the files one by one, so that the marker stays in its place. The next call finishes an interrupted one. */
   setLogAside(): void {
     const disk = this.#disk
     const aside = this.logPath + IMPORTED_SUFFIX
