@@ -78,10 +78,10 @@ export function wantedBy({ host, config, shares }: ShareSearchParts, { labels }:
 function freeInMemory({ records, orders, settings }: SharePartition): number {
   if (records === null || orders === null) return NOT_LOADED
   if (!settings.isFifo) return orders.byAge.nextFetchOffset()
-  const { locked, overrun, waiting } = records.counts
+  const { locked, expiredLastAttempt, waiting } = records.counts
   const offset = orders.current.nextFetchOffset()
   // The keys of records that no receive has looked at are not known, so they may well be the busy ones.
-  return locked + overrun + waiting > 0 && offset >= records.nextOffset ? NOTHING : offset
+  return locked + expiredLastAttempt + waiting > 0 && offset >= records.nextOffset ? NOTHING : offset
 }
 
 function freeInStore({ offset, batches }: Position, isFifo: boolean, nowMs: number): number {

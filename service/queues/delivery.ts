@@ -27,7 +27,7 @@ export function deadLettersOf(context: QueueContext, { group }: QueueGroup): Sub
   return { groupId: group.deadLetters, topicId: topicImage(context, group.deadLetters).id }
 }
 
-export interface Poll extends Pick<ReceiveOptions, 'maxRecords' | 'signal' | 'mayOverrun'> {
+export interface Poll extends Pick<ReceiveOptions, 'maxRecords' | 'signal' | 'keepsExpiredLastAttempt'> {
   /** Both are the queue's settings by default. */
   readonly waitMs?: number | undefined
   readonly lockDurationMs?: number | undefined

@@ -33,7 +33,7 @@ export async function acquire(context: LeaderContext, request: AcquireRequest, g
   }
   const shares = await Promise.all(request.partitions.map((index) => partitions.open(request, index, lockDurationMs)))
   const targets = shares.map((share, at) => new ShareFetchTarget(request.topicId, request.partitions[at]!, share))
-  const lock = newLock(context, lockDurationMs, request.holder, request.mayOverrun && lockDurationMs > 0)
+  const lock = newLock(context, lockDurationMs, request.holder, request.keepsExpiredLastAttempt && lockDurationMs > 0)
   const limits = {
     memberId: lock.memberId,
     maxWaitMs: 0,
@@ -99,7 +99,7 @@ export async function claim(context: LeaderContext, request: ClaimRequest): Prom
   const lock = newLock(context, lockDurationMs, '')
   const ask = { memberId: lock.memberId, nowMs: context.host.clock.monotonic(), lockDurationMs }
   share.followLogStart()
-  share.endOverruns()
+  share.endExpiredLastAttempts()
   const claimed = found.flatMap((record) => {
     const deliveryCount = records.claim(record.offset, ask)
     return deliveryCount === 0 ? [] : locked(share, record, lock, deliveryCount)
@@ -117,8 +117,11 @@ export async function confirmSettings({ metadata, partitions }: LeaderContext, r
 
 type Lock = Pick<LockedRecord, 'memberId' | 'expiresAtMs'>
 
-function newLock({ host }: LeaderContext, durationMs: number, holder: string, mayOverrun = false): Lock {
-  return { memberId: newMemberId(host.random, holder, mayOverrun), expiresAtMs: host.clock.now() + durationMs }
+function newLock({ host }: LeaderContext, durationMs: number, holder: string, keepsExpiredLastAttempt = false): Lock {
+  return {
+    memberId: newMemberId(host.random, holder, keepsExpiredLastAttempt),
+    expiresAtMs: host.clock.now() + durationMs,
+  }
 }
 
 function copyAcquired(share: SharePartition, target: ShareFetchTarget, lock: Lock, into: LockedRecord[]): void {

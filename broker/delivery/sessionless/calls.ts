@@ -59,7 +59,7 @@ const acquireRequest = {
   /** Who asks, for people who look at the locks. May be empty. */
   holder: string(),
   ...caller,
-  mayOverrun: bool({ tag: 1 }),
+  keepsExpiredLastAttempt: bool({ tag: 1 }),
   ignoresPause: bool({ tag: 2 }),
 }
 export type AcquireRequest = Body<typeof acquireRequest>
@@ -273,7 +273,7 @@ export interface ReceiveOptions {
   /** Names the consumer to people who look at the locks. The next leader restores the locks of a named consumer. */
   readonly holder?: string
   /** A last attempt that outlasts its lock ends only at the group's next receive, and can succeed until then. */
-  readonly mayOverrun?: boolean
+  readonly keepsExpiredLastAttempt?: boolean
   /** For the broker's own work, such as moving the messages of a paused group. */
   readonly ignoresPause?: boolean
   /** Records that are acquired after the abort are given back. */

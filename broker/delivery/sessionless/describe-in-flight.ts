@@ -72,11 +72,11 @@ export async function countInFlight(context: LeaderContext, of: Subscription, in
   share.followLogStart()
   // A lock of no duration has ended before its timer fires.
   if (records.firstLockEndMs() <= context.host.clock.monotonic()) share.expireLocks()
-  const { available, locked, finishing, other, waiting, overrun } = records.counts
+  const { available, locked, finishing, other, waiting, expiredLastAttempt } = records.counts
   const unread = Math.max(0, readableEnd - records.nextOffset - records.cancelledAhead)
   return {
     errorCode: ErrorCode.NONE,
-    available: available + overrun + unread,
+    available: available + expiredLastAttempt + unread,
     locked: locked + finishing + other,
     waiting,
     isCopying: records.leaving.size > 0,

@@ -6,12 +6,12 @@ import { randomUuid } from '../../../host/random/random-uuid.ts'
 
 const SEPARATOR = ' by '
 /** No UUID begins with it. */
-const MAY_OVERRUN = '+'
+const KEEPS_EXPIRED_LAST_ATTEMPT = '+'
 /** Every handle contains the member id. */
 const MAX_HOLDER_LENGTH = 80
 
-export function newMemberId(random: Random, holder: string, mayOverrun = false): string {
-  const id = (mayOverrun ? MAY_OVERRUN : '') + randomUuid(random)
+export function newMemberId(random: Random, holder: string, keepsExpiredLastAttempt = false): string {
+  const id = (keepsExpiredLastAttempt ? KEEPS_EXPIRED_LAST_ATTEMPT : '') + randomUuid(random)
   return holder === '' ? id : `${id}${SEPARATOR}${holder.slice(0, MAX_HOLDER_LENGTH).toWellFormed()}`
 }
 
@@ -25,4 +25,4 @@ export function holderOf(memberId: string): string | null {
 export const outlivesLeader = (memberId: string): boolean => memberId.includes(SEPARATOR)
 
 /** See ReceiveOptions. */
-export const mayOverrun = (memberId: string): boolean => memberId.startsWith(MAY_OVERRUN)
+export const keepsExpiredLastAttempt = (memberId: string): boolean => memberId.startsWith(KEEPS_EXPIRED_LAST_ATTEMPT)

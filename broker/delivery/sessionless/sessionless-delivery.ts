@@ -176,7 +176,7 @@ export class SessionlessDelivery {
       metadataOffset: metadata.image.offset,
       watcherId: nodeId,
       holder: options.holder ?? '',
-      mayOverrun: options.mayOverrun ?? false,
+      keepsExpiredLastAttempt: options.keepsExpiredLastAttempt ?? false,
       ignoresPause: options.ignoresPause ?? false,
       readsEncodedHeaders: true,
     }

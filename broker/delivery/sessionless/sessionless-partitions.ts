@@ -107,8 +107,8 @@ class SessionlessPartition implements PartitionWatcher, ShareWaiter {
     const share = this.#share
     const { records, orders, readableEnd } = share
     if (records === null || orders === null || share.isReading || share.settings.isPaused) return false
-    // A receive that is still waiting asks again, and that ends the overruns.
-    if (readableEnd === UNREADABLE || records.counts.overrun > 0) return true
+    // A receive that is still waiting asks again, and that ends the expired last attempts.
+    if (readableEnd === UNREADABLE || records.counts.expiredLastAttempt > 0) return true
     share.followLogStart()
     const order = orders.current
     order.endRoundIfIdle(readableEnd)
@@ -129,9 +129,9 @@ class SessionlessPartition implements PartitionWatcher, ShareWaiter {
 
   #onIdleTimer(): void {
     const share = this.#share
-    // An overrun or a restored lock can outlast the time that was asked for, and its end may make a dead letter.
+    // An expired last attempt or a restored lock can outlast the requested time, and may end in a dead letter.
     const counts = share.records?.counts
-    if (counts && counts.locked + counts.overrun > 0) share.retain(IDLE_MS)
+    if (counts && counts.locked + counts.expiredLastAttempt > 0) share.retain(IDLE_MS)
     if (share.retainedMs > 0) {
       this.#idleTimer = this.#options.host.timers.after(Math.ceil(share.retainedMs), () => this.#onIdleTimer())
       return

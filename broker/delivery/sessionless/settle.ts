@@ -164,7 +164,9 @@ function follow({ host }: LeaderContext, share: SharePartition, records: InFligh
   if (share.settings.isFifo || lock.stateEpoch !== share.stateEpoch) return null
   const holderId = records.runAt(offset)?.holderId
   if (holderId !== undefined && records.reclaim(holderId, offset)) return holderId
-  return statusOf(lock) === 'success' && records.seize(offset, memberId, host.clock.monotonic()) ? memberId : null
+  return statusOf(lock) === 'success' && records.claimWaiting(offset, memberId, host.clock.monotonic())
+    ? memberId
+    : null
 }
 
 /** Starts the writes. Each changes the outcomes of its entries if it fails. */
@@ -180,7 +182,7 @@ function persist(share: SharePartition, changes: Changes, failureType: number, o
   // A lock that was renewed for no time ends here, so that the next receive finds its record.
   share.expireLocks()
   // Its holder has given up, so a last attempt need not wait for that receive.
-  if (relocked.length > 0) share.endOverruns(({ first }) => relocked.some((one) => offsetOf(one) === first))
+  if (relocked.length > 0) share.endExpiredLastAttempts(({ first }) => relocked.some((one) => offsetOf(one) === first))
   if (relocked.length > 0) writes.push(share.saveLocks(relocked.map(offsetOf)).then(note(relocked)))
   if (gone.length > 0) writes.push(share.saveEnded(gone.map(offsetOf)).then(note(gone)))
   return writes

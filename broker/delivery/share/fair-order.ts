@@ -288,7 +288,7 @@ export class FairOrder implements RecordOrder {
   #statusOf(run: InFlightRun): Status | null {
     const kind = kindOf(run)
     if (kind === 'completed') return null
-    if (kind === 'locked' || kind === 'overrun') return 'in-flight'
+    if (kind === 'locked' || kind === 'expiredLastAttempt') return 'in-flight'
     return kind === 'available' && !this.#records.mayBePoison(run) ? 'available' : 'aside'
   }
 }

@@ -22,7 +22,7 @@ import { type OffsetRange, subtractRanges } from '../../../protocol/offset-range
 import type { StateBatch } from '../../../protocol/share-record-state.ts'
 import * as state from '../../../protocol/share-record-state.ts'
 import type { CancelledRecords } from '../cancel/cancelled-records.ts'
-import { mayOverrun, outlivesLeader } from '../sessionless/holders.ts'
+import { keepsExpiredLastAttempt, outlivesLeader } from '../sessionless/holders.ts'
 import { type Acknowledgement, acknowledgementFault } from './acknowledgement.ts'
 import type { AcquiredRecords, Acquisition, FetchedBatches, Lock, Selection } from './acquisition.ts'
 import { acquireAgain, acquiredRanges, newRuns, type Span } from './batch-acquisition.ts'
@@ -268,7 +268,7 @@ export class InFlightRecords {
    * As `claim`, also for a record that waits for its retry. The caller must acknowledge it at once. The delivery is
    * counted, because the acknowledgement has to replace a stored delivery that was given back.
    */
-  seize(offset: number, memberId: string, nowMs: number): boolean {
+  claimWaiting(offset: number, memberId: string, nowMs: number): boolean {
     const run = this.#runs.at(offset)?.isWaiting ? this.#single(offset) : null
     if (run !== null) this.#runs.move(run, { kind: 'due' })
     // If the acknowledgement fails, the lock takes the place of the wait.
@@ -467,8 +467,8 @@ export class InFlightRecords {
   /** Sets the end of a held record's lock. */
   renew(offset: number, untilMs: number): void {
     const run = this.#single(offset)
-    // The holders that may overrun are SQS's workers, whose only way to fail a message is to shorten its lock.
-    const isGivenUp = mayOverrun(run.holderId) && untilMs < run.lockedUntilMs
+    // Only SQS's workers keep expired last attempts, and they can fail a message only by shortening its lock.
+    const isGivenUp = keepsExpiredLastAttempt(run.holderId) && untilMs < run.lockedUntilMs
     this.#runs.move(run, { kind: 'renew', untilMs, isLockKept: true, isGivenUp })
   }
 
@@ -552,7 +552,7 @@ export class InFlightRecords {
       // A failed write may have taken effect, and no success could replace ARCHIVING in the stored state.
       const stands = isKept || (run.state === state.ARCHIVING && this.#settings().isQueue)
       this.#runs.move(run, { kind: stands ? 'commit' : 'roll-back' })
-      if (!stands && nowMs >= run.lockedUntilMs && !this.#mayOverrun(run)) this.#timeOut(run)
+      if (!stands && nowMs >= run.lockedUntilMs && !this.#keepsExpiredLastAttempt(run)) this.#timeOut(run)
     }
     this.#dropBelowStart()
     this.#advance()
@@ -562,13 +562,15 @@ export class InFlightRecords {
     this.#runs.move(run, { kind: 'time-out', state: this.#releasedState(run) })
   }
 
-  #mayOverrun(run: InFlightRun): boolean {
-    return mayOverrun(run.holderId) && this.#releasedState(run) === state.ARCHIVING && this.#settings().isQueue
+  #keepsExpiredLastAttempt(run: InFlightRun): boolean {
+    return (
+      keepsExpiredLastAttempt(run.holderId) && this.#releasedState(run) === state.ARCHIVING && this.#settings().isQueue
+    )
   }
 
   /** Ends the last attempts that have outlasted their locks, as `expire` does with others. Returns their runs. */
-  endOverruns(isMeant: (run: InFlightRun) => boolean): InFlightRun[] {
-    const runs = [...this.#runs.overruns].filter(isMeant).sort(byOffset)
+  endExpiredLastAttempts(isMeant: (run: InFlightRun) => boolean): InFlightRun[] {
+    const runs = [...this.#runs.expiredLastAttempts].filter(isMeant).sort(byOffset)
     for (const run of runs) this.#timeOut(run)
     this.#advance()
     return runs
@@ -580,7 +582,8 @@ export class InFlightRecords {
     this.#restored?.followClock(runs)
     for (let run = runs.firstToEnd; run !== undefined && run.deadlineMs <= nowMs; run = runs.firstToEnd) {
       if (run.isWaiting) runs.move(run, { kind: 'due' })
-      else if (!run.isOverrun && this.#mayOverrun(run)) runs.move(run, { kind: 'overrun' })
+      else if (!run.isExpiredLastAttempt && this.#keepsExpiredLastAttempt(run))
+        runs.move(run, { kind: 'expire-last-attempt' })
       else {
         this.#timeOut(run)
         changed.push(run)

@@ -19,12 +19,12 @@ import {
 export const NOBODY = ''
 
 /** Without a receive, a last attempt ends this long after its lock, so that a job whose worker has died is noticed. */
-export const MAX_OVERRUN_MS = 15 * 60_000
+export const MAX_EXPIRED_LAST_ATTEMPT_MS = 15 * 60_000
 
 export type Ending = 'rejected' | 'failed' | 'timeout' | 'expired' | 'unknown'
 
 /** `finishing`: completed, but not durably. `other`: being released, or becoming a dead letter. */
-export type RunKind = 'available' | 'waiting' | 'locked' | 'overrun' | 'finishing' | 'completed' | 'other'
+export type RunKind = 'available' | 'waiting' | 'locked' | 'expiredLastAttempt' | 'finishing' | 'completed' | 'other'
 
 /** Only for run-transitions.ts, and for cutting and merging runs. */
 export type WritableRun = { -readonly [Name in keyof InFlightRun]: InFlightRun[Name] }
@@ -66,7 +66,7 @@ export class InFlightRun {
   /** The next leader restores the lock. */
   readonly isLockKept: boolean = false
   /** The lock of the last attempt has ended, but the run stays acquired until the group's next receive. */
-  readonly isOverrun: boolean = false
+  readonly isExpiredLastAttempt: boolean = false
   /** The run is in the state AVAILABLE, but its retry is not due before `dueAtMs` on the monotonic clock. */
   readonly isWaiting: boolean = false
   readonly dueAtMs: number = 0
@@ -127,7 +127,7 @@ export class InFlightRun {
     rest.acquisition = this.acquisition
     rest.holderId = this.holderId
     rest.isLockKept = this.isLockKept
-    rest.isOverrun = this.isOverrun
+    rest.isExpiredLastAttempt = this.isExpiredLastAttempt
     rest.isWaiting = this.isWaiting
     rest.dueAtMs = this.dueAtMs
     rest.storedUntilMs = this.storedUntilMs
@@ -142,7 +142,7 @@ export class InFlightRun {
 
 export function kindOf(run: InFlightRun): RunKind {
   if (isTerminal(run.state)) return run.isPending ? 'finishing' : 'completed'
-  if (run.state === ACQUIRED) return run.isOverrun ? 'overrun' : 'locked'
+  if (run.state === ACQUIRED) return run.isExpiredLastAttempt ? 'expiredLastAttempt' : 'locked'
   if (run.state !== AVAILABLE || run.isPending) return 'other'
   return run.isWaiting ? 'waiting' : 'available'
 }

@@ -3,7 +3,14 @@
 
 import { Heap } from '../../../host/scheduling/heap.ts'
 import { ACQUIRED, ARCHIVING } from '../../../protocol/share-record-state.ts'
-import { type InFlightRun, indexFrom, isCompleted, kindOf, MAX_OVERRUN_MS, type RunKind } from './in-flight-run.ts'
+import {
+  type InFlightRun,
+  indexFrom,
+  isCompleted,
+  kindOf,
+  MAX_EXPIRED_LAST_ATTEMPT_MS,
+  type RunKind,
+} from './in-flight-run.ts'
 import { applyTransition, type Transition } from './run-transitions.ts'
 
 /** Available runs are listed by their delivery count, up to this one, which stands for all higher ones too. */
@@ -25,7 +32,7 @@ export class InFlightRuns {
     available: 0,
     waiting: 0,
     locked: 0,
-    overrun: 0,
+    expiredLastAttempt: 0,
     finishing: 0,
     completed: 0,
     other: 0,
@@ -36,7 +43,7 @@ export class InFlightRuns {
   readonly unsaved = new Set<InFlightRun>()
   /** The runs in the state ARCHIVING. */
   readonly leaving = new Set<InFlightRun>()
-  readonly overruns = new Set<InFlightRun>()
+  readonly expiredLastAttempts = new Set<InFlightRun>()
   /** Runs that have absorbed completed neighbours, and are not persisted in this form yet. */
   readonly merged = new Set<InFlightRun>()
   /** Called with the offsets of a run that has become another kind. It must not change any run. */
@@ -180,8 +187,11 @@ export class InFlightRuns {
       newList?.splice(indexFrom(newList, run.first), 0, run)
     }
     if (run.heapIndex >= 0) this.#deadlines.take(run.heapIndex)
-    if (kind === 'locked' || kind === 'overrun' || kind === 'waiting') {
-      run.deadlineMs = kind === 'waiting' ? run.dueAtMs : run.lockedUntilMs + (kind === 'overrun' ? MAX_OVERRUN_MS : 0)
+    if (kind === 'locked' || kind === 'expiredLastAttempt' || kind === 'waiting') {
+      run.deadlineMs =
+        kind === 'waiting'
+          ? run.dueAtMs
+          : run.lockedUntilMs + (kind === 'expiredLastAttempt' ? MAX_EXPIRED_LAST_ATTEMPT_MS : 0)
       this.#deadlines.add(run)
     }
     if (kind === 'other' && run.state === ARCHIVING) this.leaving.add(run)
@@ -193,8 +203,8 @@ export class InFlightRuns {
     run.indexedCount = run.count
     run.indexedDeliveryCount = listedCount(run)
     if (kind === before) return
-    if (before === 'overrun') this.overruns.delete(run)
-    if (kind === 'overrun') this.overruns.add(run)
+    if (before === 'expiredLastAttempt') this.expiredLastAttempts.delete(run)
+    if (kind === 'expiredLastAttempt') this.expiredLastAttempts.add(run)
     if (kind === 'completed') this.#newlyCompleted.push(run)
     if (kind !== null && before !== null) this.onChange?.(run.first, run.last)
   }

@@ -36,7 +36,18 @@ export type Transition = Readonly<
   | { kind: 'shorten'; untilMs: number }
   | { kind: 'release'; dueAtMs: number | null }
   | { kind: 'leave'; token: string }
-  | { kind: 'stay' | 'reclaim' | 'overrun' | 'give-back' | 'commit' | 'roll-back' | 'due' | 'skip' | 'archive' }
+  | {
+      kind:
+        | 'stay'
+        | 'reclaim'
+        | 'expire-last-attempt'
+        | 'give-back'
+        | 'commit'
+        | 'roll-back'
+        | 'due'
+        | 'skip'
+        | 'archive'
+    }
 >
 
 type Phase = 'available' | 'waiting' | 'locked' | 'pending' | 'archiving' | 'completed'
@@ -44,7 +55,7 @@ type Phase = 'available' | 'waiting' | 'locked' | 'pending' | 'archiving' | 'com
 const LEGAL_IN: Record<Transition['kind'], readonly Phase[]> = {
   deliver: ['available'],
   reclaim: ['available'],
-  overrun: ['locked'],
+  'expire-last-attempt': ['locked'],
   renew: ['locked'],
   'give-back': ['locked'],
   release: ['locked'],
@@ -79,7 +90,7 @@ export function applyTransition(run: WritableRun, to: Transition): void {
   if (!isLegal(run, to.kind)) {
     throw new Error(`assertion: ${to.kind} of ${run.first}-${run.last}, which is ${phaseOf(run)}`)
   }
-  run.isOverrun = to.kind === 'overrun'
+  run.isExpiredLastAttempt = to.kind === 'expire-last-attempt'
   switch (to.kind) {
     case 'deliver':
       run.deliveryCount = Math.min(MAX_COUNTED_DELIVERIES, run.deliveryCount + 1)

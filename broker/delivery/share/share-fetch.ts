@@ -54,7 +54,7 @@ export interface FetchedShare
       SharePartition,
       'isReading' | 'recordSize' | 'requestFlush' | 'watchLocks' | 'wake' | 'addWaiter' | 'removeWaiter' | 'onSkipped'
     >,
-    Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership' | 'endOverruns' | 'rules'> {
+    Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership' | 'endExpiredLastAttempts' | 'rules'> {
   readonly orders: Pick<RecordOrders, 'current' | 'lookAhead'> | null
   readonly settings: Pick<ShareGroupSettings, 'readCommitted' | 'isQueue' | 'isPaused' | 'filter'>
   readonly partition: Pick<Partition, 'index' | 'watch' | 'unwatch'> & {
@@ -261,7 +261,7 @@ export class ShareFetch extends Deadline {
     if (share.settings.isPaused && !this.#limits.ignoresPause) return DONE
     if (this.#acquiredCount >= maxRecords || (this.#size > 0 && this.#size >= maxSize)) return DONE
     share.followLogStart()
-    share.endOverruns()
+    share.endExpiredLastAttempts()
     const caughtUp = target.hasLookedAhead ? null : orders.lookAhead?.beforeFetch(maxRecords - this.#acquiredCount)
     target.hasLookedAhead = true
     if (caughtUp) return this.#continueAfter(caughtUp)

@@ -288,7 +288,7 @@ export class SharePartition {
       const hasEnded = tracker.onExpired(endOffset, skipped)
       if (!tracker.isSaved) this.#saveRemovals()
       if (hasEnded && this.#records !== null) this.wake()
-      this.#endExpiredOverruns()
+      this.#endLastAttemptsPastRetention()
       if (records.shortenLocksBefore(overdueOffset, this.#now())) this.expireLocks()
     }
     const onBug = (error: unknown) => this.#onBug('cannot look for expired records', error)
@@ -296,9 +296,9 @@ export class SharePartition {
     return tracker
   }
 
-  /** No receive may come that would end them. */
-  #endExpiredOverruns(): void {
-    this.endOverruns(({ first }) => first < this.#tracker!.expiredOffset)
+  /** A record that has passed its retention cannot wait for a receive, which may never come. */
+  #endLastAttemptsPastRetention(): void {
+    this.endExpiredLastAttempts(({ first }) => first < this.#tracker!.expiredOffset)
   }
 
   #saveRemovals(): void {
@@ -550,17 +550,17 @@ export class SharePartition {
     this.#watchFirstLock(records)
     if (changed.length > 0) this.#writeExpired(records, changed)
     if (this.#expiry !== null) {
-      this.#endExpiredOverruns()
+      this.#endLastAttemptsPastRetention()
       this.followLogStart()
     }
     this.wake()
   }
 
   /** Ends the last attempts that have outlasted their locks. A receive ends all of them. */
-  endOverruns(isMeant?: (run: InFlightRun) => boolean): void {
+  endExpiredLastAttempts(isMeant?: (run: InFlightRun) => boolean): void {
     const { records } = this
-    if (records === null || records.counts.overrun === 0) return
-    const ended = records.endOverruns(isMeant ?? (() => true))
+    if (records === null || records.counts.expiredLastAttempt === 0) return
+    const ended = records.endExpiredLastAttempts(isMeant ?? (() => true))
     if (ended.length > 0) this.#writeExpired(records, ended)
   }
 

@@ -57,7 +57,7 @@ async function receiveMessages(call: SqsCall, asked: Asked, attempts: ReceiveAtt
     ...pollOf(queue, asked),
     maxPayloadSize: MAX_RESPONSE_SIZE,
     signal: request.waitSignal,
-    mayOverrun: true,
+    keepsExpiredLastAttempt: true,
   }
   const group = groupOf(queue)
   const ids = { queueId: queue.id, groupId: group.id }

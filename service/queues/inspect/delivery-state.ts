@@ -15,9 +15,9 @@ import { type MessageRecord, shortText } from '../message-format.ts'
 
 export type DeliveryState = Omit<InFlight, 'errorCode'>
 
-/** `completed`: the state does not say how. `dying`: the dead letter is being written, or the message moved. */
+/** `completed`: the state does not say how. `becoming-dead-letter` also covers a message that is being moved. */
 export interface Delivery {
-  readonly state: 'waiting' | 'locked' | 'dying' | 'acknowledged' | 'completed'
+  readonly state: 'waiting' | 'locked' | 'becoming-dead-letter' | 'acknowledged' | 'completed'
   readonly run?: DeliveryState['runs'][number]
 }
 
@@ -72,7 +72,7 @@ export function deliveryOf({ startOffset, nextOffset, runs }: DeliveryState, off
   if (run === undefined || run.firstOffset > offset) return { state: 'completed' }
   if (run.state === AVAILABLE) return { state: 'waiting', run }
   if (run.state === ACQUIRED) return { state: 'locked', run }
-  if (run.state === ARCHIVING) return { state: 'dying', run }
+  if (run.state === ARCHIVING) return { state: 'becoming-dead-letter', run }
   // Completed neighbours are merged into one run, so its delivery count is not that of any one message.
   return { state: run.state === ACKNOWLEDGED ? 'acknowledged' : 'completed' }
 }

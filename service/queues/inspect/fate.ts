@@ -109,7 +109,7 @@ export async function statusOfRecord(
   // A cancellation completes a record too, so it is looked for after the delivery state has been read.
   if (await isCancelled(state === 'completed')) return CANCELLED
   if (state === 'locked') return openStatus(run, await holderNames(context, group.id))
-  if (state === 'dying') {
+  if (state === 'becoming-dead-letter') {
     const history = { attempts: run!.deliveryCount, last_error: run!.reason || undefined }
     return { state: 'dead', detail: 'Its dead letter is being written.', ...history }
   }

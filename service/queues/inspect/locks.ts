@@ -99,11 +99,11 @@ function summarise(context: QueueContext, { queue, group }: QueueGroup, { partit
   const count = (wanted: number) =>
     runs.reduce((sum, run) => sum + (run.state === wanted ? run.lastOffset - run.firstOffset + 1 : 0), 0)
   const waiting = runs.filter(isWaiting).reduce((sum, run) => sum + run.lastOffset - run.firstOffset + 1, 0)
-  const [locked, returned, dying] = [count(ACQUIRED), count(AVAILABLE) - waiting, count(ARCHIVING)]
+  const [locked, returned, becomingDeadLetters] = [count(ACQUIRED), count(AVAILABLE) - waiting, count(ARCHIVING)]
   let blocker: (typeof BLOCKERS)[number] | undefined
   if (isFifo && locked + waiting > 0) blocker = 'fifo_order'
-  else if (dying > 0 && (isFifo || dying >= maxRecordLocks)) blocker = 'dead_letter_write'
-  else if (!isFifo && (locked + returned + dying >= maxRecordLocks || waiting >= MAX_WAITING_RECORDS)) {
+  else if (becomingDeadLetters > 0 && (isFifo || becomingDeadLetters >= maxRecordLocks)) blocker = 'dead_letter_write'
+  else if (!isFifo && (locked + returned + becomingDeadLetters >= maxRecordLocks || waiting >= MAX_WAITING_RECORDS)) {
     blocker = 'lock_limit'
   }
   return {

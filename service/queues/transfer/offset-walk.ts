@@ -56,7 +56,7 @@ export class OffsetWalk {
 
 /** An offset that cannot be locked and was never delivered holds no message. It may be a transaction marker. */
 const isAwaited = ({ state, run }: Delivery): boolean =>
-  state === 'locked' || state === 'dying' || (state === 'waiting' && (run?.deliveryCount ?? 0) > 0)
+  state === 'locked' || state === 'becoming-dead-letter' || (state === 'waiting' && (run?.deliveryCount ?? 0) > 0)
 
 function afterCompleted(state: DeliveryState, from: number): number {
   let offset = Math.max(from, state.startOffset)

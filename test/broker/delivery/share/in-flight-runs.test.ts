@@ -34,7 +34,7 @@ function acquire(records: InFlightRecords, count: number, nowMs: number, lockDur
 /** What the counts and indexes stand for, found by looking at every run. */
 function scanned(records: InFlightRecords) {
   const { runs, nextOffset } = records
-  const counts = { available: 0, waiting: 0, locked: 0, overrun: 0, finishing: 0, completed: 0, other: 0 }
+  const counts = { available: 0, waiting: 0, locked: 0, expiredLastAttempt: 0, finishing: 0, completed: 0, other: 0 }
   let firstEndMs = Number.POSITIVE_INFINITY
   for (const run of runs) {
     const kind = kindOf(run)

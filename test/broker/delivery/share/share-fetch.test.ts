@@ -84,7 +84,7 @@ class Share implements FetchedShare {
   followLogStart(): void {}
 
   watchLocks(): void {}
-  endOverruns(): void {}
+  endExpiredLastAttempts(): void {}
   mayBeReplaced = () => false
 
   addWaiter(waiter: ShareWaiter): void {

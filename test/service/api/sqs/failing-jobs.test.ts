@@ -1,7 +1,7 @@
 // Late deletions, retries and changed delays, which SQS's applications rely on when a job fails.
 
 import t from 'tap'
-import { MAX_OVERRUN_MS } from '../../../../broker/delivery/share/in-flight-run.ts'
+import { MAX_EXPIRED_LAST_ATTEMPT_MS } from '../../../../broker/delivery/share/in-flight-run.ts'
 import { QueueCluster } from '../../queues/queue-cluster.ts'
 import { SqsClient, type SqsQueue } from './sqs-client.ts'
 
@@ -54,7 +54,7 @@ await t.test(
   async (t) => {
     const { dead, queue, begin } = await withOneAttempt('abandoned')
     await begin('a')
-    await simulation.run(MAX_OVERRUN_MS)
+    await simulation.run(MAX_EXPIRED_LAST_ATTEMPT_MS)
     t.strictSame(await dead.bodies(WAIT), ['a'])
     await queue.ok('SetQueueAttributes', { Attributes: { MessageRetentionPeriod: '60' } })
     await begin('b')
