@@ -162,7 +162,7 @@ export class VoterDispatch implements RequestDispatcher {
     }
     const respond = (text: string | null) => encode(replyOf(OpenTunnel, { refusal: text }, request.callVersion))
     try {
-      const local = await voter.connect(wanted.toId, wanted.foundingId, wanted.isPeer)
+      const local = await voter.connect(wanted.toId, wanted.quorumId, wanted.isPeer)
       const remote = slot.connection!.release()
       if (remote === null) return local.destroy()
       remote.write(respond(null))

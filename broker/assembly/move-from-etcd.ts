@@ -63,7 +63,7 @@ export async function moveFromEtcd(
     const etcd = await connectSeparate(host, previous, shutdownHooks)
     const listInstances = () => findInstances(etcd, instancesOnEtcd(host, config).size > 0)
     const store = new LogStore(etcd.client, etcd.name)
-    const isMarked = Boolean((await readMarkableKeys(etcd.client, store.keys))?.foundingId)
+    const isMarked = Boolean((await readMarkableKeys(etcd.client, store.keys))?.quorumId)
 
     let votersProblem: string | null = null
     const access = await findVoters(node).catch((error: unknown) => {
@@ -71,7 +71,7 @@ export async function moveFromEtcd(
       votersProblem = error.message
       return null
     })
-    const theirId = access?.founding.clusterId ?? clusterId
+    const theirId = access?.bootstrap.clusterId ?? clusterId
     if (theirId !== clusterId) {
       const found = `the voters are those of cluster ${theirId}, but this node belongs to ${clusterId}`
       throw new ConfigError(`${found}: check the voters' addresses`)
@@ -79,7 +79,7 @@ export async function moveFromEtcd(
     const voters = access && {
       client: (await connectEtcd(node, undefined, access.endpoints)).client,
       name: config.get('milena.cluster.name'),
-      foundingId: access.founding.id,
+      quorumId: access.bootstrap.id,
     }
     const isMoved = voters !== null && (await hasMoved(etcd, voters))
     if (!isMarked) {

@@ -14,7 +14,7 @@ import type { VoterAccess } from '../controller/backends/voters/access.ts'
 import { readRecord, VoterDirectory } from '../controller/backends/voters/directory.ts'
 import { type Beginning, readBeginning } from '../controller/backends/voters/intent.ts'
 import { responsesIn } from '../controller/backends/voters/known-voters.ts'
-import { type Holdings, Voter } from '../controller/backends/voters/voter.ts'
+import { type StoredState, Voter } from '../controller/backends/voters/voter.ts'
 import { MetadataImage } from '../metadata/image.ts'
 import type { RequestDispatcher } from '../network/dispatcher.ts'
 import type { ListenerAddress } from '../network/listeners.ts'
@@ -131,9 +131,9 @@ export class VoterRole {
       throw error instanceof NetworkError ? new ConfigError(error.message) : error
     })
     this.#shutdownHooks.push(() => sockets.close())
-    const holdings = holdingsReader(node, checked.clusterId)
+    const storedState = storedStateReader(node, checked.clusterId)
     const endpoints = ownEndpoints(node, checked.beginning, ports)
-    const voter = new Voter({ ...checked, host, config, endpoints, directory, sockets, holdings })
+    const voter = new Voter({ ...checked, host, config, endpoints, directory, sockets, storedState })
     this.#shutdownHooks.push(() => voter.stop())
     voter.beginsRestore = config.get('milena.remote.restore')
     return voter
@@ -141,8 +141,8 @@ export class VoterRole {
 }
 
 /** Every other node asks once a second, and nothing changes once the directories belong to a cluster. */
-function holdingsReader({ host: { disk }, config }: NodeSetup, wantedClusterId: string | null): () => Holdings {
-  let last: Holdings | null = null
+function storedStateReader({ host: { disk }, config }: NodeSetup, wantedClusterId: string | null): () => StoredState {
+  let last: StoredState | null = null
   return () => {
     if (last?.hasMetadata && last.directoryId !== null) return last
     const paths = [config.metadataDirPath, ...logDirPaths(config.get('log.dirs'))]

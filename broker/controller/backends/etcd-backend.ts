@@ -46,7 +46,7 @@ export async function etcdBackend(
   const { host, config } = node
   const slowdown = new EtcdSlowdown(host.clock, node.starvation)
   const { client, store, moves } = await connectEtcd(node, () => slowdown.factor, voters?.endpoints)
-  const join = new EtcdJoin({ node, facts, client, store, moves, founding: voters?.founding ?? null })
+  const join = new EtcdJoin({ node, facts, client, store, moves, bootstrap: voters?.bootstrap ?? null })
   return {
     isLocal: hasOwnMetadata(host.disk, config),
     asksOthersForClusterId: true,

@@ -41,7 +41,7 @@ import { readUse } from './start/directories.ts'
 import { isOvertaken, wasMarked } from './start/etcd-cases.ts'
 import type { Etcd, History, NodeFacts, OpenedOnEtcd } from './start/facts.ts'
 import { decideStart, type StartStep } from './start/rule.ts'
-import type { Founding } from './voters/rule.ts'
+import type { BootstrapRecord } from './voters/rule.ts'
 
 const RETRY_MS = 250
 const ANNOUNCED_WITHIN_MS = 1500
@@ -69,7 +69,7 @@ export interface EtcdJoinOptions {
   readonly store: LogStore
   readonly moves: MoveStore
   /** null on a separate etcd. */
-  readonly founding: Founding | null
+  readonly bootstrap: BootstrapRecord | null
 }
 
 type EtcdLog = Awaited<ReturnType<typeof findEtcdLog>>
@@ -80,15 +80,15 @@ export class EtcdJoin {
   readonly #moves: MoveStore
   readonly #client: EtcdClient
   readonly #copies: EtcdCopies
-  readonly #founding: Founding | null
+  readonly #bootstrap: BootstrapRecord | null
   #facts: NodeFacts
   #isStopped = false
   #hasOffered = false
   /** When a step last failed, on the monotonic clock. */
   #outageMs = Number.NEGATIVE_INFINITY
 
-  constructor({ node, facts, client, store, moves, founding }: EtcdJoinOptions) {
-    this.#founding = founding
+  constructor({ node, facts, client, store, moves, bootstrap }: EtcdJoinOptions) {
+    this.#bootstrap = bootstrap
     this.#facts = facts
     this.#client = client
     this.#copies = new EtcdCopies(client, node.config.get('milena.cluster.name'))
@@ -107,7 +107,7 @@ export class EtcdJoin {
       const step = decideStart(this.#facts, await this.#read(state, null))
       if (step.action === 'join') return { result: state.cluster!.clusterId }
       if (step.action !== 'create') return this.#waitOrRefuse(step)
-      const clusterId = this.#facts.settings.clusterId ?? this.#founding?.clusterId ?? randomUuid(random)
+      const clusterId = this.#facts.settings.clusterId ?? this.#bootstrap?.clusterId ?? randomUuid(random)
       await this.#store.create(clusterId, randomUuid(random), null, null)
       return null
     })
@@ -183,7 +183,7 @@ export class EtcdJoin {
       kind: 'etcd',
       name: this.#name,
       prefix: keys.prefix,
-      holderIds: this.#founding?.holderIds ?? null,
+      idsWithMetadata: this.#bootstrap?.idsWithMetadata ?? null,
       cluster,
       hasLog: head !== null,
       survivorIds: isEmpty ? await survivorIds(this.#client, keys) : [],
@@ -278,7 +278,7 @@ export class EtcdJoin {
   }
 
   #markAll({ directories }: NodeStorage, change = mark): void {
-    const kinds = this.#founding === null ? (['etcd'] as const) : (['voters', 'etcd'] as const)
+    const kinds = this.#bootstrap === null ? (['etcd'] as const) : (['voters', 'etcd'] as const)
     for (const kind of kinds) for (const { path } of directories) change(this.#node.host.disk, path, kind)
   }
 
@@ -311,7 +311,7 @@ export class EtcdJoin {
     }
     const { image } = replay.publish()
     if (!seen.accepts(image)) {
-      const setting = this.#founding === null ? 'milena.etcd.endpoints' : 'the other voters'
+      const setting = this.#bootstrap === null ? 'milena.etcd.endpoints' : 'the other voters'
       const advice = `start the node once without ${setting}, which recovers it`
       throw new StorageFault(storage.metadata!.path, `has a metadata log that was rolled back: ${advice}`)
     }

@@ -49,7 +49,7 @@ async function openTunnel(isPeer: boolean) {
     access: () => ({ authorizer, audit: NO_AUDIT, metadata }),
     early: () => early,
   })
-  const request = requestOf(OpenTunnel, { toId: 1, foundingId: 'quorum', isPeer })
+  const request = requestOf(OpenTunnel, { toId: 1, quorumId: 'quorum', isPeer })
   const peer = { connectionId: 1, host: '127.0.0.1', port: 1, listener: 'C', certificatePrincipal: 'User:alice' }
   const slot = { connection: { release: () => remote }, reply: () => closed.push('refused') }
   dispatch.dispatch(encodeRequest('MilenaCall', 0, request, VOTER_CLIENT_ID).subarray(4), peer, slot)

@@ -105,10 +105,10 @@ export const newMachines = (site: Site) => {
           { host, listeners: { toControllers: '' }, peerSecurity: () => securityOf(user) },
           { host: '127.0.0.1', port: site.controllerPort(1) },
         )
-      const foundingId = (await clientAs('node').describe()).foundings[0]!.id
+      const quorumId = (await clientAs('node').describe()).bootstraps[0]!.id
       const { voterDirectoryId: directoryId } = await keyOf(3)
       for (const nodeId of [3, 8]) {
-        const place = { nodeId, processId: 'any', foundingId, directoryId, endpoints: elsewhere }
+        const place = { nodeId, processId: 'any', quorumId, directoryId, endpoints: elsewhere }
         const announcement = { ...place, wantsToJoin: true, hindrance: null }
         await assert.rejects(clientAs('operator').announce(announcement), /denies ClusterAction/)
         for (const port of firstPorts) {

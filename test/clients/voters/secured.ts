@@ -63,12 +63,12 @@ export const secured = (site: Site) => {
   const address = { host: '127.0.0.1', port: site.controllerPort(1) }
   const as = (login) =>
     new VoterClient({ host, listeners: { toControllers: '' }, peerSecurity: () => ({ tls, sasl: login }) }, address)
-  const foundingId = async () => (await as(sasl('node')).describe()).foundings[0]!.id
+  const quorumId = async () => (await as(sasl('node')).describe()).bootstraps[0]!.id
   const get = async (id: number, path: string) => (await fetch(`http://127.0.0.1:${sparePort(id)}${path}`)).text()
   /** Opens a tunnel as `app`, reads from etcd through it, and expects `withdraw` to close it. */
   const closesAfter = async (withdraw: () => Promise<unknown>) => {
     await site.admin((admin) => admin.createAcls({ acl: [CLUSTER_ACTION] }))
-    const open = async () => host.http.clientOn(await as(sasl('app')).openTunnel(1, await foundingId(), false))
+    const open = async () => host.http.clientOn(await as(sasl('app')).openTunnel(1, await quorumId(), false))
     const etcd = await retried(open, WAIT)
     assert.equal((await etcd.post('/v3/maintenance/status', { Host: 'localhost' }, '{}', 10_000)).status, 200)
     await withdraw()
@@ -95,7 +95,7 @@ export const secured = (site: Site) => {
     },
     'a client without ClusterAction cannot reach etcd': async () => {
       await site.ready(1)
-      const id = await foundingId()
+      const id = await quorumId()
       for (const isPeer of [false, true]) {
         await assert.rejects(as(sasl('app')).openTunnel(1, id, isPeer), /denies ClusterAction/)
         await assert.rejects(as(undefined).openTunnel(1, id, isPeer), /closed|ECONNRESET/)
@@ -110,7 +110,7 @@ export const secured = (site: Site) => {
       assert.equal((await atBroker.send('MilenaCall', request)).errorCode, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
     },
     'a tunnel that is meant for another voter or another quorum is refused': async () => {
-      await assert.rejects(as(sasl('node')).openTunnel(2, await foundingId(), true), /voter 1 responds/)
+      await assert.rejects(as(sasl('node')).openTunnel(2, await quorumId(), true), /voter 1 responds/)
       await assert.rejects(as(sasl('node')).openTunnel(1, 'other', false), /another quorum/)
     },
     'a tunnel ends with the ACL that has allowed it': () =>
@@ -132,13 +132,13 @@ export const secured = (site: Site) => {
       await site.start(...site.voterIds)
       await site.stop('SIGTERM', ...site.voterIds)
       site.launch(1, { 'listener.name.controller.scram-sha-256.sasl.jaas.config': JAAS.replaceAll('"node', '"app') })
-      await retried(foundingId, WAIT)
+      await retried(quorumId, WAIT)
       await assert.rejects(as(sasl('app')).describe(), /login failed/)
       await site.stop('SIGTERM', 1)
     },
     'a tunnel from before the metadata was loaded ends then': async () => {
       site.launch(1)
-      const tunnel = await retried(async () => as(sasl('node')).openTunnel(1, await foundingId(), true), WAIT)
+      const tunnel = await retried(async () => as(sasl('node')).openTunnel(1, await quorumId(), true), WAIT)
       const member = host.http.clientOn(tunnel)
       const isServed = () =>
         member.post('/version', { Host: 'localhost' }, '', 10_000).then(

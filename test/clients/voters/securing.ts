@@ -79,7 +79,7 @@ export const securing = (site: Site) => {
       { host: '127.0.0.1', port },
     )
   const checkListeners = async () => {
-    const { id } = (await voterAt(site.controllerPort(1), {}).describe()).foundings[0]!
+    const { id } = (await voterAt(site.controllerPort(1), {}).describe()).bootstraps[0]!
     for (const security of [{}, { tls }, { tls, sasl: sasl('wrong') }]) {
       await assert.rejects(voterAt(votersPort(1), security).describe())
       await assert.rejects(voterAt(votersPort(1), security).openTunnel(1, id, false))

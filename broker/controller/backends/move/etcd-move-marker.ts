@@ -20,7 +20,7 @@ export interface MarkableKeys {
   readonly head: string
   readonly headRevision: string
   /** The id of the voters' quorum for which the keys are marked; null if they are not marked. */
-  readonly foundingId: string | null
+  readonly quorumId: string | null
   readonly hasController: boolean
 }
 
@@ -31,12 +31,12 @@ export async function readMarkableKeys(client: EtcdClient, keys: Keys): Promise<
   if (clusterEntry === undefined || headEntry === undefined) return null
   const [stored, head] = [clusterEntry.value.toString(), headEntry.value.toString()]
   const common = { headRevision: headEntry.modRevision, hasController: found.has(keys.leader) }
-  const { layout, version, foundingId, cluster } = parseObject(stored) ?? {}
-  if (layout !== MOVED_LAYOUT) return { ...common, cluster: stored, head, foundingId: null }
-  const isWhole = typeof foundingId === 'string' && typeof cluster === 'string' && head.endsWith(HEAD_SUFFIX)
+  const { layout, version, foundingId: quorumId, cluster } = parseObject(stored) ?? {}
+  if (layout !== MOVED_LAYOUT) return { ...common, cluster: stored, head, quorumId: null }
+  const isWhole = typeof quorumId === 'string' && typeof cluster === 'string' && head.endsWith(HEAD_SUFFIX)
   if (version !== VERSION || !isWhole)
     throw damaged(keys.cluster, 'has a move marker that is damaged, or of a later release')
-  return { ...common, cluster, head: head.slice(0, -HEAD_SUFFIX.length), foundingId }
+  return { ...common, cluster, head: head.slice(0, -HEAD_SUFFIX.length), quorumId }
 }
 
 /** Has no effect if a node has written since `read`, or is the controller. The caller reads the keys again. */
@@ -44,9 +44,9 @@ export async function writeMoveMarker(
   client: EtcdClient,
   keys: Keys,
   read: MarkableKeys,
-  foundingId: string,
+  quorumId: string,
 ): Promise<void> {
-  const moveMarker = { layout: MOVED_LAYOUT, version: VERSION, foundingId, cluster: read.cluster }
+  const moveMarker = { layout: MOVED_LAYOUT, version: VERSION, foundingId: quorumId, cluster: read.cluster }
   await client.txn(
     [
       { key: keys.head, modRevision: read.headRevision },

@@ -27,7 +27,7 @@ export interface Store {
 }
 
 export interface Voters extends Store {
-  readonly foundingId: string
+  readonly quorumId: string
 }
 
 /** Every function rejects with EtcdError. */
@@ -47,7 +47,7 @@ export async function instanceIdsIn({ client, name }: Store): Promise<string[]> 
 
 /** Changes nothing. Resolves to whether the move has ended. Rejects if these voters cannot take the metadata. */
 export async function hasMoved(etcd: Store, voters: Voters): Promise<boolean> {
-  const markedFor = (await readMarkableKeys(etcd.client, new Keys(etcd.name)))?.foundingId ?? null
+  const markedFor = (await readMarkableKeys(etcd.client, new Keys(etcd.name)))?.quorumId ?? null
   refuseOtherVoters(markedFor, voters)
   const { head } = new Keys(voters.name)
   if ((await voters.client.txn([], [{ get: head }])).found.size === 0) return false
@@ -76,10 +76,10 @@ export async function moveToVoters(etcd: Store, voters: Voters, listInstances: (
 async function mark({ client }: Store, keys: Keys, voters: Voters, subject: string): Promise<MarkableKeys | null> {
   for (;;) {
     const found = await readMarkableKeys(client, keys)
-    refuseOtherVoters(found?.foundingId ?? null, voters)
-    if (found === null || found.foundingId !== null) return found
+    refuseOtherVoters(found?.quorumId ?? null, voters)
+    if (found === null || found.quorumId !== null) return found
     refuseRunning(found, subject)
-    await writeMoveMarker(client, keys, found, voters.foundingId)
+    await writeMoveMarker(client, keys, found, voters.quorumId)
   }
 }
 
@@ -127,14 +127,14 @@ function* batchesOf(entries: readonly KeyValue[]): Generator<KeyValue[]> {
 }
 
 /** The first voters may have served since, and a second copy would begin a second history. */
-function refuseOtherVoters(markedFor: string | null, { foundingId }: Voters): void {
-  if (markedFor === null || markedFor === foundingId) return
+function refuseOtherVoters(markedFor: string | null, { quorumId }: Voters): void {
+  if (markedFor === null || markedFor === quorumId) return
   const advice = `check the voters' addresses; if those voters have lost their disks, ${RECOVER}`
   throw new EtcdError('refused', `etcd is marked for a move to other voters: ${advice}`)
 }
 
 function refuseRunning(found: MarkableKeys | null, subject: string): void {
-  if (found === null || !found.hasController || found.foundingId !== null) return
+  if (found === null || !found.hasController || found.quorumId !== null) return
   const advice = 'stop every node that uses this etcd, and allow a node that was killed 20 s to lose its lease'
   throw new EtcdError('unavailable', `${subject} still has a controller in etcd: ${advice}`)
 }

@@ -13,7 +13,7 @@ const IMPORT_ADVICE = 'to import it, choose an unused milena.cluster.name and st
 const CONTROLLER_FIRST = "this node was a broker of one controller, so start that controller's node first"
 const MOVE_FIRST = "to leave Kafka's controllers, run milena cluster move-from-kraft on every node first"
 
-const isOfVoters = ({ holderIds }: Etcd): boolean => holderIds !== null
+const isOfVoters = ({ idsWithMetadata }: Etcd): boolean => idsWithMetadata !== null
 const isMarked = ({ opened }: Etcd): boolean => opened !== null && opened.markedFor !== null
 const isImport = ({ opened }: Etcd): boolean => opened !== null && opened.importId !== null
 const isSameCluster = ({ opened, cluster }: Etcd): boolean => opened !== null && opened.clusterId === cluster?.clusterId
@@ -108,9 +108,9 @@ const EMPTY_ETCD = [
     name: 'awaited import',
     action: 'wait',
     when: 'There is no cluster yet, and another voter has metadata to import.',
-    applies: (node, etcd) => wouldBegin(node, etcd) && (etcd.holderIds ?? []).length > 0 && !isImport(etcd),
-    explain: (_, { holderIds }) => ({
-      message: `the metadata has yet to come from ${missingText(holderIds!)}; see the log there`,
+    applies: (node, etcd) => wouldBegin(node, etcd) && (etcd.idsWithMetadata ?? []).length > 0 && !isImport(etcd),
+    explain: (_, { idsWithMetadata }) => ({
+      message: `the metadata has yet to come from ${missingText(idsWithMetadata!)}; see the log there`,
     }),
   },
   {
@@ -221,7 +221,7 @@ const OTHER_HISTORY = [
       hasServedElsewhere(node, etcd) &&
       isSameCluster(etcd) &&
       etcd.opened!.lastSource === null &&
-      etcd.holderIds?.length === 0,
+      etcd.idsWithMetadata?.length === 0,
     explain: (_, { opened }) => ({
       path: opened!.path,
       message:

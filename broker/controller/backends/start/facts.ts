@@ -90,7 +90,7 @@ export interface Etcd {
   readonly name: string
   readonly prefix: string
   /** The voters that had metadata when they formed their quorum; null on a separate etcd. */
-  readonly holderIds: readonly number[] | null
+  readonly idsWithMetadata: readonly number[] | null
   /** `importedFrom` is the id of the directory or the move whose log the cluster began with. */
   readonly cluster: { readonly clusterId: string; readonly importedFrom?: string | undefined } | null
   readonly hasLog: boolean

@@ -8,7 +8,7 @@ import type { ListenerAddress } from '../../../network/listeners.ts'
 import type { QuorumVoters, VoterChanges } from '../../quorum.ts'
 import type { KnownVoters } from './known-voters.ts'
 import { idsIn, type VoterList, voterIn } from './list/list.ts'
-import type { Founding } from './rule.ts'
+import type { BootstrapRecord } from './rule.ts'
 
 /** What only a node with the role controller has. */
 export interface OwnPart {
@@ -42,8 +42,8 @@ export class VoterAccess {
     this.own = own
   }
 
-  get founding(): Founding {
-    return this.known.quorum!.founding
+  get bootstrap(): BootstrapRecord {
+    return this.known.quorum!.bootstrap
   }
 
   get list(): VoterList {

@@ -24,7 +24,12 @@ const description = {
   hasMetadata: bool(),
   nonce: optionalText(),
   /** At most one. */
-  foundings: array({ id: string(), nonces: array(string()), clusterId: optionalText(), holderIds: array(int32()) }),
+  bootstraps: array({
+    id: string(),
+    nonces: array(string()),
+    clusterId: optionalText(),
+    idsWithMetadata: array(int32()),
+  }),
   isServing: bool(),
   /** It is to restore the cluster from a bucket, and has to be the first controller for that. */
   beginsRestore: bool(),
@@ -36,7 +41,7 @@ const description = {
   list: string({ tag: 2 }),
   /** The two fields of `Intent`. */
   intentSource: string({ tag: 3 }),
-  founderIds: array(int32(), { tag: 4 }),
+  initialVoterIds: array(int32(), { tag: 4 }),
 }
 export type Description = Body<typeof description>
 
@@ -44,14 +49,14 @@ export type Description = Body<typeof description>
 export const DescribeVoter = privateCall(
   'DescribeVoter',
   FIRST,
-  { foundingId: string({ tag: 0 }), list: string({ tag: 1 }) },
+  { quorumId: string({ tag: 0 }), list: string({ tag: 1 }) },
   description,
 )
 
 const announcement = {
   nodeId: int32(),
   processId: string(),
-  foundingId: string(),
+  quorumId: string(),
   directoryId: optionalText(),
   /** Its controller listeners. */
   endpoints: array({ name: string(), host: string(), port: int32() }),
@@ -77,7 +82,7 @@ export const OpenTunnel = privateCall(
   'OpenTunnel',
   FIRST,
   /** `isPeer` chooses the socket for other members instead of that for clients. */
-  { toId: int32(), foundingId: string(), isPeer: bool() },
+  { toId: int32(), quorumId: string(), isPeer: bool() },
   { refusal: optionalText() },
 )
 
@@ -86,18 +91,18 @@ export const listIn = (text: string): VoterList | null => (text === '' ? null : 
 
 export function stateOf(found: Description): VoterState {
   const { nodeId, clusterId, hasMetadata, nonce, isServing, intentSource } = found
-  const [founding] = found.foundings
+  const [bootstrap] = found.bootstraps
   const voterIds = found.voters.map((voter) => voter.nodeId)
   const isDynamic = intentSource === 'format' || intentSource === 'addresses'
   return {
     nodeId,
     intent: isDynamic
-      ? { source: intentSource, founderIds: found.founderIds }
-      : { source: 'voters', founderIds: voterIds },
+      ? { source: intentSource, initialVoterIds: found.initialVoterIds }
+      : { source: 'voters', initialVoterIds: voterIds },
     clusterId,
     hasMetadata,
     nonce,
-    quorum: founding === undefined ? null : { founding, list: listIn(found.list) ?? staticList(voterIds) },
+    quorum: bootstrap === undefined ? null : { bootstrap, list: listIn(found.list) ?? staticList(voterIds) },
     isServing,
   }
 }

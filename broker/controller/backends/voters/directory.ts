@@ -16,12 +16,12 @@ import { StorageFault } from '../../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { findQuorumDirectory } from '../marker.ts'
 import { idsIn, listFromJson, listToJson, staticList } from './list/list.ts'
-import type { Founding, KnownQuorum } from './rule.ts'
+import type { BootstrapRecord, KnownQuorum } from './rule.ts'
 
 const FILE = 'voter.json'
 /**
  * Release 0.7 reads only version 1, and ignores its list. It knows no dynamic quorum, and takes every record with both
- * a quorum and a nonce for a founder's.
+ * a quorum and a nonce for that of an initial voter.
  */
 const VERSIONS = { static: 1, dynamic: 2 }
 
@@ -31,12 +31,14 @@ interface VoterRecord {
   readonly quorum: KnownQuorum | null
 }
 
+type StoredBootstrap = Omit<BootstrapRecord, 'idsWithMetadata'> & { readonly holderIds: number[] }
+
 /** The content of voter.json. */
 interface Stored extends Pick<VoterRecord, 'nonce'> {
   readonly version: number
   readonly nodeId: number
   readonly voterIds: readonly number[]
-  readonly founding: Founding | null
+  readonly founding: StoredBootstrap | null
   readonly list?: unknown
 }
 
@@ -76,9 +78,9 @@ export class VoterDirectory {
     return this.#record.quorum
   }
 
-  /** The quorum was founded with this directory, whose member has not talked to another yet. */
-  get isFounder(): boolean {
-    return isOfFounder(this.#record)
+  /** The quorum was bootstrapped with this directory, whose member has not talked to another yet. */
+  get isInitialVoter(): boolean {
+    return isOfInitialVoter(this.#record)
   }
 
   /** The test by which etcd itself chooses between a restart and a first start. */
@@ -98,9 +100,9 @@ export class VoterDirectory {
     this.#write({ nonce: randomUuid(this.#host.random), quorum: this.quorum })
   }
 
-  /** Precedes each start of a founding member. What an earlier attempt has written was never shown to another. */
-  prepareFounding(quorum: KnownQuorum): void {
-    if (this.nonce === null) throw new Error('assertion: a voter founds a quorum with a spent nonce')
+  /** Precedes each start as an initial voter. What an earlier attempt has written was never shown to another. */
+  prepareBootstrap(quorum: KnownQuorum): void {
+    if (this.nonce === null) throw new Error('assertion: a voter bootstraps a quorum with a spent nonce')
     this.save(quorum)
     this.#host.disk.removeDirectory(this.memberPath)
   }
@@ -135,13 +137,13 @@ export class VoterDirectory {
 
   #write(record: VoterRecord): void {
     const { nonce, quorum } = record
-    const isStatic = quorum === null || (!quorum.list.isDynamic && (nonce === null || isOfFounder(record)))
+    const isStatic = quorum === null || (!quorum.list.isDynamic && (nonce === null || isOfInitialVoter(record)))
     const stored: Stored = {
       version: isStatic ? VERSIONS.static : VERSIONS.dynamic,
       nodeId: this.#nodeId,
       voterIds: quorum === null ? [] : idsIn(quorum.list),
       nonce,
-      founding: quorum?.founding ?? null,
+      founding: quorum && toStored(quorum.bootstrap),
       list: quorum && listToJson(quorum.list),
     }
     replaceFile(this.#host.disk, this.path, FILE, `${JSON.stringify(stored)}\n`)
@@ -149,8 +151,17 @@ export class VoterDirectory {
   }
 }
 
-const isOfFounder = ({ nonce, quorum }: VoterRecord) =>
-  nonce !== null && quorum?.founding.nonces.includes(nonce) === true
+const toStored = ({ idsWithMetadata, ...rest }: BootstrapRecord): StoredBootstrap => ({
+  ...rest,
+  holderIds: idsWithMetadata,
+})
+const fromStored = ({ holderIds, ...rest }: StoredBootstrap): BootstrapRecord => ({
+  ...rest,
+  idsWithMetadata: holderIds,
+})
+
+const isOfInitialVoter = ({ nonce, quorum }: VoterRecord) =>
+  nonce !== null && quorum?.bootstrap.nonces.includes(nonce) === true
 
 /**
  * Only reads. null if there is no record. `voterIds` are those of controller.quorum.voters.
@@ -166,8 +177,8 @@ export function readRecord(disk: Disk, config: BrokerConfig, voterIds: readonly 
     const advice = 'if the other voters run, delete it, and this voter copies their state'
     throw new StorageFault(`${path}/${FILE}`, `is damaged, or of a later release: ${advice}`)
   }
-  const { nodeId, nonce, founding } = stored
-  if (founding === null) return nodeId === config.nodeId ? { nonce, quorum: null } : null
+  const { nodeId, nonce, founding: bootstrap } = stored
+  if (bootstrap === null) return nodeId === config.nodeId ? { nonce, quorum: null } : null
   if (nodeId !== config.nodeId) {
     throw new StorageFault(path, `belongs to voter ${nodeId}, but node.id is ${config.nodeId}`)
   }
@@ -175,11 +186,11 @@ export function readRecord(disk: Disk, config: BrokerConfig, voterIds: readonly 
   const isFixed = !list.isDynamic && voterIds.length > 0 && stored.version === VERSIONS.static
   if (isFixed && idsIn(list).join() !== voterIds.join())
     throw new StorageFault(path, otherVotersText(idsIn(list), voterIds))
-  return { nonce, quorum: { founding, list } }
+  return { nonce, quorum: { bootstrap: fromStored(bootstrap), list } }
 }
 
-export function otherVotersText(founded: readonly number[], given: readonly number[]): string {
-  const found = `belongs to a cluster with the voters ${founded.join(', ')}, but the settings name ${given.join(', ')}`
+export function otherVotersText(stored: readonly number[], given: readonly number[]): string {
+  const found = `belongs to a cluster with the voters ${stored.join(', ')}, but the settings name ${given.join(', ')}`
   const reason = 'The settings cannot change the voters, because two lists could each elect a controller'
   const advice = 'Restore controller.quorum.voters, and add or remove voters as docs/guides/change-voters.md says'
   return `${found}. ${reason}. ${advice}`
@@ -187,11 +198,11 @@ export function otherVotersText(founded: readonly number[], given: readonly numb
 
 function isStored(value: unknown): value is Stored {
   if (!isObject(value) || !Object.values(VERSIONS).some((version) => version === value.version)) return false
-  const { voterIds, nonce, founding } = value
-  return Array.isArray(voterIds) && isText(nonce) && (founding === null || isFounding(founding))
+  const { voterIds, nonce, founding: bootstrap } = value
+  return Array.isArray(voterIds) && isText(nonce) && (bootstrap === null || isStoredBootstrap(bootstrap))
 }
 
-function isFounding(value: unknown): value is Founding {
+function isStoredBootstrap(value: unknown): value is StoredBootstrap {
   if (!isObject(value)) return false
   const { id, clusterId, nonces, holderIds } = value
   return isText(clusterId) && typeof id === 'string' && [nonces, holderIds].every(Array.isArray)

@@ -29,9 +29,9 @@ export async function findVoters(node: NodeContext): Promise<VoterAccess> {
   if (saved !== null) known.hearOf(saved.list)
   // After a recovery the voters are another quorum, and only the settings say where that is.
   const choose = (poll: Poll) =>
-    responsesIn(poll).find(({ nodeId, foundings: [founding], beginsRestore }) => {
-      const isExpected = poll.namedIds.includes(nodeId) || founding?.id === saved?.foundingId
-      return founding !== undefined && !beginsRestore && isExpected
+    responsesIn(poll).find(({ nodeId, bootstraps: [bootstrap], beginsRestore }) => {
+      const isExpected = poll.namedIds.includes(nodeId) || bootstrap?.id === saved?.quorumId
+      return bootstrap !== undefined && !beginsRestore && isExpected
     })
   const poll = await known.poll((sofar) => choose(sofar) !== undefined)
   const chosen = choose(poll)
@@ -42,7 +42,7 @@ export async function findVoters(node: NodeContext): Promise<VoterAccess> {
   shutdownHooks.push(() => known.close())
   const quorum = stateOf(chosen).quorum!
   known.follow(quorum)
-  if (saved !== null) known.adopt(saved.foundingId, saved.list)
+  if (saved !== null) known.adopt(saved.quorumId, saved.list)
   return new VoterAccess(known, null)
 }
 
@@ -89,20 +89,20 @@ function keepPolling({ host, shutdownHooks }: NodeContext, known: KnownVoters): 
 
 /** A list without addresses tells nothing that the settings do not. */
 export function keepSaved(disk: Disk, directory: string, known: KnownVoters): void {
-  known.keepSaved(({ founding, list }) => {
+  known.keepSaved(({ bootstrap, list }) => {
     if (list.voters.every(({ endpoints }) => endpoints.length === 0)) return
-    const text = `${JSON.stringify({ foundingId: founding.id, ...listToJson(list) })}\n`
+    const text = `${JSON.stringify({ foundingId: bootstrap.id, ...listToJson(list) })}\n`
     if (readTextFile(disk, `${directory}/${FILE}`) !== text) replaceFile(disk, directory, FILE, text)
   })
 }
 
 /** A file that is damaged or cannot be read is only a hint that is missing, and the next save replaces it. */
-function readSaved(disk: Disk, directories: readonly string[]): { foundingId: string; list: VoterList } | null {
+function readSaved(disk: Disk, directories: readonly string[]): { quorumId: string; list: VoterList } | null {
   const saved = directories.flatMap((directory) => {
     try {
       const stored: unknown = tryJson(readTextFile(disk, `${directory}/${FILE}`) ?? '')
       const list = listFromJson(stored)
-      return list !== null && isObject(stored) ? { foundingId: String(stored.foundingId), list } : []
+      return list !== null && isObject(stored) ? { quorumId: String(stored.foundingId), list } : []
     } catch (error) {
       if (error instanceof DiskError) return []
       throw error

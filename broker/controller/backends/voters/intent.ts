@@ -52,8 +52,8 @@ async function readWrittenVoters({ host: { disk }, config }: Node): Promise<Quor
 
 /** `namedIds` are those of the nodes at all `addresses`, or none while any of these is silent. */
 export function intentOf({ staticVoters, formattedIds }: Beginning, namedIds: readonly number[]): Intent {
-  if (staticVoters.length > 0) return { source: 'voters', founderIds: staticVoters.map(({ nodeId }) => nodeId) }
+  if (staticVoters.length > 0) return { source: 'voters', initialVoterIds: staticVoters.map(({ nodeId }) => nodeId) }
   return formattedIds === null
-    ? { source: 'addresses', founderIds: namedIds }
-    : { source: 'format', founderIds: formattedIds }
+    ? { source: 'addresses', initialVoterIds: namedIds }
+    : { source: 'format', initialVoterIds: formattedIds }
 }

@@ -92,7 +92,7 @@ export class KnownVoters {
   /** From here on, the nodes of other quorums count as silent. An older list of the same quorum changes nothing. */
   follow(quorum: KnownQuorum): void {
     const before = this.#quorum
-    if (before?.founding.id === quorum.founding.id && before.list.epoch >= quorum.list.epoch) return
+    if (before?.bootstrap.id === quorum.bootstrap.id && before.list.epoch >= quorum.list.epoch) return
     this.#quorum = quorum
     for (const { nodeId, endpoints } of quorum.list.voters) {
       const earlier = before && voterIn(before.list, nodeId)
@@ -108,9 +108,9 @@ export class KnownVoters {
   }
 
   /** Takes the list if it is a newer one of the quorum that this node follows. */
-  adopt(foundingId: string, list: VoterList): void {
-    const founding = this.#quorum?.founding
-    if (founding?.id === foundingId) this.follow({ founding, list })
+  adopt(quorumId: string, list: VoterList): void {
+    const bootstrap = this.#quorum?.bootstrap
+    if (bootstrap?.id === quorumId) this.follow({ bootstrap, list })
   }
 
   /** Lets polls ask these voters too, while this node follows no quorum. */
@@ -180,8 +180,8 @@ export class KnownVoters {
     }
     const { quorum } = stateOf(found)
     if (quorum === null) return found
-    const { id } = quorum.founding
-    if ((this.#quorum?.founding.id ?? id) !== id) return new NetworkError('refused', OTHER_QUORUM)
+    const { id } = quorum.bootstrap
+    if ((this.#quorum?.bootstrap.id ?? id) !== id) return new NetworkError('refused', OTHER_QUORUM)
     for (const { nodeId, host, port } of found.voters) if (port > 0) this.#told.set(nodeId, { host, port })
     this.adopt(id, quorum.list)
     return found
@@ -233,7 +233,7 @@ export class KnownVoters {
 
   /** To that voter's member. Rejects with NetworkError. */
   openTunnel(nodeId: number, isPeer: boolean): Promise<Connection> {
-    return this.clientOf(nodeId).openTunnel(nodeId, this.#quorum!.founding.id, isPeer)
+    return this.clientOf(nodeId).openTunnel(nodeId, this.#quorum!.bootstrap.id, isPeer)
   }
 
   /** Later calls connect again. Open tunnels stay. */

@@ -39,8 +39,8 @@ export interface PlaceOptions {
 
 /** How the member is started. */
 type Launch =
-  | { readonly as: 'member' | 'founder' }
-  | { readonly as: 'successor'; readonly sponsorId: number; readonly memberIds: readonly number[] }
+  | { readonly as: 'member' | 'initial voter' }
+  | { readonly as: 'successor'; readonly admittingVoterId: number; readonly memberIds: readonly number[] }
 
 export class Place {
   intent: Intent
@@ -130,7 +130,7 @@ export class Place {
   /** A member's id is used for only one stay in the list, so that a late call for it cannot hit a later stay. */
   #observe(): null {
     const { host, config, directory, known, member } = this.#options
-    if (directory.nonce === null || directory.isFounder) {
+    if (directory.nonce === null || directory.isInitialVoter) {
       directory.giveUpMember()
       member.onReplaced()
     }
@@ -148,7 +148,7 @@ export class Place {
     const { host, directory, known, member } = this.#options
     directory.renewIfLost()
     if (directory.quorum === null) known.forget()
-    if (directory.isFounder) return { as: 'founder' }
+    if (directory.isInitialVoter) return { as: 'initial voter' }
     if (directory.nonce === null && !member.isUnusable) return { as: 'member' }
     const poll = await known.poll((soFar) => ['replace', 'observe'].includes(this.#decide(soFar).action))
     if (poll.isComplete) this.intent = intentOf(this.#options.beginning, poll.silent.length === 0 ? poll.namedIds : [])
@@ -161,14 +161,14 @@ export class Place {
     if (step.action === 'wait' && step.reason === 'only itself') known.disconnect()
     if (step.action === 'wait') this.#wait.failed(waitText(known, poll, step, this.intent))
     else if (step.action === 'refuse') this.refusal = refusalText(step, stateOf(this.#options.describe()))
-    else if (step.action === 'found') {
+    else if (step.action === 'bootstrap') {
       known.follow({
-        founding: { ...step.founding, id: randomUuid(host.random) },
-        list: this.#firstList(step.founderIds),
+        bootstrap: { ...step.bootstrap, id: randomUuid(host.random) },
+        list: this.#firstList(step.initialVoterIds),
       })
     } else known.follow(step.quorum)
     if (step.action === 'observe') directory.save(known.quorum!)
-    return step.action === 'found' || step.action === 'follow' ? { as: 'founder' } : null
+    return step.action === 'bootstrap' || step.action === 'follow' ? { as: 'initial voter' } : null
   }
 
   #decide(poll: Poll): Step {
@@ -179,35 +179,35 @@ export class Place {
     return nextStep({ ...own, nonce: own.nonce ?? processId }, responses, areAllHeard, beginning.mayBeAlone)
   }
 
-  /** The addresses are those at which this node has reached the founders. Each stores what it advertises later. */
-  #firstList(founderIds: readonly number[]): VoterList {
+  /** The list has the addresses at which this node has reached the voters. Each later stores its advertised ones. */
+  #firstList(initialVoterIds: readonly number[]): VoterList {
     const { config, known, endpoints } = this.#options
-    if (this.intent.source === 'voters') return staticList(founderIds)
-    const voters = founderIds.map((nodeId) => {
+    if (this.intent.source === 'voters') return staticList(initialVoterIds)
+    const voters = initialVoterIds.map((nodeId) => {
       const { host, port } = known.entryOf(nodeId)
       const isUnnamed = nodeId === config.nodeId && port === 0
       return newVoter(nodeId, isUnnamed ? endpoints : [{ name: known.listenerName, host, port }])
     })
-    return { ...staticList(founderIds), epoch: 1, isDynamic: true, voters }
+    return { ...staticList(initialVoterIds), epoch: 1, isDynamic: true, voters }
   }
 
-  async #replace({ quorum, sponsorIds }: Step & { readonly action: 'replace' }, poll: Poll): Promise<Launch> {
+  async #replace({ quorum, admittingVoterIds }: Step & { readonly action: 'replace' }, poll: Poll): Promise<Launch> {
     const { host, config, known, member, reconciler, announcement } = this.#options
     known.follow(quorum)
     await member.chooseProgram()
     // Only voters of this release can take a new address.
     const newerIds = responsesIn(poll).flatMap(({ nodeId, processId }) => (processId === '' ? [] : nodeId))
-    const preferredIds = sponsorIds.filter((id) => newerIds.includes(id))
-    const ids = preferredIds.length > 0 ? preferredIds : sponsorIds
-    const sponsorId = ids[host.random.below(ids.length)]!
-    if (preferredIds.length > 0) await known.clientOf(sponsorId).announce(announcement())
-    else await known.clientOf(sponsorId).verify(config.nodeId, this.nonce!)
-    const memberIds = await reconciler.addOwnMember(sponsorId)
+    const preferredIds = admittingVoterIds.filter((id) => newerIds.includes(id))
+    const ids = preferredIds.length > 0 ? preferredIds : admittingVoterIds
+    const admittingVoterId = ids[host.random.below(ids.length)]!
+    if (preferredIds.length > 0) await known.clientOf(admittingVoterId).announce(announcement())
+    else await known.clientOf(admittingVoterId).verify(config.nodeId, this.nonce!)
+    const memberIds = await reconciler.addOwnMember(admittingVoterId)
     if (this.#listed?.state === 'joining') host.logger.info('this node is being added, and copies the metadata')
     else host.logger.warn('this voter has lost its state, and copies it from the other voters')
     // The poll takes the new address to all voters, whose members have to reach the new one.
     void known.poll()
-    return { as: 'successor', sponsorId, memberIds }
+    return { as: 'successor', admittingVoterId, memberIds }
   }
 
   async #run(launch: Launch): Promise<void> {
@@ -216,23 +216,28 @@ export class Place {
     if (this.#task.isStopped) return
     const quorum = (): KnownQuorum => known.quorum!
     if (this.#listed === undefined) return directory.save(quorum())
-    if (launch.as === 'founder') directory.prepareFounding(quorum())
+    if (launch.as === 'initial voter') directory.prepareBootstrap(quorum())
     if (launch.as === 'successor') {
       directory.setMemberAside()
       directory.spendNonce(quorum())
       member.onReplaced()
     }
     this.#wait.succeeded()
-    const { founding, list } = quorum()
+    const { bootstrap, list } = quorum()
     await member.run({
-      memberIds: launch.as === 'successor' ? launch.memberIds : launch.as === 'founder' ? list.founderIds : idsIn(list),
-      foundingId: founding.id,
-      isFounder: launch.as === 'founder',
+      memberIds:
+        launch.as === 'successor'
+          ? launch.memberIds
+          : launch.as === 'initial voter'
+            ? list.initialVoterIds
+            : idsIn(list),
+      quorumId: bootstrap.id,
+      isInitialVoter: launch.as === 'initial voter',
       // A new member asks any other for its id, and one that lags would tell it the id of its predecessor.
-      earlyIds: launch.as === 'successor' ? [launch.sponsorId] : [],
+      earlyIds: launch.as === 'successor' ? [launch.admittingVoterId] : [],
       onOpened: () => {
         directory.syncMemberFolders()
-        if (launch.as === 'founder') directory.spendNonce(quorum())
+        if (launch.as === 'initial voter') directory.spendNonce(quorum())
         host.timers.after(0, () => reconciler.wake())
       },
       isLeaving: () => (this.#listed?.state ?? 'leaving') === 'leaving',

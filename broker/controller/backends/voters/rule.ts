@@ -2,31 +2,31 @@
 //
 // A voter must never vote under an identity whose log it has lost, because it would break the promises in that log. So
 // each empty directory draws a random nonce, and spends it before its member first talks to another. A quorum is
-// founded for exactly one nonce of each voter. Any other directory needs a new identity, which only a majority of the
-// voters can grant.
+// bootstrapped for exactly one nonce of each voter. Any other directory needs a new identity, which only a majority of
+// the voters can grant.
 //
-//   a quorum was founded with this nonce              take the founder's place
+//   a quorum was bootstrapped with this nonce         start as an initial voter
 //   a quorum serves, and its list lacks this node     observe: follow the metadata, and run no member
 //   a majority of the listed voters serves            get a new member, and copy the state
-//   all named nodes respond, and none has a quorum    the first of those that intend a quorum founds one
+//   all named nodes respond, and none has a quorum    the first of those that intend a quorum bootstraps one
 //   otherwise                                         wait
 
 import { idsIn, type VoterList, voterIn } from './list/list.ts'
 
-/** What the first voter has decided. Every member of the quorum keeps it. */
-export interface Founding {
+/** What the first voter has decided about a new quorum. Every member of the quorum keeps it. */
+export interface BootstrapRecord {
   /** Random. Voters of different quorums refuse each other. */
   readonly id: string
   readonly nonces: string[]
   /** null: no voter has asked for an id, so the cluster gets a random one. */
   readonly clusterId: string | null
   /** The controllers whose directories had metadata. If there are any, the quorum must not begin an empty cluster. */
-  readonly holderIds: number[]
+  readonly idsWithMetadata: number[]
 }
 
 /** A quorum as one node knows it. The list may be out of date. */
 export interface KnownQuorum {
-  readonly founding: Founding
+  readonly bootstrap: BootstrapRecord
   readonly list: VoterList
 }
 
@@ -39,7 +39,7 @@ export interface Intent {
    */
   readonly source: 'voters' | 'format' | 'addresses'
   /** In ascending order. A node that is not among them never begins a cluster. */
-  readonly founderIds: readonly number[]
+  readonly initialVoterIds: readonly number[]
 }
 
 export interface VoterState {
@@ -57,9 +57,13 @@ export interface VoterState {
 }
 
 export type Step =
-  | { readonly action: 'found'; readonly founding: Omit<Founding, 'id'>; readonly founderIds: readonly number[] }
+  | {
+      readonly action: 'bootstrap'
+      readonly bootstrap: Omit<BootstrapRecord, 'id'>
+      readonly initialVoterIds: readonly number[]
+    }
   | { readonly action: 'follow' | 'observe'; readonly quorum: KnownQuorum }
-  | { readonly action: 'replace'; readonly quorum: KnownQuorum; readonly sponsorIds: readonly number[] }
+  | { readonly action: 'replace'; readonly quorum: KnownQuorum; readonly admittingVoterIds: readonly number[] }
   | { readonly action: 'wait'; readonly forIds: readonly number[]; readonly reason: WaitReason }
   /** That voter's quorum is static and has other voters, or it serves another cluster. */
   | { readonly action: 'refuse'; readonly other: VoterState; readonly reason: 'other list' | 'other cluster' }
@@ -71,9 +75,9 @@ export type WaitReason =
   | 'only itself'
   | 'other list'
   | 'other cluster'
-  | 'not founded'
-  | 'no founder'
-  | 'few founders'
+  | 'not bootstrapped'
+  | 'no initial voter'
+  | 'few initial voters'
 
 type Own = VoterState & { readonly nonce: string }
 
@@ -92,32 +96,32 @@ export function nextStep(own: Own, responses: readonly VoterState[], areAllHeard
     return stepToBegin(own, responses, areAllHeard)
   }
 
-  const { source, founderIds } = own.intent
-  const isOtherList = ({ list }: KnownQuorum) => !list.isDynamic && idsIn(list).join() !== founderIds.join()
+  const { source, initialVoterIds } = own.intent
+  const isOtherList = ({ list }: KnownQuorum) => !list.isDynamic && idsIn(list).join() !== initialVoterIds.join()
   const other = responses.find(({ quorum }) => source === 'voters' && quorum !== null && isOtherList(quorum))
   if (other !== undefined) return { action: 'refuse', other, reason: 'other list' }
 
-  const expecting = quorums.find(({ founding }) => founding.nonces.includes(own.nonce))
+  const expecting = quorums.find(({ bootstrap }) => bootstrap.nonces.includes(own.nonce))
   if (expecting !== undefined) return { action: 'follow', quorum: expecting }
 
   const newestFirst = [...quorums, own.quorum ?? []].flat().sort((left, right) => right.list.epoch - left.list.epoch)
-  const distinct = Array.from(Map.groupBy(newestFirst, ({ founding }) => founding.id).values(), (same) => same[0]!)
+  const distinct = Array.from(Map.groupBy(newestFirst, ({ bootstrap }) => bootstrap.id).values(), (same) => same[0]!)
   const steps = distinct.map((quorum) => stepToJoin(own, responses, quorum))
   return steps.find(({ action }) => action !== 'wait') ?? steps[0]!
 }
 
 function stepToJoin(own: Own, responses: readonly VoterState[], quorum: KnownQuorum): Step {
-  const { founding, list } = quorum
+  const { bootstrap, list } = quorum
   const votingIds = list.voters.flatMap(({ nodeId, state }) => (state === 'joining' ? [] : nodeId))
   const serving = responses.filter(
-    (one) => one.isServing && one.quorum?.founding.id === founding.id && votingIds.includes(one.nodeId),
+    (one) => one.isServing && one.quorum?.bootstrap.id === bootstrap.id && votingIds.includes(one.nodeId),
   )
   const other = serving.find(({ clusterId }) => clusterId !== null && clusterId !== (own.clusterId ?? clusterId))
   if (other !== undefined) return { action: 'refuse', other, reason: 'other cluster' }
   const state = voterIn(list, own.nodeId)?.state
   if (state === undefined && serving.length > 0) return { action: 'observe', quorum }
   const hasMajority = 2 * serving.length > votingIds.length
-  if (hasMajority && state !== 'leaving') return { action: 'replace', quorum, sponsorIds: idsOf(serving) }
+  if (hasMajority && state !== 'leaving') return { action: 'replace', quorum, admittingVoterIds: idsOf(serving) }
   return wait(
     state === 'leaving' ? 'being removed' : 'no majority',
     votingIds.filter((id) => id !== own.nodeId),
@@ -125,19 +129,22 @@ function stepToJoin(own: Own, responses: readonly VoterState[], quorum: KnownQuo
 }
 
 function stepToBegin(own: Own, responses: readonly VoterState[], areAllHeard: boolean): Step {
-  const { source, founderIds } = own.intent
-  const silentIds = founderIds.filter((id) => !idsOf([own, ...responses]).includes(id))
+  const { source, initialVoterIds } = own.intent
+  const silentIds = initialVoterIds.filter((id) => !idsOf([own, ...responses]).includes(id))
   // A script may format a replaced disk with --standalone again, and any of the named nodes may have the cluster.
-  const needsAll = source === 'addresses' || founderIds.length < 2
+  const needsAll = source === 'addresses' || initialVoterIds.length < 2
   if (silentIds.length > 0 || (needsAll && !areAllHeard)) return wait('no response', silentIds)
-  if (!intendsQuorum(own)) return wait('no founder', idsOf(responses))
+  if (!intendsQuorum(own)) return wait('no initial voter', idsOf(responses))
 
-  const isAlike = ({ intent }: VoterState) => intent.source === source && intent.founderIds.join() === founderIds.join()
-  const isNamed = ({ nodeId }: VoterState) => founderIds.includes(nodeId)
+  const isAlike = ({ intent }: VoterState) =>
+    intent.source === source && intent.initialVoterIds.join() === initialVoterIds.join()
+  const isNamed = ({ nodeId }: VoterState) => initialVoterIds.includes(nodeId)
   const byAddresses = ({ intent }: VoterState) => intent.source === 'addresses'
-  // A node that has only addresses leaves the decision to one that knows the founders' ids.
-  const ahead = responses.filter((one) => (byAddresses(one) ? one.intent.founderIds.length === 0 : intendsQuorum(one)))
-  if (byAddresses(own) && ahead.length > 0) return wait('not founded', idsOf(ahead))
+  // A node that has only addresses leaves the decision to one that knows the initial voters' ids.
+  const ahead = responses.filter((one) =>
+    byAddresses(one) ? one.intent.initialVoterIds.length === 0 : intendsQuorum(one),
+  )
+  if (byAddresses(own) && ahead.length > 0) return wait('not bootstrapped', idsOf(ahead))
   const disagrees = (one: VoterState) =>
     byAddresses(own) ? intendsQuorum(one) : !byAddresses(one) && (isNamed(one) || intendsQuorum(one))
   const disagreeing = responses.filter((one) => !isAlike(one) && disagrees(one))
@@ -148,16 +155,16 @@ function stepToBegin(own: Own, responses: readonly VoterState[], areAllHeard: bo
   const foreign = responses.filter((one) => (one.clusterId ?? clusterId) !== clusterId)
   if (foreign.length > 0) return wait('other cluster', idsOf(foreign))
 
-  const founders = all.filter((one) => isNamed(one) && (intendsQuorum(one) || !byAddresses(own)))
-  const firstId = Math.min(...idsOf(founders.filter(isAlike)))
-  if (own.nodeId !== firstId) return wait('not founded', [firstId])
-  const holderIds = idsOf(all.filter(({ hasMetadata }) => hasMetadata))
+  const initialVoters = all.filter((one) => isNamed(one) && (intendsQuorum(one) || !byAddresses(own)))
+  const firstId = Math.min(...idsOf(initialVoters.filter(isAlike)))
+  if (own.nodeId !== firstId) return wait('not bootstrapped', [firstId])
+  const idsWithMetadata = idsOf(all.filter(({ hasMetadata }) => hasMetadata))
   // The nodes that stay out may be named by another minority too, which would begin a second cluster.
-  if (byAddresses(own) && holderIds.length === 0 && 2 * founders.length <= founderIds.length) {
-    return wait('few founders', idsOf(responses.filter((one) => !founders.includes(one))))
+  if (byAddresses(own) && idsWithMetadata.length === 0 && 2 * initialVoters.length <= initialVoterIds.length) {
+    return wait('few initial voters', idsOf(responses.filter((one) => !initialVoters.includes(one))))
   }
-  const founding = { nonces: founders.flatMap(({ nonce }) => nonce ?? []), clusterId, holderIds }
-  return { action: 'found', founding, founderIds: idsOf(founders).sort((left, right) => left - right) }
+  const bootstrap = { nonces: initialVoters.flatMap(({ nonce }) => nonce ?? []), clusterId, idsWithMetadata }
+  return { action: 'bootstrap', bootstrap, initialVoterIds: idsOf(initialVoters).sort((left, right) => left - right) }
 }
 
-const intendsQuorum = ({ nodeId, intent }: VoterState): boolean => intent.founderIds.includes(nodeId)
+const intendsQuorum = ({ nodeId, intent }: VoterState): boolean => intent.initialVoterIds.includes(nodeId)

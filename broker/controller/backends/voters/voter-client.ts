@@ -51,7 +51,7 @@ export class VoterClient {
     // Any other controller would log the unknown call as an error, at each attempt.
     await client.connect(TIMEOUT_MS).catch(this.#fail)
     if (!client.serves('MilenaCall')) throw noVoter()
-    const request = requestOf(DescribeVoter, { foundingId: quorum?.founding.id ?? '', list: listText(quorum?.list) })
+    const request = requestOf(DescribeVoter, { quorumId: quorum?.bootstrap.id ?? '', list: listText(quorum?.list) })
     const sent = client.send('MilenaCall', request, { timeoutMs: TIMEOUT_MS })
     const found = bodyOf(DescribeVoter, await sent.catch(this.#fail))
     if (found.list !== '' && listIn(found.list) === null) {
@@ -74,8 +74,8 @@ export class VoterClient {
     throwIfRefused(bodyOf(VerifyVoter, await sent.catch(this.#fail)))
   }
 
-  openTunnel(toId: number, foundingId: string, isPeer: boolean): Promise<Connection> {
-    const request = requestOf(OpenTunnel, { toId, foundingId, isPeer })
+  openTunnel(toId: number, quorumId: string, isPeer: boolean): Promise<Connection> {
+    const request = requestOf(OpenTunnel, { toId, quorumId, isPeer })
     const check = (response: MilenaCallResponse) => throwIfRefused(bodyOf(OpenTunnel, response))
     return this.#client
       .upgrade('MilenaCall', request, check, { timeoutMs: TIMEOUT_MS, lane: 'tunnels' })

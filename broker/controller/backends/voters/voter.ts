@@ -28,7 +28,7 @@ import { Tunnels } from './tunnels.ts'
 /** An observer looks for an etcd that fits the quorum this often, because that starts a process. */
 const PROGRAM_CHECK_MS = 10_000
 
-export interface Holdings extends Pick<Description, 'clusterId' | 'hasMetadata'> {
+export interface StoredState extends Pick<Description, 'clusterId' | 'hasMetadata'> {
   /** That of the directory for the metadata; null until it is formatted. */
   readonly directoryId: string | null
 }
@@ -44,7 +44,7 @@ export interface VoterOptions {
   readonly directory: VoterDirectory
   readonly sockets: SocketDirectory
   /** What the node's directories hold now. */
-  readonly holdings: () => Holdings
+  readonly storedState: () => StoredState
 }
 
 export class Voter {
@@ -89,7 +89,7 @@ export class Voter {
     this.#member = member
     this.#access = new VoterAccess(known, {
       nodeId,
-      directoryId: () => options.holdings().directoryId,
+      directoryId: () => options.storedState().directoryId,
       address: () => endpoints[0]!,
       connect: () => member.connect(false),
       changes: () => this.#requests,
@@ -121,7 +121,7 @@ export class Voter {
     const { directory } = this.#options
     if (directory.quorum !== null) this.known.follow(directory.quorum)
     this.known.keepSaved((quorum) => {
-      if (quorum.founding.id === directory.quorum?.founding.id) directory.save(quorum)
+      if (quorum.bootstrap.id === directory.quorum?.bootstrap.id) directory.save(quorum)
     })
     this.known.onChange(() => this.#reconciler.wake())
     this.place.start()
@@ -148,27 +148,27 @@ export class Voter {
   }
 
   /** Serves DescribeVoter. */
-  describe(told?: { readonly foundingId: string; readonly list: string }): Description {
-    const { config, beginning, directory, holdings } = this.#options
+  describe(told?: { readonly quorumId: string; readonly list: string }): Description {
+    const { config, beginning, directory, storedState } = this.#options
     const toldList = listIn(told?.list ?? '')
-    if (told !== undefined && toldList !== null) this.known.adopt(told.foundingId, toldList)
-    const { clusterId, hasMetadata } = holdings()
+    if (told !== undefined && toldList !== null) this.known.adopt(told.quorumId, toldList)
+    const { clusterId, hasMetadata } = storedState()
     const quorum = directory.quorum && this.known.quorum
-    const { source, founderIds } = this.place.intent
+    const { source, initialVoterIds } = this.place.intent
     return {
       nodeId: config.nodeId,
       voters: quorum === null ? [...beginning.staticVoters] : this.#access.voters,
       clusterId,
       hasMetadata,
       nonce: this.place.nonce,
-      foundings: quorum === null ? [] : [quorum.founding],
+      bootstraps: quorum === null ? [] : [quorum.bootstrap],
       isServing: this.#member.isServing,
       beginsRestore: this.beginsRestore,
       etcdVersion: this.#member.etcdVersion,
       processId: this.#processId,
       list: listText(quorum?.list),
       intentSource: source,
-      founderIds: [...founderIds],
+      initialVoterIds: [...initialVoterIds],
     }
   }
 
@@ -191,22 +191,22 @@ export class Voter {
   }
 
   /** Serves OpenTunnel. Rejects with NetworkError, whose message is the refusal. */
-  async connect(toId: number, foundingId: string, isPeer: boolean): Promise<Connection> {
+  async connect(toId: number, quorumId: string, isPeer: boolean): Promise<Connection> {
     const { config, directory } = this.#options
     const refuse = (reason: string) => new NetworkError('refused', reason)
     if (toId !== config.nodeId) throw refuse(`voter ${config.nodeId} responds at its address`)
-    if ((directory.quorum?.founding.id ?? foundingId) !== foundingId) throw refuse(OTHER_QUORUM)
+    if ((directory.quorum?.bootstrap.id ?? quorumId) !== quorumId) throw refuse(OTHER_QUORUM)
     if (this.tunnels.isFull) throw refuse('it has too many connections to its etcd process')
     return this.#member.connect(isPeer)
   }
 
   #announcement(): Announcement {
-    const { config, endpoints, holdings } = this.#options
+    const { config, endpoints, storedState } = this.#options
     return {
       nodeId: config.nodeId,
       processId: this.#processId,
-      foundingId: this.known.quorum!.founding.id,
-      directoryId: holdings().directoryId,
+      quorumId: this.known.quorum!.bootstrap.id,
+      directoryId: storedState().directoryId,
       endpoints: [...endpoints],
       wantsToJoin: false,
       hindrance: null,

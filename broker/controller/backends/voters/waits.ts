@@ -23,14 +23,14 @@ const WAITS: Readonly<Record<WaitReason, { readonly text: string; readonly of: (
       "name each controller there by its own listener's address",
     of: () => 'it responds',
   },
-  'not founded': { text: 'the first voter has to reach all others', of: () => 'its log says what it waits for' },
-  'no founder': {
+  'not bootstrapped': { text: 'the first voter has to reach all others', of: () => 'its log says what it waits for' },
+  'no initial voter': {
     text:
       `this node only joins a cluster, because it was formatted for that or is not among its ${SERVERS}; ` +
       'docs/guides/change-voters.md says which nodes begin one',
     of: () => 'it has no cluster yet',
   },
-  'few founders': {
+  'few initial voters': {
     text:
       `a new cluster needs a majority of its ${SERVERS} as first voters: ` +
       'name the same nodes in every file, or format exactly one node with --standalone',
@@ -56,11 +56,11 @@ const WAITS: Readonly<Record<WaitReason, { readonly text: string; readonly of: (
   },
 }
 
-function intentText({ source, founderIds }: Intent): string {
-  if (source !== 'format') return `it names ${founderIds.join(', ')}`
-  if (founderIds.length > 1)
-    return `its --initial-controllers, or the voters in Kafka's log, are ${founderIds.join(', ')}`
-  return `it was formatted with ${founderIds.length === 0 ? '--no-initial-controllers' : '--standalone'}`
+function intentText({ source, initialVoterIds }: Intent): string {
+  if (source !== 'format') return `it names ${initialVoterIds.join(', ')}`
+  if (initialVoterIds.length > 1)
+    return `its --initial-controllers, or the voters in Kafka's log, are ${initialVoterIds.join(', ')}`
+  return `it was formatted with ${initialVoterIds.length === 0 ? '--no-initial-controllers' : '--standalone'}`
 }
 
 export function waitText(known: KnownVoters, poll: Poll, { reason, forIds }: Wait, own: Intent): string {
@@ -75,15 +75,16 @@ export function waitText(known: KnownVoters, poll: Poll, { reason, forIds }: Wai
   return [...details, ...unheard, isSingle ? TO_GROW : silenceText(own)].join('; ')
 }
 
-function silenceText({ source, founderIds }: Intent): string {
-  if (source !== 'format' || founderIds.length > 1) return WAITS['no response'].text
-  if (founderIds.length === 0) return 'this node was formatted with --no-initial-controllers, and only joins a cluster'
+function silenceText({ source, initialVoterIds }: Intent): string {
+  if (source !== 'format' || initialVoterIds.length > 1) return WAITS['no response'].text
+  if (initialVoterIds.length === 0)
+    return 'this node was formatted with --no-initial-controllers, and only joins a cluster'
   return `a single first voter, as after --standalone, waits for all ${SERVERS}, because one may have the cluster`
 }
 
 export function refusalText({ other, reason }: Step & { readonly action: 'refuse' }, own: VoterState): string {
   if (reason === 'other list') {
-    return `voter ${other.nodeId} ${otherVotersText(idsIn(other.quorum!.list), own.intent.founderIds)}`
+    return `voter ${other.nodeId} ${otherVotersText(idsIn(other.quorum!.list), own.intent.initialVoterIds)}`
   }
   const found = `this node's directories or its CLUSTER_ID are of cluster ${own.clusterId}`
   return `${found}, but the voters have ${other.clusterId}: check its disks, and the voters' addresses in its settings`

@@ -22,10 +22,10 @@ function setUp() {
     for (let offset = 0; offset < 130; offset++) set(`log/${offset}/1/0`, `batch ${offset}`)
     for (let part = 0; part < (name === 'old' ? 4 : 1); part++) set(`snapshot-parts/a/${part}`, 'x'.repeat(PART_SIZE))
   }
-  const stores = (used = client, foundingId = 'first') =>
+  const stores = (used = client, quorumId = 'first') =>
     [
       { client: used, name: 'old' },
-      { client: used, name: 'default', foundingId },
+      { client: used, name: 'default', quorumId },
     ] as const
   const move = (used = client) =>
     simulation.complete(moveToVoters(...stores(used), () => instanceIdsIn(stores(used)[0])))

@@ -1,5 +1,5 @@
 // The record with the list of voters, in their etcd. It lies outside every cluster's prefix, because a node needs it
-// before any metadata. It is absent until the first change, and every voter knows the list with which it was founded.
+// before any metadata. It is absent until the first change, and every voter knows the initial list.
 
 import { tryJson } from '../../../../../protocol/json.ts'
 import { ABSENT, type EtcdClient } from '../../etcd/client.ts'
@@ -25,12 +25,12 @@ export class ListStore {
 
   /** A read through the quorum. */
   async read(): Promise<{ list: VoterList; revision: string }> {
-    const { founding, list: first } = this.#known.quorum!
+    const { bootstrap, list: first } = this.#known.quorum!
     const entry = (await this.#client.txn([], [{ get: KEY }])).found.get(KEY)
     if (entry === undefined) return { list: first, revision: ABSENT }
     const list = listFromJson(tryJson(entry.value.toString()))
     if (list === null) throw damaged(KEY, 'is damaged, or of a later release')
-    this.#known.adopt(founding.id, list)
+    this.#known.adopt(bootstrap.id, list)
     return { list, revision: entry.modRevision }
   }
 
@@ -40,11 +40,11 @@ export class ListStore {
       const { list, revision } = await this.read()
       const edited = await edit(list)
       if (edited === list || isRefusal(edited)) return edited
-      const { founding, list: newest } = this.#known.quorum!
+      const { bootstrap, list: newest } = this.#known.quorum!
       const next = { ...edited, epoch: Math.max(list.epoch, newest.epoch) + 1 }
       const put = { put: KEY, value: JSON.stringify(listToJson(next)) }
       if (!(await this.#client.txn([{ key: KEY, modRevision: revision }], [put])).succeeded) continue
-      this.#known.adopt(founding.id, next)
+      this.#known.adopt(bootstrap.id, next)
       // The poll takes the list to the other voters at once.
       void this.#known.poll()
       return next

@@ -33,7 +33,7 @@ export interface VoterList {
   /** The nodes that an operator has removed, which must not add themselves again. The latest is last. */
   readonly removedIds: readonly number[]
   /** The first voters. One of them may start its member only after the list has changed, and needs these for that. */
-  readonly founderIds: readonly number[]
+  readonly initialVoterIds: readonly number[]
 }
 
 export function newVoter(nodeId: number, endpoints: readonly ListenerAddress[] = []): ListedVoter {
@@ -43,7 +43,7 @@ export function newVoter(nodeId: number, endpoints: readonly ListenerAddress[] =
 /** The list of a quorum from controller.quorum.voters that has not stored one, as those of release 0.7 have not. */
 export function staticList(voterIds: readonly number[]): VoterList {
   const voters = voterIds.map((nodeId) => newVoter(nodeId))
-  return { epoch: 0, isDynamic: false, voters, removedIds: [], founderIds: voterIds }
+  return { epoch: 0, isDynamic: false, voters, removedIds: [], initialVoterIds: voterIds }
 }
 
 export const idsIn = ({ voters }: VoterList): number[] => voters.map(({ nodeId }) => nodeId)
@@ -63,22 +63,25 @@ export function withoutVoter(list: VoterList, nodeId: number): VoterList {
 }
 
 /** The form in which etcd, the nodes' files and the calls between nodes have the list. */
-export const listToJson = (list: VoterList): object => ({ version: VERSION, ...list, crc: checksumOf(list) })
+export function listToJson(list: VoterList): object {
+  const { initialVoterIds, ...rest } = list
+  return { version: VERSION, ...rest, founderIds: initialVoterIds, crc: checksumOf(list) }
+}
 
 /** null if the value is damaged, or of a later release. */
 export function listFromJson(value: unknown): VoterList | null {
   if (!isObject(value) || value.version !== VERSION) return null
-  const { epoch, isDynamic, voters, removedIds, founderIds } = value
+  const { epoch, isDynamic, voters, removedIds, founderIds: initialVoterIds } = value
   if (!isId(epoch) || typeof isDynamic !== 'boolean') return null
   if (!isListOf(voters, isVoter) || voters.length === 0) return null
-  if (!isListOf(removedIds, isId) || !isListOf(founderIds, isId)) return null
-  const list = { epoch, isDynamic, voters, removedIds, founderIds }
+  if (!isListOf(removedIds, isId) || !isListOf(initialVoterIds, isId)) return null
+  const list = { epoch, isDynamic, voters, removedIds, initialVoterIds }
   return value.crc === checksumOf(list) ? list : null
 }
 
 /** etcd has no checksums, and one wrong bit in one copy would otherwise spread to all nodes, or remove a voter. */
-function checksumOf({ epoch, isDynamic, voters, removedIds, founderIds }: VoterList): number {
-  return crc32c(Buffer.from(JSON.stringify([epoch, isDynamic, voters, removedIds, founderIds])))
+function checksumOf({ epoch, isDynamic, voters, removedIds, initialVoterIds }: VoterList): number {
+  return crc32c(Buffer.from(JSON.stringify([epoch, isDynamic, voters, removedIds, initialVoterIds])))
 }
 
 const isId = (value: unknown): value is number => Number.isSafeInteger(value)

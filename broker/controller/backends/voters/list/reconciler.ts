@@ -66,11 +66,11 @@ export class Reconciler {
    * Adds a learner for this voter at that voter's member, in place of any former member. Resolves to the node ids of
    * all members. Rejects with EtcdError.
    */
-  async addOwnMember(sponsorId: number): Promise<number[]> {
+  async addOwnMember(admittingVoterId: number): Promise<number[]> {
     const { nodeId, endpointOf } = this.#options
     // This voter's former member and another voter's learner may have to go first.
     for (let count = 0; count < 3; count++) {
-      const { change, view } = await this.#take(endpointOf(sponsorId), (one) => nextToJoin(one, nodeId, null))
+      const { change, view } = await this.#take(endpointOf(admittingVoterId), (one) => nextToJoin(one, nodeId, null))
       if (change?.action === 'add learner') return [...view.members.map((member) => member.nodeId), nodeId]
     }
     throw new EtcdError('unavailable', 'other voters are joining at the same time')
@@ -101,12 +101,12 @@ export class Reconciler {
     const { otherIds } = known
     if (!status?.isLearner || otherIds.length === 0) return null
     // A learner serves no calls for members. The turn moves on only if the voter that was asked does not serve.
-    const sponsor = endpointOf(otherIds[this.#turn++ % otherIds.length]!)
+    const admittingVoter = endpointOf(otherIds[this.#turn++ % otherIds.length]!)
     const decide: Decide = (view) => {
-      this.#turn = otherIds.indexOf(sponsor.voterId!)
+      this.#turn = otherIds.indexOf(admittingVoter.voterId!)
       return nextToJoin(view, nodeId, status.memberId)
     }
-    return (await this.#take(sponsor, decide)).change
+    return (await this.#take(admittingVoter, decide)).change
   }
 
   /** All reads and the call go to one member, whose list of members is then at least as new as the list of voters. */

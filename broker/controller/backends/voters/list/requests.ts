@@ -58,8 +58,8 @@ export class VoterRequests implements VoterChanges {
   /** Serves AnnounceVoter. Resolves to the refusal, if any. */
   async onAnnounced(announced: Announcement): Promise<string | null> {
     const { host, nodeId: ownId, known } = this.#options
-    const { nodeId, foundingId, directoryId, endpoints, wantsToJoin } = announced
-    if (known.quorum?.founding.id !== foundingId) return OTHER_QUORUM
+    const { nodeId, quorumId, directoryId, endpoints, wantsToJoin } = announced
+    if (known.quorum?.bootstrap.id !== quorumId) return OTHER_QUORUM
     if (nodeId === ownId || endpoints.length === 0) return `voter ${ownId} cannot use this announcement`
     const listed = voterIn(known.quorum.list, nodeId)
     try {

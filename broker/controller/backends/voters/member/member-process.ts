@@ -38,8 +38,8 @@ export interface MemberOptions {
   readonly socketPath: string
   /** These three count only at a first start. */
   readonly memberIds: readonly number[]
-  readonly foundingId: string
-  readonly isFounder: boolean
+  readonly quorumId: string
+  readonly isInitialVoter: boolean
 }
 
 export interface MemberEnd {
@@ -102,7 +102,7 @@ export class MemberProcess {
   }
 }
 
-function flagsOf({ config, dataPath, memberIds, foundingId, isFounder }: MemberOptions) {
+function flagsOf({ config, dataPath, memberIds, quorumId, isInitialVoter }: MemberOptions) {
   const wantedMs = config.isGiven(ELECTION_TIMEOUT) ? config.get(ELECTION_TIMEOUT) : ELECTION_MS.usual
   const electionMs = Math.min(ELECTION_MS.max, Math.max(ELECTION_MS.min, wantedMs))
   return {
@@ -113,8 +113,8 @@ function flagsOf({ config, dataPath, memberIds, foundingId, isFounder }: MemberO
     'listen-peer-urls': peerUrl(config.nodeId),
     'initial-advertise-peer-urls': peerUrl(config.nodeId),
     'initial-cluster': memberIds.map((id) => `voter-${id}=${peerUrl(id)}`).join(),
-    'initial-cluster-token': foundingId,
-    'initial-cluster-state': isFounder ? 'new' : 'existing',
+    'initial-cluster-token': quorumId,
+    'initial-cluster-state': isInitialVoter ? 'new' : 'existing',
     'election-timeout': electionMs,
     'heartbeat-interval': Math.floor(electionMs / HEARTBEATS_PER_ELECTION),
     // A voter that returns must not depose the leader. This is the default from etcd 3.5 on.

@@ -62,8 +62,8 @@ export interface SupervisorOptions {
 export interface Run {
   /** These three count only at a first start. */
   readonly memberIds: readonly number[]
-  readonly foundingId: string
-  readonly isFounder: boolean
+  readonly quorumId: string
+  readonly isInitialVoter: boolean
   /** The voters with whose members the member may talk before it has opened its log. */
   readonly earlyIds: readonly number[]
   /** Called when the member has opened its log, and before it talks to any other voter. */

@@ -14,7 +14,7 @@ const FIRST_DECIDED = '3.4'
 const FIRST_FOR_PRODUCTION = '3.6.5'
 
 export interface KnownVersions {
-  /** That of the quorum, as the voter's data or another member has it. null for a quorum that is being founded. */
+  /** That of the quorum, as the voter's data or another member has it. null for a quorum that is being bootstrapped. */
   readonly quorum: string | null
   /** The etcd of each other voter that has told it, by node id. */
   readonly others: ReadonlyMap<number, string>

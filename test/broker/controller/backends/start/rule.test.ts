@@ -97,7 +97,7 @@ const contents = [
 ]
 const etcds = product({
   content: contents,
-  holderIds: [null, [], [2]],
+  idsWithMetadata: [null, [], [2]],
   move: [null, { id: 'move', isUnderWay: true, awaited: 'node 2' }, { id: 'other', isUnderWay: false, awaited: null }],
   isJustBack: BOTH,
   opened: [null, ...openedOnEtcd],
@@ -108,7 +108,7 @@ const controllers = product({ kind: ['controllers'], clusterId: ['A', 'B'], open
 /** The stores that a node with this role can find. */
 function storesOf({ home }) {
   if (home === 'own log') return ownLogs
-  const matching = etcds.filter(({ holderIds }) => (holderIds === null) === (home === 'etcd'))
+  const matching = etcds.filter(({ idsWithMetadata }) => (idsWithMetadata === null) === (home === 'etcd'))
   return home === 'controllers' ? [...controllers, ...matching] : matching
 }
 
@@ -150,7 +150,7 @@ const INVARIANTS = {
       !(store.survivorIds.length || store.offeringIds.length || store.move?.isUnderWay || store.isJustBack),
   ),
   'no empty cluster is created if this node or a voter has metadata': onEtcd(
-    ({ store, step }) => step.action !== 'create' || !(store.opened?.importId || store.holderIds?.length),
+    ({ store, step }) => step.action !== 'create' || !(store.opened?.importId || store.idsWithMetadata?.length),
   ),
   "a member's directories begin no cluster": onEtcd(
     ({ directories, store, step }) => !(begins(step) && directories.markers.etcd && store.opened?.isSingle === false),
@@ -162,7 +162,8 @@ const INVARIANTS = {
   'a marked node does nothing but its own move': onEtcd(
     ({ store, step }) =>
       !store.opened?.markedFor ||
-      (!serves(step) && (step.action !== 'move' || store.holderIds !== null || store.cluster.importedFrom === 'move')),
+      (!serves(step) &&
+        (step.action !== 'move' || store.idsWithMetadata !== null || store.cluster.importedFrom === 'move')),
   ),
   'open directories join only a log that is current': onEtcd(
     ({ store, step }) => !(step.action === 'join' && store.opened !== null) || store.history.is === 'current',
@@ -173,7 +174,7 @@ const INVARIANTS = {
     return !(isMember && isCurrent) || ['read', 'join'].includes(step.action)
   }),
   'a voter does not end for lost metadata, because its member would end with it': onEtcd(
-    ({ store, step }) => !(store.holderIds !== null && store.history !== null && step.action === 'refuse'),
+    ({ store, step }) => !(store.idsWithMetadata !== null && store.history !== null && step.action === 'refuse'),
   ),
   'the rule asks for the history only once': ({ store, step }) => !(step.action === 'read' && store?.history),
   'a new directory begins no cluster of its own if anything names another node, or cannot be read': (facts) => {

@@ -9,16 +9,16 @@ const EMPTY = { clusterId: null, hasMetadata: false, quorum: null, isServing: fa
 
 /** What a node can intend. All of them have the three nodes as their bootstrap servers, unless the name says less. */
 const INTENTS = {
-  unformatted: () => ({ source: 'addresses', founderIds: IDS }),
-  'unformatted, and has not reached all': () => ({ source: 'addresses', founderIds: [] }),
+  unformatted: () => ({ source: 'addresses', initialVoterIds: IDS }),
+  'unformatted, and has not reached all': () => ({ source: 'addresses', initialVoterIds: [] }),
   'unformatted, and names only the others': (id) => ({
     source: 'addresses',
-    founderIds: IDS.filter((one) => one !== id),
+    initialVoterIds: IDS.filter((one) => one !== id),
   }),
-  standalone: (id) => ({ source: 'format', founderIds: [id] }),
-  'initial controllers': () => ({ source: 'format', founderIds: IDS }),
-  'no initial controllers': () => ({ source: 'format', founderIds: [] }),
-  static: () => ({ source: 'voters', founderIds: IDS }),
+  standalone: (id) => ({ source: 'format', initialVoterIds: [id] }),
+  'initial controllers': () => ({ source: 'format', initialVoterIds: IDS }),
+  'no initial controllers': () => ({ source: 'format', initialVoterIds: [] }),
+  static: () => ({ source: 'voters', initialVoterIds: IDS }),
 }
 const stateOf = (nodeId, kind, more = {}) => ({
   ...EMPTY,
@@ -35,9 +35,9 @@ const stepsOf = (states) =>
       true,
     ),
   )
-const foundersOf = (...kinds) =>
+const initialVotersOf = (...kinds) =>
   stepsOf(kinds.map((kind, at) => stateOf(at + 1, kind))).flatMap((step) =>
-    step.action === 'found' ? [step.founderIds] : [],
+    step.action === 'bootstrap' ? [step.initialVoterIds] : [],
   )
 
 function* clusters() {
@@ -47,27 +47,31 @@ function* clusters() {
 
 t.test("each of Kafka's ways to format three nodes begins one quorum", async (t) => {
   const none = 'no initial controllers'
-  t.strictSame(foundersOf('unformatted', 'unformatted', 'unformatted'), [IDS])
-  t.strictSame(foundersOf('initial controllers', 'initial controllers', 'initial controllers'), [IDS])
-  t.strictSame(foundersOf('standalone', none, none), [[1]])
-  t.strictSame(foundersOf(none, none, 'standalone'), [[3]])
-  t.strictSame(foundersOf('unformatted', 'standalone', 'unformatted'), [[2]])
+  t.strictSame(initialVotersOf('unformatted', 'unformatted', 'unformatted'), [IDS])
+  t.strictSame(initialVotersOf('initial controllers', 'initial controllers', 'initial controllers'), [IDS])
+  t.strictSame(initialVotersOf('standalone', none, none), [[1]])
+  t.strictSame(initialVotersOf(none, none, 'standalone'), [[3]])
+  t.strictSame(initialVotersOf('unformatted', 'standalone', 'unformatted'), [[2]])
   const [growing] = stepsOf([stateOf(1, 'unformatted', { hasMetadata: true }), stateOf(2, none), stateOf(3, none)])
-  t.match(growing, { action: 'found', founderIds: [1] }, 'as a single node that grows')
-  t.strictSame(foundersOf('unformatted', none, none), [], 'but not as an empty one')
-  t.strictSame(foundersOf('unformatted', 'initial controllers', 'initial controllers'), [IDS], 'as after a recovery')
+  t.match(growing, { action: 'bootstrap', initialVoterIds: [1] }, 'as a single node that grows')
+  t.strictSame(initialVotersOf('unformatted', none, none), [], 'but not as an empty one')
+  t.strictSame(
+    initialVotersOf('unformatted', 'initial controllers', 'initial controllers'),
+    [IDS],
+    'as after a recovery',
+  )
 })
 
 t.test('formats that contradict each other begin none', async (t) => {
-  t.strictSame(foundersOf('standalone', 'standalone', 'standalone'), [])
-  t.strictSame(foundersOf('standalone', 'initial controllers', 'initial controllers'), [])
-  t.strictSame(foundersOf('initial controllers', 'initial controllers', 'no initial controllers'), [])
-  t.strictSame(foundersOf('no initial controllers', 'no initial controllers', 'no initial controllers'), [])
+  t.strictSame(initialVotersOf('standalone', 'standalone', 'standalone'), [])
+  t.strictSame(initialVotersOf('standalone', 'initial controllers', 'initial controllers'), [])
+  t.strictSame(initialVotersOf('initial controllers', 'initial controllers', 'no initial controllers'), [])
+  t.strictSame(initialVotersOf('no initial controllers', 'no initial controllers', 'no initial controllers'), [])
 })
 
 t.test('no three nodes begin two quorums, and none begins one against its format', async (t) => {
   const wrong = [...clusters()].filter((kinds) => {
-    const found = foundersOf(...kinds)
+    const found = initialVotersOf(...kinds)
     return found.length > 1 || found.flat().some((id) => kinds[id - 1] === 'no initial controllers')
   })
   t.strictSame(wrong, [])
@@ -82,22 +86,25 @@ t.test('no node begins a quorum while another that it names is silent', async (t
 
 t.test('a node that finds only itself begins a quorum only if its address can lead to no other', async (t) => {
   for (const source of ['addresses', 'format']) {
-    const own = stateOf(1, 'standalone', { intent: { source, founderIds: [1] } })
+    const own = stateOf(1, 'standalone', { intent: { source, initialVoterIds: [1] } })
     t.match(nextStep(own, [], true, false), { action: 'wait', reason: 'only itself' })
-    t.match(nextStep(own, [], true, true), { action: 'found', founderIds: [1] })
+    t.match(nextStep(own, [], true, true), { action: 'bootstrap', initialVoterIds: [1] })
   }
 })
 
 t.test('two nodes that each name the same observer do not begin two clusters', async (t) => {
-  const observer = stateOf(2, 'unformatted', { intent: { source: 'format', founderIds: [] } })
-  for (const founderIds of [
+  const observer = stateOf(2, 'unformatted', { intent: { source: 'format', initialVoterIds: [] } })
+  for (const initialVoterIds of [
     [1, 2],
     [2, 3],
   ]) {
-    const nodeId = founderIds.find((id) => id !== 2)
-    const own = stateOf(nodeId, 'unformatted', { intent: { source: 'addresses', founderIds } })
-    t.strictSame(nextStep(own, [observer], true), { action: 'wait', forIds: [2], reason: 'few founders' })
-    t.match(nextStep({ ...own, hasMetadata: true }, [observer], true), { action: 'found', founderIds: [nodeId] })
+    const nodeId = initialVoterIds.find((id) => id !== 2)
+    const own = stateOf(nodeId, 'unformatted', { intent: { source: 'addresses', initialVoterIds } })
+    t.strictSame(nextStep(own, [observer], true), { action: 'wait', forIds: [2], reason: 'few initial voters' })
+    t.match(nextStep({ ...own, hasMetadata: true }, [observer], true), {
+      action: 'bootstrap',
+      initialVoterIds: [nodeId],
+    })
   }
 })
 
@@ -105,16 +112,16 @@ t.test('a new quorum knows of every node that has metadata, also of one that doe
   const used = { hasMetadata: true, clusterId: 'A' }
   const [step] = stepsOf([stateOf(1, 'standalone'), stateOf(2, 'unformatted', used), stateOf(3, 'unformatted', used)])
   t.strictSame(step, {
-    action: 'found',
-    founderIds: [1],
-    founding: { nonces: ['n1'], clusterId: 'A', holderIds: [2, 3] },
+    action: 'bootstrap',
+    initialVoterIds: [1],
+    bootstrap: { nonces: ['n1'], clusterId: 'A', idsWithMetadata: [2, 3] },
   })
 })
 
-const founding = { id: 'q', nonces: [], clusterId: null, holderIds: [] }
+const bootstrap = { id: 'q', nonces: [], clusterId: null, idsWithMetadata: [] }
 const dynamicList = (ids, epoch = 1) => ({ ...staticList(ids), isDynamic: true, epoch })
 const member = (nodeId, list, more = {}) =>
-  stateOf(nodeId, 'unformatted', { nonce: null, quorum: { founding, list }, isServing: true, ...more })
+  stateOf(nodeId, 'unformatted', { nonce: null, quorum: { bootstrap, list }, isServing: true, ...more })
 const actionOf = (own, ...responses) => nextStep(own, responses, true).action
 
 t.test('whatever its format, a node never begins a quorum beside one that exists', async (t) => {
@@ -123,7 +130,7 @@ t.test('whatever its format, a node never begins a quorum beside one that exists
     t.equal(actionOf(own, member(2, list), member(3, list)), 'replace', kind)
     t.equal(actionOf(own, member(2, list, { isServing: false }), stateOf(3, 'unformatted')), 'wait', kind)
     t.equal(actionOf(own, member(2, dynamicList([2, 3]))), 'observe', kind)
-    const observer = { ...own, quorum: { founding, list: dynamicList([4, 5]) } }
+    const observer = { ...own, quorum: { bootstrap, list: dynamicList([4, 5]) } }
     t.equal(actionOf(observer, stateOf(2, 'unformatted'), stateOf(3, 'unformatted')), 'wait', kind)
   }
 })

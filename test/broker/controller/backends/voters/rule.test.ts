@@ -3,33 +3,33 @@ import { staticList } from '../../../../../broker/controller/backends/voters/lis
 import { nextStep as stepOfRule } from '../../../../../broker/controller/backends/voters/rule.ts'
 
 /** These tests are of a static quorum, in which the settings give both a node's intent and its list. */
-const asStatic = ({ voterIds, founding, ...rest }) => ({
+const asStatic = ({ voterIds, bootstrap, ...rest }) => ({
   ...rest,
-  intent: { source: 'voters', founderIds: voterIds },
-  quorum: founding && { founding, list: staticList(voterIds) },
+  intent: { source: 'voters', initialVoterIds: voterIds },
+  quorum: bootstrap && { bootstrap, list: staticList(voterIds) },
 })
 
 function nextStep(own, responses) {
   const step = stepOfRule(asStatic(own), responses.map(asStatic), responses.length === own.voterIds.length - 1)
-  return { founding: step.quorum?.founding, ...step }
+  return { bootstrap: step.quorum?.bootstrap, ...step }
 }
 
-const founding = (id, nonces = []) => ({ id, nonces, clusterId: null, holderIds: [] })
-const EMPTY = { clusterId: null, hasMetadata: false, founding: null, isServing: false }
+const bootstrap = (id, nonces = []) => ({ id, nonces, clusterId: null, idsWithMetadata: [] })
+const EMPTY = { clusterId: null, hasMetadata: false, bootstrap: null, isServing: false }
 
 /** Every kind of response that the rule can tell apart. */
 const KINDS = {
   silent: null,
   empty: {},
   formatted: { clusterId: 'A' },
-  holder: { clusterId: 'A', hasMetadata: true },
-  foreignHolder: { clusterId: 'B', hasMetadata: true },
+  withMetadata: { clusterId: 'A', hasMetadata: true },
+  withForeignMetadata: { clusterId: 'B', hasMetadata: true },
   otherList: { voterIds: [1, 2, 9] },
-  otherListMember: { voterIds: [1, 2, 9], founding: founding('x'), isServing: true },
-  expecting: { founding: founding('new', ['own']) },
-  member: { nonce: null, founding: founding('q') },
-  serving: { nonce: null, founding: founding('q'), isServing: true },
-  servingElsewhere: { nonce: null, founding: founding('r'), isServing: true },
+  otherListMember: { voterIds: [1, 2, 9], bootstrap: bootstrap('x'), isServing: true },
+  expecting: { bootstrap: bootstrap('new', ['own']) },
+  member: { nonce: null, bootstrap: bootstrap('q') },
+  serving: { nonce: null, bootstrap: bootstrap('q'), isServing: true },
+  servingElsewhere: { nonce: null, bootstrap: bootstrap('r'), isServing: true },
 }
 
 function* combinations(count) {
@@ -43,8 +43,10 @@ function expectedAction(nodeId, ownKind, kinds) {
   if (count('otherListMember') > 0) return 'refuse'
   if (count('expecting') > 0) return 'follow'
   if (2 * Math.max(count('serving'), count('servingElsewhere')) > voterCount) return 'replace'
-  const areAllNew = [count('empty', 'formatted', 'holder'), count('empty', 'foreignHolder')].includes(voterCount)
-  return areAllNew && nodeId === 1 ? 'found' : 'wait'
+  const areAllNew = [count('empty', 'formatted', 'withMetadata'), count('empty', 'withForeignMetadata')].includes(
+    voterCount,
+  )
+  return areAllNew && nodeId === 1 ? 'bootstrap' : 'wait'
 }
 
 for (const voterCount of [2, 3, 4, 5]) {
@@ -55,21 +57,21 @@ for (const voterCount of [2, 3, 4, 5]) {
     let count = 0
     for (const nodeId of voterIds) {
       const otherIds = voterIds.filter((id) => id !== nodeId)
-      for (const ownKind of ['empty', 'holder']) {
+      for (const ownKind of ['empty', 'withMetadata']) {
         const own = { ...stateOf(nodeId, ownKind), nonce: 'own' }
         for (const kinds of combinations(voterCount - 1)) {
           const responses = kinds.flatMap((kind, at) => (kind === 'silent' ? [] : stateOf(otherIds[at], kind)))
           const step = nextStep(own, responses)
-          const holders = [own, ...responses].filter(({ hasMetadata }) => hasMetadata)
+          const statesWithMetadata = [own, ...responses].filter(({ hasMetadata }) => hasMetadata)
           const isRight = {
             wait: () => step.forIds.length > 0 && step.forIds.every((id) => otherIds.includes(id)),
-            replace: () => step.sponsorIds.every((id) => kinds[otherIds.indexOf(id)].startsWith('serving')),
-            follow: () => step.founding.id === 'new',
-            refuse: () => step.other.quorum.founding.id === 'x',
-            found: () =>
-              step.founding.nonces.length === voterCount &&
-              step.founding.holderIds.join() === holders.map((one) => one.nodeId).join() &&
-              holders.every(({ clusterId }) => clusterId === step.founding.clusterId),
+            replace: () => step.admittingVoterIds.every((id) => kinds[otherIds.indexOf(id)].startsWith('serving')),
+            follow: () => step.bootstrap.id === 'new',
+            refuse: () => step.other.quorum.bootstrap.id === 'x',
+            bootstrap: () =>
+              step.bootstrap.nonces.length === voterCount &&
+              step.bootstrap.idsWithMetadata.join() === statesWithMetadata.map((one) => one.nodeId).join() &&
+              statesWithMetadata.every(({ clusterId }) => clusterId === step.bootstrap.clusterId),
           }[step.action]()
           if (!isRight || step.action !== expectedAction(nodeId, ownKind, kinds)) wrong.push({ nodeId, kinds, step })
           count++
@@ -83,19 +85,19 @@ for (const voterCount of [2, 3, 4, 5]) {
 
 /**
  * Explores every order in which three voters ask each other one at a time, decide on those possibly outdated responses,
- * and lose their disks. `used` has each founder's identity under which a member has started.
+ * and lose their disks. `used` has each initial voter's identity under which a member has started.
  */
 function explore(maxLosses) {
   const voterIds = [1, 2, 3]
-  const empty = (nodeId, loss) => ({ nodeId, nonce: `${nodeId}.${loss}`, founding: null, heard: {} })
+  const empty = (nodeId, loss) => ({ nodeId, nonce: `${nodeId}.${loss}`, bootstrap: null, heard: {} })
   const states = [{ voters: voterIds.map((id) => empty(id, 0)), losses: 0, used: [] }]
   const seen = new Set()
   const found = { reused: 0, replaced: 0, whole: 0 }
   for (const state of states) {
     const { voters, losses, used } = state
-    const sizeOf = (quorum) => voters.filter((one) => quorum !== null && one.founding?.id === quorum.id).length
-    const describe = ({ heard: _, ...one }) => ({ ...EMPTY, ...one, voterIds, isServing: sizeOf(one.founding) > 1 })
-    if (sizeOf(voters[0].founding) === 3) found.whole++
+    const sizeOf = (quorum) => voters.filter((one) => quorum !== null && one.bootstrap?.id === quorum.id).length
+    const describe = ({ heard: _, ...one }) => ({ ...EMPTY, ...one, voterIds, isServing: sizeOf(one.bootstrap) > 1 })
+    if (sizeOf(voters[0].bootstrap) === 3) found.whole++
     for (const [at, voter] of voters.entries()) {
       const go = (changed, more = {}) => {
         const next = { ...state, ...more, voters: voters.with(at, changed) }
@@ -109,8 +111,8 @@ function explore(maxLosses) {
         go({ ...voter, heard: { ...voter.heard, [other.nodeId]: describe(other) } })
       }
       const step = nextStep(describe(voter), Object.values(voter.heard))
-      const quorum = step.action === 'found' ? { ...step.founding, id: voter.nonce } : step.founding
-      const joined = { ...voter, nonce: null, founding: quorum, heard: {} }
+      const quorum = step.action === 'bootstrap' ? { ...step.bootstrap, id: voter.nonce } : step.bootstrap
+      const joined = { ...voter, nonce: null, bootstrap: quorum, heard: {} }
       // etcd grants a replacement only while the majority lasts.
       if (step.action === 'wait' || (step.action === 'replace' && sizeOf(quorum) < 2)) go({ ...voter, heard: {} })
       else if (step.action === 'replace') {

@@ -24,7 +24,7 @@ t.test('a voter with the wrong etcd does not hold back the members of an existin
   t.strictSame(allowed('3.4.0', [[2, '3.7.5']]), ['3.4.23', '3.5.16'])
 })
 
-t.test('the founders of a quorum differ by at most one minor version', async (t) => {
+t.test('the initial voters of a quorum differ by at most one minor version', async (t) => {
   t.strictSame(allowed(null), VERSIONS)
   t.strictSame(allowed(null, [[2, '3.6.11']]), ['3.5.16', '3.6.11', '3.7.5'])
 })
