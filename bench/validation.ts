@@ -25,7 +25,7 @@ type Validate = (batch: Uint8Array) => void
 async function validatorOf(checkout: string): Promise<Validate> {
   const load = (path: string) => import(pathToFileURL(join(checkout, path)).href)
   const { enableSse42Crc } = await load('protocol/records/crc32c-package.ts')
-  const { acceptProduced } = await load('storage/log/append-validator.ts')
+  const { acceptProduced } = await load('storage/log/append/append-validator.ts')
   const { defaultLogConfig } = await load('storage/log/log-config.ts')
   enableSse42Crc(readCpuInfo)
   const now = Date.now()

@@ -49,8 +49,8 @@ export interface Attempt {
   /** The last reason that a holder gave for a failure. */
   readonly reason: string
   /**
-   * The records may have been copied with this idempotency token (broker/delivery/share/outbox.ts). Any group stores
-   * one. Restore points hold an attempt as JSON, so the field keeps its stored name.
+   * The records may have been copied with this idempotency token (broker/delivery/share/dead-letters/outbox.ts). Any
+   * group stores one. Restore points hold an attempt as JSON, so the field keeps its stored name.
    */
   readonly ticket?: string
   /** Why the records become dead letters. Without it, a reason means that their last attempt has failed. */

@@ -42,7 +42,7 @@ export { segmentSizeWithin } from '../config/limited-log-config.ts'
 export { parsePortRange } from '../config/tables/instances.ts'
 export { parseRoleMapping } from '../config/tables/oidc.ts'
 export { parseServiceListener } from '../config/tables/service.ts'
-export { takesReplicas } from '../controller/placement.ts'
+export { takesReplicas } from '../controller/partitions/placement.ts'
 export {
   INSTANCE_BACKUPS,
   type InstanceBackup,

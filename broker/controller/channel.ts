@@ -13,7 +13,7 @@ import type {
 import { fetchedOf, fetchSnapshotRequest, snapshotPartOf } from '../metadata/fetch-messages.ts'
 import { SenderFence, Superseded } from '../metadata/sender-fence.ts'
 import type { Controller } from './controller.ts'
-import { fetchMetadataLog, fetchSnapshot, MAX_FETCH_BYTES, MAX_FETCH_WAIT_MS } from './log-fetch.ts'
+import { fetchMetadataLog, fetchSnapshot, MAX_FETCH_BYTES, MAX_FETCH_WAIT_MS } from './log/log-fetch.ts'
 
 export class LocalChannel implements ControllerChannel {
   readonly #host: Host

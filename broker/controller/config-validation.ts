@@ -12,8 +12,8 @@ import { topicConfigRow } from '../config/log-configs.ts'
 import { mayBeEncrypted } from '../metadata/encrypted-topics.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import type { ControllerState } from './decision.ts'
-import { tieringFault } from './tiered-topics.ts'
-import { topicNameError } from './topic-names.ts'
+import { tieringFault } from './topics/tiered-topics.ts'
+import { topicNameError } from './topics/topic-names.ts'
 
 type Values = ReadonlyMap<string, string | null>
 

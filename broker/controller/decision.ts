@@ -8,10 +8,10 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Mutations } from '../metadata/controller-channel.ts'
 import { type BrokerImage, DIRECTORY, type MetadataImage, type PartitionImage } from '../metadata/image.ts'
 import { type MetadataRecord, newRecord } from '../metadata/records.ts'
+import type { Sessions } from './brokers/sessions.ts'
 import type { Draft } from './draft.ts'
-import type { Observers } from './observers.ts'
-import type { Quorum } from './quorum.ts'
-import type { Sessions } from './sessions.ts'
+import type { Observers } from './log/observers.ts'
+import type { Quorum } from './log/quorum.ts'
 
 /** Longer than the usual session of a broker, so that a successor which has failed is fenced instead of elected. */
 export const HAND_OVER_LIMIT_MS = 5000

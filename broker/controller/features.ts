@@ -6,9 +6,9 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { FEATURES, KRAFT_VERSION, METADATA_CHANGES, METADATA_VERSION, predates } from '../metadata/features.ts'
 import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
-import { ELR_VERSION, MIN_ISR } from './bootstrap.ts'
 import { type ControllerState, type Decision, recordMaker } from './decision.ts'
-import { clearElr } from './partition-change.ts'
+import { ELR_VERSION, MIN_ISR } from './log/bootstrap.ts'
+import { clearElr } from './partitions/partition-change.ts'
 
 type Response = ResponseInputOf<'UpdateFeatures'>
 

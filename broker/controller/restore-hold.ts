@@ -8,7 +8,7 @@ import type { MetadataRecord } from '../metadata/records.ts'
 import { REHEARSAL, ROLLBACK, rollbackUpTo, UNCONFIRMED, unconfirmedRestore } from '../metadata/restore-progress.ts'
 import { AnnotationsEdit } from './balance/annotations-edit.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
-import { restoreLevel } from './downloaded-topics.ts'
+import { restoreLevel } from './topics/downloaded-topics.ts'
 
 /**
  * For metadata that was rolled back. No broker may act on that metadata before it has all of these records. The marker

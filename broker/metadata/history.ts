@@ -13,7 +13,7 @@ import { type MetadataImage, RESOURCE } from './image.ts'
 import { type MetadataRecord, newRecord } from './records.ts'
 
 const RESOURCE_NAME = '-1'
-/** The id of another broker that cannot exist, whose configs hold the notes of controller/former-isrs.ts. */
+/** The id of another broker that cannot exist, whose configs hold the notes of controller/partitions/former-isrs.ts. */
 export const FORMER_ISRS = '-2'
 const KEY_PREFIX = 'milena.term.'
 const FORMAT = 1

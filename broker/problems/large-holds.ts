@@ -1,8 +1,8 @@
-// Finds the holds (storage/log/holds.ts) that keep much of a disk from being freed.
+// Finds the holds (storage/log/removal/holds.ts) that keep much of a disk from being freed.
 
 import type { HoldReason } from '../../protocol/messages/cluster/describe-holds.ts'
-import { type Hold, heldFrom, holdsOfCompacted } from '../../storage/log/holds.ts'
 import type { Log } from '../../storage/log/log.ts'
+import { type Hold, heldFrom, holdsOfCompacted } from '../../storage/log/removal/holds.ts'
 
 /** The reasons that each hold at least `minSize` bytes of these logs. Throws DiskError. */
 export function largeHolds(logs: Iterable<Log>, minSize: number): HoldReason[] {

@@ -1,7 +1,7 @@
 // What the two roles of a partition, leader and follower, are given by their partition and by their broker.
 
 import type { Clock, Logger } from '../../host/host.ts'
-import type { EpochEntry } from '../../storage/log/leader-epoch-cache.ts'
+import type { EpochEntry } from '../../storage/log/epochs/leader-epoch-cache.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { EarlierProducersAt } from './follower/earlier-producers.ts'
 import type { IsUploaded } from './follower/uploaded-records.ts'

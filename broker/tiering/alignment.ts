@@ -1,7 +1,7 @@
 // Compares the log of an elected replica with what the bucket holds. The bucket has only committed records, so where
 // the two differ, the bucket is right. They differ after the loss of a disk, an unclean election or a restore.
 
-import { crcBefore } from '../../storage/log/read-once.ts'
+import { crcBefore } from '../../storage/log/read/read-once.ts'
 import type { Manifest } from '../../storage/remote/manifest.ts'
 import type { ReadableLog } from '../replication/partition.ts'
 

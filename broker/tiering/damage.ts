@@ -7,7 +7,7 @@
 // The damage may hold the marker of a transaction that is open where it begins. Nothing then proves whether that
 // transaction was aborted, so the uploads wait at its first record, and skip nothing.
 
-import type { SegmentDamage } from '../../storage/log/segment-patch.ts'
+import type { SegmentDamage } from '../../storage/log/repair/segment-patch.ts'
 import type { OpenTransaction } from '../../storage/producers/producer-state.ts'
 import { type BuiltSegment, SEGMENT_SIZE } from '../../storage/remote/segment-builder.ts'
 import type { Segment } from '../../storage/segment/segment.ts'

@@ -2,8 +2,8 @@
 // only what the manifest refers to, so neither failed uploads nor records that are in both tiers inflate the size.
 
 import { earliestTime } from '../../host/earliest-time.ts'
-import { heldFrom } from '../../storage/log/holds.ts'
-import { keptMs } from '../../storage/log/retention.ts'
+import { heldFrom } from '../../storage/log/removal/holds.ts'
+import { keptMs } from '../../storage/log/removal/retention.ts'
 import { type Extent, type Manifest, prefixOf, sizeOf } from '../../storage/remote/manifest.ts'
 import type { Partition, ReadableLog } from '../replication/partition.ts'
 import type { TieringContext } from './context.ts'

@@ -8,7 +8,7 @@ import { releaseAll } from '../../host/memory/slab.ts'
 import { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { cursorOver } from '../../protocol/records/cursor.ts'
-import { crcBefore } from '../../storage/log/read-once.ts'
+import { crcBefore } from '../../storage/log/read/read-once.ts'
 import { payFor } from '../../storage/remote/bucket-reader.ts'
 import {
   type Extent,

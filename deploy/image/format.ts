@@ -2,8 +2,8 @@
 // for the metadata also a snapshot with the feature levels and the first voters.
 
 import { resolve } from 'node:path'
-import { featureRecords } from '../../broker/controller/bootstrap.ts'
-import { snapshotBatches, snapshotFileName } from '../../broker/controller/snapshot-file.ts'
+import { featureRecords } from '../../broker/controller/log/bootstrap.ts'
+import { snapshotBatches, snapshotFileName } from '../../broker/controller/log/snapshot-file.ts'
 import { parseListeners } from '../../broker/network/listeners.ts'
 import { UsageError } from '../../cli/arguments.ts'
 import type { Host } from '../../host/host.ts'

@@ -9,10 +9,10 @@
 // Source: LogCleanerManager.cleanableOffsets, LogToClean.
 
 import type { IsReleased } from '../environment.ts'
-import { heldFrom, holdsOfCompacted } from '../log/holds.ts'
 import type { Log } from '../log/log.ts'
 import { UNLIMITED } from '../log/log-config.ts'
-import { lastTime } from '../log/retention.ts'
+import { heldFrom, holdsOfCompacted } from '../log/removal/holds.ts'
+import { lastTime } from '../log/removal/retention.ts'
 import type { Segment } from '../segment/segment.ts'
 import { segmentIndexFor } from '../segment/segment-search.ts'
 

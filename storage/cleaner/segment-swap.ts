@@ -1,5 +1,6 @@
 // Replaces segments by the cleaned segment made from them. Until readers see the new segment, the attempt can be given
-// up, and leaves only .cleaned files. From then on there is no way back, and log/swap-renames.ts completes the swap.
+// up, and leaves only .cleaned files. From then on there is no way back, and log/swap/swap-renames.ts completes the
+// swap.
 // Source: LocalLog.replaceSegments.
 
 import { awaitIo, type Disk, DiskError } from '../../host/disk.ts'

@@ -13,7 +13,7 @@ import { type Coroutine, cancellable, TimeBudget } from '../../host/scheduling/c
 import type { StorageEnvironment } from '../environment.ts'
 import type { Log } from '../log/log.ts'
 import type { LogVisits, Visits } from '../log/log-visits.ts'
-import { keptMs, lastTime, type RetentionLimit } from '../log/retention.ts'
+import { keptMs, lastTime, type RetentionLimit } from '../log/removal/retention.ts'
 
 /** Logs per checkpoint write. The checkpoint lists all logs, but a full disk must not wait for the last of them. */
 const LOGS_AT_ONCE = 200

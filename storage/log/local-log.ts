@@ -32,12 +32,12 @@ import {
   sideFiles,
 } from '../segment/segment-files.ts'
 import { findTruncationPoint } from '../segment/truncation-point.ts'
-import type { LeaderEpochCache, NextCheckpoint } from './leader-epoch-cache.ts'
+import type { LeaderEpochCache, NextCheckpoint } from './epochs/leader-epoch-cache.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogOptions } from './log-options.ts'
 import { writeTopicId } from './partition-metadata.ts'
-import type { LoadedLog } from './recovery.ts'
-import { SegmentList } from './segment-list.ts'
+import type { LoadedLog } from './recovery/recovery.ts'
+import { SegmentList } from './recovery/segment-list.ts'
 
 const MAX_JITTER_MS = 0xffffffff
 /** A reader that lags behind a busy log fetches far more often than this. */

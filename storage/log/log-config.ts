@@ -5,7 +5,7 @@
 import { type Codec, MAX_DECOMPRESSED_SIZE } from '../../protocol/records/layout.ts'
 import type { RecordCheck } from '../../protocol/records/record-validator.ts'
 import type { SchemaRule } from '../../protocol/records/schema-rule.ts'
-import type { Hold } from './holds.ts'
+import type { Hold } from './removal/holds.ts'
 
 export interface LogConfig {
   readonly cleanupPolicy: readonly ('delete' | 'compact')[]

@@ -7,9 +7,9 @@ import type { JournalEntry } from '../durability/journal/journal-contents.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import type { ReserveUse } from '../limits/disk-reserve.ts'
 import type { SetAside } from '../set-aside/set-aside.ts'
-import type { Hold } from './holds.ts'
 import type { LogConfig } from './log-config.ts'
 import type { RemoteTier } from './remote-tier.ts'
+import type { Hold } from './removal/holds.ts'
 
 export interface LogOptions {
   readonly environment: StorageEnvironment

@@ -1,7 +1,7 @@
 // The size limit of a log that retention may not shrink.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { type AppendResult, appendError } from './append-result.ts'
+import { type AppendResult, appendError } from './append/append-result.ts'
 import type { LogQuota } from './log-config.ts'
 import type { LogState } from './log-state.ts'
 

@@ -1,8 +1,8 @@
 // Who may append to a log that is a copy of a partition in another cluster, and how it treats that cluster's clients.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { type AppendResult, appendError } from './append-result.ts'
-import type { AppendOrigin } from './append-validator.ts'
+import { type AppendResult, appendError } from './append/append-result.ts'
+import type { AppendOrigin } from './append/append-validator.ts'
 import type { LogConfig } from './log-config.ts'
 
 export const isMirrored = ({ mirror }: LogConfig): boolean => mirror !== null && mirror.state !== 'promoted'

@@ -10,8 +10,8 @@
 
 import type { Segment } from '../segment/segment.ts'
 import type { AbortedTransaction } from '../segment/transaction-index.ts'
-import type { ReadDone } from './log-reader.ts'
-import type { OffsetAndTimestamp } from './time-search.ts'
+import type { ReadDone } from './read/log-reader.ts'
+import type { OffsetAndTimestamp } from './read/time-search.ts'
 
 export interface RemoteTier {
   /**

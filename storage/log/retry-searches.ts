@@ -10,9 +10,9 @@ import { MAX_RETRY_LEAD_MS, type ProducerKey, producerKey } from '../producers/p
 import type { Segment } from '../segment/segment.ts'
 import { SegmentScanner } from '../segment/segment-scanner.ts'
 import { visit } from '../segment/segment-visit.ts'
-import { type AppendResult, appendError, appended } from './append-result.ts'
+import { type AppendResult, appendError, appended } from './append/append-result.ts'
 import type { LocalLog } from './local-log.ts'
-import { loadCheckedMaxTimestamp } from './segment-repair.ts'
+import { loadCheckedMaxTimestamp } from './repair/segment-repair.ts'
 
 /** For one log. A further producer replaces the oldest result that was not collected, or has to try again. */
 const MAX_SEARCHES = 64

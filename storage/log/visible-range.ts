@@ -6,7 +6,7 @@
 // They are asserted once per write and per fsync, and whenever the range moves. An append only raises logEndOffset, so
 // it cannot break them and is not checked.
 
-import type { LeaderEpochCache } from './leader-epoch-cache.ts'
+import type { LeaderEpochCache } from './epochs/leader-epoch-cache.ts'
 import type { LocalLog } from './local-log.ts'
 
 export class VisibleRange {

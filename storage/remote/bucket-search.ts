@@ -5,12 +5,12 @@ import { batchLeaderEpoch, viewOf } from '../../protocol/records/batch.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../protocol/records/errors.ts'
 import { findRecord } from '../../protocol/records/record.ts'
-import type { OffsetAndTimestamp } from '../log/time-search.ts'
+import type { OffsetAndTimestamp } from '../log/read/time-search.ts'
 import { inClear, KeyUnavailable, type LogCipher } from '../log-cipher.ts'
 import type { BucketReader, Tree } from './bucket-reader.ts'
 import type { Span } from './manifest.ts'
 
-/** As in log/time-search.ts: beyond so many batches that lack the timestamp they claim, the header is trusted. */
+/** As in log/read/time-search.ts: beyond so many batches that lack the timestamp they claim, the header is trusted. */
 const MAX_FALSE_HEADERS = 8
 
 export interface SearchedRange {

@@ -8,8 +8,8 @@ import { crc32c } from '../../protocol/records/crc32c.ts'
 import { BatchCursor } from '../../protocol/records/cursor.ts'
 import { RECORDS } from '../../protocol/records/layout.ts'
 import type { Log } from '../log/log.ts'
-import { type ReadDone, STALE_READ } from '../log/log-reader.ts'
-import { readOnce } from '../log/read-once.ts'
+import { type ReadDone, STALE_READ } from '../log/read/log-reader.ts'
+import { readOnce } from '../log/read/read-once.ts'
 import { type Block, encodeHead, type Span } from './manifest.ts'
 
 /** A block holds what one fetch takes by default. Only a single batch makes it larger. */

@@ -3,7 +3,7 @@
 //
 //   start ──▶ wait ──▶ sizing ──▶ pass ──▶ rest ──┐      sizing   the sizes of all logs, and after a start the end of
 //                        ▲────────────────────────┘               each segment, which shows the missing ones
-//                                                        pass     all batches and indexes (log/segment-check.ts)
+//                                                        pass     all batches and indexes (log/repair/segment-check.ts)
 //
 // A pass begins at least twice per period, so two reads of a segment are less than a period apart even if one pass is
 // slower than another. A node with little data rests twenty times as long as its pass took, and so checks more often.

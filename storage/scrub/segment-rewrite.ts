@@ -8,7 +8,7 @@ import { batchBaseOffset, viewOf } from '../../protocol/records/batch.ts'
 import { CleaningAborted, type Pace } from '../cleaner/pace.ts'
 import { removeCleaned, swapIn } from '../cleaner/segment-swap.ts'
 import type { Log } from '../log/log.ts'
-import { endOfBatches, type SegmentDamage } from '../log/segment-patch.ts'
+import { endOfBatches, type SegmentDamage } from '../log/repair/segment-patch.ts'
 import { reading } from '../segment/file-reads.ts'
 import type { Segment } from '../segment/segment.ts'
 

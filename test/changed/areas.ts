@@ -58,7 +58,10 @@ export const RESTORE: Area = {
   steps: [...TIERING.steps, 'dedicated instances'],
 }
 /** The files of the restore whose paths do not say so. */
-export const FURTHER_RESTORE_FILES = ['broker/controller/downloaded-topics.ts', 'broker/controller/former-isrs.ts']
+export const FURTHER_RESTORE_FILES = [
+  'broker/controller/topics/downloaded-topics.ts',
+  'broker/controller/partitions/former-isrs.ts',
+]
 
 /** Whether a file implements or tests the restore on a node. */
 export function isOfRestore(path: string): boolean {

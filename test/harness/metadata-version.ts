@@ -1,6 +1,6 @@
 // A cluster at an older metadata.version, which no request can lower.
 
-import { snapshotBatches, snapshotFileName } from '../../broker/controller/snapshot-file.ts'
+import { snapshotBatches, snapshotFileName } from '../../broker/controller/log/snapshot-file.ts'
 import { newRecord } from '../../broker/metadata/records.ts'
 import type { Disk } from '../../host/disk.ts'
 import { parentOf } from '../../storage/file-names.ts'

@@ -11,7 +11,7 @@ import { buildBatch } from '../../protocol/records/builder.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts'
-import { STALE_READ } from '../../storage/log/log-reader.ts'
+import { STALE_READ } from '../../storage/log/read/log-reader.ts'
 import { append, id, losePower, open, record, valuesOf } from './durability/journal/journaled-logs.ts'
 import { openLog } from './logs.ts'
 

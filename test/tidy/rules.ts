@@ -14,7 +14,12 @@ export type Rule = (file: SourceFile) => string[]
 const storageCommon = ['storage/limits', 'storage/read', 'storage/durability/commit']
 const storageSyncs = ['storage/durability/sync-files.ts', 'storage/durability/sync-rules.ts']
 const storageBase = [...storageCommon, ...storageSyncs, 'storage/environment.ts']
-const logFiles = [...storageBase, 'storage/segment', 'storage/durability/journal', 'storage/log/leader-epoch-cache.ts']
+const logFiles = [
+  ...storageBase,
+  'storage/segment',
+  'storage/durability/journal',
+  'storage/log/epochs/leader-epoch-cache.ts',
+]
 const storageParts = [...logFiles, 'storage/producers', 'storage/durability', 'storage/set-aside']
 const storageArrows: Readonly<Record<string, readonly string[]>> = {
   'storage/limits': [],
@@ -27,7 +32,7 @@ const storageArrows: Readonly<Record<string, readonly string[]>> = {
   'storage/producers': [...storageBase, 'storage/segment'],
   'storage/set-aside': [...storageBase, 'storage/segment'],
   'storage/durability/journal': storageBase,
-  'storage/log/leader-epoch-cache.ts': storageBase,
+  'storage/log/epochs/leader-epoch-cache.ts': storageBase,
   'storage/durability': logFiles,
   'storage/log': storageParts,
   'storage/remote': [...storageParts, 'storage/log'],
@@ -279,7 +284,7 @@ const formatReaders: readonly string[] = [
   'storage/cleaner/long-codecs.ts',
   // The searches behind damage
   'storage/segment/batch-checks.ts',
-  'broker/controller/log-check.ts',
+  'broker/controller/log/log-check.ts',
 ]
 const magicByte = /\bmagic\b(?![:=])|\bbatchMagic\b|\bMAGIC\]|nt8\(.*\bMAGIC\b/
 

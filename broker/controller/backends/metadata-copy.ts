@@ -17,7 +17,7 @@ import { MetadataImage } from '../../metadata/image.ts'
 import type { LogMark } from '../../metadata/observer.ts'
 import { newRecord } from '../../metadata/records.ts'
 import { MetadataReplay } from '../../metadata/replay.ts'
-import { encodeSnapshot } from '../snapshot-file.ts'
+import { encodeSnapshot } from '../log/snapshot-file.ts'
 
 export const CONTROLLER_COPY = 'milena-controller-copy'
 export const METADATA_POSITION = 'milena-metadata-position'

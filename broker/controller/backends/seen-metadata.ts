@@ -10,8 +10,8 @@ import { continues, positionOf, type Seen, stalenessOf, supersedingRestore, term
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { LogMark } from '../../metadata/observer.ts'
 import { OutageLog } from '../../metadata/outage-log.ts'
-import { partitionsOf } from '../partition-change.ts'
-import { writeSnapshotFile } from '../snapshot-file.ts'
+import { writeSnapshotFile } from '../log/snapshot-file.ts'
+import { partitionsOf } from '../partitions/partition-change.ts'
 import {
   CONTROLLER_COPY,
   type CopyMark,

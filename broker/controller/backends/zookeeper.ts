@@ -23,7 +23,7 @@ export async function findUnmigrated(
   const path = logDirPaths(config.get('log.dirs')).find((one) => isReadableFromZooKeeper(disk, one))
   // A marked directory has passed this check, and its metadata log is no longer kept.
   if (path === undefined || findMarker(disk, config) !== null) return null
-  const { readStoredLog } = await import('../stored-log.ts')
+  const { readStoredLog } = await import('../log/stored-log.ts')
   const stored = readStoredLog(disk, `${config.metadataDirPath}/${METADATA_LOG}`)
   const reason = stored === null ? NOT_MIGRATED : unfinishedMigration(stored.image)
   return reason === null ? null : { path, reason }

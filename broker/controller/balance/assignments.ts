@@ -5,7 +5,7 @@ import { brokerAnnotations } from '../../metadata/controller-annotations.ts'
 import { isMilena } from '../../metadata/features.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/image.ts'
 import { directoryOf, isInOnlineDirectory } from '../decision.ts'
-import { takesReplicas } from '../placement.ts'
+import { takesReplicas } from '../partitions/placement.ts'
 
 export const isReassigning = ({ addingReplicas, removingReplicas }: PartitionImage): boolean =>
   addingReplicas.length > 0 || removingReplicas.length > 0

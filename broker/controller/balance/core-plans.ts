@@ -7,7 +7,7 @@ import type { Steps } from '../../../client/planner/steps.ts'
 import { hasFurtherCores, mayHold, nodeOf, secondOnNode } from '../../../protocol/broker-ids.ts'
 import { isLeaving } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import type { ClusterState } from '../partition-change.ts'
+import type { ClusterState } from '../partitions/partition-change.ts'
 import { isMovable, isVacated, layoutOf, type PlannedMove } from './plans.ts'
 
 /** A core that holds less than this share of its node's mean counts as new. Smaller differences move nothing. */

@@ -17,8 +17,14 @@ import { type MetadataImage, type PartitionImage, RESOURCE } from '../../metadat
 import type { MetadataRecord } from '../../metadata/records.ts'
 import { isBeingRestored } from '../../metadata/restore-progress.ts'
 import type { Decision } from '../decision.ts'
-import { type ClusterState, changePartition, losesRecords, NO_LEADER, sameList } from '../partition-change.ts'
-import { alterReassignments } from '../reassignments.ts'
+import {
+  type ClusterState,
+  changePartition,
+  losesRecords,
+  NO_LEADER,
+  sameList,
+} from '../partitions/partition-change.ts'
+import { alterReassignments } from '../partitions/reassignments.ts'
 import { AnnotationsEdit } from './annotations-edit.ts'
 import { finalReplicas, isReassigning, sameMembers } from './assignments.ts'
 import { isMovable, isVacated, type PlannedMove } from './plans.ts'

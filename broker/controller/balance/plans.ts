@@ -17,7 +17,7 @@ import {
   stateOnOneNode,
 } from '../../metadata/restore-progress.ts'
 import { canLead } from '../decision.ts'
-import { type ClusterState, isFsyncEvidence, NO_LEADER, partitionsOf } from '../partition-change.ts'
+import { type ClusterState, isFsyncEvidence, NO_LEADER, partitionsOf } from '../partitions/partition-change.ts'
 import { failedDirectoryOf, finalReplicas, isReassigning, sameMembers } from './assignments.ts'
 import { shortTopics } from './growth.ts'
 import type { SpaceBudget, SpacePoll } from './space.ts'

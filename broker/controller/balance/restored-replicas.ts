@@ -22,8 +22,8 @@ import {
   settledReplicas,
   stateOnOneNode,
 } from '../../metadata/restore-progress.ts'
-import { type ClusterState, NO_LEADER } from '../partition-change.ts'
-import { takesReplicas } from '../placement.ts'
+import { type ClusterState, NO_LEADER } from '../partitions/partition-change.ts'
+import { takesReplicas } from '../partitions/placement.ts'
 import { wantedReplication } from './growth.ts'
 
 /** Nodes that are down count, as they do for a new topic. */

@@ -8,7 +8,7 @@ import { hasInlet, inletName } from '../../metadata/derived-topics.ts'
 import { isMilena } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
-import { partitionsOf } from '../partition-change.ts'
+import { partitionsOf } from '../partitions/partition-change.ts'
 import { DescribeSpace } from './space-report.ts'
 
 const VALID_MS = 10_000

@@ -5,13 +5,13 @@
 //   produce-in-transaction.ts   validation-queue.ts                            delayed-produce.ts
 //
 // The first two steps wait only when they have to, and keep the order of the requests. An uncompressed batch is
-// validated by the log itself (storage/log/append-validator.ts), and its way to the log involves no promise.
+// validated by the log itself (storage/log/append/append-validator.ts), and its way to the log involves no promise.
 
 import type { Host } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import type { ProduceRequest } from '../../../protocol/messages/data/produce.ts'
-import type { Acceptance, AppendOrigin } from '../../../storage/log/append-validator.ts'
+import type { Acceptance, AppendOrigin } from '../../../storage/log/append/append-validator.ts'
 import type { LogConfig } from '../../../storage/log/log-config.ts'
 import { isMirrored } from '../../../storage/log/mirrored-log.ts'
 import { ACKS_ALL } from '../../replication/leader/leader.ts'

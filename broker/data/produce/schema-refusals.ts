@@ -3,8 +3,8 @@
 import type { Clock } from '../../../host/host.ts'
 import { getOrCreate } from '../../../host/memory/maps.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { type AppendResult, appendError } from '../../../storage/log/append-result.ts'
-import type { Acceptance } from '../../../storage/log/append-validator.ts'
+import { type AppendResult, appendError } from '../../../storage/log/append/append-result.ts'
+import type { Acceptance } from '../../../storage/log/append/append-validator.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { ClientIdentity } from '../../network/clients/client.ts'
 

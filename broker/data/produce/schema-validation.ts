@@ -9,8 +9,8 @@
 
 import type { RecordCheck, RecordFault } from '../../../protocol/records/record-validator.ts'
 import type { SchemaRule } from '../../../protocol/records/schema-rule.ts'
-import { decodingError, recordFaultsError } from '../../../storage/log/append-errors.ts'
-import type { Acceptance } from '../../../storage/log/append-validator.ts'
+import { decodingError, recordFaultsError } from '../../../storage/log/append/append-errors.ts'
+import type { Acceptance } from '../../../storage/log/append/append-validator.ts'
 import type { LogConfig } from '../../../storage/log/log-config.ts'
 import { type SchemaReason, type SchemaRefusal, type SchemaRefusals, uncheckedError } from './schema-refusals.ts'
 

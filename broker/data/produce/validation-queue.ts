@@ -17,8 +17,13 @@ import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
-import { appendError } from '../../../storage/log/append-result.ts'
-import { type Acceptance, acceptIfSmall, acceptInPool, acceptProduced } from '../../../storage/log/append-validator.ts'
+import { appendError } from '../../../storage/log/append/append-result.ts'
+import {
+  type Acceptance,
+  acceptIfSmall,
+  acceptInPool,
+  acceptProduced,
+} from '../../../storage/log/append/append-validator.ts'
 import type { LogConfig } from '../../../storage/log/log-config.ts'
 import { whenKeysLoaded } from '../../../storage/log-cipher.ts'
 import type { MemoryBudget } from '../../network/memory-budget.ts'

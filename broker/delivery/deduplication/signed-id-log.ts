@@ -7,7 +7,7 @@
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { type AppendResult, appendError } from '../../../storage/log/append-result.ts'
+import { type AppendResult, appendError } from '../../../storage/log/append/append-result.ts'
 import { whenKeysLoaded } from '../../../storage/log-cipher.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { scan } from '../delay/source-log.ts'

@@ -11,7 +11,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { inletName } from '../../metadata/derived-topics.ts'
 import { isKafka } from '../../metadata/features.ts'
 import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
-import { hashOfKey } from '../share/key-index.ts'
+import { hashOfKey } from '../share/order/key-index.ts'
 import { ReadWaitingKeys, type WaitingKeysResult, waitingKeysResult } from './calls.ts'
 import type { DelayParts } from './parts.ts'
 

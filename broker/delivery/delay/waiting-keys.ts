@@ -8,7 +8,7 @@ import { isOrdered, readDueTime } from '../../../protocol/records/delay-headers.
 import { type Cursor, NO_PROGRESS } from '../../coordinator/moves/progress.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { CancelledRecords } from '../cancel/cancelled-records.ts'
-import { keyHashOf } from '../share/key-index.ts'
+import { keyHashOf } from '../share/order/key-index.ts'
 import { type WaitingKeysResult, waitingKeysResult } from './calls.ts'
 import { isMoved } from './due-heap.ts'
 import type { DelayParts } from './parts.ts'

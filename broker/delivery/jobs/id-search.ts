@@ -9,7 +9,7 @@ import type { VisitedRecord } from '../../../protocol/records/log-record.ts'
 import type { RecordReader } from '../../../protocol/records/varint.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { scan } from '../delay/source-log.ts'
-import { hashOfKey } from '../share/key-index.ts'
+import { hashOfKey } from '../share/order/key-index.ts'
 import { readDerivedId, readStoredId } from './message-id.ts'
 
 const BLOCK_OFFSETS = 1024

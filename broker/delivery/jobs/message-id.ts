@@ -8,7 +8,7 @@ import type { Header } from '../../../protocol/records/log-record.ts'
 import { ID_HEADER, TIMESTAMP_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { RecordReader } from '../../../protocol/records/varint.ts'
 import { isQueueGroup } from '../../metadata/derived-topics.ts'
-import { hashOfKey } from '../share/key-index.ts'
+import { hashOfKey } from '../share/order/key-index.ts'
 
 /** In bytes. A header that is longer, empty or no UTF-8 text is not an id. */
 export const MAX_ID_SIZE = 1024

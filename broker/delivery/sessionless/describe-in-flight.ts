@@ -3,7 +3,7 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ACQUIRED, AVAILABLE } from '../../../protocol/share-record-state.ts'
 import { encodeRemovals } from '../../../protocol/share-removals.ts'
-import { type InFlightRun, indexFrom } from '../share/in-flight-run.ts'
+import { type InFlightRun, indexFrom } from '../share/in-flight/in-flight-run.ts'
 import { UNREADABLE } from '../share/share-partition.ts'
 import type { DescribeRequest, InFlight, InFlightCounts, RunQuery, Subscription } from './calls.ts'
 import type { LeaderContext } from './leader-context.ts'

@@ -3,10 +3,10 @@
 import { Heap } from '../../../host/scheduling/heap.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { KEY_HEADER } from '../../../protocol/records/queue-headers.ts'
-import type { FairKey, FairOrder } from '../share/fair-order.ts'
-import { NO_KEY } from '../share/key-index.ts'
+import { SourceRecords } from '../share/dead-letters/source-records.ts'
+import type { FairKey, FairOrder } from '../share/order/fair-order.ts'
+import { NO_KEY } from '../share/order/key-index.ts'
 import type { SharePartition } from '../share/share-partition.ts'
-import { SourceRecords } from '../share/source-records.ts'
 import { type KeyBacklogs, MAX_LISTED_KEYS, type Subscription } from './calls.ts'
 import type { LeaderContext } from './leader-context.ts'
 

@@ -1,4 +1,4 @@
-// Moves locked records to another topic at their leader, which makes that one step (share/outbox.ts).
+// Moves locked records to another topic at their leader, which makes that one step (share/dead-letters/outbox.ts).
 
 import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'

@@ -9,7 +9,7 @@
 import type { Timers } from '../../../host/host.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { MAX_VOLATILE_LOCK_MS } from '../share/in-flight-records.ts'
+import { MAX_VOLATILE_LOCK_MS } from '../share/in-flight/in-flight-records.ts'
 import type { SharePartition } from '../share/share-partition.ts'
 import type { LockedRecord } from './calls.ts'
 import { outlivesLeader } from './holders.ts'

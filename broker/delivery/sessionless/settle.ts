@@ -4,8 +4,8 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ACCEPT, ACQUIRED, ARCHIVING, AVAILABLE, REJECT, RELEASE } from '../../../protocol/share-record-state.ts'
-import type { Acknowledgement } from '../share/acknowledgement.ts'
-import { type InFlightRecords, MAX_VOLATILE_LOCK_MS } from '../share/in-flight-records.ts'
+import type { Acknowledgement } from '../share/in-flight/acknowledgement.ts'
+import { type InFlightRecords, MAX_VOLATILE_LOCK_MS } from '../share/in-flight/in-flight-records.ts'
 import type { SharePartition } from '../share/share-partition.ts'
 import { type ChangeRequest, type LockChange, NOT_GIVEN, OUTCOME, statusOf } from './calls.ts'
 import type { LeaderContext } from './leader-context.ts'

@@ -10,8 +10,8 @@ import { combineInPlace } from '../../coordinator/share/share-state.ts'
 import type { StateResponse, StateWrite } from '../../coordinator/share/share-state-events.ts'
 import { requireBelow, visibleEnd } from '../../data/fetch/read-rules.ts'
 import type { Partition } from '../../replication/partition.ts'
-import type { InFlightRun } from './in-flight-run.ts'
-import { stateBatches } from './stored-runs.ts'
+import type { InFlightRun } from './in-flight/in-flight-run.ts'
+import { stateBatches } from './in-flight/stored-runs.ts'
 
 export class DeliveryRules {
   readonly #verify: NonNullable<Host['verify']>

@@ -3,8 +3,8 @@
 
 import type { Timer, Timers } from '../../../host/host.ts'
 import { ACQUIRED } from '../../../protocol/share-record-state.ts'
-import type { InFlightRecords } from './in-flight-records.ts'
-import type { InFlightRun } from './in-flight-run.ts'
+import type { InFlightRecords } from './in-flight/in-flight-records.ts'
+import type { InFlightRun } from './in-flight/in-flight-run.ts'
 
 /** A delivery that is acknowledged sooner needs no write. */
 const DELAY_MS = 100

@@ -2,8 +2,8 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { OffsetRange } from '../../../protocol/offset-ranges.ts'
-import type { ReadDone } from '../../../storage/log/log-reader.ts'
-import { readOnce } from '../../../storage/log/read-once.ts'
+import type { ReadDone } from '../../../storage/log/read/log-reader.ts'
+import { readOnce } from '../../../storage/log/read/read-once.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { abortedBatches, ReadBatches } from './read-batches.ts'
 import { select } from './selection.ts'

@@ -14,7 +14,7 @@ import { controlTypeOf } from '../../../protocol/records/control.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import { MAX_SHORT_GAP } from '../../../protocol/records/gaps.ts'
 import { readBatch } from '../../../protocol/records/record.ts'
-import type { FetchedBatches } from './acquisition.ts'
+import type { FetchedBatches } from './in-flight/acquisition.ts'
 
 const cursor = new BatchCursor()
 

@@ -14,7 +14,7 @@ import {
 import { LABEL_HEADER, ONLY_GROUP_HEADER } from '../../../protocol/records/queue-headers.ts'
 import { MAX_WALKED_SIZE, walkRecords } from '../../../protocol/records/record.ts'
 import type { RecordReader } from '../../../protocol/records/varint.ts'
-import type { FetchedBatches, Selection } from './acquisition.ts'
+import type { FetchedBatches, Selection } from './in-flight/acquisition.ts'
 import type { ReadBatches } from './read-batches.ts'
 
 const LABEL = Buffer.from(LABEL_HEADER)

@@ -3,7 +3,7 @@
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { type ConfigTable, configFault, parseConfig, splitList } from '../../config/config-row.ts'
 import { copiesDeadLetters, groupConfigs, groupText, hasQueueSettings } from '../../config/group-configs.ts'
-import type { DeliverySettings } from './in-flight-records.ts'
+import type { DeliverySettings } from './in-flight/in-flight-records.ts'
 import { RecordFilter } from './selection.ts'
 
 export interface ShareGroupSettings extends DeliverySettings {

@@ -3,7 +3,7 @@
 //
 // A relayed request may arrive after its repeat, if the third node pauses. Transaction markers, share state and
 // changes of groups are not safe against that, and are never relayed. Their coordinators move instead
-// (controller/broken-links.ts).
+// (controller/brokers/broken-links.ts).
 
 import { DEFAULT_TIMEOUT_MS } from '../../../client/connection/peer-client.ts'
 import { type Api, type ApiName, apis } from '../../../protocol/apis.ts'

@@ -2,7 +2,7 @@
 
 import type { Failure } from '../../../host/scheduling/failures.ts'
 import { IO_JOBS } from '../../../storage/log/io-jobs.ts'
-import { DEAD_LETTER_JOB } from '../../delivery/share/dead-letters.ts'
+import { DEAD_LETTER_JOB } from '../../delivery/share/dead-letters/dead-letters.ts'
 import { check, nodeSubject, type Subject, topicSubject } from '../condition.ts'
 import {
   itsBucket,

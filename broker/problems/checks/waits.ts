@@ -1,7 +1,7 @@
 // Work that has begun and does not advance, with what it waits for.
 
 import { HOLD_REASONS, type HoldReason } from '../../../protocol/messages/cluster/describe-holds.ts'
-import { type Hold, holdsOfCompacted } from '../../../storage/log/holds.ts'
+import { type Hold, holdsOfCompacted } from '../../../storage/log/removal/holds.ts'
 import { failedDirectoryOf, finalReplicas, isReassigning } from '../../controller/balance/assignments.ts'
 import { faultTextsOf } from '../../metadata/broker-health.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/image.ts'

@@ -13,7 +13,7 @@
 // a loss. It then leads once a quorum of the replicas has compared logs. Any other replica needs the response of a
 // complete one.
 
-import { isEligible, quorumCount } from '../../controller/partition-change.ts'
+import { isEligible, quorumCount } from '../../controller/partitions/partition-change.ts'
 import type { PartitionImage } from '../../metadata/image.ts'
 import { compareEnds, endsBeforeEpochs, type LogEnd } from '../../network/peers/log-ends.ts'
 

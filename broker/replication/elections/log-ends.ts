@@ -4,8 +4,8 @@
 import { DiskError } from '../../../host/disk.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { bytes, float64, int16, int32, versions } from '../../../protocol/schema.ts'
-import type { ReadDone } from '../../../storage/log/log-reader.ts'
-import { readOnce } from '../../../storage/log/read-once.ts'
+import type { ReadDone } from '../../../storage/log/read/log-reader.ts'
+import { readOnce } from '../../../storage/log/read/read-once.ts'
 import {
   DescribeLogEnds,
   endsBeforeEpochs,

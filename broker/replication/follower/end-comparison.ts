@@ -15,7 +15,7 @@ import { NO_LEADER_EPOCH } from '../../../protocol/records/layout.ts'
 import type { LogRecord } from '../../../protocol/records/log-record.ts'
 import { readBatch } from '../../../protocol/records/record.ts'
 import type { Log } from '../../../storage/log/log.ts'
-import { readBlocking } from '../../../storage/log/read-once.ts'
+import { readBlocking } from '../../../storage/log/read/read-once.ts'
 import type { FollowedLog, Replica, SourceResponse } from '../role.ts'
 
 /** In offsets. Messages of format 0 have no timestamp, so a few of them may be equal by chance. */

@@ -1,6 +1,6 @@
 // Checks twice a second whether this broker can commit, and reports its faults in the heartbeats. The controller then
-// moves its partitions (controller/unhealthy-brokers.ts). A single node has nobody to hand over to, and only watches
-// the speed of its disks, for the list of problems.
+// moves its partitions (controller/brokers/unhealthy-brokers.ts). A single node has nobody to hand over to, and only
+// watches the speed of its disks, for the list of problems.
 
 import type { Host, Timer } from '../../../host/host.ts'
 import { every } from '../../../host/scheduling/every.ts'

@@ -6,7 +6,7 @@ import type { Host } from '../../../host/host.ts'
 import type { Inspection } from '../../../host/inspection.ts'
 import { countNodes } from '../../../protocol/broker-ids.ts'
 import { restoredMinimum } from '../../controller/balance/restored-replicas.ts'
-import type { ClusterState } from '../../controller/partition-change.ts'
+import type { ClusterState } from '../../controller/partitions/partition-change.ts'
 import { nameOf, type Replica, type ReplicaRules } from '../role.ts'
 import type { Assignment } from './isr.ts'
 

@@ -4,7 +4,7 @@
 import type { Host } from '../../../host/host.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { HAND_OVER_LIMIT_MS } from '../../controller/decision.ts'
-import { PrepareHandOver } from '../../controller/hand-overs.ts'
+import { PrepareHandOver } from '../../controller/partitions/hand-overs.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../partition.ts'

@@ -9,7 +9,7 @@
 // (KIP-497). Time only decides when to propose; no safety rule depends on it. Source: Partition, Replica.
 
 import { countCopies } from '../../../protocol/broker-ids.ts'
-import { RECOVERED, RECOVERING } from '../../controller/partition-change.ts'
+import { RECOVERED, RECOVERING } from '../../controller/partitions/partition-change.ts'
 import type { PartitionImage } from '../../metadata/image.ts'
 
 export const UNKNOWN_BROKER_EPOCH = -1n

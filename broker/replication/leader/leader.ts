@@ -13,8 +13,8 @@
 // leader epoch, which no epoch check would detect.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { type AppendResult, appendError } from '../../../storage/log/append-result.ts'
-import type { AppendOrigin } from '../../../storage/log/append-validator.ts'
+import { type AppendResult, appendError } from '../../../storage/log/append/append-result.ts'
+import type { AppendOrigin } from '../../../storage/log/append/append-validator.ts'
 import type { LogListener } from '../../../storage/log/log-options.ts'
 import type { IsrProposer, Replica } from '../role.ts'
 import { OffsetQueue } from '../waiting/offset-queue.ts'

@@ -11,7 +11,7 @@ import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
 import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import { directoryOf } from '../../controller/decision.ts'
-import { isEligible, NO_LEADER } from '../../controller/partition-change.ts'
+import { isEligible, NO_LEADER } from '../../controller/partitions/partition-change.ts'
 import { type BrokerImage, DIRECTORY, type TopicImage } from '../../metadata/image.ts'
 import { MovedLogs } from './moved-logs.ts'
 

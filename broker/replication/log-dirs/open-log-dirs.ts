@@ -16,7 +16,7 @@ import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { logDirPaths } from '../../config/log-dir-path.ts'
 import type { MetadataDirectory } from '../../controller/backends/backend.ts'
-import { hasMetadataLog } from '../../controller/log-check.ts'
+import { hasMetadataLog } from '../../controller/log/log-check.ts'
 
 /** The longest delay before an expired flush.ms is noticed. */
 const MAX_FLUSH_CHECK_MS = 1_000

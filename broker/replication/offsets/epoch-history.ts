@@ -2,7 +2,7 @@
 // removed the first records of an epoch, or all of them.
 
 import { NO_LEADER_EPOCH } from '../../../protocol/records/layout.ts'
-import type { EpochEntry } from '../../../storage/log/leader-epoch-cache.ts'
+import type { EpochEntry } from '../../../storage/log/epochs/leader-epoch-cache.ts'
 import type { LogConfig } from '../../../storage/log/log-config.ts'
 
 /** As OffsetForLeaderEpoch: the highest epoch of a log that is not above the given one, and where it ends. */

@@ -4,7 +4,7 @@
 import { countNodes } from '../../../protocol/broker-ids.ts'
 import { eligibleBrokers } from '../../controller/balance/assignments.ts'
 import { canRepeatDownload, hasLostOnlyCopy } from '../../controller/balance/restored-replicas.ts'
-import type { ClusterState } from '../../controller/partition-change.ts'
+import type { ClusterState } from '../../controller/partitions/partition-change.ts'
 import type { MetadataImage, TopicImage } from '../../metadata/image.ts'
 import {
   type DownloadChange,

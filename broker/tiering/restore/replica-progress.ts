@@ -11,7 +11,7 @@ import {
   partitionsAwaitingReplicas,
   restoredFactor,
 } from '../../controller/balance/restored-replicas.ts'
-import { type ClusterState, NO_LEADER } from '../../controller/partition-change.ts'
+import { type ClusterState, NO_LEADER } from '../../controller/partitions/partition-change.ts'
 import { topicAnnotations } from '../../metadata/controller-annotations.ts'
 import { holderOf } from './download-status.ts'
 import { awaitsSecondNode } from './repeated-downloads.ts'

@@ -1,5 +1,5 @@
 // Moves locked records into a queue. Resends, move tasks and dead letter queues all do it this way. This file makes the
-// copies, and the records' leader stores each once (broker/delivery/share/outbox.ts).
+// copies, and the records' leader stores each once (broker/delivery/share/dead-letters/outbox.ts).
 
 import { messageIdOf, storedId } from '../../../broker/api/service-port.ts'
 import { type LockedRecord, OUTCOME, type Subscription } from '../../../broker/delivery/sessionless/calls.ts'

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { alterPartition } from '../../../broker/controller/alter-partition.ts'
+import { alterPartition } from '../../../broker/controller/partitions/alter-partition.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ControllerModel } from './model.ts'
 

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { assignReplicasToDirs } from '../../../broker/controller/directories.ts'
+import { assignReplicasToDirs } from '../../../broker/controller/brokers/directories.ts'
 import { brokerRecord } from '../../../broker/metadata/image-records.ts'
 import { after, DIRECTORY, imageOf, partitionOf, stateOf } from './replicated.ts'
 

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { electLeaders } from '../../../broker/controller/elections.ts'
+import { electLeaders } from '../../../broker/controller/partitions/elections.ts'
 import type { MetadataImage } from '../../../broker/metadata/image.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { after, imageOf, partitionOf, stateOf } from './replicated.ts'

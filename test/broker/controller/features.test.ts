@@ -1,7 +1,7 @@
 import t from 'tap'
 import { BrokerConfig } from '../../../broker/config/broker-config.ts'
 import { updateFeatures } from '../../../broker/controller/features.ts'
-import { snapshotBatches, snapshotFileName } from '../../../broker/controller/snapshot-file.ts'
+import { snapshotBatches, snapshotFileName } from '../../../broker/controller/log/snapshot-file.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { newRecord } from '../../../broker/metadata/records.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'

@@ -3,7 +3,7 @@
 import { BrokerConfig } from '../../../broker/config/broker-config.ts'
 import { LocalChannel } from '../../../broker/controller/channel.ts'
 import { Controller } from '../../../broker/controller/controller.ts'
-import { LocalQuorum } from '../../../broker/controller/local-quorum.ts'
+import { LocalQuorum } from '../../../broker/controller/log/local-quorum.ts'
 import { BrokerLifecycle } from '../../../broker/metadata/broker-lifecycle.ts'
 import { isHistory } from '../../../broker/metadata/history.ts'
 import type { MetadataImage } from '../../../broker/metadata/image.ts'

@@ -1,8 +1,8 @@
 // The metadata log on disk: damage is told from a torn tail, and what snapshots hold goes.
 
 import t from 'tap'
-import { featureRecords } from '../../../broker/controller/bootstrap.ts'
-import { snapshotBatches, voterRecords } from '../../../broker/controller/snapshot-file.ts'
+import { featureRecords } from '../../../broker/controller/log/bootstrap.ts'
+import { snapshotBatches, voterRecords } from '../../../broker/controller/log/snapshot-file.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'

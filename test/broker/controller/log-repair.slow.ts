@@ -1,8 +1,8 @@
 // A running controller finds damage in its stored log, and writes the log again from memory.
 
 import t from 'tap'
-import { snapshotFileName } from '../../../broker/controller/snapshot-file.ts'
-import { readStoredLog } from '../../../broker/controller/stored-log.ts'
+import { snapshotFileName } from '../../../broker/controller/log/snapshot-file.ts'
+import { readStoredLog } from '../../../broker/controller/log/stored-log.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { writeFile } from '../../../storage/checkpoint.ts'
 import { seed } from '../../host/implementations.ts'

@@ -2,10 +2,10 @@
 
 import t from 'tap'
 import { partitionEncoder } from '../../../broker/api/handlers/topics/encoded-partitions.ts'
-import { fenceStale } from '../../../broker/controller/brokers.ts'
+import { fenceStale } from '../../../broker/controller/brokers/brokers.ts'
 import { Draft, Interrupted } from '../../../broker/controller/draft.ts'
-import { loadLog } from '../../../broker/controller/log-load.ts'
-import { createTopics } from '../../../broker/controller/topics.ts'
+import { loadLog } from '../../../broker/controller/log/log-load.ts'
+import { createTopics } from '../../../broker/controller/topics/topics.ts'
 import { compileErrorCount, ErrorCounts } from '../../../broker/metrics/error-counts.ts'
 import { apis } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { recordMaker } from '../../../broker/controller/decision.ts'
-import { nextState, quorumSize } from '../../../broker/controller/partition-change.ts'
+import { nextState, quorumSize } from '../../../broker/controller/partitions/partition-change.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { ROLLBACK, UNCONFIRMED } from '../../../broker/metadata/restore-progress.ts'
 import { brokerIdOf } from '../../../protocol/broker-ids.ts'

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { placeReplicas } from '../../../broker/controller/placement.ts'
+import { placeReplicas } from '../../../broker/controller/partitions/placement.ts'
 import { ControllerModel } from './model.ts'
 
 function place(model: ControllerModel, count: number, replicationFactor: number): number[][] {

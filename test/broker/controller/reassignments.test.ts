@@ -1,5 +1,5 @@
 import t from 'tap'
-import { alterReassignments, listReassignments } from '../../../broker/controller/reassignments.ts'
+import { alterReassignments, listReassignments } from '../../../broker/controller/partitions/reassignments.ts'
 import type { MetadataImage } from '../../../broker/metadata/image.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { after, DIRECTORY, imageOf, partitionOf, stateOf } from './replicated.ts'

@@ -3,7 +3,7 @@
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto'
 import t from 'tap'
 import type { ControllerState } from '../../../broker/controller/decision.ts'
-import { alterScramCredentials } from '../../../broker/controller/scram.ts'
+import { alterScramCredentials } from '../../../broker/controller/security/scram.ts'
 import { TooManyRecords } from '../../../broker/metadata/controller-channel.ts'
 import { credentialsOf } from '../../../broker/metadata/keyed-records.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'

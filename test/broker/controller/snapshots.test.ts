@@ -1,8 +1,8 @@
 // Snapshots of the metadata log: what a start does without the newest of them, and without the log before it.
 
 import t from 'tap'
-import { restoreLevel } from '../../../broker/controller/downloaded-topics.ts'
-import { snapshotFileName } from '../../../broker/controller/snapshot-file.ts'
+import { snapshotFileName } from '../../../broker/controller/log/snapshot-file.ts'
+import { restoreLevel } from '../../../broker/controller/topics/downloaded-topics.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { contentsOf, createTopicsRequest, MetadataMachine, topicOf } from './harness.ts'
 

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { choose } from '../../../broker/controller/backends/recovery/choice.ts'
 import { logSource } from '../../../broker/controller/backends/recovery/sources.ts'
-import { featureRecords } from '../../../broker/controller/bootstrap.ts'
+import { featureRecords } from '../../../broker/controller/log/bootstrap.ts'
 import { continues, MAX_TERMS, positionOf, termRecords, termsOf } from '../../../broker/metadata/history.ts'
 import { MetadataImage } from '../../../broker/metadata/image.ts'
 import { brokerRecord } from '../../../broker/metadata/image-records.ts'

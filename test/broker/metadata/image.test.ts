@@ -1,5 +1,5 @@
 import t from 'tap'
-import { partitionsOf } from '../../../broker/controller/partition-change.ts'
+import { partitionsOf } from '../../../broker/controller/partitions/partition-change.ts'
 import { MetadataDelta } from '../../../broker/metadata/delta.ts'
 import { MetadataImage, RESOURCE } from '../../../broker/metadata/image.ts'
 import { recordsOf } from '../../../broker/metadata/image-records.ts'

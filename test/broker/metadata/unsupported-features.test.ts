@@ -1,6 +1,6 @@
 import t from 'tap'
 import { Broker } from '../../../broker/assembly/broker.ts'
-import { snapshotBatches, snapshotFileName } from '../../../broker/controller/snapshot-file.ts'
+import { snapshotBatches, snapshotFileName } from '../../../broker/controller/log/snapshot-file.ts'
 import { type MetadataRecord, newRecord } from '../../../broker/metadata/records.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { seed } from '../../host/implementations.ts'

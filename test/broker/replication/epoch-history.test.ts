@@ -2,7 +2,7 @@ import t from 'tap'
 import { epochOnWire } from '../../../broker/network/peers/log-ends.ts'
 import { fetchEpochHistory, sharedEndOffset } from '../../../broker/replication/offsets/epoch-history.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
-import { LeaderEpochCache } from '../../../storage/log/leader-epoch-cache.ts'
+import { LeaderEpochCache } from '../../../storage/log/epochs/leader-epoch-cache.ts'
 import { batchOf } from '../../harness/broker.ts'
 import { openLog } from '../../storage/logs.ts'
 

@@ -1,7 +1,7 @@
 // No planned move of a leadership loses a record that was acknowledged with acks=1, although the followers lag.
 
 import t, { type Test } from 'tap'
-import { HandOverWait } from '../../../broker/controller/hand-overs.ts'
+import { HandOverWait } from '../../../broker/controller/partitions/hand-overs.ts'
 import { DIRECTORY } from '../../../broker/metadata/image.ts'
 import { PrivateCalls, refusal } from '../../../broker/network/peers/private-calls.ts'
 import { PeerClient } from '../../../client/connection/peer-client.ts'

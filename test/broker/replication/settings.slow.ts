@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { RACK_AWARE_SELECTOR } from '../../../broker/config/tables/replication.ts'
-import { Sessions } from '../../../broker/controller/sessions.ts'
+import { Sessions } from '../../../broker/controller/brokers/sessions.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchOf } from '../../harness/broker.ts'

@@ -1,7 +1,7 @@
 // What a replica that has restarted after a crash tells the others about its log, once it is elected.
 
 import t from 'tap'
-import { RECOVERING } from '../../../broker/controller/partition-change.ts'
+import { RECOVERING } from '../../../broker/controller/partitions/partition-change.ts'
 import { LeaderRecovery } from '../../../broker/replication/elections/leader-recovery.ts'
 import { Partition } from '../../../broker/replication/partition.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'

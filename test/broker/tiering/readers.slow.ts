@@ -1,7 +1,7 @@
 // The broker's own readers of a tiered partition.
 
 import t from 'tap'
-import { SourceRecords } from '../../../broker/delivery/share/source-records.ts'
+import { SourceRecords } from '../../../broker/delivery/share/dead-letters/source-records.ts'
 import { setConfig } from '../../harness/nodes.ts'
 import { bodies, QueueCluster } from '../../service/queues/queue-cluster.ts'
 import { TIERING, TieredCluster } from './harness.ts'

@@ -6,7 +6,7 @@ import { buildBatch } from '../../../protocol/records/builder.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import type { LogRecord } from '../../../protocol/records/log-record.ts'
 import { readBatch } from '../../../protocol/records/record.ts'
-import { acceptProduced } from '../../../storage/log/append-validator.ts'
+import { acceptProduced } from '../../../storage/log/append/append-validator.ts'
 import { defaultLogConfig } from '../../../storage/log/log-config.ts'
 
 type ExpectedRecord = {

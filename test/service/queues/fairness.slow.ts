@@ -1,7 +1,7 @@
 // Fair queues over REST, SQS and the Kafka wire.
 
 import t from 'tap'
-import { MAX_RANGES } from '../../../broker/delivery/share/key-index.ts'
+import { MAX_RANGES } from '../../../broker/delivery/share/order/key-index.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { joined } from '../../broker/delivery/share/harness.ts'
 import { TIERING } from '../../broker/tiering/harness.ts'

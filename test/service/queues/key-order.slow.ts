@@ -1,5 +1,5 @@
 import t from 'tap'
-import { MAX_RANGES } from '../../../broker/delivery/share/key-index.ts'
+import { MAX_RANGES } from '../../../broker/delivery/share/order/key-index.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { ACCEPT } from '../../../protocol/share-record-state.ts'
 import { batch, joined } from '../../broker/delivery/share/harness.ts'

@@ -1,7 +1,7 @@
 // Dead letters that wait: for a queue that is created again, behind a short retention, and on a tiered topic.
 
 import t from 'tap'
-import { heldFrom } from '../../../storage/log/holds.ts'
+import { heldFrom } from '../../../storage/log/removal/holds.ts'
 import { TIERING } from '../../broker/tiering/harness.ts'
 import { setConfig } from '../../harness/nodes.ts'
 import { SqsClient } from '../api/sqs/sqs-client.ts'

@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { schemaRuleOf } from '../../../broker/config/schema-configs.ts'
-import { schemaConfigError } from '../../../broker/controller/validated-topics.ts'
+import { schemaConfigError } from '../../../broker/controller/topics/validated-topics.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { RegistryStore } from '../../../service/registry/store.ts'
 import { SimulatedCluster } from '../../harness/cluster.ts'

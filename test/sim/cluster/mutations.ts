@@ -92,7 +92,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     faults: ['firewall'],
   },
   'an unhealthy leader is replaced only by a replica that has all committed records': {
-    file: 'broker/controller/unhealthy-brokers.ts',
+    file: 'broker/controller/brokers/unhealthy-brokers.ts',
     original: 'const successors = healthy.filter((id) => isr.includes(id))',
     broken: 'if (healthy.length > 0) return { set: { isr: healthy, leader: healthy[0]! } }; const successors = healthy',
     workloads: [],
@@ -166,7 +166,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     test: 'test/broker/replication/failing-source.slow.ts',
   },
   'the records that replace truncated ones count as dirty': {
-    file: 'storage/log/log-truncation.ts',
+    file: 'storage/log/removal/log-truncation.ts',
     original: 'Math.min(log.cleanedOffset, log.local.logEndOffset)',
     broken: 'log.cleanedOffset',
     workloads: [],
@@ -196,14 +196,14 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     faults: ['partition', 'resets', 'outage'],
   },
   'only a replica with all committed records is elected': {
-    file: 'broker/controller/partition-change.ts',
+    file: 'broker/controller/partitions/partition-change.ts',
     original: '!allowsUnclean',
     broken: 'false',
     workloads: ['records'],
     faults: ['outage', 'partition'],
   },
   'a replica with an empty disk is not elected': {
-    file: 'broker/controller/directories.ts',
+    file: 'broker/controller/brokers/directories.ts',
     original: 'isEmptied || hasFailed ?',
     broken: 'hasFailed ?',
     workloads: [],
@@ -278,7 +278,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     isBalanced: true,
   },
   'a move drops the old replica only when the new one is in sync': {
-    file: 'broker/controller/partition-change.ts',
+    file: 'broker/controller/partitions/partition-change.ts',
     original: 'if (addingReplicas.length === 0 && removingReplicas.length === 0) return partition',
     broken: `if (addingReplicas.length === 0 && removingReplicas.length === 0) return partition
       partition = { ...partition, isr: [...new Set([...partition.isr, ...addingReplicas])] }`,

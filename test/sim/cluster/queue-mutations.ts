@@ -1,10 +1,10 @@
 // The promises of a queue through a change of leader. The checks are in ../queues/history.ts.
 
 const FAILOVERS = ['outage', 'blackout', 'partition']
-const IN_FLIGHT = 'broker/delivery/share/in-flight-records.ts'
-const OUTBOX = 'broker/delivery/share/outbox.ts'
+const IN_FLIGHT = 'broker/delivery/share/in-flight/in-flight-records.ts'
+const OUTBOX = 'broker/delivery/share/dead-letters/outbox.ts'
 const PARTITION = 'broker/delivery/share/share-partition.ts'
-const RESTORED = 'broker/delivery/share/restored-attempts.ts'
+const RESTORED = 'broker/delivery/share/in-flight/restored-attempts.ts'
 const STATE_EVENTS = 'broker/coordinator/share/share-state-events.ts'
 
 function inQueue(file: string, original: string, broken: string) {
@@ -25,18 +25,26 @@ function inExpiry(file: string, original: string, broken: string) {
 }
 
 export const QUEUE_MUTATIONS = {
-  'expiry: the count survives its leader': inExpiry('removal-tracker.ts', '= stored ?? (isExpiring', '= (isExpiring'),
+  'expiry: the count survives its leader': inExpiry(
+    'expiry/removal-tracker.ts',
+    '= stored ?? (isExpiring',
+    '= (isExpiring',
+  ),
   'expiry: a message behind a locked one is counted once': inExpiry(
-    'removal-tracker.ts',
+    'expiry/removal-tracker.ts',
     'return this.#unsavedBatches',
     'return []',
   ),
   'expiry: retention waits until the groups have counted': inExpiry(
-    'expiry-watch.ts',
+    'expiry/expiry-watch.ts',
     'isOld || config.isTiered',
     'false',
   ),
-  'expiry: a retry becomes a dead letter': inExpiry('in-flight-records.ts', 'makesLetters && was', 'false && was'),
+  'expiry: a retry becomes a dead letter': inExpiry(
+    'in-flight/in-flight-records.ts',
+    'makesLetters && was',
+    'false && was',
+  ),
   'schedules: a message that may be stored is not sent again': inSchedules('keys, false)'),
   'schedules: a message that may be lost is sent again': inSchedules('keys, true)'),
   'letters: a copy that may be stored is not repeated': {
@@ -48,7 +56,11 @@ export const QUEUE_MUTATIONS = {
     'hasBatch(slices, token)',
     'false',
   ),
-  'letters: retention waits for a dead letter': inLetters('storage/log/log-retention.ts', ', heldOffset(log)', ''),
+  'letters: retention waits for a dead letter': inLetters(
+    'storage/log/removal/log-retention.ts',
+    ', heldOffset(log)',
+    '',
+  ),
   'letters: a dead letter queue that is created again gets them': inLetters(
     'service/queues/reconcile/apply.ts',
     'await keepReferences(services, queue)',
@@ -60,7 +72,7 @@ export const QUEUE_MUTATIONS = {
     '(services.producer.send(name, index, records), { errorCode: 0, baseOffset: 0 })',
   ),
   'queue: a message waits for the earlier ones of its key': inQueue(
-    'broker/delivery/share/keyed-reads.ts',
+    'broker/delivery/share/order/keyed-reads.ts',
     'if (!isCompleted(run)) return Math.max(from, run.first)',
     'if (isAvailable(run)) return Math.max(from, run.first)',
   ),
@@ -70,7 +82,7 @@ export const QUEUE_MUTATIONS = {
     '',
   ),
   'queue: the back-off grows with each attempt': inQueue(
-    'broker/delivery/share/retry-delay.ts',
+    'broker/delivery/share/in-flight/retry-delay.ts',
     ' * factor ** (deliveryCount - 1)',
     '',
   ),
@@ -114,7 +126,7 @@ export const QUEUE_MUTATIONS = {
     test: 'test/broker/delivery/share/share-partition.test.ts',
   },
   'queue: no record overtakes a busy one of its key': {
-    ...inQueue('broker/delivery/share/key-order.ts', 'mayBePoison(run)) return', 'mayBePoison(run)) continue'),
+    ...inQueue('broker/delivery/share/order/key-order.ts', 'mayBePoison(run)) return', 'mayBePoison(run)) continue'),
     test: 'test/service/queues/key-order.slow.ts',
   },
   'queue: the ids are read again after an append whose outcome is unknown': {
@@ -140,12 +152,12 @@ export const QUEUE_MUTATIONS = {
     '0',
   ),
   'queue: the count of attempts survives its leader': inQueue(
-    'broker/delivery/share/run-transitions.ts',
+    'broker/delivery/share/in-flight/run-transitions.ts',
     'run.revision = attempt.revision',
     'run.revision = attempt.revision; run.deliveryCount = 0',
   ),
   'queue: a confirmed success survives its leader': inQueue(
-    'broker/delivery/share/stored-runs.ts',
+    'broker/delivery/share/in-flight/stored-runs.ts',
     'if (state.isTerminal(run.state)) return plainBatch(run)',
     'if (state.isTerminal(run.state)) return { ...plainBatch(run), deliveryState: state.AVAILABLE }',
   ),

@@ -33,7 +33,7 @@ export const RECOVERY_MUTATIONS = {
     ...afterLoss(...WITHOUT_COPIES, 'newTopic', 'crashedNodes'),
   },
   'recovered metadata elects no log of a fork': {
-    file: 'broker/controller/survivor-elections.ts',
+    file: 'broker/controller/partitions/survivor-elections.ts',
     original: 'withoutForked(all)',
     broken: 'all',
     ...afterLoss('oneController', 'oldController', 'staleNode', 'newTopic'),
@@ -89,7 +89,7 @@ export const RECOVERY_MUTATIONS = {
     ...IN_COMPARISON_TEST,
   },
   'nobody waits once every replica has responded': {
-    file: 'broker/controller/survivor-elections.ts',
+    file: 'broker/controller/partitions/survivor-elections.ts',
     original: 'return hasEnough',
     broken: 'return false',
     ...IN_RECOVERY_CAMPAIGN,
@@ -103,7 +103,7 @@ export const RECOVERY_MUTATIONS = {
     test: 'test/broker/replication/recovery-rule.slow.ts',
   },
   'a replicated log checks its leader epochs when it is opened': {
-    file: 'storage/log/recovery.ts',
+    file: 'storage/log/recovery/recovery.ts',
     original: 'leaderEpoch === undefined ? null : yield* checkEpochs(',
     broken: 'true ? null : yield* checkEpochs(',
     workloads: [],
@@ -111,7 +111,7 @@ export const RECOVERY_MUTATIONS = {
     test: 'test/storage/log/epoch-check.test.ts',
   },
   'an unconfirmed gap before the last batch of a replica is damage': {
-    file: 'storage/log/recovery.ts',
+    file: 'storage/log/recovery/recovery.ts',
     original: 'replicatedEpoch === undefined || cleanShutdown ? Number',
     broken: 'true ? Number',
     workloads: [],

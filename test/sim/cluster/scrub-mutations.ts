@@ -13,7 +13,7 @@ export const SCRUB_MUTATIONS = {
     faults: ['liveRot'],
   },
   'the scrub checks leader epochs': {
-    file: 'storage/log/segment-check.ts',
+    file: 'storage/log/repair/segment-check.ts',
     original: 'if (hasEpoch && hasWrongEpoch(',
     broken: 'if (false && hasWrongEpoch(',
     ...CLUSTER_TEST,
@@ -25,20 +25,20 @@ export const SCRUB_MUTATIONS = {
     ...STORAGE_TEST,
   },
   'a read does not skip missing records': {
-    file: 'storage/log/log-reader.ts',
+    file: 'storage/log/read/log-reader.ts',
     original: 'if (!segmentList.allowsGapAfter(this.segment))',
     broken: 'if (false)',
     ...STORAGE_TEST,
   },
   'a missing first segment does not move the log start': {
-    file: 'storage/log/missing-start.ts',
+    file: 'storage/log/recovery/missing-start.ts',
     original: 'if (startOffset >= baseOffset) return',
     broken: 'return',
     workloads: ['records'],
     faults: ['lostSegment'],
   },
   'a missing segment does not pass for compaction': {
-    file: 'storage/log/segment-list.ts',
+    file: 'storage/log/recovery/segment-list.ts',
     original: 'this.#log.mayHaveGaps && this.#current() === null',
     broken: 'this.#log.mayHaveGaps',
     ...CLUSTER_TEST,
@@ -50,7 +50,7 @@ export const SCRUB_MUTATIONS = {
     ...CLUSTER_TEST,
   },
   'a repair corrects the producer state': {
-    file: 'storage/log/segment-replay.ts',
+    file: 'storage/log/repair/segment-replay.ts',
     original: 'if (mayLackMarkers && !log.producers.lacksSequences)',
     broken: 'if (true)',
     ...STORAGE_TEST,

@@ -9,7 +9,7 @@ import {
   LOG_SUFFIX,
   offsetOfFileName,
 } from '../../../storage/file-names.ts'
-import { SEGMENT_LIST } from '../../../storage/log/segment-list.ts'
+import { SEGMENT_LIST } from '../../../storage/log/recovery/segment-list.ts'
 import type { FaultyCluster, PartitionState } from '../faulty-cluster.ts'
 
 type PartitionId = Pick<PartitionState, 'topic' | 'partition'>

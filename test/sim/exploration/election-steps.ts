@@ -1,7 +1,7 @@
 // An elected replica that has crashed asks the others, and acts on the verdicts of `decide`. This stands for the calls
 // and the timers of election.ts and catch-up.ts.
 
-import { recoveryWaitMs } from '../../../broker/controller/absent-replicas.ts'
+import { recoveryWaitMs } from '../../../broker/controller/partitions/absent-replicas.ts'
 import { decide, type Inquiry } from '../../../broker/replication/elections/log-comparison.ts'
 import { MISSING } from '../../../broker/replication/elections/log-ends.ts'
 import { NODE_IDS } from './layout.ts'

@@ -4,7 +4,7 @@
 import { divergence, endOf } from '../../../broker/replication/elections/log-ends.ts'
 import { Follower } from '../../../broker/replication/follower/follower.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
-import { LeaderEpochCache } from '../../../storage/log/leader-epoch-cache.ts'
+import { LeaderEpochCache } from '../../../storage/log/epochs/leader-epoch-cache.ts'
 
 const { host } = simulate(1).node('epochs')
 let logCount = 0

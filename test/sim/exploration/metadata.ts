@@ -2,16 +2,16 @@
 // because the deciders merely compare those. A request therefore says which of its epochs are out of date.
 
 import { BrokerConfig } from '../../../broker/config/broker-config.ts'
-import { AbsentReplicas } from '../../../broker/controller/absent-replicas.ts'
-import { alterPartition } from '../../../broker/controller/alter-partition.ts'
+import { assignReplicasToDirs } from '../../../broker/controller/brokers/directories.ts'
 import { isInOnlineDirectory } from '../../../broker/controller/decision.ts'
-import { assignReplicasToDirs } from '../../../broker/controller/directories.ts'
+import { AbsentReplicas } from '../../../broker/controller/partitions/absent-replicas.ts'
+import { alterPartition } from '../../../broker/controller/partitions/alter-partition.ts'
 import {
   changePartition,
   isEligible,
   isFsyncEvidence,
   quorumSize,
-} from '../../../broker/controller/partition-change.ts'
+} from '../../../broker/controller/partitions/partition-change.ts'
 import type { MetadataImage, PartitionImage } from '../../../broker/metadata/image.ts'
 import { UNKNOWN_BROKER_EPOCH } from '../../../broker/replication/leader/isr.ts'
 import { ControllerModel } from '../../broker/controller/model.ts'

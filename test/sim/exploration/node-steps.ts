@@ -1,6 +1,6 @@
 // Nodes stop and start, lose their disks, are fenced and unfenced, and learn of the metadata late.
 
-import { NO_LEADER } from '../../../broker/controller/partition-change.ts'
+import { NO_LEADER } from '../../../broker/controller/partitions/partition-change.ts'
 import { NODE_IDS } from './layout.ts'
 import { Log } from './logs.ts'
 import { catchUp, openLog, publish } from './roles.ts'

@@ -1,7 +1,7 @@
 // How the controller's decisions reach the nodes, and which role a replica takes then. This stands for
 // replica-manager.ts, `LeaderRecovery.admits` and `Partition.apply`.
 
-import { NO_LEADER } from '../../../broker/controller/partition-change.ts'
+import { NO_LEADER } from '../../../broker/controller/partitions/partition-change.ts'
 import { hasJoinedIsr } from '../../../broker/replication/elections/leader-recovery.ts'
 import { Leadership } from './leadership.ts'
 import type { Decided } from './metadata.ts'

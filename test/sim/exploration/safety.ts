@@ -1,6 +1,6 @@
 // What must hold in every state.
 
-import { RECOVERING } from '../../../broker/controller/partition-change.ts'
+import { RECOVERING } from '../../../broker/controller/partitions/partition-change.ts'
 import type { World } from './world.ts'
 
 /** Null if the state is safe. */

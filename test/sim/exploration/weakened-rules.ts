@@ -11,8 +11,8 @@ export interface WeakenedRule {
 
 const ISR = 'broker/replication/leader/isr.ts'
 const COMPARISON = 'broker/replication/elections/log-comparison.ts'
-const PARTITION_CHANGE = 'broker/controller/partition-change.ts'
-const ALTER_PARTITION = 'broker/controller/alter-partition.ts'
+const PARTITION_CHANGE = 'broker/controller/partitions/partition-change.ts'
+const ALTER_PARTITION = 'broker/controller/partitions/alter-partition.ts'
 
 const LOSS = /is eligible, and has not fsynced an acknowledged record|leads without an acknowledged record/
 const STANDSTILL = /no write is committed while \d stays dead/
@@ -96,7 +96,11 @@ export const WEAKENED_RULES: Readonly<Record<string, WeakenedRule>> = {
     violation: LOSS,
   },
   'an emptied disk stays eligible': {
-    patches: patch('broker/controller/directories.ts', "isEmptied ? 'everything' :", "isEmptied ? 'unsynced' :"),
+    patches: patch(
+      'broker/controller/brokers/directories.ts',
+      "isEmptied ? 'everything' :",
+      "isEmptied ? 'unsynced' :",
+    ),
     bounds: { records: 1, faults: 2, kinds: ['power failure', 'empty disk'], prelude: SHARED_RECORD },
     violation: LOSS,
   },

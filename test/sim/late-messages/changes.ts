@@ -1,6 +1,6 @@
 // The ways in which the subject's leader changes while a message is held.
 
-import { NO_LEADER } from '../../../broker/controller/partition-change.ts'
+import { NO_LEADER } from '../../../broker/controller/partitions/partition-change.ts'
 import { DEFAULT_TIMEOUT_MS } from '../../../client/connection/peer-client.ts'
 import { FOLLOWER, OLD_LEADER, type ScriptedCluster, SUCCESSOR } from './scripted-cluster.ts'
 import type { Message } from './traffic.ts'

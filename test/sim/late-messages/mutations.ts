@@ -38,7 +38,7 @@ export const LATE_MESSAGE_MUTATIONS = {
   ),
   'late: the controller refuses a proposal that was overtaken': guard(
     'isr:timedOut:amid:2>1 AlterPartition request#1',
-    'broker/controller/alter-partition.ts',
+    'broker/controller/partitions/alter-partition.ts',
     'partitionEpoch < partition.partitionEpoch',
     'false',
   ),

@@ -3,7 +3,7 @@
 
 import { isReassigning } from '../../../broker/controller/balance/assignments.ts'
 import { Controller } from '../../../broker/controller/controller.ts'
-import { sameList } from '../../../broker/controller/partition-change.ts'
+import { sameList } from '../../../broker/controller/partitions/partition-change.ts'
 import type { MetadataImage, PartitionImage } from '../../../broker/metadata/image.ts'
 import type { SimulatedDisk } from '../../../host/simulated/disk.ts'
 import type { DiskOperation } from '../../../host/simulated/disk-options.ts'

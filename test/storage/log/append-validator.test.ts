@@ -11,7 +11,12 @@ import { compress, decompress } from '../../../protocol/records/compression.ts'
 import { BASE_TIMESTAMP, CODECS, MAX_TIMESTAMP, RECORDS } from '../../../protocol/records/layout.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
 import { XxHash32, xxHash32 } from '../../../protocol/records/xxhash32.ts'
-import { type Acceptance, acceptIfSmall, acceptInPool, acceptProduced } from '../../../storage/log/append-validator.ts'
+import {
+  type Acceptance,
+  acceptIfSmall,
+  acceptInPool,
+  acceptProduced,
+} from '../../../storage/log/append/append-validator.ts'
 import { defaultLogConfig, type LogConfig, UNLIMITED } from '../../../storage/log/log-config.ts'
 import { lz4Frame, lz4Sequence } from '../../protocol/records/compressed-inputs.ts'
 import * as unusual from '../../protocol/records/unusual-batches.ts'

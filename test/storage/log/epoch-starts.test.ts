@@ -1,9 +1,9 @@
 // Every small log: each history of epochs, with each choice of batches that compaction or damage has taken.
 
 import t from 'tap'
-import { correctRuns } from '../../../storage/log/batch-epochs.ts'
-import { type EpochRun, epochStarts } from '../../../storage/log/epoch-starts.ts'
-import { addEpoch, type EpochEntry } from '../../../storage/log/leader-epoch-cache.ts'
+import { correctRuns } from '../../../storage/log/epochs/batch-epochs.ts'
+import { type EpochRun, epochStarts } from '../../../storage/log/epochs/epoch-starts.ts'
+import { addEpoch, type EpochEntry } from '../../../storage/log/epochs/leader-epoch-cache.ts'
 
 /** A restore of the metadata raises the epochs by 10,000. */
 const EPOCHS = [0, 1, 3, 10_003]

@@ -3,7 +3,7 @@
 import t from 'tap'
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
-import { EpochScan, hasWrongEpoch } from '../../../storage/log/batch-epochs.ts'
+import { EpochScan, hasWrongEpoch } from '../../../storage/log/epochs/batch-epochs.ts'
 
 await t.test('a damaged leader epoch is found unless all records of its batch are deleted', async (t) => {
   const records = Array.from({ length: 4 }, () => ({ key: null, value: null }))

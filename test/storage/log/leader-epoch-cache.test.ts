@@ -2,7 +2,7 @@ import t from 'tap'
 import { runBlocking } from '../../../host/scheduling/coroutines.ts'
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { readCheckpoint, writeFile } from '../../../storage/checkpoint.ts'
-import { LeaderEpochCache } from '../../../storage/log/leader-epoch-cache.ts'
+import { LeaderEpochCache } from '../../../storage/log/epochs/leader-epoch-cache.ts'
 
 t.test('leader epochs answer where an epoch ended', async (t) => {
   const { host } = simulate(1).node('a')

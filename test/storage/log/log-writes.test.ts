@@ -12,7 +12,7 @@ import { createStorageEnvironment } from '../../../storage/environment.ts'
 import { Log } from '../../../storage/log/log.ts'
 import { defaultLogConfig } from '../../../storage/log/log-config.ts'
 import { LogState } from '../../../storage/log/log-state.ts'
-import { loadLog } from '../../../storage/log/recovery.ts'
+import { loadLog } from '../../../storage/log/recovery/recovery.ts'
 import { ManualLoop } from '../../harness/manual-loop.ts'
 
 const directory = '/data/topic-0'

@@ -6,7 +6,7 @@ import { buildBatch } from '../../../protocol/records/builder.ts'
 import { writeFile } from '../../../storage/checkpoint.ts'
 import { createStorageEnvironment } from '../../../storage/environment.ts'
 import { CLEANED_SUFFIX, SEGMENT_SUFFIXES, SWAP_SUFFIX } from '../../../storage/file-names.ts'
-import { completeSwaps } from '../../../storage/log/swap-files.ts'
+import { completeSwaps } from '../../../storage/log/swap/swap-files.ts'
 import { atEveryCall, type Trial } from '../../sim/every-call.ts'
 
 t.test('a compaction that was interrupted is completed or forgotten', async (t) => {

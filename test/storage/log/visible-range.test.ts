@@ -7,7 +7,7 @@ import { createStorageEnvironment } from '../../../storage/environment.ts'
 import { Log } from '../../../storage/log/log.ts'
 import { defaultLogConfig } from '../../../storage/log/log-config.ts'
 import { LogState } from '../../../storage/log/log-state.ts'
-import { loadLog } from '../../../storage/log/recovery.ts'
+import { loadLog } from '../../../storage/log/recovery/recovery.ts'
 import { append, DIRECTORY } from '../logs.ts'
 
 async function logOfThree(): Promise<{ log: Log; state: LogState }> {

@@ -1,6 +1,6 @@
 // Guards of the APIs that act on the partitions of named topics.
 
-import { topicNameError } from '../../../controller/topic-names.ts'
+import { topicNameError } from '../../../controller/topics/topic-names.ts'
 import { type Guard, split, TOPIC_DENIED } from './guard.ts'
 
 const { errorCode } = TOPIC_DENIED

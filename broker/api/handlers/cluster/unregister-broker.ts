@@ -1,4 +1,4 @@
-// UnregisterBroker (64), v0. KIP-500. Decided by the controller (controller/brokers.ts).
+// UnregisterBroker (64), v0. KIP-500. Decided by the controller (controller/brokers/brokers.ts).
 
 import { forwarded } from '../topics/controller-request.ts'
 

@@ -22,7 +22,7 @@ import {
   describeTopicValues,
   ENCRYPTION,
 } from '../../../config/describe.ts'
-import { topicNameError } from '../../../controller/topic-names.ts'
+import { topicNameError } from '../../../controller/topics/topic-names.ts'
 import { RESOURCE } from '../../../metadata/image.ts'
 import { LARGE_REQUEST_SIZE } from '../../../network/large-requests.ts'
 import type { ControlServices } from '../../services.ts'

@@ -4,7 +4,7 @@
 
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import * as log from '../../../controller/log-fetch.ts'
+import * as log from '../../../controller/log/log-fetch.ts'
 import { type ControllerApi, NotCommitted } from '../../../metadata/controller-channel.ts'
 import type { ControlServices } from '../../services.ts'
 import { controlHandler } from '../handler.ts'

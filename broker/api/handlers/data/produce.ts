@@ -7,7 +7,7 @@
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { isReservedTopic } from '../../../../protocol/internal-topics.ts'
 import type { ProduceRequest } from '../../../../protocol/messages/data/produce.ts'
-import type { Acceptance } from '../../../../storage/log/append-validator.ts'
+import type { Acceptance } from '../../../../storage/log/append/append-validator.ts'
 import type { LogConfig } from '../../../../storage/log/log-config.ts'
 import type { ProducedTopic } from '../../../data/produce/delayed-produce.ts'
 import { Produce } from '../../../data/produce/produce.ts'

@@ -5,7 +5,7 @@
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../../../protocol/internal-topics.ts'
-import { topicNameError } from '../../../controller/topic-names.ts'
+import { topicNameError } from '../../../controller/topics/topic-names.ts'
 import { heartbeatError } from '../../../coordinator/group/streams/heartbeat-response.ts'
 import { STATUS } from '../../../coordinator/group/streams/partition-counts.ts'
 import { streamsGroupHeartbeat as heartbeat } from '../../../coordinator/group/streams/requests.ts'

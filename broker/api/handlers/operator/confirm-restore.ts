@@ -6,14 +6,14 @@ import { listOffsets, offsetRanges } from '../../../../client/admin/offsets.ts'
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../../host/scheduling/in-windows.ts'
 import { BackupError, type PendingDeletions, type RollbackDeletions } from '../../../../protocol/backups.ts'
 import { sum } from '../../../../protocol/sum.ts'
-import { heldFrom } from '../../../../storage/log/holds.ts'
-import { keptMs } from '../../../../storage/log/retention.ts'
+import { heldFrom } from '../../../../storage/log/removal/holds.ts'
+import { keptMs } from '../../../../storage/log/removal/retention.ts'
 import {
   countUsableNodes,
   downloadedTopics,
   partitionsAwaitingReplicas,
 } from '../../../controller/balance/restored-replicas.ts'
-import type { ClusterState } from '../../../controller/partition-change.ts'
+import type { ClusterState } from '../../../controller/partitions/partition-change.ts'
 import { INSTANCE_BACKUPS, isEnding, SAVED_INSTANCES } from '../../../coordinator/catalog/instance-backups.ts'
 import { topicAnnotations } from '../../../metadata/controller-annotations.ts'
 import type { TopicImage } from '../../../metadata/image.ts'

@@ -1,9 +1,9 @@
-// Lists the holds (storage/log/holds.ts) that keep records in this broker's replicas of a topic.
+// Lists the holds (storage/log/removal/holds.ts) that keep records in this broker's replicas of a topic.
 
 import { DescribeHolds } from '../../../../protocol/messages/cluster/describe-holds.ts'
-import { heldFrom, holdsOfCompacted, type Removal } from '../../../../storage/log/holds.ts'
 import type { Log } from '../../../../storage/log/log.ts'
 import type { LogConfig } from '../../../../storage/log/log-config.ts'
+import { heldFrom, holdsOfCompacted, type Removal } from '../../../../storage/log/removal/holds.ts'
 import { served } from './call.ts'
 
 export const describeHolds = served(DescribeHolds, async ({ services, access }, { topic }) => {

@@ -1,4 +1,5 @@
-// AlterClientQuotas (49), v0–1. KIP-546, KIP-612 (addresses). Decided by the controller (controller/client-quotas.ts).
+// AlterClientQuotas (49), v0–1. KIP-546, KIP-612 (addresses). Decided by the controller
+// (controller/security/client-quotas.ts).
 
 import { forwarded } from '../topics/controller-request.ts'
 

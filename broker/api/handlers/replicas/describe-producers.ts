@@ -2,7 +2,7 @@
 
 import { DiskError } from '../../../../host/disk.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { topicNameError } from '../../../controller/topic-names.ts'
+import { topicNameError } from '../../../controller/topics/topic-names.ts'
 import type { Partition } from '../../../replication/partition.ts'
 import { handler } from '../handler.ts'
 

@@ -1,5 +1,5 @@
 // ElectLeaders (43), v0–2. KIP-183, KIP-460 (unclean elections, v1). Decided by the controller
-// (controller/elections.ts).
+// (controller/partitions/elections.ts).
 
 import { forwarded } from '../topics/controller-request.ts'
 

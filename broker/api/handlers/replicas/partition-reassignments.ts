@@ -1,5 +1,5 @@
 // AlterPartitionReassignments (45), v0–1, and ListPartitionReassignments (46), v0. KIP-455, KIP-860 (whether the
-// replication factor may change, v1). Decided by the controller (controller/reassignments.ts).
+// replication factor may change, v1). Decided by the controller (controller/partitions/reassignments.ts).
 
 import { forwarded } from '../topics/controller-request.ts'
 

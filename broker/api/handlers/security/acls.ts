@@ -1,11 +1,12 @@
 // DescribeAcls (29), CreateAcls (30), DeleteAcls (31), v0–3. KIP-140, KIP-290 (prefixes). Changes are decided by the
-// controller (controller/acls.ts). Without an authorizer all three fail, and stored ACLs are kept but not enforced.
+// controller (controller/security/acls.ts). Without an authorizer all three fail, and stored ACLs are kept but not
+// enforced.
 
 import { GROUP_PREFIX, isValidFilter, PERMISSION } from '../../../../protocol/acl.ts'
 import { type ApiError, apiError } from '../../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { INVALID_FILTER } from '../../../controller/acls.ts'
+import { INVALID_FILTER } from '../../../controller/security/acls.ts'
 import { supports } from '../../../metadata/features.ts'
 import type { ControlServices } from '../../services.ts'
 import { controlHandler } from '../handler.ts'

@@ -1,6 +1,7 @@
 // CreateDelegationToken (38), v0–3, RenewDelegationToken (39) and ExpireDelegationToken (40), v0–2, and
 // DescribeDelegationToken (41), v0–3. KIP-48, KIP-373 (tokens for other users). Changes are decided by the controller
-// (controller/delegation-tokens.ts). Only a client that has authenticated, and not with a token, may use these APIs.
+// (controller/security/delegation-tokens.ts). Only a client that has authenticated, and not with a token, may use these
+// APIs.
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { DelegationTokenRecord } from '../../../../protocol/messages/metadata-log/security.ts'

@@ -1,5 +1,5 @@
 // DescribeUserScramCredentials (50), v0, and AlterUserScramCredentials (51), v0. KIP-554. Kept for listeners that ask
-// for authentication; changes are decided by the controller (controller/scram.ts).
+// for authentication; changes are decided by the controller (controller/security/scram.ts).
 
 import { textKey } from '../../../../host/memory/text-key.ts'
 import { apiError } from '../../../../protocol/api-error.ts'

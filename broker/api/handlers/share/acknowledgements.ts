@@ -3,7 +3,7 @@
 
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { GAP, REJECT, RENEW } from '../../../../protocol/share-record-state.ts'
-import type { Acknowledgement } from '../../../delivery/share/acknowledgement.ts'
+import type { Acknowledgement } from '../../../delivery/share/in-flight/acknowledgement.ts'
 import type { SharePartitions } from '../../../delivery/share/share-partitions.ts'
 import type { Access } from '../../../security/acl/access.ts'
 

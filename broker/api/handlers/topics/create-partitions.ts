@@ -1,4 +1,4 @@
-// CreatePartitions (37), v0–3. KIP-195. Decided by the controller (controller/topics.ts).
+// CreatePartitions (37), v0–3. KIP-195. Decided by the controller (controller/topics/topics.ts).
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { controlHandler } from '../handler.ts'

@@ -1,9 +1,9 @@
 // CreateTopics (19), v0–7. KIP-4, KIP-464 (defaults), KIP-525 (configs in the response, v5), KIP-516 (topic id, v7).
 //
-// Decided by the controller (controller/topics.ts).
+// Decided by the controller (controller/topics/topics.ts).
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
-import { refusal } from '../../../controller/topics.ts'
+import { refusal } from '../../../controller/topics/topics.ts'
 import { retryWithoutRemovedConfigs } from '../configs/removed-configs.ts'
 import { controlHandler } from '../handler.ts'
 import { askController } from './controller-request.ts'

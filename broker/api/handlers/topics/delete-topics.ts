@@ -1,4 +1,4 @@
-// DeleteTopics (20), v0–6. KIP-4, KIP-516 (by id, v6). Decided by the controller (controller/topics.ts).
+// DeleteTopics (20), v0–6. KIP-4, KIP-516 (by id, v6). Decided by the controller (controller/topics/topics.ts).
 
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'

@@ -4,7 +4,7 @@
 // committed record. The logs of that majority are marked, so the old quorum can never commit another one.
 
 import type { LogPosition } from '../../../metadata/controller-channel.ts'
-import type { Voter } from '../../stored-log.ts'
+import type { Voter } from '../../log/stored-log.ts'
 
 /** A voter's whole log, as a snapshot in etcd. */
 export interface OfferedLog extends LogPosition {

@@ -5,7 +5,7 @@ import { brokerConfigRow } from '../../../config/broker-configs.ts'
 import { isHistory } from '../../../metadata/history.ts'
 import { type MetadataImage, RESOURCE } from '../../../metadata/image.ts'
 import type { KnownRecord } from '../../../metadata/records.ts'
-import { sameList } from '../../partition-change.ts'
+import { sameList } from '../../partitions/partition-change.ts'
 
 const RESOURCE_WORDS: Readonly<Record<number, string>> = {
   [RESOURCE.topic]: 'topic',

@@ -13,8 +13,8 @@ import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { SERVERS } from '../../../config/controllers.ts'
 import { logDirPaths } from '../../../config/log-dir-path.ts'
 import { isKafka } from '../../../metadata/features.ts'
-import { hasMetadataLog } from '../../log-check.ts'
-import type { StoredMetadata } from '../../stored-log.ts'
+import { hasMetadataLog } from '../../log/log-check.ts'
+import type { StoredMetadata } from '../../log/stored-log.ts'
 import { exists, findMarker, MARKER_KINDS } from '../marker.ts'
 import { MoveMarker } from '../move/move-marker.ts'
 import { isBeingReplaced } from '../recovery/local-log.ts'
@@ -83,7 +83,7 @@ function hasLogs(disk: Disk, path: string): boolean {
 async function readOwnLog(disk: Disk, config: BrokerConfig): Promise<StoredMetadata | null> {
   const moveMarker = new MoveMarker(disk, config)
   if (moveMarker.exists || findMarker(disk, config) !== null) return null
-  return (await import('../../stored-log.ts')).readStoredLog(disk, moveMarker.logPath)
+  return (await import('../../log/stored-log.ts')).readStoredLog(disk, moveMarker.logPath)
 }
 
 async function hasSharedLog(disk: Disk, config: BrokerConfig): Promise<boolean> {

@@ -3,10 +3,10 @@
 
 import type { Disk } from '../../../../host/disk.ts'
 import { META_PROPERTIES, METADATA_LOG } from '../../../../storage/file-names.ts'
-import { BOOTSTRAP_FILE } from '../../bootstrap-file.ts'
-import type { QuorumVoters } from '../../quorum.ts'
-import { readSnapshotFile } from '../../snapshot-file.ts'
-import { readQuorumRecords } from '../../voters.ts'
+import { BOOTSTRAP_FILE } from '../../log/bootstrap-file.ts'
+import { readQuorumRecords } from '../../log/kafka-voters.ts'
+import type { QuorumVoters } from '../../log/quorum.ts'
+import { readSnapshotFile } from '../../log/snapshot-file.ts'
 
 /** null unless that tool has formatted the directory. There are no voters after --no-initial-controllers. */
 export function readFormat(disk: Disk, path: string): QuorumVoters | null {

@@ -1,7 +1,7 @@
 // What a controller's settings, and the format of its directory, say about the cluster that it may begin.
 
 import { type ControllerEntry, controllersOf, type VoterEntry, votersOf } from '../../../config/controllers.ts'
-import type { QuorumVoters } from '../../quorum.ts'
+import type { QuorumVoters } from '../../log/quorum.ts'
 import type { NodeContext } from '../backend.ts'
 import { MoveMarker, REPORTED } from '../move/move-marker.ts'
 import { hasMetadata } from '../start/directories.ts'
@@ -47,7 +47,7 @@ async function readWrittenVoters({ host: { disk }, config }: Node): Promise<Quor
   if (!hasMetadata(disk, config)) return readFormat(disk, config.metadataDirPath)
   const { isPending, logPath } = new MoveMarker(disk, config)
   if (!isPending || disk.exists(`${logPath}/${REPORTED}`)) return null
-  return (await import('../../stored-log.ts')).readStoredLog(disk, logPath)?.recordedVoters ?? null
+  return (await import('../../log/stored-log.ts')).readStoredLog(disk, logPath)?.recordedVoters ?? null
 }
 
 /** `namedIds` are those of the nodes at all `addresses`, or none while any of these is silent. */

@@ -5,9 +5,9 @@
 //   node 3           epoch 1: topic t │ epoch 1: topic ghost, never committed, in the longest log of all
 
 import { dirname } from 'node:path'
-import { featureRecords } from '../../../../broker/controller/bootstrap.ts'
-import { snapshotBatches, snapshotFileName } from '../../../../broker/controller/snapshot-file.ts'
-import { readStoredLog } from '../../../../broker/controller/stored-log.ts'
+import { featureRecords } from '../../../../broker/controller/log/bootstrap.ts'
+import { snapshotBatches, snapshotFileName } from '../../../../broker/controller/log/snapshot-file.ts'
+import { readStoredLog } from '../../../../broker/controller/log/stored-log.ts'
 import { type MetadataRecord, newRecord } from '../../../../broker/metadata/records.ts'
 import type { Disk } from '../../../../host/disk.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { featureRecords } from '../../../../broker/controller/bootstrap.ts'
+import { featureRecords } from '../../../../broker/controller/log/bootstrap.ts'
 import { newRecord } from '../../../../broker/metadata/records.ts'
 import { EtcdCluster, WITHOUT_ETCD } from './etcd/etcd-cluster.ts'
 import * as kraft from './kraft-directories.ts'

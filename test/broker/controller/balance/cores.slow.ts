@@ -2,7 +2,7 @@
 
 import t from 'tap'
 import { checkProperties } from '../../../../broker/config/properties.ts'
-import { placeReplicas } from '../../../../broker/controller/placement.ts'
+import { placeReplicas } from '../../../../broker/controller/partitions/placement.ts'
 import { PRODUCTION_METADATA_VERSION } from '../../../../broker/metadata/features.ts'
 import { DIRECTORY } from '../../../../broker/metadata/image.ts'
 import { newRecord } from '../../../../broker/metadata/records.ts'

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { appendError } from '../../../../storage/log/append-result.ts'
+import { appendError } from '../../../../storage/log/append/append-result.ts'
 import { delayed, INLET, MovingCluster, TOPIC } from './moving-cluster.ts'
 
 t.test('a due record that its topic refuses is not taken for moved, and arrives later', async (t) => {

@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto'
 import t from 'tap'
-import { SourceRecords } from '../../../../broker/delivery/share/source-records.ts'
+import { SourceRecords } from '../../../../broker/delivery/share/dead-letters/source-records.ts'
 import { UNKNOWN_CALL } from '../../../../broker/network/peers/private-calls.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ACCEPT, REJECT } from '../../../../protocol/share-record-state.ts'

@@ -3,10 +3,10 @@
 // SEED=n replays the random test.
 
 import t from 'tap'
-import { AgeOrder } from '../../../../broker/delivery/share/age-order.ts'
-import { FairOrder } from '../../../../broker/delivery/share/fair-order.ts'
-import { InFlightRecords } from '../../../../broker/delivery/share/in-flight-records.ts'
-import type { InFlightRun } from '../../../../broker/delivery/share/in-flight-run.ts'
+import { InFlightRecords } from '../../../../broker/delivery/share/in-flight/in-flight-records.ts'
+import type { InFlightRun } from '../../../../broker/delivery/share/in-flight/in-flight-run.ts'
+import { AgeOrder } from '../../../../broker/delivery/share/order/age-order.ts'
+import { FairOrder } from '../../../../broker/delivery/share/order/fair-order.ts'
 import { ReadBatches } from '../../../../broker/delivery/share/read-batches.ts'
 import { SeededRandom } from '../../../../host/simulated/random.ts'
 import { viewOf } from '../../../../protocol/records/batch.ts'

@@ -1,10 +1,13 @@
 import t, { type Test } from 'tap'
-import type { Acknowledgement } from '../../../../broker/delivery/share/acknowledgement.ts'
-import type { FetchedBatches } from '../../../../broker/delivery/share/acquisition.ts'
-import { AgeOrder } from '../../../../broker/delivery/share/age-order.ts'
-import { type DeliverySettings, InFlightRecords } from '../../../../broker/delivery/share/in-flight-records.ts'
-import type { InFlightRun } from '../../../../broker/delivery/share/in-flight-run.ts'
-import { stateBatches } from '../../../../broker/delivery/share/stored-runs.ts'
+import type { Acknowledgement } from '../../../../broker/delivery/share/in-flight/acknowledgement.ts'
+import type { FetchedBatches } from '../../../../broker/delivery/share/in-flight/acquisition.ts'
+import {
+  type DeliverySettings,
+  InFlightRecords,
+} from '../../../../broker/delivery/share/in-flight/in-flight-records.ts'
+import type { InFlightRun } from '../../../../broker/delivery/share/in-flight/in-flight-run.ts'
+import { stateBatches } from '../../../../broker/delivery/share/in-flight/stored-runs.ts'
+import { AgeOrder } from '../../../../broker/delivery/share/order/age-order.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import {
   ACCEPT,

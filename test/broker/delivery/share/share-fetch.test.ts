@@ -3,8 +3,8 @@
 // SEED=n replays one.
 
 import t from 'tap'
-import { AgeOrder } from '../../../../broker/delivery/share/age-order.ts'
-import { InFlightRecords } from '../../../../broker/delivery/share/in-flight-records.ts'
+import { InFlightRecords } from '../../../../broker/delivery/share/in-flight/in-flight-records.ts'
+import { AgeOrder } from '../../../../broker/delivery/share/order/age-order.ts'
 import { type FetchedShare, ShareFetch, ShareFetchTarget } from '../../../../broker/delivery/share/share-fetch.ts'
 import type { ShareWaiter } from '../../../../broker/delivery/share/share-partition.ts'
 import { SeededRandom } from '../../../../host/simulated/random.ts'

@@ -3,7 +3,11 @@
 import t from 'tap'
 import type { StateResponse } from '../../../../broker/coordinator/share/share-state-events.ts'
 import { CancelledRecords } from '../../../../broker/delivery/cancel/cancelled-records.ts'
-import type { DeadLetter, DeadLetters, LetterSource } from '../../../../broker/delivery/share/dead-letters.ts'
+import type {
+  DeadLetter,
+  DeadLetters,
+  LetterSource,
+} from '../../../../broker/delivery/share/dead-letters/dead-letters.ts'
 import { SharePartition } from '../../../../broker/delivery/share/share-partition.ts'
 import type { Partition } from '../../../../broker/replication/partition.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'

@@ -1,7 +1,7 @@
 // Where the records of dead letters are read when their partition does not stay in its log directory.
 
 import t from 'tap'
-import { SourceRecords } from '../../../../broker/delivery/share/source-records.ts'
+import { SourceRecords } from '../../../../broker/delivery/share/dead-letters/source-records.ts'
 import { simulate } from '../../../../host/simulated/simulation.ts'
 import { append, openLog } from '../../../storage/logs.ts'
 

@@ -1,7 +1,7 @@
 // Late deletions, retries and changed delays, which SQS's applications rely on when a job fails.
 
 import t from 'tap'
-import { MAX_EXPIRED_LAST_ATTEMPT_MS } from '../../../../broker/delivery/share/in-flight-run.ts'
+import { MAX_EXPIRED_LAST_ATTEMPT_MS } from '../../../../broker/delivery/share/in-flight/in-flight-run.ts'
 import { QueueCluster } from '../../queues/queue-cluster.ts'
 import { SqsClient, type SqsQueue } from './sqs-client.ts'
 

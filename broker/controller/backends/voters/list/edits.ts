@@ -6,7 +6,7 @@ import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../../protocol/wire.ts'
 import { MAX_VOTERS } from '../../../../config/controllers.ts'
 import type { ListenerAddress } from '../../../../network/listeners.ts'
-import { duplicateVoter, type ReplicaKey, voterNotFound } from '../../../voter-errors.ts'
+import { duplicateVoter, type ReplicaKey, voterNotFound } from '../../../log/voter-errors.ts'
 import { type ListedVoter, newVoter, type VoterList, voterIn, withVoter } from './list.ts'
 import { canSpare, type Health } from './next-change.ts'
 

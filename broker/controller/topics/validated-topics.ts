@@ -1,0 +1,56 @@
+// The controller's rules for the configs of schema validation. Only what a request changes is judged, so that the
+// configs which a topic has brought from Confluent do not keep its other configs from being changed.
+
+import { type ApiError, apiError } from '../../../protocol/api-error.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { STRATEGIES } from '../../../protocol/records/schema-rule.ts'
+import { enablingConfigs, isExempt, PARTS, strategyConfigsOf, strategyOf } from '../../config/schema-configs.ts'
+import { isListedByAny, REGISTRY_FEATURE, supports } from '../../metadata/features.ts'
+import { RESOURCE } from '../../metadata/image.ts'
+import type { ControllerState } from '../decision.ts'
+
+type Configs = ReadonlyMap<string, string | null>
+
+const DEAD_LETTERS = 'errors.deadletterqueue.group.enable'
+
+/** `changes` has the new values of a topic, which may be new itself. A null removes a value. */
+export function schemaConfigError(state: ControllerState, topic: string, changes: Configs): ApiError | null {
+  const before = state.image.configs.of(RESOURCE.topic, topic)
+  const after = new Map([...before, ...changes].filter(([, value]) => value !== null))
+  const fault = strategyFault(before, after) ?? enablingFault(state, topic, before, after)
+  return fault === null ? null : apiError(ErrorCode.INVALID_CONFIG, fault)
+}
+
+function strategyFault(before: Configs, after: Configs): string | null {
+  for (const part of PARTS) {
+    const names = strategyConfigsOf(part).filter((name) => after.has(name))
+    const changed = names.filter((name) => after.get(name) !== before.get(name))
+    const unknown = changed.find((name) => strategyOf(after.get(name)) === undefined)
+    if (unknown !== undefined) return `${unknown} must be one of ${STRATEGIES.join(', ')}.`
+    const strategies = new Set(names.map((name) => strategyOf(after.get(name))))
+    if (changed.length > 0 && strategies.size > 1) return `${names.join(' and ')} differ; set only one of them.`
+  }
+  return null
+}
+
+function enablingFault({ image, config }: ControllerState, topic: string, before: Configs, after: Configs) {
+  const enabled = (configs: Configs) => PARTS.flatMap((part) => enablingConfigs(configs, part))
+  const blocksLetters = (configs: Configs) =>
+    enabled(configs).length > 0 && configs.get(DEAD_LETTERS)?.trim().toLowerCase() === 'true'
+  if (blocksLetters(after) && !blocksLetters(before)) {
+    return `A topic with ${DEAD_LETTERS}=true cannot validate schemas, because it has to take every dead letter.`
+  }
+  const name = enabled(after).find((one) => !enabled(before).includes(one))
+  if (name === undefined) return null
+  const registryTopic = config.get('milena.registry.topic')
+  if (isExempt(topic, after, registryTopic)) {
+    return `${name} cannot be set on a view, an internal topic, the topic of a queue, or that of the schema registry.`
+  }
+  // A fenced broker counts too, because it can come back and lead.
+  const unable = [...image.brokers.values()].find((broker) => !supports(broker, 'schemaValidation'))
+  if (unable !== undefined) {
+    return `${name} cannot be set: broker ${unable.id} runs Kafka or a release before 0.8, and would not validate.`
+  }
+  if (isListedByAny(image.brokers.values(), REGISTRY_FEATURE) || image.topics.byName(registryTopic)) return null
+  return `${name} needs the schema registry: set milena.registry.listeners on at least one broker.`
+}
