@@ -15,7 +15,7 @@ import { moveNode, removeNode, replaceMachine } from '../servers/machines.ts'
 import { isMovingFromEtcd, moveFromEtcd } from '../servers/move-from-etcd.ts'
 import { readRelease } from '../servers/release-file.ts'
 import { areReleasesMixed } from '../servers/releases.ts'
-import { restoreCluster } from '../servers/restore.ts'
+import { isRestoreUnfinished, restoreCluster } from '../servers/restore.ts'
 import { retireMasterKeys, rotateMasterKey, switchAuthorities, trustNewAuthorities } from '../servers/rotations.ts'
 import { pointName } from './backups.ts'
 import { byteRate } from './byte-rate.ts'
@@ -214,6 +214,7 @@ async function status(job: Job): Promise<void> {
   const unfinished = [
     ...(isMixed ? [`milena servers install ${root} ARCHIVE`] : []),
     ...(plan.leaving ? [`milena servers remove ${root} ${plan.leaving.id}`] : []),
+    ...(isRestoreUnfinished(directory) ? [`milena servers restore ${root}`] : []),
     ...(isMovingFromEtcd(directory) ? [`milena servers move-from-etcd ${root}`] : []),
     ...(authority.isChanging ? [`milena servers rotate-ca ${root} --finish`] : []),
     ...(masterKeys.current.length > 1 ? [`milena servers rotate-key ${root} --finish`] : []),

@@ -3,11 +3,13 @@
 // The nodes do the restore themselves, by properties that this job adds to their folders and removes at its end. Those
 // also tell a repeated command that the data on the servers is its own.
 
+import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { follow, gapText } from '../commands/backups/restore.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import type { InitDirectory } from '../init/directory.ts'
 import { type Entries, entriesOf, merge } from '../init/entries.ts'
 import { folderOf, type Place, type Plan, PROGRAMS, withNewPlaces } from '../init/plan.ts'
+import { shellWord } from '../output/escape.ts'
 import { apply, readServers } from './apply.ts'
 import type { Job } from './job.ts'
 import type { ReleaseFile } from './release-file.ts'
@@ -22,6 +24,9 @@ export interface RestoreOptions {
   /** By default the one that the directory keeps. */
   readonly release: readonly ReleaseFile[] | undefined
 }
+
+export const isRestoreUnfinished = (directory: InitDirectory): boolean =>
+  [...settingsOf(directory).values()].every((entries) => entries[RESTORE_KEYS.enable] === 'true')
 
 /** Resolves when every topic is served and has enough replicas. */
 export async function restoreCluster(job: Job, { places, point, release }: RestoreOptions): Promise<void> {
@@ -39,7 +44,7 @@ export async function restoreCluster(job: Job, { places, point, release }: Resto
   directory.plan = plan
   const services = await readServers(job)
   const used = services.find(({ hasData }) => hasData)
-  if (used !== undefined && settings.some((entries) => entries[RESTORE_KEYS.enable] !== 'true')) {
+  if (used !== undefined && !isRestoreUnfinished(directory)) {
     const hint =
       'While a cluster has data, replace its lost servers instead. If you do give this data up, stop the programs ' +
       `on every server, and move their data away, such as ${used.dataPaths[0]}.`
@@ -53,6 +58,8 @@ export async function restoreCluster(job: Job, { places, point, release }: Resto
   const empty = used === undefined ? services : []
   for (const service of [...givenUp, ...empty]) await service.disable()
   for (const service of empty) await service.acceptEmptyDisks()
+  const earlier = settings[0]![RESTORE_KEYS.point]
+  if (used !== undefined && point !== earlier) await giveUpPoint(services, earlier)
   if (before.leaving !== undefined) {
     for (const program of ['node', 'etcd'] as const) directory.files.remove(folderOf(program, before.leaving))
   }
@@ -67,6 +74,28 @@ export async function restoreCluster(job: Job, { places, point, release }: Resto
   setEverywhere(directory, { [enable]: undefined, [nodes]: undefined, [pointKey]: undefined })
   await apply(job)
   if (!isNew) throw new CommandFailure('these servers have a confirmed cluster, and a restore overwrites nothing')
+}
+
+/** A node reads the restore point at its start, and ignores it once the restore has begun. */
+async function giveUpPoint(services: readonly Service[], earlier: string | undefined): Promise<void> {
+  const nodes = services.filter(({ program }) => program === 'node')
+  await refuseBegunRestore(nodes, earlier)
+  for (const node of nodes) await node.disable()
+  // The restore may have begun while the nodes were being stopped.
+  await refuseBegunRestore(nodes, earlier)
+}
+
+/** The catalog is the first log that a restore writes. */
+async function refuseBegunRestore(nodes: readonly Service[], point: string | undefined): Promise<void> {
+  for (const node of nodes) {
+    const logs = node.dataPaths.map((path) => shellWord(`${path}/${CATALOG_TOPIC}-0`))
+    if ((await node.run(`ls -d ${logs.join(' ')} 2>/dev/null || true`)) === '') continue
+    const [name, option] = point ? [`point ${point}`, `with --point ${point}`] : ['the newest point', 'without --point']
+    const hint =
+      `To finish it, run the command ${option}. For another point, stop the programs on every server, and move ` +
+      `their data away, such as ${node.dataPaths[0]}.`
+    throw new CommandFailure(`the restore of ${name} has begun on ${node.node.host}`, ExitCode.FAILED, hint)
+  }
 }
 
 /** The programs on the old servers that can still be reached. They must never run beside the restored cluster. */

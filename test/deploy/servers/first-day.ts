@@ -8,6 +8,7 @@ import { retried } from '../../harness/until.ts'
 import { nameBucket } from './bucket.ts'
 import { USER } from './debian.ts'
 import { ALLOW_LOAD, type Load, startLoad } from './load.ts'
+import { loseAllServers } from './lost-servers.ts'
 import { startSite } from './site.ts'
 
 const DENIED = 4
@@ -200,5 +201,5 @@ await step('a lost machine is replaced by one of the same name', async () => {
   await checkServing()
 })
 
-await step('every acknowledged record is there, and the group never went back', () => load.verify())
+await loseAllServers(site, load, HOSTS, { makesMistakes: false })
 await site.end()

@@ -8,13 +8,22 @@ import type { Site } from './site.ts'
 
 const GUIDE_NAMES = / mq6.*/
 
-/** The cluster has backups, and the application of the guide. `hosts` may be the names of the old servers. */
-export async function loseAllServers(site: Site, load: Load, hosts: readonly string[]): Promise<void> {
+/**
+ * The cluster has backups, and the application of the guide. `hosts` may be the names of the old servers. With
+ * `makesMistakes`, the operator names wrong restore points first.
+ */
+export async function loseAllServers(site: Site, load: Load, hosts: readonly string[], { makesMistakes = true } = {}) {
   const { fleet, bash, asAdmin, follow, refused, step } = site
+  let older = ''
   const old = [...fleet.servers].filter(([, { isOn }]) => isOn)
   const hasOldNames = hosts.every((host) => fleet.servers.has(host))
   const names = hasOldNames ? '' : ` ${hosts.join(' ')}`
   const alice = `kcat -F alice.conf -b ${hosts.map((host) => `${host}:9092`)}`
+
+  await step('a restore point is taken, and the client goes on', async () => {
+    older = /restore point (\d+)/.exec(await retried(() => asAdmin('milena backups take')))![1]!
+    await load.progress()
+  })
 
   await step('every acknowledged record is there, and the group never went back', () => load.verify())
 
@@ -26,12 +35,21 @@ export async function loseAllServers(site: Site, load: Load, hosts: readonly str
     assert.deepEqual(await site.invocations('milena', 'etcd'), before)
   })
 
-  await step('all servers are lost, and a restore point that does not exist is reported', async () => {
+  await step('all servers are lost', async () => {
     await asAdmin('milena backups take')
     await Promise.all(old.map(([, server]) => server.powerOff()))
     for (const host of hosts) await fleet.add(host)
-    await refused(`restore prod${names} --point 999999`, /has no restore point 999999;/)
   })
+
+  if (makesMistakes) {
+    await step('the restore point can be changed until the restore has begun', async () => {
+      await refused(`restore prod${names} --point 999999`, /has no restore point 999999;/)
+      await interruptRestore(site, hosts[0]!, `--point ${older}`, "journalctl -u milena | grep 'restore: making sure'")
+      await interruptRestore(site, hosts[0]!, '', 'ls -d /var/lib/milena/data/__milena_catalog-0')
+      await refused(`restore prod --point ${older}`, /the restore of the newest point has begun/)
+      expect(await bash('milena servers status prod || true'), /Still to do: milena servers restore prod/)
+    })
+  }
 
   await step('one command restores the records, the logins, the ACLs and the offsets', async () => {
     await follow('deploy.md', 'Restoring onto new servers', (script) => script.replace(GUIDE_NAMES, names))
@@ -50,4 +68,11 @@ export async function loseAllServers(site: Site, load: Load, hosts: readonly str
     await bash('milena servers restart prod')
     await retried(() => asAdmin('milena doctor --production'))
   })
+}
+
+/** Kills the command as soon as `sign` succeeds on the server `host`. */
+async function interruptRestore({ bash }: Site, host: string, options: string, sign: string): Promise<void> {
+  await bash(`milena servers restore prod ${options} &
+    until ssh ${host} "sudo ${sign}"; do kill -0 $!; sleep 0.5; done
+    kill -9 $!`)
 }
