@@ -71,12 +71,13 @@ await t.test('a record keeps all its headers through the dead letters, and shows
     t.equal((await cluster.ok('POST', `${group}/deadletters/resend`, {}, { node })).resent, 1)
   }
   const records = await readAll(topic)
-  t.strictSame(records.map(headerCountOf), [5002, 5003, 5003])
+  // A copy also names its group and its id.
+  t.strictSame(records.map(headerCountOf), [5002, 5004, 5004])
   const printed = Buffer.from(applyFormat(parseFormat('%h'), [records[0]!], false)).toString()
   t.ok(printed === `${'=NULL,'.repeat(5000)}${'n'.repeat(40_000)}=long,dms.tag=last`)
   const exported = (await cluster.ok('POST', `${queue}/messages/export`, {})).lines.split('\n')[2]
   t.ok(exported === formatRecord(records[2]!))
-  t.ok(Buffer.from(encodedHeaders).equals(encodeHeaders(parseRecord(exported).headers!.slice(0, -1))))
+  t.ok(Buffer.from(encodedHeaders).equals(encodeHeaders(parseRecord(exported).headers!.slice(0, -2))))
 })
 
 await t.test('a resend leaves a letter that is too large for the queue, names it, and goes on', async (t) => {
