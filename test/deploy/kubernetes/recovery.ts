@@ -4,15 +4,12 @@
 
 import assert from 'node:assert/strict'
 import { expect } from '../../clients/harness.ts'
-import { eventually, retried, until } from '../../harness/until.ts'
+import { eventually, retried } from '../../harness/until.ts'
 import { BROKERS, DOMAIN } from './release.ts'
 import { startScenario } from './scenario.ts'
 
 const { release, step, finish } = await startScenario('recovery')
 const { nodes } = release
-
-const untilLogged = (names: readonly string[], text: RegExp) =>
-  until(`${names} log ${text}`, () => names.every((name) => text.test(nodes.pod(name)?.log ?? '')))
 
 let clusterId: string
 
@@ -33,7 +30,7 @@ await step('the chart installs with one pod', async () => {
 await step('that pod grows to three voters, which begin no cluster without it', async () => {
   release.set('replicas=3')
   expect(await release.helm('upgrade', ['--wait=hookOnly']), /delete pod milena-0/)
-  await untilLogged(BROKERS.slice(1), /if that is a single node, restart it/)
+  await release.untilLogged(BROKERS.slice(1), /if that is a single node, restart it/)
   await release.deletePods('milena-0')
   await release.untilReady()
   await retried(() => release.milena(['cluster', 'replicate', '--factor', '3', '--yes']))
@@ -44,9 +41,9 @@ await step('two voters with empty volumes wait, and begin no second cluster', as
   nodes.held.add('milena-2')
   await release.deletePods('milena-2')
   await release.loseVolumes('milena-0', 'milena-1')
-  await untilLogged(BROKERS.slice(0, 2), /a new cluster needs all voters/)
+  await release.untilLogged(BROKERS.slice(0, 2), /a new cluster needs all voters/)
   nodes.held.clear()
-  await untilLogged(BROKERS.slice(0, 2), /has to copy the state from a majority/)
+  await release.untilLogged(BROKERS.slice(0, 2), /has to copy the state from a majority/)
   assert.ok(BROKERS.every((name) => !nodes.pod(name).isReady))
 })
 
@@ -54,7 +51,7 @@ await step("the guide's steps recover the metadata from the third pod's copy", a
   await release.stopBrokers()
   release.set('recovery.id=1')
   await release.helm('upgrade', ['--no-hooks', '--wait=hookOnly'])
-  await untilLogged(['milena-2'], /milena metadata recover/)
+  await release.untilLogged(['milena-2'], /milena metadata recover/)
   const recover = ['metadata', 'recover', '/etc/milena/config/server.properties', '--without', '0', '--without', '1']
   expect(await release.milena([...recover, '--yes'], '', 'milena-2'), /Recovered the metadata/)
   await release.untilReady()

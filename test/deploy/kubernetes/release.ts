@@ -213,6 +213,10 @@ export class Release {
     await eventually('the pods are gone', areGone, { limitMs: 600_000 })
   }
 
+  untilLogged(names: readonly string[], text: RegExp): Promise<unknown> {
+    return until(`${names} log ${text}`, () => names.every((name) => text.test(this.nodes.pod(name)?.log ?? '')))
+  }
+
   untilReady(): Promise<unknown> {
     const isReady = (name: string) => this.nodes.pod(name).isReady && !this.nodes.pod(name).isStopping
     return until('all pods are ready', () => this.podNames.every(isReady))

@@ -3,12 +3,13 @@
 //   node --conditions=milena-source test/deploy/kubernetes/separate-etcd.ts
 
 import assert from 'node:assert/strict'
-import { until } from '../../harness/until.ts'
+import { expect } from '../../clients/harness.ts'
+import { retried, until } from '../../harness/until.ts'
 import { BROKERS, MEMBERS } from './release.ts'
 import { startScenario } from './scenario.ts'
 
 const { release, step, finish } = await startScenario('separate', { isOnEtcd: true })
-const { nodes } = release
+const { plane, nodes } = release
 
 await step('the chart installs', async () => {
   release.set('stopWaitSeconds=5')
@@ -46,4 +47,46 @@ await step("the guide's steps restore etcd from the brokers' copies", async () =
   assert.match(await release.milena(['metadata', 'confirm']), /Confirmed the restore/)
 })
 
+const ETCD_OBJECTS = 'statefulset,service,configmap,pdb'
+const OF_ETCD = '--selector=app.kubernetes.io/instance=milena,app.kubernetes.io/component=etcd'
+const OLD_FILE = '/var/lib/milena/etcd.properties'
+const FILE = '/etc/milena/config/server.properties'
+
+async function restartAsVoters(): Promise<void> {
+  await release.stopBrokers()
+  await release.helm('upgrade', ['--set=metadata=voters', '--no-hooks', '--wait=hookOnly'])
+  await release.untilLogged(BROKERS, /move-from-etcd/)
+  assert.ok(BROKERS.every((name) => !nodes.pod(name).isReady))
+}
+
+await step('brokers that are started as voters wait for the move, and can go back before it', async () => {
+  assert.equal((await release.exec('milena-0', ['cp', FILE, OLD_FILE])).code, 0)
+  await plane.kubectl('default', ['annotate', ETCD_OBJECTS, OF_ETCD, 'helm.sh/resource-policy=keep'])
+  await restartAsVoters()
+  await release.stopBrokers()
+  await plane.kubectl('default', ['delete', 'configmap', 'milena-voters'])
+  await release.helm('upgrade')
+  await release.untilReady()
+  await release.assertSample()
+})
+
+await step("the guide's steps move the cluster to voters, and remove etcd", async () => {
+  const { cluster_id } = await release.describe()
+  await release.milena(['topics', 'create', 'after-going-back'])
+  await restartAsVoters()
+  const move = () => release.milena(['cluster', 'move-from-etcd', FILE, '--etcd', OLD_FILE, '--yes'])
+  expect(await retried(move), /has moved to the voters/)
+  release.useVoters()
+  await release.untilReady()
+  await plane.kubectl('default', ['delete', `${ETCD_OBJECTS},pvc`, OF_ETCD])
+  assert.ok(MEMBERS.every((name) => !nodes.pod(name).container!.isRunning))
+  release.set('image.tag=next')
+  await release.helm('upgrade')
+  await release.untilReady()
+  await release.untilVoters([0, 1, 2])
+  assert.equal((await release.describe()).cluster_id, cluster_id)
+  expect(await release.milena(['topics', 'list']), /after-going-back/)
+  await release.assertSample()
+  await release.logIn()
+})
 await finish()
