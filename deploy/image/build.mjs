@@ -5,7 +5,7 @@
 
 import { copyFileSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
-import { build } from 'esbuild'
+import { build, transform } from 'esbuild'
 
 const here = import.meta.dirname
 const repository = resolve(here, '../..')
@@ -51,6 +51,17 @@ function useOnlyModules(path) {
   writeFileSync(manifest, readFileSync(manifest, 'utf8').replaceAll('/dist/cjs/', '/dist/esm/'))
 }
 
+/** Names stay, so stack traces can still be read. */
+const COMPACT = { minifyWhitespace: true, lineLimit: 120 }
+
+/** A fifth of the bundles is indentation and comments. */
+async function compact(folder) {
+  for (const name of readdirSync(join(milena, folder)).filter((one) => /\.c?js$/.test(one))) {
+    const file = join(milena, folder, name)
+    writeFileSync(file, (await transform(readFileSync(file, 'utf8'), COMPACT)).code)
+  }
+}
+
 function copyPrograms() {
   mkdirSync(bin, { recursive: true })
   copyFileSync(process.execPath, join(bin, 'node'))
@@ -65,6 +76,7 @@ function copyPrograms() {
 
 await import('../../scripts/build.mjs')
 for (const path of ['package.json', 'LICENSE', 'dist/cli', 'dist/chunks']) copy(path)
+for (const folder of ['dist/cli', 'dist/chunks']) await compact(folder)
 copyPackages()
 useOnlyModules(PROTOBUF)
 copyPrograms()
@@ -75,8 +87,7 @@ await build({
   outdir: join(milena, 'dist/image'),
   bundle: true,
   splitting: true,
-  minifyWhitespace: true,
-  lineLimit: 120,
+  ...COMPACT,
   packages: 'external',
   platform: 'node',
   format: 'esm',
