@@ -11,6 +11,7 @@ import { type Context, expectRecords, kcat, logIn, produce } from './suite.ts'
 
 const NODES = ['milena1', 'milena2', 'milena3']
 const MEMBERS = ['etcd1', 'etcd2', 'etcd3']
+const HOST = 'localhost:9092,localhost:9093,localhost:9094'
 const PASSWORD = 'a password for the test'
 const variables = [`KAFKA_MILENA_SERVICE_ADMIN_PASSWORD=${PASSWORD}`]
 
@@ -61,15 +62,14 @@ export async function single({ report, createProject }: Context): Promise<void> 
 
 export async function cluster({ report, createProject }: Context): Promise<void> {
   const project = await createProject({ file: fileOf('cluster.yaml'), services: { application }, variables })
-  const host = 'localhost:9092,localhost:9093,localhost:9094'
   const up = () => project.up(...NODES)
   if (!(await report.check('cluster.yaml becomes healthy', up))) return
   await report.check('it serves the host and other containers, with three replicas', async () => {
     await project.up('application')
-    await produce(host, 'from the host')
+    await produce(HOST, 'from the host')
     await inApplication(project, 'echo from a container | milena produce letters -b milena2:19092')
-    await expectRecords(host, ['from the host', 'from a container'])
-    const metadata = await kcat(host, [], ['-L', '-t', 'letters'])
+    await expectRecords(HOST, ['from the host', 'from a container'])
+    const metadata = await kcat(HOST, [], ['-L', '-t', 'letters'])
     expect(metadata, /broker 1 at localhost:9092/, /broker 2 at localhost:9093/, /broker 3 at localhost:9094/)
     expect(metadata, /replicas: \d,\d,\d,/)
   })
@@ -94,9 +94,9 @@ export async function cluster({ report, createProject }: Context): Promise<void>
     for (const port of [9292, 9293, 9294]) await retried(async () => assert.equal(await logIn(port, PASSWORD), 201))
   })
   await report.check("it takes records after the loss of a partition's leader", async () => {
-    const [, leader] = /leader (\d)/.exec(await kcat(host, [], ['-L', '-t', 'letters'])) ?? []
+    const [, leader] = /leader (\d)/.exec(await kcat(HOST, [], ['-L', '-t', 'letters'])) ?? []
     await project.container(`milena${leader}`).kill()
-    await produce(host, 'after the loss')
+    await produce(HOST, 'after the loss')
     await project.up(`milena${leader}`)
   })
   await report.check('all of it stops cleanly, and new containers have every record', async () => {
@@ -105,38 +105,61 @@ export async function cluster({ report, createProject }: Context): Promise<void>
     assert.deepEqual(await Promise.all(nodes.map((node) => node.stop())), [0, 0, 0])
     for (const { output } of nodes) refuse(output, /lost with this container/)
     await up()
-    await expectRecords(host, ['from the host', 'from a container', 'after the loss'])
+    await expectRecords(HOST, ['from the host', 'from a container', 'after the loss'])
   })
 }
 
 export async function earlierVolumes({ report, createProject }: Context): Promise<void> {
-  const release = await buildRelease('sixth')
-  const volumes = ['dist/cli', 'dist/chunks'].map((path) => `${join(release, path)}:/opt/milena/${path}:ro`)
-  // For its own listener, today's start would add a property that the release's broker does not know.
-  const environment = { KAFKA_MILENA_HTTP_LISTENERS: 'http://127.0.0.1:9644' }
-  const services = Object.fromEntries(NODES.map((name) => [name, { volumes, environment }]))
-  // Both files have the same project name, and so the same volumes.
-  const earlier = await createProject({ file: fileOf('cluster.yaml', release), services, variables })
+  /** The release's file, with its broker in today's image. All files have one project name, and so the same volumes. */
+  async function projectOf(name: 'sixth' | 'latest'): Promise<Project> {
+    const release = await buildRelease(name)
+    const volumes = ['dist/cli', 'dist/chunks'].map((path) => `${join(release, path)}:/opt/milena/${path}:ro`)
+    // For its own listener, today's start would add a property that the release's broker does not know.
+    const environment = { KAFKA_MILENA_HTTP_LISTENERS: 'http://127.0.0.1:9644' }
+    const services = Object.fromEntries(NODES.map((node) => [node, { volumes, environment }]))
+    return await createProject({ file: fileOf('cluster.yaml', release), services, variables })
+  }
+  const [onEtcd, onVoters] = [await projectOf('sixth'), await projectOf('latest')]
   const project = await createProject({ file: fileOf('cluster.yaml'), variables })
-  const host = 'localhost:9092,localhost:9093,localhost:9094'
-  const inNode = (command: string) => shell(project.container('milena2'), command)
-  const inEarlierNode = (command: string) => shell(earlier.container('milena2'), command)
-  await report.check('cluster.yaml takes over the volumes of release 0.6, with an instance', async () => {
-    await earlier.up(...MEMBERS)
-    await earlier.up(...NODES)
-    await produce(host, 'before')
-    await retried(() => inEarlierNode(`echo ${PASSWORD} | milena login`))
-    const created = await inEarlierNode('milena instances create shop --storage 3 --brokers 3 --auto-create-topics')
-    const [instance] = /milena\d:\d+/.exec(created) ?? assert.fail(created)
-    await inEarlierNode(`echo kept | milena produce letters -b ${instance}`)
+  const inNode = (one: Project, command: string) => shell(one.container('milena2'), command)
 
-    await project.start(...NODES)
-    await retried(() => inNode('milena cluster move-from-etcd --etcd http://etcd1:2379'))
+  /** Resolves to the address of a dedicated instance. */
+  async function fillOnEtcd(): Promise<string> {
+    await onEtcd.down()
+    await onEtcd.up(...MEMBERS)
+    await onEtcd.up(...NODES)
+    await produce(HOST, 'before')
+    await retried(() => inNode(onEtcd, `echo ${PASSWORD} | milena login`))
+    const created = await inNode(onEtcd, 'milena instances create shop --storage 3 --brokers 3 --auto-create-topics')
+    const [instance] = /milena\d:\d+/.exec(created) ?? assert.fail(created)
+    await inNode(onEtcd, `echo kept | milena produce letters -b ${instance}`)
+    return instance
+  }
+
+  async function assertKept(instance: string, ...records: string[]): Promise<void> {
     for (const name of NODES) await project.healthy(name)
-    await earlier.compose('rm', '--stop', '--force', ...MEMBERS)
-    await produce(host, 'after')
-    await expectRecords(host, ['before', 'after'])
+    await project.compose('up', '--wait', '--no-recreate', '--remove-orphans')
+    refuse(await onEtcd.compose('ps', '--all', '--services'), /etcd/)
+    await produce(HOST, 'after')
+    await expectRecords(HOST, [...records, 'after'])
     await retried(async () => assert.equal(await logIn(9293, PASSWORD), 201))
-    await retried(async () => expect(await inNode(`milena consume letters --until end -b ${instance}`), /kept/))
+    const consume = `milena consume letters --until end -b ${instance}`
+    await retried(async () => expect(await inNode(project, consume), /kept/))
+  }
+
+  await report.check('cluster.yaml takes over the volumes of release 0.6, with an instance', async () => {
+    const instance = await fillOnEtcd()
+    await project.start(...NODES)
+    await retried(() => inNode(project, 'milena cluster move-from-etcd --etcd http://etcd1:2379'))
+    await assertKept(instance, 'before')
+  })
+  await report.check('it needs no command for the volumes that release 0.7 has taken over', async () => {
+    const instance = await fillOnEtcd()
+    await onEtcd.compose('stop')
+    await onVoters.up(...NODES)
+    await inNode(onVoters, 'milena metadata confirm --yes -b milena2:19092')
+    await produce(HOST, 'with voters')
+    await project.start(...NODES)
+    await assertKept(instance, 'before', 'with voters')
   })
 }
