@@ -7,6 +7,7 @@ import { usePinnedEtcd } from '../cluster/servers.ts'
 import { Report } from '../harness.ts'
 import { besideRelease } from './beside-release.ts'
 import { balancer, changes, moves } from './changes.ts'
+import { cleanRestarts } from './clean-restarts.ts'
 import { controllerConfigs } from './controller-configs.ts'
 import { serversOf } from './dynamic-site.ts'
 import { cores, fullDisk, instances, restore } from './features.ts'
@@ -32,6 +33,7 @@ const SUITES = {
   newMachines,
   besideRelease,
   problems,
+  cleanRestarts,
   dynamicRecovery,
   dynamicCores,
   dynamicInstances,
