@@ -499,6 +499,8 @@ for (const [values, message] of [
   ['metadata=voters,replicas=2', /two voters stop/],
   ['metadata=voters,etcd.external.endpoints={https://etcd:2379}', /both say where the metadata is/],
   ['metadata=voters,config.milena\\.etcd\\.endpoints=http://etcd:2379', /contradicts metadata=voters/],
+  ['metadata=voters,config.milena\\.etcd\\.restore\\.offset=7', /restore.offset contradicts metadata=voters/],
+  ['metadata=voters,config.milena\\.cluster\\.name=shop', /cluster.name contradicts metadata=voters/],
   ['metadata=voters,config.process\\.roles=broker', /the chart sets process.roles/],
   ['metadata=voters,recovery.id=../a', /recovery\/id/],
   ['recovery.id=1', /needs metadata=voters/],

@@ -36,8 +36,8 @@ await step("the guide's steps restore etcd from the brokers' copies", async () =
   await release.deletePods(...BROKERS)
   const offsetOf = (name: string) => Number(/copy of the metadata ends at offset (\d+)/.exec(nodes.pod(name).log)?.[1])
   await until('every broker names its offset', () => BROKERS.every((name) => offsetOf(name) > 0))
-  release.set(`config.milena\\.etcd\\.restore\\.offset=${Math.max(...BROKERS.map(offsetOf))}`)
-  await release.helm('upgrade', ['--no-hooks', '--wait=hookOnly'])
+  const offset = `--set=config.milena\\.etcd\\.restore\\.offset=${Math.max(...BROKERS.map(offsetOf))}`
+  await release.helm('upgrade', [offset, '--no-hooks', '--wait=hookOnly'])
   await release.deletePods(...BROKERS)
   await release.untilReady()
   for (const pod of nodes.pods.slice(firstNewIndex)) pod.failureCount = 0
@@ -89,4 +89,5 @@ await step("the guide's steps move the cluster to voters, and remove etcd", asyn
   await release.assertSample()
   await release.logIn()
 })
+
 await finish()

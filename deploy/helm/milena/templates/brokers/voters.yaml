@@ -10,9 +10,10 @@ cluster, the Job `drain` makes them, and a broker never serves its data under th
 {{- if eq (int .Values.replicas) 2 }}
 {{- fail "two voters stop when either one fails: set replicas to 1, or to 3 or more" }}
 {{- end }}
-{{- range $property := list "milena.etcd.endpoints" "controller.quorum.voters" "controller.quorum.auto.join.enable" }}
-{{- if hasKey $.Values.config $property }}
-{{- fail (printf "config: %s contradicts metadata=voters, with which the first three pods vote" $property) }}
+{{- $contradictions := list "milena.cluster.name" "controller.quorum.voters" "controller.quorum.auto.join.enable" }}
+{{- range $property, $_ := .Values.config }}
+{{- if or (hasPrefix "milena.etcd." $property) (has $property $contradictions) }}
+{{- fail (printf "config: %s contradicts metadata=voters, with which the first three pods vote: remove it" $property) }}
 {{- end }}
 {{- end }}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
