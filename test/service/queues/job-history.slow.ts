@@ -4,7 +4,7 @@ import t from 'tap'
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { openTransaction } from '../../harness/open-transaction.ts'
 import { HOUR_MS, jobClient, jobPath, LETTERS, SHORT } from './job-client.ts'
-import { QueueCluster } from './queue-cluster.ts'
+import { bodies, QueueCluster } from './queue-cluster.ts'
 
 const cluster = await QueueCluster.start(1, { 'transaction.state.log.num.partitions': '1' })
 const { nodes } = cluster
@@ -93,6 +93,19 @@ await t.test('a dead letter that outlives its message is found although its id h
   await rejectAll(group)
   await wait(DELETED_MS)
   t.has(await cluster.call('GET', jobPath(queue, id)), { status: 200, body: { groups: [{ state: 'dead' }] } })
+})
+
+await t.test('a job that is released after its retention becomes a dead letter once', async (t) => {
+  const { queue, group } = await cluster.createQueue({ ...LETTERS, ...SHORT, partition_count: 1 })
+  await send(queue, { body: 'held' }, { body: 'released' })
+  // The first job keeps the group's start offset from passing the second.
+  const [, released] = await cluster.receive(group, 'lock_seconds=600')
+  await wait(70_000)
+  await answer(group, released, 'release')
+  await restart()
+  await wait(600_000)
+  const { jobs } = await cluster.ok('GET', `${group}/jobs?state=dead`)
+  t.strictSame(bodies(jobs), ['released', 'held'])
 })
 
 await t.test('a job behind an open transaction is found', async (t) => {

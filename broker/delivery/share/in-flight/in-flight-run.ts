@@ -54,6 +54,8 @@ export class InFlightRun {
   acquisition = 0
   /** How often workers have released or postponed the run without using an attempt. It is not persisted. */
   readonly releaseCount: number = 0
+  /** The last delivery was undone, but the stored state may still count it. */
+  readonly isCountLowered: boolean = false
   /** The run is ARCHIVING, and may have been copied with this idempotency token (outbox.ts). */
   readonly token: string = NO_TOKEN
   /** The run is ARCHIVING for a move to a queue. Unlike a dead letter, it can be delivered again if that fails. */
@@ -102,6 +104,11 @@ export class InFlightRun {
     return this.last - this.first + 1
   }
 
+  /** The coordinator keeps the state with the higher count, so the end of a run must count an undone delivery too. */
+  get storedCount(): number {
+    return this.deliveryCount + Number(this.isCountLowered && this.state !== AVAILABLE)
+  }
+
   /** The member that has the lock. */
   get memberId(): string {
     return this.state === ACQUIRED ? this.holderId : NOBODY
@@ -111,7 +118,8 @@ export class InFlightRun {
   absorb(this: WritableRun, next: InFlightRun): void {
     this.last = next.last
     if (next.state === ARCHIVED) this.state = ARCHIVED
-    this.deliveryCount = Math.max(this.deliveryCount, next.deliveryCount)
+    this.deliveryCount = Math.max(this.storedCount, next.storedCount)
+    this.isCountLowered = false
   }
 
   /** Shortens the run to end before `offset`, and returns the rest. */
@@ -120,6 +128,7 @@ export class InFlightRun {
     rest.ending = this.ending
     rest.isGivenUp = this.isGivenUp
     rest.releaseCount = this.releaseCount
+    rest.isCountLowered = this.isCountLowered
     rest.reason = this.reason
     rest.lockedUntilMs = this.lockedUntilMs
     rest.batchFirst = this.batchFirst

@@ -94,6 +94,7 @@ export function applyTransition(run: WritableRun, to: Transition): void {
   switch (to.kind) {
     case 'deliver':
       run.deliveryCount = Math.min(MAX_COUNTED_DELIVERIES, run.deliveryCount + 1)
+      run.isCountLowered = false
       run.firstDeliveredAtMs ||= to.atMs
       run.holderId = to.holderId
       lock(run, to.untilMs, to.isLockKept)
@@ -174,6 +175,7 @@ function lock(run: WritableRun, untilMs: number, isKept: boolean): void {
 function giveBack(run: WritableRun): void {
   run.state = AVAILABLE
   run.holderId = NOBODY
+  run.isCountLowered = true
   if (--run.deliveryCount === 0) run.firstDeliveredAtMs = 0
 }
 

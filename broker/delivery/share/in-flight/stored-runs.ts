@@ -40,6 +40,6 @@ export function queueStateBatches(runs: readonly InFlightRun[], clock: Clock, ma
   return joined(batches)
 }
 
-function plainBatch({ first, last, state: deliveryState, deliveryCount }: InFlightRun): StateBatch {
+function plainBatch({ first, last, state: deliveryState, storedCount: deliveryCount }: InFlightRun): StateBatch {
   return { firstOffset: first, lastOffset: last, deliveryState, deliveryCount }
 }
