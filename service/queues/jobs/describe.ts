@@ -7,7 +7,7 @@ import type { ProjectCaller } from '../../caller.ts'
 import { unavailable } from '../../errors.ts'
 import type { QueueGroup } from '../access.ts'
 import { type QueueContext, requireUpgrade } from '../context.ts'
-import { topicOf } from '../definition.ts'
+import { type Group, topicOf } from '../definition.ts'
 import { QueueError } from '../errors.ts'
 import { skipReason } from '../inspect/delivery-state.ts'
 import { type Letters, statusOfLetter, statusOfRecord } from '../inspect/fate.ts'
@@ -50,7 +50,13 @@ export async function describeJob(context: QueueContext, caller: ProjectCaller, 
     throw isComplete ? new QueueError('unknown-job') : unavailable(CUT_SHORT)
   }
   const statuses = found.map(({ status }) => (located.isComplete || isOpen(status) ? status : unknownStatus(CUT_SHORT)))
-  return { record, groups: groups.map(({ id, name }, at) => ({ id, name, ...statuses[at]! })) }
+  // A worker's error can quote any data, so it needs the same right as the list of the group's jobs.
+  const shown = (group: Group, status: JobStatus): JobStatus =>
+    access.allows(caller, 'ConsumeMessages', queue, group) ? status : { ...status, last_error: undefined }
+  return {
+    record,
+    groups: groups.map((group, at) => ({ id: group.id, name: group.name, ...shown(group, statuses[at]!) })),
+  }
 }
 
 const isOpen = ({ state }: JobStatus): boolean => OPEN_STATES.includes(state)

@@ -12,6 +12,9 @@ const FIFO_REDRIVE = { queue_mode: 'FIFO', redrive_policy: 'enable', max_consume
 const denial = (user: string) => ({ policies: [{ effect: 'Deny', users: [user], actions: ['DMS:*'] }] })
 
 const cluster = await QueueCluster.start(1, {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'allow.everyone.if.no.acl.found': 'true',
+  'super.users': 'User:admin',
   'milena.audit.enable': 'true',
   'milena.service.metrics.period.ms': '5000',
 })
@@ -175,6 +178,23 @@ for (const [loss, { status, cause }] of Object.entries(LOSSES)) {
     t.strictSame(bodies(await cluster.ok('GET', `${other.group}/deadletters`)), [0])
   })
 }
+
+await t.test("a job's state has no error of a group from which the user may not consume", async (t) => {
+  const { queue, group, groupId } = await cluster.createQueue()
+  const sent = await cluster.ok('POST', `${queue}/messages`, { messages: [{ body: 1 }], return_id: true })
+  const [{ handler }] = await cluster.receive(group)
+  await cluster.ok('POST', `${group}/ack`, { message: [{ handler, status: 'fail', reason: 'secret' }] })
+  const as = await admin.addUser('watcher', 'user')
+  const status = async () =>
+    (await cluster.ok('GET', `${queue}/jobs/${sent.messages[0].id}`, undefined, { as })).groups[0]
+  t.equal((await status()).last_error, 'secret')
+
+  const resource = { resource_type: 'group', pattern_type: 'literal', resource_name: groupId }
+  const acl = { permission: 'deny', principal: 'User:watcher', host: '*', operation: 'read', ...resource }
+  await admin.expect(204, 'POST', '/milena/v1/acls', { acls: [acl] })
+  const { attempts, last_error } = await status()
+  t.strictSame([attempts, last_error], [1, undefined])
+})
 
 await t.test('a discard and a resend leave out the letters that came after `before_offset`', async (t) => {
   const { queue, group } = await cluster.createQueue({ ...FIFO_REDRIVE, queue_mode: 'NORMAL' })
