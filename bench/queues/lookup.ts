@@ -1,12 +1,10 @@
 // The time to find a job by its id in a backlog of five million, of 100 bytes each.
 //
-//   node --conditions=milena-source bench/queues/lookup.ts DIR [COUNT]
+//   node --conditions=milena-source bench/queues/lookup.ts [COUNT]
 //
-// The first run fills a queue in the directory DIR over REST, and each later one measures. Every look-up is for a job
-// that no earlier one has come near, so the broker has not indexed it.
+// The queue is filled over REST. Every look-up is for a job that no earlier one has come near, so the broker has not
+// indexed it.
 
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
 import { describe, machine } from '../machine.ts'
 import { median } from '../statistics.ts'
 import { markdown } from '../table.ts'
@@ -18,33 +16,25 @@ const SENDERS = 16
 const ROUNDS = 5
 const LOOKUPS_PER_ROUND = 20
 
-const [dir, count = '5000000'] = process.argv.slice(2)
-if (dir === undefined) throw new Error('usage: lookup.ts DIR [COUNT]')
-const idsFile = join(dir, 'ids.json')
-mkdirSync(dir, { recursive: true })
-const service = await Service.start([`log.dirs=${resolve(dir, 'data')}`])
+const [count = '5000000'] = process.argv.slice(2)
+const service = await Service.start()
 try {
-  await (existsSync(idsFile) ? measure(JSON.parse(readFileSync(idsFile, 'utf8'))) : fill())
-  await service.broker.stop('SIGTERM')
+  await measure(await fill())
 } finally {
   await service.broker.dispose()
 }
 
-/** Keeps ids that are evenly spread over the backlog. */
-async function fill(): Promise<void> {
+/** Resolves to ids that are evenly spread over the backlog. */
+async function fill(): Promise<string[]> {
   const { path } = await service.createQueue('backlog')
   const messages = Array.from({ length: MESSAGES_PER_SEND }, () => ({ body: 'x'.repeat(98) }))
   const request = service.request('POST', `${path}/messages`, { messages, return_id: true })
   const ids: string[] = []
-  const startedAt = performance.now()
   await service.inParallel(SENDERS, Number(count) / MESSAGES_PER_SEND, async (connection) => {
     ids.push(JSON.parse(await connection.send(request)).messages.at(-1).id)
   })
   const wanted = ROUNDS * LOOKUPS_PER_ROUND
-  const spread = Array.from({ length: wanted }, (_, at) => ids[Math.floor(((at + 0.5) * ids.length) / wanted)])
-  writeFileSync(idsFile, JSON.stringify(spread))
-  const rate = Math.round((1000 * Number(count)) / (performance.now() - startedAt))
-  process.stdout.write(`${count} jobs were sent, ${rate} per second. Run the command again to measure.\n`)
+  return Array.from({ length: wanted }, (_, at) => ids[Math.floor(((at + 0.5) * ids.length) / wanted)]!)
 }
 
 async function measure(ids: readonly string[]): Promise<void> {
