@@ -14,6 +14,7 @@ import { markdown, type Table } from './table.ts'
 
 const usage = `npm run bench                        codec, records, append, and some cases on a fresh broker
 npm run bench -- codec records       some of them; \`broker\` are the cases
+npm run bench -- summary …           the README's table, in one run: --rounds N --scale X
 npm run bench -- sustained …         throughput on a cloud's default volume: --minutes N --nodes N --rounds N
 npm run bench -- cold-consumers …    a producer's waits beside consumers of old records on that volume: --rounds N
 npm run bench -- headline [GLOB …]   start, latency, each client's throughput and failover: --rounds N --scale X
@@ -69,7 +70,7 @@ const cases = [
 const scale = 0.3
 /** The time of an fsync on the volumes of these commands, unless the command line gives another. */
 const VOLUME_FSYNC_MS = '1'
-const ON_VOLUMES = ['sustained', 'cold-consumers']
+const ON_VOLUMES = ['summary', 'sustained', 'cold-consumers']
 
 // Suites that run in this process measure the CRC-32C that `milena serve` uses.
 enableSse42Crc(readCpuInfo)
@@ -141,6 +142,7 @@ async function main(words: readonly string[]): Promise<void> {
   else if (words.includes(FSYNC_OPTION)) repeatOnSlowDisk(words)
   else if (ON_VOLUMES.includes(command) && addedFsyncMs === 0)
     repeatOnSlowDisk([...words, FSYNC_OPTION, VOLUME_FSYNC_MS])
+  else if (command === 'summary') await (await import('./summary/run.ts')).summary(args)
   else if (command === 'sustained') await (await import('./sustained/run.ts')).sustained(args)
   else if (command === 'cold-consumers') await (await import('./sustained/cold-consumers.ts')).coldConsumers(args)
   else if (command === 'headline') await (await import('./headline/run.ts')).headline(args)

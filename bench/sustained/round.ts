@@ -19,6 +19,8 @@ export interface Round {
   readonly program: string
   readonly batchKiB: number
   readonly seconds: number
+  /** Further configs of the topic. */
+  readonly settings?: Readonly<Record<string, string>>
 }
 
 /**
@@ -40,7 +42,7 @@ export async function measureRound(deployment: Deployment, volumes: readonly Vol
   const { addresses, pids } = deployment
   const name = `bench-${randomUUID()}`
   const args = [addresses.join(','), name, name]
-  await deployment.createTopic(name, TOPIC_SETTINGS)
+  await deployment.createTopic(name, { ...TOPIC_SETTINGS, ...round.settings })
   const consumer = new CountingClient(round.program, ['consume', ...args])
   let producer: CountingClient | undefined
   try {

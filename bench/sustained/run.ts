@@ -8,22 +8,21 @@
 // replaces its cases in bench/results/fsync-1ms-sustained.json once all of its rounds have succeeded. With fewer
 // minutes or rounds it goes to a file whose name begins with partial-, which git ignores.
 
-import { rmSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { buildGoProgram } from '../compare/clients.ts'
-import { type Deployment, deploy, PROMPT_DELETION } from '../compare/deployment.ts'
 import { log, misuse, readRoundsAndScale, schedule } from '../compare/rounds.ts'
 import { inShort } from '../detail.ts'
 import type { Run } from '../goals.ts'
-import { type Kind, kafkaVersion, kinds } from '../load/broker.ts'
+import { kafkaVersion, kinds } from '../load/broker.ts'
 import { machine } from '../machine.ts'
 import { resultFile } from '../result-file.ts'
 import { readCases, storeCase } from '../stored-cases.ts'
 import { markdown } from '../table.ts'
 import { BATCH_SIZES_KIB, caseName, NODE_COUNTS, type NodeCount } from './figures.ts'
+import { withLayout } from './layout.ts'
 import { measureRound } from './round.ts'
 import { sustainedTable } from './table.ts'
-import { canUseVolumes, Volume } from './volume.ts'
+import { canUseVolumes } from './volume.ts'
 
 const MINUTES = 10
 const ROUNDS = 3
@@ -67,29 +66,6 @@ export async function sustained(args: readonly string[]): Promise<void> {
     log(`saved in ${file}`)
   }
   process.stdout.write(`\n${markdown(sustainedTable(readCases(file)))}`)
-}
-
-/** Node N of Kafka and node N of Milena share a volume. Both stay up, and only one of them has a load at a time. */
-async function withLayout(
-  nodes: NodeCount,
-  work: (deployments: ReadonlyMap<Kind, Deployment>, volumes: readonly Volume[]) => Promise<void>,
-): Promise<void> {
-  const volumes: Volume[] = []
-  const deployments = new Map<Kind, Deployment>()
-  try {
-    while (volumes.length < nodes) volumes.push(new Volume())
-    const options = { settings: PROMPT_DELETION, hasVoters: true, volumes: volumes.map(({ directory }) => directory) }
-    for (const kind of kinds) {
-      const deployment = await deploy(kind, nodes, options)
-      deployments.set(kind, deployment)
-      // An interrupted run must not leave the nodes' configuration and output behind.
-      process.once('exit', () => rmSync(deployment.root, { recursive: true, force: true, maxRetries: 3 }))
-    }
-    await work(deployments, volumes)
-  } finally {
-    for (const deployment of deployments.values()) await deployment.dispose()
-    for (const volume of volumes) volume.remove()
-  }
 }
 
 function readOptions(args: readonly string[]): Options {

@@ -1,5 +1,5 @@
-// The results of the benchmarks `sustained`, `cold-consumers` and `headline` for README.md, docs/guides/sizing.md and
-// docs/reference/performance.md.
+// The results of the benchmarks `summary`, `sustained`, `cold-consumers` and `headline` for README.md,
+// docs/guides/sizing.md and docs/reference/performance.md.
 
 import { fileURLToPath } from 'node:url'
 import { CLIENTS } from '../../bench/compare/cases.ts'
@@ -9,8 +9,8 @@ import { kinds } from '../../bench/load/broker.ts'
 import { describe } from '../../bench/machine.ts'
 import { median } from '../../bench/statistics.ts'
 import { readCases, type StoredCases, storedRounds } from '../../bench/stored-cases.ts'
+import { SUMMARY_CASES, type SummaryCase } from '../../bench/summary/cases.ts'
 import { coldTable } from '../../bench/sustained/cold-cases.ts'
-import { type BatchSizeKiB, bottleneckOf, caseName, type NodeCount } from '../../bench/sustained/figures.ts'
 import { sustainedTable } from '../../bench/sustained/table.ts'
 import { table } from './markdown.ts'
 
@@ -24,11 +24,11 @@ const MEDIAN_LATENCY: Figure = ['one/latency', 'ack p50 ms']
 const P99_LATENCY: Figure = ['one/latency', 'ack p99 ms']
 const KILLED: Figure = ['kill9/broker', 'gap s']
 const FROZEN: Figure = ['sigstop/broker', 'gap s']
-const throughput = (nodes: NodeCount, batchKiB: BatchSizeKiB): Figure => [caseName(nodes, batchKiB), 'produced MB/s']
 
 const read = (file: string) => readCases(fileURLToPath(new URL(`../../bench/results/${file}`, import.meta.url)))
 
 export function benchmarkSections(
+  readme = read('fsync-1ms-summary.json'),
   headline = read('headline.json'),
   sustained = read('fsync-1ms-sustained.json'),
   cold = read('fsync-1ms-cold-consumers.json'),
@@ -36,7 +36,7 @@ export function benchmarkSections(
   const captioned = ({ columns, rows }: { columns: string[]; rows: string[][] }, cases: StoredCases) =>
     [table(columns, rows), ...captions(cases)].join('\n\n')
   return {
-    readme: { summary: summary({ ...headline, ...sustained }) },
+    readme: { summary: summary(readme) },
     sizing: { sustained: captioned(sustainedTable(sustained), sustained) },
     performance: {
       machine: captions(headline).join('\n\n'),
@@ -73,36 +73,20 @@ function clientTable(cases: StoredCases): string {
   return table(['Client', 'Kafka', 'Milena', 'Milena ÷ Kafka'], rows)
 }
 
+/** The README's table, what it says about the fsync, and its machine. */
 function summary(cases: StoredCases): string {
-  const throughputRow = (nodes: NodeCount, batchKiB: BatchSizeKiB) => {
-    const remark = isCpuBound(cases, caseName(nodes, batchKiB)) ? ', limited by the two cores' : ''
-    return [
-      `Throughput with batches of ${batchKiB} KiB${remark}`,
-      `${nodes}`,
-      ...cells(cases, throughput(nodes, batchKiB)),
-    ]
-  }
-  const rows = [
-    throughputRow(1, 16),
-    throughputRow(1, 256),
-    // With small batches, three nodes on two cores measure mostly how far Kafka's JVMs have got with compiling.
-    throughputRow(3, 256),
-    ['Median latency of a write', '1', ...cells(cases, MEDIAN_LATENCY)],
-    ['Failover after kill -9', '3', ...cells(cases, KILLED)],
-    ['Start', '1', ...cells(cases, START)],
-  ]
-  return [table(['Case', 'Nodes', 'Kafka', 'Milena'], rows), ...priceOfFsync(cases)].join('\n\n')
-}
-
-/** Whether the machine's processors limit either broker in this case of the sustained benchmark. */
-function isCpuBound(cases: StoredCases, name: string): boolean {
-  if (cases[name] === undefined) return false
-  return kinds.some((kind) => bottleneckOf((figure) => median(storedRounds(cases, name, figure)![kind])) === 'CPU')
+  const rows = Object.entries(SUMMARY_CASES).map(([name, { title, nodes, figure }]) => [
+    title,
+    `${nodes}`,
+    ...cells(cases, [name, figure]),
+  ])
+  return [table(['Case', 'Nodes', 'Kafka', 'Milena'], rows), ...priceOfFsync(cases), ...captions(cases)].join('\n\n')
 }
 
 /** One paragraph, or none until its cases have been measured. */
 function priceOfFsync(cases: StoredCases): string[] {
-  const [large, small] = [throughput(1, 256), throughput(1, 16)].map((figure) => storedRounds(cases, ...figure))
+  const roundsOf = (name: SummaryCase) => storedRounds(cases, name, SUMMARY_CASES[name].figure)
+  const [large, small] = [roundsOf('largeBatches'), roundsOf('smallBatches')]
   if (large === undefined || small === undefined) return []
   const percent = ({ kafka, milena }: Rounds) => Math.round((100 * median(milena)) / median(kafka))
   return [

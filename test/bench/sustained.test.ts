@@ -83,13 +83,13 @@ t.test('the table has a row for each broker, and says which cases are not measur
   t.strictSame(rows[5], ['3', '16 KiB', 'Milena', 'not measured', '', '', '', '', '', ''])
 })
 
-t.test(
-  'the README gives the price of the fsync once it is measured, and marks a row that the CPU limits',
-  async (t) => {
-    const { summary } = benchmarkSections({}, stored).readme
-    t.match(summary, '| Throughput with batches of 16 KiB | 1 | 120 MB/s | 60 MB/s |')
-    t.match(summary, '| Throughput with batches of 256 KiB, limited by the two cores | 3 | 30 MB/s | 60 MB/s |')
-    t.match(summary, "50 % of Kafka's throughput with small batches, and 100 % with large ones")
-    t.notMatch(benchmarkSections({}, {}).readme.summary, /price|MB\/s/)
-  },
-)
+t.test('the README gives the price of the fsync once it is measured', async (t) => {
+  const { summary } = benchmarkSections({
+    ...caseOf('smallBatches', figuresOf(120, 120, 0.6), figuresOf(60, 120, 0.7)),
+    ...caseOf('largeBatches', figuresOf(120, 120, 0.4), figuresOf(120, 120, 0.4)),
+  }).readme
+  t.match(summary, '| Throughput with batches of 16 KiB | 1 | 120 MB/s | 60 MB/s |')
+  t.match(summary, '| Failover after kill -9 | 3 | not measured | not measured |')
+  t.match(summary, "50 % of Kafka's throughput with small batches, and 100 % with large ones")
+  t.notMatch(benchmarkSections({}).readme.summary, /price|MB\/s/)
+})
