@@ -5,6 +5,7 @@ import { randomInt } from 'node:crypto'
 import t from 'tap'
 import { InletSelector } from '../../../broker/delivery/delay/inlet-selector.ts'
 import { recordsAt, scan } from '../../../broker/delivery/delay/source-log.ts'
+import { ViewSelector } from '../../../broker/delivery/delay/view-selector.ts'
 import { SourceRecords } from '../../../broker/delivery/share/dead-letters/source-records.ts'
 import { ReadBatches } from '../../../broker/delivery/share/read-batches.ts'
 import type { Partition } from '../../../broker/replication/partition.ts'
@@ -23,6 +24,7 @@ import { readRecords } from '../../../protocol/records/record.ts'
 import { SEALED_OVERHEAD } from '../../../protocol/records/sealed.ts'
 import { upConvertProduced, upConvertStored } from '../../../protocol/records/up-convert.ts'
 import { RecordReader } from '../../../protocol/records/varint.ts'
+import { defaultLogConfig } from '../../../storage/log/log-config.ts'
 import { OLD_CODECS } from './old-messages.ts'
 
 const seed = Number(process.env['SEED'] ?? randomInt(2 ** 31))
@@ -81,7 +83,7 @@ const someStored = async () => (random.chance(0.3) ? await someMessages() : some
 function partitionOf(bytes: Uint8Array, end: number): Partition {
   const read = (_from, _size, _end, _isFirst, done) => done(0, [bytes], bytes.length, end)
   const log = { read, earliestOffset: 0, highWatermark: end, logEndOffset: end, abortedTransactions: () => [] }
-  return { log } as unknown as Partition
+  return { topic: 'plain', log: { ...log, config: defaultLogConfig } } as unknown as Partition
 }
 
 function property(name: string, check: () => Promise<void>): void {
@@ -148,8 +150,10 @@ property('views and delayed delivery copy every record', async () => {
   const offsets: number[] = []
   await scan(partition, 0, end, ({ offset }) => offsets.push(offset) > 0)
   const copies = await recordsAt(partition, offsets, nextTurn)
-  assertHolds([buildBatchWithin(random.pick([1, MIB]), { records: copies, timestamp: NOW })], renumbered(records))
-  const released = buildBatch({ records: copies.map(InletSelector.prototype.convert), timestamp: NOW })
+  const viewed = copies.map(ViewSelector.prototype.convert)
+  assertHolds([buildBatchWithin(random.pick([1, MIB]), { records: viewed, timestamp: NOW })], renumbered(records))
+  const inlet = new InletSelector(null, partition, null)
+  const released = buildBatch({ records: copies.map((copy) => inlet.convert(copy)), timestamp: NOW })
   assertHolds([released], renumbered(records.map((record) => ({ ...record, timestamp: NOW }))))
 })
 
