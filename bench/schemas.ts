@@ -154,7 +154,8 @@ export async function schemas(args: readonly string[]): Promise<void> {
         ),
         ...compared('with the check of content ÷ without', content!, plain!),
         row("a bystander's p99 beside the check of content, ms", besideContent!),
-        row('that ÷ beside a topic without validation', ratios(besideContent!, besidePlain!)),
+        row("a bystander's p99 beside a topic without validation, ms", besidePlain!),
+        row('the first ÷ the second', ratios(besideContent!, besidePlain!)),
       )
     }
   } finally {

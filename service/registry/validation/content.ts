@@ -7,6 +7,7 @@ import type { Part } from '../../../client/payloads/formats.ts'
 import { SLICE_SIZE } from '../../../client/registry/schema-tasks.ts'
 import { SchemaWorker, WorkerUnavailable } from '../../../client/registry/schema-worker.ts'
 import type { Host } from '../../../host/host.ts'
+import { free } from '../../../host/memory/free.ts'
 import { getOrCreate } from '../../../host/memory/maps.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
@@ -144,6 +145,8 @@ export class ContentChecks {
     try {
       const task = { kind: 'validate', schema: sourceOf(state, version), ...packed(bodies) } as const
       const result = await this.workerOf(topic).run(task, topic)
+      // Left to the garbage collector, these copies cause several full collections per second, which stall every client.
+      free(task.bodies)
       if (result.spentMs >= COSTLY_JOB_MS) this.#markCostly(topic)
       return result
     } catch (error) {
