@@ -22,8 +22,8 @@ import { countOf } from '../output/units.ts'
 
 /** A node tells the voters of itself within a second or two of its start. */
 const OBSERVER_WAIT_MS = 5000
-/** A new controller completes a removal at its next poll of the voters. */
-const LEAVE_WAIT_MS = 5000
+/** A new controller completes a change at its next poll of the voters. */
+const LATE_CHANGE_WAIT_MS = 5000
 const POLL_MS = 250
 const GUIDE = 'docs/guides/change-voters.md'
 
@@ -117,7 +117,8 @@ async function add(context: Context, id: number, address: Address | undefined): 
     await context.confirm(`Add voter ${id}?`)
   }
   const endpoint = { name: found.voters[0]?.endpoint?.name ?? '', host: '', port: 0, ...address }
-  if (!isDryRun) await addPresentDisk(client, { id, directoryId: isIn(found.observers)!.directoryId!, endpoint })
+  const added = { id, directoryId: isIn(found.observers)!.directoryId!, endpoint }
+  if (!isDryRun) await addPresentDisk(client, added).catch((error) => awaitLateChange(context, error, id, true))
   output.result(result, `${isDryRun ? 'Would add' : 'Added'} voter ${id}. ${outcomeText(voterIds, isDryRun)}`)
 }
 
@@ -154,23 +155,23 @@ async function remove(context: Context, id: number): Promise<void> {
   try {
     if (!isDryRun) await removeVoter(client, id, named.directoryId)
   } catch (error) {
-    // When the controller itself is removed, a broker may turn to its successor before the response has come.
-    const mayHaveLeft = voters.includes(named) && hasCode(error, ErrorCode.REQUEST_TIMED_OUT)
-    if (!mayHaveLeft || !(await leavesSoon(context, id))) throw error
+    if (!voters.includes(named)) throw error
+    await awaitLateChange(context, error, id, false)
   }
   const voterIds = rest.map((voter) => voter.id)
   const text = `${isDryRun ? 'Would remove' : 'Removed'} voter ${id}. ${outcomeText(voterIds, isDryRun)}`
   output.result({ id, voters: voterIds, dry_run: isDryRun }, text)
 }
 
-async function leavesSoon(context: Context, id: number): Promise<boolean> {
+/** A change goes on after its request has timed out, as when the controller has changed. Throws `error` unless it ends. */
+async function awaitLateChange(context: Context, error: unknown, id: number, shouldVote: boolean): Promise<void> {
+  if (!hasCode(error, ErrorCode.REQUEST_TIMED_OUT)) throw error
   const client = await context.kafka()
-  const untilMs = client.host.clock.monotonic() + LEAVE_WAIT_MS
-  while ((await describeVoters(client)).some((voter) => voter.id === id)) {
-    if (client.host.clock.monotonic() >= untilMs) return false
+  const untilMs = client.host.clock.monotonic() + LATE_CHANGE_WAIT_MS
+  while ((await describeVoters(client)).some((voter) => voter.id === id) !== shouldVote) {
+    if (client.host.clock.monotonic() >= untilMs) throw error
     await client.sleep(POLL_MS, context.interruption())
   }
-  return true
 }
 
 function outcomeText(voterIds: readonly number[], isDryRun: boolean): string {

@@ -175,7 +175,7 @@ export class PeerClient {
         },
       }
       const timer = this.#host.timers.after(timeoutMs, () => {
-        attempt.fail(this.#error('timeout', `no response to ${name} within ${timeoutMs} ms`))
+        attempt.fail(this.#error('timeout', `no response to ${name} within ${Math.round(timeoutMs)} ms`))
       })
       this.#attempts.add(attempt)
       if (lane.inFlight < MAX_IN_FLIGHT_PER_API) start(lane, attempt)

@@ -29,7 +29,10 @@ export const problems = (site: Site) => {
     'a voter that cannot join is a problem, with its reason': async () => {
       await site.start(1, 2, 3)
       await site.launch(4, {}, { PATH: await pathWithBrokenEtcd(site, 4, flag) }).ready(WAIT.limitMs)
-      expect(await voters.failure('cluster', 'voters', 'add', 4), /goes on joining by itself/)
+      // The explanation also has to come through the brokers that forward the request.
+      const addAt = (id: number) =>
+        voters.failure('--bootstrap', `127.0.0.1:${site.clientPort(id)}`, 'cluster', 'voters', 'add', 4)
+      for (const output of await Promise.all([1, 2, 3].map(addAt))) expect(output, /goes on joining by itself/)
       assert.equal((await site.etcd(1, 'cluster/member/list')).members.length, 3)
       await listed(site, /voter_down.*voter 4.*etcd --version failed/s)
       await site.write('meanwhile')

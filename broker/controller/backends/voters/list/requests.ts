@@ -22,8 +22,8 @@ import type { ListStore } from './list-store.ts'
 const OBSERVER_EXPIRY_MS = 30_000
 /** At this limit the observer that was heard longest ago is forgotten. */
 const MAX_OBSERVERS = 1000
-/** A broker that forwards a request waits for 30 s. */
-const MAX_WAIT_MS = 25_000
+/** A broker that forwards a request waits for 25 s, and would drop a later response with its explanation. */
+const MAX_WAIT_MS = 22_000
 /** How long an addition waits for the observer's next announcement. */
 const OBSERVER_WAIT_MS = 5000
 const CHECK_MS = 20
