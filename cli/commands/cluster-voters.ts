@@ -163,7 +163,7 @@ async function remove(context: Context, id: number): Promise<void> {
   output.result({ id, voters: voterIds, dry_run: isDryRun }, text)
 }
 
-/** A change goes on after its request has timed out, as when the controller has changed. Throws `error` unless it ends. */
+/** A change goes on after its request has timed out, as under a new controller. Throws `error` unless it ends. */
 async function awaitLateChange(context: Context, error: unknown, id: number, shouldVote: boolean): Promise<void> {
   if (!hasCode(error, ErrorCode.REQUEST_TIMED_OUT)) throw error
   const client = await context.kafka()

@@ -145,7 +145,7 @@ export class ContentChecks {
     try {
       const task = { kind: 'validate', schema: sourceOf(state, version), ...packed(bodies) } as const
       const result = await this.workerOf(topic).run(task, topic)
-      // Left to the garbage collector, these copies cause several full collections per second, which stall every client.
+      // Unless they are freed, these copies cause several full collections per second, which stall every client.
       free(task.bodies)
       if (result.spentMs >= COSTLY_JOB_MS) this.#markCostly(topic)
       return result
