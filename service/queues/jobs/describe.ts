@@ -50,7 +50,7 @@ export async function describeJob(context: QueueContext, caller: ProjectCaller, 
     throw isComplete ? new QueueError('unknown-job') : unavailable(CUT_SHORT)
   }
   const statuses = found.map(({ status }) => (located.isComplete || isOpen(status) ? status : unknownStatus(CUT_SHORT)))
-  // A worker's error can quote any data, so it needs the same right as the list of the group's jobs.
+  // A worker's error can quote any data, so only those who may consume from the group see it.
   const shown = (group: Group, status: JobStatus): JobStatus =>
     access.allows(caller, 'ConsumeMessages', queue, group) ? status : { ...status, last_error: undefined }
   return {
