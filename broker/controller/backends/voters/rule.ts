@@ -77,7 +77,7 @@ export type WaitReason =
   | 'other cluster'
   | 'not bootstrapped'
   | 'no initial voter'
-  | 'few initial voters'
+  | 'names an observer'
 
 type Own = VoterState & { readonly nonce: string }
 
@@ -159,10 +159,9 @@ function stepToBegin(own: Own, responses: readonly VoterState[], areAllHeard: bo
   const firstId = Math.min(...idsOf(initialVoters.filter(isAlike)))
   if (own.nodeId !== firstId) return wait('not bootstrapped', [firstId])
   const idsWithMetadata = idsOf(all.filter(({ hasMetadata }) => hasMetadata))
-  // The nodes that stay out may be named by another minority too, which would begin a second cluster.
-  if (byAddresses(own) && idsWithMetadata.length === 0 && 2 * initialVoters.length <= initialVoterIds.length) {
-    return wait('few initial voters', idsOf(responses.filter((one) => !initialVoters.includes(one))))
-  }
+  // An observer promises nothing to the nodes that name it, so other nodes that name it could begin a second cluster.
+  const observerIds = initialVoterIds.filter((id) => !idsOf(initialVoters).includes(id))
+  if (observerIds.length > 0 && idsWithMetadata.length === 0) return wait('names an observer', observerIds)
   const bootstrap = { nonces: initialVoters.flatMap(({ nonce }) => nonce ?? []), clusterId, idsWithMetadata }
   return { action: 'bootstrap', bootstrap, initialVoterIds: idsOf(initialVoters).sort((left, right) => left - right) }
 }

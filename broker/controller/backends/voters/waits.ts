@@ -30,9 +30,9 @@ const WAITS: Readonly<Record<WaitReason, { readonly text: string; readonly of: (
       'docs/guides/change-voters.md says which nodes begin one',
     of: () => 'it has no cluster yet',
   },
-  'few initial voters': {
+  'names an observer': {
     text:
-      `a new cluster needs a majority of its ${SERVERS} as first voters: ` +
+      `a new cluster needs all of its ${SERVERS} as first voters: ` +
       'name the same nodes in every file, or format exactly one node with --standalone',
     of: () => 'it only joins a cluster',
   },

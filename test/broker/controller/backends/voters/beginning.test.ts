@@ -100,12 +100,46 @@ t.test('two nodes that each name the same observer do not begin two clusters', a
   ]) {
     const nodeId = initialVoterIds.find((id) => id !== 2)
     const own = stateOf(nodeId, 'unformatted', { intent: { source: 'addresses', initialVoterIds } })
-    t.strictSame(nextStep(own, [observer], true), { action: 'wait', forIds: [2], reason: 'few initial voters' })
+    t.strictSame(nextStep(own, [observer], true), { action: 'wait', forIds: [2], reason: 'names an observer' })
     t.match(nextStep({ ...own, hasMetadata: true }, [observer], true), {
       action: 'bootstrap',
       initialVoterIds: [nodeId],
     })
   }
+})
+
+/** The clusters that empty nodes begin. Each list has a node's bootstrap servers; with none, it only observes. */
+function clustersFrom(lists) {
+  const states = lists.map((initialVoterIds, at) => {
+    const source = initialVoterIds.length > 0 ? 'addresses' : 'format'
+    return stateOf(at + 1, 'unformatted', { intent: { source, initialVoterIds } })
+  })
+  return states.flatMap((own) => {
+    const named = states.filter((one) => one !== own && own.intent.initialVoterIds.includes(one.nodeId))
+    const step = nextStep(own, named, true, true)
+    return step.action === 'bootstrap' ? [step.initialVoterIds] : []
+  })
+}
+
+t.test('two majorities that each name the same observer do not begin two clusters', async (t) => {
+  const [left, right] = [
+    [1, 2, 5],
+    [3, 4, 5],
+  ]
+  t.strictSame(clustersFrom([left, left, right, right, []]), [])
+  t.strictSame(clustersFrom([left, left, right, right, [1, 3]]), [], 'also if that only fails to name itself')
+})
+
+t.test('empty nodes without a format begin a cluster only if they all name exactly each other', async (t) => {
+  const subsets = Array.from({ length: 8 }, (_, bits) => IDS.filter((id) => bits & (1 << (id - 1))))
+  const files = subsets.flatMap((first) => subsets.flatMap((second) => subsets.map((third) => [first, second, third])))
+  const expected = (lists) =>
+    subsets.filter((ids) => ids.length > 0 && ids.every((id) => lists[id - 1].join() === ids.join()))
+  const text = (found) => found.map((ids) => ids.join()).sort()
+  t.strictSame(
+    files.filter((lists) => String(text(clustersFrom(lists))) !== String(text(expected(lists)))),
+    [],
+  )
 })
 
 t.test('a new quorum knows of every node that has metadata, also of one that does not vote', async (t) => {
