@@ -23,7 +23,7 @@ const RELEASED = [
 ]
 
 t.test('the log messages that the last release promised for alerting keep their text', async (t) => {
-  const page = readFileSync(new URL('../../docs/guides/troubleshoot.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../docs/reference/logging.md', import.meta.url), 'utf8')
   const missing = RELEASED.filter((message) => !page.includes(`\`${message}\``))
   t.strictSame(missing, [])
 })

@@ -82,12 +82,12 @@ t.test('docs/reference/guarantees.md lists every safeguard with its value', asyn
   t.strictSame(listed.sort(), SAFEGUARDS.map(({ name, value }) => `${name}=${value ?? 'PATH'}`).sort())
 })
 
-t.test('every log message in docs/guides/troubleshoot.md is in the source', async (t) => {
+t.test('every log message in docs/reference/logging.md is in the source', async (t) => {
   const source = files(['ts'])
     .filter(({ path }) => !/^(test|bench|scripts)\//.test(path))
     .map(({ text }) => text)
     .join('\n')
-  const [, section = ''] = read('docs/guides/troubleshoot.md').split('## Log messages to act on')
+  const section = /^## Log messages to act on$(.*?)^## /ms.exec(read('docs/reference/logging.md'))?.[1] ?? ''
   const firstCells = [...section.matchAll(/^\| (`.*?) \|/gm)].map(([, cell = '']) => cell)
   // An ellipsis stands for a variable part, and key=value for a field of the line.
   const phrases = firstCells
