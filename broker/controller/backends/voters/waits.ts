@@ -33,7 +33,7 @@ const WAITS: Readonly<Record<WaitReason, { readonly text: string; readonly of: (
   'names an observer': {
     text:
       `a new cluster needs all of its ${SERVERS} as first voters: ` +
-      'name the same nodes in every file, or format exactly one node with --standalone',
+      'name only those, and the same in every file, or format exactly one node with --standalone',
     of: () => 'it only joins a cluster',
   },
   'other list': {
