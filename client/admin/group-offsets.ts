@@ -2,7 +2,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { GroupType } from '../../protocol/group-types.ts'
-import { type Coded, checked, responseError } from '../errors.ts'
+import { type Coded, checked, nullIfUnsupported, responseError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { byTopic, comparePartitions, type TopicPartition } from '../partitions.ts'
 import { flatten, type PartitionOffset } from './offsets.ts'
@@ -34,7 +34,9 @@ export async function groupOffsets(client: KafkaClient, { id, type }: GroupRef):
 export async function hasPendingOffsets(client: KafkaClient, groupId: string, partitions: readonly TopicPartition[]) {
   const topics = byTopic(partitions).map(([name, own]) => ({ name, partitionIndexes: own.map((one) => one.partition) }))
   const request = { groupId, topics, groups: [{ groupId, topics }], requireStable: true }
-  const response = await client.toGroupCoordinator(groupId, 'OffsetFetch', request, BY_NAME)
+  const response = await client.toGroupCoordinator(groupId, 'OffsetFetch', request, BY_NAME).catch(nullIfUnsupported)
+  // Before Kafka 2.5, consumers do not wait for such offsets.
+  if (response === null) return false
   const results = flatten(checked(response.groups[0] ?? response, `group ${groupId}`).topics)
   return results.some(({ errorCode }) => errorCode === ErrorCode.UNSTABLE_OFFSET_COMMIT)
 }
