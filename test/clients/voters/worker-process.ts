@@ -1,4 +1,4 @@
-// Works for the queues in its arguments until SIGTERM, and prints when each job runs, finishes and is confirmed.
+// Works for the queues in its arguments until SIGTERM, and prints each job that it runs and each that is confirmed.
 //
 //   node --conditions=milena-source test/clients/voters/worker-process.ts LOCK_SECONDS QUEUE…
 
@@ -12,7 +12,6 @@ async function work({ id, body }) {
   print(`ran ${body} as ${id}`)
   // The first job of each key 0 needs its lock renewed, and some others outlast a change of leader.
   await sleep(body.endsWith(' 0 0') ? 12_000 : / 1 \d*0$/.test(body) ? 1000 : 30)
-  print(`finished ${body}`)
 }
 
 const options = { concurrency: 10, lockSeconds: Number(lockSeconds) }

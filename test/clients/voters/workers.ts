@@ -36,10 +36,7 @@ export function workers(site: Site, victimIds = [1], restartCount = 1) {
     )
 
   /** Sends and works during `disturb`. Resolves to the jobs that have run more than once. */
-  async function underLoad(
-    { lockSeconds, mayLoseResponses },
-    disturb: (goesOn: () => Promise<unknown>) => Promise<void>,
-  ) {
+  async function underLoad(lockSeconds: number, disturb: (goesOn: () => Promise<unknown>) => Promise<void>) {
     round++
     const processes = IDS.map(
       () =>
@@ -51,27 +48,20 @@ export function workers(site: Site, victimIds = [1], restartCount = 1) {
       of.flatMap(({ lines }) =>
         lines.filter((line) => line.startsWith(`${word} ${round} `)).map((line) => line.slice(word.length + 1)),
       )
-    const sent = new Map<string, { queue: Queue; id: string }>()
+    const sent: string[] = []
     let isSending = true
     const send = async (queue: Queue, key: string) => {
       for (let count = 0; isSending; count++) {
         const body = `${round} ${queue.name} ${key} ${count}`
-        sent.set(body, { queue, id: await queue.send(body, { key }) })
+        await queue.send(body, { key })
+        sent.push(body)
         await sleep(100)
       }
     }
     const senders = Promise.all(
       queues.flatMap((queue) => Array.from({ length: KEY_COUNT }, (_, key) => send(queue, `${key}`))),
     )
-    const areAllDone = async () => {
-      const [confirmed, finished] = [new Set(printed('done')), new Set(printed('finished'))]
-      for (const [body, { queue, id }] of sent) {
-        if (confirmed.has(body)) continue
-        // A fault can lose the response to a stored acknowledgement, and the worker then never reports the job as done.
-        if (!mayLoseResponses || !finished.has(body) || (await queue.state(id))?.state !== 'done') return false
-      }
-      return true
-    }
+    const isDone = (bodies: readonly string[]) => new Set(printed('done')).isSupersetOf(new Set(bodies))
     /** Resolves once every worker of every queue has finished another job. */
     const goesOn = () => {
       const counts = () =>
@@ -85,21 +75,19 @@ export function workers(site: Site, victimIds = [1], restartCount = 1) {
       await Promise.race([senders, goesOn().then(() => disturb(goesOn))])
       isSending = false
       await senders
-      await until('every job is done', areAllDone, { limitMs: WAIT.limitMs + 1000 * lockSeconds })
+      await until('every job is done', () => isDone(sent), { limitMs: WAIT.limitMs + 1000 * lockSeconds })
       assert.deepEqual(await Promise.all(processes.map((one) => one.stop('SIGTERM'))), [0, 0, 0])
     } catch (error) {
-      const errors = processes.flatMap(({ lines }) =>
-        lines.filter((line) => !/^(ran|finished|done) /.test(line)).slice(-10),
-      )
+      const errors = processes.flatMap(({ lines }) => lines.filter((line) => !/^(ran|done) /.test(line)).slice(-10))
       throw new Error(`${error.message}\n${errors.join('\n')}`, { cause: error })
     } finally {
       isSending = false
       for (const one of processes) one.kill('SIGKILL')
     }
     const runs = printed('ran').map((line) => line.split(' as '))
-    assert.equal(new Set(runs.map(([, id]) => id)).size, sent.size, 'each send has stored one job')
+    assert.equal(new Set(runs.map(([, id]) => id)).size, sent.length, 'each send has stored one job')
     const repeated = [...Map.groupBy(runs, ([body]) => body)].filter(([, all]) => all.length > 1).map(([body]) => body)
-    process.stdout.write(`# ${sent.size} jobs, of which ${repeated.length} ran again\n`)
+    process.stdout.write(`# ${sent.length} jobs, of which ${repeated.length} ran again\n`)
     return repeated
   }
 
@@ -119,7 +107,7 @@ export function workers(site: Site, victimIds = [1], restartCount = 1) {
     },
 
     async 'in a rolling restart, every job runs once'() {
-      const repeated = await underLoad({ lockSeconds: 30, mayLoseResponses: false }, async (goesOn) => {
+      const repeated = await underLoad(30, async (goesOn) => {
         for (const id of Array(restartCount).fill(IDS).flat()) {
           await inSync()
           await site.stop('SIGTERM', id)
@@ -131,7 +119,7 @@ export function workers(site: Site, victimIds = [1], restartCount = 1) {
     },
 
     async 'no job is lost to kill -9 or to a frozen node, and no worker waits for that node'() {
-      await underLoad({ lockSeconds: 8, mayLoseResponses: true }, async (goesOn) => {
+      await underLoad(8, async (goesOn) => {
         for (const id of victimIds) {
           await inSync()
           await site.stop('SIGKILL', id)
