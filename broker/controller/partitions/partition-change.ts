@@ -155,7 +155,20 @@ function awaitsReport(image: MetadataImage, next: PartitionImage, change: Change
   if (change.isProposed || isr.length > 1) return false
   const cannotReport = change.stopsController === true && isr.length === 1
   if (replicas.length < 3 && (cannotReport || !isFsyncEvidence(image, next, config))) return false
-  return replicas.every((id) => supports(image.brokers.get(id) ?? { features: [] }, 'reportsBeingAlone'))
+  return allReportBeingAlone(image, replicas)
+}
+
+const allReportBeingAlone = (image: MetadataImage, replicas: readonly number[]): boolean =>
+  replicas.every((id) => supports(image.brokers.get(id) ?? { features: [] }, 'reportsBeingAlone'))
+
+/**
+ * The ELR of a new partition. Every replica of an empty partition is complete, so one that begins with only its leader
+ * in the ISR need not depend on that node. Whatever min.insync.replicas is, the leader commits nothing alone while the
+ * others are listed. Two replicas are left out because of the exemptions in `awaitsReport`.
+ */
+export function initialElr(image: MetadataImage, replicas: readonly number[], isr: readonly number[]): number[] {
+  const applies = isr.length === 1 && replicas.length > 2 && isElrEnabled(image) && allReportBeingAlone(image, replicas)
+  return applies ? replicas.filter((id) => !isr.includes(id)) : []
 }
 
 /** Whether the new leader lacks acknowledged records. A change that can be made later is then not made now. */

@@ -8,6 +8,7 @@ import { isLeaving } from '../../metadata/features.ts'
 import { type BrokerImage, DIRECTORY, type MetadataImage } from '../../metadata/image.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
 import { type ControllerState, isActive, recordMaker } from '../decision.ts'
+import { initialElr } from './partition-change.ts'
 
 /**
  * The replica lists of `count` partitions. Leaders go round robin over the active brokers. Each follower goes to the
@@ -105,11 +106,13 @@ export function newPartition(
   leaderEpoch = 0,
 ): MetadataRecord {
   const isr = replicas.filter((id) => isActive(image.brokers.get(id)))
+  const eligibleLeaderReplicas = initialElr(image, replicas, isr)
   return recordMaker(image)('PartitionRecord', {
     partitionId,
     topicId,
     replicas,
     isr,
+    ...(eligibleLeaderReplicas.length > 0 ? { eligibleLeaderReplicas } : {}),
     removingReplicas: [],
     addingReplicas: [],
     leader: isr.find((id) => !hasFault(image.brokers.get(id))) ?? isr[0]!,

@@ -1,0 +1,46 @@
+// A partition is created on nodes 2, 3 and 4 while only node 2 runs, as can happen when a cluster returns from a power
+// failure. Node 1 is the controller.
+
+import t from 'tap'
+import { creatableTopic } from '../../sim/placement.ts'
+import { countLines, put, read, stop, UNCLEAN } from './compacted.ts'
+import { powerFailure, REPLICAS, servingAfterStart } from './majority.ts'
+import { Replicated } from './replicated.ts'
+
+async function createdOnOneNode(minimum) {
+  const cluster = new Replicated({ 'milena.replica.recovery.wait.ms': '-1' })
+  await cluster.startAll([1, ...REPLICAS])
+  for (const id of [3, 4]) await stop(cluster, id)
+  const topic = {
+    ...creatableTopic('t', 1, () => REPLICAS),
+    configs: [{ name: 'min.insync.replicas', value: minimum }],
+  }
+  const client = await cluster.connect(1)
+  await client.request('CreateTopics', 7, { topics: [topic], timeoutMs: 10_000, validateOnly: false })
+  await cluster.until(({ leaderId, isr }) => leaderId === 2 && isr.length === 1)
+  return cluster
+}
+
+for (const minimum of ['1', '2']) {
+  for (const loss of ['node', 'disk']) {
+    await t.test(`with min.insync.replicas=${minimum}, it survives the loss of its leader's ${loss}`, async (t) => {
+      const cluster = await createdOnOneNode(minimum)
+      await powerFailure(cluster)
+      if (loss === 'disk') cluster.wipe(2)
+      const leaderId = await servingAfterStart(cluster, loss === 'disk' ? REPLICAS : [3, 4])
+      t.not(leaderId, null)
+      await put(cluster, 'first', 'value')
+      t.strictSame((await read(cluster, leaderId)).live, ['first'])
+      t.equal(countLines(cluster, UNCLEAN), 0)
+    })
+  }
+}
+
+await t.test('the other replicas wait for a leader that has committed a record alone', async (t) => {
+  const cluster = await createdOnOneNode('1')
+  await put(cluster, 'first', 'value')
+  await powerFailure(cluster)
+  t.equal(await servingAfterStart(cluster, [3, 4]), null)
+  t.equal(await servingAfterStart(cluster, REPLICAS), 2)
+  t.strictSame((await read(cluster, 2)).live, ['first'])
+})
