@@ -3,14 +3,18 @@
 
 import t from 'tap'
 import { creatableTopic } from '../../sim/placement.ts'
-import { countLines, put, read, stop, UNCLEAN } from './compacted.ts'
+import { countLines, put, read, UNCLEAN } from './compacted.ts'
 import { powerFailure, REPLICAS, servingAfterStart } from './majority.ts'
 import { Replicated } from './replicated.ts'
 
-async function createdOnOneNode(minimum) {
+/** Longer than a broker's session. */
+const FENCED_MS = 15_000
+
+async function createdOnOneNode(minimum, end = 'stop') {
   const cluster = new Replicated({ 'milena.replica.recovery.wait.ms': '-1' })
   await cluster.startAll([1, ...REPLICAS])
-  for (const id of [3, 4]) await stop(cluster, id)
+  for (const id of [3, 4]) cluster.takeDown(id, end)
+  await cluster.simulation.run(FENCED_MS)
   const topic = {
     ...creatableTopic('t', 1, () => REPLICAS),
     configs: [{ name: 'min.insync.replicas', value: minimum }],
@@ -21,10 +25,15 @@ async function createdOnOneNode(minimum) {
   return cluster
 }
 
-for (const minimum of ['1', '2']) {
+for (const [minimum, end] of [
+  ['1', 'stop'],
+  ['1', 'crash'],
+  ['2', 'stop'],
+  ['2', 'crash'],
+]) {
   for (const loss of ['node', 'disk']) {
-    await t.test(`with min.insync.replicas=${minimum}, it survives the loss of its leader's ${loss}`, async (t) => {
-      const cluster = await createdOnOneNode(minimum)
+    await t.test(`min.insync.replicas=${minimum}, after a ${end}: it outlives its leader's ${loss}`, async (t) => {
+      const cluster = await createdOnOneNode(minimum, end)
       await powerFailure(cluster)
       if (loss === 'disk') cluster.wipe(2)
       const leaderId = await servingAfterStart(cluster, loss === 'disk' ? REPLICAS : [3, 4])
