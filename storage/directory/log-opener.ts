@@ -112,7 +112,7 @@ export class LogOpener {
     const { lost } = this.#state.checkpoints
     if (log.logEndOffset >= formerEndOffset && !log.lacksStart) lost.delete(name)
     else {
-      lost.raise(name, Math.max(formerEndOffset, log.logEndOffset))
+      lost.raise(name, Math.max(formerEndOffset, log.logEndOffset + 1))
       lost.write()
     }
   }

@@ -41,7 +41,7 @@ export class IncompleteReplicas {
     const { topic, topicId, partition: index } = log
     if (this.mustGiveWay({ topic, topicId: topicId!, index }, state)) {
       directory.noteLostRecords(topic, index, log.logEndOffset)
-      if (log.logEndOffset > 0) yield* emptying(directory, log, 'diverged')
+      if (log.logEndOffset > 0) yield* emptying(directory, log)
       directory.trust(topic, index)
     }
     if (!directory.hasLostRecords(topic, index)) return
@@ -52,8 +52,6 @@ export class IncompleteReplicas {
     const fields = { partition: `${topic}-${index}` }
     this.#options.logger.warn('a replica has lost records, and cannot lead until it has copied them again', fields)
     this.#unreported.add(`${topicId}-${index}`)
-    // A follower fetches only from its end, and would never get the missing start.
-    if (log.lacksStart) yield* emptying(directory, log, 'damaged')
   }
 
   isDistrusted(replica: ReplicaName): boolean {
@@ -119,9 +117,9 @@ export class IncompleteReplicas {
 }
 
 /** Sets all records of the log aside. Throws DiskError. */
-function* emptying({ setAside }: LogDirectory, log: Log, reason: 'damaged' | 'diverged'): Coroutine {
+function* emptying({ setAside }: LogDirectory, log: Log): Coroutine {
   const { topic, topicId, partition, logStartOffset: fromOffset, logEndOffset: endOffset, highWatermark } = log
   const records = { topic, topicId: topicId!, partition, fromOffset, endOffset, highWatermark }
-  yield* setAside.keeping({ ...records, reason }, yield* piecesFrom(log, fromOffset))
+  yield* setAside.keeping({ ...records, reason: 'diverged' }, yield* piecesFrom(log, fromOffset))
   log.truncateFullyAndStartAt(0)
 }

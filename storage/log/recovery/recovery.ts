@@ -336,7 +336,9 @@ function withoutDirectory({ environment, directory, logStartOffset }: LoadOption
 const beginsInJournal = ({ journaled }: LoadOptions): boolean => firstOffset(journaled) !== null
 
 /**
- * Recreates a new log whose directory or first segment was lost in a crash. It starts at its first journaled append.
+ * Recreates a new log whose directory or first segment was lost in a crash. If the journal lacks its first records, a
+ * log with other replicas stays empty, and the journal's records are set aside. A follower fetches only from its end,
+ * so it would never get them, and a later start could not tell that they are missing.
  */
 function* recreateFromJournal(options: LoadOptions, hasTopicId: boolean): Coroutine<LoadedSegments> {
   const { environment, directory, journaled } = options
@@ -347,7 +349,8 @@ function* recreateFromJournal(options: LoadOptions, hasTopicId: boolean): Corout
     const fields = { log: directory, firstOffset: options.logStartOffset, lastOffset: baseOffset - 1 }
     environment.host.logger.error('records are missing from the start of a log', fields)
   }
-  const segment = newSegment(environment, directory, baseOffset)
+  const staysEmpty = lacksStart && options.replicatedEpoch !== undefined
+  const segment = newSegment(environment, directory, staysEmpty ? options.logStartOffset : baseOffset)
   return { ...(yield* recover([segment], options)), hasDirectory: true, hasTopicId, lacksStart }
 }
 
