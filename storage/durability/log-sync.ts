@@ -310,7 +310,7 @@ export class LogSync implements Syncable, JournaledLog {
     return this.#isWaitingForRecord || (this.#entries?.count ?? 0) > 0
   }
 
-  /** A new log waits for its first entry: recovery would take a second entry alone for the start of the log. */
+  /** A new log waits for its first entry: recovery would take a second entry alone for the loss of the start. */
   get #isWaitingForJournal(): boolean {
     const lacksStart = this.#durableEndOffset === this.#fileEndOffset && this.#hasNewEntries
     return lacksStart ? this.#isJournaling : this.#isWaitingForRecord

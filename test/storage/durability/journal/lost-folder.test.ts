@@ -35,7 +35,7 @@ t.test('a sole replica keeps the later records', async (t) => {
   t.strictSame([log.logStartOffset, valuesOf(log)], [2, ['journaled']])
 })
 
-t.test('a log with other replicas is empty, also if its start is interrupted', async (t) => {
+t.test('a log with other replicas is empty, and the next process still knows of its loss', async (t) => {
   const node = await withoutFolder()
   t.strictSame(openReplica(node), [0, 0, true])
   const kept = new StoppedDisk(node)
