@@ -112,6 +112,7 @@ export class LogOpener {
     const { lost } = this.#state.checkpoints
     if (log.logEndOffset >= formerEndOffset && !log.lacksStart) lost.delete(name)
     else {
+      // A log that lacks its start may be empty. The note lies beyond its end, so that the next start keeps the note.
       lost.raise(name, Math.max(formerEndOffset, log.logEndOffset + 1))
       lost.write()
     }
