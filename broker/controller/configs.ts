@@ -16,7 +16,7 @@ import { resourceConfigError } from './config-validation.ts'
 import { type ControllerState, type Decision, NO_ERROR, recordMaker } from './decision.ts'
 import { ELR_VERSION } from './log/bootstrap.ts'
 import { configEntries, metadataAllowance } from './metadata-limit.ts'
-import { clearElr } from './partitions/partition-change.ts'
+import { onMinIsrChange } from './partitions/elr-clearing.ts'
 import { annotateDeadLetterSetters } from './security/dead-letter-setters.ts'
 import { derivedOnAlter, isFixedConfig } from './topics/derived-topics.ts'
 import { partitionAllowance } from './topics/partition-limit.ts'
@@ -78,7 +78,7 @@ function alter<R extends { readonly resourceType: number; readonly resourceName:
       records.push(make('ConfigRecord', { resourceType, resourceName, name, value }))
       const isOfTopics = resourceType === RESOURCE.topic || (resourceType === RESOURCE.broker && resourceName === '')
       if (name === MIN_ISR && isOfTopics && current.get(name) !== value) {
-        for (const record of clearElr(state.image, resourceName)) records.push(record)
+        for (const record of onMinIsrChange(state, resourceName)) records.push(record)
       }
     }
     for (const record of derived) records.push(record)

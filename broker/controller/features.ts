@@ -8,7 +8,7 @@ import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { type ControllerState, type Decision, recordMaker } from './decision.ts'
 import { ELR_VERSION, MIN_ISR } from './log/bootstrap.ts'
-import { clearElr } from './partitions/partition-change.ts'
+import { clearElr } from './partitions/elr-clearing.ts'
 
 type Response = ResponseInputOf<'UpdateFeatures'>
 
@@ -31,7 +31,7 @@ export function updateFeatures(state: ControllerState, request: RequestOf<'Updat
     if (feature === KRAFT_VERSION) continue
     if (feature === ELR_VERSION && maxVersionLevel > 0) records.push(...oneMinIsr(state))
     if (feature === ELR_VERSION && maxVersionLevel === 0) {
-      for (const record of clearElr(state.image, '')) records.push(record)
+      for (const record of clearElr(state.image)) records.push(record)
     }
     records.push(make('FeatureLevelRecord', { name: feature, featureLevel: maxVersionLevel }))
   }

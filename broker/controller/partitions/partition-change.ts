@@ -82,7 +82,7 @@ export function isEligible({ isr, eligibleLeaderReplicas, lastKnownElr }: Partit
  */
 export function isFsyncEvidence(
   { brokers, configs }: MetadataImage,
-  { replicas }: PartitionImage,
+  { replicas }: Pick<PartitionImage, 'replicas'>,
   { flushOnAcksAll }: Pick<LogConfig, 'flushOnAcksAll'>,
 ): boolean {
   return flushOnAcksAll && !replicas.some((id) => isKafka(brokers.get(id))) && !isAfterRollback(configs)
@@ -162,13 +162,18 @@ const allReportBeingAlone = (image: MetadataImage, replicas: readonly number[]):
   replicas.every((id) => supports(image.brokers.get(id) ?? { features: [] }, 'reportsBeingAlone'))
 
 /**
- * The ELR of a new partition. Every replica of an empty partition is complete, so one that begins with only its leader
- * in the ISR need not depend on that node. Whatever min.insync.replicas is, the leader commits nothing alone while the
- * others are listed. Two replicas are left out because of the exemptions in `awaitsReport`.
+ * Whether the replicas outside the ISR can be listed as complete whatever min.insync.replicas is, because a leader that
+ * is alone commits nothing while they are. The partition then outlives that leader's node. Two replicas are left out
+ * because of the exemptions in `awaitsReport`, and a topic without fsyncs because its listed replicas are waited for.
  */
-export function initialElr(image: MetadataImage, replicas: readonly number[], isr: readonly number[]): number[] {
-  const applies = isr.length === 1 && replicas.length > 2 && isElrEnabled(image) && allReportBeingAlone(image, replicas)
-  return applies ? replicas.filter((id) => !isr.includes(id)) : []
+export function mayListOthers(
+  image: MetadataImage,
+  partition: Pick<PartitionImage, 'replicas' | 'isr'>,
+  config: Pick<LogConfig, 'flushOnAcksAll'>,
+): boolean {
+  const { replicas, isr } = partition
+  if (isr.length !== 1 || replicas.length < 3 || !isElrEnabled(image)) return false
+  return isFsyncEvidence(image, partition, config) && allReportBeingAlone(image, replicas)
 }
 
 /** Whether the new leader lacks acknowledged records. A change that can be made later is then not made now. */
@@ -281,24 +286,4 @@ export function recordsFor(image: MetadataImage, ref: PartitionRef, next: Partit
 
 export function sameList<T>(left: readonly T[], right: readonly T[]): boolean {
   return left.length === right.length && left.every((one, index) => one === right[index])
-}
-
-/**
- * Clears the ELR of one topic, or of all if the name is empty: with another min ISR the high watermark may advance
- * without those replicas. It cannot advance in a partition without a leader, so such a partition keeps its ELR.
- */
-export function clearElr(image: MetadataImage, topicName: string): MetadataRecord[] {
-  const named = image.topics.byName(topicName)
-  const topics = topicName === '' ? [...image.topics.values()] : named === undefined ? [] : [named]
-  const isStale = ({ leader, eligibleLeaderReplicas, lastKnownElr }: PartitionImage) =>
-    leader !== NO_LEADER && eligibleLeaderReplicas.length + lastKnownElr.length > 0
-  if (!topics.some(({ partitions }) => partitions.some(isStale))) return []
-  const restored = topics.flatMap((topic) =>
-    topic.partitions.flatMap((partition, index) => {
-      if (partition.leader !== NO_LEADER) return []
-      const cleared = { ...partition, eligibleLeaderReplicas: [], lastKnownElr: [] }
-      return recordsFor(image, { topic, index, partition: cleared }, partition)
-    }),
-  )
-  return [recordMaker(image)('ClearElrRecord', { topicName }), ...restored]
 }

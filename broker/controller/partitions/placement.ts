@@ -8,7 +8,9 @@ import { isLeaving } from '../../metadata/features.ts'
 import { type BrokerImage, DIRECTORY, type MetadataImage } from '../../metadata/image.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
 import { type ControllerState, isActive, recordMaker } from '../decision.ts'
-import { initialElr } from './partition-change.ts'
+import { mayListOthers } from './partition-change.ts'
+
+const FLUSH = 'milena.flush.on.acks.all'
 
 /**
  * The replica lists of `count` partitions. Leaders go round robin over the active brokers. Each follower goes to the
@@ -98,21 +100,40 @@ export function directoryFor(broker: BrokerImage | undefined): string {
   return open.length === 1 ? open[0]! : DIRECTORY.unassigned
 }
 
+/** What a new partition must know of its topic. */
+export interface PartitionOwner {
+  readonly topicId: string
+  readonly flushOnAcksAll: boolean
+}
+
+/** `newConfigs` are the topic's own configs if the metadata does not have them yet. */
+export function partitionOwner(
+  { config }: Pick<ControllerState, 'config'>,
+  name: string,
+  topicId: string,
+  newConfigs: ReadonlyMap<string, string | null> = new Map(),
+): PartitionOwner {
+  const own = newConfigs.get(FLUSH) ?? null
+  if (own === null) return { topicId, flushOnAcksAll: config.confirmedLogConfigFor(name).flushOnAcksAll }
+  return { topicId, flushOnAcksAll: config.topicValues(new Map([[FLUSH, own]]))[FLUSH] }
+}
+
 export function newPartition(
   { image }: Pick<ControllerState, 'image'>,
-  topicId: string,
+  owner: PartitionOwner,
   partitionId: number,
   replicas: readonly number[],
   leaderEpoch = 0,
 ): MetadataRecord {
   const isr = replicas.filter((id) => isActive(image.brokers.get(id)))
-  const eligibleLeaderReplicas = initialElr(image, replicas, isr)
+  // Every replica of an empty partition is complete.
+  const others = replicas.filter((id) => !isr.includes(id))
   return recordMaker(image)('PartitionRecord', {
     partitionId,
-    topicId,
+    topicId: owner.topicId,
     replicas,
     isr,
-    ...(eligibleLeaderReplicas.length > 0 ? { eligibleLeaderReplicas } : {}),
+    ...(mayListOthers(image, { replicas, isr }, owner) ? { eligibleLeaderReplicas: others } : {}),
     removingReplicas: [],
     addingReplicas: [],
     leader: isr.find((id) => !hasFault(image.brokers.get(id))) ?? isr[0]!,

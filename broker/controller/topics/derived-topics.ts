@@ -20,8 +20,8 @@ import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import { isMirrorConfig, mirrorOf } from '../../metadata/mirrored-topics.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
 import { type ControllerState, isActive, QUOTA_EXCEEDED, recordMaker } from '../decision.ts'
-import { clearElr } from '../partitions/partition-change.ts'
-import { newPartition } from '../partitions/placement.ts'
+import { onMinIsrChange } from '../partitions/elr-clearing.ts'
+import { newPartition, partitionOwner } from '../partitions/placement.ts'
 import { topicNameError } from './topic-names.ts'
 
 type Configs = ReadonlyMap<string, string | null>
@@ -95,7 +95,7 @@ export function derivedOnAlter(state: ControllerState, name: string, changes: Co
     const inlet = inletName(name)
     const copies = keys.filter((key) => INHERITED.has(key))
     const records = copies.map((key) => configRecord(image, inlet, key, changes.get(key) ?? null))
-    return changes.has('min.insync.replicas') ? [...records, ...clearElr(image, inlet)] : records
+    return changes.has('min.insync.replicas') ? [...records, ...onMinIsrChange(state, inlet)] : records
   }
   if (!enablesDelay(changes.get(DELAY_ENABLE))) return []
   const { id, partitions } = image.topics.byName(name)!
@@ -141,10 +141,11 @@ function newInlet(state: ControllerState, topic: Parent): MetadataRecord[] | Api
   const topicId = state.newUuid()
   const inherited = [...topic.configs].filter(([key, value]) => INHERITED.has(key) && value !== null)
   const configs = [...inherited, ...Object.entries({ ...INLET_CONFIGS, [DELAY_TARGET_ID]: topic.id })]
+  const inlet = partitionOwner(state, name, topicId, new Map(configs))
   return [
     recordMaker(image)('TopicRecord', { name, topicId }),
     ...configs.map(([key, value]) => configRecord(image, name, key, value)),
-    ...topic.replicas.map((ids, index) => newPartition(state, topicId, index, ids)),
+    ...topic.replicas.map((ids, index) => newPartition(state, inlet, index, ids)),
   ]
 }
 

@@ -41,7 +41,7 @@ import {
   recordMaker,
 } from '../decision.ts'
 import { type PartitionRef, partitionsOf, RECOVERED, recordsFor } from '../partitions/partition-change.ts'
-import { directoryFor, newPartition } from '../partitions/placement.ts'
+import { directoryFor } from '../partitions/placement.ts'
 import { createTopics, refusal } from './topics.ts'
 
 /** Creates the topic and its annotation in one batch. Returns null for any other request. */
@@ -68,11 +68,9 @@ export function createDownloadedTopic(
   const configs = topic.configs.filter((config) => config !== order)
   const decision = createTopics(state, { ...request, topics: [{ ...topic, configs }] }, { isRestored: true })
   if (decision.records.length === 0) return decision
-  const records = decision.records.map((record) => {
-    if (record.type !== 'PartitionRecord') return record
-    const { topicId, partitionId, replicas } = record.value
-    return newPartition(state, topicId, partitionId, replicas, leaderEpoch)
-  })
+  const records = decision.records.map((record) =>
+    record.type === 'PartitionRecord' ? { ...record, value: { ...record.value, leaderEpoch } } : record,
+  )
   const annotations = new AnnotationsEdit(image)
   const restoredReplicas = replicationFactor > 1 ? replicationFactor : undefined
   const repeated = replicationFactor > 1 && countUsableNodes(image) > 1 ? download : undefined

@@ -17,7 +17,7 @@ import type { MetadataRecord } from '../../metadata/records.ts'
 import { nullConfigs, topicConfigError } from '../config-validation.ts'
 import { type ControllerState, type Decision, isActive, NO_ERROR, QUOTA_EXCEEDED, recordMaker } from '../decision.ts'
 import { configEntries, metadataAllowance } from '../metadata-limit.ts'
-import { newPartition, placeReplicas, whyNoReplicas } from '../partitions/placement.ts'
+import { newPartition, partitionOwner, placeReplicas, whyNoReplicas } from '../partitions/placement.ts'
 import { derivedOnCreate, derivedTopicError, inletIdOf } from './derived-topics.ts'
 import { distantProducerIds, mirrorGrowthError, takeLink } from './mirrored-topics.ts'
 import { partitionAllowance } from './partition-limit.ts'
@@ -151,8 +151,9 @@ function createTopic(
   for (const [name, value] of [...configs, ...Object.entries(link === null ? {} : linkConfigs(link))]) {
     records.push(make('ConfigRecord', { resourceType: RESOURCE.topic, resourceName: topic.name, name, value }))
   }
+  const owner = partitionOwner(state, topic.name, topicId, configs)
   for (const [index, nodes] of replicas.entries()) {
-    records.push(newPartition(state, topicId, index, nodes, link?.firstEpoch))
+    records.push(newPartition(state, owner, index, nodes, link?.firstEpoch))
   }
   const derived = derivedOnCreate(state, { name: topic.name, id: topicId, configs, replicas })
   if ('errorCode' in derived) return derived
@@ -321,6 +322,7 @@ function addPartitions(
   if ('errorCode' in replicas) return replicas
   // These partitions may have existed before a restore. Their manifests and share states would fence a lower epoch.
   const restoredEpoch = topicAnnotations(image.configs, existing.name).isRestored ? first!.leaderEpoch : 0
+  const owner = partitionOwner(state, existing.name, existing.id)
   const records: MetadataRecord[] = []
   for (const [index, nodes] of replicas.entries()) {
     const invalid = topic.assignments === null ? null : assignmentError(image, nodes, factor)
@@ -328,8 +330,10 @@ function addPartitions(
     if (!nodes.some((id) => isActive(image.brokers.get(id)))) {
       return allFenced(before + index)
     }
-    records.push(newPartition(state, existing.id, before + index, nodes, Math.max(firstEpoch ?? 0, restoredEpoch)))
-    if (inletId !== undefined) records.push(newPartition(state, inletId, before + index, nodes, restoredEpoch))
+    records.push(newPartition(state, owner, before + index, nodes, Math.max(firstEpoch ?? 0, restoredEpoch)))
+    if (inletId !== undefined) {
+      records.push(newPartition(state, { ...owner, topicId: inletId }, before + index, nodes, restoredEpoch))
+    }
   }
   if (!state.mutations.admit(records.length)) return QUOTA_EXCEEDED
   return records

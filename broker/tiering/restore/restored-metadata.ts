@@ -89,6 +89,6 @@ function* partitionRecords(
     value,
   })
   for (let index = image.topics.byId(id)?.partitions.length ?? 0; index < partitionCount; index++) {
-    yield newPartition({ image }, id, index, [nodeId], leaderEpoch + EPOCH_GAP)
+    yield newPartition({ image }, { topicId: id, flushOnAcksAll: true }, index, [nodeId], leaderEpoch + EPOCH_GAP)
   }
 }

@@ -48,8 +48,35 @@ t.test('min.insync.replicas counts only up to the number of replicas', async (t)
   )
 })
 
-t.test('a change of min.insync.replicas clears the ELR, unless the partition has no leader', async (t) => {
+t.test('a change of min.insync.replicas clears the ELR of a leader that has a follower', async (t) => {
+  const model = new ControllerModel({ areBrokersMilena: true })
+  model.setTopicConfig('min.insync.replicas', '3')
+  model.fence(3)
+  t.strictSame(model.roles, [1, [1, 2], [3], []])
+  model.setTopicConfig('min.insync.replicas', '2')
+  t.strictSame(model.roles, [1, [1, 2], [], []])
+})
+
+t.test('a leader that is alone keeps its ELR through that change, at a new partition epoch', async (t) => {
+  const model = new ControllerModel({ areBrokersMilena: true })
+  model.fence(3, 2)
+  const { partitionEpoch } = model.partition
+  model.setTopicConfig('min.insync.replicas', '1')
+  t.strictSame([model.roles, model.partition.partitionEpoch], [[1, [1], [2], []], partitionEpoch + 1])
+  model.propose([1])
+  t.strictSame(model.roles, [1, [1], [], []])
+})
+
+t.test("that change clears the ELR of Kafka's brokers, which commit alone without a report", async (t) => {
   const model = new ControllerModel()
+  model.fence(3, 2)
+  model.setTopicConfig('min.insync.replicas', '1')
+  t.strictSame(model.roles, [1, [1], [], []])
+})
+
+t.test('without fsyncs that change clears the ELR, unless the partition has no leader', async (t) => {
+  const model = new ControllerModel({ areBrokersMilena: true })
+  model.setTopicConfig('milena.flush.on.acks.all', 'false')
   model.fence(3, 2)
   model.setTopicConfig('min.insync.replicas', '1')
   t.strictSame(model.roles, [1, [1], [], []])

@@ -10,14 +10,14 @@ import { Replicated } from './replicated.ts'
 /** Longer than a broker's session. */
 const FENCED_MS = 15_000
 
-async function createdOnOneNode(minimum, end = 'stop') {
-  const cluster = new Replicated({ 'milena.replica.recovery.wait.ms': '-1' })
+async function createdOnOneNode(minimum, end = 'stop', configs = [], waitMs = '-1') {
+  const cluster = new Replicated({ 'milena.replica.recovery.wait.ms': waitMs })
   await cluster.startAll([1, ...REPLICAS])
   for (const id of [3, 4]) cluster.takeDown(id, end)
   await cluster.simulation.run(FENCED_MS)
   const topic = {
     ...creatableTopic('t', 1, () => REPLICAS),
-    configs: [{ name: 'min.insync.replicas', value: minimum }],
+    configs: [{ name: 'min.insync.replicas', value: minimum }, ...configs],
   }
   const client = await cluster.connect(1)
   await client.request('CreateTopics', 7, { topics: [topic], timeoutMs: 10_000, validateOnly: false })
@@ -52,4 +52,10 @@ await t.test('the other replicas wait for a leader that has committed a record a
   t.equal(await servingAfterStart(cluster, [3, 4]), null)
   t.equal(await servingAfterStart(cluster, REPLICAS), 2)
   t.strictSame((await read(cluster, 2)).live, ['first'])
+})
+
+await t.test('a topic without fsyncs does not wait for a node that it has never used', async (t) => {
+  const cluster = await createdOnOneNode('2', 'stop', [{ name: 'milena.flush.on.acks.all', value: 'false' }], '300000')
+  await powerFailure(cluster)
+  t.equal(await servingAfterStart(cluster, [2, 3]), 2)
 })
