@@ -142,14 +142,17 @@ export class LogCheckpoints {
     }
   }
 
-  /** Drops the lines of logs that have no directory. Those that were not deleted by this broker are lost. */
+  /**
+   * Drops the lines of logs that have no directory. Those that were not deleted by this broker are lost, and keep their
+   * lines if the note of that cannot be written.
+   */
   retain(hasDirectory: (name: string) => boolean, wasDeleted: (name: string) => boolean): void {
     for (const [topic, partition] of [...this.recoveryPoints.entries(), ...this.highWatermarks.entries()]) {
       const name = partitionDirectoryName(topic, partition)
       if (!hasDirectory(name) && !wasDeleted(name)) this.#noteLost(topic, partition)
     }
     this.lost.write()
-    for (const each of this.all) each.retain(hasDirectory)
+    for (const each of this.all) each.retain((name) => hasDirectory(name) || !this.lost.isWritten(name))
   }
 
   /** Lists the fsynced copy of a log that is about to move here. Fails with DiskError. */

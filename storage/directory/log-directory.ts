@@ -221,14 +221,14 @@ export class LogDirectory {
     return this.#state.checkpoints.areEndsKnown
   }
 
-  /** Whether the log's folder is not the one that it had, or `setDamaged` has been called, also before this start. */
+  /** Whether the log was set aside until this start, or has been noted as damaged, also before this start. */
   showsDamage(topic: string, partition: number): boolean {
     const name = partitionDirectoryName(topic, partition)
     const isListed = this.#state.checkpoints.damaged.get(name) !== undefined
-    return isListed || this.#opener.setAside.has(name) || this.#directories.returned.has(name)
+    return isListed || this.#directories.returned.has(name)
   }
 
-  /** Recovery removes the signs of damage, so without this note the next start would take the log for intact. */
+  /** For signs that the log's own files do not show. Without the note, the next start would take it for intact. */
   setDamaged(topic: string, partition: number, isDamaged: boolean): void {
     const { damaged } = this.#state.checkpoints
     if (isDamaged) damaged.set(partitionDirectoryName(topic, partition), 0)

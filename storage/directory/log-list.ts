@@ -106,6 +106,11 @@ export class LogList {
     return !this.#unwritten.has(name)
   }
 
+  /** The log's entry is durable on return. Throws DiskError. */
+  persist(name: string): void {
+    if (!this.isWritten(name)) this.#writeFile()
+  }
+
   /** Makes the changes durable. After a failure they hold for this process only. */
   write(): void {
     try {

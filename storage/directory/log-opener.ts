@@ -7,12 +7,13 @@ import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
 import { partitionDirectoryName } from '../file-names.ts'
 import { Log } from '../log/log.ts'
 import { isHighWatermarkDurable, type LogConfig } from '../log/log-config.ts'
-import type { DirectoryListener, LogOptions } from '../log/log-options.ts'
+import type { DirectoryListener, LogOptions, LossNotes } from '../log/log-options.ts'
 import { isOfTopic, readTopicId } from '../log/partition-metadata.ts'
 import type { CheckpointWriter } from './checkpoint-writer.ts'
 import { isForeign } from './claimed-directory.ts'
 import type { DirectoryState } from './directory-state.ts'
 import { beginsWithoutEpoch } from './log-checkpoints.ts'
+import { lossNotesOf } from './loss-notes.ts'
 import type { PartitionDirectories } from './partition-directories.ts'
 
 /** What the caller knows about a log. It overrides the checkpoints. */
@@ -34,9 +35,7 @@ export class LogOpener {
   readonly #recovering: Log[] = []
   /** A log has lost its end: the next recovery must not assume that new appends there were fsynced. */
   #isRecoveryPointAhead = false
-  /** The names of logs whose fsynced directory was set aside when they were opened. */
-  readonly setAside = new Set<string>()
-  /** The names of logs that were missing at the start. */
+  /** The names of logs whose notes of a loss must outlast the start, even if they are not open by then. */
   readonly awaited = new Set<string>()
 
   constructor(state: DirectoryState, directories: PartitionDirectories, checkpointWriter: CheckpointWriter) {
@@ -66,10 +65,17 @@ export class LogOpener {
     if (areGapsCovered && checkpoints.recoveryPoints.isProvisional) this.#confirm()
     journal.cancelFormerLog(topicId, partition)
     journal.opening(topicId, partition)
-    const isTopicIdSound = partitions.has(name) && this.#checkTopicId(topic, topicId, partition)
+    const isReplicated = known.replicatedEpoch !== undefined
+    const lossNotes = isReplicated ? lossNotesOf(state, name, () => this.awaited.add(name)) : undefined
+    const isTopicIdSound = partitions.has(name) && this.#checkTopicId(topic, topicId, partition, lossNotes)
     // The check may have marked the directory stray, and dropped its checkpoint lines.
     const isOnDisk = partitions.has(name)
-    if (!isOnDisk) checkpoints.purge(topic, partition)
+    if (!isOnDisk) {
+      // The lines of a log whose folder is gone are the sign of its loss.
+      const lostEndOffset = checkpoints.lost.get(name)
+      if (lostEndOffset !== undefined) lossNotes?.noteLoss(lostEndOffset)
+      checkpoints.purge(topic, partition)
+    }
     const checkpointed = checkpoints.of(topic, partition)
     const log = yield* Log.opening({
       environment,
@@ -83,21 +89,24 @@ export class LogOpener {
       cleanShutdown: isOnDisk && state.wasCleanShutdown && !this.#directories.returned.has(name),
       journal,
       setAside: state.setAside,
+      lossNotes,
       ...(topic === CATALOG_TOPIC && environment.space.hasCatalogPart && { spendsReserve: 'catalog' }),
       directoryListener: this.#listener,
       ...known,
     })
-    if (log.recoveryReport !== null)
-      state.attempt('journal truncation', () => journal.cancelUnreplayed(topicId, partition, log.logEndOffset))
-    if (state.fault !== null) {
+    const replicated = isHighWatermarkDurable(config) ? (checkpointed.highWatermark ?? 0) : 0
+    try {
+      this.#compareEnd(name, log, Math.max(checkpointed.recoveryPoint ?? 0, replicated), lossNotes)
+      if (log.recoveryReport !== null)
+        state.attempt('journal truncation', () => journal.cancelUnreplayed(topicId, partition, log.logEndOffset))
+      if (state.fault !== null) throw state.fault
+    } catch (error) {
       log.abandon()
-      throw state.fault
+      throw error
     }
     partitions.set(name, log)
     state.visits.add(log)
     journal.opened(topicId, partition)
-    const replicated = isHighWatermarkDurable(config) ? (checkpointed.highWatermark ?? 0) : 0
-    this.#noteLoss(name, log, Math.max(checkpointed.recoveryPoint ?? 0, checkpointed.lostEndOffset ?? 0, replicated))
     this.#isRecoveryPointAhead ||= log.logEndOffset < (checkpointed.recoveryPoint ?? 0)
     if ((log.cleanedOffset ?? 0) > log.logEndOffset) {
       // The log has lost its end, and the records that replace it may not be compacted.
@@ -108,12 +117,15 @@ export class LogOpener {
     return log
   }
 
-  #noteLoss(name: string, log: Log, formerEndOffset: number): void {
+  /** Notes a loss if the log ends below what it once had on disk. Throws DiskError. */
+  #compareEnd(name: string, log: Log, checkpointedEndOffset: number, lossNotes: LossNotes | undefined): void {
     const { lost } = this.#state.checkpoints
-    if (log.logEndOffset >= formerEndOffset && !log.lacksStart) lost.delete(name)
+    const formerEndOffset = Math.max(checkpointedEndOffset, lost.get(name) ?? 0)
+    if (log.logEndOffset >= formerEndOffset) lost.delete(name)
+    else if (lossNotes !== undefined) lossNotes.noteLoss(formerEndOffset)
     else {
-      // A log that lacks its start may be empty. The note lies beyond its end, so that the next start keeps the note.
-      lost.raise(name, Math.max(formerEndOffset, log.logEndOffset + 1))
+      // A sole replica cannot get the records back, so it opens even if the note cannot be written.
+      lost.raise(name, formerEndOffset)
       lost.write()
     }
   }
@@ -122,7 +134,7 @@ export class LogOpener {
    * Returns whether partition.metadata holds `topicId`. The directory of another topic is marked stray. So is a folder
    * of other files, which would otherwise be deleted with the topic.
    */
-  #checkTopicId(topic: string, topicId: string, partition: number): boolean {
+  #checkTopicId(topic: string, topicId: string, partition: number, lossNotes: LossNotes | undefined): boolean {
     const { environment, names, checkpoints, wasCleanShutdown } = this.#state
     const { disk, logger } = environment.host
     const directory = names.pathOf(partitionDirectoryName(topic, partition))
@@ -131,9 +143,11 @@ export class LogOpener {
     const wasSynced = wasCleanShutdown || !recoveryPoints.isSound || recoveryPoints.offset(topic, partition) !== 0
     if (isForeign(disk, directory) || !isOfTopic(disk, directory, topicId, wasSynced)) {
       logger.warn('a partition that is not of this topic is set aside', { directory, topicId })
-      this.#directories.markStray(topic, partition, true)
       // A power failure may keep a new log's first segment and lose its partition.metadata.
-      if (wasSynced) this.setAside.add(partitionDirectoryName(topic, partition))
+      if (wasSynced) lossNotes?.noteDamage()
+      this.#directories.markStray(topic, partition, true)
+      // Marking a log stray drops its notes from memory, and this one belongs to the log that takes its place.
+      if (wasSynced) lossNotes?.noteDamage()
     } else if (wasCleanShutdown) {
       logger.warn('partition.metadata is missing or damaged, and is rewritten', { directory, topicId })
     }

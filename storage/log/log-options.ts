@@ -47,7 +47,17 @@ export interface LogOptions {
   readonly journaled?: readonly JournalEntry[]
   /** Keeps what recovery truncates from the log. */
   readonly setAside?: SetAside
+  /** Set if the partition has other replicas, from which the log can get back what it has lost. */
+  readonly lossNotes?: LossNotes | undefined
   readonly directoryListener?: DirectoryListener
+}
+
+/** To be called before the sign of a loss is removed. Each note is durable on return. Both throw DiskError. */
+export interface LossNotes {
+  /** The log lacks fsynced records below `endOffset`. */
+  noteLoss(endOffset: number): void
+  /** The log may lack fsynced records. */
+  noteDamage(): void
 }
 
 /** Events for the log directory, which keeps the checkpoints of its logs. */

@@ -31,7 +31,6 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
   readonly environment: StorageEnvironment
   readonly topic: string
   readonly recoveryReport: RecoveryReport | null
-  readonly lacksStart: boolean
   readonly local: LocalLog
   readonly epochs: LeaderEpochCache
   readonly range: VisibleRange
@@ -62,7 +61,6 @@ export class LogState implements SyncOwner, WrittenLog, GatedLog {
     this.environment = environment
     this.topic = options.topic
     this.recoveryReport = loaded.report
-    this.lacksStart = loaded.lacksStart ?? false
     this.directoryListener = options.directoryListener
     this.setAside = options.setAside
     this.#isStaged = options.isStaged ?? false

@@ -483,11 +483,6 @@ export class Log {
 
   // Damage
 
-  /** The log's files were gone at the start, and the journal had only its later records. */
-  get lacksStart(): boolean {
-    return this.#state.lacksStart
-  }
-
   /** What the scrub, reads and the recovery have found, in offset order. */
   get damage(): SegmentDamage[] {
     return knownDamage(this.#state)

@@ -95,9 +95,8 @@ export class LeaderRecovery {
     // The metadata vouches for the log on another disk, and not for this one.
     if (recorded !== null && placement.directories.every(({ directoryId }) => directoryId !== recorded)) return 'lost'
     if (directory?.hasLostRecords(topic, index)) return 'lost'
-    const report = log.recoveryReport
-    if (report?.hasCutDamage || report?.hasChangedSinceStop || directory?.showsDamage(topic, index)) return 'damaged'
-    const isTruncated = (report?.reason ?? null) !== null
+    if (directory?.showsDamage(topic, index)) return 'damaged'
+    const isTruncated = (log.recoveryReport?.reason ?? null) !== null
     if (this.wasCleanRestart) return isTruncated || directory?.areEndsKnown === false ? 'damaged' : null
     // The marker of a clean stop is removed before a broker registers, so this one is from an earlier process.
     const stoppedEpoch = directory?.previousBrokerEpoch ?? -1

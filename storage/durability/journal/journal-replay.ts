@@ -31,8 +31,11 @@ export interface Replay {
   readonly left: readonly ReplayedBatch[]
   /** Why replay stopped early; null if every batch was replayed. */
   readonly reason: string | null
-  /** Only the last few entries are left, behind a gap. A power failure during concurrent records leaves that too. */
-  readonly mayBeTorn?: boolean
+  /**
+   * Set if records are missing before `left`. The gap is `torn` if only the last few entries follow it, because a power
+   * failure during concurrent journal records leaves that too. Otherwise the missing records had been fsynced.
+   */
+  readonly gap?: 'torn' | 'lost'
 }
 
 /** The end of the log's own files, with the checksum of their last batch (null if unknown). */
@@ -62,8 +65,8 @@ export function batchesBehind(end: LogEnd, entries: readonly JournalEntry[]): Re
     if (batch.baseOffset < next || batch.entryOffset > next) {
       const reason = `the log ends at ${next}, but the journal continues at ${batch.baseOffset}`
       const isAmongLast = entries.slice(1 - MAX_DEPTH).some((entry) => entry.batches === batch.bytes)
-      const mayBeTorn = batch.entryOffset > next && isAmongLast
-      return { batches, left: all.slice(index), reason, mayBeTorn }
+      const stopped = { batches, left: all.slice(index), reason }
+      return batch.entryOffset > next ? { ...stopped, gap: isAmongLast ? 'torn' : 'lost' } : stopped
     }
     const epoch = batchLeaderEpoch(batch.view, batch.at)
     if (epoch >= 0 && epoch < end.epochOf(next)) {

@@ -8,7 +8,8 @@
 //                       │   recovery point  │   └ removed: nothing after a truncation can be trusted to follow it
 //                       └ scanned from here └ truncated
 //
-// Whatever is truncated or removed is set aside first (recovery-set-aside.ts).
+// Whatever is truncated or removed is set aside first (recovery-set-aside.ts). Before that, anything that a power
+// failure cannot explain is noted as the sign of a loss (directory/loss-notes.ts).
 //
 // Damage below the recovery point is not a torn write. If fsynced batches follow it, it is reported and left in place:
 // a truncation would delete acknowledged records and reuse their offsets.
@@ -66,10 +67,6 @@ export interface RecoveryReport {
   readonly replayed: number
   /** Why the log was truncated; null if it was not. */
   readonly reason: string | null
-  /** The log was truncated at a batch that no torn write explains. */
-  readonly hasCutDamage?: true
-  /** The last segment was not as a clean stop had left it. */
-  readonly hasChangedSinceStop?: true
 }
 
 interface LoadOptions extends RecoveredLog, GapEvidence {
@@ -83,6 +80,7 @@ interface LoadOptions extends RecoveredLog, GapEvidence {
   /** Everything below was on disk before this start. */
   readonly syncedOffset: number
   readonly replicatedEpoch?: number
+  readonly lossNotes?: LogOptions['lossNotes']
   /** Set when a batch is read whose leader epoch is not the one in `epochs`. */
   readonly found: { hasEpochMismatch: boolean }
 }
@@ -108,8 +106,6 @@ interface LoadedSegments {
   readonly durableEndOffset: number
   /** Segments that were scanned and may be in the page cache alone, or whose indexes were rebuilt. */
   readonly unsynced: readonly Segment[]
-  /** The log's files were gone, and the journal has only its later records. */
-  readonly lacksStart?: boolean
 }
 
 type Loaded = Omit<LoadedSegments, 'hasDirectory' | 'hasTopicId'>
@@ -140,7 +136,7 @@ export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
   const reason = yield* settleEpochs(loaded, options, compactedEpochs)
   if (reason !== null) {
     const again = yield* loadLog(given)
-    return { ...again, report: again.report && { ...again.report, reason, hasCutDamage: true } }
+    return { ...again, report: again.report && { ...again.report, reason } }
   }
   const { logEndOffset } = loaded
   if (logEndOffset < knownEndOffset) {
@@ -173,6 +169,7 @@ function* settleEpochs(
       isInUse = true
       return null
     }
+    options.lossNotes?.noteDamage()
     const later = segments.slice(segments.indexOf(damaged.segment) + 1)
     yield* keepEnd(options, damaged.segment, { position: damaged.position, offset: damaged.startOffset }, later)
     yield* truncate(options, damaged.segment, damaged.position, later)
@@ -250,28 +247,29 @@ function* load(options: LoadOptions): Coroutine<LoadedSegments> {
   if (tail.reason !== null) {
     const fields = { path: active.path(LOG_SUFFIX), reason: tail.reason }
     environment.host.logger.warn('a log has changed since its clean stop, and is recovered', fields)
-    const recovered = yield* recoverFrom(active.baseOffset)
-    return { ...recovered, report: recovered.report && { ...recovered.report, hasChangedSinceStop: true } }
+    return yield* recoverFrom(active.baseOffset)
   }
   return { ...(yield* finish(segments, options, tail.offset, null, null, [])), hasDirectory: true, hasTopicId }
 }
 
 /** After a clean stop: nothing may be appended behind a damaged tail, or at offsets that were in use. */
 function* checkActive(active: Segment, options: LoadOptions): Coroutine<CheckedScan> {
-  let tail: CheckedScan | null = null
+  let checked: CheckedScan | null = null
   try {
     // A file that cannot be written fails here, and not at the first append.
     active.file(true)
-    tail = yield* checkTail(active, activeEndOffset(options), (batch) => {
+    const { offset, reason: damage } = yield* checkTail(active, activeEndOffset(options), (batch) => {
       compareEpoch(batch, options)
       return true
     })
+    const endOffset = Math.max(options.knownEndOffset, options.snapshots.offsets.at(-1) ?? 0)
+    const reason = damage ?? (offset < endOffset ? `it ends at offset ${offset}, and had reached ${endOffset}` : null)
+    if (reason !== null) options.lossNotes?.noteDamage()
+    checked = { offset, reason }
+    return checked
   } finally {
-    if (tail === null) active.abandon()
+    if (checked === null) active.abandon()
   }
-  const endOffset = Math.max(options.knownEndOffset, options.snapshots.offsets.at(-1) ?? 0)
-  if (tail.reason !== null || tail.offset >= endOffset) return tail
-  return { offset: tail.offset, reason: `it ends at offset ${tail.offset}, and had reached ${endOffset}` }
 }
 
 /**
@@ -342,16 +340,17 @@ const beginsInJournal = ({ journaled }: LoadOptions): boolean => firstOffset(jou
  */
 function* recreateFromJournal(options: LoadOptions, hasTopicId: boolean): Coroutine<LoadedSegments> {
   const { environment, directory, journaled } = options
-  environment.host.disk.makeDirectory(directory)
   const baseOffset = firstOffset(journaled) ?? options.logStartOffset
   const lacksStart = baseOffset > options.logStartOffset
   if (lacksStart) {
     const fields = { log: directory, firstOffset: options.logStartOffset, lastOffset: baseOffset - 1 }
     environment.host.logger.error('records are missing from the start of a log', fields)
+    options.lossNotes?.noteLoss(baseOffset)
   }
+  environment.host.disk.makeDirectory(directory)
   const staysEmpty = lacksStart && options.replicatedEpoch !== undefined
   const segment = newSegment(environment, directory, staysEmpty ? options.logStartOffset : baseOffset)
-  return { ...(yield* recover([segment], options)), hasDirectory: true, hasTopicId, lacksStart }
+  return { ...(yield* recover([segment], options)), hasDirectory: true, hasTopicId }
 }
 
 /**
@@ -421,8 +420,9 @@ function* recoverAll(segments: Segment[], options: LoadOptions): Coroutine<Loade
   const last = kept.at(-1)!
   const bytesCut = removed.reduce((sum, { size }) => sum + size, last.size - position)
   const epochOf = (offset: number): number => options.epochs.epochForOffset(offset)
-  const hasCutDamage = position < last.size && !(yield* mayBeTorn(last, position, environment.direct))
+  const endsAtDamage = position < last.size && !(yield* mayBeTorn(last, position, environment.direct))
   const journaled = batchesBehind({ offset: next, lastCrc, epochOf }, options.journaled)
+  if (endsAtDamage || journaled.gap === 'lost') options.lossNotes?.noteDamage()
   yield* keepUnreplayed(options, journaled.left)
   if (reason !== null) {
     yield* keepEnd(options, last, { position, offset: next }, removed, journaled.batches)
@@ -444,7 +444,6 @@ function* recoverAll(segments: Segment[], options: LoadOptions): Coroutine<Loade
     segmentsRemoved: removed.length,
     replayed: replayed.count,
     reason,
-    ...(hasCutDamage && { hasCutDamage }),
   }
   const hasChanged = reason !== null || replayed.count > 0
   if (hasChanged) environment.host.logger.warn('log recovered', { log: directory, ...report })
@@ -464,7 +463,7 @@ function replay(
 ): { nextOffset: number; count: number } {
   const { environment, directory, snapshots, config } = options
   const { batches, reason } = journaled
-  const level = journaled.mayBeTorn ? 'warn' : 'error'
+  const level = journaled.gap === 'torn' ? 'warn' : 'error'
   if (reason !== null) environment.host.logger[level]('not all of the journal fits the log', { log: directory, reason })
   let segment = segments[segments.length - 1]!
   let nextOffset = endOffset

@@ -22,7 +22,12 @@ async function withUnsyncedBatches(seed: number) {
 
 function reportAfterRestart(node) {
   node.restart()
-  return openLog(node).recoveryReport!
+  let isDamageNoted = false
+  const noteDamage = () => {
+    isDamageNoted = true
+  }
+  const { reason } = openLog(node, {}, { lossNotes: { noteDamage } }).recoveryReport!
+  return { reason, isDamageNoted }
 }
 
 await t.test('no power failure leaves anything that counts as damage', async (t) => {
@@ -34,7 +39,7 @@ await t.test('no power failure leaves anything that counts as damage', async (t)
   }
   t.ok(reports.filter(({ reason }) => reason !== null).length > SEEDS / 10, 'many writes are torn')
   t.strictSame(
-    reports.filter(({ hasCutDamage }) => hasCutDamage),
+    reports.filter(({ isDamageNoted }) => isDamageNoted),
     [],
   )
 })
@@ -45,6 +50,6 @@ await t.test('a flipped bit in a record is damage', async (t) => {
     node.kill()
     const bytes = Buffer.from(node.disk.bytes(SEGMENT))
     node.disk.flipBit(SEGMENT, bytes.indexOf('v', 61), 0)
-    t.equal(reportAfterRestart(node).hasCutDamage, true, `seed ${seed}`)
+    t.equal(reportAfterRestart(node).isDamageNoted, true, `seed ${seed}`)
   }
 })

@@ -256,5 +256,6 @@ t.test('a new log waits for its first record, so that recovery finds its start',
   t.equal(directory.journalRecordCount, before + 1)
   losePower(node)
   const recovered = open(node).log(3)
-  t.same([recovered.lacksStart, recovered.logEndOffset], [false, 0])
+  t.same([recovered.logStartOffset, recovered.logEndOffset], [0, 0])
+  t.notMatch(node.logger.lines().join('\n'), /records are missing from the start/)
 })
