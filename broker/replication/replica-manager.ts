@@ -361,6 +361,7 @@ export class ReplicaManager {
     const isPartialCopy = this.placement.directoryHolding(log)?.isPartialCopy(topic.name, index)
     const partition = new Partition(topic.id, log, this.#context, isPartialCopy)
     if (isFromEarlierRun) this.recovery.onOpened(partition, topic.partitions[index]!)
+    else this.recovery.onCreated(partition)
     register(this.#byName, topic.name, partition)
     register(this.#byId, topic.id, partition)
     this.active.add(partition)

@@ -88,6 +88,12 @@ export class LeaderRecovery {
     if (lossReason === 'damaged') this.#context.placement.directoryHolding(log)?.setDamaged(topic, index, true)
   }
 
+  /** A new replica has lost nothing, even if the folder of an earlier topic was set aside for it. */
+  onCreated({ topic, index, log }: Partition): void {
+    const directory = this.#context.placement.directoryHolding(log)
+    if (directory?.showsDamage(topic, index)) directory.setDamaged(topic, index, false)
+  }
+
   #lossReasonOf({ topic, index, log }: Partition, state: PartitionImage): LossReason | null {
     const { nodeId, placement } = this.#context
     const directory = placement.directoryHolding(log)

@@ -8,8 +8,8 @@
 //                       │   recovery point  │   └ removed: nothing after a truncation can be trusted to follow it
 //                       └ scanned from here └ truncated
 //
-// Whatever is truncated or removed is set aside first (recovery-set-aside.ts). Before that, anything that a power
-// failure cannot explain is noted as the sign of a loss (directory/loss-notes.ts).
+// Whatever is truncated or removed is set aside first (recovery-set-aside.ts). Before that, damage and missing
+// records that a power failure cannot explain are noted (directory/loss-notes.ts).
 //
 // Damage below the recovery point is not a torn write. If fsynced batches follow it, it is reported and left in place:
 // a truncation would delete acknowledged records and reuse their offsets.

@@ -1,9 +1,10 @@
 // Two of three replicas return after a power failure. majority.slow.ts tries every order.
 
 import t from 'tap'
+import { creatableTopic } from '../../sim/placement.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
-import { countLines, put, putUnsynced, read, setAsideKeys, stop, UNCLEAN } from './compacted.ts'
-import { KEYS, powerFailure, SEGMENT, servingAfterStart, threeReplicas } from './majority.ts'
+import { countLines, hasLogged, put, putUnsynced, read, setAsideKeys, stop, UNCLEAN } from './compacted.ts'
+import { KEYS, powerFailure, REPLICAS, SEGMENT, servingAfterStart, threeReplicas } from './majority.ts'
 
 /** Only nodes 2 and 3 have the last record. Node 2 stays dead, so everything depends on node 3. */
 async function withOneCompleteReplica(configs = {}) {
@@ -59,4 +60,23 @@ await t.test('what only the absent replica has is set aside when it returns', as
   t.equal(await servingAfterStart(cluster, [3, 4]), 3, 'nothing shows that its disk has gone back')
   t.equal(await servingAfterStart(cluster, [2, 3, 4]), 3)
   t.strictSame(setAsideKeys(cluster, 2), ['late'])
+})
+
+await t.test('the folder that a deleted topic has left is no sign of damage in its successor', async (t) => {
+  const cluster = await threeReplicas()
+  // Only a folder that is known to be fsynced counts as a sign, as it is after a clean stop.
+  await stop(cluster, 3)
+  await cluster.startAll([3])
+  await cluster.until(({ isr }) => isr.length === 3)
+  const { disk, host } = cluster.node(3)
+  const client = await cluster.connect(1)
+  disk.fault = (operation) => (operation === 'rename' ? 'full' : null)
+  await client.request('DeleteTopics', 5, { topicNames: ['t'], timeoutMs: 10_000 })
+  await cluster.simulation.run(1000)
+  disk.fault = null
+  const topics = [creatableTopic('t', 1, () => REPLICAS)]
+  await client.request('CreateTopics', 7, { topics, timeoutMs: 10_000, validateOnly: false })
+  await cluster.simulation.run(1000)
+  t.ok(hasLogged(cluster, 3, 'a partition that is not of this topic is set aside'))
+  t.notOk(host.disk.exists('/data/.milena-damaged-logs'))
 })
