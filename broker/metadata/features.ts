@@ -110,10 +110,11 @@ const CAPABILITIES = {
   jobs: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
   changingVoters: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
   groupAcls: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
+  waitsForListedReplicas: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
   schemaValidation: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
 } as const
 
-type Capability = keyof typeof CAPABILITIES
+export type Capability = keyof typeof CAPABILITIES
 
 interface Registration {
   readonly features: readonly { readonly name: string; readonly maxSupportedVersion: number }[]

@@ -23,7 +23,7 @@
 import { countCopies, countNodes } from '../../../protocol/broker-ids.ts'
 import type { LogConfig } from '../../../storage/log/log-config.ts'
 import { hasFault } from '../../metadata/broker-health.ts'
-import { DIRECTORIES_METADATA_VERSION, isKafka, isMilena, supports } from '../../metadata/features.ts'
+import { type Capability, DIRECTORIES_METADATA_VERSION, isKafka, isMilena, supports } from '../../metadata/features.ts'
 import type { BrokerImage, MetadataImage, PartitionImage } from '../../metadata/image.ts'
 import type { PartitionRef } from '../../metadata/partition-search.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
@@ -155,16 +155,16 @@ function awaitsReport(image: MetadataImage, next: PartitionImage, change: Change
   if (change.isProposed || isr.length > 1) return false
   const cannotReport = change.stopsController === true && isr.length === 1
   if (replicas.length < 3 && (cannotReport || !isFsyncEvidence(image, next, config))) return false
-  return allReportBeingAlone(image, replicas)
+  return allSupport(image, replicas, 'reportsBeingAlone')
 }
 
-const allReportBeingAlone = (image: MetadataImage, replicas: readonly number[]): boolean =>
-  replicas.every((id) => supports(image.brokers.get(id) ?? { features: [] }, 'reportsBeingAlone'))
+const allSupport = (image: MetadataImage, replicas: readonly number[], capability: Capability): boolean =>
+  replicas.every((id) => supports(image.brokers.get(id) ?? { features: [] }, capability))
 
 /**
- * Whether the replicas outside the ISR can be listed as complete whatever min.insync.replicas is, because a leader that
- * is alone commits nothing while they are. The partition then outlives that leader's node. Two replicas are left out
- * because of the exemptions in `awaitsReport`, and a topic without fsyncs because its listed replicas are waited for.
+ * Whether a partition whose leader is alone can list other replicas as complete whatever min.insync.replicas is, and so
+ * outlive that leader's node. The leader commits nothing while they are listed. Two replicas are left out because of
+ * the exemptions in `awaitsReport`, and a topic without fsyncs because an election would wait for each listed replica.
  */
 export function mayListOthers(
   image: MetadataImage,
@@ -173,7 +173,7 @@ export function mayListOthers(
 ): boolean {
   const { replicas, isr } = partition
   if (isr.length !== 1 || replicas.length < 3 || !isElrEnabled(image)) return false
-  return isFsyncEvidence(image, partition, config) && allReportBeingAlone(image, replicas)
+  return isFsyncEvidence(image, partition, config) && allSupport(image, replicas, 'waitsForListedReplicas')
 }
 
 /** Whether the new leader lacks acknowledged records. A change that can be made later is then not made now. */

@@ -224,12 +224,13 @@ export class Isr {
 
   /**
    * The highest offset that may become the high watermark. Below min.insync.replicas it stands still, so a replica that
-   * leaves the ISR then still has all committed records and stays eligible as a leader (KIP-966).
+   * leaves the ISR then still has all committed records and stays eligible as a leader (KIP-966). It also stands still
+   * for as long as such a replica is listed, because a broker may apply a lower minimum before the newer assignment.
    */
   replicatedOffset(leaderOffset: number, minInsyncReplicas: number): number {
     const followers = this.#followers
     if (followers.length === 0) return leaderOffset
-    if (this.isBelowMinimum(minInsyncReplicas) || this.isAloneUnreported) return UNKNOWN_OFFSET
+    if (this.isBelowMinimum(minInsyncReplicas) || this.#isAnyFollowerListed) return UNKNOWN_OFFSET
     const awaited = this.#pending?.maximal ?? this.members
     let offset = leaderOffset
     for (const { brokerId, endOffset, isJoining } of followers) {
@@ -369,6 +370,14 @@ export class Isr {
     this.#proposeFromMs = nowMs + REFUSAL_BACKOFF_MS
     if (pending.isInDoubt) pending.proposal = this.#proposalOf(this.members)
     else this.#pending = null
+  }
+
+  /** Whether the controller counts a follower as complete for which the high watermark does not wait. */
+  get #isAnyFollowerListed(): boolean {
+    if (!isAnyListed(this.#assignment)) return false
+    const { isr, eligibleLeaderReplicas, lastKnownElr } = this.#assignment
+    const isListed = (id: number) => eligibleLeaderReplicas?.includes(id) || lastKnownElr?.includes(id)
+    return this.#followers.some(({ brokerId }) => !isr.includes(brokerId) && isListed(brokerId))
   }
 
   #mayPropose(nowMs: number): boolean {

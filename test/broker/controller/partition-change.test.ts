@@ -57,12 +57,11 @@ t.test('a change of min.insync.replicas clears the ELR of a leader that has a fo
   t.strictSame(model.roles, [1, [1, 2], [], []])
 })
 
-t.test('a leader that is alone keeps its ELR through that change, at a new partition epoch', async (t) => {
+t.test('a leader that is alone keeps its ELR through that change, until it reports', async (t) => {
   const model = new ControllerModel({ areBrokersMilena: true })
   model.fence(3, 2)
-  const { partitionEpoch } = model.partition
   model.setTopicConfig('min.insync.replicas', '1')
-  t.strictSame([model.roles, model.partition.partitionEpoch], [[1, [1], [2], []], partitionEpoch + 1])
+  t.strictSame(model.roles, [1, [1], [2], []])
   model.propose([1])
   t.strictSame(model.roles, [1, [1], [], []])
 })

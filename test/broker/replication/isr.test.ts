@@ -24,6 +24,21 @@ t.test('KIP-966: the high watermark stands still below min.insync.replicas', asy
   t.strictSame([isr.replicatedOffset(10, 1), isr.replicatedOffset(10, 2)], [10, -1])
 })
 
+t.test(
+  'the high watermark stands still while a follower outside the ISR is listed, whatever the minimum',
+  async (t) => {
+    const offsetWith = (lists) => {
+      const isr = new Isr(1, { ...state([1, 2]), ...lists }, 0, 0)
+      isr.onFetch(from(2, 8), 10, 0, 0, eligible)
+      return isr.replicatedOffset(10, 2)
+    }
+    t.equal(offsetWith({ eligibleLeaderReplicas: [3] }), -1)
+    t.equal(offsetWith({ lastKnownElr: [3] }), -1)
+    t.equal(offsetWith({ eligibleLeaderReplicas: [2] }), 8, 'the follower has joined since it was listed')
+    t.equal(offsetWith({ eligibleLeaderReplicas: [4] }), 8, 'the listed broker is no replica any more')
+  },
+)
+
 t.test('KAFKA-7128: a follower joins at the high watermark, and not before the start of the epoch', async (t) => {
   const isr = new Isr(1, state([1, 2]), 10, 0)
   t.equal(isr.onFetch(from(3, 9), 20, 5, 0, eligible), false)

@@ -122,7 +122,7 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'the high watermark stands still below min.insync.replicas': {
     file: 'broker/replication/leader/isr.ts',
-    original: 'if (this.isBelowMinimum(minInsyncReplicas) || this.isAloneUnreported) return UNKNOWN_OFFSET',
+    original: 'if (this.isBelowMinimum(minInsyncReplicas) || this.#isAnyFollowerListed) return UNKNOWN_OFFSET',
     broken: '',
     workloads: ['records'],
     faults: ['outage', 'partition'],

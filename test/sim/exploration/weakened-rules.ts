@@ -55,7 +55,7 @@ export const WEAKENED_RULES: Readonly<Record<string, WeakenedRule>> = {
     violation: LOSS,
   },
   'the high watermark advances below min ISR': {
-    patches: patch(ISR, 'this.isBelowMinimum(minInsyncReplicas) || this.isAloneUnreported)', 'false)'),
+    patches: patch(ISR, 'this.isBelowMinimum(minInsyncReplicas) || this.#isAnyFollowerListed)', 'false)'),
     bounds: { records: 1, faults: 1, kinds: ['lag'] },
     violation: LOSS,
   },
@@ -178,7 +178,7 @@ export const WEAKENED_RULES: Readonly<Record<string, WeakenedRule>> = {
     violation: STANDSTILL,
   },
   'a leader commits alone before its report': {
-    patches: patch(ISR, ' || this.isAloneUnreported) return UNKNOWN_OFFSET', ') return UNKNOWN_OFFSET'),
+    patches: patch(ISR, ' || this.#isAnyFollowerListed) return UNKNOWN_OFFSET', ') return UNKNOWN_OFFSET'),
     bounds: { records: 1, faults: 1, kinds: ['crash'], isPair: true },
     violation: LOSS,
   },
