@@ -32,7 +32,7 @@ export function deltaBetween(from: MetadataImage, to: MetadataImage): MetadataDe
   return delta
 }
 
-/** One image continues the other, and every change raises the partition epoch except for the clearing of the ELR. */
+/** One image continues the other, and only the clearing of the ELR may leave the partition epoch as it was. */
 function isSamePartition(after: PartitionImage, before: PartitionImage | undefined): boolean {
   return (
     after.partitionEpoch === before?.partitionEpoch &&

@@ -76,7 +76,7 @@ export class MetadataDelta {
     this.#unknown = from.unknown
   }
 
-  apply(record: MetadataRecord): void {
+  apply(record: MetadataRecord, isFromKafka = false): void {
     switch (record.type) {
       case 'TopicRecord':
         this.#createTopic(record.value)
@@ -91,7 +91,7 @@ export class MetadataDelta {
         this.#removeTopic(record.value.topicId)
         break
       case 'ClearElrRecord':
-        this.#clearElr(record.value.topicName)
+        this.#clearElr(record.value.topicName, isFromKafka)
         break
       case 'ConfigRecord':
         this.#setConfig(record.value)
@@ -232,7 +232,11 @@ export class MetadataDelta {
     this.#configDraft(RESOURCE.topic, topic.name).values.clear()
   }
 
-  #clearElr(topicName: string): void {
+  /**
+   * A broker must count partition epochs as its controller does, or all its proposals are refused. Kafka raises the
+   * epoch here. Milena up to 0.7 does not, and later releases do not write this record.
+   */
+  #clearElr(topicName: string, isFromKafka: boolean): void {
     const id = this.#topics.idByName.get(topicName)
     const all = () => [...Array.from(this.from.topics.values(), (topic) => topic.id), ...this.#drafts.keys()]
     const ids = new Set(topicName === '' ? all() : id === undefined ? [] : [id])
@@ -240,7 +244,9 @@ export class MetadataDelta {
       const partitions = this.#topic(each)?.partitions ?? []
       partitions.forEach((partition, index) => {
         if (partition.eligibleLeaderReplicas.length === 0 && partition.lastKnownElr.length === 0) return
-        this.#draft(each).partitions[index] = { ...partition, eligibleLeaderReplicas: [], lastKnownElr: [] }
+        const partitionEpoch = partition.partitionEpoch + (isFromKafka ? 1 : 0)
+        const cleared = { ...partition, partitionEpoch, eligibleLeaderReplicas: [], lastKnownElr: [] }
+        this.#draft(each).partitions[index] = cleared
         this.#draft(each).changed.add(index)
       })
     }

@@ -177,6 +177,7 @@ export class MetadataObserver {
   }
 
   #replayCommitted(): void {
+    this.#replay.isFromKafka = this.#channel.isKafka === true
     for (const { bytes, endOffset, epoch } of this.#held) {
       if (endOffset > this.#highWatermark) break
       this.#replay.addBatches(bytes)

@@ -17,6 +17,8 @@ export interface Replayed {
 }
 
 export class MetadataReplay {
+  /** The records come from a running controller of Apache Kafka. */
+  isFromKafka = false
   #image: MetadataImage
   /** What was added since the last publication. */
   #delta: MetadataDelta
@@ -128,14 +130,14 @@ export class MetadataReplay {
         this.#pending = []
         return
       case 'EndTransactionRecord':
-        for (const one of this.#pending ?? []) this.#delta.apply(one)
+        for (const one of this.#pending ?? []) this.#delta.apply(one, this.isFromKafka)
         this.#pending = null
         return
       case 'AbortTransactionRecord':
         this.#pending = null
         return
       default:
-        if (this.#pending === null) this.#delta.apply(record)
+        if (this.#pending === null) this.#delta.apply(record, this.isFromKafka)
         else this.#pending.push(record)
     }
   }

@@ -1,5 +1,5 @@
 // Apache Kafka's controller elects a Milena broker that has lost records. The broker must get them from the other
-// replica before it leads.
+// replica before it leads. The ISR must also grow again after that controller has emptied the ELR.
 //
 //   node --conditions=milena-source test/clients/kafka-elections.ts
 
@@ -89,6 +89,13 @@ async function fill(name: string): Promise<void> {
   }
 }
 
+async function setMinimum(resourceName: string, value: string): Promise<void> {
+  const configs = [{ name: 'min.insync.replicas', configOperation: 0, value }]
+  const request = { resources: [{ resourceType: 2, resourceName, configs }], validateOnly: false }
+  const { responses } = await leader.client.send('IncrementalAlterConfigs', request)
+  assert.equal(responses[0]?.errorCode, ErrorCode.NONE)
+}
+
 async function fetchAll(topic: string) {
   const partitions = [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 1 << 20 }]
   const request = { maxWaitMs: 5000, minBytes: 1, isolationLevel: 0, topics: [{ topic, partitions }] }
@@ -131,6 +138,13 @@ try {
   await leader.process.start()
   await follower.process.start()
   await expectNoLoss('cut-tail')
+
+  await fill('changed-minimum')
+  await follower.process.kill('SIGTERM')
+  await untilState('changed-minimum', leader.id, 1)
+  await setMinimum('changed-minimum', '1')
+  await follower.process.start()
+  await expectNoLoss('changed-minimum')
 } finally {
   for (const { client, process } of [leader, follower, observer]) {
     client.close()

@@ -202,6 +202,27 @@ t.test('eligible leader replicas are cleared of topics that the same delta has m
   t.end()
 })
 
+t.test("clearing the ELR raises the partition epoch under Kafka's controllers, and not under those of 0.7", (t) => {
+  const topicId = 'ePSQjlhTTsyjmeh43SPfJg'
+  const partition = { topicId, replicas: [1, 2], isr: [1], removingReplicas: [], addingReplicas: [] }
+  const led = { ...partition, leader: 1, leaderEpoch: 0, partitionEpoch: 5, lastKnownElr: [] }
+  const records = [
+    newRecord('TopicRecord', VERSION, { name: 'a', topicId }),
+    newRecord('PartitionRecord', VERSION, { ...led, partitionId: 0, eligibleLeaderReplicas: [2] }),
+    newRecord('PartitionRecord', VERSION, { ...led, partitionId: 1, eligibleLeaderReplicas: [] }),
+    newRecord('ClearElrRecord', VERSION, { topicName: 'a' }),
+  ]
+  const epochsAfter = (isFromKafka) => {
+    const replay = Object.assign(new MetadataReplay(MetadataImage.empty), { isFromKafka })
+    replay.addRecords(records, 3, 1, 0)
+    const { partitions } = replay.publish().image.topics.byName('a')
+    return partitions.map(({ partitionEpoch }) => partitionEpoch)
+  }
+  t.strictSame(epochsAfter(true), [6, 5])
+  t.strictSame(epochsAfter(false), [5, 5])
+  t.end()
+})
+
 t.test('an index of partitions finds what a full scan does, and looks only at the topics that have changed', (t) => {
   const random = new SeededRandom(1)
   const topicIds = ['B', 'C', 'D'].map((letter) => letter.padEnd(22, 'A'))
