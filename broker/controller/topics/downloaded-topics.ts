@@ -69,7 +69,7 @@ export function createDownloadedTopic(
   const decision = createTopics(state, { ...request, topics: [{ ...topic, configs }] }, { isRestored: true })
   if (decision.records.length === 0) return decision
   const records = decision.records.map((record) =>
-    record.type === 'PartitionRecord' ? { ...record, value: { ...record.value, leaderEpoch } } : record,
+    record.type === 'PartitionRecord' ? recordMaker(image)(record.type, { ...record.value, leaderEpoch }) : record,
   )
   const annotations = new AnnotationsEdit(image)
   const restoredReplicas = replicationFactor > 1 ? replicationFactor : undefined
