@@ -376,9 +376,7 @@ export class Follower implements LogListener {
     const { log, broker, isInSync } = this.#replica
     // A leader that was elected from an ISR with this replica has every committed record.
     const mayBeCommitted = !isInSync || offset < log.highWatermark || this.lastFetchedEpoch === NO_LEADER_EPOCH
-    // Compaction reads only closed segments, and all segments of a copy are closed.
-    const mayBeCompacted = log.integrity.mayHaveGaps && offset < log.segments.at(-1)!.baseOffset
-    if (mayBeCommitted && mayBeCompacted && offset > log.logStartOffset) {
+    if (mayBeCommitted && offset > log.logStartOffset && offset < log.integrity.compactedEndOffset) {
       return await this.#beginCopy('from the start', offset)
     }
     if (mayBeCommitted) await broker.setAside(log, offset)

@@ -11,6 +11,9 @@ import { NotCommitted } from '../../metadata/controller-channel.ts'
 import { DIRECTORY, type PartitionImage } from '../../metadata/image.ts'
 import type { DirectoryAssignments } from './directory-assignments.ts'
 
+const MAY_LACK_VALUES =
+  'a compacted replica has lost records: if no other replica has them, it may also lack earlier values of their keys'
+
 interface ReplicaName {
   readonly topic: string
   readonly topicId: string
@@ -45,11 +48,14 @@ export class IncompleteReplicas {
       directory.trust(topic, index)
     }
     if (!directory.hasLostRecords(topic, index)) return
+    const fields = { partition: `${topic}-${index}` }
+    if (state.replicas.length > 1 && log.integrity.mayHaveGaps && log.logEndOffset > log.logStartOffset) {
+      this.#options.logger.warn(MAY_LACK_VALUES, fields)
+    }
     if (state.replicas.length === 1 || !this.#options.hasDirectories()) {
       directory.forgetLostRecords(topic, index)
       return
     }
-    const fields = { partition: `${topic}-${index}` }
     this.#options.logger.warn('a replica has lost records, and cannot lead until it has copied them again', fields)
     this.#unreported.add(`${topicId}-${index}`)
   }

@@ -69,6 +69,11 @@ export class SegmentList {
     return offset !== undefined && this.#presentEnds().every(isKnown) ? offset : Number.POSITIVE_INFINITY
   }
 
+  /** The log reached at least this far when it was compacted; 0 if that is unknown. Throws DiskError. */
+  get cleanedOffset(): number {
+    return this.#read()?.cleanedOffset ?? 0
+  }
+
   /** No tombstone in the compacted part may be removed before this time; 0 if that is unknown. Throws DiskError. */
   get horizonMs(): number {
     return this.#current()?.ends.get(HORIZON) ?? 0

@@ -41,6 +41,16 @@ export class LogIntegrity {
     return this.#state.local.mayHaveGaps
   }
 
+  /**
+   * Compaction may have read the records below this offset. It reads only closed segments, and all segments of a copy
+   * are closed. But a compacted segment becomes the last one if damage cuts the log, and the offset may then lie beyond
+   * the log's end. Throws DiskError.
+   */
+  get compactedEndOffset(): number {
+    const { mayHaveGaps, active, segmentList } = this.#state.local
+    return mayHaveGaps ? Math.max(active.baseOffset, segmentList.cleanedOffset) : 0
+  }
+
   get epochs(): readonly EpochEntry[] {
     return this.#state.epochs.entries
   }

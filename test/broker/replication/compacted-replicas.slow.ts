@@ -2,9 +2,9 @@
 
 import t from 'tap'
 import { readOffsetCheckpoint } from '../../../storage/checkpoint.ts'
-import { CLEANER_OFFSET_CHECKPOINT } from '../../../storage/file-names.ts'
+import { CLEANER_OFFSET_CHECKPOINT, leadingOffset } from '../../../storage/file-names.ts'
 import { move } from '../../harness/log-dirs.ts'
-import { damageOnDisks } from '../../sim/cluster/stored-logs.ts'
+import { damageOnDisks, storedBatches, storedSegments } from '../../sim/cluster/stored-logs.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
 import {
   batchOf,
@@ -249,6 +249,63 @@ await t.test('after an unclean election, a replica gets back the records that it
   await cluster.until(({ isr }) => isr.length === 2)
   await cluster.simulation.run(600)
   for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, ['kept', 'later', 'user'])
+})
+
+/** Removes all records of a stopped node from the batch at `offset` on. */
+function loseEnd(cluster: Replicated, id: number, offset: number) {
+  const stopped = new StoppedDisk(cluster.node(id))
+  for (const { path, endOffset } of storedSegments(cluster.node(id).disk, { topic: 't', partition: 0 })) {
+    const bytes = stopped.read(path)
+    const batch = storedBatches(bytes).find(({ baseOffset }) => baseOffset === offset)
+    if (batch === undefined) continue
+    stopped.write(path, bytes.subarray(0, batch.position))
+    for (const name of cluster.node(id).disk.names('/data/t-0')) {
+      if (leadingOffset(name) >= endOffset) stopped.remove(`/data/t-0/${name}`)
+    }
+    return
+  }
+  throw new Error(`node ${id} has no batch at ${offset}`)
+}
+
+/** Node 2 compacts `user` away in favour of offset 5, and loses its end. Node 3 is elected with offsets 0 to 2. */
+async function cutAndElectUncleanly(lostOffset: number) {
+  const cluster = await Replicated.with([2, 3], { ...CONFIGS, 'unclean.leader.election.enable': 'true' }, PROPERTIES)
+  cluster.expectsErrors = true
+  for (const key of ['user', 'kept1', 'kept2']) await put(cluster, key, 'v')
+  await stop(cluster, 3)
+  for (const key of ['lost1', 'lost2', 'user']) await put(cluster, key, 'lost')
+  await compact(cluster)
+  await stop(cluster, 2)
+  loseEnd(cluster, 2, lostOffset)
+  await cluster.startAll([3])
+  await cluster.until(({ leaderId }) => leaderId === 3)
+  await cluster.startAll()
+  await cluster.until(({ isr }) => isr.length === 2)
+  await cluster.simulation.run(600)
+  return cluster
+}
+
+await t.test('a compacted segment is not truncated, although damage has made it the last one', async (t) => {
+  const cluster = await cutAndElectUncleanly(4)
+  for (const id of [2, 3]) t.strictSame((await read(cluster, id)).live, ['kept1', 'kept2', 'user'])
+  t.equal(countLines(cluster, REPLACED), 1)
+})
+
+await t.test('a compacted replica that has lost its end reports that it may lack earlier values', async (t) => {
+  const cluster = await cutAndElectUncleanly(2)
+  t.equal(countLines(cluster, 'it may also lack earlier values of their keys'), 1)
+})
+
+await t.test('a compacted replica that has lost its end needs no copy if the leader has the records', async (t) => {
+  const cluster = await start()
+  cluster.expectsErrors = true
+  for (const key of ['user', 'kept1', 'kept2', 'user']) await put(cluster, key, 'v')
+  await compact(cluster)
+  await stop(cluster, 3)
+  loseEnd(cluster, 3, 7)
+  await rejoin(cluster)
+  t.strictSame((await read(cluster, 3)).live, ['filler', 'kept1', 'kept2', 'user'])
+  t.equal(countLines(cluster, COPIES_ANEW), 0)
 })
 
 /** Node 3 has copied the first gaps of node 2's log. The value of `user` that made them is on no other node. */

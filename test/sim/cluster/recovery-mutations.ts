@@ -78,7 +78,7 @@ export const RECOVERY_MUTATIONS = {
   },
   'compacted records are not truncated': {
     file: 'broker/replication/follower/follower.ts',
-    original: 'if (mayBeCommitted && mayBeCompacted &&',
+    original: 'if (mayBeCommitted && offset > log.logStartOffset &&',
     broken: 'if (false &&',
     ...AFTER_ROLLBACK,
   },
