@@ -38,7 +38,7 @@ export function* gzipChunks(
   target?: ReusedBuffer,
   chunkSize?: number,
 ): Generator<Uint8Array> {
-  for (let start = firstMember(bytes); start !== NO_MEMBER; ) {
+  for (let start = firstMember(bytes); start !== NO_MEMBER;) {
     limit.addFrame()
     const { buffer, engine } = inflate(bytes.subarray(start), limit, target, chunkSize)
     limit.addOutput(buffer.length)
@@ -82,6 +82,7 @@ function nextMember(bytes: Uint8Array, position: number, crc: number, size: numb
   if (storedCrc !== crc || storedSize !== size) throw new CorruptBatch('a gzip member with a wrong checksum or size')
   const end = position + TRAILER_SIZE
   if (end < bytes.length || (bytes[3]! & RESERVED_FLAGS) !== 0) limit.isPortable = false
+  // Java 17 ignores so few bytes even if they begin with a header, so Kafka may have stored them. Java 25 refuses them.
   return bytes.length - end > FIXED_HEADER_SIZE + TRAILER_SIZE ? deflateStart(bytes, end) : NO_MEMBER
 }
 

@@ -146,7 +146,7 @@ export class Peer {
         resolve(socket)
       })
       socket.setNoDelay(true)
-      socket.on('data', (bytes) => {
+      socket.on('data', (bytes: Buffer) => {
         this.#received = Buffer.concat([this.#received, bytes])
         this.#wake()
       })

@@ -12,7 +12,7 @@ const SHUT_DOWN = "import fcntl, os, struct, sys; fcntl.ioctl(os.open(sys.argv[1
 /** The environment in which a process notices that a disk in the directory `root` hangs. etcd never does. */
 export async function hangingEnvironment(root: string): Promise<string[]> {
   const [source, library] = [join(import.meta.dirname, 'power-disk.c'), join(root, 'power-disk.so')]
-  await run('gcc', ['-O2', '-shared', '-fPIC', `-DFLAGS="${root}"`, '-o', library, source, '-ldl'])
+  await run('gcc', ['-std=gnu23', '-O2', '-shared', '-fPIC', `-DFLAGS="${root}"`, '-o', library, source, '-ldl'])
   return [`LD_PRELOAD=${library}`]
 }
 

@@ -3,13 +3,13 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>milena</groupId>
   <artifactId>kafka-streams-set</artifactId>
-  <version>4.3.1</version>
+  <version>4.4.0</version>
   <packaging>pom</packaging>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-streams</artifactId>
-      <version>4.3.1</version>
+      <version>4.4.0</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>

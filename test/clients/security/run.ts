@@ -43,7 +43,7 @@ const createToken = (ownerPrincipalName: string) =>
 function toolRuns(hmac: string): (readonly [pattern: RegExp, mainClass: string, ...args: string[]])[] {
   const tools = 'org.apache.kafka.tools'
   const at = ['--bootstrap-server', `127.0.0.1:${SASL_PLAINTEXT}`, '--command-config', node.adminConfig]
-  const configs = ['kafka.admin.ConfigCommand', ...at, '--entity-type', 'users', '--entity-name', 'alice'] as const
+  const configs = [`${tools}.ConfigCommand`, ...at, '--entity-type', 'users', '--entity-name', 'alice'] as const
   const acls = [`${tools}.AclCommand`, ...at, '--topic', TOPIC] as const
   const tokens = [`${tools}.DelegationTokenCommand`, ...at] as const
   return [

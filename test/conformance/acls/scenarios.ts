@@ -132,7 +132,7 @@ async function untilAssigned(
   heartbeat: (epoch: number) => Promise<ResponseOf<'ShareGroupHeartbeat'>>,
 ): Promise<void> {
   let epoch = 0
-  for (const end = performance.now() + 120_000; performance.now() < end; ) {
+  for (const end = performance.now() + 120_000; performance.now() < end;) {
     const { memberEpoch, assignment } = await heartbeat(epoch)
     if (assignment !== null && assignment.topicPartitions.length > 0) return
     epoch = memberEpoch

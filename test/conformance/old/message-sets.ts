@@ -22,7 +22,7 @@ interface Message {
 /** Leaves out a partial message at the end, as clients do. Kafka pads converted records with one. */
 export function messagesOf(bytes: Uint8Array): Message[] {
   const messages: Message[] = []
-  for (let rest = Buffer.from(bytes); rest.length >= CRC && rest.length >= CRC + rest.readInt32BE(SIZE); ) {
+  for (let rest = Buffer.from(bytes); rest.length >= CRC && rest.length >= CRC + rest.readInt32BE(SIZE);) {
     const end = CRC + rest.readInt32BE(SIZE)
     messages.push(...unwrapped(rest.subarray(0, end)))
     rest = rest.subarray(end)

@@ -50,6 +50,7 @@ async function compressionFrames(s: Session): Promise<void> {
   for (const [kind, frames] of Object.entries({
     unreadable: unusual.UNREADABLE_FRAMES,
     readable: unusual.READABLE_FRAMES,
+    former: unusual.FORMERLY_READABLE_FRAMES,
   })) {
     const topic = await Topic.create(s, `frames-${kind}`)
     for (const [label, [codec, records]] of Object.entries(frames)) {

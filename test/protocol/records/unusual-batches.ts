@@ -203,6 +203,11 @@ export const UNREADABLE_FRAMES: Frames = {
   'zstd: a window of 256 MiB': ['zstd', zstdFrame(28)],
 }
 
+/** The three ordinary records in frames that Java 17 reads, and Java 25 does not. Kafka's data may contain them. */
+export const FORMERLY_READABLE_FRAMES: Frames = {
+  'gzip: 14 bytes of a second member': ['gzip', join(gzip, gzip.subarray(0, 14))],
+}
+
 /** The three ordinary records in frames that Kafka's Java client reads. */
 export const READABLE_FRAMES: Frames = {
   'gzip: two members': ['gzip', join(gzipSync(head), gzipSync(tail))],
@@ -212,7 +217,6 @@ export const READABLE_FRAMES: Frames = {
   'gzip: a magic number after the member': ['gzip', join(gzip, [0x1f, 0x8b], JUNK)],
   'gzip: a file name': ['gzip', join(flipped(gzip, 3, 8).subarray(0, 10), [0x61, 0], gzip.subarray(10))],
   'gzip: a reserved flag': ['gzip', flipped(gzip, 3, 0x80)],
-  'gzip: 14 bytes of a second member': ['gzip', join(gzip, gzip.subarray(0, 14))],
   'snappy: version 0': ['snappy', flipped(snappy, 11)],
   'snappy: a bare block': ['snappy', snappy.subarray(20)],
   'snappy: two streams': ['snappy', join(compress('snappy', head), compress('snappy', tail))],

@@ -156,7 +156,10 @@ t.test('a large batch that must be compressed again is left to the pool', async 
 })
 
 t.test('frames that Java reads can be read back, and are stored unchanged if they are portable', async (t) => {
-  for (const [label, [codec, records]] of Object.entries(unusual.READABLE_FRAMES)) {
+  for (const [label, [codec, records]] of Object.entries({
+    ...unusual.READABLE_FRAMES,
+    ...unusual.FORMERLY_READABLE_FRAMES,
+  })) {
     const batch = batchAround(codec, { records })
     const form = NOT_PORTABLE.test(label) ? 'recompressed' : 'unchanged'
     t.strictSame([...(await storedForms(batch)), readRecords(batch).length], [form, form, 3], label)

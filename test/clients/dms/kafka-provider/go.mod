@@ -1,6 +1,6 @@
 module milena/kafka-provider
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/Mongey/terraform-provider-kafka
 

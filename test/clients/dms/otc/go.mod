@@ -1,6 +1,6 @@
 module milena/otc
 
-go 1.26.0
+go 1.27.0
 
 require github.com/opentelekomcloud/gophertelekomcloud v0.9.3
 

@@ -44,7 +44,7 @@ async function groups(target: Target, report: Report, tools: KafkaTools): Promis
     expect(await tool('--list', '--state'), new RegExp(`^${group}\\s+Empty`, 'm')),
   )
   await report.check('streams-groups: describe', async () => {
-    const state = new RegExp(`^${group}\\s+\\S+ \\(1\\)\\s+Empty\\s+0`, 'm')
+    const state = new RegExp(`^${group}\\s+\\S+ \\(1\\)\\s+sticky\\s+Empty\\s+0`, 'm')
     expect(await tool('--describe', '--group', group, '--state'), state, /has no active members/)
   })
   await report.check('streams-groups: reset to the earliest', async () => {

@@ -1,4 +1,4 @@
-// Records the verdicts of Apache Kafka in test/oracle. Needs Java 17 and Maven.
+// Records the verdicts of Apache Kafka in test/oracle. Needs Java 25 and Maven.
 //   node test/conformance/acls/verdicts/record.ts
 
 import { writeFileSync } from 'node:fs'
