@@ -4,9 +4,9 @@
 #   docker run -p 127.0.0.1:9092:9092 -p 127.0.0.1:9292:9292 -v milena:/var/lib/milena milena
 
 # The image gets the Node binary of BUILD_BASE, so BASE needs the same C and C++ libraries, and a shell.
-ARG BUILD_BASE=docker.io/library/node:24-bookworm-slim
+ARG BUILD_BASE=docker.io/library/node:26-bookworm-slim
 ARG BASE=docker.io/library/debian:bookworm-slim
-ARG GO_BASE=docker.io/library/golang:1.26-bookworm
+ARG GO_BASE=docker.io/library/golang:1.27-bookworm
 
 FROM ${GO_BASE} AS go
 
@@ -62,6 +62,7 @@ RUN [ ! -x /bin/bash ] || ln -sf bash /bin/sh
 COPY --from=etcd /etcd/etcd /usr/local/bin/etcd
 COPY --from=etcd /etcd/etcd.license /usr/local/share/doc/etcd/LICENSE
 COPY --from=build /image/bin /usr/local/bin
+COPY --from=build /image/lib /usr/lib
 COPY --from=build /image/milena /opt/milena
 ENV HOME=/var/lib/milena
 WORKDIR /var/lib/milena

@@ -89,7 +89,7 @@ function readOnce(log: Log, offset: number): Promise<number> {
 
 async function readAll(log: Log, rounds: number): Promise<void> {
   for (let round = 0; round < rounds; round++) {
-    for (let offset = 0; offset < log.logEndOffset; ) offset = await readOnce(log, offset)
+    for (let offset = 0; offset < log.logEndOffset;) offset = await readOnce(log, offset)
   }
 }
 

@@ -5,7 +5,7 @@
 //   --quick             a third of the load, one round, nothing of very many partitions or connections
 //   --continue          resumes an interrupted run: keeps the results in its file and runs the missing ones
 //
-// Needs Java 17, and Maven for the first time; Linux. Both brokers stand all the while; cases about starting, memory
+// Needs Java 25, and Maven for the first time; Linux. Both brokers stand all the while; cases about starting, memory
 // and connections start their own. A run of all cases replaces bench/results/detail.*; a quick run, or one of some
 // cases, goes to bench/results/partial-detail.*, which git ignores. The files are saved after every case.
 
@@ -47,7 +47,7 @@ export async function detail(args: readonly string[]): Promise<void> {
   } as const
   const { values } = parseArgs({ args: [...args], options })
   await run('java', ['-version']).catch(() => {
-    throw new Error('Apache Kafka needs Java 17, and Maven to be fetched: neither is here')
+    throw new Error('Apache Kafka needs Java 25, and Maven to be fetched: neither is here')
   })
   const names = chosen(values.cases).filter((name) => !values.quick || !tooLong.includes(name))
   const rounds = Number(values.rounds ?? (values.quick ? 1 : 3))

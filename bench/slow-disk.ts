@@ -22,7 +22,9 @@ export function runOnSlowDisk(delayMs: number, args: readonly string[]): number 
   process.on('SIGINT', () => {})
   try {
     const delay = `-DDELAY_NS=${Math.round(delayMs * 1e6)}L`
-    execFileSync('gcc', ['-O2', '-shared', '-fPIC', delay, '-o', library, source, '-ldl'], { stdio: 'inherit' })
+    execFileSync('gcc', ['-std=gnu23', '-O2', '-shared', '-fPIC', delay, '-o', library, source, '-ldl'], {
+      stdio: 'inherit',
+    })
     const env = { ...process.env, LD_PRELOAD: library, [VARIABLE]: String(delayMs) }
     return spawnSync(process.execPath, args, { env, stdio: 'inherit' }).status ?? 1
   } finally {

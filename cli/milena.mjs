@@ -51,8 +51,6 @@ const GROWTH = { ofSmallHeap: 200, ofLargeHeap: 50 }
 const LARGE_HEAP_SIZE = 96 * 1024 * 1024
 /** The versions on which test/platforms/node-versions.ts has passed with the flags, and the compilers to pause. */
 const TESTED_V8 = new Map([
-  ['12.4', []], // Node 22, which has other defaults (Maglev is off) and keeps them
-  ['13.6', ['opt', 'maglev']], // Node 24
   ['14.6', ['opt', 'maglev']], // Node 26
 ])
 const compilers = TESTED_V8.get(process.versions.v8.split('.', 2).join('.'))
@@ -128,13 +126,9 @@ function collect() {
   setFlagsFromString('--no-expose-gc')
 }
 
-// As `engines` of package.json says; of 23 the first releases lack something too. Named imports of what Node lacks
-// would end in a SyntaxError.
-const [major, minor] = process.versions.node.split('.').map(Number)
-if (major < 22 || minor < { 22: 18, 23: 8 }[major]) {
-  process.stderr.write(
-    `milena: Node 22.18 or later is required (on Node 23: 23.8 or later), but this is ${process.version}\n`,
-  )
+// As `engines` of package.json says. Named imports of what Node lacks would end in a SyntaxError.
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  process.stderr.write(`milena: Node 26 or later is required, but this is ${process.version}\n`)
   process.exit(2)
 }
 begin()

@@ -38,7 +38,7 @@ export async function toLeaders<Partition extends TopicPartition, Result extends
 ): Promise<AtLeader<Result>[]> {
   const outcomes = new Map<string, Result | ClientError>()
   const retries = new Retries(client.host, retryForMs)
-  for (let pending = partitions; pending.length > 0; ) {
+  for (let pending = partitions; pending.length > 0;) {
     const retriable = new Set<string>()
     const record = (partition: TopicPartition, outcome: Result | ClientError, isRetriable: boolean) => {
       outcomes.set(partitionKey(partition), outcome)

@@ -54,7 +54,7 @@ export class ObjectArchived extends StoreError {
 }
 
 export async function* listAll(store: ObjectStore, prefix: string, after = ''): AsyncGenerator<StoredObject> {
-  for (let last = after; ; ) {
+  for (let last = after; ;) {
     const { objects, isLast } = await store.list(prefix, last)
     yield* objects
     if (isLast) return

@@ -68,7 +68,7 @@ export function parseJson(text: string, root: Place, dialect: Dialect = {}): Jso
 
   function peek(): string | undefined {
     if (text.charCodeAt(position) <= 32 || text[position] === '/') {
-      for (space.lastIndex = position; space.test(text); ) position = space.lastIndex
+      for (space.lastIndex = position; space.test(text);) position = space.lastIndex
     }
     return text[position]
   }

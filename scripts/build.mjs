@@ -91,7 +91,7 @@ const options = {
   packages: 'external',
   plugins: [bundleTypeBox, embedConsole],
   platform: 'node',
-  target: 'node22.18',
+  target: 'node26',
   legalComments: 'none',
   write: false,
   logLevel: 'warning',

@@ -15,7 +15,6 @@
 // Source: CheckpointFile, OffsetCheckpointFile, LeaderEpochCheckpointFile.
 
 import { awaitIo, type Disk, withFile } from '../host/disk.ts'
-import { getOrCreate } from '../host/memory/maps.ts'
 import { crc32 } from '../protocol/records/crc32c.ts'
 import { parentOf } from './file-names.ts'
 import { StorageFault } from './storage-fault.ts'
@@ -142,7 +141,7 @@ export function readOffsetCheckpoint(disk: Disk, path: string): OffsetCheckpoint
       throw new StorageFault(path, `has the malformed line '${line}'`)
     }
     const topic = fields[0]!
-    const partitions = getOrCreate(offsets, topic, () => new Map())
+    const partitions = offsets.getOrInsertComputed(topic, () => new Map())
     partitions.set(partition, offset)
   }
   return offsets

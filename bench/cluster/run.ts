@@ -6,7 +6,7 @@
 //   --only KIND         kafka or milena
 //   --seconds N, --partitions N   the length of a throughput run, and the size of the `partitions` case
 //
-// Needs Linux, etcd, JDK 17 and Maven. A full run replaces bench/results/cluster.md; any other goes to
+// Needs Linux, etcd, JDK 25 and Maven. A full run replaces bench/results/cluster.md; any other goes to
 // bench/results/partial-cluster.md, which git ignores. The file is saved after every case.
 
 import { writeFileSync } from 'node:fs'

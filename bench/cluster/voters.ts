@@ -4,7 +4,7 @@
 //   --rounds N    3 by default. A round starts fresh clusters, which take turns at being first
 //   --seconds N   8 by default: the idle time before the memory is read, and a third of the time under load
 //
-// Needs Linux, Go, JDK 17 and Maven. A run without options replaces bench/results/voters.md.
+// Needs Linux, Go, JDK 25 and Maven. A run without options replaces bench/results/voters.md.
 
 import { writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'

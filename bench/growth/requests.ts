@@ -91,7 +91,7 @@ function exchange(broker: BrokerProcess, frame: Buffer): Promise<number> {
   return new Promise((resolve, reject) => {
     const socket = connect(Number(port), host, () => socket.write(frame))
     let head = Buffer.alloc(0)
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       if (head.length < 4) head = Buffer.concat([head, bytes])
       if (head.length < 4 || socket.bytesRead < 4 + head.readInt32BE(0)) return
       resolve(socket.bytesRead)

@@ -37,7 +37,7 @@ export class Admin {
     const topic = { name, numPartitions, replicationFactor: 1, assignments: [], configs }
     const usual = { timeoutMs: topicTimeoutMs, validateOnly: false }
     check(name, (await this.ask('CreateTopics', 5, { ...usual, topics: [topic] })).topics[0])
-    for (let count = numPartitions; count < partitions; ) {
+    for (let count = numPartitions; count < partitions;) {
       count = Math.min(partitions, count + maxPartitionsAtOnce)
       const topics = [{ name, count, assignments: null }]
       check(name, (await this.ask('CreatePartitions', 2, { ...usual, topics })).results[0])

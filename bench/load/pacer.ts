@@ -70,7 +70,7 @@ function frameOf(firstPartition: number, count: number): Buffer {
 
 /** The descriptor does not block: what it does not take now is tried again. */
 function write(descriptor: number, frame: Buffer): void {
-  for (let position = 0; position < frame.length; ) {
+  for (let position = 0; position < frame.length;) {
     try {
       position += writeSync(descriptor, frame, position)
     } catch (error) {

@@ -20,7 +20,7 @@ export async function cancelled(service: Service, scale: number): Promise<Figure
   const { projectId, token } = service.session
   const connection = await service.connect()
   const startedAt = performance.now()
-  for (const left = ids[1]!.filter((_, at) => at % 2 === 0); left.length > 0; ) {
+  for (const left = ids[1]!.filter((_, at) => at % 2 === 0); left.length > 0;) {
     const target = `/v2/${projectId}${queues[1]!.path}/messages/cancel`
     const response = await connection.send(httpRequest('POST', target, token, { ids: left.splice(0, IDS_PER_CALL) }))
     if (/too_late|not_found/.test(response)) throw new Error(`not all are cancelled: ${response}`)

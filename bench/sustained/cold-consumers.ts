@@ -2,7 +2,7 @@
 //
 //   --rounds N    5 by default; the brokers take turns at being first
 //
-// Needs root, xfsprogs, cgroup v1, gcc, JDK 17 and Maven. It replaces bench/results/fsync-1ms-cold-consumers.json, or,
+// Needs root, xfsprogs, cgroup v1, gcc, JDK 25 and Maven. It replaces bench/results/fsync-1ms-cold-consumers.json, or,
 // with fewer rounds, a file whose name begins with partial-.
 
 import { join } from 'node:path'

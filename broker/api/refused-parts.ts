@@ -2,7 +2,6 @@
 // for a response in which metrics/error-counts.ts has met such an error. That may be one among thousands of partitions,
 // so a part without an error has to cost little.
 
-import { getOrCreate } from '../../host/memory/maps.ts'
 import type { Api } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import type { Fields } from '../../protocol/field.ts'
@@ -81,7 +80,7 @@ const structsByFields = new Map<Fields, readonly (readonly [name: string, Fields
 
 /** The fields that hold a struct or an array of structs. */
 const structsIn = (fields: Fields) =>
-  getOrCreate(structsByFields, fields, () =>
+  structsByFields.getOrInsertComputed(fields, () =>
     Object.entries(fields).flatMap(([name, field]) => {
       const inner = field.fields ?? field.element?.fields
       return inner === undefined ? [] : [[name, inner] as const]

@@ -5,7 +5,6 @@
 //
 // Source: KafkaConfig, DynamicBrokerConfig.
 
-import { getOrCreate } from '../../host/memory/maps.ts'
 import { nodeOf } from '../../protocol/broker-ids.ts'
 import type { AutomaticMoves } from '../../protocol/controller-annotations.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC, MOVES_TOPIC } from '../../protocol/internal-topics.ts'
@@ -133,7 +132,7 @@ export class BrokerConfig {
   }
 
   get<Name extends BrokerConfigName>(name: Name): BrokerConfigValue<Name> {
-    const value = getOrCreate(this.#values, name, () => this.#resolve(name))
+    const value = this.#values.getOrInsertComputed(name, () => this.#resolve(name))
     // The row of the table has made the value.
     return value as BrokerConfigValue<Name>
   }

@@ -4,7 +4,6 @@
 // Records between BeginTransaction and EndTransaction take effect together at the end, or, after AbortTransaction, not
 // at all (KIP-868). A transaction may span deltas: what is pending goes from one to the next through `MetadataReplay`.
 
-import { getOrCreate } from '../../host/memory/maps.ts'
 import type { AclsEdit } from './acls-image.ts'
 import { KRAFT_VERSION } from './features.ts'
 import {
@@ -264,7 +263,7 @@ export class MetadataDelta {
 
   #configDraft(type: number, name: string) {
     const key = ConfigsImage.key(type, name)
-    return getOrCreate(this.#configDrafts, key, () => ({
+    return this.#configDrafts.getOrInsertComputed(key, () => ({
       type,
       name,
       values: new Map(this.from.configs.of(type, name)),

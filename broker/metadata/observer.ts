@@ -217,7 +217,7 @@ export class MetadataObserver {
   async #download(id: LogPosition): Promise<Uint8Array> {
     const name = `metadata snapshot ${id.endOffset}-${id.epoch}`
     const parts: Uint8Array[] = []
-    for (let position = 0, size = 1; position < size; ) {
+    for (let position = 0, size = 1; position < size;) {
       const part = await this.#channel.fetchSnapshot(id, position)
       if (part.size > MAX_SNAPSHOT_BYTES) {
         throw new ControllerUnavailable(`${name} has ${part.size} bytes; the limit is ${MAX_SNAPSHOT_BYTES}`)

@@ -1,7 +1,6 @@
 // What requests there were, by API: counted in plain fields on their way, read when somebody scrapes. A request costs
 // a few looks at the clock and a few additions.
 
-import { getOrCreate } from '../../host/memory/maps.ts'
 import { Latencies } from '../../host/metrics/latencies.ts'
 import type { Api } from '../../protocol/apis.ts'
 import { type CountErrors, compileErrorCount, ErrorCounts } from './error-counts.ts'
@@ -79,7 +78,7 @@ export class RequestMetrics {
 
   /** The same for all listeners. */
   of(api: Pick<Api, 'name' | 'response'>, minVersion: number, maxVersion: number): ApiMetrics {
-    return getOrCreate(this.#byName, api.name, () => new ApiMetrics(api, minVersion, maxVersion))
+    return this.#byName.getOrInsertComputed(api.name, () => new ApiMetrics(api, minVersion, maxVersion))
   }
 
   /** Those that somebody has used. */

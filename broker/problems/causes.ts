@@ -5,7 +5,6 @@
 //
 // The node that collects the list applies its own table, so the rule also covers the findings of earlier releases.
 
-import { getOrCreate } from '../../host/memory/maps.ts'
 import type { TimeBudget } from '../../host/scheduling/coroutines.ts'
 import type { Condition, Problem, Topology } from './condition.ts'
 
@@ -20,7 +19,8 @@ export async function withCauses(
     table.get(problem.name)?.[role]?.flatMap((resources) => resources(problem, topology)) ?? []
   const breakers = new Map<string, Problem[]>()
   await budget.forEach(problems, (problem) => {
-    for (const resource of resourcesOf(problem, 'breaks')) getOrCreate(breakers, resource, () => []).push(problem)
+    for (const resource of resourcesOf(problem, 'breaks'))
+      breakers.getOrInsertComputed(resource, () => []).push(problem)
   })
 
   const parents = new Map<Problem, Problem>()

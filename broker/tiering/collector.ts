@@ -216,7 +216,7 @@ export class Collector {
     const manifest = trees.get(prefix)
     if (manifest === undefined || offset < manifest.startOffset) return false
     try {
-      for (let extent = spanAt(manifest.extents, offset); extent !== undefined; ) {
+      for (let extent = spanAt(manifest.extents, offset); extent !== undefined;) {
         if (prefix + extent.name === key) return true
         extent = spanAt(extent.level === 0 ? [] : await this.#context.reader.extentsIn(prefix, extent), offset)
       }

@@ -40,7 +40,7 @@ export class Deletions {
     const { clock } = this.#context.host
     const endMs = clock.monotonic() + WAIT_MS
     const refused = new Set<string>()
-    for (let left = keys; left.length > 0; ) {
+    for (let left = keys; left.length > 0;) {
       const window = left.slice(0, PARALLEL_DELETIONS)
       if (!(await Promise.all(window.map((key) => this.#deleteOne(key)))).includes(true)) {
         if (clock.monotonic() >= endMs) return false

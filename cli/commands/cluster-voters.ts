@@ -100,7 +100,7 @@ async function add(context: Context, id: number, address: Address | undefined): 
   const { clock } = client.host
   const isIn = (all: Controllers['voters']) => all.find((one) => one.id === id)
   let found = await dynamicControllers(client)
-  for (const untilMs = clock.monotonic() + OBSERVER_WAIT_MS; !isIn([...found.voters, ...found.observers]); ) {
+  for (const untilMs = clock.monotonic() + OBSERVER_WAIT_MS; !isIn([...found.voters, ...found.observers]);) {
     if (clock.monotonic() >= untilMs) {
       const restart = found.voters.length === 1 ? ' A single controller has to restart with its address too.' : ''
       const hint = `Start it with the role controller and the voters' addresses.${restart} See ${GUIDE}.`

@@ -105,7 +105,7 @@ export class HttpService {
 
   /** A call that is refused because the caller's share of the node is used up has had no effect, so it is repeated. */
   async #sendWithinShare(call: HttpCall) {
-    for (let leftMs = MAX_TOTAL_DELAY_MS, { headers } = call; ; ) {
+    for (let leftMs = MAX_TOTAL_DELAY_MS, { headers } = call; ;) {
       const response = await this.#send({ ...call, headers })
       if (response.status !== 429 || response.headers['x-milena-share'] === undefined) return response
       // A login that waits behind failed ones keeps its place in the line with this cookie.

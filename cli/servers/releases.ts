@@ -17,6 +17,7 @@ import type { Service } from './service.ts'
 import { installUnit, preferOwnNode } from './unit.ts'
 
 const IN_RELEASE = /^\/opt\/milena(\.next|\.previous)?(\/|$)/
+const NO_LIBATOMIC = 'Node needs libatomic. Install the package libatomic1, or libatomic on Red Hat.'
 const UPLOAD = '/opt/milena.upload'
 const UNPACK_ARCHIVE = 'tar -xzo --strip-components 1'
 
@@ -140,6 +141,7 @@ async function unpack(node: Service, { bytes, digest, cpu }: ReleaseFile): Promi
     echo '${digest}  ${UPLOAD}' | sha256sum --check --quiet
     umask 022; rm -f ${NEXT}/${DIGEST}; rm -rf ${NEXT}; mkdir ${NEXT}; cd ${NEXT}
     (${cpu === null ? UNPACK : UNPACK_ARCHIVE}) < ${UPLOAD}
+    if ldd node/bin/node 2>&1 | grep -q 'libatomic.*not found'; then echo '${NO_LIBATOMIC}' >&2; exit 1; fi
     PATH=${NEXT}/node/bin:$PATH node dist/cli/milena.js --version
     sync -f .; echo ${digest} > ${DIGEST}; sync ${DIGEST} .`
   await node.run(script, cpu === null ? "installing the native packages from npm's registry" : 'unpacking the release')

@@ -67,7 +67,7 @@ export async function nextRecord(
       if (offset >= lastStableOffset && offset < highWatermark) data = (await fetch(size, 0)) ?? data
       const bytes = data.records ?? new Uint8Array()
       const cursor = cursorOver(bytes)
-      for (const isHidden = hiddenBatches(data); cursor.next(); ) {
+      for (const isHidden = hiddenBatches(data); cursor.next();) {
         if (cursor.magic < 2) return { kind, offset }
         if (!isHidden(cursor) && (await hasRecordFrom(client, place, cursor, offset)) && isWanted(cursor, offset)) {
           const producerId = batch.batchProducerId(cursor.view, cursor.position)

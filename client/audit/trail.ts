@@ -68,7 +68,7 @@ export async function scanAudit(client: KafkaClient, options: ScanOptions): Prom
   const lowest = max(first, cursor - BigInt(maxRecords))
   let width = WINDOW
   let heldSize = 0
-  for (let size = 0; cursor > lowest && events.length < limit && size < MAX_SCAN_BYTES && heldSize < MAX_HELD_BYTES; ) {
+  for (let size = 0; cursor > lowest && events.length < limit && size < MAX_SCAN_BYTES && heldSize < MAX_HELD_BYTES;) {
     const start = max(lowest, cursor - width)
     const window = await readWindow(client, start, cursor, min(cursor + LOOKAHEAD, endOffset), signal)
     size += window.size

@@ -120,7 +120,7 @@ export class S3Store implements ObjectStore {
     const base = this.#options.prefix
     const start = (name: string): Query => (after === '' ? [] : [[name, base + after]])
     const asked = new Set<string>()
-    for (let cursor = start('marker'); !asked.has(String(cursor)) && asked.size < MAX_EMPTY_PAGES; ) {
+    for (let cursor = start('marker'); !asked.has(String(cursor)) && asked.size < MAX_EMPTY_PAGES;) {
       asked.add(String(cursor))
       const query: Query = [...cursor, ['prefix', base + prefix]]
       const request: S3Request = { method: 'GET', key: null, query, size: MAX_LISTING_SIZE }

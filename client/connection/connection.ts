@@ -132,7 +132,7 @@ export class PeerConnection implements ConnectionEvents {
       this.#advance(bytes.length)
       return
     }
-    for (let position = 0; position < bytes.length && this.#error === null; ) {
+    for (let position = 0; position < bytes.length && this.#error === null;) {
       const target = this.#frame ?? this.#size
       const count = Math.min(target.length - this.#filled, bytes.length - position)
       target.set(bytes.subarray(position, position + count), this.#filled)

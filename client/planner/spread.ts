@@ -47,7 +47,7 @@ export class Spread<Item extends OfTopic> {
   *level(tryMove: (item: Item, from: number, to: number) => boolean): Steps {
     const keepsTopicLevel = (item: Item, from: number, to: number) =>
       this.count(from, item.topic) > this.count(to, item.topic) && tryMove(item, from, to)
-    for (let moveCount = 1; moveCount > 0; ) {
+    for (let moveCount = 1; moveCount > 0;) {
       moveCount = 0
       for (const holdings of this.#byTopic.values()) moveCount += yield* this.#levelOnce(holdings, tryMove)
       moveCount += yield* this.#levelOnce(this.#all, keepsTopicLevel)

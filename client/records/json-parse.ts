@@ -131,7 +131,7 @@ function skipSpace(text: string, start: number): number {
 /** The index after the string that opens at `start`, or `start` if no valid one does. */
 function stringEnd(text: string, start: number): number {
   if (text.charCodeAt(start) !== QUOTE) return start
-  for (let at = start + 1; at < text.length; ) {
+  for (let at = start + 1; at < text.length;) {
     const code = text.charCodeAt(at)
     if (code === QUOTE) return at + 1
     const next = matchEnd(code === BACKSLASH ? ESCAPE : PLAIN, text, at)

@@ -27,7 +27,7 @@ export class JsonSource {
   *eachMember(): Generator<[string, JsonSource]> {
     const { text } = this
     if (!this.isObject) return
-    for (let at = skipSpace(text, 1); at < text.length - 1; ) {
+    for (let at = skipSpace(text, 1); at < text.length - 1;) {
       const nameEnd = stringEnd(text, at)
       const start = text.indexOf(':', nameEnd) + 1
       const end = valueEnd(text, start)
@@ -53,7 +53,7 @@ export class JsonSource {
   *eachItem(): Generator<JsonSource> {
     const { text } = this
     if (!this.isArray) return
-    for (let at = skipSpace(text, 1); at < text.length - 1; ) {
+    for (let at = skipSpace(text, 1); at < text.length - 1;) {
       const end = valueEnd(text, at)
       yield new JsonSource(text.slice(at, end))
       at = end + 1

@@ -47,7 +47,7 @@ export interface TextSink {
 export function writeJsonString(sink: TextSink, bytes: Uint8Array, encoding: TextEncoding): void {
   const buffer = bufferOf(bytes)
   sink.write('"')
-  for (let start = 0; start < buffer.length; ) {
+  for (let start = 0; start < buffer.length;) {
     let end = Math.min(buffer.length, start + PIECE_SIZE)
     // A piece of text ends between two characters.
     const earliest = encoding === 'utf8' ? end - MAX_CONTINUATION_BYTES : end

@@ -85,7 +85,7 @@ function compare(from: readonly string[], to: readonly string[]): DiffLine[] {
   while (endA > start && endB > start && a[endA - 1] === b[endB - 1]) [endA, endB] = [endA - 1, endB - 1]
   const common = commonCounts(a.slice(start, endA), b.slice(start, endB))
   const lines: DiffLine[] = to.slice(0, start).map((text) => ({ change: 'kept', text }))
-  for (let [i, j] = [start, start]; i < endA || j < endB; ) {
+  for (let [i, j] = [start, start]; i < endA || j < endB;) {
     if (i < endA && j < endB && a[i] === b[j]) {
       lines.push({ change: 'kept', text: to[j++]! })
       i++

@@ -1,6 +1,7 @@
 // Builds the files that the image adds to its base:   node deploy/image/build.mjs DIRECTORY
 //
 //   DIRECTORY/bin      for /usr/local/bin: the Node that runs this script, and the scripts in bin/
+//   DIRECTORY/lib      for /usr/lib: the library that Node needs and Debian's slim image lacks
 //   DIRECTORY/milena   for /opt/milena: the command, the image's own programs, and the packages that they load
 
 import { copyFileSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -11,8 +12,11 @@ const here = import.meta.dirname
 const repository = resolve(here, '../..')
 if (process.argv.length !== 3) throw new Error('usage: node deploy/image/build.mjs DIRECTORY')
 const bin = resolve(process.argv[2], 'bin')
+const lib = resolve(process.argv[2], 'lib')
 const milena = resolve(process.argv[2], 'milena')
 
+const LIBATOMIC = 'libatomic.so.1'
+const LIBATOMIC_LICENCE = '/usr/share/doc/libatomic1/copyright'
 const PROTOBUF = 'node_modules/@bufbuild/protobuf'
 /** Of these packages, only the licences and the listed paths are copied. */
 const USED_PATHS = {
@@ -74,12 +78,22 @@ function copyPrograms() {
   }
 }
 
+/** Some builds of Node do not load libatomic. */
+function copyLibraries() {
+  mkdirSync(lib, { recursive: true })
+  const loaded = process.report.getReport().sharedObjects.find((path) => basename(path) === LIBATOMIC)
+  if (loaded === undefined) return
+  copyFileSync(loaded, join(lib, LIBATOMIC))
+  if (existsSync(LIBATOMIC_LICENCE)) copyFileSync(LIBATOMIC_LICENCE, join(milena, 'libatomic.license'))
+}
+
 await import('../../scripts/build.mjs')
 for (const path of ['package.json', 'LICENSE', 'dist/cli', 'dist/chunks']) copy(path)
 for (const folder of ['dist/cli', 'dist/chunks']) await compact(folder)
 copyPackages()
 useOnlyModules(PROTOBUF)
 copyPrograms()
+copyLibraries()
 await build({
   entryPoints: ['start', 'health', 'kafka-topics', 'cluster-tools', 'node-command'].map((name) =>
     join(here, `${name}.ts`),

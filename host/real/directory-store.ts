@@ -62,7 +62,7 @@ export class DirectoryStore implements ObjectStore {
     return this.#attempt(async () => {
       const bytes = Buffer.allocUnsafeSlow(size)
       const read = async (file: FileHandle): Promise<Uint8Array> => {
-        for (let filled = 0; filled < size; ) {
+        for (let filled = 0; filled < size;) {
           const { bytesRead } = await file.read(bytes, filled, size - filled, position + filled)
           if (bytesRead === 0) throw new StoreError('damaged', `${key} is too short`)
           filled += bytesRead

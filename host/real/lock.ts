@@ -32,7 +32,7 @@ export function lockFile(path: string): DiskLock {
   if (existsSync(path)) accessSync(path, constants.R_OK | constants.W_OK)
   // SQLite would let every user read the file, and a reader can hold a lock that keeps the broker from starting.
   else closeSync(openSync(path, 'a', 0o600))
-  const { DatabaseSync } = loadSqlite()
+  const { DatabaseSync } = process.getBuiltinModule('node:sqlite')
   let database: InstanceType<typeof DatabaseSync> | null = null
   try {
     database = new DatabaseSync(path)
@@ -67,17 +67,6 @@ export function lockFile(path: string): DiskLock {
       held?.close()
       held = null
     },
-  }
-}
-
-/** Node 22 prints a warning when SQLite is first loaded; an operator cannot act on it. */
-function loadSqlite(): typeof import('node:sqlite') {
-  const emitWarning = process.emitWarning
-  process.emitWarning = () => {}
-  try {
-    return process.getBuiltinModule('node:sqlite')
-  } finally {
-    process.emitWarning = emitWarning
   }
 }
 

@@ -21,7 +21,7 @@ let source = -1
 
 function fillFromSource(target: Uint8Array): Uint8Array {
   if (source < 0) source = openSync(SOURCE, 'r')
-  for (let size = 0; size < target.length; ) size += readSync(source, target, size, target.length - size, null)
+  for (let size = 0; size < target.length;) size += readSync(source, target, size, target.length - size, null)
   return target
 }
 

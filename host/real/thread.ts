@@ -41,7 +41,7 @@ class RealThread<Request, Response> implements Thread<Request, Response> {
     })
     this.#worker
       .on('message', (response) => this.#waiting?.resolve(response))
-      .on('error', (error) => this.#fail(error))
+      .on('error', (error: Error) => this.#fail(error))
       .on('exit', (code) => this.#fail(new Error(`the thread has exited with code ${code}`)))
       .unref()
   }

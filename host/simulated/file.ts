@@ -74,7 +74,7 @@ export class FileContent {
 
   read(target: Uint8Array, position: number): number {
     const end = Math.min(position + target.length, this.#size)
-    for (let at = position; at < end; ) {
+    for (let at = position; at < end;) {
       const index = Math.floor(at / pageSize)
       const inPage = at - index * pageSize
       const size = Math.min(pageSize - inPage, end - at)
@@ -89,7 +89,7 @@ export class FileContent {
   write(bytes: Uint8Array, position: number): void {
     const end = position + bytes.length
     const isBlank = bytes.length >= pageSize && isAllZeros(bytes)
-    for (let at = position; at < end; ) {
+    for (let at = position; at < end;) {
       const index = Math.floor(at / pageSize)
       const inPage = at - index * pageSize
       const size = Math.min(pageSize - inPage, end - at)

@@ -13,7 +13,6 @@
 // reproduces a run as long as the code under test waits only for its host: libuv's thread pool (asynchronous zlib) does
 // not follow virtual time.
 
-import { getOrCreate } from '../memory/maps.ts'
 import { Heap } from '../scheduling/heap.ts'
 import { SimulatedFabric } from './network.ts'
 import { type NodeOptions, SimulatedNode } from './node.ts'
@@ -62,8 +61,7 @@ export class Simulation implements VirtualTime {
 
   /** The machine of that name, created on first use. The name is also its network address. */
   node(name: string, options: NodeOptions = {}): SimulatedNode {
-    return getOrCreate(
-      this.#nodes,
+    return this.#nodes.getOrInsertComputed(
       name,
       () => new SimulatedNode(this, this.network, name, this.#nodeRandom.fork(), { bucket: this.bucket, ...options }),
     )

@@ -17,7 +17,7 @@ import { OutputLimit } from './output-limit.ts'
 import { type ReusedBuffer, reusedBuffer } from './reused-buffer.ts'
 import { compressXerial, snappyChunks } from './snappy.ts'
 import { POOL_CHUNK_SIZE } from './zlib-calls.ts'
-import { requireZstd, zstdChunks, zstdChunksInPool } from './zstd.ts'
+import { zstdChunks, zstdChunksInPool } from './zstd.ts'
 
 /** Resolves when other work on the event loop has had its turn. */
 export type NextTurn = () => Promise<void>
@@ -76,7 +76,6 @@ export function compress(codec: Codec, bytes: Uint8Array, level?: number): Uint8
     case 'lz4':
       return lz4Package().compressFrameSync(bytes)
     case 'zstd':
-      requireZstd()
       return zlib.zstdCompressSync(bytes, zstdLevel(level))
   }
 }
@@ -92,7 +91,6 @@ export async function compressInPool(
   if (codec === 'gzip') return await inPool((done) => zlib.gzip(bytes, { ...gzipLevel(level), chunkSize }, done))
   if (codec === 'lz4') return await compressLz4InTurns(bytes, nextTurn)
   if (codec !== 'zstd') return compress(codec, bytes)
-  requireZstd()
   return await inPool((done) =>
     zlib.zstdCompress(bytes, { ...zstdLevel(level), chunkSize, pledgedSrcSize: bytes.length }, done),
   )

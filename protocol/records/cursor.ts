@@ -110,5 +110,5 @@ export function cursorOver(bytes: Uint8Array): BatchCursor {
 
 /** A cursor at each whole batch in turn, valid until the next one. A fault ends its slice. */
 export function* eachBatch(slices: readonly Uint8Array[]): Generator<BatchCursor> {
-  for (const slice of slices) for (const cursor = cursorOver(slice); cursor.next(); ) yield cursor
+  for (const slice of slices) for (const cursor = cursorOver(slice); cursor.next();) yield cursor
 }

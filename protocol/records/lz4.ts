@@ -83,7 +83,7 @@ export function* lz4Chunks(frame: Uint8Array, limit: OutputLimit, target?: Reuse
 
 function keepEndConditions(frame: Uint8Array, { start, end }: Blocks): boolean {
   const checksumSize = (frame[FLAGS]! & BLOCK_CHECKSUM_FLAG) !== 0 ? 4 : 0
-  for (let position = start; position < end; ) {
+  for (let position = start; position < end;) {
     const header = uint32(frame, position)
     const blockEnd = position + 4 + (header & BLOCK_SIZE_MASK)
     const isRaw = header < 0
@@ -98,7 +98,7 @@ function decodeInto(target: ReusedBuffer, frame: Uint8Array, { start, end }: Blo
   if (hasLinkedBlocks(frame) || (frame[FLAGS]! & BLOCK_CHECKSUM_FLAG) !== 0) return null
   const blockMaxSize = blockMaxSizeOf(frame[BLOCK_DESCRIPTOR]!)
   let size = 0
-  for (let position = start; position < end; ) {
+  for (let position = start; position < end;) {
     const header = uint32(frame, position)
     const block = frame.subarray(position + 4, position + 4 + (header & BLOCK_SIZE_MASK))
     position += 4 + block.length

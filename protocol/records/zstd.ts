@@ -9,7 +9,7 @@
  */
 
 import * as zlib from 'node:zlib'
-import { CodecUnavailable, CorruptBatch } from './errors.ts'
+import { CorruptBatch } from './errors.ts'
 import type { OutputLimit } from './output-limit.ts'
 import type { ReusedBuffer } from './reused-buffer.ts'
 import { decodeKept, streamOptions, syncOptions, transformed } from './zlib-calls.ts'
@@ -31,19 +31,12 @@ const MAX_KEPT_WINDOW_SIZE = 8 * 1024 * 1024
 /** zstd refuses a larger window unless the output fits into one step, and Java's steps are smaller than ours. */
 const MAX_PORTABLE_WINDOW_SIZE = 128 * 1024 * 1024
 
-/** Node has zstd from 22.15 and 23.8 on. */
-export function requireZstd(): void {
-  if (typeof zlib.zstdCompressSync === 'function') return
-  throw new CodecUnavailable(`zstd compression needs Node 22.15 or later; this is ${process.version}`, false)
-}
-
 export function* zstdChunks(
   bytes: Uint8Array,
   limit: OutputLimit,
   target?: ReusedBuffer,
   chunkSize?: number,
 ): Generator<Uint8Array> {
-  requireZstd()
   for (const frame of frames(bytes, limit)) {
     const plain =
       (target && decodeInto(target, frame, limit, chunkSize)) ??
@@ -86,7 +79,6 @@ function statedContentSize(frame: Uint8Array): number {
 }
 
 export async function* zstdChunksInPool(bytes: Uint8Array, limit: OutputLimit): AsyncGenerator<Uint8Array> {
-  requireZstd()
   for (const [index, frame] of frames(bytes, limit).entries()) {
     yield* transformed(zlib.createZstdDecompress(streamOptions(index)), frame, limit)
   }

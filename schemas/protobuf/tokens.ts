@@ -30,7 +30,7 @@ export class Tokens {
     this.#place.spend(STEPS_PER_TOKEN)
     const taken = this.next
     this.#start += taken.length
-    for (SPACE_OR_COMMENT.lastIndex = this.#start; SPACE_OR_COMMENT.test(this.#text); ) {
+    for (SPACE_OR_COMMENT.lastIndex = this.#start; SPACE_OR_COMMENT.test(this.#text);) {
       this.#start = SPACE_OR_COMMENT.lastIndex
     }
     WORD.lastIndex = this.#start

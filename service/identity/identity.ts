@@ -101,7 +101,7 @@ export class Identity {
   async #runSetup(onAttempted: () => void): Promise<void> {
     const { logger, timers, failures } = this.services.host
     let problem = ''
-    for (const backoff = new Backoff(RETRY); !this.#isClosed; ) {
+    for (const backoff = new Backoff(RETRY); !this.#isClosed;) {
       try {
         await this.#setup.run()
         await this.keys.open()

@@ -112,7 +112,7 @@ async function* chunksOf(reading: Reading<unknown>, partition: number, from: big
 async function* decodedPieces(reading: Reading<unknown>, decoder: Decoder, chunk: RecordChunk, recordCost: number) {
   const { clock, timers } = reading.kafka.host
   const all = chunk.records
-  for (let index = 0; index < all.length; ) {
+  for (let index = 0; index < all.length;) {
     const startMs = clock.monotonic()
     const records = await decoder.decodeSome(all, index)
     index += records.length

@@ -19,7 +19,7 @@ export async function outlastingRetention<Entry extends Postponement>(
 ): Promise<Entry[]> {
   const outlasting: Entry[] = []
   // A message that outlives a longer delay outlives its own too, so one search usually clears them all.
-  for (let left = postponements.toSorted((a, b) => b.delayMs - a.delayMs); left.length > 0; ) {
+  for (let left = postponements.toSorted((a, b) => b.delayMs - a.delayMs); left.length > 0;) {
     const { delayMs } = left[0]!
     const limitMs = Math.ceil(context.services.host.clock.now() + delayMs - settingsOf(queue).retentionMs)
     if (limitMs < queue.createdAtMs) break

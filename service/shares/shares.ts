@@ -1,7 +1,6 @@
 // The pools of one node's REST service (docs/reference/rest.md, "Shares"), and the count of what they have refused.
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
-import { getOrCreate } from '../../host/memory/maps.ts'
 import { type Family, family } from '../../host/metrics/exposition.ts'
 import { type Holder, Pool, ShareExceeded } from './pool.ts'
 import { RequestRate } from './request-rate.ts'
@@ -79,7 +78,7 @@ export class Shares {
 
   /** The node's pool of this name. */
   pool(name: PoolName): Pool {
-    return getOrCreate(this.#pools, name, () => this.newPool(name))
+    return this.#pools.getOrInsertComputed(name, () => this.newPool(name))
   }
 
   newPool(name: PoolName): Pool {

@@ -69,7 +69,7 @@ export class BucketReader {
 
   /** As `placeOf`, if that needs no request. */
   cachedPlaceOf({ prefix, extents }: Tree, offset: number): Place | undefined {
-    for (let extent = spanAt(extents, offset); extent !== undefined; ) {
+    for (let extent = spanAt(extents, offset); extent !== undefined;) {
       if (this.#heads.peek(prefix + extent.name)?.value === undefined) return undefined
       const head = this.#head(prefix, extent).value!
       if ('blocks' in head) return { prefix, segment: extent, head, block: spanAt(head.blocks, offset)! }

@@ -50,7 +50,7 @@ export async function buildSegment(
   let size = 0
   let endsUntimed = false
   let transactionalEnd = 0
-  for (let offset = baseOffset; offset < limitOffset && size < maxSize; ) {
+  for (let offset = baseOffset; offset < limitOffset && size < maxSize;) {
     const { bytes, nextOffset } = await read(log, slabs, offset, limitOffset)
     if (nextOffset <= offset) break
     offset = nextOffset

@@ -36,7 +36,7 @@ export class DeferredBytes {
     const missingCount = Math.ceil((this.end + size - this.#base) / bufferSize) - this.#buffers.length
     if (missingCount > 0 && !this.#pool.take(missingCount, this.#buffers)) return false
     for (const chunk of chunks) {
-      for (let from = 0; from < chunk.length; ) {
+      for (let from = 0; from < chunk.length;) {
         const at = this.end - this.#base
         const partSize = Math.min(chunk.length - from, bufferSize - (at % bufferSize))
         const part = partSize === chunk.length ? chunk : chunk.subarray(from, from + partSize)
@@ -52,7 +52,7 @@ export class DeferredBytes {
   chunksUpTo(end: number, from = this.position): Uint8Array[] {
     const { bufferSize } = this.#pool
     const chunks: Uint8Array[] = []
-    for (let position = from; position < end; ) {
+    for (let position = from; position < end;) {
       const at = position - this.#base
       const start = at % bufferSize
       const chunk = this.#buffers[Math.floor(at / bufferSize)]!.subarray(start, start + end - position)

@@ -4,7 +4,6 @@
 // A summary belongs to one array of segments. A log only ever pushes onto its array; deletion, truncation and
 // compaction replace the array, and with it the summary. The last segment still changes and is never summarised.
 
-import { getOrCreate } from '../../host/memory/maps.ts'
 import { lastPassing } from '../../protocol/binary-search.ts'
 import type { Segment } from './segment.ts'
 import { NO_TIMESTAMP } from './time-index.ts'
@@ -12,7 +11,7 @@ import { NO_TIMESTAMP } from './time-index.ts'
 let summaries = new WeakMap<readonly Segment[], SegmentSummary>()
 
 export function summaryOf(segments: readonly Segment[]): SegmentSummary {
-  return getOrCreate(summaries, segments, () => new SegmentSummary(segments))
+  return summaries.getOrInsertComputed(segments, () => new SegmentSummary(segments))
 }
 
 /** After a repair, which can change any index. Reads in flight may hold older arrays, so all summaries are dropped. */

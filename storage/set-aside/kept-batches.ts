@@ -74,7 +74,7 @@ export function* eachSound(
   to: number,
   take: (batch: SegmentScanner) => boolean,
 ): Coroutine<number | null> {
-  for (let position = from; position < to; ) {
+  for (let position = from; position < to;) {
     const scanner = new SegmentScanner(segment.file(), position, to, true)
     const damage = () => ({ position: scanner.position, offset: segment.baseOffset })
     segment.pin()

@@ -218,7 +218,7 @@ function isSound(batch: Uint8Array): boolean {
 
 function batchesIn(bytes: Uint8Array): StoredBatch[] {
   const batches: StoredBatch[] = []
-  for (const cursor = cursorOver(bytes); cursor.next(); ) {
+  for (const cursor = cursorOver(bytes); cursor.next();) {
     const { position, size, view, lastOffset } = cursor
     batches.push({ position, size, baseOffset: batchBaseOffset(view, position), lastOffset })
   }

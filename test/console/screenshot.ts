@@ -43,7 +43,7 @@ async function load({ name: topic, rate, group, pace }: (typeof TOPICS)[number],
   const producer = await Producer.open(kafka, topic)
   const value = Buffer.alloc(200 + phase * 150, 'x')
   let [produced, consumed, fetched] = [0, 0, 0n]
-  for (let lastMs = Date.now(); !isTaken; ) {
+  for (let lastMs = Date.now(); !isTaken;) {
     // By the clock, so that the curves stay smooth on a busy machine.
     const ticks = (Date.now() - lastMs) / TICK_MS
     lastMs = Date.now()
@@ -68,7 +68,7 @@ async function failMessages(): Promise<void> {
   const queue = await admin.createQueue({ name: 'emails', redrive_policy: 'enable', max_consume_count: 1 })
   const group = `${queue.path}/groups/${await admin.createGroup(queue.path, { name: 'senders' })}`
   await admin.call('POST', `${queue.path}/messages`, { messages: Array(7).fill({ body: 'Welcome!' }) })
-  for (let failed = 0; failed < 7; ) {
+  for (let failed = 0; failed < 7;) {
     const received: { handler: string }[] = await admin.call('GET', `${group}/messages?time_wait=30&max_msgs=10`)
     await admin.call('POST', `${group}/ack`, { message: received.map(({ handler }) => ({ handler, status: 'fail' })) })
     failed += received.length

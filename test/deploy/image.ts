@@ -171,7 +171,8 @@ async function once(directory: string, make: () => Promise<Image>): Promise<Imag
 async function makeBase(root: string): Promise<void> {
   makeDirectories(root)
   for (const program of BASE_PROGRAMS.split(' ')) await addProgram(root, program, '/usr/bin')
-  await addLibraries(root, process.execPath)
+  // Debian's slim image has all that Node loads, except for libatomic.
+  for (const path of await librariesOf(process.execPath)) if (!path.includes('/libatomic.')) copyFile(path, root)
   // Native packages may ask for these, which have become empty parts of the C library.
   const libc = (await librariesOf(process.execPath)).find((path) => path.includes('/libc.so'))!
   for (const name of ['librt.so.1', 'libdl.so.2', 'libutil.so.1']) copyFile(join(dirname(libc), name), root)
@@ -186,9 +187,10 @@ function makeDirectories(root: string): void {
   writeFileSync(join(root, 'etc/nsswitch.conf'), 'hosts: files dns\n')
 }
 
-/** What node:24-bookworm-slim adds to its base, and the settings by which this machine's npm finds its registry. */
+/** What node:26-bookworm-slim adds to its base, and the settings by which this machine's npm finds its registry. */
 async function addNodeAndNpm(root: string): Promise<void> {
   copyFile(process.execPath, root, '/usr/local/bin/node')
+  await addLibraries(root, process.execPath)
   const npm = resolve(realpathSync(await pathOf('npm')), '../..')
   cpSync(npm, join(root, 'usr/local/lib/node_modules/npm'), { recursive: true, dereference: true })
   symlinkSync('../lib/node_modules/npm/bin/npm-cli.js', join(root, 'usr/local/bin/npm'))

@@ -34,7 +34,7 @@ export async function readLog(
 ): Promise<number> {
   const cursor = new BatchCursor()
   let next = 0
-  for (let emptyResponses = 0; emptyResponses < MAX_EMPTY_RESPONSES; ) {
+  for (let emptyResponses = 0; emptyResponses < MAX_EMPTY_RESPONSES;) {
     const response = await client.request('Fetch', 11, fetchOf(topic, partition, next, FETCH_SIZE))
     const read = response?.responses[0]?.partitions[0]
     if (read === undefined || read.errorCode !== 0) throw new Error(`${topic}-${partition}: ${read?.errorCode}`)

@@ -16,7 +16,7 @@ const AWKWARD = ['__CLUSTER_METADATA', '.MILENA-JOURNAL', 'con', 'con.orders', '
 
 async function valuesOf(client: Client, topic: string, fromOffset = 0): Promise<string[]> {
   const values: string[] = []
-  for (let offset = fromOffset; ; ) {
+  for (let offset = fromOffset; ;) {
     const { errorCode, read } = await client.fetch(topic, offset, { maxWaitMs: 1 })
     if (errorCode !== ErrorCode.NONE) throw new Error(`fetching ${topic} at ${offset} failed with ${errorCode}`)
     const records = read.filter((record) => record.offset >= offset)

@@ -1,12 +1,12 @@
-// The built broker on another platform, under an emulator. The clients run on this machine, because Node under Wine
-// cannot open a connection. Needs Debian 12 on x64, and root for the first run.
+// The built broker on another platform, under an emulator. The clients run on this machine.
+// Needs Debian 12 on x64, and root for the first run.
 //
 //   node --conditions=milena-source test/platforms/run.ts arm64|windows [--rounds 5] [--seed N]
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { realHost } from '../../host/real/host.ts'
@@ -106,12 +106,16 @@ async function checkService(): Promise<void> {
   expect(await command('queues', 'receive', 'jobs'), /a job/)
 }
 
-/** esbuild does not run under this Wine, so the clone is marked as built, and npm skips the script that builds. */
+/** The clone has no development dependencies, so it is marked as built, and npm skips the script that builds. */
 async function checkWindowsLaunchers(): Promise<void> {
   writeFileSync(join(clone, 'node_modules/.milena-built'), '')
-  expect(await start(['wine', 'cmd', '/c', 'milena.cmd', '--version']).ended(), /\d+\.\d+\.\d+/)
-  await start(['wine', 'cmd', '/c', 'milena.cmd', 'serve', '--no-such-option']).ended(2)
-  const npm = join(dirname((await run('sh', ['-c', 'readlink -f "$(command -v npm)"'])).trim()), 'npm-cli.js')
+  const launcher = [...emulator.node.slice(0, -1), 'cmd', '/c', 'milena.cmd']
+  expect(await start([...launcher, '--version']).ended(), /\d+\.\d+\.\d+/)
+  await start([...launcher, 'serve', '--no-such-option']).ended(2)
+  // Wine does not see this machine's /usr.
+  const installed = join((await run('sh', ['-c', 'readlink -f "$(command -v npm)"'])).trim(), '../..')
+  cpSync(installed, join(directory, 'npm'), { recursive: true, dereference: true })
+  const npm = join(directory, 'npm/bin/npm-cli.js')
   const flags = ['--ignore-scripts', '--no-update-notifier', '--', '--help']
   expect(await start([...emulator.node, emulator.path(npm), 'start', ...flags]).ended(), /--override key=value/)
 }
@@ -157,10 +161,8 @@ async function checkAll(): Promise<void> {
   await report.check('keeps a second broker out of its directory', async () => {
     expect(await milena('serve', '--listen=127.0.0.1:0', '--service=127.0.0.1:0').ended(2), /locked by another process/)
   })
-  // The native packages for Windows need bcryptprimitives.dll, which this Wine lacks.
-  const codecs = name === 'windows' ? storage.CODECS_OF_NODE : CODECS
-  await withClient(`stores and returns batches of ${codecs.join(', ')}`, (client) =>
-    storage.checkCodecs(client, codecs),
+  await withClient(`stores and returns batches of ${CODECS.join(', ')}`, (client) =>
+    storage.checkCodecs(client, CODECS),
   )
   await withClient('keeps topics with awkward names apart', storage.checkAwkwardNames)
   await withClient('removes segments by retention', (client) => storage.checkRetention(client, data))

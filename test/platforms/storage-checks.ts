@@ -29,7 +29,7 @@ async function fetchFrom(client: Client, topic: string, offset: number) {
 
 export async function valuesOf(client: Client, topic: string): Promise<string[]> {
   const values: string[] = []
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const { records } = await fetchFrom(client, topic, offset)
     const read = readRecords(records ?? new Uint8Array()).filter((record) => record.offset >= offset)
     if (read.length === 0) return values

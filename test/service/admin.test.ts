@@ -131,7 +131,7 @@ t.test('the pages of the audit trail join without gaps, and keep the outcomes ac
   await nodes.simulation.complete(Promise.all(operations))
   await nodes.simulation.run(1000)
   const seen: string[] = []
-  for (let cursor: string | null = ''; cursor !== null && seen.length <= names.length; ) {
+  for (let cursor: string | null = ''; cursor !== null && seen.length <= names.length;) {
     const page = await get(admin, `${V1}/audit/events?operation=bulk&outcome=success&limit=170&cursor=${cursor}`)
     seen.push(...page.events.map(({ resources }: { resources: { name: string }[] }) => resources[0]!.name))
     cursor = page.cursor

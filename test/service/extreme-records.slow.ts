@@ -182,7 +182,7 @@ await t.test('a search of large audit records takes several steps, and misses no
   }
   await simulation.run(5000)
   const steps: string[][] = []
-  for (let before: bigint | null | undefined; before !== null; ) {
+  for (let before: bigint | null | undefined; before !== null;) {
     const options = { matches: ({ user }: AuditEvent) => user === 'big', limit: 200, maxRecords: 20_000, before }
     const { events, next }: Scan = await cluster.complete(scanAudit(kafka, options))
     steps.push(events.map(({ operation, outcome }) => `${operation} ${outcome}`))

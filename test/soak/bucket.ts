@@ -4,7 +4,6 @@ import { BrokerConfig } from '../../broker/config/broker-config.ts'
 import { MasterKey } from '../../broker/security/encryption/master-key.ts'
 import { openStore } from '../../broker/tiering/open-store.ts'
 import { SnapshotStore } from '../../broker/tiering/points/snapshot-store.ts'
-import { getOrCreate } from '../../host/memory/maps.ts'
 import { listAll } from '../../host/object-store.ts'
 import { packKey } from '../../storage/remote/packs.ts'
 import { BUCKET, host } from './cluster.ts'
@@ -25,7 +24,7 @@ export async function objectSizes(keyFile: string, leftOutTopicIds: readonly str
     for (const [key, { tail }] of Object.entries((await snapshots.read(point)).partitions)) {
       if (!isLeftOut(key)) continue
       for (const { pack, position, size } of tail?.pieces ?? []) {
-        getOrCreate(leftOutPieces, packKey(pack), () => new Map()).set(position, size)
+        leftOutPieces.getOrInsertComputed(packKey(pack), () => new Map()).set(position, size)
       }
     }
   }

@@ -72,7 +72,7 @@ await runAndExit('soak', async ({ root, report, random, note }) => {
     // V8 keeps the pages of its largest heap, which it reaches within minutes unless samples collect its garbage first.
     await sleep((warmUpMinutes / 2) * MINUTE_MS)
     // The pauses vary, so that the samples do not keep step with a periodic task.
-    for (let printed = -1; minuteOf(performance.now()) < minutes; ) {
+    for (let printed = -1; minuteOf(performance.now()) < minutes;) {
       await sleep(pauses.between(10_000, 18_000))
       const sample = await measure(cluster)
       const minute = Math.floor(minuteOf(performance.now()))

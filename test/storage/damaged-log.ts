@@ -113,7 +113,7 @@ export class DamagedLog {
   /** As a read-committed consumer that steps over each offset that it cannot read. */
   async read(from = this.log.logStartOffset): Promise<ModelRecord[]> {
     const found: ModelRecord[] = []
-    for (let offset = from; offset < this.log.logEndOffset; ) {
+    for (let offset = from; offset < this.log.logEndOffset;) {
       const nextOffset = await this.simulation.complete(this.#fetch(offset, found))
       offset = Math.max(nextOffset, offset + 1)
     }

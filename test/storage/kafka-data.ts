@@ -37,7 +37,7 @@ export function kafkaFiles(archive = 'kafka-data-4.4.0.tar.gz'): Map<string, Uin
   const files = new Map<string, Uint8Array>()
   const text = (start: number, length: number): string =>
     tar.toString('latin1', start, start + length).replace(/\0.*$/s, '')
-  for (let at = 0; at + 512 <= tar.length && tar[at] !== 0; ) {
+  for (let at = 0; at + 512 <= tar.length && tar[at] !== 0;) {
     const size = Number.parseInt(text(at + 124, 12), 8)
     const name = [text(at + 345, 155), text(at, 100)].filter((part) => part !== '').join('/')
     const isFile = tar[at + 156] === 0x30 || tar[at + 156] === 0

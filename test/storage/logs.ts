@@ -46,7 +46,7 @@ export function append(log: Log, value = 'v'): number {
 /** Whatever the memory or the disk has of them. */
 export function readAllOffsets(log: Log, from = log.logStartOffset): number[] {
   const offsets: number[] = []
-  for (let offset = from; offset < log.logEndOffset; ) {
+  for (let offset = from; offset < log.logEndOffset;) {
     log.readSync(offset, 1 << 20, log.logEndOffset, true, (code, slices, _size, next) => {
       if (code !== ErrorCode.NONE || next === offset) throw new Error(`error ${code} at ${offset}`)
       offsets.push(...slices.flatMap((slice) => readRecords(slice)).map((record) => record.offset))

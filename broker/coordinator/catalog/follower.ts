@@ -115,7 +115,7 @@ export class CatalogFollower {
 
   async #follow(): Promise<void> {
     const { logger, timers, failures } = this.#options.host
-    for (const backoff = new Backoff(RETRY); !this.isEnded; ) {
+    for (const backoff = new Backoff(RETRY); !this.isEnded;) {
       if ((await this.pull(POLL_MS)) !== 'failed') {
         backoff.reset()
         failures?.clear(this)

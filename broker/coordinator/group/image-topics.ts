@@ -1,6 +1,5 @@
 // Implements the groups' TopicLookup on the metadata image.
 
-import { getOrCreate } from '../../../host/memory/maps.ts'
 import type { MetadataImage, TopicImage } from '../../metadata/image.ts'
 import type { TopicLookup } from './model/topic-lookup.ts'
 
@@ -51,6 +50,6 @@ export class ImageTopics implements TopicLookup {
   hashOf(name: string, compute: (topics: TopicLookup, name: string) => bigint): bigint {
     const topic = this.#image().topics.byName(name)
     if (topic === undefined) return 0n
-    return getOrCreate(this.#hashes, topic, () => compute(this, name))
+    return this.#hashes.getOrInsertComputed(topic, () => compute(this, name))
   }
 }

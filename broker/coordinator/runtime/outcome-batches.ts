@@ -50,7 +50,7 @@ function pieces<R>(
   let builder = new BatchBuilder(options)
   /** The first record of the current batch. */
   let first = 0
-  for (let index = 0; index < records.length; ) {
+  for (let index = 0; index < records.length;) {
     const unit: RecordInput[] = []
     let size = 0
     do {

@@ -46,7 +46,7 @@ export function withoutFillers<Given extends Chunk>(
       continue
     }
     let start = 0
-    for (const cursor = cursorOver(chunk); cursor.next(); ) {
+    for (const cursor = cursorOver(chunk); cursor.next();) {
       if (!isFiller(cursor, partition) || cursor.lastOffset + 1 >= endOffset) continue
       const { position, size } = cursor
       if (position > start) {

@@ -18,7 +18,7 @@ export function verifyFetched(targets: readonly FetchTarget[], readCommitted: bo
     const end = isStillLed ? Math.min(reportedEnd, visibleEnd(partition, readCommitted)) : reportedEnd
     for (const chunk of records) {
       if (isPart(chunk)) continue
-      for (const cursor = cursorOver(chunk); cursor.next(); ) requireBelow(partition, cursor.baseOffset, end)
+      for (const cursor = cursorOver(chunk); cursor.next();) requireBelow(partition, cursor.baseOffset, end)
     }
   }
 }

@@ -167,7 +167,7 @@ export class BrokerProducer {
     const deadline = sends.reduce((latest, send) => Math.max(latest, deadlineOf(send)), 0)
     let result: Appended = failure(ErrorCode.REQUEST_TIMED_OUT, null)
     let mayBeAppended = false
-    for (const backoff = new Backoff(RETRY); !this.#isClosed; ) {
+    for (const backoff = new Backoff(RETRY); !this.#isClosed;) {
       const leftMs = Math.ceil(deadline - host.clock.monotonic())
       if (leftMs <= 0) break
       result = await this.#attempt(queue, records, leftMs).catch((error: unknown) => this.#onBug(error))

@@ -1,7 +1,6 @@
 // Counts the batches that schema validation refuses, for the metric and the list of problems.
 
 import type { Clock } from '../../../host/host.ts'
-import { getOrCreate } from '../../../host/memory/maps.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { type AppendResult, appendError } from '../../../storage/log/append/append-result.ts'
 import type { Acceptance } from '../../../storage/log/append/append-validator.ts'
@@ -61,7 +60,7 @@ export class SchemaRefusals {
 
   add(topic: string, reason: SchemaReason, client: ClientIdentity): void {
     const nowMs = this.#clock.monotonic()
-    const tallies = getOrCreate(this.#byTopic, topic, () => new Map<SchemaReason, Tally>())
+    const tallies = this.#byTopic.getOrInsertComputed(topic, () => new Map<SchemaReason, Tally>())
     const last = tallies.get(reason)
     const recent = last !== undefined && nowMs - last.lastMs < RECENT_MS ? last : undefined
     tallies.set(reason, {

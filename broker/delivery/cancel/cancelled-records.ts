@@ -146,7 +146,7 @@ export class CancelledRecords {
     const { host, persister, snapshotRoom } = this.#parts
     const [partition, { leaderEpoch }] = [this.#partition, this]
     const backoff = new Backoff(RETRY)
-    for (let left = this.#unsaved.length; left > 0; ) {
+    for (let left = this.#unsaved.length; left > 0;) {
       if (!partition.isLeader || partition.isClosed || partition.leaderEpoch !== leaderEpoch) return false
       const offsets = this.#unsaved.slice(0, MAX_WRITE_OFFSETS).sort((a, b) => a - b)
       const deliveryCompleteCount = (this.#savedCount + offsets.length) % COUNT_MODULUS

@@ -59,7 +59,7 @@ export class CopySender {
     if (token === null) return false
     const isDeleted = () => metadata.image.topics.byId(token.topicId)?.partitions[token.index] === undefined
     if (isDeleted()) return (await metadata.catchUp(WAIT_MS)) && isDeleted() ? false : null
-    for (let from = token.offset; ; ) {
+    for (let from = token.offset; ;) {
       const response = await this.#call(token, CloseToken, { token: text, from })
       if (response === UNKNOWN_CALL) return false
       if (response?.errorCode !== ErrorCode.NONE) return null

@@ -226,7 +226,7 @@ export class PartitionIds {
     const inletError = await this.#loadInlet(sinceMs)
     if (inletError !== ErrorCode.NONE) return inletError
     const { errorCode, from, end } = await recentRange(this.#parts, this.#partition, sinceMs)
-    for (let offset = from; offset < end && this.isValid; ) {
+    for (let offset = from; offset < end && this.isValid;) {
       const { next, signedIds } = await readSignedIds(this.#parts, this.#partition, offset, end)
       this.#restore(signedIds)
       offset = next
@@ -247,7 +247,7 @@ export class PartitionIds {
     const opened = await calls.attempt(leader, OpenInlet, request, CALL_TIMEOUT_MS)
     if (opened === UNKNOWN_CALL) return ErrorCode.UNSUPPORTED_VERSION
     if (opened?.errorCode !== ErrorCode.NONE) return opened?.errorCode ?? NOT_LEADER
-    for (let { from, end } = opened; from < end && this.isValid; ) {
+    for (let { from, end } = opened; from < end && this.isValid;) {
       const read = await calls.toBroker(leader, ReadInletSignedIds, { ...session, from, end }, CALL_TIMEOUT_MS)
       if (read?.errorCode !== ErrorCode.NONE) return read?.errorCode ?? NOT_LEADER
       this.#restore(read.signedIds)

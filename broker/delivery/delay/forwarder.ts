@@ -166,7 +166,7 @@ export class Forwarder implements PartitionWatcher {
   /** After a failure the selector may be ahead of what is stored, so the forwarder starts again from the claim. */
   async #run(): Promise<void> {
     await this.#untilWritten()
-    for (const backoff = new Backoff(RETRY); !this.#isStopped; ) {
+    for (const backoff = new Backoff(RETRY); !this.#isStopped;) {
       try {
         await this.#resume()
         await this.#moveRecords()
@@ -363,7 +363,7 @@ export class Forwarder implements PartitionWatcher {
     call: () => Promise<Response | null>,
     finalCode: number = ErrorCode.NONE,
   ) {
-    for (const backoff = new Backoff(RETRY); ; ) {
+    for (const backoff = new Backoff(RETRY); ;) {
       this.#checkRunning()
       const response = await call()
       if (response !== null && [ErrorCode.NONE, finalCode].includes(response.errorCode)) return response

@@ -187,7 +187,7 @@ export class Forwarders implements DelayReport {
     const end = stableEnd(forwarder.move.source)
     const endMs = clock.monotonic() + INDEXING.limitMs
     const isBehind = () => forwarder.selector instanceof InletSelector && !forwarder.selector.hasIndexed(end)
-    for (const backoff = new Backoff(INDEXING); isBehind() && clock.monotonic() < endMs; ) {
+    for (const backoff = new Backoff(INDEXING); isBehind() && clock.monotonic() < endMs;) {
       await sleep(timers, backoff.next())
     }
   }

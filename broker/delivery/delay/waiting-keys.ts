@@ -82,7 +82,7 @@ export class WaitingKeys {
   async #read(): Promise<void> {
     const inlet = this.#inlet
     const budget = new TimeBudget(this.#parts.host, 'bulk', 'waiting keys')
-    for (const end = inlet.highWatermark; this.#isLeader; ) {
+    for (const end = inlet.highWatermark; this.#isLeader;) {
       this.#readEnd = Math.max(this.#readEnd, inlet.log.earliestOffset)
       if (this.#readEnd >= end) return
       this.#readEnd = await scan(inlet, this.#readEnd, end, ({ offset, timestamp }, headers) => {

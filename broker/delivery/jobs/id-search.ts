@@ -54,7 +54,7 @@ export class IdSearch {
     this.#reads.set(partition, reads)
     const readBlock = async (key: string, from: number, end: number): Promise<boolean> => {
       const hashes: number[] = []
-      for (let next = from; Math.max(next, log.earliestOffset) < end; ) {
+      for (let next = from; Math.max(next, log.earliestOffset) < end;) {
         if (this.#host.clock.monotonic() >= endMs) return false
         next = await scan(partition, Math.max(next, log.earliestOffset), committedOffset, (record, headers) => {
           const { offset, timestamp } = record

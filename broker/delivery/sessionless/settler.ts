@@ -44,7 +44,7 @@ export class Settler {
     const { host, leaderOf } = this.#options
     const endMs = host.clock.monotonic() + COORDINATOR_CHANGE_MS
     const outcomes: number[] = []
-    for (let isRetry = false; outcomes.length < entries.length; ) {
+    for (let isRetry = false; outcomes.length < entries.length;) {
       const rest = entries.slice(outcomes.length)
       const leaderId = leaderOf(of, rest[0]!.partition)
       const end = rest.findIndex(({ partition }) => leaderOf(of, partition) !== leaderId)

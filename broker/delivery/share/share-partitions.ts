@@ -1,7 +1,6 @@
 // The share partitions of this broker: made when a member first fetches from them, gone with the leadership, the topic,
 // or the last session of the group. Source: SharePartitionManager, SharePartitionCache.
 
-import { getOrCreate } from '../../../host/memory/maps.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MAX_SUBSCRIBER_NAME_LENGTH, owningGroup, subscriberId } from '../../../protocol/subscribers.ts'
 import type { Partition } from '../../replication/partition.ts'
@@ -97,7 +96,7 @@ export class SharePartitions {
   }
 
   get(groupId: string, partition: Partition): SharePartition {
-    const ofGroup = getOrCreate(this.#byGroup, groupId, () => new Map())
+    const ofGroup = this.#byGroup.getOrInsertComputed(groupId, () => new Map())
     const name = `${partition.topicId}:${partition.index}`
     let found = ofGroup.get(name)
     if (found === undefined) {

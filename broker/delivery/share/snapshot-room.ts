@@ -42,7 +42,7 @@ export class SnapshotRoom {
   async #makeRoom(): Promise<void> {
     this.#isRaising = true
     try {
-      for (let batchSize = 0; batchSize < this.#size; ) {
+      for (let batchSize = 0; batchSize < this.#size;) {
         batchSize = this.#size
         await this.#raise(SHARE_TOPIC, { batchSize, recordSize: 0, pinned: 'max.message.bytes' })
       }

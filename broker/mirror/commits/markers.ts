@@ -77,7 +77,7 @@ async function epochOfRecordsBefore(log: ReadableLog, entry: Readonly<ProducerEn
   let last: ProducerBatch | undefined
   for (let end = markerOffset, span = 1, count = 0; last === undefined && end > log.earliestOffset; span *= 4) {
     const start = Math.max(end - span, log.earliestOffset)
-    for (let offset = start; offset < end; ) {
+    for (let offset = start; offset < end;) {
       if (++count > MAX_READS) return null
       const { batches, nextOffset } = await readBatches(log, entry, offset)
       last = batches.findLast((batch) => batch.offset < markerOffset) ?? last

@@ -2,7 +2,6 @@
 // are counted by user and address, since many draw a new client id at each start.
 
 import type { Clock } from '../../../host/host.ts'
-import { getOrCreate } from '../../../host/memory/maps.ts'
 import { type ClientIdentity, truncated } from './client.ts'
 
 /** A further client replaces the one with the lowest count. */
@@ -50,7 +49,7 @@ export class Creators {
     if (!creators.has(key) && creators.size >= MAX_CREATORS) {
       creators.delete([...creators].reduce((least, one) => (one[1].count < least[1].count ? one : least))[0])
     }
-    const creator = getOrCreate(creators, key, () => ({ client, votes: 0, count: 0 }))
+    const creator = creators.getOrInsertComputed(key, () => ({ client, votes: 0, count: 0 }))
     if (creator.votes === 0) creator.client = client
     creator.votes += creator.client.clientId === client.clientId ? 1 : -1
     creator.count++

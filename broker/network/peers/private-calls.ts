@@ -163,7 +163,7 @@ export class PrivateCalls extends ServedCalls {
     // The table of handlers has lost the link between a call and its types, hence the casts.
     if (brokerId === router.nodeId) return ((await this.handlerOf(call.name)?.(body as never)) ?? null) as never
     const proof = brokerProof(metadata.image, router.nodeId)
-    for (let callVersion = call.request.maxVersion; ; ) {
+    for (let callVersion = call.request.maxVersion; ;) {
       const request = () => ({ ...requestOf(call, body, callVersion), brokerProof: proof, receiverId: brokerId })
       const reply: Reply | null = pulled
         ? await pulled.send(brokerId, request(), timeoutMs)

@@ -6,7 +6,6 @@
 // configs. It counts only the traffic of their new replicas, except for those that a restore waits for.
 
 import type { Clock } from '../../../host/host.ts'
-import { getOrCreate } from '../../../host/memory/maps.ts'
 import { WindowedRate } from '../../../host/metrics/rate.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { splitList } from '../../config/config-row.ts'
@@ -113,7 +112,7 @@ export class ReplicationThrottle {
 
   #isListed({ topic, index }: PartitionName): boolean {
     const configs = this.#config.topicConfigs(topic)
-    const listed = getOrCreate(this.#listed, configs, () =>
+    const listed = this.#listed.getOrInsertComputed(configs, () =>
       partitionsOf(configs.get(`${this.#side}.replication.throttled.replicas`) ?? '', this.#config.nodeId),
     )
     return listed === 'all' || listed.has(index)

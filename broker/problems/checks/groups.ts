@@ -1,7 +1,6 @@
 // The groups and queues whose positions this broker stores: whether they advance, and whether dead letters wait.
 
 import type { Clock } from '../../../host/host.ts'
-import { getOrCreate } from '../../../host/memory/maps.ts'
 import type { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
 import { countOffsets } from '../../../protocol/offset-ranges.ts'
@@ -218,7 +217,7 @@ async function standingsOf(sources: ProblemSources, budget: TimeBudget, last: Re
     if (!position.isSubscribed) return
     const key = sumKey(position.labels)
     const earlier = last.get(key)
-    getOrCreate(standings, key, () => new Standing(position.labels, earlier)).add(sources, position, earlier)
+    standings.getOrInsertComputed(key, () => new Standing(position.labels, earlier)).add(sources, position, earlier)
   })
   return standings
 }

@@ -140,7 +140,7 @@ function areEqual(left: Uint8Array | null, right: Uint8Array | null): boolean {
 
 /** Replicas compact at different times, so equal records may be stored in different bytes. Throws CorruptBatch. */
 function* itemsOf(bytes: Uint8Array): Generator<Item, undefined> {
-  for (const cursor = cursorOver(bytes); cursor.next(); ) {
+  for (const cursor = cursorOver(bytes); cursor.next();) {
     if (!cursor.verifyCrc()) throw new CorruptBatch('the checksum does not match')
     const { view, position, baseOffset, lastOffset } = cursor
     const batch = { baseOffset, lastOffset }

@@ -61,7 +61,7 @@ export function handOverBefore(options: HandOverOptions, { topicId, index, propo
 
 async function unreadyAfter<T>({ clock, timers }: Host, limitMs: () => number, all: T[], isReady: (one: T) => boolean) {
   const sinceMs = clock.monotonic()
-  for (let rest = all; ; ) {
+  for (let rest = all; ;) {
     rest = rest.filter((one) => !isReady(one))
     const waitedMs = clock.monotonic() - sinceMs
     if (rest.length === 0 || waitedMs >= limitMs()) return rest

@@ -1,7 +1,6 @@
 // Either end of partitions, wherever they are led: the lag of a group is computed by its coordinator.
 
 import type { Host } from '../../../host/host.ts'
-import { getOrCreate } from '../../../host/memory/maps.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { PeerRouter } from '../../network/peers/router.ts'
@@ -42,7 +41,7 @@ export async function fetchEndOffsets(
     const key = `${partition.topic}-${partition.index}`
     if (leaderId === router.nodeId || remote.has(key)) return
     remote.set(key, undefined)
-    getOrCreate(wanted, leaderId, () => []).push(partition)
+    wanted.getOrInsertComputed(leaderId, () => []).push(partition)
   })
   const ask = (leaderId: number, asked: readonly TopicPartition[]) =>
     router.toBroker<'ListOffsets', boolean>(leaderId, {
@@ -72,7 +71,7 @@ export async function fetchEndOffsets(
       unavailable: () => false,
     })
   const requests = Array.from(wanted, async ([leaderId, left]) => {
-    for (let responds = true; responds && left.length > 0; ) {
+    for (let responds = true; responds && left.length > 0;) {
       if (budget.isOver) await budget.next()
       responds = await ask(leaderId, left.splice(0, PARTITIONS_PER_REQUEST))
     }

@@ -22,7 +22,7 @@ export async function fetchEpochHistory(
   oldestEpoch = 0,
 ): Promise<EpochEntry[] | null> {
   const entries: EpochEntry[] = []
-  for (let epoch = latestEpoch; epoch >= 0 && entries[0]?.startOffset !== 0; ) {
+  for (let epoch = latestEpoch; epoch >= 0 && entries[0]?.startOffset !== 0;) {
     // In a mirrored topic, the epochs below the first belong to the source cluster. The leader responds to those with
     // the log's end, for consumers that have moved here (mirrored-log.ts), and not with the start of its first epoch.
     const before = await endOf(epoch > (mirror?.firstEpoch ?? 0) ? epoch - 1 : NO_LEADER_EPOCH)

@@ -42,7 +42,7 @@ export interface OffsetRange {
 export async function* readReplica(client: PeerClient, range: OffsetRange): AsyncGenerator<Uint8Array> {
   const cursor = new BatchCursor()
   const { toOffset: endOffset } = range
-  for (let offset = range.fromOffset; offset < endOffset; ) {
+  for (let offset = range.fromOffset; offset < endOffset;) {
     const records = await fetchFrom(client, range, offset)
     const before = offset
     const view = viewOf(records)

@@ -8,7 +8,6 @@
 // Every decision reads the current metadata image, so a revocation takes effect at once. Callers use access.ts, which
 // adds the rules for reserved topics and reports denials.
 
-import { getOrCreate } from '../../../host/memory/maps.ts'
 import {
   type Acl,
   BROKER_PRINCIPAL,
@@ -214,7 +213,7 @@ export class Authorizer {
       this.#cachedAcls = acls
       this.#topicPatterns.clear()
     }
-    return getOrCreate(this.#topicPatterns, name, () => acls.applyingTo(RESOURCE_TYPE.topic, name))
+    return this.#topicPatterns.getOrInsertComputed(name, () => acls.applyingTo(RESOURCE_TYPE.topic, name))
   }
 }
 

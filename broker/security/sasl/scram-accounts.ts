@@ -9,7 +9,6 @@ import {
 } from '../../../client/connection/sasl/scram-keys.ts'
 import { base64 } from '../../../client/connection/sasl/scram-messages.ts'
 import type { Host } from '../../../host/host.ts'
-import { getOrCreate } from '../../../host/memory/maps.ts'
 import { randomUuid } from '../../../host/random/random-uuid.ts'
 import { NO_GROUPS, UNKNOWN_GROUPS } from '../../../protocol/acl.ts'
 import type { DelegationTokenRecord } from '../../../protocol/messages/metadata-log/security.ts'
@@ -84,7 +83,7 @@ export function configuredAccounts(host: Host, entries: readonly JaasEntry[]): F
   return async (hash, name, isToken) => {
     const password = entries.find(({ options }) => options.get('username') === name)?.options.get('password')
     if (isToken || !password) return null
-    const credential = getOrCreate(derived, scramKey(hash.id, name), async () => {
+    const credential = derived.getOrInsertComputed(scramKey(hash.id, name), async () => {
       const salting = { salt: Buffer.from(randomUuid(host.random)), iterations: MIN_ITERATIONS }
       return { ...salting, ...keysOf(hash, await saltPassword(host, hash, password, salting)) }
     })

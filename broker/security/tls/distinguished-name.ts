@@ -40,7 +40,7 @@ interface Element {
 
 function elementsOf(bytes: Buffer): Element[] {
   const elements: Element[] = []
-  for (let start = 0; start < bytes.length; ) {
+  for (let start = 0; start < bytes.length;) {
     const first = bytes[start + 1] ?? 0
     const lengthSize = first < 0x80 ? 0 : first - 0x80
     const contentsStart = start + 2 + lengthSize

@@ -120,7 +120,7 @@ export class BackupCheck {
     if (name === 'sizes') await this.#losses.examine(knownLosses(this.#context).losses)
     let recordedAtMs = host.clock.monotonic()
     for (const part of (await this.#newest.partNames()).filter((one) => one >= from.part)) {
-      for (let offset: number | null = part === from.part ? from.offset : 0; offset !== null; ) {
+      for (let offset: number | null = part === from.part ? from.offset : 0; offset !== null;) {
         if (host.clock.monotonic() - recordedAtMs >= RECORD_MS) {
           await record({ running: { ...from, part, offset } })
           recordedAtMs = host.clock.monotonic()

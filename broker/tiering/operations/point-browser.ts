@@ -115,7 +115,7 @@ export class PointBrowser {
     let { manifest: at, offset } = cursor ?? { manifest: 0, offset: 0 }
     let found: readonly Fault[] = []
     let size = 0
-    for (const endMs = clock.monotonic() + STEP_MS; names[at] !== undefined && clock.monotonic() < endMs; ) {
+    for (const endMs = clock.monotonic() + STEP_MS; names[at] !== undefined && clock.monotonic() < endMs;) {
       const place = { part: names[at]!, offset }
       const checked = await checkPart(this.#store, parts, place, DEPTHS.verification).catch(async (error: unknown) => {
         await this.#onVerified?.([{ ...place, hasFailed: true }])

@@ -96,7 +96,7 @@ export async function runBarrier(
 
 async function readReport({ host, calls }: TieringContext, brokerId: number, id: string, known?: KnownReport) {
   const parts: Buffer[] = []
-  for (let position = 0; ; ) {
+  for (let position = 0; ;) {
     const response = await calls.toBroker(brokerId, ReadBarrier, { id, position }, CALL_TIMEOUT_MS)
     if (!response?.isValid) return null
     parts.push(Buffer.from(response.part))

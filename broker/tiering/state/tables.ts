@@ -69,7 +69,7 @@ export class Tables<Rows> {
 
   /** The frames must have passed a checksum, or come from a broker. */
   *apply(frames: Uint8Array): Coroutine {
-    for (let rest = Buffer.from(frames.buffer, frames.byteOffset, frames.length); rest.length > 0; ) {
+    for (let rest = Buffer.from(frames.buffer, frames.byteOffset, frames.length); rest.length > 0;) {
       const end = SIZE_BYTES + rest.readUInt32BE(0)
       const json = gunzipSync(rest.subarray(SIZE_BYTES, end), { maxOutputLength: MAX_FRAME_SIZE })
       const changes: Change[] = JSON.parse(json.toString())

@@ -184,7 +184,7 @@ async function poll<Result extends object | null>(
   const signal = context.interruption()
   const { clock } = client.host
   const startMs = clock.monotonic()
-  for (let reachedAtMs = startMs; ; ) {
+  for (let reachedAtMs = startMs; ;) {
     let reason: string
     try {
       await client.sleep(Math.min(MAX_POLL_MS, MIN_POLL_MS + Math.floor((clock.monotonic() - startMs) / 20)), signal)

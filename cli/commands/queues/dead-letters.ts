@@ -134,7 +134,7 @@ async function apply(
   const step = Math.min(MAX_CHOSEN, (options.rate ?? MAX_CHOSEN) * 10)
   let count = 0
   const tooLarge = new Set<number>()
-  for (let at = 0; at < offsets.length; ) {
+  for (let at = 0; at < offsets.length;) {
     const messages = offsets.slice(at, at + step).map((offset) => ({ message_offset: offset }))
     const body = { messages, rate: options.rate }
     const outcome = await target.rest.call<Resent & Discarded>('POST', `${target.path}/deadletters/${path}`, { body })

@@ -74,7 +74,7 @@ export function withSources(response: unknown, text: string): unknown {
 export async function* scan(context: Context, rest: RestClient, path: string, request: object, max = Infinity) {
   type Step = { messages: Message[]; cursor: string | null; remaining: number }
   let cursor: string | null = null
-  for (let left = max; left > 0; ) {
+  for (let left = max; left > 0;) {
     const body: object = { ...request, whole: true, cursor, limit: Math.min(PAGE_SIZE, left) }
     const step: Step = await rest.call('POST', path, { body, revive: withSources })
     left -= step.messages.length

@@ -180,7 +180,7 @@ class Reader {
   /** A registry may send less than all without saying so, or ignore the offset. A page with nothing new is the end. */
   async #list<Item>(path: string, query: RegistryCall['query'], isItem: (one: unknown) => one is Item) {
     const items = new Map<string, Item>()
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const page = await this.#get(path, { ...query, offset: offset || undefined })
       if (!Array.isArray(page) || !page.every(isItem)) throw unexpected(path)
       const count = items.size

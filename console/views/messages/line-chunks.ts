@@ -16,7 +16,7 @@ export interface Chunk {
 
 export async function* lineChunks(file: Blob): AsyncGenerator<Chunk> {
   let firstLine = 1
-  for (let start = 0; start < file.size; ) {
+  for (let start = 0; start < file.size;) {
     const lines = (await linesAt(file, start, CHUNK_SIZE)) ?? (await linesAt(file, start, MAX_LINE_SIZE))
     if (lines === null) throw new Error(`Line ${firstLine} is longer than 8 MiB.`)
     const end = start + lines.size

@@ -51,7 +51,7 @@ export class Scanner<Row extends Message> {
   /** Adds a page below the rows. */
   more(): Promise<void> {
     return this.#run('scanning', async (signal) => {
-      for (let wanted = PAGE_SIZE; wanted > 0 && this.state.peek().hasMore; ) wanted -= await this.#next(wanted, signal)
+      for (let wanted = PAGE_SIZE; wanted > 0 && this.state.peek().hasMore;) wanted -= await this.#next(wanted, signal)
     })
   }
 

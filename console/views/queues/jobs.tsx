@@ -71,7 +71,7 @@ export function Jobs(props: JobsProps) {
 
 /** A response can be empty although the list goes on. */
 async function loadPage(url: string, state: string, start: string | undefined, signal: AbortSignal) {
-  for (let cursor = start; ; ) {
+  for (let cursor = start; ;) {
     const query = { state, cursor, limit: PAGE_LENGTH }
     const text = await (await apiResponse('GET', url, { query, signal })).text()
     const page: JobList = JSON.parse(text)

@@ -71,7 +71,7 @@ async function listOpen(
     const query = { firstOffset: next, listed, maxRuns: limit - jobs.length + 1 }
     const { runs } = await groupState(context, target, partition, query)
     for (const run of runs) {
-      for (next = Math.max(next, run.firstOffset); next <= run.lastOffset; ) {
+      for (next = Math.max(next, run.firstOffset); next <= run.lastOffset;) {
         if (jobs.length >= limit || size >= MAX_PAGE_SIZE) return { jobs, cursor: `${partition}:${next}` }
         const last = Math.min(run.lastOffset, next + limit - jobs.length - 1)
         const records = await readRecords(context, name, partition, next, last)

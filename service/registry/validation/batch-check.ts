@@ -5,7 +5,6 @@ import { type BatchCheck, type SchemaReason, SchemasUnavailable } from '../../..
 import { type Part, schemaHeaderOf, subjectOf } from '../../../client/payloads/formats.ts'
 import { WorkerUnavailable } from '../../../client/registry/schema-worker.ts'
 import type { Host } from '../../../host/host.ts'
-import { getOrCreate } from '../../../host/memory/maps.ts'
 import { isNextHeader, readHeaderCount, readHeaderValue, skipHeader } from '../../../protocol/records/headers.ts'
 import type { RecordCheck, RecordFault } from '../../../protocol/records/record-validator.ts'
 import type { PartRule, SchemaRule } from '../../../protocol/records/schema-rule.ts'
@@ -193,7 +192,7 @@ class CheckOfBatch implements BatchCheck {
     const names = this.#checks.recordNames.get(schema)
     if (names !== undefined) return names.get(schema.schemaType === 'PROTOBUF' ? path : '')
     this.#unnamed ??= new Map()
-    getOrCreate(this.#unnamed, id, () => new Set<Version>()).add(schema)
+    this.#unnamed.getOrInsertComputed(id, () => new Set<Version>()).add(schema)
     return undefined
   }
 

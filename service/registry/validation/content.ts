@@ -8,7 +8,6 @@ import { SLICE_SIZE } from '../../../client/registry/schema-tasks.ts'
 import { SchemaWorker, WorkerUnavailable } from '../../../client/registry/schema-worker.ts'
 import type { Host } from '../../../host/host.ts'
 import { free } from '../../../host/memory/free.ts'
-import { getOrCreate } from '../../../host/memory/maps.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { batchCodec, viewOf } from '../../../protocol/records/batch.ts'
@@ -79,7 +78,7 @@ export class ContentChecks {
 
   /** The batch must be well-formed. The check ends with the first piece that has a fault. */
   async faultsOf(topic: string, batch: Uint8Array, state: RegistryState, read: ReadRecord): Promise<RecordFault[]> {
-    const turns = getOrCreate(this.#turns, topic, () => new Semaphore(BATCHES_PER_TOPIC))
+    const turns = this.#turns.getOrInsertComputed(topic, () => new Semaphore(BATCHES_PER_TOPIC))
     try {
       const check = (records: Uint8Array) => this.#check(topic, records, state, read)
       return await turns.run(() => this.#withRecords(topic, batch, check))
@@ -121,7 +120,7 @@ export class ContentChecks {
     let leftMs = MAX_BATCH_MS
     for (const piece of piecesOf(records, read)) {
       for (const [schema, bodies] of piece) {
-        for (let rest = bodies; rest.length > 0 && faults.size < MAX_FAULTS; ) {
+        for (let rest = bodies; rest.length > 0 && faults.size < MAX_FAULTS;) {
           const result = leftMs > 0 ? await this.#decode(topic, state, schema, rest) : TOO_SLOW
           if (typeof result === 'string') {
             refuse(rest[0]!, schema, result)
@@ -175,9 +174,10 @@ const sorted = (faults: ReadonlyMap<number, RecordFault>): RecordFault[] =>
 /** Each piece has its bodies by their schemas. */
 function* piecesOf(records: Uint8Array, read: ReadRecord): Generator<Map<Version, Body[]>> {
   const reader = new RecordReader(records, 0, records.length)
-  for (let index = 0; reader.left > 0; ) {
+  for (let index = 0; reader.left > 0;) {
     const piece = new Map<Version, Body[]>()
-    const visit: VisitBody = (part, schema, bytes) => getOrCreate(piece, schema, () => []).push({ index, part, bytes })
+    const visit: VisitBody = (part, schema, bytes) =>
+      piece.getOrInsertComputed(schema, () => []).push({ index, part, bytes })
     const [sizeLimit, indexLimit] = [reader.position + SLICE_SIZE, index + MAX_PIECE_RECORDS]
     for (; reader.left > 0 && reader.position < sizeLimit && index < indexLimit; index++) {
       const end = recordEnd(reader)

@@ -77,7 +77,7 @@ function openAll(cipher: LogCipher | null, slices: readonly Uint8Array[], target
   try {
     for (const slice of slices) {
       const view = viewOf(slice)
-      for (let position = 0; position < slice.length; ) {
+      for (let position = 0; position < slice.length;) {
         const stored = slice.subarray(position, position + batchSize(view, position))
         const needsKey = isSealed(view, position)
         const size = needsKey ? Math.max(0, stored.length - SEALED_OVERHEAD) : stored.length

@@ -17,7 +17,7 @@ import { rescan } from './segment-repair.ts'
 export function* replayFrom(log: LogState, first: Segment): Coroutine<boolean> {
   const { local } = log
   const { snapshots } = local
-  for (let segment = first; ; ) {
+  for (let segment = first; ;) {
     const last = segment
     const producers = yield* rescan(local, segment, null, () => writeAppends(log, last))
     if (producers === CANCELLED) return segment !== first

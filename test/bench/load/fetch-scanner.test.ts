@@ -43,7 +43,7 @@ function scanned(bytes: Buffer, cut: () => number): string[] {
     onBatch: ({ partition, lastOffset, recordCount }) => seen.push(`${partition}: ${recordCount} to ${lastOffset}`),
     onResponse: () => seen.push('answer'),
   })
-  for (let position = 0; position < bytes.length; ) {
+  for (let position = 0; position < bytes.length;) {
     const end = position + cut()
     scanner.push(Buffer.from(bytes.subarray(position, end)))
     position = end

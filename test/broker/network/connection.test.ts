@@ -167,7 +167,7 @@ t.test('a large frame arrives whole wherever the reads are cut, in its own memor
     let inPlaceSize = 0
     let target = assembler.target()
     const receive = (from: number, to: number): void => {
-      for (let at = from; at < to; ) {
+      for (let at = from; at < to;) {
         // A read into the shared buffer brings less than 64 KiB here, one into the frame as much as there is.
         const bytes = target ?? new Uint8Array(60_000)
         const size = Math.min(bytes.length, to - at)

@@ -51,7 +51,7 @@ export async function read(cluster: Replicated, id: number) {
   const client = await cluster.connect(id)
   const batches: Uint8Array[] = []
   const keys = new Set<string>()
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const fetched = await client.fetch('t', offset, { rackId: 'any', isolationLevel: 1, maxWaitMs: 0 })
     for (const { key } of fetched.read) keys.add(key![0] === 0 ? 'marker' : Buffer.from(key!).toString())
     const committed = committedBatches(fetched)

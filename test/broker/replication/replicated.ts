@@ -71,7 +71,7 @@ export class Replicated extends FaultyCluster {
   async valuesAt(id: number): Promise<string[]> {
     const client = await this.connect(id)
     const values: string[] = []
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const { read, errorCode } = await client.fetch('t', offset, { rackId: 'any' })
       if (errorCode !== 0) throw new Error(`node ${id} responds with error ${errorCode} at offset ${offset}`)
       if (read.length === 0) return values

@@ -115,7 +115,7 @@ export class Pod {
     const repeat = async (probe, onResult: (isOk: boolean, hasFailed: boolean) => Promise<boolean> | boolean) => {
       const { containerPort } = ports.find(({ name }) => name === probe.httpGet.port)
       const url = `http://${this.machine.address}:${containerPort}${probe.httpGet.path}`
-      for (let failures = 0; container.isRunning; ) {
+      for (let failures = 0; container.isRunning;) {
         const isOk = await fetch(url, { signal: AbortSignal.timeout(probe.timeoutSeconds * 1000) }).then(
           (response) => response.text().then(() => response.ok),
           () => false,

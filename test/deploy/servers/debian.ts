@@ -11,7 +11,7 @@ const BUILD_LIMIT_MS = 1_200_000
 export const USER = 'debian'
 
 /** The package of etcd is only downloaded, so that apt can install it on a machine that has no way out. */
-const BUILD = `debootstrap --variant=minbase --include=systemd-sysv,dbus,openssh-server,sudo,curl bookworm .
+const BUILD = `debootstrap --variant=minbase --include=systemd-sysv,dbus,openssh-server,sudo,curl,libatomic1 bookworm .
 chroot . sh -ec '
   apt-get clean
   apt-get -qq update

@@ -150,7 +150,7 @@ export class CompressedInputs {
     const large = this.oneOf(65_536, 300_000, 1024 * 1024, 1024 * 1024 + 16, 2_500_000) + this.oneOf(-1, 0, 0, 1)
     const size = this.below(40) === 0 ? large : this.oneOf(this.below(40), this.below(2000), 1024, this.below(20_000))
     const plain = Buffer.alloc(size)
-    for (let end = 0; end < size; ) {
+    for (let end = 0; end < size;) {
       const start = end
       end = Math.min(size, start + 1 + this.below(this.oneOf(8, 40, size / 8)))
       const from = this.below(start)

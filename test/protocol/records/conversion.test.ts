@@ -72,7 +72,7 @@ t.test(`a consumer of any fetch size gets every record once (SEED=${seed})`, asy
     const magic = random.pick([0, 1] as const)
     const maxSize = random.pick([234, 1000, MIB])
     const sets: Uint8Array[] = []
-    for (let fromOffset = baseOffset; fromOffset <= offset && sets.length < records.length; ) {
+    for (let fromOffset = baseOffset; fromOffset <= offset && sets.length < records.length;) {
       const { messages } = await down([batch], { magic, fromOffset, maxSize })
       assert.ok(messages.length <= maxSize)
       sets.push(messages)

@@ -119,7 +119,7 @@ await t.test('retries, possible poison messages and delayed messages of a noisy 
   const { queue, group, topic } = await cluster.createQueue(FAIR)
   await produce(topic, times(30, 'noisy'))
   const timeOutAll = async () => {
-    for (let count = 0; count < 30; ) count += (await receive(group, 10, 'lock_seconds=20')).length
+    for (let count = 0; count < 30;) count += (await receive(group, 10, 'lock_seconds=20')).length
     await cluster.nodes.simulation.run(21_000)
   }
   await timeOutAll()

@@ -113,7 +113,7 @@ export async function fetchFrom(client: Requester, topic: string, offset: number
 export async function readAll(client: Requester, topic: string): Promise<ReadRecord[]> {
   const endOffset = await offsetOf(client, topic, TIMESTAMP.latest)
   const all: ReadRecord[] = []
-  for (let offset = await offsetOf(client, topic, TIMESTAMP.earliest); offset < endOffset; ) {
+  for (let offset = await offsetOf(client, topic, TIMESTAMP.earliest); offset < endOffset;) {
     const { records, nextOffset } = await fetchFrom(client, topic, offset)
     if (nextOffset === offset) throw new Setback(`${topic} is readable only up to ${offset} of ${endOffset}`)
     all.push(...records)

@@ -29,7 +29,7 @@ export async function loseNode({ cluster, random, pace }: Target): Promise<void>
   cluster.note(`node ${lost} stays down`)
   cluster.takeDown(lost, random.pick(['crash', 'kill', 'stop']))
   const client = new WireClient(clientHost, { bootstrap: bootstrap.filter((_, index) => nodeIds[index] !== lost) })
-  for (const endMs = simulation.nowMs + REBUILD_LIMIT_MS; ; ) {
+  for (const endMs = simulation.nowMs + REBUILD_LIMIT_MS; ;) {
     await pace.burst(EVENTS_PER_ROUND)
     await simulation.run(ROUND_MS)
     const topics = await cluster.runUntilSettled(listTopics(client, { includeInternal: true }))

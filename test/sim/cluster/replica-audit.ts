@@ -113,7 +113,7 @@ export class ReplicaAudit {
   async #read(nodeId: number, readings: readonly Reading[], isolationLevel: number): Promise<void> {
     if (readings.length === 0) return
     const client = await this.#connect(nodeId)
-    for (let left = readings; client !== null && left.length > 0; ) {
+    for (let left = readings; client !== null && left.length > 0;) {
       for (const reading of left) reading.offset = Math.max(reading.offset, this.#keptOffset(reading.topic))
       const offsets = left.map(({ offset }) => offset)
       // Records that are only in the bucket come to a request that waits for them.

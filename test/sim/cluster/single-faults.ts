@@ -143,7 +143,7 @@ export async function checkCause(
   const { fits, repair } = SINGLE_FAULTS[name]!(cluster, id, otherId)
   const symptoms = new Symptoms(cluster)
   const startMs = simulation.nowMs
-  for (let namedMs = Infinity; simulation.nowMs < namedMs + STAYS_MS; ) {
+  for (let namedMs = Infinity; simulation.nowMs < namedMs + STAYS_MS;) {
     symptoms.probe()
     await simulation.run(ROUND_MS)
     const askedId = random.pick(nodeIds.filter((one) => symptoms.isUp(one)))

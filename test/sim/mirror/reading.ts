@@ -46,7 +46,7 @@ export async function readFrom(
   const startOffset = Number(checked(listed.topics[0]!.partitions[0]!, nameOf(place)).offset)
   const records: ReadRecord[] = []
   const isolationLevel = Number(level === 'read_committed')
-  for (let offset = Math.max(startOffset, fromOffset); ; ) {
+  for (let offset = Math.max(startOffset, fromOffset); ;) {
     const topics = [{ topic, partitions: [{ partition, fetchOffset: BigInt(offset), partitionMaxBytes: 1 << 20 }] }]
     const response = await session.send('Fetch', 11, { maxWaitMs: 100, minBytes: 1, isolationLevel, topics })
     const fetched = checked(response.responses[0]!.partitions[0]!, nameOf(place))

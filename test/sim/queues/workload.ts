@@ -353,7 +353,7 @@ export class QueueWorkload {
     const { random, now, pause, mode } = this.#setting
     const [job] = await this.#receive(1, 1)
     if (job === undefined) return
-    for (const endMs = now() + random.between(1000, 3000); now() < endMs; ) await pause()
+    for (const endMs = now() + random.between(1000, 3000); now() < endMs;) await pause()
     const submittedAt = this.history.tick()
     if (mode !== 'FIFO') this.#deleting.add(job.number)
     const reply = await callSqs('DeleteMessage', { QueueUrl: mode, ReceiptHandle: job.handler })

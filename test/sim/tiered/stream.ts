@@ -90,6 +90,6 @@ export async function startStream(stage: TieredStage, topic: string, deletion: D
 /** The greatest offset from which on the records may take this many bytes. */
 function lastOffsetWith(size: number, values: readonly string[]): number {
   let offset = values.length
-  for (let left = size; left > 0 && offset > 0; ) left -= values[--offset]!.length + MAX_OVERHEAD
+  for (let left = size; left > 0 && offset > 0;) left -= values[--offset]!.length + MAX_OVERHEAD
   return offset
 }

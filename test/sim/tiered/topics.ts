@@ -105,7 +105,7 @@ export class Rereader extends LastingClient {
   async #read(client: Requester): Promise<void> {
     const startOffset = await this.#earliestOffset(client)
     const reading: Reading = { values: new Map(), aborted: new Set(), startOffset, endOffset: startOffset }
-    for (let stableOffset = Number.POSITIVE_INFINITY; reading.endOffset < stableOffset; ) {
+    for (let stableOffset = Number.POSITIVE_INFINITY; reading.endOffset < stableOffset;) {
       stableOffset = Math.min(stableOffset, await this.#fetch(client, reading))
     }
     this.reading = reading

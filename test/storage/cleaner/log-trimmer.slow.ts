@@ -198,7 +198,7 @@ t.test('constant purging rewrites nothing, and a backlog is rewritten once per d
       if (operation === 'truncate' && path.endsWith('journal-0') && node.disk.bytes(path).length > 0) truncationCount++
       return null
     }
-    for (const endMs = simulation.nowMs + 5 * DELAY_MS; simulation.nowMs < endMs; ) {
+    for (const endMs = simulation.nowMs + 5 * DELAY_MS; simulation.nowMs < endMs;) {
       await world.append(batchOf(['v']))
       log.deleteRecordsBefore(log.highWatermark - backlog)
     }

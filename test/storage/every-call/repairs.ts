@@ -31,7 +31,7 @@ export class Replica {
 
   #batches(fromOffset: number, toOffset: number): Uint8Array {
     const batches: Uint8Array[] = []
-    for (const cursor = cursorOver(this.#bytes); cursor.next(); ) {
+    for (const cursor = cursorOver(this.#bytes); cursor.next();) {
       const { position, size, lastOffset } = cursor
       if (lastOffset >= fromOffset && lastOffset < toOffset)
         batches.push(this.#bytes.subarray(position, position + size))

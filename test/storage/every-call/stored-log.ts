@@ -103,7 +103,7 @@ export class StoredLog {
   async records(log = this.log): Promise<string[]> {
     const texts: string[] = []
     const readAll = async () => {
-      for (let offset = log.logStartOffset; offset < log.logEndOffset; ) offset = await readBatch(log, offset, texts)
+      for (let offset = log.logStartOffset; offset < log.logEndOffset;) offset = await readBatch(log, offset, texts)
     }
     await this.simulation.complete(readAll())
     return texts

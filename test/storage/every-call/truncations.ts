@@ -51,7 +51,7 @@ function removal(name: string, fromOffset: number, nextOffset: number, remove: (
 async function setAsideRecords({ simulation, directory: { setAside } }: StoredLog): Promise<string[]> {
   const texts: string[] = []
   for (const { id } of setAside.list()) {
-    for (let position = 0; position >= 0; ) {
+    for (let position = 0; position >= 0;) {
       const { batches, nextPosition } = await simulation.complete(setAside.read(id, position, 1 << 16))
       texts.push(...readRecords(batches).map(({ offset, value }) => `${offset}:${Buffer.from(value!)}`))
       position = nextPosition

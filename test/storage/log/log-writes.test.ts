@@ -58,7 +58,7 @@ function append(log: Log, value: number, size = 100): number {
 
 async function values(simulation: Simulation, log: Log): Promise<number[]> {
   const found: number[] = []
-  for (let offset = 0; offset < log.logEndOffset; ) {
+  for (let offset = 0; offset < log.logEndOffset;) {
     const { slices, next } = await simulation.complete(
       new Promise<{ slices: Uint8Array[]; next: number }>((resolve) => {
         log.read(offset, 1 << 20, log.logEndOffset, true, (_code, slices, _size, next) => resolve({ slices, next }))

@@ -29,7 +29,7 @@ export async function filledLog(seed: number, topic = 'topic') {
     const cuts: number[][] = []
     for (const { id } of setAside.list()) {
       const values: number[] = []
-      for (let position = 0; position >= 0; ) {
+      for (let position = 0; position >= 0;) {
         const { batches, nextPosition } = await simulation.complete(setAside.read(id, position, 4 * BATCH_SIZE))
         values.push(...readRecords(batches).map(({ value }) => Number(Buffer.from(value!).toString())))
         position = nextPosition

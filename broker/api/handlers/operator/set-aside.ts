@@ -85,7 +85,7 @@ async function cipherOf({ encryption, config, metadata }: Services, { topic, top
 /** Ends behind a batch that is not authentic, and reports it as damage. Throws KeyUnavailable. */
 function decrypted(cipher: LogCipher | null, stored: Uint8Array, start: number) {
   const clear: Uint8Array[] = []
-  for (let end = 0; end < stored.length; ) {
+  for (let end = 0; end < stored.length;) {
     const bytes = stored.subarray(end, end + batchSize(viewOf(stored), end))
     end += bytes.length
     try {

@@ -66,7 +66,7 @@ function respond(query: Query, found: readonly Found[]) {
   const response = responseOf(query, rows)
   const budget = new TimeBudget(services.host, 'bulk', 'Metadata')
   const addRows = (): typeof response | Promise<typeof response> => {
-    for (let partitionCount = 0; rows.length < found.length; ) {
+    for (let partitionCount = 0; rows.length < found.length;) {
       if (partitionCount >= PARTITIONS_AT_ONCE && budget.isOver) return budget.next().then(addRows)
       const one = found[rows.length]!
       rows.push('id' in one ? topicRow(query, one, encode(one)) : one)

@@ -115,7 +115,7 @@ export class EtcdChannel implements ControllerChannel {
   async fetch(position: LogPosition, highWatermark: number, wait: boolean): Promise<FetchedMetadata> {
     const { host, onFailure } = this.#options
     let deadline: number | undefined
-    for (let problem: string | null = null; this.fault === null; ) {
+    for (let problem: string | null = null; this.fault === null;) {
       const target = this.#target
       try {
         const leadershipId = this.#leader?.writer ?? null

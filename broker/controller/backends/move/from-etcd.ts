@@ -35,7 +35,7 @@ export async function instanceIdsIn({ client, name }: Store): Promise<string[]> 
   const start = new Keys(instanceClusterName(name, '')).prefix.slice(0, -1)
   const end = `${start.slice(0, -1)}/`
   const ids: string[] = []
-  for (let key = await client.firstKey(start, end); key !== null; ) {
+  for (let key = await client.firstKey(start, end); key !== null;) {
     const [id = ''] = key.slice(start.length).split('/')
     // Another cluster may have a name such as default.test.
     const isInstance = INSTANCE_ID.test(id)

@@ -69,7 +69,7 @@ export class Move {
     const tooLate = new StorageFault(node.path, 'cannot go back: the metadata has moved to etcd')
     if (node.isOnEtcd) throw tooLate
     if (node.moveMarker.exists) await node.lock()
-    for (let firstRevision: string | undefined; ; ) {
+    for (let firstRevision: string | undefined; ;) {
       const state = await this.#read()
       const { cluster, move, revision } = state
       if (move !== null && move.clusterId === node.clusterId && cluster?.importedFrom === move.id) throw tooLate

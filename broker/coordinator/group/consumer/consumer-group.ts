@@ -7,7 +7,6 @@
 // over the members and their resolved regular expressions. `#partitionEpochs` has every partition that is assigned or
 // pending revocation. Source: ConsumerGroup of Apache Kafka.
 
-import { getOrCreate } from '../../../../host/memory/maps.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import type { CommitPartitionCheck, CommitRequest } from '../model/commit-request.ts'
 import type { Group } from '../model/group.ts'
@@ -164,7 +163,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember, Assignment> imple
 
   #occupy(assignment: EpochAssignment, epoch: number): void {
     for (const [topicId, partitions] of assignment) {
-      const epochs = getOrCreate(this.#partitionEpochs, topicId, () => new Map())
+      const epochs = this.#partitionEpochs.getOrInsertComputed(topicId, () => new Map())
       // After compaction, a former owner's record may be replayed before its revocation. The newer epoch wins.
       for (const partition of partitions.keys()) {
         epochs.set(partition, Math.max(epoch, epochs.get(partition) ?? epoch))

@@ -2,7 +2,6 @@
 // takes effect at its producer's commit marker, unless a later record has committed the same partition. Only the replay
 // of records changes this store.
 
-import { getOrCreate } from '../../../../host/memory/maps.ts'
 import type { OffsetCommitValue } from '../../../../protocol/messages/group-state/offsets.ts'
 
 export interface CommittedOffset extends Readonly<OffsetCommitValue> {
@@ -38,7 +37,7 @@ class OffsetTable {
   }
 
   put(groupId: string, topic: string, partition: number, offset: CommittedOffset): void {
-    const topics = getOrCreate(this.groups, groupId, () => new Map())
+    const topics = this.groups.getOrInsertComputed(groupId, () => new Map())
     let partitions = topics.get(topic)
     if (partitions === undefined) {
       partitions = new Map()
@@ -165,9 +164,9 @@ export class OffsetStore {
       this.#committed.put(groupId, topic, partition, offset)
       return
     }
-    const table = getOrCreate(this.#pending, producerId, () => new OffsetTable())
+    const table = this.#pending.getOrInsertComputed(producerId, () => new OffsetTable())
     table.put(groupId, topic, partition, offset)
-    const producers = getOrCreate(this.#openTransactions, groupId, () => new Set())
+    const producers = this.#openTransactions.getOrInsertComputed(groupId, () => new Set())
     producers.add(producerId)
   }
 

@@ -117,7 +117,7 @@ export class DeadLetters {
     const fields = { group: groupId, topic: partition.topic, partition: partition.index }
     const sources = new SourceRecords(partition, letters)
     let next: Position | null = { letter: 0, offset: letters[0]!.firstOffset }
-    for (const backoff = new Backoff(RETRY); next !== null && outbox.isWanted(next.offset); ) {
+    for (const backoff = new Backoff(RETRY); next !== null && outbox.isWanted(next.offset);) {
       const settings = this.#dependencies.settings(groupId)
       if (settings.topic === '') {
         logger.warn('share: the group no longer has a dead letter topic; records are archived without a copy', fields)

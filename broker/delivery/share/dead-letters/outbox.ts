@@ -145,7 +145,7 @@ export class Outbox {
 
   /** Waits for the target however long that takes. False also once the share partition is fenced. */
   async #isStored(token: string): Promise<boolean> {
-    for (const backoff = new Backoff(RETRY); !this.#isFenced; ) {
+    for (const backoff = new Backoff(RETRY); !this.#isFenced;) {
       const isStored = await this.#parts.copySender.close(token)
       if (isStored !== null) return isStored
       await sleep(this.#parts.host.timers, backoff.next())
@@ -159,7 +159,7 @@ export class Outbox {
     tracker.note(stateBatches(runs.filter(({ isMoving }) => isMoving)), 'moved')
     for (const run of runs) records.archive(run)
     const batches = stateBatches(runs)
-    for (const backoff = new Backoff(RETRY); !this.#isFenced && (await write(batches)) !== ErrorCode.NONE; ) {
+    for (const backoff = new Backoff(RETRY); !this.#isFenced && (await write(batches)) !== ErrorCode.NONE;) {
       await sleep(host.timers, backoff.next())
     }
     records.advance()

@@ -94,7 +94,7 @@ export class Expiry {
     let offset = Math.max(records.firstUndelivered(), partition.log.earliestOffset)
     const budget = new TimeBudget(host, 'background', EXPIRY_JOB)
     try {
-      for (let size = 0; offset < endOffset && size < MAX_EXAMINED_SIZE && !this.#isStopped; ) {
+      for (let size = 0; offset < endOffset && size < MAX_EXAMINED_SIZE && !this.#isStopped;) {
         const examined = await findSkipped(partition, settings(), offset)
         if (examined === null) break
         for (const range of examined.skipped) skipped.push(range)

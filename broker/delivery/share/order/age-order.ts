@@ -76,7 +76,7 @@ export class AgeOrder implements RecordOrder {
     const poisonOffset = this.#isPoisonNext ? this.#nextPoisonOffset() : -1
     this.#isPoisonNext = true
     const acquired: AcquiredRecords[] = []
-    for (let next = ask.fetchOffset; next <= lastOffset; ) {
+    for (let next = ask.fetchOffset; next <= lastOffset;) {
       const run = records.runFrom(next)
       if (run === undefined) break
       const mayBePoison = records.mayBePoison(run)

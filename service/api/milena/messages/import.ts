@@ -66,7 +66,7 @@ export async function importLines(
 
 function linesOf(bytes: Uint8Array): Uint8Array[] {
   const lines: Uint8Array[] = []
-  for (let start = 0; start < bytes.length; ) {
+  for (let start = 0; start < bytes.length;) {
     if (lines.length === MAX_LINES) throw invalid(`One request has at most ${MAX_LINES} lines.`)
     const newline = bytes.indexOf(NEWLINE, start)
     const end = newline === -1 ? bytes.length : newline

@@ -43,7 +43,7 @@ export class ResultReader {
   /** A piece of a string ends between two characters. */
   *pieces(): Generator<string> {
     const json = this.#json
-    for (this.#position++; this.#next !== QUOTE; ) {
+    for (this.#position++; this.#next !== QUOTE;) {
       const start = this.#position
       let end = start
       while (json[end] !== QUOTE && (end - start < PIECE_SIZE || (json[end]! & 0xc0) === 0x80)) {

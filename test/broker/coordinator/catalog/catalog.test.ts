@@ -88,7 +88,7 @@ t.test('a cluster: concurrent increments each count once, through lost responses
   let done = 0
   const increment = async (id: number) => {
     const { catalog } = nodes.services(id)
-    for (let count = 0; count < ROUNDS; ) {
+    for (let count = 0; count < ROUNDS;) {
       const { value, revision } = catalog.get(COUNTERS, 'n')!
       if (!(await catalog.write([put(COUNTERS, 'n', value + 1, revision)], 60_000))) continue
       count++

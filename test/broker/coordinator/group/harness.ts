@@ -86,7 +86,7 @@ export class GroupFixture {
   readLog(): Uint8Array {
     const chunks: Uint8Array[] = []
     const end = this.log.logEndOffset
-    for (let offset = 0; offset < end; ) {
+    for (let offset = 0; offset < end;) {
       const from = offset
       this.log.readSync(from, 10_000_000, end, true, (_error, slices, _size, nextOffset) => {
         chunks.push(...slices.map((slice) => new Uint8Array(slice)))

@@ -79,7 +79,7 @@ t.test('successive fetches that are large enough to be sent from the file', asyn
   const broker = await ready(t, { 'milena.tail.cache.max.bytes': '65536' })
   const { committed, endOffset } = await interleave(broker, 20_000)
   const actual: number[] = []
-  for (let from = 0; from < endOffset; ) {
+  for (let from = 0; from < endOffset;) {
     const { offsets, nextOffset } = await deliver(broker.client, from, 150_000)
     actual.push(...offsets)
     from = nextOffset

@@ -88,7 +88,7 @@ export class MovingCluster {
   async values(topic: string): Promise<(string | null)[]> {
     const client = await this.nodes.connect(this.leaderOf(topic))
     const values = []
-    for (let offset = this.log(topic).logStartOffset; ; ) {
+    for (let offset = this.log(topic).logStartOffset; ;) {
       const read = (await client.fetch(topic, offset, { maxWaitMs: 0 })).read.filter((one) => one.offset >= offset)
       if (read.length === 0) return values
       for (const { value } of read) values.push(value && Buffer.from(value).toString())

@@ -209,7 +209,7 @@ t.test('a dead letter that is too large even compressed is stored whole, and its
   const values = [randomBytes(1_500_000).toString('base64'), 'b', 'c']
   for (const value of values) await client.produce('q', batchOf([value]))
   const member = await joined(world, await world.connect(), 'g', 'a', ['q'])
-  for (let count = 0; count < 3; ) count += (await world.simulation.complete(member.fetch())).records.length
+  for (let count = 0; count < 3;) count += (await world.simulation.complete(member.fetch())).records.length
   t.equal(await world.simulation.complete(member.acknowledge(topicId, 0, [batch(0, 2, REJECT)])), ErrorCode.NONE)
   await world.simulation.run(5_000)
   const [large] = (await client.fetch(LETTERS, 0)).read

@@ -280,7 +280,7 @@ export class ShareWorkload {
   async #readLetters(): Promise<string[]> {
     const letters: string[] = []
     await this.#withClient(async (client) => {
-      for (let next = 0; ; ) {
+      for (let next = 0; ;) {
         const partition = { partition: 0, fetchOffset: BigInt(next), partitionMaxBytes: 1 << 22 }
         const response = await client.send('Fetch', 11, {
           maxWaitMs: 0,

@@ -26,7 +26,7 @@ export async function write(cluster: Replicated): Promise<number | null> {
 /** Writes about twice a second. Resolves to the states that the partition has gone through, as `leader:isr`. */
 export async function writeFor(cluster: Replicated, durationMs: number): Promise<string[]> {
   const states: string[] = []
-  for (const endMs = cluster.simulation.nowMs + durationMs; cluster.simulation.nowMs < endMs; ) {
+  for (const endMs = cluster.simulation.nowMs + durationMs; cluster.simulation.nowMs < endMs;) {
     await write(cluster)
     await cluster.simulation.run(500)
     const { leaderId, isr } = await cluster.state()

@@ -115,7 +115,7 @@ await t.test('a disk that is slow under a load which the others do not have move
   await client.request('CreateTopics', 7, { topics, timeoutMs: 10_000, validateOnly: false })
   setLatency(cluster, [3], [150, 150])
   const value = 'x'.repeat(900_000)
-  for (const endMs = cluster.simulation.nowMs + 20_000; cluster.simulation.nowMs < endMs; ) {
+  for (const endMs = cluster.simulation.nowMs + 20_000; cluster.simulation.nowMs < endMs;) {
     await client.produce('hot', batchOf([value], { timestamp: cluster.clientHost.clock.now() }))
     await cluster.simulation.run(150)
   }

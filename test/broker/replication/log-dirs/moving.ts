@@ -161,7 +161,7 @@ export class Moving {
     assert.ok(logStartOffset >= this.#startOffset, 'deleted records are back')
     assert.deepEqual(damage, [])
     const keys = new Map<number, string>()
-    for (let next = logStartOffset; next < logEndOffset; ) {
+    for (let next = logStartOffset; next < logEndOffset;) {
       const { read } = await this.client.fetch('t', next)
       assert.ok(read.length > 0, `nothing can be read at offset ${next}`)
       for (const { key, offset } of read) keys.set(offset, Buffer.from(key!).toString())

@@ -269,7 +269,7 @@ t.test('moves, crashes and failing disks at any moment lose nothing that was ack
       broker = await simulation.complete(Broker.start({ host: node.restart(), properties }))
       client = await connect()
       const found = new Map<number, string>()
-      for (let next = 0; ; ) {
+      for (let next = 0; ;) {
         const { read } = await client.fetch('t', next)
         if (read.length === 0) break
         for (const { offset, value } of read) found.set(offset, new TextDecoder().decode(value ?? undefined))

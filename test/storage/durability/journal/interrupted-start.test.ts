@@ -84,7 +84,7 @@ for (const [title, history, damage, expected] of CASES) {
   for (const end of ['at once', 'after the other logs are open']) {
     await t.test(`${title}, and the process ends ${end}`, async (t) => {
       let failing = 0
-      for (let isReached = true; isReached && failing < MAX_CALLS; ) {
+      for (let isReached = true; isReached && failing < MAX_CALLS;) {
         const stopped = await stoppedNode(history)
         damage(new StoppedDisk(stopped.node), stopped.node)
         isReached = await startWithFailure(stopped, ++failing, end)

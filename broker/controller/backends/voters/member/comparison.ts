@@ -119,7 +119,7 @@ export class Comparison {
     const { members, admin } = this.#options
     const witness = members.others().find(({ voterId }) => voterId === witnessId)
     if (witness === undefined) return true
-    for (let from = CLUSTERS; ; ) {
+    for (let from = CLUSTERS; ;) {
       const key = await admin.firstKey(from, endOf(CLUSTERS))
       if (key === null) return false
       const name = key.split('/')[2]!

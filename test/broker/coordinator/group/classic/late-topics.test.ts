@@ -90,7 +90,7 @@ t.test("a leader whose Metadata request creates the topic at another broker gets
   const protocols = [{ name: 'range', metadata: subscription('late') }]
   const joining = { groupId: 'g', sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000, protocolType: 'consumer' }
   const assigned: number[][] = []
-  for (let memberId = '', errorCode = -1; errorCode !== NONE && assigned.length < 5; ) {
+  for (let memberId = '', errorCode = -1; errorCode !== NONE && assigned.length < 5;) {
     const joined = await coordinator.request('JoinGroup', 2, { ...joining, memberId, protocols })
     memberId = joined.memberId
     const { topics } = await other.request('Metadata', 6, { topics: [{ name: 'late' }], allowAutoTopicCreation: true })
