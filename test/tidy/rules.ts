@@ -350,6 +350,15 @@ export const nothingUnfinished: Rule = (file) =>
 export const noEmptyPatterns: Rule = (file) =>
   linesWith(file.text, /\bmatch\(.*: \[\]/).map((line) => `${file.path}:${line}: [] matches anything; { length: 0 }`)
 
+/** The console's types come from the server, so the compiler allows it methods that its oldest browsers lack. */
+export const browserMethods: Rule = (file) =>
+  file.path.startsWith('console/')
+    ? linesWith(
+        codeOf(file),
+        /\.(getOrInsert\w*|(to|from)(Base64|Hex)|sumPrecise|isError)\(|RegExp\.escape|Promise\.try/,
+      ).map((line) => `${file.path}:${line}: not all browsers have this`)
+    : []
+
 /** The package's entries, and the service's view of the broker. */
 const barrels: readonly string[] = ['broker/index.ts', 'jobs/index.ts', 'broker/api/service-port.ts']
 

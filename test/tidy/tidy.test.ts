@@ -3,6 +3,7 @@
 import t from 'tap'
 import { brokerInterfaces, httpOnlyInApis, importOrder, jobsStandAlone, unusedExceptions } from './import-order.ts'
 import {
+  browserMethods,
   circles,
   coordinatorLayers,
   headComment,
@@ -47,6 +48,7 @@ holds('only the batch readers and codecs know the old message formats', oldForma
 holds('jobs, retries and time limits use the shared mechanisms', sharedMechanisms)
 holds('only the scheduler divides the time of a turn', oneScheduler)
 holds('only mayDelete decides what unconfirmed metadata holds back', oneDeletionRule)
+holds('the console uses no methods that only the server has', browserMethods)
 holds('releases are named by their numbers', releasesByNumber)
 holds('lines are within 120 columns', lineLengths)
 holds('every file opens by saying what it is', headComment)
@@ -83,6 +85,7 @@ t.test('comments and documents name files that are there', async (t) => {
 t.test('the rules see what they forbid', async (t) => {
   const complains = (rule: Rule, path: string, text: string) => rule({ path, text }).length > 0
   const importOf = (path: string) => `import { x } from ${JSON.stringify(path).replaceAll('"', "'")}`
+  t.ok(complains(browserMethods, 'console/a.ts', 'map.getOrInsertComputed(key, create)'))
   t.ok(complains(importOrder, 'protocol/a.ts', importOf('../host/a.ts')))
   t.ok(complains(importOrder, 'storage/a.ts', importOf('../broker/a.ts')))
   t.ok(complains(importOrder, 'broker/network/a.ts', importOf('../api/a.ts')))
