@@ -168,7 +168,7 @@ export class FrameAssembler {
   /** Allocates a buffer for a frame of which `arrived` bytes have been received. */
   #memory(arrived: number): Uint8Array {
     const capacity = Math.min(this.#size, Math.max(INITIAL_SIZES.frameBytes, GROWTH * arrived))
-    // Node allocates small buffers from a shared 8 KiB pool.
+    // Node allocates small buffers from a shared pool.
     return this.#apiKey === PRODUCE_API_KEY ? this.#slabs.cut(capacity) : Buffer.allocUnsafe(capacity)
   }
 }
