@@ -1,6 +1,6 @@
 // The wildcard names that Java accepts in a certificate of a private authority. Node.js and OpenSSL want two labels
 // behind the wildcard, and only one wildcard; so they refuse `*.mq-headless`, which Kubernetes users often have.
-// Source: the JDK's HostnameChecker.
+// Source: HostnameChecker of JDK 17. Later versions refuse wildcards outside the first label, which clusters may use.
 
 import type { X509Certificate } from 'node:crypto'
 

@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { loadClientOptions } from '../../broker/security/tls/load-options.ts'
 import { underPrefix } from '../../broker/security/tls/settings.ts'
 import { realHost } from '../../host/real/host.ts'
-import { NAME_CASES } from '../broker/security/tls/name-cases.ts'
+import { INNER_WILDCARD_CASES, NAME_CASES } from '../broker/security/tls/name-cases.ts'
 import { Authority, type Credentials, clientOptions } from '../harness/certificates.ts'
 import { MilenaProcess } from '../harness/milena-process.ts'
 import { freePorts } from './brokers.ts'
@@ -124,15 +124,16 @@ async function checkKeytool(): Promise<void> {
 }
 
 async function checkNames(): Promise<void> {
-  const lines = NAME_CASES.map(([hosts, name]) => {
+  const cases = [...NAME_CASES, ...INNER_WILDCARD_CASES.map(([names, host]) => [names, host, false] as const)]
+  const lines = cases.map(([hosts, name]) => {
     return `${new X509Certificate(authority.issue('CN=common.test', { hosts }).chain).raw.toString('base64')} ${name}`
   })
   const source = join(import.meta.dirname, 'java', 'HostNames.java')
   const access = '--add-exports=java.base/sun.security.util=ALL-UNNAMED'
   const verdicts = (await run('java', [access, source], { input: lines.join('\n') })).match(/^(true|false)$/gm) ?? []
   assert.deepEqual(
-    NAME_CASES.map(([names, name], index) => [names, name, verdicts[index] === 'true']),
-    NAME_CASES,
+    cases.map(([names, name], index) => [names, name, verdicts[index] === 'true']),
+    cases,
   )
 }
 

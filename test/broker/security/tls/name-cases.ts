@@ -11,8 +11,6 @@ export const NAME_CASES: readonly [names: string[], host: string, matches: boole
   [['mq-*.svc'], 'db-0.svc', false],
   [['*-mq-*.svc'], 'a-mq-0.svc', true],
   [['a*a.svc'], 'a.svc', false],
-  [['*.*.svc'], 'mq-0.mq.svc', true],
-  [['mq.*.svc'], 'mq.prod.svc', true],
   [['*.mq-headless'], 'mq_0.mq-headless', false],
   [['x*.svc'], 'xn--bcher-kva.svc', false],
   [['*.svc'], 'xn--bcher-kva.svc', true],
@@ -25,4 +23,10 @@ export const NAME_CASES: readonly [names: string[], host: string, matches: boole
   [[], 'common.test', true],
   [['127.0.0.1'], 'common.test', true],
   [['other.test'], 'common.test', false],
+]
+
+/** These match in Milena and in Java 17. Java 25 allows a wildcard only in the first label. */
+export const INNER_WILDCARD_CASES: readonly [names: string[], host: string][] = [
+  [['*.*.svc'], 'mq-0.mq.svc'],
+  [['mq.*.svc'], 'mq.prod.svc'],
 ]

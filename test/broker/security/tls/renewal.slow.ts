@@ -8,7 +8,7 @@ import { realHost } from '../../../../host/real/host.ts'
 import { nameOptions } from '../../../../host/real/tls/context.ts'
 import { serverNameOf } from '../../../../host/server-names.ts'
 import { Authority, type Credentials, clientOptions, EXPIRED, pemProperties } from '../../../harness/certificates.ts'
-import { NAME_CASES } from './name-cases.ts'
+import { INNER_WILDCARD_CASES, NAME_CASES } from './name-cases.ts'
 
 const root = new Authority()
 const intermediate = new Authority('CN=Intermediate', root)
@@ -210,6 +210,7 @@ t.test('names match as in Java, and short wildcards only with a trust store', as
     return nameOptions(host, { verifiesHostName: true, trusted }).checkServerIdentity!(host, certificate) === undefined
   }
   for (const [names, host, expected] of NAME_CASES) t.equal(matches(names, host), expected, `${host} by ${names}`)
+  for (const [names, host] of INNER_WILDCARD_CASES) t.ok(matches(names, host), `${host} by ${names}`)
   t.ok(matches(['*.mq-headless'], 'mq-0.mq-headless.'))
   t.notOk(matches(['*.mq-headless'], 'mq-0.mq-headless', null))
   t.strictSame(['a.test.', 'kafka_1', '127.0.0.1', '::1'].map(serverNameOf), ['a.test', null, null, null])
