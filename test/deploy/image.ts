@@ -12,7 +12,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import { buildEtcd } from '../../scripts/etcd.ts'
 import { run } from '../clients/harness.ts'
 
@@ -172,7 +172,7 @@ async function makeBase(root: string): Promise<void> {
   makeDirectories(root)
   for (const program of BASE_PROGRAMS.split(' ')) await addProgram(root, program, '/usr/bin')
   // Debian's slim image has all that Node loads, except for libatomic.
-  for (const path of await librariesOf(process.execPath)) if (!path.includes('/libatomic.')) copyFile(path, root)
+  for (const path of await librariesOf(process.execPath)) if (!path.includes('/libatomic.')) copyLibrary(path, root)
   // Native packages may ask for these, which have become empty parts of the C library.
   const libc = (await librariesOf(process.execPath)).find((path) => path.includes('/libc.so'))!
   for (const name of ['librt.so.1', 'libdl.so.2', 'libutil.so.1']) copyFile(join(dirname(libc), name), root)
@@ -233,7 +233,12 @@ async function addProgram(root: string, program: string, directory: string): Pro
 }
 
 async function addLibraries(root: string, program: string): Promise<void> {
-  for (const library of await librariesOf(program)) copyFile(library, root)
+  for (const library of await librariesOf(program)) copyLibrary(library, root)
+}
+
+/** The image has no ld.so.cache, so its loader looks only in the standard folders. */
+function copyLibrary(path: string, root: string): void {
+  copyFile(path, root, /^(\/usr)?\/lib/.test(path) ? path : join('/usr/lib', basename(path)))
 }
 
 /** ldd fails for a static program, which needs none. */

@@ -19,9 +19,13 @@ import { OldKafka, type OldVersion } from '../java/old-kafka.ts'
 import { Cli } from './cli.ts'
 
 const version = (process.argv[2] ?? '2.3.1') as OldVersion
+/** Debian's package openjdk-17-jre-headless */
+const JAVA_17 = `/usr/lib/jvm/java-17-openjdk-${process.arch === 'x64' ? 'amd64' : process.arch}/bin`
 const SESSION_MS = 3000
 const USERS = 'username=admin password=word user_admin=word user_ida=word'
 const directory = mkdtempSync(join(tmpdir(), 'milena-old-brokers-'))
+// The SASL of these brokers calls Subject.getSubject, which fails from Java 23 on.
+if (version < '3.9') process.env['PATH'] = `${JAVA_17}:${process.env['PATH']}`
 const kafka = await OldKafka.start(version, directory, {
   brokerCount: 2,
   properties: (_, port) => [
