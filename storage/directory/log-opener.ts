@@ -108,9 +108,10 @@ export class LogOpener {
     state.visits.add(log)
     journal.opened(topicId, partition)
     this.#isRecoveryPointAhead ||= log.logEndOffset < (checkpointed.recoveryPoint ?? 0)
-    if ((log.cleanedOffset ?? 0) > log.logEndOffset) {
-      // The log has lost its end, and the records that replace it may not be compacted.
-      log.cleanedOffset = log.logStartOffset
+    const storedEndOffset = log.recoveryReport?.storedEndOffset ?? log.logEndOffset
+    if ((log.cleanedOffset ?? 0) > storedEndOffset) {
+      // The segments have lost their end. What replaces it, from the journal or from a leader, may not be compacted.
+      log.cleanedOffset = Math.max(log.logStartOffset, storedEndOffset)
       this.#checkpointWriter.write(checkpoints.cleanedOffsets)
     }
     if (log.durableEndOffset < log.logEndOffset) this.#recovering.push(log)

@@ -63,6 +63,8 @@ export interface RecoveryReport {
   readonly logEndOffset: number
   readonly bytesCut: number
   readonly segmentsRemoved: number
+  /** Where the segments ended before the journal was replayed. */
+  readonly storedEndOffset: number
   /** Batches replayed from the journal. */
   readonly replayed: number
   /** Why the log was truncated; null if it was not. */
@@ -429,6 +431,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions): Coroutine<Loade
     yield* truncate(options, last, position, removed)
     snapshots.truncateTo(next)
   }
+  const storedEndOffset = next
   const replayed = replay(kept, options, producers, next, journaled)
   next = replayed.nextOffset
   const scanned = kept.slice(first)
@@ -442,6 +445,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions): Coroutine<Loade
     logEndOffset: next,
     bytesCut,
     segmentsRemoved: removed.length,
+    storedEndOffset,
     replayed: replayed.count,
     reason,
   }
