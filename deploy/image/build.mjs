@@ -23,6 +23,7 @@ const USED_PATHS = {
   // The rest is other hash functions, builds for browsers, and tests.
   'node_modules/hash-wasm': ['package.json', 'dist/xxhash3.umd.min.js'],
   'node_modules/node-forge': ['package.json', 'lib'],
+  'node_modules/jks-js': ['package.json', 'lib'],
   'node_modules/jks-js/node_modules/node-forge': ['package.json', 'lib'],
   'node_modules/find-my-way': ['package.json', 'index.js', 'lib'],
   'node_modules/croner': ['package.json', 'dist/croner.js', 'dist/croner.cjs'],
