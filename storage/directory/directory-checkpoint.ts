@@ -144,6 +144,19 @@ export class DirectoryCheckpoint {
     this.#changed(topic)
   }
 
+  /** For a log that is not open. Durable on return. Throws DiskError, and a later call then writes again. */
+  lower(topic: string, partition: number, offset: number): void {
+    const formerOffset = this.offset(topic, partition)
+    if (formerOffset <= offset) return
+    this.set(topic, partition, offset)
+    try {
+      this.write([])
+    } catch (error) {
+      this.set(topic, partition, formerOffset)
+      throw error
+    }
+  }
+
   /** The log is gone. */
   forget(topic: string, partition: number): void {
     const partitions = this.#offsets.get(topic)

@@ -83,6 +83,16 @@ export class DirectoryState {
     this.checkpoints.forget(topic, partition)
   }
 
+  /**
+   * Must precede any append at `offset` to a log that is being opened. If damage has cut the compacted part, what the
+   * journal or a leader puts back there is not compacted, and a value that passed for compacted would outlive its
+   * tombstone. Durable on return. Throws DiskError.
+   */
+  lowerCleanedOffset(topic: string, partition: number, offset: number): void {
+    const { cleanedOffsets } = this.checkpoints
+    this.environment.space.spendOn(this.path, 'checkpoint', () => cleanedOffsets.lower(topic, partition, offset))
+  }
+
   /** For a deleted log whose partition may return. */
   cancelJournalEntries({ topicId, partition }: Log): void {
     if (topicId !== null) this.attempt('journal truncation', () => this.journal.cancelFormerLog(topicId, partition))

@@ -77,6 +77,11 @@ export class LogOpener {
       checkpoints.purge(topic, partition)
     }
     const checkpointed = checkpoints.of(topic, partition)
+    let firstAppendOffset = Number.POSITIVE_INFINITY
+    function beforeAppendAt(offset: number): void {
+      state.lowerCleanedOffset(topic, partition, offset)
+      firstAppendOffset = Math.min(firstAppendOffset, offset)
+    }
     const log = yield* Log.opening({
       environment,
       directory: state.names.pathOf(name),
@@ -90,6 +95,7 @@ export class LogOpener {
       journal,
       setAside: state.setAside,
       lossNotes,
+      beforeAppendAt,
       ...(topic === CATALOG_TOPIC && environment.space.hasCatalogPart && { spendsReserve: 'catalog' }),
       directoryListener: this.#listener,
       ...known,
@@ -97,6 +103,7 @@ export class LogOpener {
     const replicated = isHighWatermarkDurable(config) ? (checkpointed.highWatermark ?? 0) : 0
     try {
       this.#compareEnd(name, log, Math.max(checkpointed.recoveryPoint ?? 0, replicated), lossNotes)
+      beforeAppendAt(log.logEndOffset)
       if (log.recoveryReport !== null)
         state.attempt('journal truncation', () => journal.cancelUnreplayed(topicId, partition, log.logEndOffset))
       if (state.fault !== null) throw state.fault
@@ -108,12 +115,7 @@ export class LogOpener {
     state.visits.add(log)
     journal.opened(topicId, partition)
     this.#isRecoveryPointAhead ||= log.logEndOffset < (checkpointed.recoveryPoint ?? 0)
-    const storedEndOffset = log.recoveryReport?.storedEndOffset ?? log.logEndOffset
-    if ((log.cleanedOffset ?? 0) > storedEndOffset) {
-      // The segments have lost their end. What replaces it, from the journal or from a leader, may not be compacted.
-      log.cleanedOffset = Math.max(log.logStartOffset, storedEndOffset)
-      this.#checkpointWriter.write(checkpoints.cleanedOffsets)
-    }
+    if ((log.cleanedOffset ?? 0) > firstAppendOffset) log.cleanedOffset = firstAppendOffset
     if (log.durableEndOffset < log.logEndOffset) this.#recovering.push(log)
     return log
   }

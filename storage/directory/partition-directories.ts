@@ -164,9 +164,11 @@ export class PartitionDirectories {
       if (offset !== undefined) checkpoint.set(topic, partition, offset)
       checkpoint.write(state.logs())
     }
+    const known = { ...checkpoints.of(topic, partition), journaled: stray.log.journalEntries() }
+    // An interrupted start may have replayed any of these entries, and the note still has the former cleaned offset.
+    state.lowerCleanedOffset(topic, partition, firstOffset(known.journaled) ?? Number.POSITIVE_INFINITY)
     if (stray.log.needsJournal) {
       // The log is completed while it is still stray, so that the next start can repeat that after a crash.
-      const known = { ...checkpoints.of(topic, partition), journaled: stray.log.journalEntries() }
       const options = { ...known, environment, directory: stray.path, topic, topicId, partition, config, setAside }
       const log = yield* Log.opening(options)
       try {

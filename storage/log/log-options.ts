@@ -49,6 +49,8 @@ export interface LogOptions {
   readonly setAside?: SetAside
   /** Set if the partition has other replicas, from which the log can get back what it has lost. */
   readonly lossNotes?: LossNotes | undefined
+  /** Recovery calls this with the end of the segments, before it replays the journal there. Throws DiskError. */
+  readonly beforeAppendAt?: ((offset: number) => void) | undefined
   readonly directoryListener?: DirectoryListener
 }
 

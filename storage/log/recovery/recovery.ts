@@ -63,8 +63,6 @@ export interface RecoveryReport {
   readonly logEndOffset: number
   readonly bytesCut: number
   readonly segmentsRemoved: number
-  /** Where the segments ended before the journal was replayed. */
-  readonly storedEndOffset: number
   /** Batches replayed from the journal. */
   readonly replayed: number
   /** Why the log was truncated; null if it was not. */
@@ -83,6 +81,7 @@ interface LoadOptions extends RecoveredLog, GapEvidence {
   readonly syncedOffset: number
   readonly replicatedEpoch?: number
   readonly lossNotes?: LogOptions['lossNotes']
+  readonly beforeAppendAt?: LogOptions['beforeAppendAt']
   /** Set when a batch is read whose leader epoch is not the one in `epochs`. */
   readonly found: { hasEpochMismatch: boolean }
 }
@@ -431,7 +430,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions): Coroutine<Loade
     yield* truncate(options, last, position, removed)
     snapshots.truncateTo(next)
   }
-  const storedEndOffset = next
+  options.beforeAppendAt?.(next)
   const replayed = replay(kept, options, producers, next, journaled)
   next = replayed.nextOffset
   const scanned = kept.slice(first)
@@ -445,7 +444,6 @@ function* recoverAll(segments: Segment[], options: LoadOptions): Coroutine<Loade
     logEndOffset: next,
     bytesCut,
     segmentsRemoved: removed.length,
-    storedEndOffset,
     replayed: replayed.count,
     reason,
   }

@@ -29,8 +29,8 @@ interface Opened {
   readonly cleaner: LogCleaner
 }
 
-function open(node: SimulatedNode, config: LogConfig = compacted, replication = {}, storage = {}): Opened {
-  const environment = createStorageEnvironment(node.host, storage)
+function open(node: SimulatedNode, config: LogConfig = compacted, replication = {}): Opened {
+  const environment = createStorageEnvironment(node.host)
   const directory = LogDirectory.open({ environment, path: '/data', nodeId: 1, clusterId: null })
   const log = directory.openLog('topic', TOPIC_ID, 0, config, replication)
   log.listener = { onWritten() {}, onDurable: () => log.updateHighWatermark(log.durableEndOffset), onFailed() {} }
@@ -315,48 +315,4 @@ t.test('a replica drops its last batch if no checkpoint confirms the gap before 
   // The base offset of the second batch becomes 9.
   node.disk.flipBit(file(0, '.log'), position + 7, 3)
   t.equal(open(node, compacted, replication).log.logEndOffset, 1)
-})
-
-t.test('records that the journal puts back into the compacted part are compacted again', async (t) => {
-  const simulation = simulate(1)
-  const node = simulation.node('a')
-  // The journal is erased when the replaced segment is deleted.
-  const config = { ...compacted, fileDeleteDelayMs: 60_000 }
-  const journal = { journalSize: 1 << 20, journalAfterSyncs: 0 }
-  const first = open(node, config, {}, journal)
-  await simulation.complete(first.directory.whenRecovered())
-  append(first.log, 'kept', 10)
-  first.log.requestSync()
-  await simulation.run(1000)
-  const position = first.log.segments[0]!.size
-  for (const key of ['a', 'a', 'b']) append(first.log, key, 10)
-  first.log.requestSync()
-  await simulation.run(100)
-  first.log.roll()
-  await simulation.run(100)
-  first.directory.checkpoint()
-  while ((await simulation.complete(first.cleaner.clean())) > 0);
-  await simulation.run(100)
-  first.directory.checkpoint()
-  const { size: compactedSize } = first.log.segments[0]!
-  t.equal(first.log.cleanedOffset, 4)
-
-  node.kill()
-  node.restart()
-  const damaged = node.host.disk.open(file(0, '.log'), 'write')
-  damaged.truncate(position)
-  damaged.close()
-  for (const name of node.disk.names('/data/topic-0')) {
-    if (name.startsWith('4'.padStart(20, '0'))) node.host.disk.remove(`/data/topic-0/${name}`)
-  }
-
-  const { log, cleaner, directory } = open(node, config, {}, journal)
-  t.match(log, { logEndOffset: 4, recoveryReport: { replayed: 3 } })
-  log.roll()
-  log.requestSync()
-  await simulation.run(100)
-  log.updateHighWatermark(4)
-  directory.checkpoint()
-  while ((await simulation.complete(cleaner.clean())) > 0);
-  t.equal(log.segments[0]!.size, compactedSize, 'a replaced value would outlive its tombstone otherwise')
 })

@@ -1,0 +1,117 @@
+// Damage cuts a segment that has just been compacted, and the missing records come back as they were first written.
+// Wherever the start is interrupted, the cleaner must compact them again: a value would outlive its tombstone otherwise.
+
+import assert from 'node:assert/strict'
+import t from 'tap'
+import { runBlocking } from '../../../host/scheduling/coroutines.ts'
+import { simulate } from '../../../host/simulated/simulation.ts'
+import { buildBatch } from '../../../protocol/records/builder.ts'
+import { LogCleaner } from '../../../storage/cleaner/log-cleaner.ts'
+import { LogDirectory } from '../../../storage/directory/log-directory.ts'
+import { createStorageEnvironment } from '../../../storage/environment.ts'
+import { LOG_SUFFIX, segmentFileName } from '../../../storage/file-names.ts'
+import { defaultLogConfig } from '../../../storage/log/log-config.ts'
+import { atEveryCall } from '../../sim/every-call.ts'
+import { StoppedDisk } from '../../sim/stopped-disk.ts'
+import { CLEANER, DIRECTORY, readAllOffsets, TOPIC_ID } from '../logs.ts'
+
+const KEYS = ['kept', 'a', 'a', 'b', 'after the compaction']
+const CLEANED_OFFSET = 4
+// The journal is erased when the replaced segment is deleted.
+const CONFIG = { ...defaultLogConfig, cleanupPolicy: ['compact'], minCleanableDirtyRatio: 0, fileDeleteDelayMs: 60_000 }
+
+class Machine {
+  constructor(seed, journalSize) {
+    this.simulation = simulate(seed)
+    this.node = this.simulation.node('a')
+    this.storage = { journalSize, journalAfterSyncs: 0 }
+  }
+
+  openDirectory() {
+    this.environment = createStorageEnvironment(this.node.restart(), this.storage)
+    this.directory = LogDirectory.open({ environment: this.environment, path: '/data', nodeId: 1, clusterId: null })
+  }
+
+  async start(fetchedEndOffset = 0) {
+    this.openDirectory()
+    runBlocking(this.directory.takingBack('topic', TOPIC_ID, 0, CONFIG))
+    const log = this.directory.openLog('topic', TOPIC_ID, 0, CONFIG)
+    log.listener = { onWritten() {}, onDurable() {}, onFailed() {} }
+    this.log = log
+    await this.fillTo(fetchedEndOffset)
+    await this.simulation.complete(this.directory.whenRecovered())
+  }
+
+  /** Appends the records that the log lacks, as a follower would get them from a leader that has not compacted yet. */
+  async fillTo(endOffset) {
+    for (const key of KEYS.slice(this.log.logEndOffset, endOffset)) {
+      const records = [{ key: Buffer.from(key), value: new Uint8Array(10) }]
+      if (this.log.append(buildBatch({ timestamp: 1_767_225_600_000, records }), 1, 'client').errorCode !== 0) break
+    }
+    this.log.requestSync()
+    await this.simulation.run(1000)
+  }
+
+  async compact() {
+    const { log, simulation, directory } = this
+    log.roll()
+    log.requestSync()
+    await simulation.run(100)
+    log.updateHighWatermark(log.logEndOffset)
+    directory.checkpoint()
+    const cleaner = new LogCleaner(this.environment, [directory], () => CLEANER)
+    while ((await simulation.complete(cleaner.clean())) > 0);
+    await simulation.run(100)
+  }
+}
+
+/** Returns a stopped machine whose log has only its first record left, or no segment. */
+async function damagedMachine(seed, { journalSize, losesAll }) {
+  const machine = new Machine(seed, journalSize)
+  await machine.start()
+  await machine.fillTo(1)
+  const { size } = machine.log.segments[0]
+  await machine.fillTo(CLEANED_OFFSET)
+  await machine.compact()
+  assert.deepEqual(readAllOffsets(machine.log), [0, 2, 3])
+  await machine.fillTo(KEYS.length)
+  machine.directory.checkpoint()
+  machine.node.crash()
+  const disk = new StoppedDisk(machine.node)
+  const first = `${DIRECTORY}/${segmentFileName(0, LOG_SUFFIX)}`
+  disk.write(first, disk.read(first).subarray(0, size))
+  for (const name of machine.node.disk.names(DIRECTORY)) {
+    if (name.startsWith(losesAll ? '0' : segmentFileName(CLEANED_OFFSET, ''))) disk.remove(`${DIRECTORY}/${name}`)
+  }
+  return machine
+}
+
+const SOURCES = [
+  { name: 'the journal', journalSize: 1 << 20 },
+  { name: 'the journal entries of a stray log', journalSize: 1 << 20, isStray: true },
+  { name: 'a leader', journalSize: 0, isFetched: true, losesAll: true },
+]
+
+for (const { name, isStray, isFetched, ...damage } of SOURCES) {
+  await t.test(`records that come back from ${name} are compacted again`, async (t) => {
+    async function prepare(seed) {
+      const machine = await damagedMachine(seed, damage)
+      if (isStray) {
+        machine.openDirectory()
+        machine.directory.markStray('topic', 0, { mayReturn: true })
+        await machine.simulation.complete(machine.directory.whenRecovered())
+        await machine.simulation.run(100)
+        machine.node.kill()
+      }
+      const start = () => machine.start(isFetched ? KEYS.length : 0)
+      async function check() {
+        await machine.fillTo(KEYS.length)
+        await machine.compact()
+        assert.deepEqual(readAllOffsets(machine.log), [0, 2, 3, 4])
+      }
+      return { simulation: machine.simulation, node: machine.node, operate: start, recover: start, check }
+    }
+    const { calls, cases } = await atEveryCall({ name: 'refill', prepare }, { draws: 1, maxDoubleCases: 30 })
+    t.ok(cases > calls, `${cases} cases at ${calls} disk calls`)
+  })
+}
