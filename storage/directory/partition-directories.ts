@@ -18,7 +18,7 @@ import {
 import { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
 import { readTopicId, removeUnreadableTopicId, topicIdText } from '../log/partition-metadata.ts'
-import { JOURNALED_BATCHES, STRAY_NOTE, writeStrayNote } from '../set-aside/stray-log.ts'
+import { JOURNALED_BATCHES, lowerNotedCleanedOffset, STRAY_NOTE, writeStrayNote } from '../set-aside/stray-log.ts'
 import { isForeign } from './claimed-directory.ts'
 import type { DirectoryState } from './directory-state.ts'
 import type { StagedLogs } from './staged-logs.ts'
@@ -164,13 +164,16 @@ export class PartitionDirectories {
       if (offset !== undefined) checkpoint.set(topic, partition, offset)
       checkpoint.write(state.logs())
     }
-    const known = { ...checkpoints.of(topic, partition), journaled: stray.log.journalEntries() }
-    // An interrupted start may have replayed any of these entries, and the note still has the former cleaned offset.
-    state.lowerCleanedOffset(topic, partition, firstOffset(known.journaled) ?? Number.POSITIVE_INFINITY)
     if (stray.log.needsJournal) {
       // The log is completed while it is still stray, so that the next start can repeat that after a crash.
+      const known = { ...checkpoints.of(topic, partition), journaled: stray.log.journalEntries() }
       const options = { ...known, environment, directory: stray.path, topic, topicId, partition, config, setAside }
-      const log = yield* Log.opening(options)
+      const beforeAppendAt = (offset: number): void => {
+        // A repetition takes the lines from the note again.
+        stray.note = lowerNotedCleanedOffset(disk, stray.path, stray.note, offset)
+        state.lowerCleanedOffset(topic, partition, offset)
+      }
+      const log = yield* Log.opening({ ...options, beforeAppendAt })
       try {
         log.close()
       } catch (error) {

@@ -71,7 +71,7 @@ interface Folder {
 export interface ReturnableLog {
   readonly path: string
   readonly log: StrayLog
-  readonly note: StrayNote
+  note: StrayNote
 }
 
 export class SetAside {

@@ -7,13 +7,13 @@
 //     milena-journaled-batches       its batches from the journal, after a crash
 
 import { basename } from 'node:path'
-import { DiskError } from '../../host/disk.ts'
+import { type Disk, DiskError } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
 import type { Coroutine } from '../../host/scheduling/coroutines.ts'
 import { batchBaseOffset } from '../../protocol/records/batch.ts'
 import { cursorOver } from '../../protocol/records/cursor.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
-import { readFile, writeFile } from '../checkpoint.ts'
+import { readFile, replaceFile, writeFile } from '../checkpoint.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import {
   CLEANER_OFFSET_CHECKPOINT,
@@ -56,6 +56,14 @@ export function writeStrayNote({ disk, logger }: Host, folder: string, note: Str
     if (!(error instanceof DiskError)) throw error
     logger.warn('the note of a stray log cannot be written', { error: error.message })
   }
+}
+
+/** Returns the note that the folder has afterwards. A change is durable on return. */
+export function lowerNotedCleanedOffset(disk: Disk, folder: string, note: StrayNote, offset: number): StrayNote {
+  if ((note.checkpoints[CLEANER_OFFSET_CHECKPOINT] ?? 0) <= offset) return note
+  const lowered = { ...note, checkpoints: { ...note.checkpoints, [CLEANER_OFFSET_CHECKPOINT]: offset } }
+  replaceFile(disk, folder, STRAY_NOTE, encodeChecked(lowered))
+  return lowered
 }
 
 function readStrayNote({ disk, logger }: Host, folder: string): StrayNote | null {

@@ -11,6 +11,7 @@ import { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import { createStorageEnvironment } from '../../../storage/environment.ts'
 import { LOG_SUFFIX, segmentFileName } from '../../../storage/file-names.ts'
 import { defaultLogConfig } from '../../../storage/log/log-config.ts'
+import { STRAY_NOTE } from '../../../storage/set-aside/stray-log.ts'
 import { atEveryCall } from '../../sim/every-call.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
 import { CLEANER, DIRECTORY, readAllOffsets, TOPIC_ID } from '../logs.ts'
@@ -19,6 +20,8 @@ const KEYS = ['kept', 'a', 'a', 'b', 'after the compaction']
 const CLEANED_OFFSET = 4
 // The journal is erased when the replaced segment is deleted.
 const CONFIG = { ...defaultLogConfig, cleanupPolicy: ['compact'], minCleanableDirtyRatio: 0, fileDeleteDelayMs: 60_000 }
+// A failed fsync is left out, because it loses the records that have come back.
+const EXTENT = { kinds: ['powerFailure', 'kill', 'fullDisk'], draws: 1, maxDoubleCases: 30 }
 
 class Machine {
   constructor(seed, journalSize) {
@@ -86,6 +89,18 @@ async function damagedMachine(seed, { journalSize, losesAll }) {
   return machine
 }
 
+/** The note of a stray log is not fsynced, so it is written once more here: no fault of the test may take it. */
+async function makeStray(machine) {
+  machine.openDirectory()
+  machine.directory.markStray('topic', 0, { mayReturn: true })
+  await machine.simulation.complete(machine.directory.whenRecovered())
+  await machine.simulation.run(100)
+  machine.node.kill()
+  const disk = new StoppedDisk(machine.node)
+  const note = disk.files('/data').find((path) => path.endsWith(`/${STRAY_NOTE}`))
+  disk.write(note, disk.read(note))
+}
+
 const SOURCES = [
   { name: 'the journal', journalSize: 1 << 20 },
   { name: 'the journal entries of a stray log', journalSize: 1 << 20, isStray: true },
@@ -96,22 +111,30 @@ for (const { name, isStray, isFetched, ...damage } of SOURCES) {
   await t.test(`records that come back from ${name} are compacted again`, async (t) => {
     async function prepare(seed) {
       const machine = await damagedMachine(seed, damage)
-      if (isStray) {
-        machine.openDirectory()
-        machine.directory.markStray('topic', 0, { mayReturn: true })
-        await machine.simulation.complete(machine.directory.whenRecovered())
-        await machine.simulation.run(100)
-        machine.node.kill()
-      }
+      if (isStray) await makeStray(machine)
       const start = () => machine.start(isFetched ? KEYS.length : 0)
       async function check() {
-        await machine.fillTo(KEYS.length)
         await machine.compact()
         assert.deepEqual(readAllOffsets(machine.log), [0, 2, 3, 4])
       }
       return { simulation: machine.simulation, node: machine.node, operate: start, recover: start, check }
     }
-    const { calls, cases } = await atEveryCall({ name: 'refill', prepare }, { draws: 1, maxDoubleCases: 30 })
+    const { calls, cases } = await atEveryCall({ name: 'refill', prepare }, EXTENT)
     t.ok(cases > calls, `${cases} cases at ${calls} disk calls`)
   })
 }
+
+await t.test('a stray log without damage keeps its cleaned offset when the journal completes it', async (t) => {
+  const machine = new Machine(1, 1 << 20)
+  await machine.start()
+  await machine.fillTo(1)
+  await machine.fillTo(CLEANED_OFFSET)
+  await machine.compact()
+  machine.directory.checkpoint()
+  await machine.fillTo(KEYS.length)
+  machine.node.crash()
+  new StoppedDisk(machine.node).write(`${DIRECTORY}/${segmentFileName(CLEANED_OFFSET, LOG_SUFFIX)}`, '')
+  await makeStray(machine)
+  await machine.start()
+  t.match(machine.log, { logEndOffset: KEYS.length, cleanedOffset: CLEANED_OFFSET })
+})
