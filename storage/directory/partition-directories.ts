@@ -165,6 +165,8 @@ export class PartitionDirectories {
       checkpoint.write(state.logs())
     }
     if (stray.log.needsJournal) {
+      // After a kill, a power failure could still undo an earlier start's change to the note.
+      disk.syncDirectory(stray.path)
       // The log is completed while it is still stray, so that the next start can repeat that after a crash.
       const known = { ...checkpoints.of(topic, partition), journaled: stray.log.journalEntries() }
       const options = { ...known, environment, directory: stray.path, topic, topicId, partition, config, setAside }

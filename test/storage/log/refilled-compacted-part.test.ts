@@ -101,28 +101,39 @@ async function makeStray(machine) {
   disk.write(note, disk.read(note))
 }
 
-const SOURCES = [
-  { name: 'the journal', journalSize: 1 << 20 },
-  { name: 'the journal entries of a stray log', journalSize: 1 << 20, isStray: true },
-  { name: 'a leader', journalSize: 0, isFetched: true, losesAll: true },
-]
-
-for (const { name, isStray, isFetched, ...damage } of SOURCES) {
-  await t.test(`records that come back from ${name} are compacted again`, async (t) => {
-    async function prepare(seed) {
-      const machine = await damagedMachine(seed, damage)
-      if (isStray) await makeStray(machine)
-      const start = () => machine.start(isFetched ? KEYS.length : 0)
-      async function check() {
-        await machine.compact()
-        assert.deepEqual(readAllOffsets(machine.log), [0, 2, 3, 4])
-      }
-      return { simulation: machine.simulation, node: machine.node, operate: start, recover: start, check }
+function refill({ isStray = false, isFetched = false, ...damage }) {
+  async function prepare(seed) {
+    const machine = await damagedMachine(seed, damage)
+    if (isStray) await makeStray(machine)
+    const start = () => machine.start(isFetched ? KEYS.length : 0)
+    async function check() {
+      await machine.compact()
+      assert.deepEqual(readAllOffsets(machine.log), [0, 2, 3, 4])
     }
-    const { calls, cases } = await atEveryCall({ name: 'refill', prepare }, EXTENT)
+    return { simulation: machine.simulation, node: machine.node, operate: start, recover: start, check }
+  }
+  return { name: 'refill', prepare }
+}
+
+const FROM_STRAY_LOG = refill({ journalSize: 1 << 20, isStray: true })
+const SCENARIOS = {
+  'the journal': refill({ journalSize: 1 << 20 }),
+  'the journal entries of a stray log': FROM_STRAY_LOG,
+  'a leader': refill({ journalSize: 0, isFetched: true, losesAll: true }),
+}
+
+for (const [source, scenario] of Object.entries(SCENARIOS)) {
+  await t.test(`records that come back from ${source} are compacted again`, async (t) => {
+    const { calls, cases } = await atEveryCall(scenario, EXTENT)
     t.ok(cases > calls, `${cases} cases at ${calls} disk calls`)
   })
 }
+
+await t.test("a power failure after a kill does not bring back the stray log's former note", async (t) => {
+  const isTarget = (operation, path) => operation === 'sync' && path.includes('-stray')
+  const { calls, cases } = await atEveryCall({ ...FROM_STRAY_LOG, isTarget }, { kinds: ['kill', 'powerFailure'] })
+  t.ok(cases > calls, `${cases} cases at ${calls} disk calls`)
+})
 
 await t.test('a stray log without damage keeps its cleaned offset when the journal completes it', async (t) => {
   const machine = new Machine(1, 1 << 20)
