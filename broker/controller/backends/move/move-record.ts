@@ -54,7 +54,7 @@ export function isVoter(voter: Voter, { nodeId, directoryId }: Omit<NodeReport, 
 
 export function missingText(missingIds: readonly number[]): string {
   if (missingIds.length === 0) return 'the controllers and any other brokers'
-  return `${missingIds.length === 1 ? 'node' : 'nodes'} ${missingIds.join(', ')}`
+  return `${missingIds.length === 1 ? 'node' : 'nodes'} ${missingIds.toSorted((a, b) => a - b).join(', ')}`
 }
 
 export function otherMoveText(prefix: string): string {
