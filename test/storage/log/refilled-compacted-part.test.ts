@@ -1,5 +1,5 @@
 // Damage cuts a segment that has just been compacted, and the missing records come back as they were first written.
-// Wherever the start is interrupted, the cleaner must compact them again: a value would outlive its tombstone otherwise.
+// Wherever the start is interrupted, the cleaner must compact them again, or a value would outlive its tombstone.
 
 import assert from 'node:assert/strict'
 import t from 'tap'
