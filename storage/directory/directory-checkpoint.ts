@@ -144,7 +144,7 @@ export class DirectoryCheckpoint {
     this.#changed(topic)
   }
 
-  /** For a log that is not open. Durable on return. Throws DiskError, and a later call then writes again. */
+  /** Durably lowers the offset of a log that is not open. After a DiskError, the next call writes the file again. */
   lower(topic: string, partition: number, offset: number): void {
     const formerOffset = this.offset(topic, partition)
     if (formerOffset <= offset) return

@@ -165,13 +165,13 @@ export class PartitionDirectories {
       checkpoint.write(state.logs())
     }
     if (stray.log.needsJournal) {
-      // After a kill, a power failure could still undo an earlier start's change to the note.
+      // After a kill, a power failure could still undo an earlier start's change to the stray log's note.
       disk.syncDirectory(stray.path)
       // The log is completed while it is still stray, so that the next start can repeat that after a crash.
       const known = { ...checkpoints.of(topic, partition), journaled: stray.log.journalEntries() }
       const options = { ...known, environment, directory: stray.path, topic, topicId, partition, config, setAside }
       const beforeAppendAt = (offset: number): void => {
-        // A repetition takes the lines from the note again.
+        // After an interruption, the next start copies the note's offsets into the checkpoints again.
         stray.note = lowerNotedCleanedOffset(disk, stray.path, stray.note, offset)
         state.lowerCleanedOffset(topic, partition, offset)
       }

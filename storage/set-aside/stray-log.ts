@@ -58,7 +58,7 @@ export function writeStrayNote({ disk, logger }: Host, folder: string, note: Str
   }
 }
 
-/** Returns the note that the folder has afterwards. A change is durable on return. */
+/** Lowers the note's cleaned offset to at most `offset`, and returns the note. A change is durable on return. */
 export function lowerNotedCleanedOffset(disk: Disk, folder: string, note: StrayNote, offset: number): StrayNote {
   if ((note.checkpoints[CLEANER_OFFSET_CHECKPOINT] ?? 0) <= offset) return note
   const lowered = { ...note, checkpoints: { ...note.checkpoints, [CLEANER_OFFSET_CHECKPOINT]: offset } }
