@@ -5,8 +5,8 @@
 //   alone ── two votes ──▶ incomplete ── a majority votes, no node is absent, or one has ended its wait ──▶ confirmed
 //
 // A node deletes nothing until it is confirmed (config/confirmation.ts), and the operator can confirm it at any time.
-// With milena.lone.start.wait it admits only brokers and super users while it is alone. With milena.lone.start.wait.all
-// it does so until it is confirmed, and a majority is not enough.
+// While it is alone, it admits only brokers and super users. With milena.lone.start.wait.all it does so until it is
+// confirmed, and a majority is not enough.
 
 import { every } from '../../host/scheduling/every.ts'
 import { nodeOf } from '../../protocol/broker-ids.ts'
@@ -21,10 +21,6 @@ const CHECK_INTERVAL_MS = 500
 /** An incomplete cluster may wait for days, and all of its brokers ask each other. */
 const REPEAT_INTERVAL_MS = 5000
 const CALL_TIMEOUT_MS = 2000
-/**
- * By default, a node must not fill its disk if the others are gone for good. A stale-metadata report lifts the limit.
- */
-const MAX_HOLD_MS = 3_600_000
 
 /**
  * A node of 0.5, or a controller that is no broker, does not say whether it has a copy. It lets clients in as a second
@@ -46,8 +42,6 @@ export function holdWhileAlone(node: NodeSetup, control: ControlPlane, calls: Pr
   const { metadata, channel, seen } = control
   const { confirmation } = config
   const waitsForAll = config.get('milena.lone.start.wait.all')
-  const hasTimeLimit = !waitsForAll && !config.get('milena.lone.start.wait')
-  const startedMs = host.clock.monotonic()
   const { offset: startOffset, topics: startTopics } = metadata.image
   /** By node id, for the nodes that are known to run on this metadata. */
   const votes = new Map<number, number>()
@@ -65,7 +59,6 @@ export function holdWhileAlone(node: NodeSetup, control: ControlPlane, calls: Pr
     const { controllerId } = channel
     isRefused ||= control.staleReason !== null
     if (channel.isKafka === true) return 'confirmed'
-    if (hasTimeLimit && !isRefused && host.clock.monotonic() - startedMs >= MAX_HOLD_MS) return 'confirmed'
     const members = [...brokers.values()].filter((one) => !isKafka(one))
     const nodeIds = [...new Set([nodeId, ...members.map(({ id }) => id)].map(nodeOf))]
     note(nodeId, ownVote())

@@ -247,9 +247,7 @@ export class BrokerConfig {
 
   get admitsClients(): boolean {
     const { startState } = this.confirmation
-    if (startState === 'confirmed') return true
-    if (this.get('milena.lone.start.wait.all')) return false
-    return startState !== 'alone' || !this.get('milena.lone.start.wait')
+    return startState === 'confirmed' || (startState === 'incomplete' && !this.get('milena.lone.start.wait.all'))
   }
 
   /** As `logConfigFor`, but with all that unconfirmed metadata turns off. */

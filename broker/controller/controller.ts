@@ -43,7 +43,6 @@ import { Observers } from './log/observers.ts'
 import type { Quorum } from './log/quorum.ts'
 import { addRaftVoter, describeQuorum, removeRaftVoter, unregisterController } from './log/quorum-requests.ts'
 import { Snapshotter } from './log/snapshotter.ts'
-import { AbsentReplicas, absenceCheckIntervalMs } from './partitions/absent-replicas.ts'
 import { alterPartition } from './partitions/alter-partition.ts'
 import { electLeaders, electMissingLeaders, electPreferredLeaders } from './partitions/elections.ts'
 import { HandOverWait } from './partitions/hand-overs.ts'
@@ -148,7 +147,6 @@ export interface ControllerOptions {
 export class Controller {
   readonly quorum: Quorum
   readonly observers = new Observers()
-  readonly #absentReplicas = new AbsentReplicas()
   readonly #survivors = new SurvivorElections()
   readonly #relief = new Relief()
   readonly #host: Host
@@ -456,12 +454,7 @@ export class Controller {
       const config = this.#config
       this.#runIfDue('missing', config.get('unclean.leader.election.interval.ms'), electMissingLeaders)
       this.#runIfDue('relief', RELIEF_INTERVAL_MS, (state) => this.#relief.decide(state))
-      this.#runIfDue('absent', absenceCheckIntervalMs(config), (state) =>
-        this.#absentReplicas.elect(state, this.#host.clock.monotonic()),
-      )
-      this.#runIfDue('survivors', SURVIVOR_INTERVAL_MS, (state) =>
-        this.#survivors.elect(state, this.#peers(), this.#host.clock.monotonic()),
-      )
+      this.#runIfDue('survivors', SURVIVOR_INTERVAL_MS, (state) => this.#survivors.elect(state, this.#peers()))
       if (config.get('auto.leader.rebalance.enable')) {
         const intervalMs = config.get('leader.imbalance.check.interval.seconds') * 1000
         this.#runIfDue('preferred', intervalMs, electPreferredLeaders)

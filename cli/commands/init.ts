@@ -19,7 +19,6 @@ import {
   DEFAULT_DATA,
   type Folder,
   foldersOf,
-  NEW_PLAN,
   nameOf,
   type Plan,
   parsePlace,
@@ -129,5 +128,5 @@ async function init(root: string, nodes: readonly string[], options: Options, co
 function emptyPlan(root: string, { local, metadata, data = DEFAULT_DATA }: Options): Plan {
   if (!posix.isAbsolute(data)) throw new UsageError('--data takes an absolute path')
   checkPath(local ? resolve(root) : data)
-  return { data: local ? null : data, ...(metadata === 'voters' && { metadata }), ...NEW_PLAN, nodes: [] }
+  return { data: local ? null : data, ...(metadata === 'voters' && { metadata }), nodes: [] }
 }

@@ -8,7 +8,7 @@ import { UsageError } from '../arguments.ts'
 import type { InitDirectory } from './directory.ts'
 import { entriesOf, merge } from './entries.ts'
 import { etcdMembers, type Folder, folderOf, foldersOf, nameOf, type Place, withNodes } from './plan.ts'
-import { clusterProperties, etcdStoreProperties, STATE, STATE_NOTE, safeguardProperties } from './settings.ts'
+import { clusterProperties, etcdStoreProperties, machineProperties, STATE, STATE_NOTE } from './settings.ts'
 
 /** The lines that make a single node the first of a cluster. */
 export const GROWTH = 'cluster.properties'
@@ -49,13 +49,13 @@ export async function upgrade(directory: InitDirectory): Promise<Folder[]> {
   if (folders.length === 0) throw new UsageError(`${root} is up to date`)
   for (const folder of folders.filter(({ program }) => program === 'node')) {
     const name = nameOf(folder)
-    const safeguards = lacksState(folder) ? safeguardProperties(root, plan, folder.node) : ''
+    const added = lacksState(folder) ? machineProperties(root, plan, folder.node) : ''
     const stores = `\n# etcd has a CA of its own.\n${etcdStoreProperties(root, plan, folder.node)}`
-    files.write(`${name}/${UPGRADE}`, safeguards + (sharesAuthority ? stores : ''))
+    files.write(`${name}/${UPGRADE}`, added + (sharesAuthority ? stores : ''))
     files.write(`${name}/${STATE_NOTE.name}`, STATE_NOTE.text)
     const path = `${name}/server.properties`
     const text = files.read(path)
-    if (text !== null) files.write(path, merge(path, text, {}, entriesOf(path, safeguards)).text)
+    if (text !== null) files.write(path, merge(path, text, {}, entriesOf(path, added)).text)
   }
   return folders
 }

@@ -48,10 +48,6 @@ export interface Plan {
   readonly data: string | null
   /** Missing if several nodes keep their metadata in a separate etcd. */
   readonly metadata?: 'voters'
-  /** Missing in the plans of 0.4 and earlier, so that an added node behaves like the others. */
-  readonly waitsForReplicas?: boolean
-  /** Likewise. A node of 0.4 would not start with its properties. */
-  readonly restrictsProjects?: boolean
   /** Missing for a single node, and in a cluster of 0.3. */
   readonly hasEtcdAuthority?: boolean
   readonly nodes: readonly PlannedNode[]
@@ -64,9 +60,6 @@ export interface Plan {
   /** When all data keys were first seen to be wrapped by this master key. */
   readonly rewrapped?: { readonly version: string; readonly atMs: number }
 }
-
-/** What every new cluster gets. */
-export const NEW_PLAN = { waitsForReplicas: true, restrictsProjects: true }
 
 /** Whether the node is a voter, or has a member of a separate etcd. */
 const isInQuorum = ({ isVoter, hasEtcd }: PlannedNode): boolean => isVoter === true || hasEtcd

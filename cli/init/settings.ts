@@ -6,7 +6,6 @@ import { formatAddress } from '../../host/network.ts'
 import { escapeValue } from '../../storage/java-properties.ts'
 import { profilesText } from '../connection/profile-file.ts'
 import { shellWord } from '../output/escape.ts'
-import { SAFEGUARDS, type Safeguard } from '../safeguards.ts'
 import {
   boundHost,
   etcdMembers,
@@ -102,11 +101,10 @@ export function serverProperties(root: string, plan: Plan, node: PlannedNode, pa
   const bound = (port: Port) => addressOf(plan, node, port, boundHost(node))
   const isController = plan.metadata === 'voters'
   const listeners = LISTENERS.filter(({ port }) => port !== 'controller' || isController)
-  const waits = plan.waitsForReplicas ? safeguardsOf('cluster') : ''
   return `# Node ${node.id}, on ${node.host}. Written by milena init; it may be edited.
 node.id=${node.id}
 ${node.zone === null ? '' : `broker.rack=${node.zone}\n`}log.dirs=${escapeValue(data)}
-${safeguardProperties(root, plan, node)}${plan.restrictsProjects ? safeguardsOf('service') : ''}
+${machineProperties(root, plan, node)}
 # Clients log in with a password, and nodes with their certificates.
 listeners=${listeners.map(({ name, port }) => `${name}://${bound(port)}`)}
 advertised.listeners=${listeners.map(({ name, port }) => `${name}://${addressOf(plan, node, port)}`)}
@@ -140,18 +138,15 @@ milena.http.listeners=http://${bound('metrics')}
 # The administrator. These two lines may be deleted once the console has accepted a login.
 milena.scram.bootstrap.users=${MECHANISM}=[name=${ADMIN},password=${password}]
 milena.service.admin.password=${password}
-${waits}${plan.nodes.length === 1 ? '' : clusterProperties(root, plan, node)}`
+${plan.nodes.length === 1 ? '' : clusterProperties(root, plan, node)}`
 }
 
-/** `path` is the value of a safeguard that names a file. */
-const safeguardsOf = (scope: Safeguard['scope'], path = ''): string =>
-  SAFEGUARDS.filter((one) => one.scope === scope)
-    .map(({ name, value, comment }) => `\n# ${comment.join('\n# ')}\n${name}=${value ?? escapeValue(path)}\n`)
-    .join('')
-
-export function safeguardProperties(root: string, plan: Plan, node: PlannedNode): string {
+export function machineProperties(root: string, plan: Plan, node: PlannedNode): string {
   const { file } = pathsOf(root, plan, 'node', node)
-  return `${safeguardsOf('node', file(`${STATE}/known-dirs`))}
+  return `
+# The node lists its log directories here, and does not start if one of them is empty.
+milena.known.dirs.file=${escapeValue(file(`${STATE}/known-dirs`))}
+
 # The ports of dedicated instances. The port of the metrics is not among them.
 milena.instances.ports=${INSTANCE_PORTS}
 `

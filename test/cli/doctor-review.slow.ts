@@ -56,7 +56,6 @@ t.test('finds open listeners, missing ACLs and keys, and certificates that expir
     'problem no-master-key: master key',
     'warning no-audit: audit log',
     'warning no-metrics: metrics',
-    'note safeguard-off: safeguards',
     'warning open-listener: listener PLAIN',
     'warning open-listener: listener ANYBODY',
     'warning certificate-expiring: certificate of listener ANYBODY',
@@ -112,14 +111,6 @@ t.test('only the first core of a node has to serve metrics', async (t) => {
     reviewSettings({ ...configured({ 'milena.http.listeners': '' }), id }, 1).find((one) => one.subject === 'metrics')
   t.equal(metricsOf(1)?.status, 'warning')
   t.equal(metricsOf(brokerIdOf(1, 1))?.status, 'ok')
-})
-
-t.test('a cluster is warned of the timer that ends a recovery with an unclean election', async (t) => {
-  const isFound = (waitMs: string, nodeCount: number) => {
-    const broker = configured({ 'milena.replica.recovery.wait.ms': waitMs })
-    return faultsOf(reviewSettings(broker, nodeCount)).includes('warning recovery-wait: elections')
-  }
-  t.strictSame([isFound('300000', 3), isFound('0', 2), isFound('-1', 3), isFound('0', 1)], [true, true, false, false])
 })
 
 t.test('etcd must refuse a stranger', async (t) => {

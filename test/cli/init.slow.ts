@@ -271,16 +271,6 @@ t.test("a leaving voter's place goes to a zone without one, and only plans of vo
   t.equal(JSON.parse(planText(planOf('a b c'))).format, 3)
 })
 
-t.test('only the nodes of a new plan have no recovery timer', async (t) => {
-  const waitOf = (plan: Plan) => {
-    const grown = withNodes(parsePlan('cluster.json', planText(plan)), placesOf('d'))
-    return parseProperties(serverProperties('/root', grown, grown.nodes[3]!, 'secret'))[
-      'milena.replica.recovery.wait.ms'
-    ]
-  }
-  t.strictSame([planOf('a b c'), { ...planOf('a b c'), waitsForReplicas: true }].map(waitOf), [undefined, '-1'])
-})
-
 t.test('local nodes have their own ports, and paths with any characters', async (t) => {
   const plan = planOf('127.0.0.1 127.0.0.1 127.0.0.1', null)
   t.match(parseProperties(serverProperties('/tmp/Jesenská #1', plan, plan.nodes[1]!, 'secret')), {

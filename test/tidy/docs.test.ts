@@ -1,7 +1,6 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import t from 'tap'
 import { LOGGERS } from '../../broker/config/loggers.ts'
-import { SAFEGUARDS } from '../../cli/safeguards.ts'
 import { generatedPages } from '../../scripts/generate-docs.ts'
 import { files } from './source-files.ts'
 
@@ -73,13 +72,6 @@ t.test('docs/reference/logging.md names every logger', async (t) => {
     Object.values(LOGGERS).filter((name) => !page.includes(`\`${name}\``)),
     [],
   )
-})
-
-t.test('docs/reference/guarantees.md lists every safeguard with its value', async (t) => {
-  const listed = [...read('docs/reference/guarantees.md').matchAll(/^\| `(milena\.\S+=\S+)` \|/gm)].map(
-    ([, row]) => row,
-  )
-  t.strictSame(listed.sort(), SAFEGUARDS.map(({ name, value }) => `${name}=${value ?? 'PATH'}`).sort())
 })
 
 t.test('every log message in docs/reference/logging.md is in the source', async (t) => {

@@ -13,11 +13,6 @@ export const milenaConfigs = {
   'milena.flush.on.acks.all': boolean(true, {
     doc: 'Whether acks=all waits until the records are synced to disk; false trusts the page cache, as Kafka does.',
   }),
-  'milena.replica.recovery.wait.ms': long(300_000, {
-    min: -1,
-    dynamic: 'cluster',
-    doc: 'How long a crashed replica without a quorum, or with damage, waits for an unclean election. -1: for ever.',
-  }),
   'milena.stall.timeout.ms': int(5000, {
     min: 1000,
     dynamic: 'cluster',
@@ -34,11 +29,8 @@ export const milenaConfigs = {
     nonEmpty: true,
     doc: 'File outside the data disks where the node lists its directories. A listed one that is empty stops a start.',
   }),
-  'milena.lone.start.wait': boolean(false, {
-    doc: "Whether a cluster's first node admits only super users, and deletions wait for a majority without a limit.",
-  }),
   'milena.lone.start.wait.all': boolean(false, {
-    doc: 'As milena.lone.start.wait, but clients and deletions wait until all nodes have started.',
+    doc: 'Whether, after all nodes were down, clients and deletions wait for all of them instead of a majority or two.',
   }),
   'milena.node.certificate.host': string(null, {
     nonEmpty: true,

@@ -1,4 +1,4 @@
-// The server properties of Kafka 3.9 that Kafka 4 has removed. Those with a meaning in Milena have a row.
+// The server properties that Kafka 4 or Milena has removed. Those that still have a meaning have a row.
 
 import { boolean, long, password, UNLIMITED } from '../config-row.ts'
 
@@ -39,6 +39,13 @@ export const IGNORED_PROPERTIES: readonly string[] = [
   'password.encoder.*',
   'reserved.broker.max.id',
   'zookeeper.*',
+]
+
+/** Nodes of release 0.8 need these to be safe, so a file keeps them until a rolling upgrade has ended. */
+export const ALWAYS_ON: readonly string[] = [
+  'milena.instances.login.required',
+  'milena.lone.start.wait',
+  'milena.replica.recovery.wait.ms',
 ]
 
 export const isIgnoredProperty = (name: string): boolean =>

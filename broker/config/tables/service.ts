@@ -49,7 +49,7 @@ export const serviceConfigs = {
     min: 0,
     doc: 'REST requests per second that a node accepts from each project, apart from administrators; 0 for no limit.',
   }),
-  'milena.service.max.changes.per.hour': int(0, {
+  'milena.service.max.changes.per.hour': int(3600, {
     min: 0,
     doc: 'Audited REST calls per hour that a node accepts from each project, except administrators; 0 for no limit.',
   }),

@@ -6,11 +6,10 @@
 //   2. the ELR, if the ISR is empty: replicas that left while the high watermark stood still below min ISR
 //   3. the last known leader, if both are empty: it has crashed, but had fsynced what it acknowledged
 //   4. any replica that was eligible until it crashed, once a quorum of the replicas runs
-//   5. such a replica without a quorum, after a wait (absent-replicas.ts)
-//   6. the replica with the latest log, once all have responded (survivor-elections.ts)
-//   7. any replica, if the topic allows that or an operator asks for it
+//   5. the replica with the latest log, once all have responded (survivor-elections.ts)
+//   6. any replica, if the topic allows that or an operator asks for it
 //
-// The last three are unclean elections, which may lose committed records.
+// The last two are unclean elections, which may lose committed records.
 //
 // `lastKnownElr` lists the last known leader first, if there is no leader, and then the replicas that would be in the
 // ELR but for a crash. If the last known leader returns without its disk, the next of them takes its place. A replica
@@ -53,8 +52,6 @@ export interface Change {
   /** A replica that leaves the ISR, with the part of its log that it may have lost. */
   readonly leaving?: { readonly brokerId: number; readonly lost: Loss }
   readonly election?: 'preferred' | 'unclean'
-  /** Crashed replicas that may be elected, because the wait for the better ones is over. */
-  readonly fallbackCandidates?: readonly number[]
   /** The live replica that an unclean election is to choose. */
   readonly survivor?: number
   /** The leader has proposed the new ISR. */
@@ -235,8 +232,7 @@ function withLeader(image: MetadataImage, partition: PartitionImage, change: Cha
   // A leader in controlled shutdown that has no successor serves until it is fenced.
   const broker = brokerOf(current)
   if (isr.includes(current) && broker?.fenced === false && isInOnlineDirectory(broker, partition)) return partition
-  const firstLive = (ids: readonly number[] = []) =>
-    isr.length === 0 ? live.find((id) => ids.includes(id)) : undefined
+  const firstLive = (ids: readonly number[]) => (isr.length === 0 ? live.find((id) => ids.includes(id)) : undefined)
   const hasDisk = (id: number) => brokerOf(id) === undefined || isInOnlineDirectory(brokerOf(id)!, partition)
   // Kafka's brokers would lead without comparing their logs with the others.
   const successor = () => {
@@ -247,13 +243,11 @@ function withLeader(image: MetadataImage, partition: PartitionImage, change: Cha
   const withQuorum = () =>
     hasQuorum() && isFsyncEvidence(image, partition, config) ? firstLive(lastKnownElr) : undefined
   const complete = firstLive(elr.length === 0 ? lastKnownElr.slice(0, 1) : elr) ?? successor() ?? withQuorum()
-  const eligible = complete ?? firstLive(change.fallbackCandidates)
-  if (eligible !== undefined) {
+  if (complete !== undefined) {
     // The last leader stays unclean if it was, and any other complete replica is not.
-    const isUnclean =
-      complete === undefined || (complete === lastKnownElr[0] && partition.leaderRecoveryState === RECOVERING)
-    const elected = { leader: eligible, isr: [eligible], leaderRecoveryState: isUnclean ? RECOVERING : RECOVERED }
-    return { ...partition, ...elected, eligibleLeaderReplicas: elr.filter((id) => id !== eligible) }
+    const isUnclean = complete === lastKnownElr[0] && partition.leaderRecoveryState === RECOVERING
+    const elected = { leader: complete, isr: [complete], leaderRecoveryState: isUnclean ? RECOVERING : RECOVERED }
+    return { ...partition, ...elected, eligibleLeaderReplicas: elr.filter((id) => id !== complete) }
   }
   const allowsUnclean = config.uncleanLeaderElectionEnable || change.election === 'unclean'
   if (live.length === 0 || !allowsUnclean) return { ...partition, leader: NO_LEADER }

@@ -6,8 +6,8 @@
 // may lack, only an operator ends the wait.
 //
 // After a restore of the metadata, no ISR is known at all. Each committed record is on min.insync.replicas replicas, so
-// the latest log is complete if fewer than that are absent or have lost records. The restored minimum may be out of
-// date, so absent replicas are still awaited for milena.replica.recovery.wait.ms, and the election is then unclean.
+// the latest log is complete, and its election is clean, if fewer than that have lost records. The restored minimum may
+// be out of date, so absent replicas are still awaited.
 
 import { isMilena } from '../../metadata/features.ts'
 import { DIRECTORY, type MetadataImage } from '../../metadata/image.ts'
@@ -16,7 +16,6 @@ import { isAfterRollback } from '../../metadata/restore-progress.ts'
 import { compareEnds, type Described, describeLogEnds } from '../../network/peers/log-ends.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import { canLead, type Decision, directoryOf, isActive } from '../decision.ts'
-import { recoveryWaitMs } from './absent-replicas.ts'
 import { type FormerIsr, forgetFormerIsr, formerIsrOf } from './former-isrs.ts'
 import {
   type Change,
@@ -41,30 +40,24 @@ export class SurvivorElections {
   #poll: Poll | 'asking' | null = null
   /** The metadata in which no partition was due. It need not be searched again. */
   #idleImage: MetadataImage | null = null
-  /** Since when each poll has found a partition that is due, on the monotonic clock. */
-  #dueSinceMs: number | null = null
 
   /** Acts on the responses to the last call's questions, or asks. The response is false: no work is left. */
-  elect(state: ClusterState, calls: PrivateCalls | null, nowMs: number): Decision<boolean> {
+  elect(state: ClusterState, calls: PrivateCalls | null): Decision<boolean> {
     const poll = this.#poll
     if (poll === null && calls !== null && state.image !== this.#idleImage) void this.#ask(state, calls)
     if (poll === null || poll === 'asking') return { records: [], response: false, isRoutine: true }
     this.#poll = null
-    this.#dueSinceMs ??= nowMs
-    const hasWaited = nowMs - this.#dueSinceMs >= recoveryWaitMs(state.config)
     const records = [...poll.ends].flatMap(([ref, ends]) => {
       const { topic, index, partition } = ref
       const isUnchanged = (id: number) => state.image.brokers.get(id)?.epoch === poll.image.brokers.get(id)?.epoch
       if (state.image.topics.byId(topic.id)?.partitions[index] !== partition) return []
       if (!isDue(state, ref) || !partition.replicas.every(isUnchanged)) return []
+      if (ends.size < partition.replicas.length) return []
       const survivor = survivorOf(state.image, ref, ends)
       if (survivor === null) return []
       const isEmpty = ends.get(survivor)!.endOffset === 0
       const intact = [...ends.values()].filter((end) => isIntact(end) && (end.endOffset > 0 || isEmpty))
-      const isComplete = intact.length >= enoughAfterRestore(state, ref)
-      const isAnyAbsent = ends.size < partition.replicas.length
-      if (isAnyAbsent && !(isComplete && hasWaited)) return []
-      const isClean = isComplete && !isAnyAbsent
+      const isClean = intact.length >= enoughAfterRestore(state, ref)
       const change: Change = isClean ? { set: { isr: [survivor] } } : { election: 'unclean', survivor }
       return [...changePartition(state, ref, change), ...forgetFormerIsr(state.image, ref)]
     })
@@ -75,10 +68,7 @@ export class SurvivorElections {
     const { image } = state
     const due = leaderlessPartitions(image).filter((ref) => isDue(state, ref))
     this.#idleImage = due.length === 0 ? image : null
-    if (due.length === 0) {
-      this.#dueSinceMs = null
-      return
-    }
+    if (due.length === 0) return
     this.#poll = 'asking'
     const ends = new Map(due.map((ref) => [ref, new Map<number, ReplicaEnd>()]))
     const askBroker = async (brokerId: number): Promise<void> => {
@@ -146,6 +136,5 @@ function isDue(state: ClusterState, ref: PartitionRef): boolean {
   const isAwaited = (id: number) =>
     !isLive(id) && (isEligible(partition, id) || directoryOf(partition, id) === DIRECTORY.lost)
   const { replicas } = partition
-  const hasEnough = replicas.filter(canBeAsked).length >= Math.min(replicas.length, enoughAfterRestore(state, ref))
-  return hasEnough && replicas.some(isLive) && !replicas.some(isAwaited)
+  return replicas.every(canBeAsked) && replicas.some(isLive) && !replicas.some(isAwaited)
 }

@@ -5,8 +5,6 @@ import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import type { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
 import type { Semaphore } from '../../../host/scheduling/semaphore.ts'
-import type { BrokerConfig } from '../../config/broker-config.ts'
-import { recoveryWaitMs } from '../../controller/partitions/absent-replicas.ts'
 import { isFsyncEvidence, quorumSize } from '../../controller/partitions/partition-change.ts'
 import { isMilena } from '../../metadata/features.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/image.ts'
@@ -25,7 +23,6 @@ const QUIET_MS = 3000
 export interface ElectionContext {
   readonly nodeId: number
   readonly host: Host
-  readonly config: BrokerConfig
   readonly metadata: { readonly image: MetadataImage }
   readonly calls: PrivateCalls
   readonly isControllerKafka: () => boolean
@@ -182,10 +179,8 @@ export class Election {
       sources: this.#sources,
       damaged: this.#others.filter((id) => this.#failures.get(id)?.cause === 'damage'),
       copied: this.#copied,
-      isControllerKafka: isControllerKafka(),
       isLossAccepted: this.#acceptedBy !== null || config.uncleanLeaderElectionEnable,
       waitedMs: this.#context.host.clock.monotonic() - this.#sinceMs,
-      maxWaitMs: recoveryWaitMs(this.#context.config),
     }
   }
 

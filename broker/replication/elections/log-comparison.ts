@@ -18,8 +18,10 @@ import type { PartitionImage } from '../../metadata/image.ts'
 import { compareEnds, endsBeforeEpochs, type LogEnd } from '../../network/peers/log-ends.ts'
 
 export const FOR_EVER = Number.POSITIVE_INFINITY
-/** The short waits let brokers that were started together finish their start. */
-const WAITS_MS = { unlikely: 2000, possible: 12_000, likely: FOR_EVER }
+/** Lets brokers that were started together finish their start. */
+const START_WAIT_MS = 2000
+/** One failed read must not cost the records of a replica that still runs. */
+const SOURCE_WAIT_MS = 12_000
 
 export interface OtherLog extends LogEnd {
   readonly brokerId: number
@@ -60,17 +62,13 @@ export interface Inquiry {
   readonly copied: ReadonlySet<number>
   /** The highest high watermark that a source has had. */
   readonly knownEndOffset: number
-  /** Kafka's controllers do not record which replicas were eligible until they crashed. */
-  readonly isControllerKafka: boolean
   /** An operator, the controller or the topic's settings allow an unclean election. */
   readonly isLossAccepted: boolean
   readonly waitedMs: number
-  /** milena.replica.recovery.wait.ms, which may be Infinity. */
-  readonly maxWaitMs: number
 }
 
 /** How likely it is that only the silent replicas have some committed records. */
-type Risk = 'unlikely' | 'possible' | 'likely' | 'certain'
+type Risk = 'possible' | 'certain'
 
 /** `limitMs` is that of the wait, which may be over. It is null if no replica has to be awaited. */
 export type Verdict = { readonly limitMs: number | null } & (
@@ -85,7 +83,7 @@ export function decide(inquiry: Inquiry): Verdict {
   const [source] = ahead
   const risk = inquiry.silent.length === 0 ? null : riskOf(inquiry, ahead)
   const isComplete = risk === null || (risk !== 'certain' && isVouchedFor(inquiry))
-  const limitMs = risk === null ? null : limitOf(inquiry, risk, isComplete)
+  const limitMs = risk === null ? null : limitOf(inquiry, isComplete)
   if (limitMs !== null && inquiry.waitedMs < limitMs) return { action: 'wait', limitMs }
   if (source !== undefined && mayCopy(inquiry, source)) return { action: 'copy', source, limitMs }
   return { action: 'lead', mayLose: !isComplete || inquiry.own.endOffset < inquiry.knownEndOffset, limitMs }
@@ -107,26 +105,21 @@ function isVouchedFor({ state, lossReason, responses, isFsyncEvidence, quorumSiz
   return isFsyncEvidence && isIntact && quorumCount(state, [state.leader, ...compared]) >= quorumSize
 }
 
-function limitOf(inquiry: Inquiry, risk: Risk, isComplete: boolean): number {
-  const { silent, sources, damaged, isLossAccepted, maxWaitMs } = inquiry
+/** No timer ends a wait for a replica that may have committed records, unless their loss has been accepted. */
+function limitOf({ silent, sources, damaged, isLossAccepted }: Inquiry, isComplete: boolean): number {
   // Every replica has responded, and no wait repairs the damage.
   if (silent.every((id) => damaged.includes(id))) return 0
-  if (isLossAccepted || isComplete) {
-    // One failed read must not cost the records of a replica that still runs.
-    if (silent.some((id) => sources.has(id))) return Math.min(WAITS_MS.possible, maxWaitMs)
-    return isLossAccepted ? 0 : Math.min(WAITS_MS.unlikely, maxWaitMs)
-  }
-  return risk === 'certain' || maxWaitMs === FOR_EVER ? FOR_EVER : Math.min(WAITS_MS[risk], maxWaitMs)
+  if (!isLossAccepted && !isComplete) return FOR_EVER
+  if (silent.some((id) => sources.has(id))) return SOURCE_WAIT_MS
+  return isLossAccepted ? 0 : START_WAIT_MS
 }
 
 function riskOf(inquiry: Inquiry, ahead: readonly OtherLog[]): Risk | null {
-  const { state, own, lossReason, responses, silent, sources } = inquiry
+  const { state, own, lossReason, responses } = inquiry
   if ([own, ...ahead].every(({ endOffset }) => endOffset < inquiry.knownEndOffset)) return 'certain'
   // It would take two damaged replicas to hide a committed record.
   if (responses.some((other) => isCompleteReplica(state, other))) return null
-  if (lossReason === 'lost') return 'certain'
-  if (silent.some((id) => isEligible(state, id) || sources.has(id))) return 'likely'
-  return inquiry.isControllerKafka || lossReason !== 'crashed' ? 'possible' : 'unlikely'
+  return lossReason === 'lost' ? 'certain' : 'possible'
 }
 
 /** The best comes first. */

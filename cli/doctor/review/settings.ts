@@ -5,7 +5,6 @@ import type { BrokerDescription } from '../../../client/admin/cluster.ts'
 import type { ConfigEntry } from '../../../client/admin/configs.ts'
 import { isLoopback } from '../../../host/ip-address.ts'
 import { isFurtherCore } from '../../../protocol/broker-ids.ts'
-import { RECOVERY_WAIT, SAFEGUARDS } from '../../safeguards.ts'
 import type { Finding } from '../finding.ts'
 import { ok, problem, unknown, warning } from './verdicts.ts'
 
@@ -41,30 +40,12 @@ function hasMetricsAmongInstances(broker: ConfiguredBroker): boolean {
   })
 }
 
-/** Apache Kafka lacks these properties, and a further core follows its node. */
-function reviewSafeguards(broker: ConfiguredBroker, nodeCount: number): Finding[] {
-  if (isFurtherCore(broker.id)) return []
-  const text = (name: string) => textOf(broker, name)
-  const matters = { node: true, service: text('milena.service.listeners') !== '', cluster: nodeCount > 1 }
-  const off = SAFEGUARDS.filter(({ name, scope, isOff }) => broker.configs.has(name) && matters[scope] && isOff(text))
-  return off.map(({ name, value, risk }) => {
-    // Only this safeguard prevents a loss of acknowledged records, and it needs no restart.
-    if (name === RECOVERY_WAIT) {
-      const remedy = `To wait for an operator instead, run: milena configs set --cluster ${name}=${value}`
-      return warning('elections', 'recovery-wait', risk, remedy)
-    }
-    const wanted = value ?? 'FILE, with a file outside the data disks'
-    const remedy = `Set ${name}=${wanted}, and restart the nodes one by one.`
-    return { subject: 'safeguards', status: 'note', cause: 'safeguard-off', message: risk, remedy }
-  })
-}
-
 /** Apache Kafka, which lacks Milena's properties, does run these classes. */
 function reviewPolicies(broker: ConfiguredBroker): Finding[] {
   if (!broker.configs.has('milena.flush.on.acks.all')) return []
   return POLICIES.filter((name) => textOf(broker, name) !== '').map((name) => {
     const message = `${name} is not enforced, because Milena cannot run Java plug-ins`
-    return warning('plug-ins', 'safeguard-off', message, 'Replace it with ACLs or quotas, and remove the property.')
+    return warning('plug-ins', 'ignored-plug-in', message, 'Replace it with ACLs or quotas, and remove the property.')
   })
 }
 
@@ -142,7 +123,6 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
       const remedy = 'Set milena.http.listeners=http://HOST:9644, on a private network.'
       return warning(subject, 'no-metrics', 'neither metrics nor health checks are served', remedy)
     }),
-    ...reviewSafeguards(broker, brokerCount),
     ...reviewPolicies(broker),
   ]
   // Replicas can be rebuilt only on a broker that does not have them yet.

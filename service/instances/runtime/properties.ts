@@ -44,7 +44,7 @@ const CLIENT = 'listener.name.client.'
 const INTERNAL = 'listener.name.internal.'
 const PLAIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule'
 /** An instance on etcd has these in common with its nodes. */
-const CLUSTER_PROPERTIES = ['broker.session.timeout.ms', 'milena.lone.start.wait', 'milena.lone.start.wait.all']
+const CLUSTER_PROPERTIES = ['broker.session.timeout.ms', 'milena.lone.start.wait.all']
 const MEBIBYTE = 1024 * 1024
 const MAX_REPLICAS = 3
 /** Enough for about 70,000 ACLs. A hundred full instances fit in etcd's default quota of 2 GiB. */

@@ -29,7 +29,6 @@ async function restart(cluster: Replicated, id: number, outage = 'stop') {
 async function start(configs = { 'cleanup.policy': 'compact' }, more = {}) {
   const properties = {
     'replica.fetch.max.bytes': '1',
-    'milena.replica.recovery.wait.ms': '10000',
     'broker.session.timeout.ms': '30000',
     ...more,
   }

@@ -23,7 +23,7 @@ const KEYS = Array.from({ length: 6 }, (_, index) => `key${index}`)
 /** A copy reads a megabyte at a time, so each record with this value takes a request. */
 const LARGE = 'v'.repeat(600_000)
 const WAIT_MS = 5000
-const PROPERTIES = { 'milena.replica.recovery.wait.ms': String(WAIT_MS), 'milena.journal.size': '0' }
+const PROPERTIES = { 'milena.journal.size': '0' }
 
 /** Node 3 runs and has all keys. Node 2 is down and has the first two. */
 async function withOldLeader() {

@@ -22,7 +22,6 @@ const PROPERTIES = {
   'replica.high.watermark.checkpoint.interval.ms': '3600000',
   'log.flush.offset.checkpoint.interval.ms': '3600000',
   'milena.journal.size': '0',
-  'milena.replica.recovery.wait.ms': String(WAIT_MS),
 }
 
 function create(configs: Record<string, string> = {}) {
@@ -140,19 +139,24 @@ await t.test('a directory from a backup gets the later records before it leads',
   t.strictSame(await settled(cluster), [VALUES, VALUES], 'a clean stop in between does not make it trusted')
 })
 
-await t.test('a replica that is known to have had everything is waited for, but not for ever', async (t) => {
-  const cluster = await create()
-  await produce(cluster, VALUES)
-  await blackout(cluster)
-  await cluster.startAll([2])
-  t.ok((await cluster.until(({ leaderId }) => leaderId === 2, 2 * WAIT_MS)) >= WAIT_MS - 5000)
-  await cluster.simulation.run(3000)
-  t.equal(cluster.countLogged(UNCLEAN), 1)
-  await cluster.reassign([2, 1])
-  await cluster.until(({ isr }) => isr.length === 2)
-  await cluster.simulation.run(1000)
-  for (const id of [2, 1]) t.strictSame(await cluster.valuesAt(id), VALUES)
-})
+await t.test(
+  'a replica that is known to have had everything is waited for until an operator ends the wait',
+  async (t) => {
+    const cluster = await create()
+    await produce(cluster, VALUES)
+    await blackout(cluster)
+    await cluster.startAll([2])
+    await cluster.simulation.run(WAIT_MS)
+    t.equal((await cluster.state()).leaderId, -1)
+    await cluster.endWait()
+    await cluster.simulation.run(3000)
+    t.equal(cluster.countLogged(UNCLEAN), 1)
+    await cluster.reassign([2, 1])
+    await cluster.until(({ isr }) => isr.length === 2)
+    await cluster.simulation.run(1000)
+    for (const id of [2, 1]) t.strictSame(await cluster.valuesAt(id), VALUES)
+  },
+)
 
 await t.test('a crashed replica that does not fsync is not elected in place of an absent one', async (t) => {
   const cluster = await create({ 'milena.flush.on.acks.all': 'false' })
@@ -171,7 +175,7 @@ await t.test('a leader waits for a crashed replica that has registered and is go
   await cluster.startAll([2])
   await cluster.simulation.run(WAIT_MS - 2000)
   t.equal(await fetchError(cluster, 2), ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  await cluster.simulation.run(4000)
+  await cluster.endWait()
   t.equal(await fetchError(cluster, 2), ErrorCode.NONE)
   t.equal(cluster.countLogged(UNCLEAN), 1)
 })

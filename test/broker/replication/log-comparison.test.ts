@@ -18,18 +18,17 @@ const log = (brokerId, lastEpoch, endOffset, more = {}) => {
 }
 
 const NEVER = Number.POSITIVE_INFINITY
-const RISKS_BY_LIMIT = { 2000: 'unlikely', 12000: 'possible', 300000: 'likely', [NEVER]: 'certain' }
 
 function decideOn(facts) {
-  const known = { lossReason: 'crashed', knownEndOffset: 0, isControllerKafka: false }
+  const known = { lossReason: 'crashed', knownEndOffset: 0 }
   const others = { responses: [], silent: [], sources: new Set(), damaged: [], copied: new Set() }
-  return decide({ state, own, ...known, ...others, isLossAccepted: false, waitedMs: 0, maxWaitMs: 300_000, ...facts })
+  return decide({ state, own, ...known, ...others, isLossAccepted: false, waitedMs: 0, ...facts })
 }
 
-/** `lead`, the id of the source, or the risk of the wait. */
+/** `lead`, the id of the source, or `wait` if no timer ends the wait. */
 function verdictOn(responses, silent = [], more = {}) {
   const { action, source, limitMs } = decideOn({ responses, silent, ...more })
-  return action === 'wait' ? RISKS_BY_LIMIT[limitMs] : (source?.brokerId ?? action)
+  return action === 'wait' && limitMs < NEVER ? `wait for ${limitMs} ms` : (source?.brokerId ?? action)
 }
 
 await t.test('the log to copy', async (t) => {
@@ -53,16 +52,15 @@ await t.test('the log to copy', async (t) => {
 await t.test('the wait for replicas that do not respond', async (t) => {
   const equal = log(3, 1, 10, { isSuperset: true })
   t.equal(verdictOn([log(2, 1, 10)], [3]), 'lead', 'one eligible replica is enough')
-  t.equal(verdictOn([equal], [2]), 'likely', 'another one is not')
-  t.equal(verdictOn([equal], [4]), 'unlikely', 'even if no silent replica is eligible')
-  t.equal(verdictOn([log(3, 1, 12, { isSuperset: true })], [4]), 'unlikely', 'nor if it has more than the own log')
-  t.equal(verdictOn([], [3]), 'unlikely', 'a replica that was not eligible may still have more')
-  t.equal(verdictOn([], [3], { lossReason: 'damaged' }), 'possible', 'all the more if the own log is damaged')
-  t.equal(verdictOn([], [3], { isControllerKafka: true }), 'possible', "or under Kafka's controllers")
-  t.equal(verdictOn([], [3], { sources: new Set([3]) }), 'likely', 'a source is awaited like an eligible replica')
-  t.equal(verdictOn([], [3], { lossReason: 'lost' }), 'certain', 'the checkpoints prove a loss')
+  t.equal(verdictOn([equal], [2]), 'wait', 'another one is not')
+  t.equal(verdictOn([equal], [4]), 'wait', 'even if no silent replica is eligible')
+  t.equal(verdictOn([log(3, 1, 12, { isSuperset: true })], [4]), 'wait', 'nor if it has more than the own log')
+  t.equal(verdictOn([], [3]), 'wait', 'a replica that was not eligible may still have more')
+  t.equal(verdictOn([], [3], { lossReason: 'damaged' }), 'wait', 'all the more if the own log is damaged')
+  t.equal(verdictOn([], [3], { sources: new Set([3]) }), 'wait', 'a source is awaited like an eligible replica')
+  t.equal(verdictOn([], [3], { lossReason: 'lost' }), 'wait', 'the checkpoints prove a loss')
   const known = { knownEndOffset: 20 }
-  t.equal(verdictOn([log(2, 1, 15)], [3], known), 'certain', 'a source has had more committed records')
+  t.equal(verdictOn([log(2, 1, 15)], [3], known), 'wait', 'a source has had more committed records')
   t.equal(verdictOn([log(2, 1, 15), log(4, 1, 20, { isSuperset: true })], [3], known), 2, 'which another one has too')
 })
 
@@ -70,37 +68,33 @@ await t.test('nobody waits once every replica has responded', async (t) => {
   t.equal(verdictOn([log(2, 1, 5), log(3, 1, 5)], [], { lossReason: 'lost', knownEndOffset: 20 }), 'lead')
 })
 
-const MAX_WAITS_MS = [0, 1000, 5000, 300_000, NEVER]
 const lost = { silent: [2, 3], lossReason: 'lost' }
 const accepted = { ...lost, isLossAccepted: true }
-/** Each row has a limit for each of MAX_WAITS_MS. */
 const LIMITS = [
-  ['a loss is unlikely', { silent: [3] }, [0, 1000, 2000, 2000, NEVER]],
-  ['a loss is possible', { silent: [3], lossReason: 'damaged' }, [0, 1000, 5000, 12_000, NEVER]],
-  ['a loss is likely', { silent: [2] }, [0, 1000, 5000, 300_000, NEVER]],
-  ['a loss is certain', lost, [NEVER, NEVER, NEVER, NEVER, NEVER]],
-  ['a loss is accepted', accepted, [0, 0, 0, 0, 0]],
-  ['a loss is accepted after a failed read', { ...accepted, sources: new Set([3]) }, [0, 1000, 5000, 12_000, 12_000]],
-  ['one silent replica is damaged', { ...lost, damaged: [2] }, [NEVER, NEVER, NEVER, NEVER, NEVER]],
-  ['all silent replicas are damaged', { ...lost, damaged: [2, 3] }, [0, 0, 0, 0, 0]],
-  ['damage is accepted', { ...accepted, sources: new Set([2, 3]), damaged: [2, 3] }, [0, 0, 0, 0, 0]],
+  ['the silent replica is not eligible', { silent: [3] }, NEVER],
+  ['the own log is damaged', { silent: [3], lossReason: 'damaged' }, NEVER],
+  ['the silent replica is eligible', { silent: [2] }, NEVER],
+  ['a loss is certain', lost, NEVER],
+  ['a loss is accepted', accepted, 0],
+  ['a loss is accepted after a failed read', { ...accepted, sources: new Set([3]) }, 12_000],
+  ['one silent replica is damaged', { ...lost, damaged: [2] }, NEVER],
+  ['all silent replicas are damaged', { ...lost, damaged: [2, 3] }, 0],
+  ['damage is accepted', { ...accepted, sources: new Set([2, 3]), damaged: [2, 3] }, 0],
 ]
 
-for (const [name, facts, limits] of LIMITS) {
+for (const [name, facts, limitMs] of LIMITS) {
   await t.test(`a wait lasts exactly until its limit if ${name}`, async (t) => {
-    for (const [index, limitMs] of limits.entries()) {
-      const after = (waitedMs) => decideOn({ ...facts, waitedMs, maxWaitMs: MAX_WAITS_MS[index] })
-      if (limitMs > 0) t.strictSame(after(Math.min(limitMs - 1, Number.MAX_VALUE)), { action: 'wait', limitMs })
-      if (limitMs < NEVER) t.strictSame(after(limitMs), { action: 'lead', mayLose: true, limitMs })
-    }
+    const after = (waitedMs) => decideOn({ ...facts, waitedMs })
+    if (limitMs > 0) t.strictSame(after(Math.min(limitMs - 1, Number.MAX_VALUE)), { action: 'wait', limitMs })
+    if (limitMs < NEVER) t.strictSame(after(limitMs), { action: 'lead', mayLose: true, limitMs })
   })
 }
 
-await t.test('after a wait, the best log that has responded is copied once', async (t) => {
+await t.test('once a loss is accepted, the best log that has responded is copied once', async (t) => {
   const source = log(3, 1, 12, { isSuperset: true })
-  const facts = { responses: [source], silent: [2], waitedMs: 300_000 }
-  t.strictSame(decideOn(facts), { action: 'copy', source, limitMs: 300_000 })
-  t.strictSame(decideOn({ ...facts, copied: new Set([3]) }), { action: 'lead', mayLose: true, limitMs: 300_000 })
+  const facts = { responses: [source], silent: [2], isLossAccepted: true }
+  t.strictSame(decideOn(facts), { action: 'copy', source, limitMs: 0 })
+  t.strictSame(decideOn({ ...facts, copied: new Set([3]) }), { action: 'lead', mayLose: true, limitMs: 0 })
 })
 
 await t.test('a log is copied again if it has got committed records that the own one lacks', async (t) => {
@@ -122,13 +116,13 @@ await t.test('a quorum ends the long wait only if acknowledged records were fsyn
     state: { ...state, leader: 1, addingReplicas: [] },
     quorumSize: 2,
   }
-  t.equal(verdictOn(quorum.responses, quorum.silent, { ...quorum, isFsyncEvidence: true }), 'unlikely')
-  t.equal(verdictOn(quorum.responses, quorum.silent, { ...quorum, isFsyncEvidence: false }), 'likely')
+  t.equal(verdictOn(quorum.responses, quorum.silent, { ...quorum, isFsyncEvidence: true }), 'wait for 2000 ms')
+  t.equal(verdictOn(quorum.responses, quorum.silent, { ...quorum, isFsyncEvidence: false }), 'wait')
 })
 
 await t.test('a replica that is being added and may be empty does not vouch for a crashed one', async (t) => {
   const moving = { ...state, replicas: [1, 2, 3, 4, 5], addingReplicas: [4, 5] }
   const facts = { state: moving, isFsyncEvidence: true, quorumSize: 2, waitedMs: 2000 }
-  t.equal(verdictOn([log(4, -1, 0), log(5, -1, 0)], [2, 3], facts), 'likely')
+  t.equal(verdictOn([log(4, -1, 0), log(5, -1, 0)], [2, 3], facts), 'wait')
   t.equal(verdictOn([log(3, 1, 5)], [2, 4, 5], facts), 'lead')
 })

@@ -11,7 +11,6 @@ const PROPERTIES = {
   'replica.high.watermark.checkpoint.interval.ms': '3600000',
   'log.flush.offset.checkpoint.interval.ms': '3600000',
   'milena.journal.size': '0',
-  'milena.replica.recovery.wait.ms': '-1',
 }
 
 export async function threeReplicas(configs = {}, properties = {}) {

@@ -10,8 +10,8 @@ import { Replicated } from './replicated.ts'
 /** Longer than a broker's session. */
 const FENCED_MS = 15_000
 
-async function createdOnOneNode(minimum, end = 'stop', configs = [], waitMs = '-1') {
-  const cluster = new Replicated({ 'milena.replica.recovery.wait.ms': waitMs })
+async function createdOnOneNode(minimum, end = 'stop', configs = []) {
+  const cluster = new Replicated({})
   await cluster.startAll([1, ...REPLICAS])
   for (const id of [3, 4]) cluster.takeDown(id, end)
   await cluster.simulation.run(FENCED_MS)
@@ -55,7 +55,7 @@ await t.test('the other replicas wait for a leader that has committed a record a
 })
 
 await t.test('a topic without fsyncs does not wait for a node that it has never used', async (t) => {
-  const cluster = await createdOnOneNode('2', 'stop', [{ name: 'milena.flush.on.acks.all', value: 'false' }], '300000')
+  const cluster = await createdOnOneNode('2', 'stop', [{ name: 'milena.flush.on.acks.all', value: 'false' }])
   await powerFailure(cluster)
   t.equal(await servingAfterStart(cluster, [2, 3]), 2)
 })

@@ -25,7 +25,6 @@ import {
 import { dropDamage } from './dropped-damage.ts'
 import { Replicated } from './replicated.ts'
 
-const WAIT = 'milena.replica.recovery.wait.ms'
 const LARGE = 'v'.repeat(900_000)
 const KEYS = ['a', 'b', 'c']
 
@@ -48,8 +47,8 @@ async function settled(cluster: Replicated) {
  * Node 3 is down, and alone has `late`. Node 2 runs from a snapshot. With min.insync.replicas=1 it waits only for a
  * sign of a loss, which a snapshot from an earlier clean stop has.
  */
-async function withLeaderFromSnapshot(waitMs: number, minInsyncReplicas: number) {
-  const cluster = await start({ 'min.insync.replicas': String(minInsyncReplicas) }, { [WAIT]: String(waitMs) })
+async function withLeaderFromSnapshot(minInsyncReplicas: number) {
+  const cluster = await start({ 'min.insync.replicas': String(minInsyncReplicas) })
   if (minInsyncReplicas === 1) await stop(cluster, 2)
   const snapshot = StoppedDisk.copyOf(cluster, 2)
   await settled(cluster)
@@ -64,8 +63,9 @@ async function withLeaderFromSnapshot(waitMs: number, minInsyncReplicas: number)
 }
 
 for (const [place, minInsyncReplicas] of Object.entries({ 'the controller': 2, 'the elected replica': 1 })) {
-  await t.test(`the timer of ${place} ends a wait uncleanly, and the late records are set aside`, async (t) => {
-    const cluster = await withLeaderFromSnapshot(3000, minInsyncReplicas)
+  await t.test(`an operator ends the wait of ${place}, and the late records are set aside`, async (t) => {
+    const cluster = await withLeaderFromSnapshot(minInsyncReplicas)
+    await cluster.endWait()
     await stop(cluster, 2)
     await cluster.startAll([2])
     await cluster.simulation.run(500)
@@ -74,8 +74,9 @@ for (const [place, minInsyncReplicas] of Object.entries({ 'the controller': 2, '
     t.strictSame(setAsideKeys(cluster, 3), ['late'])
   })
 
-  await t.test(`without the timer, ${place} waits, and nothing is lost`, async (t) => {
-    const cluster = await withLeaderFromSnapshot(-1, minInsyncReplicas)
+  await t.test(`no timer ends the wait of ${place}, so nothing is lost`, async (t) => {
+    const cluster = await withLeaderFromSnapshot(minInsyncReplicas)
+    await cluster.simulation.run(330_000)
     t.notOk(await isServed(cluster, 2))
     t.strictSame((await settled(cluster))[0], [...KEYS, 'late'])
     t.equal(countLines(cluster, UNCLEAN), 0)
@@ -83,7 +84,7 @@ for (const [place, minInsyncReplicas] of Object.entries({ 'the controller': 2, '
 }
 
 await t.test('the only surviving log is elected as soon as every replica has responded', async (t) => {
-  const cluster = await start({}, { [WAIT]: '-1' })
+  const cluster = await start()
   await stopBoth(cluster)
   new StoppedDisk(cluster.node(2)).write('/data/t-0/00000000000000000000.log', '')
   await cluster.startAll([2])
@@ -225,7 +226,7 @@ await t.test('a follower rejoins although it has the same damage as its leader',
 })
 
 await t.test('an elected replica without space for the records that it lacks lets their source lead', async (t) => {
-  const cluster = await start({}, { [WAIT]: '-1' })
+  const cluster = await start()
   const snapshot = StoppedDisk.copyOf(cluster, 2)
   for (const key of KEYS) await put(cluster, key, LARGE)
   await cluster.simulation.run(1000)
@@ -252,7 +253,7 @@ await t.test('two replicas of a compacted log that have lost different segments 
 })
 
 await t.test('a log that release 0.3 has listed as an unfinished copy is not elected', async (t) => {
-  const cluster = await start({}, { [WAIT]: '1000' })
+  const cluster = await start()
   await stopBoth(cluster)
   new StoppedDisk(cluster.node(2)).write('/data/.milena-unfinished-copies', checkpointText(['t-0 9']))
   await cluster.startAll([2])

@@ -2,6 +2,7 @@
 
 import type { PropertyValue } from '../../../broker/assembly/options.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
+import { endWaitsOf } from '../../sim/end-waits.ts'
 import { FaultyCluster, type PartitionState } from '../../sim/faulty-cluster.ts'
 import { creatableTopic } from '../../sim/placement.ts'
 
@@ -47,6 +48,11 @@ export class Replicated extends FaultyCluster {
       await this.simulation.run(100)
     }
     return clock.monotonic() - startMs
+  }
+
+  /** Holds an unclean election, as an operator does. */
+  async endWait(): Promise<void> {
+    if ((await endWaitsOf(this, ['t'])) === 0) throw new Error(`not elected: ${JSON.stringify(await this.state())}`)
   }
 
   /** Changes the topic's configs, or those of a broker. null removes a value. */

@@ -10,8 +10,8 @@ import { Replicated } from './replicated.ts'
 
 const CONTROLLER_ID = 1
 
-async function twoReplicas({ replicas = [2, 3], configs = {}, waitMs = '-1' } = {}) {
-  const properties = { 'milena.replica.recovery.wait.ms': waitMs, 'milena.journal.size': '0' }
+async function twoReplicas({ replicas = [2, 3], configs = {} } = {}) {
+  const properties = { 'milena.journal.size': '0' }
   const cluster = await Replicated.with(replicas, { 'min.insync.replicas': '1', ...configs }, properties)
   for (const key of KEYS) await put(cluster, key, 'value')
   return cluster
@@ -73,7 +73,7 @@ for (const [survivorId, deadId] of [
 }
 
 await t.test('a leader that has committed alone is awaited', async (t) => {
-  const cluster = await twoReplicas({ waitMs: '1000' })
+  const cluster = await twoReplicas()
   await loseNode(cluster, 3)
   await put(cluster, 'alone', 'value')
   await powerFailure(cluster)
@@ -144,7 +144,7 @@ await t.test('a leader that is alone and idle responds to a read that needs a co
 })
 
 await t.test('without fsyncs, an idle leader does not wait for a follower that has died earlier', async (t) => {
-  const cluster = await twoReplicas({ configs: { 'milena.flush.on.acks.all': 'false' }, waitMs: '300000' })
+  const cluster = await twoReplicas({ configs: { 'milena.flush.on.acks.all': 'false' } })
   await loseNode(cluster, 3)
   await powerFailure(cluster)
   t.equal(await servingAfterStart(cluster, [2]), 2)

@@ -29,7 +29,6 @@ class Lossy extends Balanced {
 }
 
 const cluster = new Lossy({
-  'milena.replica.recovery.wait.ms': -1,
   'milena.journal.size': 0,
   'milena.http.listeners': `http://:${PORT}`,
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',

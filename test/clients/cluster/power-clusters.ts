@@ -8,12 +8,8 @@ import type { Machine } from './network.ts'
 import { etcdMembers, MilenaNode, type MonitoredNode, type Server } from './servers.ts'
 
 export const PORTS = { port: 9092, controllerPort: 9093, httpPort: 9644 }
-/** The waits and the replication of `milena init`. */
-const INIT_PROPERTIES = [
-  'milena.replica.recovery.wait.ms=-1',
-  'milena.lone.start.wait=true',
-  'milena.auto.balance.enable=true',
-]
+/** What `milena init` sets beyond the defaults. */
+const INIT_PROPERTIES = ['milena.auto.balance.enable=true']
 
 export interface Site {
   readonly root: string

@@ -9,7 +9,6 @@ import { connected, consume, kafkaOf, PASSWORD, produce } from './kafka.ts'
 import { OFTEN, ROOT, Service } from './service.ts'
 
 const TOPIC = 'orders'
-const WAITS = ['milena.replica.recovery.wait.ms=-1', 'milena.lone.start.wait=true']
 
 export async function deadNode(report: Report): Promise<void> {
   await using cleanUp = new AsyncDisposableStack()
@@ -19,7 +18,7 @@ export async function deadNode(report: Report): Promise<void> {
     await Service.start({
       command: milenaCommand(ROOT),
       // A busy machine must not get a node fenced that is only slow.
-      properties: [`milena.etcd.endpoints=${etcd.endpoints}`, 'broker.session.timeout.ms=9000', ...WAITS],
+      properties: [`milena.etcd.endpoints=${etcd.endpoints}`, 'broker.session.timeout.ms=9000'],
       nodes: [1, 2, 3].map((id) => [`node.id=${id}`]),
     }),
   )

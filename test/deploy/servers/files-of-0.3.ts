@@ -29,11 +29,6 @@ await step('the servers are installed with the files of 0.3', async () => {
 await step('the files are upgraded', async () => {
   for (const host of HOSTS) await fleet.allowRootLogin(fleet.get(host))
   await follow('upgrade-older.md', 'Upgrading the files of milena init')
-  // The upgrade keeps the cluster's timer for elections, so the operator follows the doctor's advice on it.
-  await retried(async () => {
-    const review = await asAdmin('milena doctor --production || true')
-    await asAdmin(/milena configs set .*recovery.wait.ms=-1/.exec(review)?.[0] ?? assert.fail(review))
-  })
 })
 
 await step("etcd refuses a certificate of the cluster's CA on both ports", () =>

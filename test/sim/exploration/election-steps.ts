@@ -1,17 +1,16 @@
 // An elected replica that has crashed asks the others, and acts on the verdicts of `decide`. This stands for the calls
 // and the timers of election.ts and catch-up.ts.
 
-import { recoveryWaitMs } from '../../../broker/controller/partitions/absent-replicas.ts'
 import { decide, type Inquiry } from '../../../broker/replication/elections/log-comparison.ts'
 import { MISSING } from '../../../broker/replication/elections/log-ends.ts'
 import { NODE_IDS } from './layout.ts'
-import { config, LONG_WAIT_MS } from './metadata.ts'
 import { copyFrom, isSettled } from './replication-steps.ts'
 import { lead } from './roles.ts'
 import { atEachNode, has, type Step } from './step.ts'
 import type { Description, Election, Node, World } from './world.ts'
 
-const MAX_WAIT_MS = recoveryWaitMs(config)
+/** Every wait that has a limit is over by then. */
+const LONG_WAIT_MS = 1e9
 
 function change(node: Node, fields: Partial<Election>): void {
   node.election = { ...node.election!, ...fields }
@@ -57,10 +56,8 @@ function inquiryOf({ id, log, highWatermark, lossReason, knownEndOffset, metadat
     damaged: [],
     copied: new Set(others.filter((other) => has(copied, other))),
     knownEndOffset,
-    isControllerKafka: false,
     isLossAccepted: false,
     waitedMs: LONG_WAIT_MS,
-    maxWaitMs: MAX_WAIT_MS,
   }
 }
 

@@ -4,7 +4,6 @@
 import { BrokerConfig } from '../../../broker/config/broker-config.ts'
 import { assignReplicasToDirs } from '../../../broker/controller/brokers/directories.ts'
 import { isInOnlineDirectory } from '../../../broker/controller/decision.ts'
-import { AbsentReplicas } from '../../../broker/controller/partitions/absent-replicas.ts'
 import { alterPartition } from '../../../broker/controller/partitions/alter-partition.ts'
 import {
   changePartition,
@@ -17,11 +16,8 @@ import { UNKNOWN_BROKER_EPOCH } from '../../../broker/replication/leader/isr.ts'
 import { ControllerModel } from '../../broker/controller/model.ts'
 import { MIN_ISR, NODE_IDS } from './layout.ts'
 
-/** Every wait that has a limit is over by then. */
-export const LONG_WAIT_MS = 1e9
-
 const controller = new ControllerModel({ areBrokersMilena: true, replicas: NODE_IDS, minInsyncReplicas: MIN_ISR })
-export const config = new BrokerConfig({ 'milena.replica.recovery.wait.ms': '-1' })
+const config = new BrokerConfig()
 config.apply(controller.image.configs, null)
 
 /** One decision of the controller. */
@@ -126,14 +122,6 @@ export class Metadata {
     return this.#decide('preferred', () => {
       const ref = { topic: this.#image.topics.byName('a')!, index: 0, partition: this.partition }
       controller.run((state) => ({ records: changePartition(state, ref, { election: 'preferred' }), response: null }))
-    })
-  }
-
-  /** The controller's timers run out, and nothing else happens meanwhile. */
-  wait(): Decided {
-    return this.#decide('wait', () => {
-      const absent = new AbsentReplicas()
-      for (const nowMs of [0, LONG_WAIT_MS]) controller.run((state) => absent.elect({ ...state, config }, nowMs))
     })
   }
 

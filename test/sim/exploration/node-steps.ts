@@ -1,6 +1,5 @@
 // Nodes stop and start, lose their disks, are fenced and unfenced, and learn of the metadata late.
 
-import { NO_LEADER } from '../../../broker/controller/partitions/partition-change.ts'
 import { NODE_IDS } from './layout.ts'
 import { Log } from './logs.ts'
 import { catchUp, openLog, publish } from './roles.ts'
@@ -101,12 +100,6 @@ const PROGRESS: Step[] = [
     ({ id, isRunning, isLogMissing }, { metadata }) => isRunning && !isLogMissing && !metadata.hasRecordedDisk(id),
     ({ id }, world) => publish(world, world.metadata.assignDisk(id)),
   ),
-  {
-    kind: 'progress',
-    text: "the controller's waits end",
-    isPossible: ({ metadata }) => metadata.partition.leader === NO_LEADER,
-    run: (world) => publish(world, world.metadata.wait()),
-  },
 ]
 
 const FAILURES: Step[] = [

@@ -1,6 +1,6 @@
 // The properties and key files that `milena init` gives a node, for a simulated machine.
 
-import { NEW_PLAN, type Plan, pathsOf, portsOf } from '../../../cli/init/plan.ts'
+import { type Plan, pathsOf, portsOf } from '../../../cli/init/plan.ts'
 import { NODE_NAME, serverProperties } from '../../../cli/init/settings.ts'
 import { parseProperties } from '../../../storage/java-properties.ts'
 import { ADMIN_PASSWORD } from '../../clients/dms/session.ts'
@@ -17,7 +17,7 @@ const CONTROLLER_PORT = 9094
 /** No line of a node's properties that is used here depends on the other nodes, as long as there are some. */
 function planOf(id: number, host: string) {
   const node = { id, host, zone: null, hasEtcd: true }
-  const plan: Plan = { ...NEW_PLAN, data: '/data', nodes: [node, { ...node, id: 0, host: 'other' }] }
+  const plan: Plan = { data: '/data', nodes: [node, { ...node, id: 0, host: 'other' }] }
   return { plan, node }
 }
 

@@ -48,8 +48,8 @@ export const INSTANCE_ROWS = {
 /** Returns counts of what happened. Throws if a check fails. `only` narrows each table of which it names a row. */
 export async function runInstanceRestore(seed: number, only: readonly string[], onLog?: (line: string) => void) {
   const isWithin = isWithinModel(seed, only, { within: ['lostDirectory'], beyond: BEYOND_ROWS })
-  // One of two brokers may have the only copy of a record. So no fault destroys it, and no timer gives it up.
-  const [leftOut, recoveryWaitMs] = isWithin ? [BEYOND_ROWS] : [['lostDirectory'], -1]
+  // One of two brokers may have the only copy of a record, so no fault destroys it.
+  const leftOut = isWithin ? BEYOND_ROWS : ['lostDirectory']
   const random = new SeededRandom(-seed)
   const drawn = [sideOf(isWithin)]
   const choose = <T>(choices: Choices<T>): T => {
@@ -63,7 +63,7 @@ export async function runInstanceRestore(seed: number, only: readonly string[], 
     if (setting !== null) await alterConfigs(client, setting, { 'min.insync.replicas': String(setting.minimum) })
     await setGroupOffsets(client, GROUP, [SAVED_OFFSET])
   }
-  const service = await Service.withLostInstance({ seed, brokerCount, partitions: PARTITIONS, recoveryWaitMs, prepare })
+  const service = await Service.withLostInstance({ seed, brokerCount, partitions: PARTITIONS, prepare })
   try {
     const counts = await restoreWithFaults(service, random, choose, isWithin)
     return { ...Object.fromEntries(drawn.map((name) => [name, 1])), ...counts }

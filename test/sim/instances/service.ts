@@ -43,14 +43,11 @@ export const NODES = [1, 2, 3]
 const SPAWN_MS = 2000
 /** In place of the minutes for which nodes and brokers wait for an absent one. */
 const DELAY = { 'milena.auto.balance.delay.ms': '30000' }
-const RECOVERY_WAIT_MS = 15_000
 
 interface Setting {
   readonly seed?: number
   readonly brokerCount?: number
   readonly partitions?: number
-  /** With -1, no timer ends a partition's wait by an unclean election. */
-  readonly recoveryWaitMs?: number | undefined
   /** Runs before the backup is taken. */
   readonly prepare?: (client) => Promise<void>
 }
@@ -66,12 +63,10 @@ export class Service {
   #restored: Services[] = []
   /** The nodes on which a broker refuses to start. */
   readonly refusing = new Set<number>()
-  readonly #delays: Readonly<Record<string, string>>
   #api!: RestClient
   id = ''
 
-  constructor(seed?: number, recoveryWaitMs = RECOVERY_WAIT_MS) {
-    this.#delays = { ...DELAY, 'milena.replica.recovery.wait.ms': String(recoveryWaitMs) }
+  constructor(seed?: number) {
     this.nodes = new Nodes(seed)
     this.simulation = this.nodes.simulation
     this.etcd = new EtcdModel(this.simulation)
@@ -79,8 +74,8 @@ export class Service {
 
   /** The instance has the record `saved` in each partition of its backup, and none of its brokers runs. */
   static async withLostInstance(setting: Setting = {}): Promise<Service> {
-    const { seed, brokerCount = 3, partitions = 1, recoveryWaitMs, prepare } = setting
-    const service = new Service(seed, recoveryWaitMs)
+    const { seed, brokerCount = 3, partitions = 1, prepare } = setting
+    const service = new Service(seed)
     await service.simulation.complete(Promise.all(NODES.map((id) => service.launch(id))))
     await service.simulation.run(10_000)
     const order = { name: 'orders', broker_num: brokerCount, storage_space: 15 }
@@ -148,7 +143,7 @@ export class Service {
     const launched = this.nodes.launch(id, {
       ...SERVICE,
       ...TIERING,
-      ...this.#delays,
+      ...DELAY,
       'milena.backup.enable': 'true',
       'remote.log.manager.task.interval.ms': '5000',
       'milena.etcd.endpoints': this.etcd.endpoints,
@@ -175,7 +170,7 @@ export class Service {
       void shutDown(host, hooks).then(() => end.resolve(reason))
     }
     const small = { 'milena.journal.size': '4194304', 'offsets.topic.num.partitions': '1' }
-    const all = { ...properties, ...this.#delays, ...small, 'log.dirs': directory }
+    const all = { ...properties, ...DELAY, ...small, 'log.dirs': directory }
     assemble(host, all, hooks, ending.signal).then(
       ({ services, failure }) => {
         this.#restored.push(services!)

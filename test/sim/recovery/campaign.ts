@@ -1,6 +1,6 @@
 // One run of the recovery campaign. Within the model of faults it destroys one copy, and every record must be served.
-// Beyond it, it destroys any number of copies and lets the wait for absent replicas expire. Records may then be lost,
-// but never by a broker's own doing (record-audit.ts).
+// Beyond it, it destroys any number of copies and ends waits for absent replicas, as an operator can. Records may then
+// be lost, but never by a broker's own doing (record-audit.ts).
 //
 //   start ──▶ ( fault ─ destroy data of stopped nodes ─ some return, one by one ) … ──▶ all return ──▶ verify
 //
@@ -12,6 +12,7 @@ import { ETCD_PROPERTIES } from '../cluster/etcd-faults.ts'
 import { shuffled } from '../cluster/faults.ts'
 import { BurstPace } from '../cluster/pace.ts'
 import { MODE_ROWS, modeProperties, withRareModes } from '../cluster/rare-modes.ts'
+import { endWaitsOf } from '../end-waits.ts'
 import { SET_UPS, usesInit } from '../init/campaign-cluster.ts'
 import { isWithinModel, SIDES, sideOf } from '../model.ts'
 import { AuditedCluster, ERRORS } from './audited-cluster.ts'
@@ -36,12 +37,10 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
   if (isNamed(METADATA_ROWS) || (seed % 2 === 0 && !isNamed(REPLICA_ROWS)))
     return runMetadataLoss(seed, etcdMembers, only, onLog)
   const isWithin = isWithinModel(seed, only, { beyond: SILENT_LOSSES }, 0.4)
-  const waitMs = random.pick([1000, 1000, 1000, 2000, 4000])
   const properties = {
     ...brokerProperties(random),
     ...modeProperties(seed, only),
     ...(etcdMembers > 0 && ETCD_PROPERTIES),
-    'milena.replica.recovery.wait.ms': String(isWithin ? -1 : waitMs),
     // The audits expect each replica to stay on its node.
     'milena.auto.balance.enable': 'false',
     'replica.fetch.max.bytes': random.pick(['1', '300', '1048576']),
@@ -52,7 +51,7 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
   return withRareModes(cluster, only, onLog, async () => {
     const { simulation } = cluster
     simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
-    cluster.note(`${sideOf(isWithin)}, ${backend}, a wait of ${waitMs} ms`)
+    cluster.note(`${sideOf(isWithin)}, ${backend}`)
     await cluster.startAll(random.chance(0.25) ? [1, 2, 3, 4] : [1, 2, 3])
     const errors = [ERRORS.failingDisk, ERRORS.lostFiles]
     if (!isWithin) errors.push(ERRORS.lostRecords, ERRORS.leaderlessCatalog)
@@ -74,7 +73,7 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
     await cluster.judge(writers, async () => {
       for (const writer of writers) writer.start()
       await commitMore(run, topics)
-      await injectFaults(run, only, waitMs)
+      await injectFaults(run, only)
       await verify(run, topics, writers)
     })
     const records = topics.reduce((sum, { committed }) => sum + committed.size, 0)
@@ -83,7 +82,7 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
 }
 
 /** When it returns, all faults have ended. */
-async function injectFaults(run: Run, only: readonly string[], waitMs: number): Promise<void> {
+async function injectFaults(run: Run, only: readonly string[]): Promise<void> {
   const { cluster, random, pace, active } = run
   const rows = <T>(choices: Choices<T>) =>
     narrowed(choices, only) ?? without(choices, run.isWithinModel ? SILENT_LOSSES : [])
@@ -93,11 +92,13 @@ async function injectFaults(run: Run, only: readonly string[], waitMs: number): 
     return value
   }
   const downIds = () => shuffled(cluster.nodeIds, random).filter((id) => cluster.stateOf(id) === 'down')
-  // The next step meets the reaction to this one, or a fencing, or the end of the wait at the controller and a replica.
+  // The next step meets the reaction to this one, or a fencing, or an unclean election.
   const pass = async () => {
-    await cluster.simulation.run(
-      random.pick([20, 300, 1500, 1500 + waitMs, 1500 + 2 * waitMs]) * (0.5 + random.fraction()),
-    )
+    await cluster.simulation.run(random.pick([20, 300, 1500, 2500, 3500]) * (0.5 + random.fraction()))
+    if (!run.isWithinModel && random.chance(0.3)) {
+      const names = cluster.audits.map(({ topic }) => topic.name)
+      if ((await endWaitsOf(cluster, names)) > 0) run.count('endedWaits')
+    }
     if (random.chance(0.6)) await pace.burst(random.between(0, 200))
     if (random.chance(0.3)) takeSnapshot(run, random.pick(cluster.replaceableNodeIds))
     cluster.checkDisks()

@@ -41,7 +41,6 @@ const MAX_DELAYS_MS = [0, 0, 1, 5, 50]
 
 /** No timer ends a wait for a replica. Nothing is damaged, so a scrub would only hide a gap by repairing it. */
 const PROPERTIES = {
-  'milena.replica.recovery.wait.ms': '-1',
   'milena.scrub.period.ms': '86400000',
   'replica.lag.time.max.ms': '700',
   'replica.socket.timeout.ms': '1000',

@@ -15,7 +15,6 @@ import { AUTHORIZER, aclOf } from '../../mirror/acl-lines.ts'
 import { ScriptedSource } from '../../mirror/scripted-source.ts'
 import { EtcdCluster } from './etcd/etcd-cluster.ts'
 
-const WAITS = { 'milena.lone.start.wait': 'true' }
 const WAITS_FOR_ALL = { 'milena.lone.start.wait.all': 'true' }
 const EAGER = { 'log.retention.check.interval.ms': '1000' }
 const EMPTY = { 'log.dirs': '/empty' }
@@ -49,7 +48,7 @@ async function killAll(cluster): Promise<void> {
   for (const id of cluster.brokers.keys()) cluster.node(id).kill()
 }
 
-async function secured(waits: object = WAITS) {
+async function secured(waits: object = {}) {
   const cluster = new EtcdCluster({ ...SECURED, ...waits })
   await cluster.startAll()
   await runAs(cluster, 'admin', createAcls, IDAS)
@@ -110,7 +109,7 @@ const COLD_STARTS = {
 
 for (const [nodes, expected] of Object.entries(COLD_STARTS)) {
   t.test(`after a cold start as ${nodes}, the first node is ${expected}`, async (t) => {
-    const cluster = new EtcdCluster(WAITS)
+    const cluster = new EtcdCluster()
     await cluster.startAll([...nodes].map((_, index) => index + 1))
     await killAll(cluster)
     for (const [index, node] of [...nodes].entries()) {
@@ -123,7 +122,7 @@ for (const [nodes, expected] of Object.entries(COLD_STARTS)) {
 }
 
 t.test('a node with a new disk votes once its metadata has been confirmed', async (t) => {
-  const cluster = await EtcdCluster.withTopic(WAITS)
+  const cluster = await EtcdCluster.withTopic()
   await cluster.stop(2)
   await cluster.start(2, EMPTY)
   await killAll(cluster)
@@ -134,7 +133,7 @@ t.test('a node with a new disk votes once its metadata has been confirmed', asyn
 })
 
 t.test('a node that has heard another refuse the metadata does not vote for it', async (t) => {
-  const cluster = await SimulatedCluster.start(3, WAITS)
+  const cluster = await SimulatedCluster.start(3)
   await killAll(cluster)
   let staleReason: string | null = 'refused'
   const original = Object.getOwnPropertyDescriptor(ControlPlane.prototype, 'staleReason')
@@ -206,7 +205,7 @@ t.test(
 )
 
 t.test('a node that restarts in a running cluster does not wait for one that is down', async (t) => {
-  const cluster = await EtcdCluster.withTopic(WAITS)
+  const cluster = await EtcdCluster.withTopic()
   await cluster.simulation.run(1500)
   await cluster.stop(3)
   await restartFirst(cluster)
@@ -215,11 +214,11 @@ t.test('a node that restarts in a running cluster does not wait for one that is 
 })
 
 t.test('running nodes confirm a controller that has restarted, unless they have newer metadata', async (t) => {
-  const sound = await SimulatedCluster.start(2, WAITS)
+  const sound = await SimulatedCluster.start(2)
   await restartFirst(sound)
   await sound.simulation.run(1500)
   t.equal(awaitsNodes(sound), false)
-  const cluster = await EtcdCluster.withTopic(WAITS)
+  const cluster = await EtcdCluster.withTopic()
   const backup = cluster.etcd.store.backup()
   await cluster.create('newer')
   await cluster.simulation.run(1500)
@@ -230,19 +229,17 @@ t.test('running nodes confirm a controller that has restarted, unless they have 
   t.equal(awaitsNodes(cluster), true)
 })
 
-t.test('a node gives up after an hour, unless it is told to wait', async (t) => {
-  for (const waits of [true, false]) {
-    const cluster = await SimulatedCluster.start(2, { 'milena.lone.start.wait': String(waits) })
-    await killAll(cluster)
-    await restartFirst(cluster)
-    await cluster.simulation.run(45_000)
-    t.strictSame(await problemsOf(cluster), [waits ? 'lone_node_refuses_clients' : 'lone_node_holds_deletions'])
-    cluster.node(1).pause()
-    await cluster.simulation.run(3_600_000)
-    cluster.node(1).resume()
-    await cluster.simulation.run(2000)
-    t.equal(awaitsNodes(cluster), waits)
-  }
+t.test('no timer ends the wait of a node that is alone', async (t) => {
+  const cluster = await SimulatedCluster.start(2)
+  await killAll(cluster)
+  await restartFirst(cluster)
+  await cluster.simulation.run(45_000)
+  t.strictSame(await problemsOf(cluster), ['lone_node_refuses_clients'])
+  cluster.node(1).pause()
+  await cluster.simulation.run(3_600_000)
+  cluster.node(1).resume()
+  await cluster.simulation.run(2000)
+  t.equal(awaitsNodes(cluster), true)
 })
 
 t.test("a mirror deletes nothing at its source's word while the node is alone", async (t) => {
@@ -261,7 +258,7 @@ t.test("a mirror deletes nothing at its source's word while the node is alone", 
 })
 
 t.test('two nodes confirm the metadata although the power has failed just after their first start', async (t) => {
-  const cluster = new EtcdCluster(WAITS)
+  const cluster = new EtcdCluster()
   await cluster.startAll()
   await cluster.simulation.run(200)
   for (const id of [1, 2, 3]) cluster.node(id).crash()

@@ -144,12 +144,13 @@ t.test('running nodes offer their copies, and the command works on an empty node
   for (const id of NODES) t.equal(cluster.logged(id, /unclean leader election/), 0)
 })
 
-t.test('two of three replicas serve a recovered partition with min.insync.replicas=2, after the wait', async (t) => {
-  const cluster = await withOldEtcd({ 'milena.replica.recovery.wait.ms': '20000' })
+t.test('a recovered partition waits for its third replica, because the minimum may be out of date', async (t) => {
+  const cluster = await withOldEtcd()
   await recover(cluster, 1, { withoutIds: [2, 3] })
   await cluster.startAll([1, 2])
-  await cluster.simulation.run(15_000)
+  await cluster.simulation.run(330_000)
   t.equal((await cluster.describe()).partition!.leaderId, -1)
+  await cluster.start(3)
   await cluster.write('second')
   t.strictSame(await cluster.read(), ['first', 'second'])
 })

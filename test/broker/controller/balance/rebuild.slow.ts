@@ -89,7 +89,7 @@ t.test('a partition keeps its replicas while it has no leader, and while most no
 
 for (const survivorId of [2, 3]) {
   t.test(`node ${survivorId} alone has a pair after a power failure, and a rebuild gives it a quorum`, async (t) => {
-    const cluster = await Balanced.with(3, { ...ENABLED, 'milena.replica.recovery.wait.ms': -1 })
+    const cluster = await Balanced.with(3, ENABLED)
     await cluster.create('t', [[2, 3]], { 'min.insync.replicas': '2' })
     await cluster.fill('t')
     cluster.cutPower()
@@ -102,7 +102,7 @@ for (const survivorId of [2, 3]) {
 }
 
 t.test('a pair that does not fsync is not rebuilt without a leader, because no quorum would give it one', async (t) => {
-  const cluster = await Balanced.with(3, { ...ENABLED, 'milena.replica.recovery.wait.ms': -1 })
+  const cluster = await Balanced.with(3, ENABLED)
   await cluster.create('t', [[2, 3]], { 'min.insync.replicas': '2', 'milena.flush.on.acks.all': 'false' })
   cluster.cutPower()
   await cluster.startAll([1, 3])
@@ -111,7 +111,7 @@ t.test('a pair that does not fsync is not rebuilt without a leader, because no q
 })
 
 t.test('the inlets of pairs without a leader are rebuilt on the nodes of their topic', async (t) => {
-  const cluster = await Balanced.with(5, { [RATE]: 1024, 'milena.replica.recovery.wait.ms': -1 })
+  const cluster = await Balanced.with(5, { [RATE]: 1024 })
   await cluster.create('t', Array(8).fill([2, 3]), { 'min.insync.replicas': '2', 'milena.delay.enable': 'true' })
   for (let partition = 0; partition < 8; partition++) await cluster.fill('t', partition)
   cluster.cutPower()

@@ -14,7 +14,7 @@ export class Disks extends Balanced {
   /** The errors about lost records, which fail other simulations, are intended here. */
   override launch(id: number) {
     this.node(id).logger.onEvent = () => {}
-    return super.launch(id, { 'milena.replica.recovery.wait.ms': '-1', ...this.overrides })
+    return super.launch(id, this.overrides)
   }
 
   async down(...ids: number[]): Promise<void> {

@@ -51,7 +51,6 @@ export function runMetadataLoss(
     'log.dirs': directories.join(),
     'log.cleaner.backoff.ms': '1000',
     'milena.scrub.period.ms': '60000',
-    'milena.replica.recovery.wait.ms': random.pick(['-1', '300000']),
   }
   const cluster = new AuditedCluster(properties, seed, { etcdMembers, isInit: usesInit(seed, only) })
   return withRareModes(cluster, only, onLog, async () => {

@@ -2,6 +2,7 @@
 //
 //   snapshot ──▶ changes ──▶ loss ──▶ nodes start unattended ──▶ operator ──▶ all nodes serve ──▶ confirmation
 
+import { endWaitsOf } from '../../end-waits.ts'
 import { commitMore } from '../convergence.ts'
 import { CHANGES } from './changes.ts'
 import * as losses from './losses.ts'
@@ -69,12 +70,17 @@ async function startUnattended(run: Run, { unawareIds }: losses.Incident): Promi
   const { cluster, random, workload } = run
   const sizes = cluster.audits.map(({ topic }) => topic.committed.size)
   workload.mayBeForked = unawareIds.size > 0
-  // A short wait stands for a fork that runs until its replicas stop waiting for the absent ones.
-  const properties = random.chance(0.6) ? { 'milena.replica.recovery.wait.ms': '300' } : {}
+  const endsWaits = random.chance(0.6)
   // Each restart makes the log of the fork longer, and raises its epochs.
   for (let left = unawareIds.size > 0 ? random.pick([0, 1, 1, 3]) : 0; left > 0; left--) {
     await stop(run, [...unawareIds])
-    if (!(await tryStart(run, [...unawareIds], 5000, properties))) break
+    if (!(await tryStart(run, [...unawareIds], 5000))) break
+    // An operator who does not know that this is a fork lets its replicas lead without the absent ones.
+    if (endsWaits)
+      await endWaitsOf(
+        cluster,
+        cluster.audits.map(({ topic }) => topic.name),
+      )
     await pass(run, random.pick([300, 2000]))
   }
   if (random.chance(0.6)) await tryStart(run, cluster.nodeIds, 3000)

@@ -43,15 +43,10 @@ export async function stop(run: Run, ids: readonly number[], outage: Outage = 's
 }
 
 /** Starts those that are down, in any order. Returns whether all of them then run. */
-export async function tryStart(
-  run: Run,
-  ids: readonly number[],
-  limitMs = START_MS,
-  properties = {},
-): Promise<boolean> {
+export async function tryStart(run: Run, ids: readonly number[], limitMs = START_MS): Promise<boolean> {
   const { cluster, random } = run
   for (const id of shuffled(ids, random).filter((one) => cluster.stateOf(one) === 'down')) {
-    cluster.beginStart(id, properties)
+    cluster.beginStart(id)
     await cluster.simulation.run(random.pick([0, 0, 0, 50, 50, 1500]))
   }
   await runAtMost(run, limitMs, () => ids.every((id) => cluster.stateOf(id) !== 'starting'))
