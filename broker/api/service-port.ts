@@ -32,6 +32,7 @@ import type { Audit } from '../security/audit/audit.ts'
 import type { Encryption } from '../security/encryption/encryption.ts'
 import type { ListenerLogins } from '../security/logins.ts'
 import type { CertificateExpiries } from '../security/tls/expiries.ts'
+import type { NodeTls } from '../security/tls/node-tls.ts'
 
 export { STANDARD_AUTHORIZER } from '../config/authorizer-settings.ts'
 export { splitList } from '../config/config-row.ts'
@@ -153,4 +154,6 @@ export interface ServicePort {
   readonly clientList: { readonly streaks: Pick<RefusalStreaks, 'add'> }
   /** The service adds the certificate of its HTTPS listeners. */
   readonly certificates: CertificateExpiries
+  /** The service adds the TLS of its HTTPS listeners, so that dynamic changes are checked against it. */
+  readonly httpsTls: Set<NodeTls>
 }

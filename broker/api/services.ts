@@ -82,6 +82,8 @@ export interface ControlServices {
   readonly metadata: MetadataLoader
   /** null if no listener uses TLS. */
   readonly tls: NodeTls | null
+  /** The TLS of the REST API and of the schema registry, once they are served over HTTPS. */
+  readonly httpsTls: Set<NodeTls>
   /** null if no listener uses SASL. */
   readonly sasl: Sasl | null
   readonly logins: ListenerLogins

@@ -119,6 +119,7 @@ export function createControlServices(
     metadata,
     sasl,
     tls: node.tls,
+    httpsTls: new Set(),
     certificates: node.certificates,
     logins,
     authorizer: new Authorizer(config, metadata),

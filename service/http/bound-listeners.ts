@@ -72,11 +72,12 @@ export class BoundListeners {
   }
 
   async #tlsOptions(): Promise<() => TlsServerOptions> {
-    const { host, config, logins, certificates } = this.#services
+    const { host, config, logins, certificates, httpsTls } = this.#services
     if (this.#tls === null) {
       const { NodeTls } = await import('../../broker/security/tls/node-tls.ts')
       this.#tls = await NodeTls.ofHttps(host, config, this.#name)
       await this.#tls.applyDynamicSettings()
+      httpsTls.add(this.#tls)
       for (const [name, expiry] of this.#tls.expiries()) certificates.set(name, expiry)
     }
     return this.#tls.securityOf(this.#name, logins)!.options

@@ -13,7 +13,7 @@ export const tlsConfigs = {
   'ssl.client.auth': string('none', {
     values: ['required', 'requested', 'none'],
     dynamic,
-    doc: "Whether clients must or may send a certificate. For SASL_SSL it counts only with the listener's prefix.",
+    doc: "Whether clients must or may send a certificate. Needs a trust store; on SASL_SSL, the listener's prefix.",
   }),
   'ssl.enabled.protocols': list('TLSv1.2,TLSv1.3', { dynamic, doc: 'TLS versions; those before 1.2 are never used.' }),
   'ssl.endpoint.identification.algorithm': string('https', {

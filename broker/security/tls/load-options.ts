@@ -39,6 +39,14 @@ export function readOptions(host: StoreHost, settings: TlsSettings, side: 'clien
   }
   const protocols = readProtocols(settings)
   const clientAuth = choiceOf(settings, 'ssl.client.auth', ['none', 'requested', 'required'])
+  if (clientAuth !== 'none' && trustStore === null && side === 'server') {
+    const [auth, file, text] = ['ssl.client.auth', 'ssl.truststore.location', 'ssl.truststore.certificates'].map(
+      settings.keyOf,
+    )
+    throw new TlsConfigError(
+      `${auth}=${clientAuth} needs a trust store, or any public authority could issue a login: set ${file} or ${text}`,
+    )
+  }
   const verifiesHostName = choiceOf(settings, 'ssl.endpoint.identification.algorithm', ['https', '']) === 'https'
   const keys = keyStore === null ? [] : keysOf(keyStore, settings, side)
   const trusted = trustStore === null ? null : trustedOf(trustStore, settings)

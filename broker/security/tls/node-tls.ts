@@ -90,12 +90,6 @@ export class NodeTls {
     })
     this.#listeners.set(name, listener)
     this.#rules.set(name, parsePrincipalRules(settings.keyOf(RULES), settings.get(RULES) ?? 'DEFAULT'))
-    const { clientAuth, trusted } = listener.serverOptions()
-    if (clientAuth !== 'none' && trusted === null && !this.#isOnlyClient(name)) {
-      this.#host.logger.warn('without a trust store, any public authority can issue client certificates', {
-        listener: name,
-      })
-    }
   }
 
   /** A voter both opens the controller listener and connects to it. */

@@ -90,7 +90,7 @@ function valuesFault({ configs }: AlteredResource): ApiError | null {
 
 export async function kindProblem(
   resource: AlteredResource,
-  { config, nodeId, tls, sasl, metadata, controllerListeners }: ControlServices,
+  { config, nodeId, tls, httpsTls, sasl, metadata, controllerListeners }: ControlServices,
   { isForwarded, listener }: RequestContext,
 ): Promise<ApiError | null> {
   const { resourceType, resourceName } = resource
@@ -119,7 +119,7 @@ export async function kindProblem(
         threadsFault(resource, config) ??
         cordonedFault(resource, config) ??
         saslFault(resource, config, sasl) ??
-        tlsFault(resource, config, tls)
+        tlsFault(resource, config, [tls, ...httpsTls])
       )
     default:
       return invalidRequest(`Unknown resource type ${resourceType}`)
@@ -177,15 +177,16 @@ function cordonedFault({ configs }: AlteredResource, config: ControlServices['co
 async function tlsFault(
   { resourceName, configs }: AlteredResource,
   config: ControlServices['config'],
-  tls: ControlServices['tls'],
+  users: readonly ControlServices['tls'][],
 ): Promise<ApiError | null> {
-  if (tls === null || resourceName === '') return null
+  if (resourceName === '') return null
   const own = valuesAfter(config.dynamicValues(), configs)
-  const problem = await tls.problemWith(
-    configs.map(({ name }) => name),
-    (key) => own.get(key),
-  )
-  return problem === null ? null : invalidRequest(`The TLS settings cannot be changed: ${problem}`)
+  const names = configs.map(({ name }) => name)
+  for (const tls of users) {
+    const problem = await tls?.problemWith(names, (key) => own.get(key))
+    if (problem) return invalidRequest(`The TLS settings cannot be changed: ${problem}`)
+  }
+  return null
 }
 
 /** SASL settings take effect at the next start, when a mistake would lock everybody out. */

@@ -5,10 +5,14 @@ import { connect as connectTcp } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ConnectionOptions, connect } from 'node:tls'
 import t, { type Test } from 'tap'
+import '../../../../broker/security/sasl/sasl.ts'
+import '../../../service/registry/client.ts'
+import { BROKER } from '../../../../broker/api/local-client/local-client.ts'
 import { Broker } from '../../../../broker/assembly/broker.ts'
 import { ConfigError } from '../../../../broker/assembly/options.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
 import { RENEWAL_CHECK_MS } from '../../../../broker/security/tls/node-tls.ts'
+import { alterConfigs } from '../../../../client/admin/configs.ts'
 import { realHost } from '../../../../host/real/host.ts'
 import { tlsInternals } from '../../../../host/real/tls/internals.ts'
 import { memoryDisk } from '../../../../host/simulated/memory-disk.ts'
@@ -18,6 +22,7 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { batchOf, Client } from '../../../harness/broker.ts'
 import { Authority, type Credentials, clientOptions, EXPIRED, pemProperties } from '../../../harness/certificates.ts'
 import { SimulatedCluster } from '../../../harness/cluster.ts'
+import { Nodes } from '../../../harness/nodes.ts'
 import { WireClient } from '../../../harness/wire-client.ts'
 import { seed } from '../../../host/implementations.ts'
 
@@ -202,6 +207,33 @@ t.test('settings that cannot work stop the start', async (t) => {
   ] as const) {
     await t.rejects(start(properties), { constructor: ConfigError, message })
   }
+})
+
+const { 'ssl.truststore.certificates': trusted, ...KEY_STORE } = pemProperties(own)
+const EVERY_KIND = {
+  ...KEY_STORE,
+  listeners: 'PLAINTEXT://node1:9092,SSL://node1:9094,SASL_SSL://node1:9095,CONTROLLER://node1:9093',
+  'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL,CONTROLLER:SSL',
+  'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
+  'milena.service.listeners': 'https://:9292',
+  'milena.registry.listeners': 'https://:8081',
+}
+const NO_TRUST_STORE = /ssl.client.auth=\w+ needs a trust store/
+
+t.test('no listener asks for certificates without a trust store, at the start or later', async (t) => {
+  const nodes = await Nodes.start(1, EVERY_KIND)
+  const alter = (changes: Record<string, string | null>) =>
+    nodes.simulation.complete(alterConfigs(nodes.localClient(1).as(BROKER), { type: 'broker', name: '1' }, changes))
+  for (const name of ['ssl', 'sasl_ssl', 'controller', 'service', 'registry']) {
+    const [auth, store] = ['client.auth', 'truststore.certificates'].map((key) => `listener.name.${name}.ssl.${key}`)
+    for (const value of ['required', 'requested']) {
+      await t.rejects(Nodes.start(1, { ...EVERY_KIND, [auth]: value }), NO_TRUST_STORE, `${auth} at the start`)
+      await t.rejects(alter({ [auth]: value }), NO_TRUST_STORE, `${auth} later`)
+    }
+    await alter({ [auth]: 'requested', [store]: trusted })
+    await t.rejects(alter({ [store]: null }), NO_TRUST_STORE, `${store} is deleted`)
+  }
+  await t.rejects(Nodes.start(1, { ...EVERY_KIND, 'ssl.client.auth': 'required' }), NO_TRUST_STORE)
 })
 
 const SECURED = { 'listener.security.protocol.map': 'PLAINTEXT:SSL,CONTROLLER:SSL', 'ssl.client.auth': 'required' }
