@@ -5,6 +5,7 @@
 //   /readyz    200 while clients are served; otherwise 503 with `starting`, `stopping` or a line for each problem
 //   /in-sync   200 if this node's replicas are in sync and its voter votes, which a rolling restart waits for
 
+import { isAtLoopback, namesPublicHost, REBINDING_REFUSAL } from '../../../host/dns-rebinding.ts'
 import type { Host } from '../../../host/host.ts'
 import {
   type HttpLimits,
@@ -79,6 +80,7 @@ export class OperatorHttp implements HttpService {
   readonly #host: Host
   readonly #log: RateLimitedLog
   readonly #listeners: HttpListener[] = []
+  readonly #boundHosts: string[] = []
   readonly #routes = new Map<string, Route>([
     ['/metrics', (request) => this.#metrics(request)],
     ['/healthz', () => textResponse(200, 'ok\n')],
@@ -98,6 +100,7 @@ export class OperatorHttp implements HttpService {
       try {
         const listener = await this.#host.http.listen({ host: host.replace(/^\[|\]$/g, ''), port }, this)
         this.#listeners.push(listener)
+        this.#boundHosts.push(host)
         this.#host.logger.info('metrics and health are served', { at: `http://${host}:${listener.address.port}` })
       } catch (error) {
         if (!(isOptional && error instanceof NetworkError && error.code === 'EADDRINUSE')) throw error
@@ -149,6 +152,9 @@ export class OperatorHttp implements HttpService {
   }
 
   async handle(request: HttpRequest): Promise<HttpResponse> {
+    if (isAtLoopback(request, this.#boundHosts) && namesPublicHost(request)) {
+      return textResponse(403, `${REBINDING_REFUSAL}\n`)
+    }
     const { method, path } = request
     const route = this.#routes.get(path)
     if (route === undefined) return textResponse(404, `not found; try ${[...this.#routes.keys()].join(' ')}\n`)

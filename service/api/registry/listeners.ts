@@ -7,12 +7,12 @@ import {
   type HttpService,
   textResponse,
 } from '../../../host/http.ts'
+import { isLoopback } from '../../../host/ip-address.ts'
 import { RateLimitedLog } from '../../../host/logging/rate-limited-log.ts'
 import { type Address, formatAddress } from '../../../host/network.ts'
 import { REGISTRY_LISTENER_NAME } from '../../caller.ts'
 import { BoundListeners, HTTP_LIMITS } from '../../http/bound-listeners.ts'
 import { networkOf } from '../../shares/client-network.ts'
-import { isLoopback } from './browsers.ts'
 import type { RegistryOptions } from './own-api.ts'
 
 type Handler = Pick<HttpService, 'handle'>
@@ -23,7 +23,6 @@ export class RegistryListeners implements HttpService {
   readonly #options: RegistryOptions
   readonly #log: RateLimitedLog
   readonly #bound: BoundListeners
-  #isOnLoopback = false
   #loading: Promise<Handler> | null = null
   #api: Handler | null = null
 
@@ -43,8 +42,7 @@ export class RegistryListeners implements HttpService {
     const { services, isOpen, sasl, serviceLogins } = this.#options
     const { config, host } = services
     const wanted = config.get('milena.registry.listeners') ?? []
-    const isLocal = (url: string) => isLoopback(url.replace(/^\w+:\/\/|:\d+\/?$/g, ''))
-    this.#isOnLoopback = wanted.every(isLocal)
+    const isLocal = (url: string) => isLoopback(url.replace(/^\w+:\/\/\[?|\]?:\d+\/?$/g, ''))
     const optional = 'the schema registry is not served; choose a port with --registry HOST:PORT'
     await this.#bound.open(wanted, this, config.get('milena.registry.listeners.optional') ? optional : null)
     for (const at of this.#bound.urls) {
@@ -75,7 +73,7 @@ export class RegistryListeners implements HttpService {
 
   async #loadAndHandle(request: HttpRequest): Promise<HttpResponse> {
     this.#loading ??= import('./own-api.ts').then(({ createOwnApi }) =>
-      createOwnApi(this.#options, this.limits.maxConnections, this.#isOnLoopback),
+      createOwnApi(this.#options, this.limits.maxConnections),
     )
     try {
       this.#api = await this.#loading

@@ -9,7 +9,7 @@ import { ApiFailure } from '../../http/failure.ts'
 import { countRefusal } from '../../http/refusals.ts'
 import type { RegistryOf, RegistryOnDemand } from '../../registry/on-demand.ts'
 import { Shares } from '../../shares/shares.ts'
-import { browserRefusal } from './browsers.ts'
+import { browserCheck } from './browsers.ts'
 import { RegistryLogins } from './logins.ts'
 import { responseTypeOf } from './media-types.ts'
 import { acceptsNewMembers, errorResponse, MEDIA_TYPE, ok } from './responses.ts'
@@ -41,7 +41,6 @@ export interface RegistryOptions {
 export async function createOwnApi(
   options: RegistryOptions,
   maxConnections: number,
-  isOnLoopback: boolean,
 ): Promise<Pick<HttpService, 'handle'>> {
   const { services, isOpen, sasl, serviceLogins } = options
   const registryOf = await options.registry.load()
@@ -50,10 +49,10 @@ export async function createOwnApi(
   const logins = new RegistryLogins({ services, shares, isOpen, sasl, users })
   const counts = new CallCounts()
   const api = createRegistryApi({ services, shares, registryOf, authentication: logins, counts, prefix: '' })
-  const isPrivate = () => isOnLoopback && (isOpen() || services.config.get('milena.registry.anonymous.enable'))
+  const refusalOf = browserCheck(services, () => isOpen() || services.config.get('milena.registry.anonymous.enable'))
   return {
     handle(request) {
-      const refusal = browserRefusal(request, isPrivate())
+      const refusal = refusalOf(request)
       if (refusal !== null) {
         const failure = new ApiFailure(403, 40301, refusal)
         countRefusal(services, { request, caller: null, operation: 'a call from a browser' }, failure)

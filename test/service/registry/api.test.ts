@@ -233,7 +233,7 @@ t.test('read-only refuses changes, and an import keeps ids and versions', async 
 })
 
 t.test('a web page can neither change the registry nor, on loopback, read it', async (t) => {
-  await nodes.start(1, { 'milena.registry.listeners': 'http://127.0.0.1:8081' })
+  await nodes.start(1, { 'milena.registry.listeners': 'http://127.0.0.1:8081,http://node1:8082' })
   const rebound = registry.with({ host: 'shop.example:8081' })
   t.equal(await rebound.code('GET', '/schemas/ids/1'), 40301)
   for (const origin of ['https://shop.example', 'http://127.0.0.1:8081', 'null']) {
@@ -242,6 +242,22 @@ t.test('a web page can neither change the registry nor, on loopback, read it', a
   for (const host of ['localhost:8081', '[::1]:8081', 'host.docker.internal:8081']) {
     t.equal(await registry.with({ host }).code('GET', '/schemas/ids/1'), 200)
   }
+})
+
+t.test("a registry at an address that nobody has chosen serves no public name but its node's", async (t) => {
+  const codes = () =>
+    Array.fromAsync(['shop.example:8081', 'MQ.example.:8081', 'kafka', 'kafka.shop.svc', '10.0.0.7:8081'], (host) =>
+      registry.with({ host }).code('GET', '/schemas/types'),
+    )
+  const listeners = {
+    listeners: 'PLAINTEXT://node1:9092,OUTSIDE://node1:9094,CONTROLLER://node1:9093',
+    'advertised.listeners': 'PLAINTEXT://node1:9092,OUTSIDE://mq.example:9094',
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT',
+  }
+  await nodes.start(1, { ...REGISTRY, ...listeners, 'milena.registry.listeners.optional': 'true' })
+  t.strictSame(await codes(), [40301, 200, 200, 200, 200])
+  await nodes.start(1, REGISTRY)
+  t.strictSame(await codes(), [200, 200, 200, 200, 200])
 })
 
 t.test('a full registry takes nothing new, and can be emptied', async (t) => {

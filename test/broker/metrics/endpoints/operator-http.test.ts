@@ -151,3 +151,21 @@ t.test('families can be excluded from a scrape', async (t) => {
 t.test('a listener that is none is the operator’s mistake', async (t) => {
   await t.rejects(SimulatedBroker.start(t, { 'milena.http.listeners': 'broker:9644' }), /is not http:\/\/HOST:PORT/)
 })
+
+t.test('a public name in Host is refused on loopback, and served at any other address', async (t) => {
+  const hosts = ['shop.example', 'localhost.shop.example:9644', 'localhost:9644', '[::1]:9644', 'host.docker.internal']
+  for (const [bound, ofPublicNames] of [
+    ['127.0.0.1', 403],
+    ['', 200],
+  ] as const) {
+    const world = await SimulatedBroker.start(t, { 'milena.http.listeners': `http://${bound}:${HTTP_PORT}` })
+    for (const target of ['/metrics', '/in-sync']) {
+      const call = (host: string) => world.node.http.call(HTTP_PORT, { method: 'GET', target, headers: { host } })
+      const statuses = await Array.fromAsync(
+        hosts,
+        async (host) => (await world.simulation.complete(call(host))).status,
+      )
+      t.strictSame(statuses, [ofPublicNames, ofPublicNames, 200, 200, 200], `${bound}${target}`)
+    }
+  }
+})
