@@ -53,8 +53,10 @@ function checkPlaintext(settings: Settings): boolean {
 }
 
 /** Those that the node opens, and the one that it only connects to. */
-const usedListeners = (settings: Settings): Listener[] =>
-  listenersOf(settings).concat(settings.role.isBrokerOnly ? controllerListenerOf(settings) : [])
+const usedListeners = (settings: Settings): Listener[] => [
+  ...listenersOf(settings),
+  ...(settings.role.isBrokerOnly ? [controllerListenerOf(settings)] : []),
+]
 
 function addCertificates(settings: Settings, files: ContainerFiles, take: Take, find: Find): void {
   const type = (take('KAFKA_TLS_TYPE') ?? take('KAFKA_CFG_TLS_TYPE') ?? 'JKS').toUpperCase()

@@ -3,14 +3,16 @@
 
 import { controllersOf } from '../../broker/config/controllers.ts'
 import { actsOfListener, saslRowOfListener } from '../../broker/config/listener-configs.ts'
-import { parsePairs } from '../../broker/network/listeners.ts'
+import { isWildcard, parsePairs } from '../../broker/network/listeners.ts'
+import { isLoopback } from '../../host/ip-address.ts'
+import { formatAddress } from '../../host/network.ts'
 import { mayBeVoter } from './first-voters.ts'
 import { DEFAULT_HTTP_LISTENER } from './health-address.ts'
 import type { Settings } from './settings.ts'
 
 const ADVERTISED = 'advertised.listeners'
 const PROTOCOL_MAP = 'listener.security.protocol.map'
-const WEB_LISTENERS = { 'milena.service.listeners': 'http://:9292', 'milena.registry.listeners': 'http://:8081' }
+const WEB_PORTS = { 'milena.service.listeners': 9292, 'milena.registry.listeners': 8081 }
 
 export interface Listener {
   /** In capitals. */
@@ -21,14 +23,25 @@ export interface Listener {
 
 const nameOf = (listener: string): string => listener.split('://')[0]!.toUpperCase()
 
+/** Without brackets, and empty for all addresses. */
+function hostOf(listener: string): string {
+  const host = listener.replace(/^.*:\/\/\[?|\]?:[^:]*$/g, '')
+  return isWildcard(host) ? '' : host
+}
+
 /** Nothing is validated here, because the broker does that. */
-export function listenersOf(settings: Settings): Listener[] {
+export function listenersOf(settings: Settings): (Listener & { readonly host: string })[] {
   const protocols = parsePairs(settings.get(PROTOCOL_MAP)?.toUpperCase() ?? '')
   const controllers = (settings.get('controller.listener.names') ?? 'CONTROLLER').toUpperCase().split(/\s*,\s*/)
-  return settings
-    .list('listeners')
-    .map(nameOf)
-    .map((name) => ({ name, protocol: protocols.get(name) ?? name, isController: controllers.includes(name) }))
+  return settings.list('listeners').map((listener) => {
+    const name = nameOf(listener)
+    return {
+      name,
+      host: hostOf(listener),
+      protocol: protocols.get(name) ?? name,
+      isController: controllers.includes(name),
+    }
+  })
 }
 
 /** The listener at which the controllers are reached. A node that is only a broker does not open it. */
@@ -116,11 +129,20 @@ function repairListenerVariables(settings: Settings): void {
 /** The listeners of the health check, the console and the schema registry. */
 export function addWebListeners(settings: Settings): void {
   fillOptional(settings, 'milena.http.listeners', DEFAULT_HTTP_LISTENER)
+  const ofClients = listenersOf(settings).filter(({ isController }) => !isController)
   // A broker that the user has secured or configured in a file gets no second way in that nobody has asked for.
-  const isOpen = listenersOf(settings).every(({ protocol, isController }) => isController || protocol === 'PLAINTEXT')
-  const isSecured = !isOpen || Boolean(settings.get('authorizer.class.name'))
+  const isSecured =
+    ofClients.some(({ protocol }) => protocol !== 'PLAINTEXT') ||
+    Boolean(settings.get('authorizer.class.name')) ||
+    settings.get('max.connections.per.ip') === '0' // Only the addresses of the overrides may connect.
   if (isSecured || settings.hasFile || settings.role.isBrokerOnly || settings.role.isControllerOnly) return
-  for (const [property, url] of Object.entries(WEB_LISTENERS)) fillOptional(settings, property, url)
+  // The widest address of the Kafka listeners, so that these ports reach nobody whom no Kafka listener reaches.
+  const hosts = ofClients.map(({ host }) => host)
+  const host = hosts.includes('') ? '' : (hosts.find((one) => !isLoopback(one)) ?? hosts[0])
+  if (host === undefined) return
+  for (const [property, port] of Object.entries(WEB_PORTS)) {
+    fillOptional(settings, property, `http://${formatAddress({ host, port })}`)
+  }
 }
 
 /** On the host's network another container may have the port. */

@@ -82,6 +82,34 @@ t.test('listeners follow the image that the variables were written for', async (
   t.match(start({}, { words: ['--listen', 'kafka:1'] }).properties, { 'advertised.listeners': 'PLAINTEXT://kafka:1' })
 })
 
+t.test('the console and the registry are no wider and no more open than the Kafka listeners', async (t) => {
+  const urlsOf = (environment, words = []) => {
+    const { properties } = start(environment, { words })
+    return [properties['milena.service.listeners'], properties['milena.registry.listeners']]
+  }
+  const at = (host) => [`http://${host}:9292`, `http://${host}:8081`]
+  const map = { KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'PLAINTEXT:PLAINTEXT,B:PLAINTEXT,CONTROLLER:PLAINTEXT' }
+  for (const [KAFKA_LISTENERS, host] of [
+    ['PLAINTEXT://127.0.0.1:9092', '127.0.0.1'],
+    ['PLAINTEXT://[::1]:9092', '[::1]'],
+    ['PLAINTEXT://localhost:9092,CONTROLLER://:9093', 'localhost'],
+    ['PLAINTEXT://localhost:9092, B://kafka:19092', 'kafka'],
+    ['PLAINTEXT://10.0.0.7:9092,B://0.0.0.0:19092', ''],
+    ['PLAINTEXT://kafka:9092,B://[::]:19092', ''],
+  ]) {
+    t.strictSame(urlsOf({ ...map, KAFKA_LISTENERS }), at(host), KAFKA_LISTENERS)
+  }
+  t.strictSame(urlsOf({}, ['--listen', '127.0.0.1:9092']), at('127.0.0.1'))
+  for (const secured of [
+    { KAFKA_LISTENERS: 'SASL_PLAINTEXT://:9092' },
+    { KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://kafka:9092,SSL://kafka:9094' },
+    { KAFKA_AUTHORIZER_CLASS_NAME: 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' },
+    { KAFKA_MAX_CONNECTIONS_PER_IP: '0', KAFKA_MAX_CONNECTIONS_PER_IP_OVERRIDES: '10.0.0.7:100' },
+  ]) {
+    t.strictSame(urlsOf(secured), [undefined, undefined], JSON.stringify(secured))
+  }
+})
+
 t.test('security settings that Kafka does not know either are warnings, and no others are', async (t) => {
   for (const name of ['SSL_ENABLED_MECHANISMS', 'CFG_CLIENT_SASL_MECHANISMS', 'SASL_OAUTHBEARER_EXPECTED_SCOPE']) {
     t.match(start({ [`KAFKA_${name}`]: 'PLAIN' }).warnings, [new RegExp(`^KAFKA_${name} has no effect, as with Kafka`)])
