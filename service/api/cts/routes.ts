@@ -1,7 +1,7 @@
 // The read API of the Cloud Trace Service: the audit events of the calls under one project's paths, as traces.
 //
 // The broker reads the topic in its own name, since a project's users have no access to it. `isOfProject` alone keeps
-// the events of other projects and of the cluster from them. Those of a queue are only for callers who may see it.
+// the events of other projects and of the cluster from them.
 
 import { type Static, Type } from 'typebox'
 import { BROKER } from '../../../broker/api/service-port.ts'
@@ -11,14 +11,12 @@ import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
 import { DOMAIN } from '../../identity/user-store.ts'
-import type { Hidden } from '../../queues/access.ts'
 import type { QueueContext } from '../../queues/context.ts'
 import { scan } from '../milena/audit/scan.ts'
 import { MAX_SHOWN_RESOURCES } from '../milena/audit/schemas.ts'
 import { Decimal, nullable } from '../milena/values.ts'
+import { traceFilter } from './visibility.ts'
 
-/** The project's place is spelled out, because a project can have the name `queues`. */
-const QUEUE_PATH = /\/v[\d.]+\/[^/]+\/queues\/([^/]+)(?:\/groups\/([^/]+))?/
 const TRACKER = 'system'
 /** More than the console's scans read, because the OpenStack client asks only once and does not follow the marker. */
 const MAX_RECORDS = 100_000
@@ -102,8 +100,8 @@ export const ctsRoutes = (context: QueueContext): Route[] => [
     handle: async ({ caller, query, request: { signal } }) => {
       const isOfProject = (event: AuditEvent) => event.project === caller.project.id
       await context.services.catalog.sync()
-      const hidden = context.access.hiddenFrom(caller)
-      const matches = (event: AuditEvent) => isOfProject(event) && isWanted(event, query) && !namesAny(event, hidden)
+      const isShown = traceFilter(context, caller)
+      const matches = (event: AuditEvent) => isOfProject(event) && isWanted(event, query) && isShown(event)
       const { trace_id: id, next: marker, limit = 50, from: fromMs } = query
       const place =
         id === undefined
@@ -111,8 +109,7 @@ export const ctsRoutes = (context: QueueContext): Route[] => [
           : { before: BigInt(id) + 1n, maxRecords: 1 }
       const { events: scanned, next } = await scan(context, BROKER, { ...place, matches, limit, fromMs, signal })
       // A policy may have changed during the scan.
-      const nowHidden = context.access.hiddenFrom(caller)
-      const events = scanned.filter((event) => !namesAny(event, nowHidden))
+      const events = scanned.filter(traceFilter(context, caller.confirm()))
       const meta_data = { count: events.length, marker: next === null || id !== undefined ? null : String(next) }
       return jsonResponse(200, { traces: events.map(traceOf), meta_data })
     },
@@ -140,27 +137,6 @@ function nameOf({ operation, resources, outcome }: AuditEvent): string {
 }
 
 const serviceOf = ({ resources }: AuditEvent): string => (resources[0]?.['type'] === 'cmk' ? 'KMS' : 'DMS')
-
-/**
- * The creation of a queue or a group is recorded before it has an id. A denial by an ACL names a topic or a group, and
- * one by a role has the call's path. A call for a name that did not exist yet has that name in place of the id.
- */
-function namesAny({ resources }: AuditEvent, { ids, names }: Hidden): boolean {
-  const isHidden = (queue: unknown, group: unknown) =>
-    [queue, group].some((one) => typeof one === 'string' && ids.has(one)) ||
-    names.has(`${queue}`) ||
-    names.has(`${queue}/${group}`)
-  return resources.some(({ type, id, name, queue }) => {
-    if ([id, name].some((one) => typeof one === 'string' && ids.has(one))) return true
-    const inPath = type === 'cluster' ? QUEUE_PATH.exec(percentDecoded(`${name}`)) : null
-    if (inPath !== null) return isHidden(inPath[1], inPath[2])
-    return type === 'queue' ? isHidden(id ?? name, null) : queue !== undefined && isHidden(queue, id ?? name)
-  })
-}
-
-/** Names are ASCII. Unlike decodeURIComponent, this accepts any text. */
-const percentDecoded = (path: string): string =>
-  path.replace(/%([0-9a-f]{2})/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
 
 function isWanted(event: AuditEvent, query: Query): boolean {
   const accepts = (wanted: string | undefined, actual: unknown) => wanted === undefined || wanted === actual

@@ -106,6 +106,23 @@ await t.test('no route shows a queue to a user who is denied it', async (t) => {
   t.equal((await cluster.ok('PATCH', queue, {})).produced_messages, undefined)
 })
 
+await t.test('the traces of a deleted queue or group are only for the role full', async (t) => {
+  const [member, owner] = [await admin.addUser('member', 'user'), await admin.addUser('owner', 'full')]
+  const gone = await cluster.createQueue({ name: 'gone-queue' }, [{ name: 'gone-readers' }])
+  const kept = await cluster.createQueue({ name: 'kept-queue' }, [{ name: 'gone-group' }, { name: 'kept-group' }])
+  await cluster.ok('PUT', `${gone.queue}/policies`, denial('member'))
+  await member.call('DELETE', `/v1.0/${admin.projectId}/queues/gone-queue`)
+  await cluster.ok('DELETE', gone.queue)
+  await cluster.ok('DELETE', kept.group)
+  await simulation.run(2000)
+  const namesFor = async (client: RestClient) => {
+    const { body } = await client.call('GET', `/v1.0/${admin.projectId}/system/trace?limit=200`)
+    return [...new Set(JSON.stringify(body).match(/(gone|kept)-\w+/g))].sort()
+  }
+  t.strictSame(await namesFor(member), ['kept-queue'], 'one trace has the creation of both groups')
+  t.strictSame(await namesFor(owner), ['gone-group', 'gone-queue', 'gone-readers', 'kept-group', 'kept-queue'])
+})
+
 const LOSSES: Record<
   string,
   { status: number; cause(user: RestClient, name: string, queue: string): Promise<unknown> }

@@ -68,7 +68,8 @@ await t.test('two nodes', async (t) => {
     const traces = async (user: RestClient) =>
       (await user.expect(200, 'GET', '/v2.0/default/system/trace?limit=200')).text
     t.match(await traces(admin), /pay%72oll/)
-    t.match(await traces(outsider), /deleteQueue.*absent/)
+    t.match(await traces(admin), /deleteQueue.*absent/)
+    t.match(await traces(outsider), /createQueue.*jobs/)
     t.notMatch(await traces(outsider), new RegExp(`pay.*oll|${queue}`))
   })
 
