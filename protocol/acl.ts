@@ -46,6 +46,8 @@ export const EVERY_USER = 'User:*'
 
 /** The property that turns the ACLs of groups on. */
 export const GROUPS_CLAIM = 'milena.acl.groups.claim.name'
+/** The property that takes a token without that claim to be in no group. */
+export const GROUPS_CLAIM_OPTIONAL = 'milena.acl.groups.claim.optional'
 /** `Group:NAME` matches the users whose token lists that group of the identity provider. */
 export const GROUP_PREFIX = 'Group:'
 /** In an ACL, this principal matches the members of any group. */

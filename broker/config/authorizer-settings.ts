@@ -1,6 +1,6 @@
 // Validates the authorizer's properties. Kafka's StandardAuthorizer is built in; Java classes cannot be loaded.
 
-import { GROUP_PREFIX, GROUPS_CLAIM } from '../../protocol/acl.ts'
+import { GROUP_PREFIX, GROUPS_CLAIM, GROUPS_CLAIM_OPTIONAL } from '../../protocol/acl.ts'
 
 export const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
 
@@ -27,10 +27,11 @@ export function superUsersFault(properties: Readonly<Record<string, string>>): s
 }
 
 export function* groupErrors(properties: Readonly<Record<string, string>>): Iterable<string> {
-  // The settings of SASL take a listener's prefix, but with one this property would leave every denial unenforced.
+  // The settings of SASL take a listener's prefix, but single sign-on and the authorizer have no listener.
   for (const name of Object.keys(properties)) {
-    if (name.startsWith('listener.name.') && name.endsWith(`.${GROUPS_CLAIM}`)) {
-      yield `${name}: all listeners share the claim, so set ${GROUPS_CLAIM} without a prefix`
+    const shared = [GROUPS_CLAIM, GROUPS_CLAIM_OPTIONAL].find((one) => name.endsWith(`.${one}`))
+    if (name.startsWith('listener.name.') && shared !== undefined) {
+      yield `${name}: all listeners share the claim, so set ${shared} without a prefix`
     }
   }
   // Without the claim, a group among the super users is left over from a plug-in of Kafka, and is ignored.

@@ -1,7 +1,7 @@
 // Kafka's server properties: listener security and the authorizer.
 // A row with `doc` acts in Milena; the others are accepted, shown, and named in a warning when set.
 
-import { GROUPS_CLAIM } from '../../../protocol/acl.ts'
+import { GROUPS_CLAIM, GROUPS_CLAIM_OPTIONAL } from '../../../protocol/acl.ts'
 import { authorizerFault } from '../authorizer-settings.ts'
 import { boolean, className, list, string } from '../config-row.ts'
 
@@ -22,6 +22,9 @@ export const securityConfigs = {
   [GROUPS_CLAIM]: string(null, {
     nonEmpty: true,
     doc: "The claim of a token that lists its user's groups, such as groups; it lets ACLs name Group:NAME.",
+  }),
+  [GROUPS_CLAIM_OPTIONAL]: boolean(false, {
+    doc: 'Whether a token without that claim is in no group, as with Keycloak. Otherwise its groups are unknown.',
   }),
   'early.start.listeners': list(null),
   'listener.security.protocol.map': string(

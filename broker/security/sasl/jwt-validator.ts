@@ -4,7 +4,7 @@
 import { errors, type JWTPayload, type JWTVerifyOptions } from 'jose'
 import type { Endpoint } from '../../../client/connection/sasl/endpoint.ts'
 import type { Host } from '../../../host/host.ts'
-import { GROUPS_CLAIM } from '../../../protocol/acl.ts'
+import { GROUPS_CLAIM, GROUPS_CLAIM_OPTIONAL } from '../../../protocol/acl.ts'
 import type { IdentityProvider } from '../identity-provider.ts'
 import { groupsIn } from '../token-groups.ts'
 import { configuredEndpoint } from './configured-endpoint.ts'
@@ -24,6 +24,7 @@ export class JwtValidator {
   readonly #options: JWTVerifyOptions
   readonly #subjectClaim: string
   readonly #groupsClaim: string | null
+  readonly #isGroupsClaimOptional: boolean
 
   /** A provider that is down does not stop the start, but a wrong file does. Rejects with ListenerError. */
   static async open(
@@ -50,6 +51,7 @@ export class JwtValidator {
     this.#keys = keys
     this.#subjectClaim = settings.get('sasl.oauthbearer.sub.claim.name') || 'sub'
     this.#groupsClaim = settings.get(GROUPS_CLAIM)
+    this.#isGroupsClaimOptional = settings.get(GROUPS_CLAIM_OPTIONAL)
     const clockSkewSeconds = Math.max(0, settings.get('sasl.oauthbearer.clock.skew.seconds'))
     this.#options = {
       algorithms: ALGORITHMS,
@@ -77,7 +79,7 @@ export class JwtValidator {
     if (typeof payload === 'string') return payload
     const subject = payload[this.#subjectClaim]
     if (typeof subject !== 'string' || subject.trim() === '') return `the token has no ${this.#subjectClaim} claim`
-    const groups = groupsIn(payload, this.#groupsClaim)
+    const groups = groupsIn(payload, this.#groupsClaim, this.#isGroupsClaimOptional)
     return { principal: `User:${subject.trim()}`, groups, expiresAtMs: Math.floor(payload.exp! * 1000), isWithdrawn }
   }
 

@@ -12,7 +12,7 @@ import {
 } from '../../../broker/api/service-port.ts'
 import { ABSENT, type Entry, put } from '../../../broker/coordinator/catalog/entries.ts'
 import { SCRAM_HASHES } from '../../../client/connection/sasl/scram-keys.ts'
-import { GROUPS_CLAIM, type Groups } from '../../../protocol/acl.ts'
+import { GROUPS_CLAIM, GROUPS_CLAIM_OPTIONAL, type Groups } from '../../../protocol/acl.ts'
 import { ROLES } from '../../caller.ts'
 import { CommonError } from '../../errors.ts'
 import type { Identity } from '../identity.ts'
@@ -48,7 +48,7 @@ export function accountOf({ services }: Identity, provider: IdentityProvider, cl
     throw denial(`The identity provider has not verified the address ${name}.`)
   }
   const groups = claimAt(claims, services.config.get('milena.service.oidc.groups.claim.name'))
-  const aclGroups = groupsIn(claims, services.config.get(GROUPS_CLAIM))
+  const aclGroups = groupsIn(claims, services.config.get(GROUPS_CLAIM), services.config.get(GROUPS_CLAIM_OPTIONAL))
   return { name, issuer, subject: String(claims['sub']), groups: [groups].flat(), aclGroups }
 }
 
@@ -75,7 +75,8 @@ export async function checkName(
 export function grantsOf({ services, userStore }: Identity, { groups }: ProviderAccount): User['grants'] {
   const grants = services.config.get('milena.service.oidc.roles').flatMap((text) => {
     const mapping = parseRoleMapping(text)
-    if (mapping === null || !groups.includes(mapping.group)) return []
+    // Keycloak writes a group as its path.
+    if (mapping === null || !(groups.includes(mapping.group) || groups.includes(`/${mapping.group}`))) return []
     const target = mapping.project === null ? DOMAIN.id : userStore.projectNamed(mapping.project)?.key
     return target === undefined ? [] : { target, role: ROLES.find((role) => role === mapping.role)! }
   })

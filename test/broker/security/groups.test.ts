@@ -70,6 +70,27 @@ t.test('a claim gives groups only if it leaves no doubt', async (t) => {
   t.equal(groupsIn({ groups: ['a'] }, null), null)
 })
 
+t.test('a path finds a claim through names with dots, with or without the escape', async (t) => {
+  const claims = {
+    resource_access: { kafka: { roles: ['plain'] }, 'kafka.example.com': { roles: ['dotted'] } },
+    'https://example.com/claims': { 'my.groups': ['nested'] },
+  }
+  t.strictSame(groupsIn(claims, 'resource_access.kafka.roles'), ['Group:plain'])
+  t.strictSame(groupsIn(claims, 'resource_access.kafka.example.com.roles'), ['Group:dotted'])
+  t.strictSame(groupsIn(claims, 'resource_access.kafka\\.example\\.com.roles'), ['Group:dotted'])
+  t.strictSame(groupsIn(claims, 'https://example.com/claims.my.groups'), ['Group:nested'])
+  t.equal(groupsIn(claims, 'resource_access.kafka.example.roles'), null)
+})
+
+t.test('an optional claim that is missing means no groups, unless the provider has moved it', async (t) => {
+  t.strictSame(groupsIn({}, 'groups', true), [])
+  t.strictSame(groupsIn({ resource_access: { account: {} } }, 'resource_access.kafka.roles', true), [])
+  for (const claims of [{ groups: null }, { _claim_names: { groups: 'source' } }, { hasgroups: true }]) {
+    t.equal(groupsIn(claims, 'groups', true), null)
+  }
+  t.equal(groupsIn({ _claim_names: { realm: 'source' } }, 'realm.roles', true), null)
+})
+
 t.test('unknown groups have the denials of all groups, and the rights of none', async (t) => {
   const ofAlice = allowing('User:alice', 'read', 'topic', 'orders')
   for (const name of ['orders', 'ord*', '*']) {
