@@ -13,7 +13,7 @@ const FLOOR_MS = 3000
 const GOAL_MS = 500
 
 const ORDERS = {
-  plaintext: {},
+  plaintext: { ssl_enable: false },
   'TLS, SASL and encryption': { access_user: 'root', password: PASSWORD, disk_encrypted_enable: true },
 }
 

@@ -31,6 +31,7 @@ import type { Authorizer } from '../security/acl/authorizer.ts'
 import type { Audit } from '../security/audit/audit.ts'
 import type { Encryption } from '../security/encryption/encryption.ts'
 import type { ListenerLogins } from '../security/logins.ts'
+import type { NodeProtection } from '../security/node-protection.ts'
 import type { CertificateExpiries } from '../security/tls/expiries.ts'
 import type { NodeTls } from '../security/tls/node-tls.ts'
 
@@ -142,6 +143,8 @@ export interface ServicePort {
   /** Measures the bytes that a project's queues take on all nodes. */
   readonly queueStorage: { usedBy(projectId: string): Promise<number> }
 
+  /** It can change with the dynamic settings of TLS. */
+  readonly protection: () => NodeProtection
   /** Decides on a caller's access by Kafka's ACLs. */
   readonly authorizer: Authorizer
   /** The audit log, which discards its records if auditing is off. */

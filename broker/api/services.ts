@@ -54,6 +54,7 @@ import type { Authorizer } from '../security/acl/authorizer.ts'
 import type { Audit, Requester } from '../security/audit/audit.ts'
 import type { Encryption } from '../security/encryption/encryption.ts'
 import type { ListenerLogins } from '../security/logins.ts'
+import type { NodeProtection } from '../security/node-protection.ts'
 import type { Sasl } from '../security/sasl/sasl.ts'
 import type { CertificateExpiries } from '../security/tls/expiries.ts'
 import type { NodeTls } from '../security/tls/node-tls.ts'
@@ -113,6 +114,7 @@ export interface Services extends ControlServices {
   readonly privateCalls: PrivateCalls
   readonly replicas: ReplicaManager
   readonly clusterClock: ClusterClock
+  readonly protection: () => NodeProtection
   readonly catalog: Catalog
   readonly encryption: Encryption
   readonly validations: ValidationQueue

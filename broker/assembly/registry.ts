@@ -37,21 +37,13 @@ export async function openRegistry(
   const listeners = new RegistryListeners({
     services: { ...services, host: node.hostOf('service') },
     registry,
-    isOpen: () => !services.authorizer.isEnabled && !asksForLogins(node),
+    isOpen: () => !services.protection().needsLogin,
     sasl: saslListener === null ? null : node.sasl!.httpLogins(saslListener),
     serviceLogins,
   })
   node.drainHooks.push(() => listeners.close())
   node.shutdownHooks.push(() => drain(node.drainHooks))
   return await listeners.open()
-}
-
-/** One such listener is enough: the others may be on a network that the registry's clients cannot reach. */
-function asksForLogins({ listeners, tls }: NodeSetup): boolean {
-  return listeners.clients.some(({ listen, protocol }) => {
-    const { usesSasl, usesTls } = SECURITY_PROTOCOLS[protocol]
-    return usesSasl || (usesTls && tls!.asksForCertificates(listen.name))
-  })
 }
 
 /** The logins between brokers may rely on a private network, so they count only if the node has no other listener. */

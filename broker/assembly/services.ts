@@ -27,6 +27,7 @@ import { GroupStalls } from '../metrics/group-stalls.ts'
 import { MirrorsOnDemand } from '../mirror/on-demand.ts'
 import { MemoryBudget } from '../network/memory-budget.ts'
 import { Problems } from '../problems/problems.ts'
+import { protectionOf } from './protection.ts'
 import type { CatalogAndKeys, Replication } from './replication.ts'
 import type { NodeSetup } from './setup.ts'
 
@@ -112,6 +113,7 @@ export function createServices(
     ...coordinators,
     privateCalls: calls,
     clusterClock: node.clock,
+    protection: () => protectionOf(node),
     catalog,
     encryption,
     shares,

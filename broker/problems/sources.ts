@@ -17,6 +17,7 @@ import type { Events } from './events.ts'
 /** The service adds each function once it has loaded the code that the function concerns. */
 export interface ServiceFindings {
   stoppedSchedules?: (budget: TimeBudget) => Promise<readonly { readonly topic: string; readonly detail: string }[]>
+  unprotectedInstances?: () => readonly { readonly id: string; readonly detail: string }[]
 }
 
 export interface ProblemSources extends MetricSources {

@@ -31,6 +31,7 @@ import { loneStart } from './checks/lone-start.ts'
 import { machine } from './checks/machine.ts'
 import { mirrors } from './checks/mirrors.ts'
 import { newerMetadata } from './checks/newer-metadata.ts'
+import { openInstances } from './checks/open-instances.ts'
 import { partitions } from './checks/partitions.ts'
 import { quotas } from './checks/quotas.ts'
 import { refusals } from './checks/refusals.ts'
@@ -62,6 +63,7 @@ export const CHECKS: readonly Check[] = [
   mirrors,
   security,
   groupDenials,
+  openInstances,
   machine,
   reassignments,
   copies,

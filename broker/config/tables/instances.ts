@@ -28,9 +28,6 @@ export const instanceConfigs = {
     min: 402_653_184,
     doc: "Upper bound for the resident memory of an instance's broker, whatever its product allows.",
   }),
-  'milena.instances.login.required': boolean(false, {
-    doc: 'Refuses to create an instance without a user, which would be open to whoever reaches its port.',
-  }),
   'milena.instances.backup.enable': boolean(true, {
     doc: 'Whether milena.backup.enable also saves the dedicated instances. That needs a master key.',
   }),

@@ -28,6 +28,7 @@ interface CreateOptions extends WaitOptions, PasswordSource {
   readonly key?: string
   readonly user?: string
   readonly tls: boolean
+  readonly open?: boolean
   readonly saveProfile?: string | true
 }
 
@@ -50,13 +51,14 @@ export function registerCreate(instances: Command, context: Context): void {
     .option('--auto-create-topics', 'Create a topic when a client first uses it')
     .option('--encrypt', "Encrypt the records on disk, under the project's default key")
     .option('--key <key>', 'Encrypt them under this key of the project instead, given by its alias or id')
-    .option('--user <name>', 'Require logins and TLS. The password of this first user is typed or piped in')
-    .option('--no-tls', 'With --user: SASL without TLS')
+    .option('--user <name>', 'The first user, whose password is typed or piped in')
+    .option('--no-tls', 'With --user: SASL without TLS, unless the node requires TLS')
+    .addOption(new Option('--open', 'No logins and no TLS, unless the node requires them').conflicts('user'))
     .addOption(new Option('--save-profile [name]', "Save a profile for it (default: the instance's name)"))
     .option('--dry-run', 'Show the order, and create nothing')
   examples(
     withWaiting(withPasswordSource(create)),
-    'milena instances create scratch --auto-create-topics --save-profile',
+    'milena instances create scratch --open --auto-create-topics --save-profile',
     'milena instances create shop --user root --password-file root.txt --bandwidth 20 --storage 50 --save-profile',
   ).action((name: string, options: CreateOptions) => run(context, name, options))
 }
@@ -78,6 +80,9 @@ function checkOptions(name: string, options: CreateOptions): void {
   if (options.user === undefined && ((options.password ?? options.passwordFile) !== undefined || !options.tls)) {
     throw new UsageError('a password and --no-tls need --user')
   }
+  if (options.user === undefined && !options.open) {
+    throw new UsageError('give --user NAME for the first login, or --open to admit whoever reaches the port')
+  }
   if (options.user === '') throw new UsageError("a user's name must not be empty")
   if (options.saveProfile !== undefined && !options.wait) {
     throw new UsageError('--save-profile has to wait for the address; leave out --no-wait')
@@ -96,6 +101,7 @@ const orderOf = (name: string, options: CreateOptions, keyId: string | undefined
   enable_auto_topic: options.autoCreateTopics,
   disk_encrypted_enable: keyId === undefined ? options.encrypt : true,
   disk_encrypted_key: keyId,
+  ssl_enable: options.open ? false : undefined,
   access_user: options.user,
   kafka_security_protocol: options.user && (options.tls ? 'SASL_SSL' : 'SASL_PLAINTEXT'),
 })
@@ -130,7 +136,6 @@ async function run(context: Context, name: string, options: CreateOptions): Prom
   const body = { ...order, password: login?.password }
   const created = await rest.call<CreatedInstance>('POST', `${await rest.projectPath()}/instances`, { body })
   for (const warning of created.warnings ?? []) output.warn(warning)
-  if (login === null) output.warn('the instance has no logins, so whoever reaches its port can use it; see --user')
   if (!options.wait) return output.result({ ...created, name }, `The instance ${name} is being created.`)
 
   const path = `${await rest.projectPath()}/instances/${created.instance_id}`

@@ -53,6 +53,7 @@ export function CreateInstanceDialog({ onClose }: { onClose(): void }) {
       enable_auto_topic: createsTopics,
       disk_encrypted_enable: key !== NO_KEY,
       disk_encrypted_key: key === NO_KEY || key === DEFAULT_KEY ? undefined : key,
+      ssl_enable: hasLogins,
       ...(hasLogins && { kafka_security_protocol: protocol, access_user: login.user, password: login.password }),
     }
     const created = await api<CreatedInstance>('POST', inProject('/instances'), { body })

@@ -5,6 +5,7 @@ import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { AUTHORITIES, Authority } from '../authority.ts'
 import { InstanceClients } from '../clients.ts'
 import { BROKER_REPORTS, INSTANCES, RESTORING_FORMAT } from '../definition.ts'
+import { missingProtection } from '../protection.ts'
 import { InstanceStore } from '../store.ts'
 import { BackupWatch } from './backup-watch.ts'
 import type { InstanceNode } from './node.ts'
@@ -45,6 +46,11 @@ export class InstanceRuntime {
       const isOfNode = [...changedConfigs].some(({ type }) => type === RESOURCE.broker)
       if (changedBrokers.size > 0 || isOfNode) this.#wakeAll()
     })
+    services.problems.ofService.unprotectedInstances = () =>
+      this.#store.all().flatMap(({ id, name, protocol }) => {
+        const missing = missingProtection(services, protocol)
+        return missing === null ? [] : { id, detail: `${name} has no ${missing}` }
+      })
     this.#wakeAll()
   }
 

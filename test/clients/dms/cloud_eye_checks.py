@@ -58,7 +58,7 @@ def total(metric, *dimensions):
     return round(sum(values(metric, *dimensions)) * PERIOD_SECONDS)
 
 
-instance_id = call("POST", "/instances", {"name": "metered", "storage_space": 1})["instance_id"]
+instance_id = call("POST", "/instances", {"name": "metered", "storage_space": 1, "ssl_enable": False})["instance_id"]
 path = f"/instances/{instance_id}"
 INSTANCE = f"kafka_instance_id,{instance_id}"
 BROKER = [INSTANCE, "kafka_broker,0"]

@@ -39,7 +39,7 @@ export async function crashes(report: Report): Promise<void> {
   })
 
   await report.check('a node that is killed in a creation takes its brokers along, and then finishes it', async () => {
-    const { instance_id: newId } = await api.ok('POST', '/instances', { name: 'interrupted' })
+    const { instance_id: newId } = await api.ok('POST', '/instances', { name: 'interrupted', ssl_enable: false })
     await eventually('its process', () => node.brokerPids(newId).length > 0, { pollMs: 1 })
     await killNode()
     await node.start()
@@ -85,7 +85,10 @@ export async function crashes(report: Report): Promise<void> {
     await node.start([`milena.instances.ports=${first}-${first + 9}`, 'milena.instances.max.per.node=1'])
     const { instance_id, port } = await api.create({ name: 'squeezed' })
     assert.ok(port === first || port === first + 1)
-    assert.match(await api.fails(INSTANCE_ERROR.quota, 'POST', '/instances', { name: 'another' }), /run 1 instances/)
+    assert.match(
+      await api.fails(INSTANCE_ERROR.quota, 'POST', '/instances', { name: 'another', ssl_enable: false }),
+      /run 1 instances/,
+    )
     await api.remove(instance_id)
   })
 

@@ -87,8 +87,12 @@ export async function lifeCycle(report: Report): Promise<void> {
   })
 
   await report.check('bad orders get their codes and create nothing', async () => {
-    for (const [code, order] of BAD_ORDERS) await api.fails(code, 'POST', '/instances', { name: 'third', ...order })
-    assert.match(await api.fails(INSTANCE_ERROR.quota, 'POST', '/instances', { name: 'third' }), /may have 2/)
+    for (const [code, order] of BAD_ORDERS)
+      await api.fails(code, 'POST', '/instances', { name: 'third', ssl_enable: 'access_user' in order, ...order })
+    assert.match(
+      await api.fails(INSTANCE_ERROR.quota, 'POST', '/instances', { name: 'third', ssl_enable: false }),
+      /may have 2/,
+    )
     await api.fails(INSTANCE_ERROR.instanceId, 'GET', '/instances/..%2F..')
     for (const tail of ['/connector', '/connector/tasks', '/crossvpc/modify']) {
       assert.match(await api.fails(INSTANCE_ERROR.notSupported, 'POST', path + tail, {}), /is not supported/)

@@ -142,7 +142,8 @@ export class Api {
 
   /** Resolves to the instance as the API shows it, once it runs. */
   async create(order: object, path = '/instances'): Promise<Json> {
-    return await this.status((await this.ok('POST', path, order)).instance_id, 'RUNNING')
+    const open = 'access_user' in order ? {} : { ssl_enable: false }
+    return await this.status((await this.ok('POST', path, { ...open, ...order })).instance_id, 'RUNNING')
   }
 
   async status(id: string, wanted: string, pollMs = OFTEN.pollMs): Promise<Json> {

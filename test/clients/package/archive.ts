@@ -75,7 +75,7 @@ export async function checkArchive(report: Report, folder: string): Promise<void
     await report.check('archive: serves without Node or a network, with native codecs and a dedicated instance', () =>
       whileRunning(`serve --service 9292 milena.service.admin.password=${PASSWORD}`, READY_LINE, async () => {
         for (const codec of ['lz4', 'snappy']) await roundTrip(codec, `--config compression.type=${codec}`)
-        await milena('instances create shop')
+        await milena('instances create shop --open')
         expect(await milena('instances list'), /shop .*running/i)
       }),
     )

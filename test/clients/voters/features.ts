@@ -33,7 +33,7 @@ export const instances = (site: Site) => ({
     const profile = ['--service', `127.0.0.1:${sparePort(1)}`, '--user', 'admin', '--password', '--use']
     await site.command(['profiles', 'set', 'local', ...profile], { input: password })
     await eventually('the service', () => site.command(['instances', 'list', '--json']), WAIT)
-    await site.command(['instances', 'create', 'shop', '--bandwidth', '20', '--storage', '10'])
+    await site.command(['instances', 'create', 'shop', '--open', '--bandwidth', '20', '--storage', '10'])
     const shop = JSON.parse(await site.command(['instances', 'describe', 'shop', '--json']))
     const bootstrap = ['--bootstrap', shop.kafka_private_connect_address]
     assert.equal(bootstrap[1].split(',').length, 3)

@@ -86,7 +86,7 @@ export const fromEtcd = (site: Site) => {
       const profile = ['--service', `127.0.0.1:${sparePort(1)}`, '--user', 'admin', '--password', '--use']
       await site.command(['profiles', 'set', 'local', ...profile], { input: PASSWORD })
       await eventually('the service', () => site.command(['instances', 'list', '--json']), WAIT)
-      await site.command(['instances', 'create', 'mall', '--bandwidth', '20', '--storage', '10'])
+      await site.command(['instances', 'create', 'mall', '--open', '--bandwidth', '20', '--storage', '10'])
       const mall = JSON.parse(await site.command(['instances', 'describe', 'mall', '--json']))
       instance = ['--bootstrap', mall.kafka_private_connect_address]
       await eventually('its topic', () => site.command([...instance, 'topics', 'create', 'orders']), WAIT)

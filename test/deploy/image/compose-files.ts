@@ -49,7 +49,7 @@ export async function single({ report, createProject }: Context): Promise<void> 
     'the host reaches a dedicated instance, which stops with its node and returns with it',
     async () => {
       await retried(() => shell(milena, 'milena login < data/milena-admin-password'))
-      const created = await shell(milena, 'milena instances create shop --storage 1 --auto-create-topics')
+      const created = await shell(milena, 'milena instances create shop --open --storage 1 --auto-create-topics')
       const [address = ''] = /localhost:94\d\d/.exec(created) ?? assert.fail(created)
       await produce(address, 'in the instance')
       assert.equal(await milena.stop(), 0, milena.output)
@@ -130,7 +130,10 @@ export async function earlierVolumes({ report, createProject }: Context): Promis
     await onEtcd.up(...NODES)
     await produce(HOST, 'before')
     await retried(() => inNode(onEtcd, `echo ${PASSWORD} | milena login`))
-    const created = await inNode(onEtcd, 'milena instances create shop --storage 3 --brokers 3 --auto-create-topics')
+    const created = await inNode(
+      onEtcd,
+      'milena instances create shop --open --storage 3 --brokers 3 --auto-create-topics',
+    )
     const [instance] = /milena\d:\d+/.exec(created) ?? assert.fail(created)
     await inNode(onEtcd, `echo kept | milena produce letters -b ${instance}`)
     return instance

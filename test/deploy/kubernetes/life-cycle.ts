@@ -168,13 +168,13 @@ if (isSecure) {
   await step('a dedicated instance runs', async () => {
     const { 'admin-password': password } = await release.secret('credentials')
     const login = [`MILENA_SERVICE=https://milena.${DOMAIN}:9292`, 'MILENA_CA=/etc/milena/tls/ca.crt']
-    const create = ['milena', 'instances', 'create', 'orders']
+    const create = ['milena', 'instances', 'create', 'orders', '--user', 'root']
     const words = ['env', '-u', 'MILENA_CERT', '-u', 'MILENA_KEY', ...login, 'MILENA_USER=admin']
-    const { code, stdout, stderr } = await release.exec('milena-0', [
-      ...words,
-      `MILENA_PASSWORD=${password}`,
-      ...create,
-    ])
+    const { code, stdout, stderr } = await release.exec(
+      'milena-0',
+      [...words, `MILENA_PASSWORD=${password}`, ...create],
+      'Secret-pass-1\n',
+    )
     assert.equal(code, 0, stdout + stderr)
   })
 }

@@ -79,7 +79,8 @@ export class FakeService {
   /** Resolves to a function that reads the instance's status and its reason. */
   async order(order: object = {}): Promise<() => Promise<[string, string | undefined]>> {
     const path = `/v2/${this.api.projectId}/instances`
-    const { body } = await this.api.expect(200, 'POST', path, { name: 'orders', ...order })
+    const open = 'access_user' in order ? {} : { ssl_enable: false }
+    const { body } = await this.api.expect(200, 'POST', path, { name: 'orders', ...open, ...order })
     await this.run(2)
     return async () => {
       const shown = (await this.api.expect(200, 'GET', `${path}/${body.instance_id}`)).body

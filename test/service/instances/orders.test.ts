@@ -1,6 +1,10 @@
 // The validation of an order for an instance. The codes are written out, because clients depend on them.
 
 import t from 'tap'
+import { protectionOf } from '../../../broker/assembly/protection.ts'
+import { BrokerConfig } from '../../../broker/config/broker-config.ts'
+import { missingProtection } from '../../../service/instances/protection.ts'
+import { SERVICE } from '../rest-client.ts'
 import { FakeService } from './fake-brokers.ts'
 
 const service = await FakeService.start({ 'milena.instances.max.per.project': '2' })
@@ -10,7 +14,9 @@ const kms = (action: string, body: object) => api.expect(200, 'POST', `/v1.0/${a
 const listed = async () => (await api.expect(200, 'GET', instances)).body.instances
 
 async function refusalOf(order: object): Promise<[number, number]> {
-  const { status, body } = await nodes.simulation.complete(api.send('POST', instances, { name: 'orders', ...order }))
+  const { status, body } = await nodes.simulation.complete(
+    api.send('POST', instances, { name: 'orders', ssl_enable: false, ...order }),
+  )
   return [status, body.code]
 }
 
@@ -54,13 +60,52 @@ await t.test('a name is used once, and a project has a quota of instances', asyn
   t.strictSame(await refusalOf({ name: 'third' }), [400, 400035])
 })
 
-await t.test('a service that requires logins takes only orders with a user', async (t) => {
-  const strict = await FakeService.start({ 'milena.instances.login.required': 'true' })
-  for (const order of [{}, { ssl_enable: false }]) {
-    const sent = strict.api.send('POST', `/v2/${strict.api.projectId}/instances`, { name: 'open', ...order })
-    t.match(await strict.nodes.simulation.complete(sent), { status: 400, body: { code: 400971 } })
+const AUTHORIZER = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' }
+
+const refusalAt = async ({ api, nodes }: FakeService, order: object) => {
+  const sent = api.send('POST', `/v2/${api.projectId}/instances`, { name: 'open', ...order })
+  const { status, body } = await nodes.simulation.complete(sent)
+  return `${status} ${body.code} ${body.error_msg}`
+}
+
+await t.test('an instance is open only on request, and is a problem once its node is secured', async (t) => {
+  const own = await FakeService.start()
+  const problems = async () => {
+    const found = await own.nodes.simulation.complete(own.nodes.services(1).problems.ofCluster())
+    return found.filter(({ name }) => name === 'instance_unprotected').map(({ detail }) => detail)
   }
-  await strict.order(login)
-  const { body } = await strict.api.expect(200, 'GET', `/v2/${strict.api.projectId}/instances`)
-  t.match(body.instances, [{ access_user: 'alice' }])
+  t.match(await refusalAt(own, {}), /^400 400015 .*or ssl_enable: false/)
+  await own.order({ name: 'public', ssl_enable: false })
+  await own.order({ ...login, name: 'private' })
+  t.strictSame(await problems(), [])
+  await own.nodes.stop(1)
+  await own.startNode(1, { ...SERVICE, ...AUTHORIZER, 'super.users': 'User:ANONYMOUS' })
+  await own.run(15)
+  t.strictSame(await problems(), ['public has no logins'])
+})
+
+await t.test('a node with an authorizer takes only orders with a user', async (t) => {
+  const own = await FakeService.start(AUTHORIZER)
+  t.match(await refusalAt(own, {}), /^400 400015 .*and a password\.$/)
+  t.match(await refusalAt(own, { ssl_enable: false }), /^400 400971 This service requires logins/)
+  await own.order({ ...login, name: 'unencrypted', kafka_security_protocol: 'SASL_PLAINTEXT' })
+})
+
+await t.test("a node's listeners decide which protocols its instances may have", async (t) => {
+  const allowed = (protocols: string[], asksForCertificates = false) => {
+    const clients = protocols.map((protocol, at) => ({ protocol, listen: { name: `L${at}` } }))
+    const node = {
+      config: new BrokerConfig({}),
+      listeners: { clients, interBroker: 'L0' },
+      tls: { asksForCertificates: () => asksForCertificates },
+    }
+    const services = { protection: () => protectionOf(node) }
+    return ['PLAINTEXT', 'SASL_PLAINTEXT', 'SASL_SSL'].filter((one) => missingProtection(services, one) === null).length
+  }
+  t.equal(allowed(['PLAINTEXT']), 3)
+  t.equal(allowed(['SSL', 'PLAINTEXT']), 3)
+  t.equal(allowed(['SSL', 'PLAINTEXT'], true), 2)
+  t.equal(allowed(['PLAINTEXT', 'SASL_PLAINTEXT']), 2)
+  t.equal(allowed(['SSL']), 1)
+  t.equal(allowed(['PLAINTEXT', 'SASL_SSL']), 1)
 })

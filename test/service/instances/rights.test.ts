@@ -54,7 +54,7 @@ await t.test('keys are neither changed nor used', async (t) => {
 
 await t.test('instances are neither created, changed nor deleted', async (t) => {
   const [{ instance_id: id }] = await listed()
-  t.equal((await afterRevocation('POST', instances, { name: 'late' })).status, 401)
+  t.equal((await afterRevocation('POST', instances, { name: 'late', ssl_enable: false })).status, 401)
   t.equal((await afterRevocation('PUT', `${instances}/${id}`, { name: 'renamed' })).status, 401)
   t.equal((await afterRevocation('DELETE', `${instances}/${id}`)).status, 401)
   const batch = await afterRevocation('POST', `${instances}/action`, { action: 'restart', instances: [id] })

@@ -13,7 +13,8 @@ for (const [index, rack] of ['a', 'a', 'b'].entries()) {
 await service.run(10)
 const api = await RestClient.logIn(service.nodes)
 const create = async (order: object) =>
-  (await api.expect(200, 'POST', `/v2/${api.projectId}/instances`, { storage_space: 15, ...order })).body
+  (await api.expect(200, 'POST', `/v2/${api.projectId}/instances`, { storage_space: 15, ssl_enable: false, ...order }))
+    .body
 
 await t.test('an order for two brokers is accepted with a warning', async (t) => {
   t.match(await create({ name: 'pair', broker_num: 2 }), { instance_id: String, warnings: [/has two brokers/] })

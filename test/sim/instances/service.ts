@@ -78,7 +78,7 @@ export class Service {
     const service = new Service(seed)
     await service.simulation.complete(Promise.all(NODES.map((id) => service.launch(id))))
     await service.simulation.run(10_000)
-    const order = { name: 'orders', broker_num: brokerCount, storage_space: 15 }
+    const order = { name: 'orders', broker_num: brokerCount, storage_space: 15, ssl_enable: false }
     const api = await RestClient.logIn(service.nodes)
     service.#api = api
     service.id = (await api.expect(200, 'POST', `/v2/${api.projectId}/instances`, order)).body.instance_id

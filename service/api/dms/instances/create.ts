@@ -33,6 +33,7 @@ import {
   productOf,
   sizesOf,
 } from '../../../instances/products.ts'
+import { missingProtection } from '../../../instances/protection.ts'
 import { newUuid } from '../../../uuid.ts'
 import { INSTANCE_ERROR, notSupported } from './errors.ts'
 import { checkName, labelsOf, UpdatableLabels } from './members.ts'
@@ -78,7 +79,7 @@ const Order = Type.Object(
     ),
     retention_policy: Type.Optional(oneOf(RETENTION_POLICIES, INSTANCE_ERROR.retentionPolicy)),
     enable_auto_topic: Flag,
-    ssl_enable: Flag,
+    ssl_enable: Type.Optional(Type.Boolean({ description: 'false: no logins and no TLS, unless the node has them' })),
     access_user: Type.Optional(UserName),
     password: Type.Optional(Password),
     kafka_security_protocol: Type.Optional(oneOf(['SASL_SSL', 'SASL_PLAINTEXT'], INSTANCE_ERROR.parameter)),
@@ -213,24 +214,29 @@ function orderedZones({ services }: InstanceContext, { available_zones: zones = 
   throw badRequest(INSTANCE_ERROR.zone, `The available zones are ${known.join(', ')}.`)
 }
 
-/** An order with a user never becomes an instance that is open to everybody. */
+/** Only `ssl_enable: false` gives an instance that is open to everybody, and only on a node that is so too. */
 async function orderedLogins({ services }: InstanceContext, id: string, order: Order) {
-  const { access_user: name, password, kafka_security_protocol: protocol, sasl_enabled_mechanisms: asked = [] } = order
-  const wantsLogins = (name ?? password ?? protocol ?? asked[0]) !== undefined
-  if (!(order.ssl_enable ?? wantsLogins)) {
-    if (services.config.get('milena.instances.login.required')) {
-      const message = 'This service requires logins: give the instance ssl_enable, an access_user and a password.'
-      throw badRequest(INSTANCE_ERROR.saslOff, message)
-    }
-    if (!wantsLogins) return { protocol: 'PLAINTEXT', mechanisms: [], accessUser: null, users: [] } as const
+  const { access_user: name, password, sasl_enabled_mechanisms: asked = [] } = order
+  const wantsLogins = (name ?? password ?? order.kafka_security_protocol ?? asked[0]) !== undefined
+  const protocol = order.ssl_enable === false ? 'PLAINTEXT' : (order.kafka_security_protocol ?? 'SASL_SSL')
+  const missing = missingProtection(services, protocol)
+  if (missing !== null) {
+    const remedy = `Give it an access_user and a password${missing === 'TLS' ? ', with SASL_SSL' : ''}.`
+    throw badRequest(INSTANCE_ERROR.saslOff, `This service requires ${missing}, also of an instance. ${remedy}`)
+  }
+  if (protocol === 'PLAINTEXT') {
+    if (!wantsLogins) return { protocol, mechanisms: [], accessUser: null, users: [] } as const
     throw badRequest(INSTANCE_ERROR.saslOff, 'A user, a password, a protocol or mechanisms need ssl_enable.')
   }
-  if (name === undefined) throw badRequest(INSTANCE_ERROR.userName, 'ssl_enable needs an access_user.')
-  if (password === undefined) throw badRequest(INSTANCE_ERROR.password, 'ssl_enable needs a password.')
+  if (name === undefined) {
+    const choice = missingProtection(services, 'PLAINTEXT') === null ? ', or ssl_enable: false to admit everybody' : ''
+    throw badRequest(INSTANCE_ERROR.userName, `An instance needs an access_user and a password${choice}.`)
+  }
+  if (password === undefined) throw badRequest(INSTANCE_ERROR.password, 'An access_user needs a password.')
   checkPassword(password)
   const secret = await storeSecret(services, password, userSecretContext(id, name))
   return {
-    protocol: protocol ?? 'SASL_SSL',
+    protocol,
     mechanisms: asked.length === 0 ? SASL_MECHANISMS : [...new Set(asked)],
     accessUser: name,
     users: [{ name, description: '', createdAtMs: services.host.clock.now(), secret }],
