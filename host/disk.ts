@@ -44,6 +44,8 @@ export interface Disk {
   syncDirectoryLater(path: string, done: DiskCallback): void
   /** The size and free space of the file system that holds `path`. */
   space(path: string): Space
+  /** The file system that holds `path`, or would hold it. Absent on Windows and in memory. */
+  mountOf?(path: string): Mount
   /**
    * Takes the exclusive lock that keeps two brokers off one directory; throws DiskError 'locked' when another process
    * holds it.
@@ -73,6 +75,12 @@ export interface Space {
   readonly totalSize: number
   /** No file can be created, however many bytes are free. */
   readonly isOutOfInodes: boolean
+}
+
+export interface Mount {
+  readonly point: string
+  /** Tells two disks at one mount point apart; 0 if it cannot. */
+  readonly createdMs: number
 }
 
 export interface DirectoryEntry {

@@ -29,6 +29,8 @@ export interface Host {
   readonly resolveAgain?: (name: string, value: string) => string
   /** The variables of the process; absent on a simulated host. */
   readonly environment?: Readonly<Record<string, string | undefined>>
+  /** Where the process may keep small files outside its data. Absent on a simulated host. */
+  readonly stateDirectory?: string
   readonly network: Network
   readonly http: Http
   /** Stands in for the bucket that milena.remote.url names. Absent on a real host. */

@@ -143,7 +143,7 @@ async function startParts(
   node.tls?.watch()
   const { http, httpListeners } = await openHttp(node)
   await checkHosts(machine.network, node.listeners)
-  refuseUnmounted(machine.disk, node.config)
+  refuseUnmounted(machine, node.config)
   const facts = await checkStart(node)
   // The metadata of voters is in reach only once they serve each other, so a voter binds its ports first.
   const joined = voter && (await voter.join(node))

@@ -40,7 +40,7 @@ export async function checkSettings(host: Host, properties: Properties): Promise
       await node.openEtcdTls()
     }
     warnOfIneffectiveSettings(node)
-    refuseUnmounted(host.disk, config)
+    refuseUnmounted(host, config)
     await checkStart(node)
     checkDirectories(node)
     if (config.role.isVoter) await (await import('./voter.ts')).checkVoter(node)

@@ -66,7 +66,7 @@ export function openStorage(
     },
   )
   shutdownHooks.push(() => metadata?.lock?.release())
-  rememberDirs(disk, config, metadata === null ? online : [...online, metadata])
+  rememberDirs(environment.host, config, metadata === null ? online : [...online, metadata])
   return { environment, directories: online, offlineReasons, first, metadata, clusterId: first.clusterId, life }
 }
 

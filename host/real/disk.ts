@@ -41,6 +41,7 @@ import {
   type DiskErrorReason,
   type DiskFile,
   type DiskLock,
+  type Mount,
   PAGE_SIZE,
   type Space,
 } from '../disk.ts'
@@ -51,6 +52,7 @@ import { descriptors } from './descriptors.ts'
 import { directFlags, directIo, hasSmallBlocks } from './direct-io.ts'
 import { FailedCloses } from './failed-closes.ts'
 import { lockFile } from './lock.ts'
+import { mountOf } from './mount.ts'
 import { ReadLimit } from './read-limit.ts'
 import { realClock, realTimers } from './time.ts'
 
@@ -278,6 +280,10 @@ export class RealDisk implements Disk {
       // A file system without a fixed number of inodes, such as Btrfs, reports 0 for both.
       return { freeSize: bavail * unit, totalSize: blocks * unit, isOutOfInodes: files > 0 && ffree === 0 }
     })
+  }
+
+  mountOf(path: string): Mount {
+    return attempt(path, () => mountOf(path))
   }
 
   lock(path: string): DiskLock {

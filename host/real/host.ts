@@ -1,5 +1,6 @@
 // The host of a broker in production: this process, its operating system, its file systems.
 
+import { resolve } from 'node:path'
 import { type Host, type LogFields, type Logger, type LogLevel, logLevels, type Usage } from '../host.ts'
 import { jsonLogLine, type LogFormat, logLine } from '../logging/log-line.ts'
 import { SlabPool } from '../memory/slab.ts'
@@ -50,6 +51,7 @@ export function realHost(options: RealHostOptions = {}): Host {
     http: realHttp,
     openDirectoryStore: async (path) => new (await import('./directory-store.ts')).DirectoryStore(path),
     environment: process.env,
+    stateDirectory: resolve(process.env['XDG_STATE_HOME'] || `${process.env['HOME'] ?? ''}/.local/state`, 'milena'),
     slabs,
     offload: (inPool) => inPool(offloaded.next),
     startThread: async (options) => (await import('./thread.ts')).startThread(options),

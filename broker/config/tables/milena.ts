@@ -27,7 +27,7 @@ export const milenaConfigs = {
   }),
   'milena.known.dirs.file': string(null, {
     nonEmpty: true,
-    doc: 'File outside the data disks where the node lists its directories. A listed one that is empty stops a start.',
+    doc: 'Where the node lists its directories, instead of in ~/.local/state. Then even a deleted one stops a start.',
   }),
   'milena.lone.start.wait.all': boolean(false, {
     doc: 'Whether, after all nodes were down, clients and deletions wait for all of them instead of a majority or two.',

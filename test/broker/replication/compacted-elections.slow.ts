@@ -71,7 +71,7 @@ async function loseUnsynced(cluster: Replicated, leave) {
   leave(cluster)
   await cluster.simulation.run(40_000)
   await cluster.startAll([2])
-  await cluster.until(({ leaderId }) => leaderId === 2, 900_000)
+  await cluster.endWait()
   await cluster.simulation.run(40_000)
 }
 
