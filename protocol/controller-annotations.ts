@@ -59,6 +59,8 @@ export interface Annotations {
   readonly vacated?: readonly number[] | undefined
   /** On a topic: a user has lowered its replication factor, or has named its replicas at its creation. */
   readonly hasChosenReplicas?: true | undefined
+  /** On a topic: it has got the default replication factor of a cluster that had fewer than three nodes. */
+  readonly hasDefaultReplicas?: true | undefined
   /** On a topic: it comes from a restore point. */
   readonly isRestored?: true | undefined
   /** On a topic: its records are still being downloaded, so no replica may lead. */
@@ -75,6 +77,8 @@ export interface Annotations {
   readonly areKeysNoted?: true | undefined
   /** On a topic or the cluster: a user has asked for a min.insync.replicas of 1, or has deleted the config. */
   readonly hasChosenMinIsr?: true | undefined
+  /** On a topic or the cluster: its min.insync.replicas is the controller's, because no user has set one. */
+  readonly hasDefaultMinIsr?: true | undefined
   /** On a broker: a user has moved its last replica away. */
   readonly isDrained?: true | undefined
   /** On a broker: the ids of the log directories that it had before it registered with none of them. */

@@ -6,6 +6,7 @@
 // is set.
 
 import { CONTROLLER_ANNOTATIONS } from '../../protocol/controller-annotations.ts'
+import { annotationsIn } from '../metadata/controller-annotations.ts'
 import type { BrokerConfig } from './broker-config.ts'
 import { type BrokerConfigName, brokerConfigRow, brokerConfigs, serverSynonymsOf } from './broker-configs.ts'
 import { clientMetricsConfigs } from './client-metrics/configs.ts'
@@ -115,7 +116,15 @@ function inheritedText(config: BrokerConfig, row: ConfigRow): string | null {
 
 /** A topic with these values of its own. */
 export function describeTopicValues(config: BrokerConfig, own: ReadonlyMap<string, string>): DescribedConfig[] {
-  return inheriting(config, topicConfigs, own, CONFIG_SOURCE.topic)
+  const entries = inheriting(config, topicConfigs, own, CONFIG_SOURCE.topic)
+  if (!annotationsIn(own).hasDefaultMinIsr) return entries
+  // Tools such as Terraform would keep deleting a value that seems to be a user's, and that their files lack.
+  return entries.map((entry) => (entry.name === 'min.insync.replicas' ? asDefault(entry, entry.value) : entry))
+}
+
+function asDefault(entry: DescribedConfig, value: string | null): DescribedConfig {
+  const source = CONFIG_SOURCE.default
+  return { ...entry, value, configSource: source, synonyms: [{ name: entry.name, value, source }] }
 }
 
 /**
@@ -188,8 +197,11 @@ function inheriting(
   return entries
 }
 
-/** This broker: every key, and those set dynamically that nobody knows. */
-export function describeBroker(config: BrokerConfig): DescribedConfig[] {
+/** This broker: every key, and those set dynamically that nobody knows. `inEffect` has computed defaults. */
+export function describeBroker(
+  config: BrokerConfig,
+  inEffect: ReadonlyMap<string, number> = new Map(),
+): DescribedConfig[] {
   const names = new Set(Object.keys(brokerConfigs))
   for (const name of config.dynamicDefaults().keys()) names.add(name)
   for (const name of config.dynamicValues().keys()) names.add(name)
@@ -205,7 +217,9 @@ export function describeBroker(config: BrokerConfig): DescribedConfig[] {
     if ((row?.internal || row?.removed) && !isSet) continue
     const text = brokerConfigRow(name) === undefined ? (synonyms[0]?.value ?? null) : config.text(name)
     const value = text === null || row === undefined ? text : canonicalText(row, text)
-    entries.push(described(name, row, value, synonyms, brokerConfigRow(name)?.dynamic === undefined))
+    const entry = described(name, row, value, synonyms, brokerConfigRow(name)?.dynamic === undefined)
+    const computed = inEffect.get(name)?.toString() ?? value
+    entries.push(computed === value ? entry : asDefault(entry, computed))
   }
   return entries
 }

@@ -1,11 +1,18 @@
 // A node remembers the file system of each directory by default. The disk is real, and only its mounts are pretended.
 
-import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
 import { Broker } from '../../broker/index.ts'
 import { realHost } from '../../host/real/host.ts'
 import { mountOf } from '../../host/real/mount.ts'
+
+function newRoot(t): string {
+  const root = mkdtempSync(join(tmpdir(), 'milena-mounts-'))
+  t.teardown(() => rmSync(root, { recursive: true, force: true }))
+  return root
+}
 
 class Machine {
   /** By mount point, when its file system was created. */
@@ -54,7 +61,7 @@ class Machine {
 
 for (const name of ['log.dirs', 'metadata.log.dir', 'milena.instances.dir']) {
   t.test(`a node does not start while the disk of ${name} is not mounted`, async (t) => {
-    const machine = new Machine(t.testdir())
+    const machine = new Machine(newRoot(t))
     const point = machine.mount('my disk')
     const properties = { 'log.dirs': join(machine.root, 'data'), [name]: join(point, 'data') }
     t.equal(await machine.start(properties), 'started')
@@ -67,7 +74,7 @@ for (const name of ['log.dirs', 'metadata.log.dir', 'milena.instances.dir']) {
 }
 
 t.test('an old copy under the mount point is refused, and a copy on a new disk is not', async (t) => {
-  const machine = new Machine(t.testdir())
+  const machine = new Machine(newRoot(t))
   const point = machine.mount('disk')
   const properties = { 'log.dirs': point }
   await machine.start(properties)
@@ -79,7 +86,7 @@ t.test('an old copy under the mount point is refused, and a copy on a new disk i
 })
 
 t.test('another empty disk has to be accepted once', async (t) => {
-  const machine = new Machine(t.testdir())
+  const machine = new Machine(newRoot(t))
   const properties = { 'log.dirs': join(machine.mount('disk'), 'data') }
   await machine.start(properties)
   machine.unmount(join(machine.root, 'disk'))
@@ -90,7 +97,7 @@ t.test('another empty disk has to be accepted once', async (t) => {
 })
 
 t.test('a deleted directory gives a new node, and is forgotten', async (t) => {
-  const machine = new Machine(t.testdir())
+  const machine = new Machine(newRoot(t))
   const point = machine.mount('disk')
   for (const name of ['first', 'first', 'second', 'third']) {
     t.equal(await machine.start({ 'log.dirs': join(point, name) }), 'started')
@@ -100,7 +107,7 @@ t.test('a deleted directory gives a new node, and is forgotten', async (t) => {
 })
 
 t.test('a directory is not forgotten while its disk is away', async (t) => {
-  const machine = new Machine(t.testdir())
+  const machine = new Machine(newRoot(t))
   const point = machine.mount('disk')
   await machine.start({ 'log.dirs': join(point, 'data') })
   machine.unmount(point)
@@ -109,7 +116,7 @@ t.test('a directory is not forgotten while its disk is away', async (t) => {
 })
 
 t.test('a node that cannot write its state directory starts, and says what it cannot notice', async (t) => {
-  const machine = new Machine(t.testdir())
+  const machine = new Machine(newRoot(t))
   writeFileSync(machine.stateDirectory, '')
   t.equal(await machine.start({ 'log.dirs': join(machine.root, 'data') }), 'started')
   t.match(machine.lines.join(), 'cannot notice a disk that is not mounted')
@@ -119,7 +126,7 @@ t.test(
   'a path has the mount of its nearest ancestor, also through a link',
   { skip: process.platform !== 'linux' },
   async (t) => {
-    const link = join(t.testdir(), 'link')
+    const link = join(newRoot(t), 'link')
     symlinkSync('/proc/self', link)
     t.strictSame([mountOf('/proc/missing/data').point, mountOf(link).point], ['/proc', '/proc'])
     t.strictSame(mountOf('/missing/data'), { point: '/', createdMs: 0 })

@@ -32,7 +32,9 @@ export const logConfigs = {
   }),
   'cordoned.log.dirs': list('', { dynamic: 'broker', doc: 'Log directories that take no new partitions; * for all.' }),
   'create.topic.policy.class.name': className(null),
-  'default.replication.factor': int(1, { doc: 'Replicas of a topic created without a number of its own.' }),
+  'default.replication.factor': int(1, {
+    doc: 'Replicas of a topic created without a number of its own. If it is not set, one for each node, up to 3.',
+  }),
   'delete.topic.enable': boolean(true, { doc: 'Whether topics can be deleted.' }),
   'follower.fetch.last.tiered.offset.enable': boolean(false, { dynamic: 'cluster' }),
   'log.cleaner.backoff.ms': long(15_000, { min: 0, dynamic: 'cluster', doc: 'Rest when no log is to be compacted.' }),
@@ -202,7 +204,7 @@ export const logConfigs = {
   'min.insync.replicas': int(1, {
     min: 1,
     dynamic: 'cluster',
-    doc: 'In-sync replicas that a partition needs before it accepts a produce with acks=all.',
+    doc: 'In-sync replicas that a write with acks=all needs. If it is not set, it is 2 from three replicas on.',
   }),
   'num.partitions': int(1, { min: 1, doc: 'Partitions of a topic created without a number of its own.' }),
   'num.recovery.threads.per.data.dir': int(2, { min: 1, dynamic: 'cluster' }),

@@ -11,7 +11,8 @@ import type { ControllerState, Decision } from '../decision.ts'
 import type { ClusterState } from '../partitions/partition-change.ts'
 import { eligibleBrokers, isSameCluster } from './assignments.ts'
 import type { Balancer } from './balancer.ts'
-import { raiseMinIsr, shortTopics } from './growth.ts'
+import { shortTopics } from './growth.ts'
+import { adjustMinIsr } from './min-isr.ts'
 import type { Peers } from './space.ts'
 
 const INTERVAL_MS = 250
@@ -73,9 +74,10 @@ export class Upkeep {
       this.#checked = state.image
       if (this.#balancer === null && needsBalancer(state))
         this.#balancer = new (await loadBalancer()).Balancer(this.#host, this.#peers)
-      for (const { topic, minIsr } of await this.#run(raiseMinIsr)) {
+      for (const { topic, minIsr } of await this.#run(adjustMinIsr)) {
         const subject = topic === '' ? "the cluster's min.insync.replicas" : 'min.insync.replicas of a topic'
-        this.#host.logger.info(`${subject} is raised, as in a new cluster`, { ...(topic !== '' && { topic }), minIsr })
+        const fields = { ...(topic !== '' && { topic }), minIsr: minIsr ?? 'inherited' }
+        this.#host.logger.info(`${subject} is set as in a new cluster`, fields)
       }
     }
     const balancer = this.#balancer

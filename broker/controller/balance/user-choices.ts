@@ -9,7 +9,7 @@ import { annotationsIn, topicAnnotations } from '../../metadata/controller-annot
 import type { ControllerApi } from '../../metadata/controller-channel.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import { unregisterBroker } from '../brokers/brokers.ts'
-import { alterConfigs, incrementalAlterConfigs } from '../configs.ts'
+import { ALTER, alterConfigs, incrementalAlterConfigs } from '../configs.ts'
 import type { ControllerState, Decision } from '../decision.ts'
 import { MIN_ISR } from '../log/bootstrap.ts'
 import { type ClusterState, partitionsOf } from '../partitions/partition-change.ts'
@@ -113,11 +113,32 @@ export const createTopicsForUser: Decider<'CreateTopics'> = (state, request) => 
   return withAnnotations(decision, annotations)
 }
 
-export const alterConfigsForUser: Decider<'AlterConfigs'> = (state, request) =>
-  withMinIsrChoices(state, request, alterConfigs(state, request), { replacesAll: true })
+export const alterConfigsForUser: Decider<'AlterConfigs'> = (state, request) => {
+  const resources = request.resources.map((resource) => {
+    const value = resource.configs.some(({ name }) => name === MIN_ISR) ? undefined : defaultMinIsrOf(state, resource)
+    return value === undefined ? resource : { ...resource, configs: [...resource.configs, { name: MIN_ISR, value }] }
+  })
+  return withMinIsrChoices(state, request, alterConfigs(state, { ...request, resources }), { replacesAll: true })
+}
 
-export const incrementalAlterConfigsForUser: Decider<'IncrementalAlterConfigs'> = (state, request) =>
-  withMinIsrChoices(state, request, incrementalAlterConfigs(state, request), { replacesAll: false })
+export const incrementalAlterConfigsForUser: Decider<'IncrementalAlterConfigs'> = (state, given) => {
+  const resources = given.resources.map((resource) => {
+    if (defaultMinIsrOf(state, resource) === undefined) return resource
+    const configs = resource.configs.filter((one) => one.name !== MIN_ISR || one.configOperation !== ALTER.delete)
+    return { ...resource, configs }
+  })
+  const request = { ...given, resources }
+  return withMinIsrChoices(state, request, incrementalAlterConfigs(state, request), { replacesAll: false })
+}
+
+/** The value that the controller has set in the place of a default. Whoever deletes it asks for that same default. */
+function defaultMinIsrOf(
+  { image }: ClusterState,
+  { resourceType, resourceName }: { readonly resourceType: number; readonly resourceName: string },
+): string | undefined {
+  const own = image.configs.of(resourceType, resourceName)
+  return annotationsIn(own).hasDefaultMinIsr ? own.get(MIN_ISR) : undefined
+}
 
 /** Setting the value that is there already writes no config record, and is a choice too. */
 function withMinIsrChoices<Response extends ResponseInputOf<'AlterConfigs'>>(
@@ -130,7 +151,11 @@ function withMinIsrChoices<Response extends ResponseInputOf<'AlterConfigs'>>(
   for (const [place, { resourceType, resourceName, configs }] of resources.entries()) {
     if (validateOnly || decision.response.responses[place]?.errorCode !== ErrorCode.NONE) continue
     const named = configs.find(({ name }) => name === MIN_ISR)
-    const isDropped = replacesAll && state.image.configs.of(resourceType, resourceName).has(MIN_ISR)
+    const { hasDefaultMinIsr } = annotations.of(resourceType, resourceName)
+    if (hasDefaultMinIsr && named !== undefined)
+      annotations.set(resourceType, resourceName, { hasDefaultMinIsr: undefined })
+    const isDropped =
+      replacesAll && !hasDefaultMinIsr && state.image.configs.of(resourceType, resourceName).has(MIN_ISR)
     if (named === undefined ? !isDropped : Number(named.value) > 1) continue
     if (isRaisable(state, resourceType, resourceName))
       annotations.set(resourceType, resourceName, { hasChosenMinIsr: true })

@@ -4,6 +4,7 @@
 import { type ApiError, apiError } from '../../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { nodeOf, secondOnNode } from '../../../protocol/broker-ids.ts'
+import { annotationsText, CONTROLLER_ANNOTATIONS } from '../../../protocol/controller-annotations.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { isInternalTopic, METADATA_TOPIC } from '../../../protocol/internal-topics.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
@@ -16,8 +17,10 @@ import { linkConfigs, linkIn } from '../../metadata/mirrored-topics.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
 import { nullConfigs, topicConfigError } from '../config-validation.ts'
 import { type ControllerState, type Decision, isActive, NO_ERROR, QUOTA_EXCEEDED, recordMaker } from '../decision.ts'
+import { MIN_ISR } from '../log/bootstrap.ts'
 import { configEntries, metadataAllowance } from '../metadata-limit.ts'
 import { newPartition, partitionOwner, placeReplicas, whyNoReplicas } from '../partitions/placement.ts'
+import { DEFAULT_FACTOR, defaultFactor, ownDefaultMinIsr, SAFE } from './default-replication.ts'
 import { derivedOnCreate, derivedTopicError, inletIdOf } from './derived-topics.ts'
 import { distantProducerIds, mirrorGrowthError, takeLink } from './mirrored-topics.ts'
 import { partitionAllowance } from './partition-limit.ts'
@@ -148,7 +151,10 @@ function createTopic(
   const make = recordMaker(state.image)
   const topicId = state.newUuid()
   const records = [make('TopicRecord', { name: topic.name, topicId })]
-  for (const [name, value] of [...configs, ...Object.entries(link === null ? {} : linkConfigs(link))]) {
+  const { minIsr, annotations } = defaultsOf(state, topic, replicas[0]!.length)
+  if (minIsr !== null) configs.set(MIN_ISR, String(minIsr))
+  const notes = annotations === null ? [] : [[CONTROLLER_ANNOTATIONS, annotations] as const]
+  for (const [name, value] of [...configs, ...notes, ...Object.entries(link === null ? {} : linkConfigs(link))]) {
     records.push(make('ConfigRecord', { resourceType: RESOURCE.topic, resourceName: topic.name, name, value }))
   }
   const owner = partitionOwner(state, topic.name, topicId, configs)
@@ -158,7 +164,7 @@ function createTopic(
   const derived = derivedOnCreate(state, { name: topic.name, id: topicId, configs, replicas })
   if ('errorCode' in derived) return derived
   records.push(...derived)
-  const own = new Map([...configs].filter((entry): entry is [string, string] => entry[1] !== null))
+  const own = new Map([...configs, ...notes].filter((entry): entry is [string, string] => entry[1] !== null))
   const result = {
     ...NO_ERROR,
     name: topic.name,
@@ -169,6 +175,20 @@ function createTopic(
     configs: describeTopicValues(state.config, own).map((one) => ({ ...one, value: own.get(one.name) ?? one.value })),
   }
   return { records, partitionCount, result }
+}
+
+/** The annotations let the controller change these defaults when the cluster or the topic grows. */
+function defaultsOf(state: ControllerState, topic: CreatableTopic, factor: number) {
+  const { config } = state
+  const minIsr = topic.configs.some(({ name }) => name === MIN_ISR) ? null : ownDefaultMinIsr(state, factor)
+  const isDefault = topic.replicationFactor === DEFAULT && topic.assignments.length === 0
+  // A single node's topics stay free of configs that Kafka does not know.
+  const mayGrow = factor < SAFE.replicas && (factor > 1 || config.role.isOnEtcd) && !config.isGiven(DEFAULT_FACTOR)
+  const annotations = annotationsText({
+    hasDefaultReplicas: (isDefault && mayGrow) || undefined,
+    hasDefaultMinIsr: minIsr !== null || undefined,
+  })
+  return { minIsr, annotations }
 }
 
 function tooMany(): ApiError {
@@ -186,7 +206,7 @@ function placedReplicas(state: ControllerState, topic: CreatableTopic, partition
   }
   const count = numPartitions === DEFAULT ? state.config.get('num.partitions') : numPartitions
   if (count > partitionsLeft) return tooMany()
-  const factor = replicationFactor === DEFAULT ? state.config.get('default.replication.factor') : replicationFactor
+  const factor = replicationFactor === DEFAULT ? defaultFactor(state.config, state.image) : replicationFactor
   return placeReplicas(state.image, count, factor, state.random(Math.max(1, state.image.brokers.size)), topic.name)
 }
 

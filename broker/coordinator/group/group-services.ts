@@ -2,7 +2,7 @@
 
 import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { initialFactor, SAFE } from '../../controller/topics/internal-replication.ts'
+import { initialFactor, SAFE } from '../../controller/topics/default-replication.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import type { CoordinatorDependencies } from '../runtime/dependencies.ts'
 import type { CoordinatorTopic } from '../runtime/find-coordinator.ts'

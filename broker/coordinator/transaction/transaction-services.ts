@@ -2,7 +2,7 @@
 
 import { GROUP_TOPIC, TRANSACTION_TOPIC } from '../../../protocol/internal-topics.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { initialFactor, initialMinIsr } from '../../controller/topics/internal-replication.ts'
+import { initialFactor, initialMinIsr } from '../../controller/topics/default-replication.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { DISTANT_PRODUCER_IDS } from '../../metadata/mirrored-topics.ts'
 import type { GroupCoordinator } from '../group/group-coordinator.ts'

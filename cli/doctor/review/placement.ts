@@ -10,7 +10,7 @@ import { faultsOfBroker, findingsOn } from '../../../protocol/problem-entries.ts
 import { countOf, sizeText } from '../../output/units.ts'
 import type { Diagnosis, Finding } from '../finding.ts'
 import { SAFE_MIN_ISR, SAFE_REPLICAS } from './settings.ts'
-import { ok, problem, someOf, unknown, warning } from './verdicts.ts'
+import { note, ok, problem, someOf, unknown, warning } from './verdicts.ts'
 
 /** The first is also the threshold of the alert rule. The second leaves room for the replicas of a lost broker. */
 const MIN_FREE_PERCENT = 10
@@ -44,7 +44,7 @@ export function reviewBrokers(
   const message =
     without.length > 0 ? `these brokers have none: ${someOf(without)}` : `there are only ${someOf([...zones])}`
   const remedy = 'Run brokers in three zones, and set broker.rack on each to the name of its zone.'
-  return [...findings, warning('zones', 'few-zones', message, remedy)]
+  return [...findings, (zones.size === 0 ? note : warning)('zones', 'few-zones', message, remedy)]
 }
 
 type TopicRule = readonly [

@@ -6,7 +6,7 @@ import type { ConfigEntry } from '../../../client/admin/configs.ts'
 import { isLoopback } from '../../../host/ip-address.ts'
 import { isFurtherCore } from '../../../protocol/broker-ids.ts'
 import type { Finding } from '../finding.ts'
-import { ok, problem, unknown, warning } from './verdicts.ts'
+import { note, ok, problem, unknown, warning } from './verdicts.ts'
 
 /** The replicas and the in-sync replicas with which the loss of one broker neither loses records nor stops writes. */
 export const SAFE_REPLICAS = 3
@@ -111,7 +111,7 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
       const isImplied =
         broker.configs.get('milena.audit.enable')?.source === 'default' && text('milena.service.listeners')
       if (isOn('milena.audit.enable') || isImplied) return ok(subject, 'it is on')
-      return warning(subject, 'no-audit', 'changes and denials are not recorded', 'Set milena.audit.enable=true.')
+      return note(subject, 'no-audit', 'changes and denials are not recorded', 'Set milena.audit.enable=true.')
     }),
     given('metrics', ['milena.http.listeners'], (subject) => {
       if (isFurtherCore(broker.id)) return ok(subject, "they are part of the node's")
@@ -121,7 +121,7 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
       }
       if (text('milena.http.listeners')) return ok(subject, 'they are served, without a login')
       const remedy = 'Set milena.http.listeners=http://HOST:9644, on a private network.'
-      return warning(subject, 'no-metrics', 'neither metrics nor health checks are served', remedy)
+      return note(subject, 'no-metrics', 'neither metrics nor health checks are served', remedy)
     }),
     ...reviewPolicies(broker),
   ]
@@ -130,7 +130,7 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
   const rebuilding = given('rebuilding', ['milena.auto.balance.enable'], (subject) => {
     if (isOn('milena.auto.balance.enable')) return ok(subject, 'the replicas of a lost broker are rebuilt')
     const remedy = 'Run: milena configs set --cluster milena.auto.balance.enable=true'
-    return warning(subject, 'no-rebuilding', 'the replicas of a lost broker wait for an operator', remedy)
+    return note(subject, 'no-rebuilding', 'the replicas of a lost broker wait for an operator', remedy)
   })
   return [...findings, rebuilding]
 }

@@ -7,7 +7,7 @@ import type { Diagnosis, Finding } from '../finding.ts'
 export const ok = (subject: string, message: string): Finding => ({ subject, status: 'ok', message })
 
 const withStatus =
-  (status: 'problem' | 'warning') =>
+  (status: 'problem' | 'warning' | 'note') =>
   (subject: string, cause: Diagnosis['cause'], message: string, remedy: string): Finding => ({
     subject,
     status,
@@ -18,6 +18,8 @@ const withStatus =
 
 export const problem = withStatus('problem')
 export const warning = withStatus('warning')
+/** Advice on something that loses no record and lets nobody in. */
+export const note = withStatus('note')
 
 export function unknown(subject: string, message: string, remedy: string): Finding {
   return { subject, status: 'unknown', cause: 'not-checked', message, remedy }

@@ -22,6 +22,7 @@ import {
   describeTopicValues,
   ENCRYPTION,
 } from '../../../config/describe.ts'
+import { replicationInEffect } from '../../../controller/topics/default-replication.ts'
 import { topicNameError } from '../../../controller/topics/topic-names.ts'
 import { RESOURCE } from '../../../metadata/image.ts'
 import { LARGE_REQUEST_SIZE } from '../../../network/large-requests.ts'
@@ -84,6 +85,8 @@ function isDefault(resourceType: number, { configSource }: DescribedConfig): boo
 function describe(services: ControlServices, type: number, name: string): DescribedConfig[] | ApiError | NoSuchTopic {
   const { config, metadata, nodeId } = services
   const own = metadata.image.configs.of(type, name)
+  // Kafka's controllers apply their own default replication factor.
+  const inEffect = () => (services.controller.isKafka ? undefined : replicationInEffect(config, metadata.image))
   switch (type) {
     case RESOURCE.topic: {
       const invalid = topicNameError(name)
@@ -92,7 +95,7 @@ function describe(services: ControlServices, type: number, name: string): Descri
     }
     case RESOURCE.broker:
       if (name === '') return describeBrokerDefault(config)
-      return otherBroker(name, `expected ${nodeId} or empty string`, nodeId) ?? describeBroker(config)
+      return otherBroker(name, `expected ${nodeId} or empty string`, nodeId) ?? describeBroker(config, inEffect())
     case RESOURCE.brokerLogger:
       if (name === '') return invalidRequest('Broker id must not be empty')
       return otherBroker(name, `expected ${nodeId}`, nodeId) ?? [...services.loggers].map(describedLogger)
