@@ -17,6 +17,7 @@ import { ProducerLimit } from './limits/producer-limit.ts'
 import type { LogCiphers } from './log-cipher.ts'
 import { ReadPolicy } from './read/read-policy.ts'
 import { TailCache } from './read/tail-cache.ts'
+import type { Truncation } from './set-aside/description.ts'
 
 export interface StorageOptions {
   /** The most bytes of recently appended batches kept for consumers at the end of a log. */
@@ -35,8 +36,8 @@ export interface StorageOptions {
   producerIdExpirationMs: number
   /** milena.max.producer.ids; null for no limit. */
   readonly maxProducerIds: number | null
-  /** milena.set.aside.retention.ms, which may change too; -1 for no limit. */
-  setAsideRetentionMs: number
+  /** How long records that were set aside stay; -1 for no limit. It is replaced once the metadata is known. */
+  setAsideRetentionMs: (truncation: Truncation) => number
   /** milena.erasure.delay.ms, which may change too. */
   erasureDelayMs: number
   /** milena.journal.size, in bytes per log directory. 0 disables the journal. */
@@ -58,7 +59,7 @@ const defaultStorageOptions: StorageOptions = {
   poolWriteFromSize: 128 * 1024,
   producerIdExpirationMs: 86_400_000,
   maxProducerIds: null,
-  setAsideRetentionMs: -1,
+  setAsideRetentionMs: () => -1,
   erasureDelayMs: 86_400_000,
   journalSize: 0,
   journalAfterSyncs: 20,

@@ -9,6 +9,7 @@ import { Scrubber } from '../../storage/scrub/scrubber.ts'
 import { cleanerSettings } from '../config/cleaner-settings.ts'
 import { votersOf } from '../config/controllers.ts'
 import { scrubSettings } from '../config/scrub-settings.ts'
+import { setAsideRetentionMs } from '../config/set-aside-retention.ts'
 import { stateLimitOf } from '../config/state-limits.ts'
 import type { MetadataBackend, NodeStorage } from '../controller/backends/backend.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
@@ -121,12 +122,7 @@ export async function expireSetAside(
   { metadata, seen }: ControlPlane,
 ): Promise<void> {
   const { confirmation } = config
-  const applyRetention = (): void => {
-    const mayExpire = confirmation.mayDelete('set-aside records')
-    environment.options.setAsideRetentionMs = mayExpire ? config.get('milena.set.aside.retention.ms') : -1
-  }
-  applyRetention()
-  config.onLogConfigChange(applyRetention)
+  environment.options.setAsideRetentionMs = (truncation) => setAsideRetentionMs(config, metadata.image, truncation)
   metadata.subscribe((_image, { deletedTopics }) => {
     if (deletedTopics.length === 0 || !confirmation.mayDelete('stray logs')) return
     const deleted = new Set(deletedTopics.map(({ id }) => id))

@@ -89,7 +89,7 @@ export const milenaConfigs = {
   'milena.set.aside.retention.ms': long(604_800_000, {
     min: -1,
     dynamic: 'cluster',
-    doc: 'How long records that were set aside stay on disk for an export; -1 keeps them until they are removed.',
+    doc: 'How long set-aside records stay; -1: for ever. If it is not set, at least for the retention of their topic.',
   }),
   'milena.erasure.delay.ms': long(86_400_000, {
     min: 100,

@@ -1,5 +1,6 @@
 // Removed records that stay in storage until the operator acts, because erasing them would destroy others.
 
+import { SET_ASIDE_RETENTION } from '../../config/set-aside-retention.ts'
 import { check, type Finding, nodeSubject, topicSubject } from '../condition.ts'
 
 export const erasure = check({
@@ -16,6 +17,17 @@ export const erasure = check({
       manual: 'guides/erase.md',
       hasPlainDetail: true,
     },
+    set_aside_kept: {
+      severity: 'warning',
+      section: 'Removed records are not erased',
+      title: 'Set-aside records are kept beyond a week',
+      meaning:
+        'They may have been committed, so they stay for as long as their topic keeps records, even if they have ' +
+        'been deleted from it.',
+      remedy: 'Export what you need with `milena set-aside export`, and then run `milena set-aside delete`.',
+      manual: 'guides/recover-a-partition.md#retention',
+      unit: 'folder',
+    },
     set_aside_unreadable: {
       severity: 'warning',
       section: 'Removed records are not erased',
@@ -26,9 +38,9 @@ export const erasure = check({
     },
   },
   start:
-    ({ trimmer, tiering, replicas, nodeId }, budget) =>
+    ({ host, config, trimmer, tiering, replicas, nodeId }, budget) =>
     async () => {
-      const findings: Finding<'erasure_blocked' | 'set_aside_unreadable'>[] = []
+      const findings: Finding<'erasure_blocked' | 'set_aside_kept' | 'set_aside_unreadable'>[] = []
       const addBlocked = (topic: string, index: number, endOffset: number): void => {
         const detail = `milena topics trim ${topic} --partition ${index} --before ${endOffset}`
         findings.push({ name: 'erasure_blocked', subject: topicSubject(topic), detail })
@@ -39,6 +51,14 @@ export const erasure = check({
       })
       for (const detail of replicas.directories.flatMap(({ setAside }) => setAside.unreadablePaths)) {
         findings.push({ name: 'set_aside_unreadable', subject: nodeSubject(nodeId), count: 1, detail })
+      }
+      const dueMs = host.clock.now() - config.get(SET_ASIDE_RETENTION)
+      for (const entry of replicas.directories.flatMap(({ setAside }) => setAside.list())) {
+        // Those that are known to be committed, and stray logs, are listed from the start (replication.ts).
+        const isListed = entry.reason === 'stray' || entry.fromOffset < entry.highWatermark
+        const isKept = entry.createdAtMs < dueMs && (entry.expiresAtMs < 0 || entry.expiresAtMs > host.clock.now())
+        if (isKept && !isListed && !config.isSet(SET_ASIDE_RETENTION))
+          findings.push({ name: 'set_aside_kept', subject: topicSubject(entry.topic), count: 1 })
       }
       return findings
     },

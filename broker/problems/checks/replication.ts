@@ -25,7 +25,7 @@ export const replication = check({
       ...LOSS,
       alerts: ['MilenaRecordsSetAside'],
       title: 'Committed records were removed from logs',
-      meaning: 'They are set aside for a limited time.',
+      meaning: 'They are set aside until the retention of their topic has passed.',
       remedy: 'Run `milena set-aside list`, save them with `milena set-aside export`, and then delete them.',
       manual: 'guides/recover-a-partition.md#get-records-back',
       unit: 'offset',

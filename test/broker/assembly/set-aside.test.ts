@@ -3,7 +3,10 @@
 import t from 'tap'
 import { Controller } from '../../../broker/controller/controller.ts'
 import { holdDeletions } from '../../../broker/controller/restore-hold.ts'
+import { listProblems } from '../../../client/admin/problems.ts'
+import { WireClient } from '../../../client/connection/wire-client.ts'
 import { METADATA_COPY } from '../../../storage/file-names.ts'
+import { DESCRIPTION, encodeDescription } from '../../../storage/set-aside/description.ts'
 import { batchOf } from '../../harness/broker.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
 import { Replicated } from '../replication/replicated.ts'
@@ -38,6 +41,43 @@ await t.test('they outlast a reassignment, and go with their topic', async (t) =
   await deleteTopic()
   t.equal(await cutCount(), 0)
 })
+
+const DAY_MS = 86_400_000
+const KEPT_DAYS = [
+  [{ 'retention.ms': '1000' }, 7],
+  [{ 'retention.ms': String(30 * DAY_MS) }, 30],
+  [{ 'retention.ms': '-1' }, Number.POSITIVE_INFINITY],
+  [{ 'cleanup.policy': 'compact' }, Number.POSITIVE_INFINITY],
+]
+
+for (const [configs, days] of KEPT_DAYS) {
+  await t.test(`with ${JSON.stringify(configs)} they stay for ${days} days`, async (t) => {
+    const { cluster, whileDown, cutCount } = await withCut()
+    await cluster.configure(configs)
+    const countAfter = async (passedDays: number) => {
+      await whileDown(() => {
+        const disk = new StoppedDisk(cluster.node(2))
+        const folder = `/data/${cluster
+          .node(2)
+          .disk.names('/data')
+          .find((name) => name.endsWith('-stray'))}`
+        const description = JSON.parse(
+          Buffer.from(disk.read(`${folder}/${DESCRIPTION}`))
+            .toString()
+            .split('\n')[0],
+        )
+        const createdAtMs = cluster.clientHost.clock.now() - passedDays * DAY_MS
+        disk.write(`${folder}/${DESCRIPTION}`, encodeDescription({ ...description, createdAtMs, highWatermark: 0 }))
+      })
+      return await cutCount(40_000)
+    }
+    t.equal(await countAfter(Math.min(days, 1000) - 1), 1)
+    const client = new WireClient(cluster.clientHost, { bootstrap: cluster.bootstrap })
+    const list = await cluster.runUntilSettled(listProblems(client, [2])).finally(() => client.close())
+    t.equal(JSON.stringify(list).includes('set_aside_kept'), days > 7)
+    t.equal(await countAfter(Math.min(days, 1000) + 1), Number.isFinite(days) ? 0 : 1)
+  })
+}
 
 await t.test('they go if the topic was deleted while the broker was down', async (t) => {
   const { whileDown, deleteTopic, cutCount } = await withCut()

@@ -16,7 +16,7 @@ export const range = (from: number, to: number): number[] => Array.from({ length
 export async function filledLog(seed: number, topic = 'topic') {
   const simulation = simulate(seed)
   const node = simulation.node('a')
-  const directory = openDirectory(node, { setAsideRetentionMs: 60_000 })
+  const directory = openDirectory(node, { setAsideRetentionMs: () => 60_000 })
   const log = directory.openLog(topic, TOPIC_ID, 0, CONFIG)
   const add = (values: number[]): void => {
     for (const value of values) append(log, String(value).padEnd(1000))

@@ -14,7 +14,7 @@ async function stopped() {
   world.log.updateHighWatermark(35)
   world.log.deleteRecordsBefore(3)
   await world.simulation.complete(world.directory.close(1))
-  return { ...world, open: () => openDirectory(world.node, { setAsideRetentionMs: 1000 }) }
+  return { ...world, open: () => openDirectory(world.node, { setAsideRetentionMs: () => 1000 }) }
 }
 
 t.test('a stray log is read from its start offset, and stays until its topic is deleted', async (t) => {
