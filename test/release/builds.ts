@@ -19,7 +19,8 @@ export const RELEASES = {
   fourth: '76336c245c74d31978df4476cc407e4a28598314',
   fifth: '22333f4b95a4e305ede3dc7cad03c2728c4bda94',
   sixth: '7ec110cd80375a8823a6f01559c84dafa9f3e75a',
-  latest: 'c0f2fb89c40675f224ca71093b780c2075bab0ba',
+  seventh: 'c0f2fb89c40675f224ca71093b780c2075bab0ba',
+  latest: '4d3c46aa49d77dde8a986f0e19db352886fc6176',
 }
 
 type Release = keyof typeof RELEASES

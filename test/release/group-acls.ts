@@ -17,7 +17,7 @@ import {
 import { eventually, retried } from '../harness/until.ts'
 import { buildRelease, CURRENT, commandOf } from './builds.ts'
 
-const released = [commandOf(await buildRelease('latest'))]
+const released = [commandOf(await buildRelease('seventh'))]
 const report = new Report('groups beside 0.7')
 const cluster = await groupCluster()
 const { admin, rest } = cluster

@@ -2,7 +2,8 @@
 // Four client libraries and two queues are under load throughout, and the service's data is checked at every step.
 // With --jobs, two more queues use renewals, retry delays, keys and de-duplication ids.
 // With --second, the nodes begin as release 0.2, which lacks those features, with --third as 0.3, and so on.
-// With --voters, the nodes keep the metadata themselves as controller.quorum.voters, which needs 0.7 or later.
+// With --voters, the nodes keep the metadata themselves as controller.quorum.voters, which needs 0.7 or later. Their
+// files then say nothing about replication, so the upgrade must also bring the safe defaults.
 // With --back, the nodes then return to that release in the same way, and have backups throughout.
 //
 //   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second|…|--sixth] [--voters]
@@ -14,16 +15,26 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
+import { describeTopicConfigs } from '../../client/admin/configs.ts'
+import { createTopic } from '../../client/admin/topics.ts'
 import { SeededRandom } from '../../host/simulated/random.ts'
 import { reservePorts } from '../clients/brokers.ts'
 import { milenaCommand } from '../clients/built.ts'
-import { buildClients, Load, untilReplicasAreEqual } from '../clients/cluster/load.ts'
+import { buildClients, LOAD_TOPICS, Load, untilReplicasAreEqual } from '../clients/cluster/load.ts'
 import { loopback } from '../clients/cluster/network.ts'
 import { QueueLoad } from '../clients/cluster/queue-load.ts'
 import { filesWith } from '../clients/cluster/secure.ts'
-import { activeController, etcdMembers, MilenaNode, untilInSync, usePinnedEtcd } from '../clients/cluster/servers.ts'
+import {
+  activeController,
+  etcdMembers,
+  MilenaNode,
+  TEST_PROPERTIES,
+  untilInSync,
+  usePinnedEtcd,
+} from '../clients/cluster/servers.ts'
 import { Report, refuse } from '../clients/harness.ts'
 import { sideAt } from '../clients/mirror/clusters.ts'
+import { eventually } from '../harness/until.ts'
 import { buildRelease, CURRENT, commandOf, flaggedRelease, numberOf, RELEASE_FLAGS } from './builds.ts'
 import { JobLoad } from './job-load.ts'
 import { takePoint } from './mixed-backup.ts'
@@ -50,6 +61,7 @@ const [metadataPort, firstPort] = [await reservePorts(3), await reservePorts(9)]
 const etcdPlace = { machine: loopback, clientPort: metadataPort, peerPort: metadataPort + 1 }
 const { members, endpoints } = etcdMembers(root, values.voters ? [] : [etcdPlace])
 const addresses = [0, 1, 2].map((index) => `127.0.0.1:${firstPort + 6 + index}`)
+const baseProperties = TEST_PROPERTIES.filter((line) => !values.voters || !/replica|\.isr=/.test(line))
 const [oldNodes, newNodes] = [nodesOf([commandOf(release)]), nodesOf(milenaCommand(CURRENT))]
 /** The processes that run now. */
 const nodes = [...oldNodes]
@@ -75,7 +87,7 @@ function nodesOf(milena: readonly string[]): MilenaNode[] {
       ...(values.back ? ['milena.backup.enable=true', `milena.remote.url=${pathToFileURL(bucket)}`] : []),
     ]
     const ports = { port: firstPort + index, httpPort: firstPort + 3 + index }
-    return new MilenaNode({ milena, root, id: index + 1, machine: loopback, ...ports, properties })
+    return new MilenaNode({ milena, root, id: index + 1, machine: loopback, ...ports, properties, baseProperties })
   })
 }
 
@@ -128,6 +140,13 @@ await report.check('the run reaches its end', async () => {
     if (values.back) await report.check('the cluster takes a complete restore point', () => takePoint(client))
   }
   await roll('is upgraded', newNodes)
+  await report.check('the topics of the release need two replicas, and a new topic gets three', async () => {
+    await eventually('each topic needs two replicas', async () => {
+      const configs = await describeTopicConfigs(client, LOAD_TOPICS, { keys: ['min.insync.replicas'] })
+      return [...configs.values()].every(([entry]) => entry?.value === '2')
+    })
+    assert.equal((await createTopic(client, { name: 'after-upgrade' })).replicationFactor, 3)
+  })
   if (values.back) await roll('goes back', oldNodes)
   await report.check('no message of a queue is lost, early or out of order', () => queues.verify())
   for (const one of jobs) await report.check('renewals, retry delays, keys and ids work', () => one.verify())

@@ -2,7 +2,7 @@
 // format, routes, metrics and properties are listed in released-surface.ts; the releases must pass these checks too,
 // which shows that the checks describe them. Later releases are asked for their surface (declared-surface.ts).
 //
-//   node --conditions=milena-source test/release/surface.ts [first] [second] … [sixth] [latest]
+//   node --conditions=milena-source test/release/surface.ts [first] [second] … [seventh] [latest]
 
 import assert from 'node:assert/strict'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -18,6 +18,7 @@ import { until } from '../harness/until.ts'
 import { build, buildChosenReleases, CURRENT, commandOf, type Running, serve, stop } from './builds.ts'
 import { Client } from './client.ts'
 import { DECLARED } from './declared-surface.ts'
+import { isIntendedBreak } from './intended-breaks.ts'
 import { breakingChanges } from './openapi-changes.ts'
 import * as released from './released-surface.ts'
 import { read, write } from './workload.ts'
@@ -65,7 +66,7 @@ function emptyFolder(): string {
 
 function assertNoneMissing(promised: readonly string[], found: readonly string[]): void {
   assert.notDeepEqual(promised, [])
-  const missing = promised.filter((one) => !found.includes(one))
+  const missing = promised.filter((one) => !found.includes(one) && !isIntendedBreak(one))
   assert.deepEqual(missing, [])
 }
 

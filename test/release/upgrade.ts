@@ -1,6 +1,6 @@
 // A data directory of each release opens with the current code, however the release's process ended.
 //
-//   node --conditions=milena-source test/release/upgrade.ts [first] [second] … [sixth] [latest]
+//   node --conditions=milena-source test/release/upgrade.ts [first] [second] … [seventh] [latest]
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'

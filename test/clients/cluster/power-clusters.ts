@@ -16,6 +16,7 @@ export interface Site {
   /** Node 1 runs on the first one. */
   readonly machines: readonly Machine[]
   readonly properties: readonly string[]
+  readonly baseProperties?: readonly string[] | undefined
   /** The nodes' variables, as NAME=VALUE. */
   readonly environment: readonly string[]
 }
@@ -66,11 +67,25 @@ export function voterProperties({ machines }: Site, { address }: Machine, protoc
   ]
 }
 
+/** Where a node remembers its disk. */
+export const stateOf = ({ root }: Site, id: number): string => join(root, `state${id}`)
+
 function nodesOf(site: Site, propertiesOf: (machine: Machine) => readonly string[]): MilenaNode[] {
   const milena = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
   return site.machines.map(({ address, prefix }, index) => {
-    const machine = { address, prefix: [...prefix, 'env', ...site.environment] }
+    const machine = {
+      address,
+      prefix: [...prefix, 'env', ...site.environment, `XDG_STATE_HOME=${stateOf(site, index + 1)}`],
+    }
     const properties = [...propertiesOf(machine), ...site.properties]
-    return new MilenaNode({ ...PORTS, milena, root: site.root, id: index + 1, machine, properties })
+    return new MilenaNode({
+      ...PORTS,
+      milena,
+      root: site.root,
+      id: index + 1,
+      machine,
+      properties,
+      baseProperties: site.baseProperties,
+    })
   })
 }

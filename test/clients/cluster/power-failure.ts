@@ -3,9 +3,10 @@
 // The survivors' fsyncs hang for the last second, so they lose whatever they have acknowledged before its fsync.
 //
 //   node --conditions=milena-source test/clients/cluster/power-failure.ts [--partitions 1000] [--dead 1,2,3]
-//     [--replicas 3] [--min-isr 2] [--voters | --archives FOLDER [--init]] [--new-disks 1,2,3]
+//     [--defaults | --replicas 3 --min-isr 2] [--voters | --archives FOLDER [--init]] [--new-disks 1,2,3]
 //     [--copiers] [--crashed 2,3,1] [--crash-ms 2000] [--changes all | --changes learner:leader,removed:other]
 //
+//   --defaults    the nodes have only their ids and addresses, and the topic only its number of partitions
 //   --voters      the nodes run the members themselves, as controller.quorum.voters
 //   --archives    the same with the secured cluster of archive-cluster.ts; FOLDER is that of `npm run release`
 //   --init        the archives run the cluster of the deployment guide instead (init-cluster.ts)
@@ -35,7 +36,7 @@ import { assertNone } from './history.ts'
 import { initCluster } from './init-cluster.ts'
 import { isInsidePrivateNetwork, type Machine, PrivateNetwork, rerunInPrivateNetwork } from './network.ts'
 import { type Interruption, parseInterruptions, prepareChange } from './power-changes.ts'
-import { dynamicCluster, etcdCluster, voterCluster } from './power-clusters.ts'
+import { dynamicCluster, etcdCluster, stateOf, voterCluster } from './power-clusters.ts'
 import { hangingEnvironment, PowerDisk } from './power-disk.ts'
 import { type MonitoredNode, type Server, untilInSync, usePinnedEtcd } from './servers.ts'
 
@@ -53,6 +54,7 @@ const { values } = parseArgs({
     dead: { type: 'string', default: IDS.join() },
     replicas: { type: 'string', default: '3' },
     'min-isr': { type: 'string', default: '2' },
+    defaults: { type: 'boolean' },
     voters: { type: 'boolean' },
     archives: { type: 'string' },
     init: { type: 'boolean' },
@@ -83,7 +85,8 @@ const machines: Machine[] = []
 for (const _ of interruptions ? [...IDS, 4] : IDS) machines.push(await network.addMachine())
 // Where a write needs every replica, the controller must first rebuild those of the dead node.
 const properties = values['min-isr'] === values.replicas ? REBUILD_PROPERTIES : []
-const site = { root, machines, properties, environment: await hangingEnvironment(root) }
+const baseProperties = values.defaults ? [] : undefined
+const site = { root, machines, properties, baseProperties, environment: await hangingEnvironment(root) }
 const ofCheckout = interruptions ? dynamicCluster : values.voters ? voterCluster : etcdCluster
 const ofArchives = values.init ? initCluster : archiveCluster
 const cluster = values.archives === undefined ? ofCheckout(site) : await ofArchives(site, values.archives)
@@ -226,7 +229,8 @@ function replaceDisk(node: MonitoredNode): Promise<void> {
   return underLoad(PAUSE_MS, async () => {
     await cutPower([node])
     await diskOf(node).create()
-    cluster.acceptNewDisk?.(node)
+    if (cluster.acceptNewDisk === undefined) rmSync(stateOf(site, node.id), { recursive: true, force: true })
+    else cluster.acceptNewDisk(node)
     if (node.id % 2 === 0) await cluster.format?.(node)
     await node.start()
     await untilWritesProgress()
@@ -239,10 +243,11 @@ try {
   await Promise.all(nodes.map((node) => cluster.format?.(node)))
   await startAll()
   await cluster.checkBefore?.(report)
-  await createTopic(kafkaAt(nodes), TOPIC, partitionCount, {
+  const replication = {
     replicationFactor: Number(values.replicas),
     configEntries: [{ name: 'min.insync.replicas', value: values['min-isr'] }],
-  })
+  }
+  await createTopic(kafkaAt(nodes), TOPIC, partitionCount, values.defaults ? {} : replication)
   if (copiers) await createTopic(kafkaAt(nodes), COPIES, partitionCount)
   await untilInSync(nodes)
   for (const one of interruptions ?? []) {

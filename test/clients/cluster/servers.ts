@@ -133,6 +133,8 @@ export interface NodeOptions {
   readonly httpPort: number
   readonly protocol?: string
   readonly properties: readonly string[]
+  /** In the place of TEST_PROPERTIES. */
+  readonly baseProperties?: readonly string[] | undefined
 }
 
 /** Three replicas, few partitions of internal topics, and groups that react within seconds. Kafka takes them too. */
@@ -193,9 +195,18 @@ export class MonitoredNode extends Server {
 /** A node of a checkout, with all its settings on the command line. */
 export class MilenaNode extends MonitoredNode {
   constructor(options: NodeOptions) {
-    const { milena, root, id, machine, port, protocol = 'PLAINTEXT', properties } = options
+    const {
+      milena,
+      root,
+      id,
+      machine,
+      port,
+      protocol = 'PLAINTEXT',
+      properties,
+      baseProperties = TEST_PROPERTIES,
+    } = options
     const own = [`node.id=${id}`, `listeners=${protocol}://${machine.address}:${port}`]
-    const serve = ['serve', '--data', join(root, `node${id}`), ...own, ...TEST_PROPERTIES, ...properties]
+    const serve = ['serve', '--data', join(root, `node${id}`), ...own, ...baseProperties, ...properties]
     super({ ...options, command: [process.execPath, ...milena, ...serve] })
   }
 }

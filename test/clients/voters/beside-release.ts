@@ -13,7 +13,7 @@ export const besideRelease = (site: Site) => {
   site.brokerIds = [1, 3, 4]
   const voters = votersOf(site)
   const startRelease = async (...ids: number[]) => {
-    const command = milenaCommand(await buildRelease('latest'))
+    const command = milenaCommand(await buildRelease('seventh'))
     for (const id of ids) site.launch(id, {}, {}, { command })
     await site.ready(...ids)
   }

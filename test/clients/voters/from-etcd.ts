@@ -80,7 +80,7 @@ export const fromEtcd = (site: Site) => {
     'a cluster with a name and an instance runs on a separate etcd': async () => {
       etcd = await RealEtcd.start()
       site.cleanUps.push(() => etcd.stop())
-      release = { command: milenaCommand(await buildRelease('latest')) }
+      release = { command: milenaCommand(await buildRelease('seventh')) }
       await startOnEtcd(1, 2, 3)
       await site.write('before')
       const profile = ['--service', `127.0.0.1:${sparePort(1)}`, '--user', 'admin', '--password', '--use']

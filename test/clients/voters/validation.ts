@@ -104,7 +104,7 @@ export const validation = (site: Site) => {
 
 export const validationBesideRelease = (site: Site) => {
   const startRelease = async (id: number) => {
-    site.launch(id, {}, {}, { command: milenaCommand(await buildRelease('latest')) })
+    site.launch(id, {}, {}, { command: milenaCommand(await buildRelease('seventh')) })
     await site.ready(id)
   }
   const create = [...at(site), 'topics', 'create', 'orders', '--partitions', '3', '--config', `${CONTENT}=true`]

@@ -17,7 +17,7 @@ export const versions = (site: Site) => {
   const launch = (id: number, folders: string[], options = {}) =>
     site.launch(id, {}, { PATH: folders.join(':') }, options)
   const launchRelease = async (id: number) =>
-    launch(id, [old], { command: milenaCommand(await buildRelease('latest')) })
+    launch(id, [old], { command: milenaCommand(await buildRelease('seventh')) })
   const versionOf = async (id: number) => {
     await site.memberId(id)
     return (await site.etcd(id, 'maintenance/status')).version

@@ -111,7 +111,7 @@ export async function cluster({ report, createProject }: Context): Promise<void>
 
 export async function earlierVolumes({ report, createProject }: Context): Promise<void> {
   /** The release's file, with its broker in today's image. All files have one project name, and so the same volumes. */
-  async function projectOf(name: 'sixth' | 'latest'): Promise<Project> {
+  async function projectOf(name: 'sixth' | 'seventh'): Promise<Project> {
     const release = await buildRelease(name)
     const volumes = ['dist/cli', 'dist/chunks'].map((path) => `${join(release, path)}:/opt/milena/${path}:ro`)
     // For its own listener, today's start would add a property that the release's broker does not know.
@@ -119,7 +119,7 @@ export async function earlierVolumes({ report, createProject }: Context): Promis
     const services = Object.fromEntries(NODES.map((node) => [node, { volumes, environment }]))
     return await createProject({ file: fileOf('cluster.yaml', release), services, variables })
   }
-  const [onEtcd, onVoters] = [await projectOf('sixth'), await projectOf('latest')]
+  const [onEtcd, onVoters] = [await projectOf('sixth'), await projectOf('seventh')]
   const project = await createProject({ file: fileOf('cluster.yaml'), variables })
   const inNode = (one: Project, command: string) => shell(one.container('milena2'), command)
 

@@ -54,7 +54,7 @@ const [image, etcd] = await Promise.all([
   programImage(join(directory, 'etcd'), ['etcd', 'etcdctl']),
   installCompose(),
   names.includes('kafkaTopics') && jars('tools'),
-  names.includes('earlierVolumes') && Promise.all([buildRelease('sixth'), buildRelease('latest')]),
+  names.includes('earlierVolumes') && Promise.all([buildRelease('sixth'), buildRelease('seventh')]),
 ])
 if (!isInside) {
   if (values.assemble) await storeImage(storage, IMAGES.milena, image)

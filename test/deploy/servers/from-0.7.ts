@@ -7,7 +7,7 @@ import { expect } from '../../clients/harness.ts'
 import { ALLOW_LOAD, type Load, startLoad } from './load.ts'
 import { startSite } from './site.ts'
 
-const site = await startSite('from-0.7', HOSTS, { earlier: 'latest' })
+const site = await startSite('from-0.7', HOSTS, { earlier: 'seventh' })
 const { bash, follow, on, invocations, step } = site
 let load: Load
 

@@ -1,0 +1,10 @@
+// What the latest release has offered and this checkout no longer does. The changelog has the upgrade step of each.
+
+import { ALWAYS_ON } from '../../broker/config/tables/removed.ts'
+
+const CHANGED_DEFAULTS = ['broker `milena.service.max.changes.per.hour` is `0` by default']
+
+/** `fact` is a line of declared-surface.ts, or the name of a config. */
+export function isIntendedBreak(fact: string): boolean {
+  return CHANGED_DEFAULTS.includes(fact) || fact.split(/[\s`]/).some((word) => ALWAYS_ON.includes(word))
+}
