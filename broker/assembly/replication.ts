@@ -55,10 +55,11 @@ export function createReplicas(
   const { channel, metadata, sender } = control
   const host = hostOf('replicas')
   const listener = listeners.interBroker
-  const router = new PeerRouter({ host, nodeId, metadata, listener, security: peerSecurity(listener) })
+  const { proofs } = control.lifecycle
+  const router = new PeerRouter({ host, nodeId, metadata, proofs, listener, security: peerSecurity(listener) })
   shutdownHooks.push(() => router.close())
   metadata.subscribe((_image, delta) => router.onBrokersChanged(delta.changedBrokers))
-  const calls = new PrivateCalls({ router, metadata, listener, pulled })
+  const calls = new PrivateCalls({ router, listener, pulled })
   if (pulled === null && listeners.toControllers !== null) {
     const pulling = pullCalls(host, nodeId, control, calls)
     shutdownHooks.push(() => pulling.stop())

@@ -6,11 +6,11 @@
 // partitions: it stops following the metadata, and `onReplaced` is called.
 
 import type { Host, Timer } from '../../host/host.ts'
-import { randomUuid } from '../../host/random/random-uuid.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { healthFeature, heartbeatFields } from './broker-health.ts'
+import { BrokerProofs } from './broker-proof.ts'
 import { type ControllerChannel, ControllerUnavailable, NotCommitted } from './controller-channel.ts'
 import {
   CORDONED_METADATA_VERSION,
@@ -86,9 +86,8 @@ export class BrokerLifecycle {
   heartbeatAtMs = 0
   /** Why a heartbeat has last failed or been late, and when on the monotonic clock. */
   lastLapse: { readonly reason: string; readonly atMs: number } | null = null
+  readonly proofs: BrokerProofs
   readonly #options: BrokerLifecycleOptions
-  /** New with every process. */
-  readonly incarnationId: string
   readonly #registrations: OutageLog
   readonly #heartbeats: OutageLog
   #epoch = -1n
@@ -101,7 +100,7 @@ export class BrokerLifecycle {
   constructor(options: BrokerLifecycleOptions) {
     const { host, metadata } = options
     this.#options = options
-    this.incarnationId = randomUuid(host.random)
+    this.proofs = new BrokerProofs(host.random, options.nodeId, metadata)
     this.#registrations = new OutageLog(host, { failing: 'registration failed; retrying', recovered: 'registered' })
     this.#heartbeats = new OutageLog(host, { failing: 'heartbeat failed', recovered: 'heartbeats succeed again' })
     metadata.veto = (image) => this.#checkNotReplaced(image)
@@ -248,7 +247,7 @@ export class BrokerLifecycle {
     return {
       brokerId: nodeId,
       clusterId,
-      incarnationId: this.incarnationId,
+      incarnationId: this.proofs.incarnationId,
       listeners: endPoints.map((endPoint) => ({ ...endPoint })),
       features: [...features, healthFeature(0)],
       rack,
@@ -289,7 +288,7 @@ export class BrokerLifecycle {
   #checkNotReplaced(image: MetadataImage): string | null {
     const broker = image.brokers.get(this.#options.nodeId)
     if (this.#epoch < 0n || broker === undefined) return null
-    if (broker.epoch <= this.#epoch || broker.incarnationId === this.incarnationId) return null
+    if (broker.epoch <= this.#epoch || broker.incarnationId === this.proofs.incarnationId) return null
     const reason = this.#idInUse(image)
     this.#options.onReplaced(new RegistrationError(reason))
     return reason

@@ -50,7 +50,7 @@ export const FEATURES: readonly Feature[] = [
 ]
 
 /** Listed in a broker's registration and never finalized: it tells Milena brokers from Kafka's in a mixed cluster. */
-export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 5 }
+export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 6 }
 
 /** Listed in the same way by a broker with remote.log.storage.system.enable. */
 export const TIERING_FEATURE: Feature = { name: 'milena.tiering', min: 0, max: 3 }
@@ -112,6 +112,7 @@ const CAPABILITIES = {
   groupAcls: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
   waitsForListedReplicas: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
   schemaValidation: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
+  signedProofs: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
 } as const
 
 export type Capability = keyof typeof CAPABILITIES

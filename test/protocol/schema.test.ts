@@ -25,6 +25,7 @@ const said = ([since, until]: Range): string => `${since}-${until === END ? '' :
 const OWN_FIELDS = [
   'DefaultPrincipal.groups []string 0- null 0- tag 10000 default null',
   'FetchRequest.topics.partitions.receivedOffset int64 12- null never tag 10000 default -1',
+  'FetchRequest.brokerProof string 12- null 12- tag 10000 default null',
   'ShareSnapshotValue.offsetsEpoch int32 0- null never tag 10000 default -1',
 ]
 

@@ -122,6 +122,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
     'client/aws',
     'client/connection/login-shape.ts',
     'client/connection/sasl',
+    'broker/metadata/broker-proof.ts',
     'broker/metadata/delegation-tokens.ts',
     'broker/controller',
     'broker/security',

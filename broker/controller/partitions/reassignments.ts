@@ -5,6 +5,8 @@
 import { type ApiError, apiError } from '../../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
+import { isKafka } from '../../metadata/features.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/image.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
 import { type ControllerState, type Decision, NO_ERROR } from '../decision.ts'
@@ -61,6 +63,11 @@ function reassign(
   const wanted = target ?? before
   const error = target === null ? null : assignmentError(image, target, undefined, partition.replicas)
   if (error !== null) return error
+  const isNewKafka = (id: number) => isKafka(image.brokers.get(id)) && !before.includes(id)
+  if (name === CATALOG_TOPIC && wanted.some(isNewKafka)) {
+    const why = `${name} holds secrets, which an Apache Kafka broker would serve to its clients.`
+    return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, why)
+  }
   if (!allowFactorChange && wanted.length !== before.length) {
     const change = `is changed from ${before.length} to ${wanted.length}`
     return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, `The replication factor ${change}`)

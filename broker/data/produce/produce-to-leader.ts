@@ -4,7 +4,6 @@ import { apis } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { isReservedTopic } from '../../../protocol/internal-topics.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
-import { brokerProof } from '../../metadata/broker-proof.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { PeerRouter } from '../../network/peers/router.ts'
 import { ACKS_ALL } from '../../replication/leader/leader.ts'
@@ -42,15 +41,15 @@ export async function appendAtLeader(
     api: 'Produce',
     mayBeRelayed: true,
     local: () => new Promise<Appended>((resolve) => new LocalProduce(route, resolve).start(request)),
-    request: () => ({ ...request, transactionalId: proofFor(route, name) }),
+    request: (peerId) => ({ ...request, transactionalId: proofFor(route, name, peerId) }),
     result: resultOf,
     unavailable: () => failure(ErrorCode.NOT_LEADER_OR_FOLLOWER),
   })
 }
 
 /** Another broker accepts a write to a reserved topic only with this broker's proof. */
-function proofFor({ metadata, router }: ProduceRoute, topic: string): string | null {
-  return isReservedTopic(topic) ? brokerProof(metadata.image, router.nodeId) : null
+function proofFor({ router }: ProduceRoute, topic: string, peerId: number): string | null {
+  return isReservedTopic(topic) ? router.proofs.proofFor(peerId) : null
 }
 
 export class LocalProduce extends Produce {

@@ -18,8 +18,6 @@ import {
   type MilenaCallResponse,
 } from '../../../protocol/messages/cluster/milena-call.ts'
 import { type Infer, type Message, request, response, type Versions } from '../../../protocol/schema.ts'
-import { brokerProof, isBrokerProof } from '../../metadata/broker-proof.ts'
-import type { MetadataImage } from '../../metadata/image.ts'
 import type { PeerRouter } from './router.ts'
 
 interface CallMessages<Request extends Fields, Response extends Fields> {
@@ -65,7 +63,6 @@ export type PrivateHandler<Request extends Fields, Response extends Fields> = (
 
 export interface PrivateCallsOptions {
   readonly router: PeerRouter
-  readonly metadata: { readonly image: MetadataImage }
   /** The name of the inter-broker listener, the only one that serves these calls. */
   readonly listener: string
   /** Takes the router's place on a controller that is no broker (pulled-calls.ts). */
@@ -159,20 +156,19 @@ export class PrivateCalls extends ServedCalls {
     body: Body<Request>,
     timeoutMs = DEFAULT_TIMEOUT_MS,
   ): Promise<Body<Response> | null | typeof UNKNOWN_CALL> {
-    const { router, metadata, pulled } = this.#options
+    const { router, pulled } = this.#options
     // The table of handlers has lost the link between a call and its types, hence the casts.
     if (brokerId === router.nodeId) return ((await this.handlerOf(call.name)?.(body as never)) ?? null) as never
-    const proof = brokerProof(metadata.image, router.nodeId)
     for (let callVersion = call.request.maxVersion; ;) {
-      const request = () => ({ ...requestOf(call, body, callVersion), brokerProof: proof, receiverId: brokerId })
+      const unproven = () => ({ ...requestOf(call, body, callVersion), receiverId: brokerId })
       const reply: Reply | null = pulled
-        ? await pulled.send(brokerId, request(), timeoutMs)
+        ? await pulled.send(brokerId, unproven(), timeoutMs)
         : await router.toBroker<'MilenaCall', Reply | null>(brokerId, {
             api: 'MilenaCall',
             lane: call.lane,
             mayBeRelayed: call.mayBeRelayed,
             timeoutMs,
-            request,
+            request: (peerId) => ({ ...unproven(), brokerProof: router.proofs.proofFor(peerId) }),
             result: (received) => received,
             local: () => null,
             unavailable: () => null,
@@ -191,7 +187,7 @@ export class PrivateCalls extends ServedCalls {
 
   /** Handles a call from the network. The sender must prove that it is a broker, also where nobody is authenticated. */
   async receive(request: MilenaCallRequest, listener: string): Promise<Reply> {
-    const isPeer = isBrokerProof(this.#options.metadata.image, request.brokerProof)
+    const isPeer = this.#options.router.proofs.accepts(request.brokerProof)
     if (!isPeer || listener !== this.#options.listener) return refusal(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
     // An outdated address can lead to another broker, whose response, such as a log end, must not count as the first's.
     const isMisdirected = request.receiverId >= 0 && request.receiverId !== this.#options.router.nodeId

@@ -68,7 +68,7 @@ export class Relay implements RequestRelay {
     const api: Api = apis[call.api]
     const version = api.maxVersion
     // `Api` has lost the link between a name and its messages, hence the casts.
-    const body = api.request.encodeBytes(call.request() as never, version)
+    const body = api.request.encodeBytes(call.request(viaId) as never, version)
     const onwardMs = Math.ceil(ONWARD_SHARE_OF_TIMEOUT * timeoutMs)
     const request = { toId, api: call.api, version, lane, timeoutMs: onwardMs, body }
     // Each kind of request keeps a lane of its own, because one kind may wait for another.
@@ -87,10 +87,19 @@ export class Relay implements RequestRelay {
       api: name,
       lane: `${RelayRequest.name} ${lane}`,
       timeoutMs,
-      request: () => request as never,
+      request: () => this.#withOwnProof(request, toId) as never,
       result: (response) => api.response.encodeBytes(response as never, version),
       local: () => null,
       unavailable: () => null,
     })
+  }
+
+  /** A proof holds for one hop. A MilenaCall has a field for it, and a Produce uses that of the transactional id. */
+  #withOwnProof(request: object, toId: number): object {
+    const { proofs } = this.#options.router
+    const field = 'brokerProof' in request ? 'brokerProof' : 'transactionalId'
+    return proofs.accepts(Reflect.get(request, field) ?? null)
+      ? { ...request, [field]: proofs.proofFor(toId) }
+      : request
   }
 }

@@ -7,6 +7,7 @@ import { PeerError } from '../../../client/connection/peer-error.ts'
 import type { PeerSecurity } from '../../../client/connection/peer-security.ts'
 import type { Host } from '../../../host/host.ts'
 import type { ApiName, RequestInputOf, ResponseOf } from '../../../protocol/apis.ts'
+import type { BrokerProofs } from '../../metadata/broker-proof.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 
 const NO_BROKER = -1
@@ -17,7 +18,8 @@ export interface RoutedCall<Name extends ApiName, Result> extends SendOptions {
   /** The request may go around a broken link, through a third node (relay.ts). */
   readonly mayBeRelayed?: boolean
   local(): Result | Promise<Result>
-  request(): RequestInputOf<Name>
+  /** `peerId` is the broker to which it is sent: the receiver, or the third node of a relayed request. */
+  request(peerId: number): RequestInputOf<Name>
   result(response: ResponseOf<Name>): Result
   /** There is no such broker at present, or it did not respond. The request may have taken effect all the same. */
   unavailable(): Result
@@ -41,6 +43,7 @@ export interface RouterOptions {
   readonly host: Host
   readonly nodeId: number
   readonly metadata: { readonly image: MetadataImage }
+  readonly proofs: BrokerProofs
   /** The name of the listener at which brokers reach each other. */
   readonly listener: string
   readonly security?: PeerSecurity
@@ -48,6 +51,7 @@ export interface RouterOptions {
 
 export class PeerRouter {
   readonly nodeId: number
+  readonly proofs: BrokerProofs
   relay: RequestRelay | null = null
   /** By broker id, why the last request has failed, until one succeeds. */
   readonly errors = new Map<number, string>()
@@ -60,6 +64,7 @@ export class PeerRouter {
   constructor(options: RouterOptions) {
     this.#options = options
     this.nodeId = options.nodeId
+    this.proofs = options.proofs
   }
 
   /** By broker id, the monotonic time of the first request since that broker's last response. */
@@ -95,7 +100,7 @@ export class PeerRouter {
     const relayed = call.mayBeRelayed ? this.relay?.send(brokerId, call) : undefined
     if (relayed !== undefined) return relayed
     if (!this.#silentSinceMs.has(brokerId)) this.#silentSinceMs.set(brokerId, this.#options.host.clock.monotonic())
-    return client.send(call.api, call.request(), call).then(
+    return client.send(call.api, call.request(brokerId), call).then(
       (response) => {
         this.#silentSinceMs.delete(brokerId)
         this.errors.delete(brokerId)

@@ -71,6 +71,7 @@ export interface ReplicaFetcherOptions extends DurableReportsOptions {
   readonly host: Host
   /** A client of this fetcher's own, which it aborts and closes; undefined while the leader cannot be reached. */
   readonly connect: () => PeerClient | undefined
+  readonly brokerProof: () => string | null
   readonly settings: () => FetchSettings
   readonly throttle: ReplicationThrottle
   readonly truncations: Semaphore
@@ -205,6 +206,7 @@ export class ReplicaFetcher {
       ...sessionFields(this.#session.nextRequest(), settings.partitionMaxBytes),
       replicaId,
       replicaState: { replicaId, replicaEpoch },
+      brokerProof: this.#options.brokerProof(),
       maxWaitMs,
       minBytes: settings.minBytes,
       maxBytes: this.#window.limit > 0 ? Math.ceil(this.#window.limit / 2) : settings.maxBytes,
@@ -352,7 +354,13 @@ export class ReplicaFetcher {
     else if ('run' in step)
       this.#whileLeftOut(fetched, step.run, step.kind === 'truncation' ? truncations : replacements)
     else if (step.kind === 'refusal') this.#delay(fetched, step.reason)
-    else this.#delay(fetched, EXPECTED.has(step.errorCode) ? null : `the leader responds with ${step.reason}`)
+    else this.#delay(fetched, this.#isExpected(fetched, step) ? null : `the leader responds with ${step.reason}`)
+  }
+
+  /** The catalog's leader denies a follower until it has applied that follower's registration. */
+  #isExpected({ backoffMs }: Fetched, { errorCode }: { readonly errorCode: number }): boolean {
+    if (errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED) return EXPECTED.has(errorCode)
+    return backoffMs < this.#options.settings().maxBackoffMs
   }
 
   /** Changes a log while the other partitions go on being fetched. */

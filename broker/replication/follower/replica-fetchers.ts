@@ -21,7 +21,7 @@ export interface ReplicaFetchersOptions extends Pick<ReplicaFetcherOptions, 'sen
   readonly host: Host
   readonly config: BrokerConfig
   readonly metadata: { readonly image: MetadataImage }
-  readonly router: Pick<PeerRouter, 'newClient'>
+  readonly router: Pick<PeerRouter, 'newClient' | 'proofs'>
 }
 
 export class ReplicaFetchers {
@@ -93,6 +93,7 @@ export class ReplicaFetchers {
       truncations: this.#truncations,
       replacements: this.#replacements,
       connect: () => router.newClient(leaderId, `broker-${sender().brokerId}-fetcher-${number}`),
+      brokerProof: () => router.proofs.proofFor(leaderId),
       settings: () => settingsOf(config),
       onFetched: (size) => {
         this.bytesIn += size

@@ -39,11 +39,15 @@ export interface OffsetRange {
 }
 
 /** The batches that overlap the range, in chunks, with verified checksums. Throws ReplicaUnavailable. */
-export async function* readReplica(client: PeerClient, range: OffsetRange): AsyncGenerator<Uint8Array> {
+export async function* readReplica(
+  client: PeerClient,
+  brokerProof: string | null,
+  range: OffsetRange,
+): AsyncGenerator<Uint8Array> {
   const cursor = new BatchCursor()
   const { toOffset: endOffset } = range
   for (let offset = range.fromOffset; offset < endOffset;) {
-    const records = await fetchFrom(client, range, offset)
+    const records = await fetchFrom(client, brokerProof, range, offset)
     const before = offset
     const view = viewOf(records)
     let size = 0
@@ -58,11 +62,17 @@ export async function* readReplica(client: PeerClient, range: OffsetRange): Asyn
   }
 }
 
-async function fetchFrom(client: PeerClient, { topicId, index }: OffsetRange, offset: number) {
+async function fetchFrom(
+  client: PeerClient,
+  brokerProof: string | null,
+  { topicId, index }: OffsetRange,
+  offset: number,
+) {
   const partitions = [{ partition: index, fetchOffset: BigInt(offset), partitionMaxBytes: MAX_BYTES }]
   const request = {
     replicaId: REPAIRING_REPLICA,
     replicaState: { replicaId: REPAIRING_REPLICA, replicaEpoch: -1n },
+    brokerProof,
     maxWaitMs: MAX_WAIT_MS,
     minBytes: 1,
     maxBytes: MAX_BYTES,

@@ -46,7 +46,7 @@ export interface ReplicaRepairsOptions {
   readonly nodeId: number
   readonly host: Host
   readonly metadata: { readonly image: MetadataImage }
-  readonly router: Pick<PeerRouter, 'newClient'>
+  readonly router: Pick<PeerRouter, 'newClient' | 'proofs'>
   readonly calls: PrivateCalls
   readonly placement: LogPlacement
   readonly copies: LogCopies
@@ -362,7 +362,7 @@ export class ReplicaRepairs {
     if (client === undefined) throw new ReplicaUnavailable('it has no inter-broker listener')
     this.#client = client
     try {
-      for await (const batches of readReplica(client, {
+      for await (const batches of readReplica(client, router.proofs.proofFor(sourceId), {
         ...range,
         topicId: partition.topicId,
         index: partition.index,

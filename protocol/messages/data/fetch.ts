@@ -63,6 +63,8 @@ export const FetchRequest = request('Fetch', 1, VERSIONS, {
   rackId: string({ since: 11 }),
   clusterId: string({ since: 12, nullable: true, tag: 0, default: null }),
   replicaState: struct(ReplicaState, { since: 15, tag: 1 }),
+  /** Milena's own (broker/metadata/broker-proof.ts). */
+  brokerProof: string({ since: 12, nullable: true, tag: 10_000, default: null }),
 })
 export type FetchRequest = Infer<typeof FetchRequest>
 

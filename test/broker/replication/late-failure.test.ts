@@ -29,6 +29,7 @@ t.test('a partition is fetched again after a failure that is reported while it i
     host,
     leaderId: 1,
     connect: () => ({ sendPooled, abort() {}, close() {} }),
+    brokerProof: () => null,
     sender: () => ({ brokerId: 2, brokerEpoch: 1n }),
     settings: () => ({ maxWaitMs: 100, minBytes: 1, maxBytes: 1000, partitionMaxBytes: 1000, maxBackoffMs: 100 }),
     throttle: { delayMs: 0 },

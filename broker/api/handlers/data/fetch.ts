@@ -20,7 +20,7 @@ import { REPAIRING_REPLICA } from '../../../replication/repair/read-replica.ts'
 import type { Services } from '../../services.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { currentLeader, leaderEndpoints } from './current-leader.ts'
-import { dropRevoked, fetchAccess } from './fetch-access.ts'
+import { dropRevoked, fetchAccess, NOTHING_READABLE } from './fetch-access.ts'
 import { fetchOldFormat } from './old-clients.ts'
 import { USUAL_FETCH_ERRORS } from './usual-errors.ts'
 
@@ -46,8 +46,9 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
   }
   const isRepair = hasReplicaId(request, REPAIRING_REPLICA)
   const isBroker = follower !== null || isRepair
-  const mayRead = fetchAccess(services, call, isBroker)
-  const isFollower = follower !== null && mayRead === null
+  const claim = isBroker ? { replicaId: follower?.replicaId ?? REPAIRING_REPLICA, proof: request.brokerProof } : null
+  const mayRead = fetchAccess(services, call, claim)
+  const isFollower = follower !== null && mayRead !== NOTHING_READABLE
   const context = services.fetchSessions.resolve(request, call.apiVersion >= TOPIC_IDS_SINCE, isFollower)
   if (context.errorCode !== ErrorCode.NONE) {
     call.respond({ throttleTimeMs: NOT_THROTTLED, errorCode: context.errorCode, sessionId: 0, responses: [] })
@@ -76,7 +77,7 @@ export const fetch = deferredHandler('Fetch', (services, request, call) => {
   const respond = (): void => {
     call.diskMs = delayed?.diskMs ?? 0
     if (services.authorizer.changeCount !== changeCount) {
-      const mayStillRead = fetchAccess(services, call, isBroker)
+      const mayStillRead = fetchAccess(services, call, claim)
       if (mayStillRead !== null) session?.wakeAll()
       dropRevoked(targets, mayStillRead)
     } else if (mayRead !== null && targets.length > checkedCount) dropRevoked(targets.slice(checkedCount), mayRead)

@@ -6,7 +6,6 @@ import type { ProduceRequest } from '../../../../protocol/messages/data/produce.
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import type { TopicErrors } from '../../../data/produce/produce.ts'
 import { hasTransactionalBatch } from '../../../data/produce/produced-records.ts'
-import { isBrokerProof } from '../../../metadata/broker-proof.ts'
 import { Access } from '../../../security/acl/access.ts'
 import type { Services } from '../../services.ts'
 import type { RequestContext } from '../handler.ts'
@@ -28,7 +27,7 @@ export function deniedTopics(services: Services, request: ProduceRequest, contex
     let errorCode: number = ErrorCode.NONE
     // An unknown id could become known, unchecked, while the transaction is being verified.
     if (name === undefined) errorCode = isRestricted ? ErrorCode.UNKNOWN_TOPIC_ID : ErrorCode.NONE
-    else if (!mayWrite(access, name, transactionalId)) errorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED
+    else if (!mayWrite(services, access, name, transactionalId)) errorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED
     if (errorCode === ErrorCode.NONE) continue
     denied ??= new Map()
     denied.set(topic, errorCode)
@@ -37,7 +36,7 @@ export function deniedTopics(services: Services, request: ProduceRequest, contex
 }
 
 /** A broker that writes to a reserved topic sends its proof in place of a transactional id. */
-function mayWrite(access: Access, topic: string, transactionalId: string | null): boolean {
-  const isOwn = isReservedTopic(topic) && isBrokerProof(access.image, transactionalId)
+function mayWrite({ router }: Services, access: Access, topic: string, transactionalId: string | null): boolean {
+  const isOwn = isReservedTopic(topic) && router.proofs.accepts(transactionalId)
   return isOwn ? access.checkCluster('clusterAction') : access.check('write', 'topic', topic)
 }

@@ -14,7 +14,6 @@ import { Produce } from '../../../data/produce/produce.ts'
 import { BATCHES_SINCE } from '../../../data/produce/produced-records.ts'
 import type { SchemaReason } from '../../../data/produce/schema-refusals.ts'
 import { confirmGaps } from '../../../data/produce/sequence-gaps.ts'
-import { isBrokerProof } from '../../../metadata/broker-proof.ts'
 import { truncated } from '../../../network/clients/client.ts'
 import type { Services } from '../../services.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
@@ -45,7 +44,7 @@ class ProduceCall extends Produce {
   }
 
   protected override mayWriteInternal(topic: string): boolean {
-    if (isReservedTopic(topic)) return isBrokerProof(this.#services.metadata.image, this.#transactionalId)
+    if (isReservedTopic(topic)) return this.#services.router.proofs.accepts(this.#transactionalId)
     return this.#call.clientId === ADMIN_CLIENT_ID
   }
 

@@ -127,7 +127,7 @@ async function* readFrom({ router }: Services, log: Log, id: number, { offset, n
   if (client === undefined) throw new ReplicaUnavailable('it has no inter-broker listener')
   const range = { topicId: log.topicId!, index: log.partition, fromOffset: offset, toOffset: nextOffset }
   try {
-    for await (const batches of readReplica(client, range)) {
+    for await (const batches of readReplica(client, router.proofs.proofFor(id), range)) {
       if (endOfBatches(batches, 0, log.integrity.epochs, true) === null)
         throw new ReplicaUnavailable('its batches differ')
       yield batches
