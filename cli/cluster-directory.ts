@@ -3,7 +3,7 @@
 //
 //   cluster.properties    metadata=voters, metadata=etcd or metadata=controller; after release 0.6 also version=2
 //   etcd/                 the data of a separate etcd
-//   voters-login          under an authorizer, the JAAS entry of the running nodes
+//   voters-login          the JAAS entry with which the running nodes log in at the controller
 //   node1/, node2/, …     each node's log directory
 
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'

@@ -2,16 +2,18 @@
 //
 // A node that dies is reported and stays down, so that a failover can be watched.
 
+import { controllerListenerOf, defaultControllerLogin, loginPropertyOf } from '../broker/assembly/controller-login.ts'
 import { DEFAULT_NODE_COUNT, replicationDefaults, reservedProperties } from '../broker/config/local-cluster.ts'
 import { type Properties, printable } from '../broker/config/properties.ts'
 import { DiskError } from '../host/disk.ts'
 import { findOnPath, findProgram } from '../host/real/etcd-process.ts'
 import { realHost } from '../host/real/host.ts'
+import { realRandom } from '../host/real/random.ts'
 import { type ClusterCommand, type MetadataKind, UsageError } from './arguments.ts'
 import { ClusterDirectory } from './cluster-directory.ts'
 import { addressProperties, checkPorts, freePorts } from './cluster-nodes.ts'
 import { describeServices, freeServices } from './cluster-service.ts'
-import { obstacleToVoters, VOTER_COUNT, VOTERS_LOGIN, withVoters } from './cluster-voters.ts'
+import { obstacleToVoters, VOTER_COUNT, withVoters } from './cluster-voters.ts'
 import { isUnconfigured, loadConfiguration } from './configuration.ts'
 import { LocalEtcd } from './local-etcd.ts'
 import { shellWord } from './output/escape.ts'
@@ -104,6 +106,8 @@ class LocalCluster {
     if (recorded === null) this.#directory.writeMetadataKind(choice.kind)
     const roles = await choice.prepare(addresses)
     if (this.#isStopping) return
+    const login = roles[0]![loginPropertyOf(this.#properties)]
+    if (login !== undefined) this.#directory.writeLogin(login)
     const defaults = Object.entries(replicationDefaults(nodeCount)).filter(([name]) => !(name in this.#properties))
     const started = await Promise.all(
       roles.map((role, index) => this.#startNode(index + 1, { ...Object.fromEntries(defaults), ...role })),
@@ -155,12 +159,9 @@ class LocalCluster {
     return { kind: 'voters', description, prepare: (addresses) => this.#withVoters(addresses) }
   }
 
-  async #withVoters(addresses: readonly Properties[]): Promise<Properties[]> {
+  #withVoters(addresses: readonly Properties[]): Promise<Properties[]> {
     this.#hasVoters = true
-    const roles = await withVoters(this.#properties, addresses)
-    const login = roles[0]![VOTERS_LOGIN]
-    if (login !== undefined) this.#directory.writeLogin(login)
-    return roles
+    return withVoters(this.#properties, addresses)
   }
 
   async #startEtcd(program: string, addresses: readonly Properties[]): Promise<Properties[]> {
@@ -173,11 +174,12 @@ class LocalCluster {
 
   async #withController([first, ...others]: readonly Properties[]): Promise<Properties[]> {
     const address = `127.0.0.1:${(await freePorts(1))[0]}`
-    const [name] = (this.#properties['controller.listener.names'] ?? 'CONTROLLER').split(',')
+    const name = controllerListenerOf(this.#properties)
+    const login = defaultControllerLogin(this.#properties, realRandom)
     const role = { 'process.roles': 'broker', 'controller.quorum.bootstrap.servers': address }
     return [
-      { ...first, listeners: `${first!['listeners']},${name}://${address}` },
-      ...others.map((own) => ({ ...own, ...role })),
+      { ...first, ...login, listeners: `${first!['listeners']},${name}://${address}` },
+      ...others.map((own) => ({ ...own, ...login, ...role })),
     ]
   }
 
@@ -212,9 +214,10 @@ class LocalCluster {
         if (this.#isStopping) return
         // The user's values may be secrets.
         const masked = Object.fromEntries(Object.keys(given).map((name) => [name, '…']))
-        const login = VOTERS_LOGIN in role && {
-          [VOTERS_LOGIN]: `"$(cat ${shellWord(this.#directory.loginPath)})"`,
-          'super.users': shellWord(role['super.users']!),
+        const loginProperty = loginPropertyOf(this.#properties)
+        const login = loginProperty in role && {
+          [loginProperty]: `"$(cat ${shellWord(this.#directory.loginPath)})"`,
+          ...('super.users' in role && { 'super.users': shellWord(role['super.users']!) }),
         }
         const again = serve({ ...masked, ...own, ...login }).join(' ')
         printError(`milena: node ${nodeId} has ended (${describe(status)}); to start it again: milena ${again}`)

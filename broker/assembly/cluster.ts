@@ -7,6 +7,7 @@
 
 import { formatAddress } from '../../host/network.ts'
 import { realHost } from '../../host/real/host.ts'
+import { realRandom } from '../../host/real/random.ts'
 import { Semaphore } from '../../host/scheduling/semaphore.ts'
 import { SimulatedDisk } from '../../host/simulated/disk.ts'
 import { type KillableHost, killableHost } from '../../host/simulated/killable-host.ts'
@@ -22,6 +23,7 @@ import { checkProperties, type Properties } from '../config/properties.ts'
 import { ListenerError } from '../network/listeners.ts'
 import { assemble } from './assembly.ts'
 import { Broker } from './broker.ts'
+import { controllerListenerOf, defaultControllerLogin } from './controller-login.ts'
 import { IN_MEMORY_PROPERTIES } from './embedded.ts'
 import { checkNodeVersion } from './node-version.ts'
 import { type BrokerOptions, ConfigError, readOptions } from './options.ts'
@@ -61,6 +63,7 @@ export class Cluster implements AsyncDisposable {
       ...SMALL_INTERNAL_TOPICS,
       ...replicationDefaults(nodeCount),
       ...given,
+      ...defaultControllerLogin(given, realRandom),
     }
     // The nodes start one by one, so only the last can apply a file whose resources need them all.
     const { 'milena.resources.file': _, ...shared } = all
@@ -199,7 +202,7 @@ interface RunningController {
 async function startController(shared: Properties): Promise<RunningController> {
   const { host } = killableHost(realHost({ logLevel: 'error' }), new SimulatedDisk(new SeededRandom(1)))
   const { 'milena.http.listeners': _, ...properties } = shared
-  const [name] = (shared['controller.listener.names'] ?? 'CONTROLLER').split(',')
+  const name = controllerListenerOf(shared)
   const own = {
     'node.id': String(CONTROLLER_ID),
     'process.roles': 'controller',

@@ -112,9 +112,12 @@ export class Sasl {
   /** Why a listener could not start with these dynamic values of the broker and of the cluster; null if all could. */
   problemWith(own: Values, defaults: Values): string | null {
     const { host } = this.#options
+    const dynamic = dynamicSaslValues(own, defaults)
+    const guarded = this.#changedControllerKey(dynamic)
+    if (guarded !== undefined) return `without an authorizer, ${guarded} can be set only in the node's properties`
     try {
       for (const listener of this.#servers.keys()) {
-        for (const settings of mechanismsOf(this.#settingsOf(listener, dynamicSaslValues(own, defaults))!)) {
+        for (const settings of mechanismsOf(this.#settingsOf(listener, dynamic)!)) {
           serverEntries(host, settings)
           if (settings.mechanism === 'OAUTHBEARER')
             configuredEndpoint(host, settings, 'sasl.oauthbearer.jwks.endpoint.url')
@@ -125,6 +128,16 @@ export class Sasl {
       if (!(error instanceof ListenerError)) throw error
       return error.message
     }
+  }
+
+  /** Without an authorizer, any client could give itself a login at the controller, and register as a broker there. */
+  #changedControllerKey(dynamic: Values): string | undefined {
+    const { config, listeners } = this.#options
+    if (config.get('authorizer.class.name')) return undefined
+    const names = [...listeners.controllers.map(({ listen }) => listen.name), listeners.toControllers ?? []].flat()
+    const before = dynamicSaslValues(config.dynamicValues(), config.dynamicDefaults())
+    const isOfController = (key: string) => names.some((name) => key.startsWith(`listener.name.${name.toLowerCase()}.`))
+    return [...dynamic.keys()].find((key) => isOfController(key) && dynamic.get(key) !== before.get(key))
   }
 
   #warnOfIgnoredSettings(): void {

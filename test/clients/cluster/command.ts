@@ -9,6 +9,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
 import { STANDARD_AUTHORIZER } from '../../../broker/config/authorizer-settings.ts'
+import { PeerClient } from '../../../client/connection/peer-client.ts'
+import { realHost } from '../../../host/real/host.ts'
 import { MilenaProcess } from '../../harness/milena-process.ts'
 import { retried, until } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
@@ -118,6 +120,42 @@ await report.check('a new cluster has voters, and lists a dead node as one probl
   })
   await cluster.stop()
 })
+
+for (const kind of ['voters', 'controller']) {
+  await report.check(
+    `with ${kind}, only the nodes get in at the controller, also one that is started by hand`,
+    async () => {
+      const cluster = await start(true, '--data', `closed-${kind}`, '--metadata', kind)
+      process.kill(Number(/^node 2: .*\(pid (\d+)\)/m.exec(cluster.output())![1]), 'SIGKILL')
+      const hint = () => /node 2 has ended .*: milena (serve .*)$/m.exec(cluster.output())?.[1]
+      await until('the report', () => hint() !== undefined)
+      const [, controllerPort] = /controller\.quorum\.\S+?127\.0\.0\.1:(\d+)/.exec(hint()!)!
+      const stranger = new PeerClient(realHost(), { host: '127.0.0.1', port: Number(controllerPort) }, 'broker-9')
+      const asked = stranger.send('DescribeCluster', { endpointType: 2, includeClusterAuthorizedOperations: false })
+      await assert.rejects(
+        asked.finally(() => stranger.close()),
+        { reason: 'closed' },
+      )
+
+      const login = 'listener.name.controller.milena.sasl.plain.scram.users=true'
+      const words = ['configs', 'set', '--broker', '1', login, '-b', `127.0.0.1:${port}`]
+      const setting = new MilenaProcess(words, { command: milena })
+      assert.notEqual(await setting.exited(), 0)
+      expect(setting.output, /can be set only in the node's properties/)
+
+      const byHand = new MilenaProcess([], {
+        node: 'sh',
+        command: ['-c', `exec "$@" ${hint()}`, 'sh', process.execPath, ...milena],
+        cwd: root,
+      })
+      await byHand.ready()
+      assert.deepEqual(await replicaCounts('kept'), [3])
+      byHand.kill('SIGINT')
+      assert.equal(await byHand.exited(), 0, byHand.output)
+      await cluster.stop()
+    },
+  )
+}
 
 await report.check('voters replace a lost directory, and take a further node and an authorizer', async () => {
   rmSync(join(root, 'voting', 'node1'), { recursive: true })
