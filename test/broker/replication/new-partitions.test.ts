@@ -54,8 +54,12 @@ await t.test('the other replicas wait for a leader that has committed a record a
   t.strictSame((await read(cluster, 2)).live, ['first'])
 })
 
-await t.test('a topic without fsyncs does not wait for a node that it has never used', async (t) => {
-  const cluster = await createdOnOneNode('2', 'stop', [{ name: 'milena.flush.on.acks.all', value: 'false' }])
-  await powerFailure(cluster)
-  t.equal(await servingAfterStart(cluster, [2, 3]), 2)
-})
+await t.test(
+  'a topic without fsyncs lists no other replica, so its crashed leader waits for all of them',
+  async (t) => {
+    const cluster = await createdOnOneNode('2', 'stop', [{ name: 'milena.flush.on.acks.all', value: 'false' }])
+    await powerFailure(cluster)
+    t.equal(await servingAfterStart(cluster, [2, 3]), null)
+    t.equal(await servingAfterStart(cluster, REPLICAS), 2)
+  },
+)

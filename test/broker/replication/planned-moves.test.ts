@@ -233,7 +233,7 @@ await t.test('a reassignment completes only when the successor has caught up', a
 })
 
 await t.test('a frozen successor is passed over', async (t) => {
-  const scene = await Scene.with([2, 3, 4])
+  const scene = await Scene.with([2, 3, 4], { 'min.insync.replicas': '1' })
   scene.cluster.node(3).pause()
   await scene.reassign([3, 4])
   await scene.verify(t, 4, { allowsDuplicates: true })

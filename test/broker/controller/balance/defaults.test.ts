@@ -115,7 +115,7 @@ await t.test('a topic grows with its cluster, unless its replicas were chosen', 
   }
   await cluster.reaches(() => shapesOf(cluster, 'default', 'pair'), ['3/2', '2/1'])
   t.equal((await cluster.replicas('single'))[0]!.length, 1)
-  t.equal((await cluster.read("default")).length, 40)
+  t.equal((await cluster.read('default')).length, 40)
 })
 
 await t.test('an existing topic gets the minimum of 2 only when its replicas are in sync', async (t) => {
