@@ -186,10 +186,10 @@ export function decodeRecord(body: Uint8Array, decode: (root: Place) => Json): s
   return printJson(decode(Place.start('invalid-data', body.length)), maxDecodedSize(body.length))
 }
 
-/** Runs a format's decoder as `decodeRecord` does, but only for its errors. */
-export function validateRecord(body: Uint8Array, decode: (root: Place) => unknown): void {
+/** Runs a format's validator within the limits for a record of this size. */
+export function validateRecord(body: Uint8Array, validate: (root: Place) => unknown): void {
   checkJsonSize(body.length)
-  decode(Place.start('invalid-data', body.length, true))
+  validate(Place.start('invalid-data', body.length))
 }
 
 /** Runs a format's encoder within the limits for a text of this size. */

@@ -11,7 +11,6 @@ const MAX_QUOTED_LENGTH = 100
 interface Operation {
   readonly reason: SchemaErrorReason
   readonly maxSteps: number
-  readonly isStrict: boolean
   stepCount: number
   valueCount: number
 }
@@ -30,14 +29,9 @@ export class Place {
   }
 
   /** Starts an operation with a full budget, which grows with the size of a record. Its errors get the reason. */
-  static start(reason: SchemaErrorReason, recordSize = 0, isStrict = false): Place {
+  static start(reason: SchemaErrorReason, recordSize = 0): Place {
     const maxSteps = MAX_STEPS + recordSize * STEPS_PER_INPUT_BYTE
-    return new Place({ reason, maxSteps, isStrict, stepCount: 0, valueCount: 0 }, undefined, undefined)
-  }
-
-  /** Whether a record is being validated. One that is only shown may lack what its schema requires. */
-  get isStrict(): boolean {
-    return this.#operation.isStrict
+    return new Place({ reason, maxSteps, stepCount: 0, valueCount: 0 }, undefined, undefined)
   }
 
   /** Goes one level down, to a member or an index. Without a key, the level does not show in the path. */

@@ -9,6 +9,7 @@ import { encodeAvro } from './encoder.ts'
 import { parseAvro } from './parser.ts'
 import { avroParts, printAvro } from './printer.ts'
 import type { AvroType } from './types.ts'
+import { validateAvro } from './validator.ts'
 
 export class AvroSchema implements Schema {
   readonly type = 'AVRO'
@@ -42,7 +43,7 @@ export class AvroSchema implements Schema {
   }
 
   validate(body: Uint8Array): void {
-    validateRecord(body, (root) => decodeAvro(this.#root, body, root))
+    validateRecord(body, (root) => validateAvro(this.#root, body, root))
   }
 
   recordNames(): Map<string, string> {

@@ -66,10 +66,12 @@ export interface BytesForm {
 const MAX_PRECISION = 1000
 const MAX_DECIMAL_SIZE = 512
 
+export const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i
+
 const uuid: BytesForm = {
   print: (bytes) => bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-'),
   parse(json, place) {
-    if (typeof json !== 'string' || !/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i.test(json)) {
+    if (typeof json !== 'string' || !UUID.test(json)) {
       throw mismatch('a UUID', json, place)
     }
     return Buffer.from(json.replaceAll('-', ''), 'hex')

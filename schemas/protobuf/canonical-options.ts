@@ -51,7 +51,7 @@ export function canonicalOptions(file: ProtoFile, root: Place): Map<readonly Opt
       if (field !== undefined && mapEntryOf(field)) values.sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))
       // Encoders leave out the zero of a field without presence.
       const isSingle = type !== undefined && field?.name === name && field.label !== 'repeated'
-      if (isSingle && !traitsOf(field, type.file, place).hasPresence && isZero(field, values[0]!)) return []
+      if (isSingle && !traitsOf(field, type, place).hasPresence && isZero(field, values[0]!)) return []
       return values.map((value) => ({ name, value }))
     })
   }

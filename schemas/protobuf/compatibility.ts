@@ -35,13 +35,13 @@ export function protobufProblems(readerFile: ProtoFile, writerFile: ProtoFile): 
   }
 
   function compareMessages(reader: Message, writer: Message, place: Place): void {
-    const isRequired = (field: Field | undefined, { file }: Message) => field && traitsOf(field, file, place).isRequired
+    const isRequired = (field: Field | undefined, owner: Message) => field && traitsOf(field, owner, place).isRequired
     for (const field of reader.fields) {
       const written = writer.byNumber.get(field.number)
       const inner = place.at(field.name)
       if (written !== undefined) compareFields(field, written, inner)
       if (written !== undefined && messageOf(field) !== undefined && messageOf(written) !== undefined) {
-        if (traitsOf(field, reader.file, place).isGroup !== traitsOf(written, writer.file, place).isGroup) {
+        if (traitsOf(field, reader, place).isGroup !== traitsOf(written, writer, place).isGroup) {
           problems.add(inner, 'the message is encoded as a group in only one of the schemas (FIELD_KIND_CHANGED)')
         }
       }

@@ -9,13 +9,19 @@ import { enumOf, type Field, type Message, mapEntryOf, messageOf, type ProtoFile
 import { ANY, hasSpecialForm, NULL_VALUE, packedType, SHORT_FORMS, TYPE_MEMBER, UNKNOWN_MEMBER } from './well-known.ts'
 import { effectiveValues, readMessage, scalarOf, traitsOf, type WireValue } from './wire.ts'
 
-export function decodeProtobuf(file: ProtoFile, body: Uint8Array, root: Place): Json {
+/** The message that the indexes at the start of a record select, and the position behind them. */
+export function recordTypeOf(file: ProtoFile, body: Uint8Array, root: Place): { type: Message; end: number } {
   const path = messageIndexesAt(body, 0, body.length)
   if (path === undefined) throw root.error('the message indexes are incomplete or invalid')
   const { indexes, end } = path
   let type = file.messages[indexes[0]!]
   for (const index of indexes.slice(1)) type = type?.messages[index]
   if (type === undefined) throw root.error(`the schema has no message with the indexes [${indexes.join(', ')}]`)
+  return { type, end }
+}
+
+export function decodeProtobuf(file: ProtoFile, body: Uint8Array, root: Place): Json {
+  const { type, end } = recordTypeOf(file, body, root)
   const members = decodeMessage(file, type, body.subarray(end), root)
   return type === file.messages[0] ? members : new Map([[TYPE_MEMBER, type.fullName], ...members])
 }
@@ -26,10 +32,7 @@ function decodeMessage(file: ProtoFile, type: Message, bytes: Uint8Array, place:
   const members = newObject(place)
   for (const field of type.fields) {
     const found = values.get(field)
-    if (found === undefined && place.isStrict && traitsOf(field, type.file, place).isRequired) {
-      throw place.at(field.name).error('the required field is missing')
-    }
-    if (found === undefined && !type.isMapEntry && traitsOf(field, type.file, place).hasPresence) continue
+    if (found === undefined && !type.isMapEntry && traitsOf(field, type, place).hasPresence) continue
     const inner = place.at(type.isMapEntry ? undefined : field.name)
     members.set(field.name, decodeField(file, field, effectiveValues(field, found ?? [], inner), inner))
   }

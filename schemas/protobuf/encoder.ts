@@ -68,7 +68,7 @@ function encodeMessage(file: ProtoFile, type: Message, json: Json, place: Place)
   const writer = new BinaryWriter()
   for (const field of type.fields.concat(extensions)) {
     const member = given.get(field)
-    const traits = traitsOf(field, type.file, place)
+    const traits = traitsOf(field, type, place)
     if (member === undefined && traits.isRequired) throw place.at(field.name).error('the required field is missing')
     if (member === undefined) continue
     const values = valuesOf(file, field, member, place.at(type.isMapEntry ? undefined : field.name))

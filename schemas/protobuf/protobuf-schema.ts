@@ -15,6 +15,7 @@ import type { Message, ProtoFile } from './model.ts'
 import { withoutPlaceholders } from './numbering.ts'
 import { printProto } from './printer.ts'
 import { toDescriptor } from './to-descriptor.ts'
+import { ProtobufValidator } from './validator.ts'
 
 export class ProtobufSchema implements Schema {
   readonly type = 'PROTOBUF'
@@ -23,6 +24,7 @@ export class ProtobufSchema implements Schema {
   readonly #file: ProtoFile
   readonly #imported = new Map<string, ProtoFile>()
   readonly #isDescriptor: boolean
+  #validator: ProtobufValidator | undefined
 
   constructor(text: string, references: ReadonlyMap<string, string>, stored: boolean) {
     this.#file = loadProto(text, references, stored, this.#imported)
@@ -58,7 +60,9 @@ export class ProtobufSchema implements Schema {
   }
 
   validate(body: Uint8Array): void {
-    validateRecord(body, (root) => decodeProtobuf(this.#file, body, root))
+    this.#validator ??= new ProtobufValidator(this.#file, this.#imported.values())
+    const validator = this.#validator
+    validateRecord(body, (root) => validator.check(body, root))
   }
 
   recordNames(): Map<string, string> {

@@ -43,8 +43,11 @@ export interface Traits {
 
 const knownTraits = new WeakMap<Field, Traits>()
 
-/** What the syntax, the label, the options and an edition's features say about a field of this file. */
-export function traitsOf(field: Field, file: ProtoFile, place: Place): Traits {
+/** The message that declares a field. An extension has only a file. */
+type Owner = { readonly file: ProtoFile; readonly isMapEntry?: boolean }
+
+/** What the syntax, the label, the options and an edition's features say about a field. */
+export function traitsOf(field: Field, { file, isMapEntry }: Owner, place: Place): Traits {
   const known = knownTraits.get(field)
   if (known !== undefined) return known
   const isEdition = EDITIONS.has(file.syntax)
@@ -54,7 +57,9 @@ export function traitsOf(field: Field, file: ProtoFile, place: Place): Traits {
   const isMessage = messageOf(field) !== undefined
   const isImplicit = field.label === '' && (file.syntax === 'proto3' || presence === 'IMPLICIT')
   const packsByDefault = isEdition ? feature('repeated_field_encoding') !== 'EXPANDED' : file.syntax === 'proto3'
-  const isDelimited = isMessage && !messageOf(field)!.isMapEntry && feature('message_encoding') === 'DELIMITED'
+  // A map's entries, and the messages in them, have a length whatever the file's features say.
+  const isDelimited =
+    isMessage && !isMapEntry && !messageOf(field)!.isMapEntry && feature('message_encoding') === 'DELIMITED'
   const traits = {
     isRequired: field.label === 'required' || presence === 'LEGACY_REQUIRED',
     hasPresence: field.label !== 'repeated' && (!isImplicit || isMessage || field.oneof !== undefined),
@@ -72,7 +77,7 @@ function featureOf(owner: Declaration, name: string): OptionValue | undefined {
   return optionOf(owner, `features.${name}`) ?? optionOf({ name, options: entries }, name)
 }
 
-function isPackable(field: Field): boolean {
+export function isPackable(field: Field): boolean {
   return field.label === 'repeated' && wireTypeOf(scalarOf(field)) !== WireType.LengthDelimited
 }
 
