@@ -2,6 +2,7 @@
 
 import { isInternalTopic } from '../../protocol/internal-topics.ts'
 import { type PartRule, type SchemaRule, STRATEGIES, type Strategy } from '../../protocol/records/schema-rule.ts'
+import { PROTECTION, PROTECTIONS } from '../../protocol/registry-topic.ts'
 import { isQueueTopic, VIEW_SOURCE } from '../metadata/derived-topics.ts'
 import { boolean, string } from './config-row.ts'
 
@@ -23,12 +24,22 @@ const contentRow = (part: Part) =>
   boolean(false, { doc: `Whether each ${part} must name a schema of its subject, and also decode with it.` })
 const sameAs = (name: string) => ({ doc: `Redpanda's name for ${name}.` })
 
+export const CONTEXT = 'confluent.schema.validation.context.name'
+
 export const schemaConfigs = {
   'confluent.key.schema.validation': idRow('key'),
   'confluent.key.subject.name.strategy': strategyRow('key'),
+  [CONTEXT]: string('default', {
+    check: (text) => (contextIn(text) === undefined ? 'Must be default, or the name of a context such as .west' : null),
+    doc: "The registry's context that has the topic's subjects, such as .west.",
+  }),
   'confluent.value.schema.validation': idRow('value'),
   'confluent.value.subject.name.strategy': strategyRow('value'),
   'milena.key.content.validation': contentRow('key'),
+  [PROTECTION]: string(null, {
+    values: PROTECTIONS,
+    doc: "On the registry's topic: full refuses clients' changes, and deletion all but appends. The registry sets it.",
+  }),
   'milena.value.content.validation': contentRow('value'),
   'redpanda.key.schema.id.validation': boolean(false, sameAs('confluent.key.schema.validation')),
   'redpanda.key.subject.name.strategy': string('TopicNameStrategy', sameAs('confluent.key.subject.name.strategy')),
@@ -55,6 +66,12 @@ export function strategyOf(text: string | null | undefined): Strategy | undefine
   return STRATEGIES.find((name) => text?.trim() === name || text?.trim() === JAVA_PACKAGE + name)
 }
 
+/** The prefix of the context's subjects, which is empty for the default context. undefined for an invalid name. */
+function contextIn(text: string | null | undefined): string | undefined {
+  const name = /^:?\.?([\w.-]{0,255}):?$/.exec(text?.trim() ?? '')?.[1]
+  return name === undefined ? undefined : name === '' || text?.trim() === 'default' ? '' : `:.${name}:`
+}
+
 /** The broker itself writes to these topics, and could do nothing about a refusal. */
 export function isExempt(topic: string, own: Own, registryTopic: string): boolean {
   return isInternalTopic(topic) || isQueueTopic(topic) || topic === registryTopic || own.has(VIEW_SOURCE)
@@ -68,5 +85,7 @@ export function schemaRuleOf(topic: string, own: Own, registryTopic: string): Sc
     return { strategy: confluent ?? redpanda ?? 'TopicNameStrategy', checksContent: isOn(own, contentConfigOf(part)) }
   }
   const [key, value] = [ruleOf('key'), ruleOf('value')]
-  return (key ?? value) === null || isExempt(topic, own, registryTopic) ? null : { topic, key, value }
+  return (key ?? value) === null || isExempt(topic, own, registryTopic)
+    ? null
+    : { topic, context: contextIn(own.get(CONTEXT)) ?? '', key, value }
 }

@@ -70,7 +70,7 @@ export const ENCRYPTS_FEATURE: Feature = { name: 'milena.encrypts', min: 0, max:
 /** Listed in the same way by a broker that reads groups from tokens. All nodes then apply the ACLs of groups. */
 export const GROUP_ACLS_FEATURE: Feature = { name: 'milena.group.acls', min: 0, max: 1 }
 
-/** Listed in the same way by a broker with milena.registry.listeners. */
+/** Listed in the same way by a broker that serves the schema registry, by itself or within the REST API. */
 export const REGISTRY_FEATURE: Feature = { name: 'milena.registry', min: 0, max: 1 }
 
 /**
@@ -113,6 +113,7 @@ const CAPABILITIES = {
   waitsForListedReplicas: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
   schemaValidation: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
   signedProofs: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
+  validationContexts: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
 } as const
 
 export type Capability = keyof typeof CAPABILITIES

@@ -21,7 +21,7 @@ export const IDLE_MS = 60_000
 /** scripts/build.mjs makes the second file, and puts every bundle in a folder beside it. */
 const MODULE = import.meta.url.endsWith('.ts') ? './schema-tasks.ts' : '../chunks/schema-tasks.cjs'
 const THREAD = { base: import.meta.url, module: MODULE, maxHeapSize: MAX_HEAP_SIZE }
-const OVERRUN = new Error(`a job has run for more than ${JOB_DEADLINE_MS} ms`)
+const OVERRUN = new Error('a job has missed its deadline')
 
 type SchemaThread = Thread<readonly Task[], Outcome[]>
 
@@ -35,13 +35,15 @@ export type TaskRunner = Pick<SchemaWorker, 'run' | 'runSome'>
 export class SchemaWorker {
   readonly #host: WorkerHost
   readonly #queue: FairQueue
+  readonly #deadlineMs: number
   #inline: ReturnType<typeof serve> | undefined
   #thread: SchemaThread | undefined
   #idle: Timer | undefined
   #isClosed = false
 
-  constructor(host: WorkerHost) {
+  constructor(host: WorkerHost, deadlineMs = JOB_DEADLINE_MS) {
     this.#host = host
+    this.#deadlineMs = deadlineMs
     this.#queue = new FairQueue(host)
   }
 
@@ -106,7 +108,7 @@ export class SchemaWorker {
       const thread: SchemaThread = used ?? (await startThread(THREAD))
       this.#thread = thread
       if (this.#isClosed) await thread.stop(stopping())
-      const deadline = timers.after(JOB_DEADLINE_MS, () => void thread.stop(OVERRUN))
+      const deadline = timers.after(this.#deadlineMs, () => void thread.stop(OVERRUN))
       try {
         const outcomes = await thread.call(tasks.map(withOwnBytes)).finally(() => deadline.cancel())
         if (!this.#isClosed) this.#idle = timers.after(IDLE_MS, () => void thread.stop(new Error('it is idle')))

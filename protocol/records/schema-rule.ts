@@ -14,6 +14,8 @@ export interface PartRule {
 export interface SchemaRule {
   /** The topic after which the subjects are named. For an inlet it is the topic that gets the records. */
   readonly topic: string
+  /** What the subjects begin with, such as `:.west:`. It is empty for the registry's default context. */
+  readonly context: string
   readonly key: PartRule | null
   readonly value: PartRule | null
 }

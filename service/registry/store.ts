@@ -172,6 +172,7 @@ export class RegistryStore {
       const { endOffset } = state
       const { records, result } = await plan(state)
       if (records.length === 0) return result
+      await this.#topic.takeOver()
       // A read has pulled more records while the plan waited.
       if (state !== this.#follower.state || state.endOffset !== endOffset) continue
       const outcome = await this.#write(withLostDeleted(records, state.lost), endOffset, deadline)

@@ -2,9 +2,10 @@
 // may be a node without a registry, or a Kafka broker.
 
 import { BROKER, isMilena, type LocalClient, mirrorOf, type ServicePort } from '../../broker/api/service-port.ts'
+import { RESOURCE } from '../../broker/metadata/image.ts'
 import { alterTopicConfigs } from '../../client/admin/configs.ts'
 import { createTopic } from '../../client/admin/topics.ts'
-import { ClientError } from '../../client/errors.ts'
+import { asClientError, ClientError } from '../../client/errors.ts'
 import type { FetchedPartition } from '../../client/records/decode.ts'
 import type { RequestInputOf, ResponseOf } from '../../protocol/apis.ts'
 import { countNodesOf } from '../../protocol/broker-ids.ts'
@@ -12,18 +13,20 @@ import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { batchProducerId } from '../../protocol/records/batch.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
 import { eachBatch } from '../../protocol/records/cursor.ts'
+import {
+  FIRST_REGISTRY_PRODUCER_ID,
+  PROTECTION,
+  protectionIn,
+  REGISTRY_TOPIC_CONFIGS,
+} from '../../protocol/registry-topic.ts'
 import type { TopicRecord } from '../../schemas/topic-records.ts'
 import { unavailable } from '../errors.ts'
 import { notPermitted, RegistryError } from './errors.ts'
 
 const TIMEOUT_MS = 3_000
 const FETCH_SIZE = 1024 * 1024
-/** A schema of the largest size grows when it is escaped as a JSON string. */
-const MAX_BATCH_SIZE = 8 * 1024 * 1024
 const [LATEST, EARLIEST] = [-1n, -2n]
 const WANTED_REPLICAS = 3
-/** Far above the producer ids that a controller allocates, which count up from 0. */
-const FIRST_PRODUCER_ID = 2n ** 52n
 /** Every release of Milena serves these versions. */
 const VERSIONS = { ListOffsets: 7, Fetch: 13, Produce: 11 }
 
@@ -50,7 +53,7 @@ export function ownOffsets({ records }: FetchedPartition): Set<number> {
   const offsets = new Set<number>()
   if (records === null) return offsets
   for (const { view, position, lastOffset } of eachBatch([records])) {
-    if (batchProducerId(view, position) >= FIRST_PRODUCER_ID) offsets.add(lastOffset)
+    if (batchProducerId(view, position) >= FIRST_REGISTRY_PRODUCER_ID) offsets.add(lastOffset)
   }
   return offsets
 }
@@ -130,7 +133,7 @@ export class SchemasTopic {
         value: value === null ? null : Buffer.from(value),
       })),
       timestamp: this.#services.host.clock.now(),
-      producerId: FIRST_PRODUCER_ID + BigInt(endOffset),
+      producerId: FIRST_REGISTRY_PRODUCER_ID + BigInt(endOffset),
       producerEpoch: 0,
       baseSequence: 0,
     })
@@ -173,6 +176,22 @@ export class SchemasTopic {
     await this.#checkOtherPartitions()
   }
 
+  /** Before a write: keeps other registries and clients from appending to a topic that one of them has created. */
+  async takeOver(): Promise<void> {
+    const { host, metadata } = this.#services
+    const own = metadata.image.configs.of(RESOURCE.topic, this.name)
+    if (own.has(PROTECTION) || protectionIn(own) === 'full') return
+    // Without a policy of its own, the topic would follow a change of the cluster's default.
+    const configs = { [PROTECTION]: 'full', 'cleanup.policy': own.get('cleanup.policy') ?? 'compact' }
+    const [error] = await alterTopicConfigs(this.#client.as(BROKER), new Map([[this.name, configs]])).catch(
+      (thrown) => [asClientError(thrown)],
+    )
+    if (error === undefined)
+      host.logger.info('registry: clients can no longer write to the topic', { topic: this.name })
+    // Kafka's controller does not know the config, and the change must not depend on it. The next one tries again.
+    else host.logger.warn('registry: clients can still write to the topic', { topic: this.name, error: error.message })
+  }
+
   /** A copy into an automatically created topic spreads the schemas, and the ids of most would be issued again. */
   async #checkOtherPartitions(): Promise<void> {
     const topic = this.#services.metadata.image.topics.byName(this.name)
@@ -182,7 +201,7 @@ export class SchemasTopic {
       const term = { ...partition, topicId: topic.id }
       const offsetAt = async (at: bigint) => this.#checked(await this.#listOffset(term, at, index)).offset
       if ((await offsetAt(EARLIEST)) === (await offsetAt(LATEST))) continue
-      const advice = 'copy all schemas to partition 0, and only then delete the other records'
+      const advice = `set ${PROTECTION}=off on it, copy all schemas to partition 0, and delete the other records`
       throw notPermitted(`Partition ${index} of ${this.name} has records, which the registry does not read; ${advice}.`)
     }
   }
@@ -199,10 +218,8 @@ export class SchemasTopic {
     const wanted = Math.min(WANTED_REPLICAS, countNodesOf(metadata.image.brokers))
     const replicationFactor = Math.max(config.get('offsets.topic.replication.factor'), wanted)
     const configs = {
-      'cleanup.policy': 'compact',
-      'max.message.bytes': String(MAX_BATCH_SIZE),
+      ...REGISTRY_TOPIC_CONFIGS,
       'min.insync.replicas': replicationFactor >= WANTED_REPLICAS ? '2' : '1',
-      'unclean.leader.election.enable': 'false',
     }
     await createTopic(this.#client.as(BROKER), { name: this.name, partitions: 1, replicationFactor, configs })
   }

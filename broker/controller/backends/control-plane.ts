@@ -96,7 +96,10 @@ export class ControlPlane {
       hasMasterKey: node.masterKey.isConfigured,
       encryptsByDefault: config.staticValues.get('milena.encryption.enable')?.trim().toLowerCase() === 'true',
       readsGroups: config.get(GROUPS_CLAIM) !== null,
-      servesRegistry: (config.get('milena.registry.listeners') ?? []).length > 0,
+      // The REST API has the registry's routes too.
+      servesRegistry: [config.get('milena.registry.listeners'), config.get('milena.service.listeners')].some(
+        (urls) => urls?.length,
+      ),
       rack: config.get('broker.rack'),
       logDirs: directories.map(({ directoryId }) => directoryId),
       offlineLogDirs: () => directories.filter(({ isOffline }) => isOffline).map(({ directoryId }) => directoryId),

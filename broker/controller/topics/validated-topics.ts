@@ -1,10 +1,19 @@
-// The controller's rules for the configs of schema validation. Only what a request changes is judged, so that the
-// configs which a topic has brought from Confluent do not keep its other configs from being changed.
+// The controller's rules for the configs of schema validation and of the registry's topic. Only what a request changes
+// is judged, so that the configs which a topic has brought from Confluent do not block changes of its other configs.
 
 import { type ApiError, apiError } from '../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { STRATEGIES } from '../../../protocol/records/schema-rule.ts'
-import { enablingConfigs, isExempt, PARTS, strategyConfigsOf, strategyOf } from '../../config/schema-configs.ts'
+import { PROTECTION } from '../../../protocol/registry-topic.ts'
+import {
+  CONTEXT,
+  enablingConfigs,
+  isExempt,
+  PARTS,
+  strategyConfigsOf,
+  strategyOf,
+} from '../../config/schema-configs.ts'
+import { DELAY_ENABLE, VIEW_SOURCE } from '../../metadata/derived-topics.ts'
 import { isListedByAny, REGISTRY_FEATURE, supports } from '../../metadata/features.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { ControllerState } from '../decision.ts'
@@ -17,7 +26,11 @@ const DEAD_LETTERS = 'errors.deadletterqueue.group.enable'
 export function schemaConfigError(state: ControllerState, topic: string, changes: Configs): ApiError | null {
   const before = state.image.configs.of(RESOURCE.topic, topic)
   const after = new Map([...before, ...changes].filter(([, value]) => value !== null))
-  const fault = strategyFault(before, after) ?? enablingFault(state, topic, before, after)
+  const fault =
+    strategyFault(before, after) ??
+    registryTopicFault(state, topic, before, after) ??
+    contextFault(state, before, after) ??
+    enablingFault(state, topic, before, after)
   return fault === null ? null : apiError(ErrorCode.INVALID_CONFIG, fault)
 }
 
@@ -31,6 +44,23 @@ function strategyFault(before: Configs, after: Configs): string | null {
     if (changed.length > 0 && strategies.size > 1) return `${names.join(' and ')} differ; set only one of them.`
   }
   return null
+}
+
+/** The broker writes to a view, and to a topic with delays or dead letters, past the protection of the topic. */
+function registryTopicFault({ image, config }: ControllerState, topic: string, before: Configs, after: Configs) {
+  const isSet = (name: string) =>
+    after.has(name) && after.get(name) !== before.get(name) && after.get(name)?.trim().toLowerCase() !== 'false'
+  const registryTopic = config.get('milena.registry.topic')
+  if (topic !== registryTopic) return isSet(PROTECTION) ? `${PROTECTION} can be set only on ${registryTopic}.` : null
+  const name = [VIEW_SOURCE, DELAY_ENABLE, DEAD_LETTERS].find(isSet)
+  if (name === undefined || !isListedByAny(image.brokers.values(), REGISTRY_FEATURE)) return null
+  return `${name} cannot be set on the topic of the schema registry.`
+}
+
+function contextFault({ image }: ControllerState, before: Configs, after: Configs): string | null {
+  if (after.get(CONTEXT) === before.get(CONTEXT) || (after.get(CONTEXT) ?? 'default') === 'default') return null
+  const unable = [...image.brokers.values()].find((broker) => !supports(broker, 'validationContexts'))
+  return unable ? `${CONTEXT} cannot be set: broker ${unable.id} would validate in the default context.` : null
 }
 
 function enablingFault({ image, config }: ControllerState, topic: string, before: Configs, after: Configs) {

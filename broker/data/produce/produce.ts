@@ -27,7 +27,7 @@ import {
 import { isCompressed, isMessageSet, producedBatch, requestError } from './produced-records.ts'
 import { isSchemaRefusal, isUnchecked, type SchemaReason } from './schema-refusals.ts'
 import type { StorageLimit } from './storage-limit.ts'
-import type { ValidationQueue } from './validation-queue.ts'
+import type { Sender, ValidationQueue } from './validation-queue.ts'
 
 export interface TopicQuota {
   /** Charges a batch to the owner of the topic, if it has one. Returns why the batch is refused, or null. */
@@ -94,6 +94,11 @@ export abstract class Produce extends DelayedProduce {
 
   /** A batch waits in a long backlog, so the sender's next requests should wait until this one is done. */
   protected onCrowded(): void {}
+
+  /** A producer with acks=0 would not learn of a timeout, so its batches wait for as long as their checks take. */
+  override onHead(): void {
+    if (this.acks !== 0) super.onHead()
+  }
 
   /** Called instead of `onDone` when a step that ran in a later turn has thrown. */
   protected abstract onBug(): void
@@ -179,16 +184,20 @@ export abstract class Produce extends DelayedProduce {
       if (acceptance instanceof Uint8Array && !this.#admit(partition, acceptance, produced)) return
       this.#append(partition, acceptance, 'validated-client', null, produced)
     }
-    const acceptance = this.#context.validations.acceptConverted(partition, messages, convert, (later) => {
-      this.resume(produced, () => append(later))
-    })
-    if (acceptance === null) this.#awaitValidation(partition, produced)
+    const sender = this.#senderOf(produced)
+    const appendLater = (later: Acceptance) => void this.resume(produced, () => append(later))
+    const acceptance = this.#context.validations.acceptConverted(partition, messages, convert, appendLater, sender)
+    if (acceptance === null) this.#awaitValidation(partition, produced, sender)
     else append(acceptance)
   }
 
-  #awaitValidation(partition: Partition, produced: ProducedPartition): void {
+  #senderOf(produced: ProducedPartition): Sender {
+    return { canRetry: this.acks !== 0, isWaiting: () => produced.errorCode !== ErrorCode.REQUEST_TIMED_OUT }
+  }
+
+  #awaitValidation(partition: Partition, produced: ProducedPartition, sender: Sender): void {
     this.postpone(produced)
-    if (this.#context.validations.isCrowded(partition)) this.onCrowded()
+    if (this.#context.validations.isCrowded(partition, sender)) this.onCrowded()
   }
 
   #validateAndAppend(
@@ -209,14 +218,16 @@ export abstract class Produce extends DelayedProduce {
     }
     const isOverdue = isCompressed(batch) && this.#isOverdue()
     const config = this.rulesOf(partition) ?? partition.log.config
-    const acceptance = this.#context.validations.accept(partition, config, batch, isOverdue, pause, (later) => {
+    const appendLater = (later: Acceptance): void => {
       const isAwaited = this.resume(produced, () =>
         append(later, this.#transactionError(partition) ?? transactionEndedError()),
       )
       // The request has timed out, so the producer's later batches must wait for this one to be sent again.
       if (!isAwaited) partition.log.producers.refused(batch)
-    })
-    if (acceptance === null) this.#awaitValidation(partition, produced)
+    }
+    const sender = this.#senderOf(produced)
+    const acceptance = this.#context.validations.accept(partition, config, batch, isOverdue, pause, appendLater, sender)
+    if (acceptance === null) this.#awaitValidation(partition, produced, sender)
     else append(acceptance, this.#transactionError(partition))
   }
 

@@ -1,15 +1,18 @@
 // The batches of validated topics that wait in validation-queue.ts. They hold memory that all producers share, and a
 // check can be slow, so a topic's backlog has two limits:
 //
-//   crowded   a connection that adds a batch is paused until it has its responses, which loses and reorders nothing
-//   full      further batches get a retriable error
+//   crowded   a connection that adds a batch is paused until that batch is checked, which loses and reorders nothing
+//   full      further batches get a retriable error, which leaves memory for the producers of other topics
 //
-// A topic may hold as much as the backlog leaves free, so the topics that came first never take all the room.
+// A batch with acks=0 would not be sent again, so it waits also in a full backlog. Such batches are bounded by the
+// producers' memory itself: once that is exhausted, no producer's connection is read from.
+//
+// A topic may hold twice what the backlog leaves free, so the topics that came first never take all the room.
 
-/** Of the producers' memory. A single topic gets half of this. */
-const BACKLOG_SHARE = 0.5
-/** Of the free room. The rest is for the one request that each connection adds before it is paused. */
-const CROWDED_SHARE = 1 / 8
+/** Of the producers' memory. A single topic gets two thirds of this. */
+const BACKLOG_SHARE = 0.75
+/** Of the free room. The rest is for the requests that each connection adds before it is paused. */
+const CROWDED_SHARE = 1 / 16
 
 export class SchemaBacklog {
   /** In bytes, for each topic that has a batch here. */
@@ -20,13 +23,15 @@ export class SchemaBacklog {
     this.#freeSize = requestMemorySize * BACKLOG_SHARE
   }
 
-  /** False if the topic is full. It may always have one batch. */
-  add(topic: string, size: number): boolean {
+  /** A topic may always have one batch. */
+  hasRoom(topic: string, size: number): boolean {
     const held = this.#sizes.get(topic) ?? 0
-    if (held > 0 && held + size > this.#freeSize - size) return false
-    this.#sizes.set(topic, held + size)
+    return held === 0 || held + size <= 2 * (this.#freeSize - size)
+  }
+
+  add(topic: string, size: number): void {
+    this.#sizes.set(topic, (this.#sizes.get(topic) ?? 0) + size)
     this.#freeSize -= size
-    return true
   }
 
   remove(topic: string, size: number): void {

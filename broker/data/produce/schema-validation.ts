@@ -28,8 +28,8 @@ export interface BatchCheck {
   readonly reason: SchemaReason | null
   /** Gets what the last pass has lacked, and begins a new one. */
   prepare(): Promise<void>
-  /** For a batch whose ids have passed. Also rejects with the errors of decompression. */
-  contentFaults(batch: Uint8Array): Promise<RecordFault[]>
+  /** For a batch whose ids have passed. Also rejects with the errors of decompression, and if it is not awaited. */
+  contentFaults(batch: Uint8Array, isAwaited: () => boolean): Promise<RecordFault[]>
 }
 
 export interface SchemaSource {
@@ -64,6 +64,7 @@ export class SchemaValidation {
     rule: SchemaRule,
     batch: Uint8Array,
     pass: (config: LogConfig) => Promise<Acceptance>,
+    isAwaited: () => boolean,
   ): Promise<Acceptance> {
     try {
       if (this.source === null) throw new SchemasUnavailable('the broker is starting')
@@ -73,7 +74,7 @@ export class SchemaValidation {
         const acceptance = await pass(withCheck(config, check))
         if (!check.isDecided) continue
         if (!(acceptance instanceof Uint8Array) || !checksContent(rule)) return withReason(acceptance, check.reason)
-        const faults = await check.contentFaults(batch)
+        const faults = await check.contentFaults(batch, isAwaited)
         return faults.length === 0 ? acceptance : withReason(recordFaultsError(faults), 'bad_content')
       }
       throw new SchemasUnavailable('the schemas keep changing')

@@ -15,6 +15,7 @@ import type { Host } from '../../../host/host.ts'
 import { release, retain } from '../../../host/memory/slab.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { appendError } from '../../../storage/log/append/append-result.ts'
@@ -29,10 +30,26 @@ import { whenKeysLoaded } from '../../../storage/log-cipher.ts'
 import type { MemoryBudget } from '../../network/memory-budget.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { SchemaBacklog } from './schema-backlog.ts'
-import { uncheckedError } from './schema-refusals.ts'
+import { isUnchecked, uncheckedError } from './schema-refusals.ts'
 import type { SchemaValidation } from './schema-validation.ts'
 
 type Append = (acceptance: Acceptance) => void
+
+/** Who has sent a batch. */
+export interface Sender {
+  /** False for acks=0. */
+  readonly canRetry: boolean
+  /** False once the sender has been told that the batch has timed out. */
+  readonly isWaiting: () => boolean
+}
+
+const THE_BROKER: Sender = { canRetry: true, isWaiting: () => true }
+
+/** How long a batch that would not be sent again waits for the registry's topic: Java's delivery.timeout.ms. */
+const MAX_UNCHECKED_MS = 120_000
+const RECHECK_MS = 250
+/** A paused connection holds a part of its next request, so beyond this share of the memory a refusal is cheaper. */
+const MAX_PAUSED_SHARE = 0.75
 
 /** A batch of some KB may take 128 MiB while it is recompressed. */
 const MAX_IN_POOL = 4
@@ -64,9 +81,10 @@ export class ValidationQueue {
   }
 
   /** Whether the sender of a batch that waits here should be paused. */
-  isCrowded({ log }: Partition): boolean {
+  isCrowded({ log }: Partition, { canRetry }: Sender): boolean {
     const { schemaRule } = log.config
-    return schemaRule !== null && this.#backlog.isCrowded(schemaRule.topic)
+    if (schemaRule === null || !this.#backlog.isCrowded(schemaRule.topic)) return false
+    return !canRetry || this.#memory.used < this.#memory.limit * MAX_PAUSED_SHARE
   }
 
   /** Returns the result of the validation if the batch need not wait. Otherwise null, and `append` is called later. */
@@ -77,6 +95,7 @@ export class ValidationQueue {
     isOverdue: boolean,
     pause: Promise<void> | null,
     append: Append,
+    sender = THE_BROKER,
   ): Acceptance | null {
     const { cipher } = partition.log
     const needsKeys = cipher?.isLoading === true
@@ -87,9 +106,9 @@ export class ValidationQueue {
     const validate = async (): Promise<Acceptance> => {
       if (pause !== null) await pause
       if (needsKeys) await whenKeysLoaded(partition.log)
-      return known ?? (await this.#later(batch, config, now, isOverdue))
+      return known ?? (await this.#later(partition, batch, config, now, isOverdue, sender))
     }
-    return this.#enqueue(partition, batch, validate, append)
+    return this.#enqueue(partition, batch, validate, append, sender)
   }
 
   /** As `accept`, for messages of an old format, of which `convert` makes the batch. */
@@ -98,6 +117,7 @@ export class ValidationQueue {
     messages: Uint8Array,
     convert: () => Promise<Acceptance>,
     append: Append,
+    sender: Sender,
   ): Acceptance | null {
     const { log } = partition
     const now = this.#host.clock.now()
@@ -108,9 +128,11 @@ export class ValidationQueue {
       if (log.cipher?.isLoading) await whenKeysLoaded(log)
       const batch = await convert()
       if (!(batch instanceof Uint8Array)) return batch
-      return this.#atOnce(batch, log.config, now) ?? (await this.#later(batch, log.config, now, false))
+      return (
+        this.#atOnce(batch, log.config, now) ?? (await this.#later(partition, batch, log.config, now, false, sender))
+      )
     }
-    return this.#enqueue(partition, messages, validate, append)
+    return this.#enqueue(partition, messages, validate, append, sender)
   }
 
   /** null if the batch is large, or has to wait for its schemas. */
@@ -120,20 +142,40 @@ export class ValidationQueue {
     return this.#schemas.acceptIfKnown(config, config.schemaRule, (rules) => acceptIfSmall(batch, view, rules, now))
   }
 
-  #later(batch: Uint8Array, config: LogConfig, now: number, mayBeSmall: boolean): Promise<Acceptance> {
+  async #later(
+    partition: Partition,
+    batch: Uint8Array,
+    config: LogConfig,
+    now: number,
+    mayBeSmall: boolean,
+    sender: Sender,
+  ): Promise<Acceptance> {
     const pass = async (rules: LogConfig): Promise<Acceptance> =>
       (await this.#inSlice(() => acceptIfSmall(batch, viewOf(batch), rules, now))) ?? this.#inPool(batch, rules, now)
-    if (config.schemaRule !== null) return this.#schemas.accept(config, config.schemaRule, batch, pass)
-    return mayBeSmall ? pass(config) : this.#inPool(batch, config, now)
+    if (config.schemaRule === null) return await (mayBeSmall ? pass(config) : this.#inPool(batch, config, now))
+    const { clock, timers } = this.#host
+    for (let deadlineMs: number | undefined; ; await sleep(timers, RECHECK_MS)) {
+      const acceptance = await this.#schemas.accept(config, config.schemaRule, batch, pass, sender.isWaiting)
+      if (sender.canRetry || !isUnchecked(acceptance) || !partition.isLeader) return acceptance
+      deadlineMs ??= clock.monotonic() + MAX_UNCHECKED_MS
+      if (clock.monotonic() >= deadlineMs) return acceptance
+    }
   }
 
   /** Returns null, or the refusal of a batch for which there is no room. */
-  #enqueue(partition: Partition, batch: Uint8Array, validate: () => Promise<Acceptance>, append: Append) {
+  #enqueue(
+    partition: Partition,
+    batch: Uint8Array,
+    validate: () => Promise<Acceptance>,
+    append: Append,
+    sender: Sender,
+  ) {
     const rule = partition.log.config.schemaRule
     const size = batch.length
-    if (rule !== null && !this.#backlog.add(rule.topic, size)) {
+    if (rule !== null && sender.canRetry && !this.#backlog.hasRoom(rule.topic, size)) {
       return uncheckedError('too many batches of the topic are waiting')
     }
+    if (rule !== null) this.#backlog.add(rule.topic, size)
     const pending = this.#inOrder(this.#last.get(partition), batch, validate, append).then(() => {
       if (rule !== null) this.#backlog.remove(rule.topic, size)
       if (this.#last.get(partition) === pending) this.#last.delete(partition)

@@ -8,6 +8,7 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { CONTROLLER_ANNOTATIONS, parseAnnotations } from '../../../protocol/controller-annotations.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MirrorError, type MirrorFinding, type MirrorSettings } from '../../../protocol/mirrors.ts'
+import { PROTECTION } from '../../../protocol/registry-topic.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { configFault } from '../../config/config-row.ts'
 import { describeTopicDefaults, ENCRYPTION } from '../../config/describe.ts'
@@ -110,7 +111,7 @@ export function configCopier(
       if (QUEUE_CONFIG.test(name)) warn(`${name} is not copied: a mirror makes plain topics`)
       else if (fault !== null) warn(`${name}=${value} is not copied: ${fault}`)
       else if (followsSource(name)) configs[name] = value
-      else if (isSchemaConfig(name) && value !== 'false' && !(name in settings.configs)) {
+      else if (isSchemaConfig(name) && name !== PROTECTION && value !== row?.default && !(name in settings.configs)) {
         warn(`${name}=${value} is not copied: set it here before producers move`)
       }
     }

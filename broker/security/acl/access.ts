@@ -2,7 +2,7 @@
 // caller asked for, and audits a denial. `allows` is silent: for filtering lists, and for the first of two
 // alternatives.
 
-import { CLUSTER_NAME, OPERATION, type Operation, type ResourceType } from '../../../protocol/acl.ts'
+import { BROKER_PRINCIPAL, CLUSTER_NAME, OPERATION, type Operation, type ResourceType } from '../../../protocol/acl.ts'
 import type { ApiName } from '../../../protocol/apis.ts'
 import { CATALOG_TOPIC, isReservedTopic } from '../../../protocol/internal-topics.ts'
 import { owningGroup } from '../../../protocol/subscribers.ts'
@@ -10,6 +10,7 @@ import { delayTargetOf, viewSourceOf } from '../../metadata/derived-topics.ts'
 import { collisionKey, type MetadataImage } from '../../metadata/image.ts'
 import type { Audit, Requester } from '../audit/audit.ts'
 import type { AccessDecision, Authorizer } from './authorizer.ts'
+import { harmsRegistry } from './registry-topic.ts'
 import { isOperatorOnly } from './tenants.ts'
 
 export interface AccessServices {
@@ -19,6 +20,7 @@ export interface AccessServices {
 }
 
 const RESERVED: AccessDecision = { isAllowed: false, reason: 'reserved topic', acl: null }
+const REGISTRY_TOPIC: AccessDecision = { isAllowed: false, reason: 'registry topic', acl: null }
 const OPERATOR_ONLY: AccessDecision = { isAllowed: false, reason: 'operator only', acl: null }
 
 /** The APIs that create the group that they name. */
@@ -69,6 +71,7 @@ export class Access {
   /** The decision with its reason, and the deciding ACL if there is one. */
   decide(operation: Operation, type: ResourceType, name: string): AccessDecision {
     if (type === 'topic' && isReservedOperation(operation, name)) return RESERVED
+    if (type === 'topic' && this.harmsRegistry(operation, name)) return REGISTRY_TOPIC
     if (this.#isOperatorOnly(operation, type, name)) return OPERATOR_ONLY
     if (type === 'topic' && this.isRestricted) return this.#decideOnTopic(operation, name)
     if (type === 'group') return this.#decideOnGroup(operation, name)
@@ -81,6 +84,17 @@ export class Access {
 
   check(operation: Operation, type: ResourceType, name: string): boolean {
     return this.#enforce(this.decide(operation, type, name), operation, type, name)
+  }
+
+  /** Whether the name is that of the registry's topic, and the caller is not the broker, as which the registry acts. */
+  isRegistryTopic(name: string): boolean {
+    return name === this.#services.authorizer.registryTopic && this.#caller.principal !== BROKER_PRINCIPAL
+  }
+
+  harmsRegistry(operation: Operation, topic: string): boolean {
+    const { registryTopic } = this.#services.authorizer
+    const isHarmful = harmsRegistry(this.image, registryTopic, this.#api, operation, topic)
+    return isHarmful && this.#caller.principal !== BROKER_PRINCIPAL
   }
 
   /** Whether a subscription by pattern may find the topic. One that no client may read would stop the consumer. */
@@ -104,7 +118,10 @@ export class Access {
 
   /** Create on the cluster covers every topic that is not reserved. */
   decideTopicCreation(name: string): AccessDecision {
-    const isReserved = isReservedOperation('create', name) || this.#isOperatorOnly('create', 'topic', name)
+    const isReserved =
+      isReservedOperation('create', name) ||
+      this.harmsRegistry('create', name) ||
+      this.#isOperatorOnly('create', 'topic', name)
     const onCluster = isReserved ? RESERVED : this.decide('create', 'cluster', CLUSTER_NAME)
     return onCluster.isAllowed ? onCluster : this.decide('create', 'topic', name)
   }

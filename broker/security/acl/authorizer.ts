@@ -55,6 +55,7 @@ export interface AccessDecision {
     | 'resource without ACLs'
     | 'ACLs not loaded'
     | 'reserved topic'
+    | 'registry topic'
     | 'operator only'
   /** The deciding ACL, if the reason is `ACL` or `unknown groups`. */
   readonly acl: Acl | null
@@ -88,6 +89,8 @@ const MAX_CACHED_NAME_LENGTH = 249
 
 export class Authorizer {
   readonly isEnabled: boolean
+  /** Clients are restricted on this topic also without ACLs (registry-topic.ts). */
+  readonly registryTopic: string
   source: AclSource | null = null
   readonly #metadata: { readonly image: MetadataImage }
   readonly #hasTenants: boolean
@@ -106,6 +109,7 @@ export class Authorizer {
 
   constructor(config: BrokerConfig, metadata: { readonly image: MetadataImage }) {
     this.isEnabled = config.get('authorizer.class.name') !== ''
+    this.registryTopic = config.get('milena.registry.topic')
     this.#metadata = metadata
     this.#readsGroups = config.get(GROUPS_CLAIM) !== null
     this.#hasTenants = this.isEnabled && config.role.isInstanceBroker

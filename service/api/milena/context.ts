@@ -3,6 +3,7 @@
 
 import { Access, type AccessDecision } from '../../../broker/api/service-port.ts'
 import { type Acl, CLUSTER_NAME, describeAcl, type Operation, type ResourceType } from '../../../protocol/acl.ts'
+import { PROTECTION } from '../../../protocol/registry-topic.ts'
 import type { Caller } from '../../caller.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import type { ServiceParts } from '../../parts.ts'
@@ -54,6 +55,8 @@ export function explanationOf({ isAllowed, reason, acl }: AccessDecision): strin
       return 'only the operator may do this'
     case 'reserved topic':
       return 'the topic is reserved for the brokers'
+    case 'registry topic':
+      return `the schema registry keeps its schemas in the topic; see ${PROTECTION}`
     default:
       return 'no ACL allows it'
   }

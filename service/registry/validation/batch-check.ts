@@ -40,7 +40,7 @@ export class SchemaChecks {
     if (this.recordNames.has(schema)) return
     try {
       const task = { kind: 'name', schema: sourceOf(state, schema) } as const
-      this.recordNames.set(schema, await this.contents.workerOf(topic).run(task, topic))
+      this.recordNames.set(schema, await this.contents.run(topic, task))
     } catch (error) {
       if (error instanceof WorkerUnavailable) throw new SchemasUnavailable(error.message)
       if (!(error instanceof SchemaError || error instanceof RegistryError)) throw error
@@ -92,8 +92,8 @@ class CheckOfBatch implements BatchCheck {
     return this.#check(record, null)
   }
 
-  contentFaults(batch: Uint8Array): Promise<RecordFault[]> {
-    return this.#checks.contents.faultsOf(this.#rule.topic, batch, this.#state!, (record, visit) => {
+  contentFaults(batch: Uint8Array, isAwaited: () => boolean): Promise<RecordFault[]> {
+    return this.#checks.contents.faultsOf(this.#rule.topic, batch, this.#state!, isAwaited, (record, visit) => {
       const fault = this.#check(record, visit)
       if (fault !== null) throw new Error(`assertion: a record has passed, and now ${fault}`)
     })
@@ -151,7 +151,7 @@ class CheckOfBatch implements BatchCheck {
   /** Returns the schema, or the fault, or null if a record name is lacking. The bytes are those behind the id. */
   #find(part: Part, { strategy }: PartRule, id: SchemaId, bytes: Uint8Array, start: number, end: number) {
     const state = this.#state!
-    const { topic } = this.#rule
+    const { topic, context } = this.#rule
     if (this.#unnamed?.has(id)) return null
     this.#passed[part] ??= new Map()
     const passed = this.#passed[part]
@@ -159,7 +159,7 @@ class CheckOfBatch implements BatchCheck {
     const path = isByRecord ? (messageIndexesAt(bytes, start, end)?.indexes.join() ?? 'none') : ''
     const known = passed.get(`${id} ${path}`)
     if (known !== undefined) return known
-    const prefix = strategy === 'TopicRecordNameStrategy' ? `${topic}-` : ''
+    const prefix = strategy === 'TopicRecordNameStrategy' ? `${context}${topic}-` : context
     const versions = typeof id === 'number' ? state.withId(id) : state.withHash(id)
     let schema: Version | undefined
     let target: string | undefined
@@ -180,7 +180,7 @@ class CheckOfBatch implements BatchCheck {
     this.#hasMissed = true
     const names = `the ${part} names the schema ${id}`
     if (versions.length === 0) return this.#refuse('unknown_id', `${names}, which the registry does not have`)
-    const subject = isByRecord ? `${prefix}RECORD_NAME` : subjectOf(topic, part)
+    const subject = prefix + (isByRecord ? 'RECORD_NAME' : subjectOf(topic, part))
     return this.#refuse(
       'wrong_subject',
       `${names}, which is not in the subject ${subject} (${strategy}), or is deleted`,

@@ -1,10 +1,11 @@
 // Has a thread decode the keys and values of a batch with their schemas. A batch goes there in small pieces, and the
 // topics share the thread's time equally, so a topic waits for about one piece of each other topic. A record cannot be
-// interrupted, so topics with very costly ones get a second thread, where they hold up only each other.
+// interrupted except by ending the thread. A very costly one is therefore cut off early and decoded again in a second
+// thread, where such topics hold up only each other.
 
 import { SchemasUnavailable } from '../../../broker/api/service-port.ts'
 import type { Part } from '../../../client/payloads/formats.ts'
-import { SLICE_SIZE } from '../../../client/registry/schema-tasks.ts'
+import { type Results, SLICE_SIZE, type Task } from '../../../client/registry/schema-tasks.ts'
 import { SchemaWorker, WorkerUnavailable } from '../../../client/registry/schema-worker.ts'
 import type { Host } from '../../../host/host.ts'
 import { free } from '../../../host/memory/free.ts'
@@ -47,6 +48,8 @@ const MAX_BATCH_MS = 20_000
 /** A job is meant to end after 20 ms. After one of this length, its topic counts as costly for COSTLY_FOR_MS. */
 const COSTLY_JOB_MS = 250
 const COSTLY_FOR_MS = 600_000
+/** A job in the ordinary thread is cut off after this time, which is what it can cost the other topics. */
+const ORDINARY_DEADLINE_MS = 500
 
 export class ContentChecks {
   readonly #host: Host
@@ -63,13 +66,20 @@ export class ContentChecks {
 
   constructor(host: Host) {
     this.#host = host
-    this.#worker = new SchemaWorker(host)
+    this.#worker = new SchemaWorker(host, ORDINARY_DEADLINE_MS)
     this.#costlyWorker = new SchemaWorker(host)
     this.#budget = new TimeBudget(host, 'bulk', 'schema validation')
   }
 
-  workerOf(topic: string): SchemaWorker {
-    return this.#isCostly(topic) ? this.#costlyWorker : this.#worker
+  /** Only the thread for costly topics decides that a task exceeds a limit. Rejects as SchemaWorker does. */
+  async run<Given extends Task>(topic: string, task: Given): Promise<Results[Given['kind']]> {
+    try {
+      if (!this.#isCostly(topic)) return await this.#worker.run(task, topic)
+    } catch (error) {
+      if (!(error instanceof SchemaError) || error.reason !== 'limit') throw error
+      this.#markCostly(topic)
+    }
+    return await this.#costlyWorker.run(task, topic)
   }
 
   async close(): Promise<void> {
@@ -77,11 +87,21 @@ export class ContentChecks {
   }
 
   /** The batch must be well-formed. The check ends with the first piece that has a fault. */
-  async faultsOf(topic: string, batch: Uint8Array, state: RegistryState, read: ReadRecord): Promise<RecordFault[]> {
+  async faultsOf(
+    topic: string,
+    batch: Uint8Array,
+    state: RegistryState,
+    isAwaited: () => boolean,
+    read: ReadRecord,
+  ): Promise<RecordFault[]> {
     const turns = this.#turns.getOrInsertComputed(topic, () => new Semaphore(BATCHES_PER_TOPIC))
     try {
       const check = (records: Uint8Array) => this.#check(topic, records, state, read)
-      return await turns.run(() => this.#withRecords(topic, batch, check))
+      return await turns.run(() => {
+        // Its producer sends such a batch again, so checking it would keep the backlog from ever shrinking.
+        if (!isAwaited()) throw new SchemasUnavailable('the request has timed out')
+        return this.#withRecords(topic, batch, check)
+      })
     } catch (error) {
       throw error instanceof WorkerUnavailable ? new SchemasUnavailable(error.message) : error
     } finally {
@@ -143,7 +163,7 @@ export class ContentChecks {
   async #decode(topic: string, state: RegistryState, version: Version, bodies: readonly Body[]) {
     try {
       const task = { kind: 'validate', schema: sourceOf(state, version), ...packed(bodies) } as const
-      const result = await this.workerOf(topic).run(task, topic)
+      const result = await this.run(topic, task)
       // Unless they are freed, these copies cause several full collections per second, which stall every client.
       free(task.bodies)
       if (result.spentMs >= COSTLY_JOB_MS) this.#markCostly(topic)

@@ -8,7 +8,7 @@ import { SchemaWorker } from '../../../client/registry/schema-worker.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { parseSchema } from '../../../schemas/parse.ts'
 import { digestOf } from '../../../schemas/topic-records.ts'
-import { Nodes } from '../../harness/nodes.ts'
+import { Nodes, setConfig } from '../../harness/nodes.ts'
 import { foreignBatch, foreignVersion, REGISTRY, RegistryClient, record } from './client.ts'
 
 await parseSchema({ type: 'PROTOBUF', text: 'message M {}' })
@@ -251,11 +251,15 @@ t.test('the ids of a deleted topic are not issued again after a restart', async 
   const { nodes, kafka, registry } = await start(foreignVersion(':.west:a', 1, 5000, record('A')))
   await registry.get('/subjects')
   await nodes.simulation.run(1000)
-  await kafka.request('DeleteTopics', 5, { topicNames: ['_schemas'], timeoutMs: 10_000 })
+  const deleteTopic = async (client) => {
+    await setConfig(client, '_schemas', 'milena.registry.protection', 'off')
+    await client.request('DeleteTopics', 5, { topicNames: ['_schemas'], timeoutMs: 10_000 })
+  }
+  await deleteTopic(kafka)
   await nodes.start(1, REGISTRY)
   t.equal(await registry.register(':.west:b', record('B')), 6001)
   nodes.services(1).catalog.write = () => Promise.reject(new CatalogUnavailable('too few replicas'))
-  await (await nodes.connect(1)).request('DeleteTopics', 5, { topicNames: ['_schemas'], timeoutMs: 10_000 })
+  await deleteTopic(await nodes.connect(1))
   t.equal(await registry.register('c', record('C')), 7001, 'nor while the catalog cannot be written')
   t.match(nodes.log(1), 'not yet protected')
 })

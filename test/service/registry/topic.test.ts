@@ -8,7 +8,10 @@ const PROPERTIES = { ...REGISTRY, 'log.cleaner.backoff.ms': '100' }
 const schemaKey = (subject: string, version: number) =>
   `{"keytype":"SCHEMA","subject":"${subject}","version":${version},"magic":1}`
 
-async function start(configs: Record<string, string> = { 'cleanup.policy': 'compact' }) {
+/** Other writers and deletions reach the topic only if an operator allows that, or if Kafka leads it. */
+const UNPROTECTED = { 'cleanup.policy': 'compact', 'milena.registry.protection': 'off' }
+
+async function start(configs: Record<string, string> = UNPROTECTED) {
   const nodes = await Nodes.start(1, PROPERTIES)
   const kafka = await nodes.connect(1)
   await kafka.createTopic('_schemas', 1, configs)
@@ -70,7 +73,7 @@ t.test('a schema of an unknown format keeps its id and its version', async (t) =
 t.test('no id is issued while schemas lie in another partition', async (t) => {
   const nodes = await Nodes.start(1, PROPERTIES)
   const [kafka, registry] = [await nodes.connect(1), new RegistryClient(nodes)]
-  await kafka.createTopic('_schemas', 3)
+  await kafka.createTopic('_schemas', 3, UNPROTECTED)
   t.equal(await registry.register('a', record('A')), 1)
   const records = foreignBatch(foreignVersion('restored', 1, 2, record('Restored')))
   const topicData = [{ name: '_schemas', partitionData: [{ index: 2, records }] }]
@@ -155,7 +158,8 @@ t.test('a topic that is replaced during a write frees no id, and takes further w
     if (request[2] !== 'Produce') return send(...request)
     local.toBroker = send
     await kafka.send('DeleteTopics', 5, { topicNames: ['_schemas'], timeoutMs: 10_000 })
-    const topics = [{ name: '_schemas', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }]
+    const configs = Object.entries(UNPROTECTED).map(([name, value]) => ({ name, value }))
+    const topics = [{ name: '_schemas', numPartitions: 1, replicationFactor: 1, assignments: [], configs }]
     await kafka.send('CreateTopics', 7, { topics, timeoutMs: 10_000 })
     return null
   }

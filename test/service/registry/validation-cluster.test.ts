@@ -1,7 +1,7 @@
 // Schema validation in a simulated cluster: other nodes, outages, floods, earlier releases and the list of problems.
 
 import t from 'tap'
-import { schemaRuleOf } from '../../../broker/config/schema-configs.ts'
+import { CONTEXT, schemaRuleOf } from '../../../broker/config/schema-configs.ts'
 import { schemaConfigError } from '../../../broker/controller/topics/validated-topics.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { RegistryStore } from '../../../service/registry/store.ts'
@@ -66,17 +66,19 @@ t.test('validation cannot be turned on without a registry, or beside an earlier 
   const { features } = nodes.services(1).activeController().image.brokers.get(2)
   features.find(({ name }) => name === 'milena.version').maxSupportedVersion = 4
   await t.rejects(client.createTopic('second', 1, IDS), /broker 2 runs Kafka or a release before 0.8/)
+  t.equal(await setConfig(client, 'first', CONTEXT, '.west'), INVALID_CONFIG)
+  t.equal(await setConfig(client, 'first', CONTEXT, 'default'), NONE)
   t.equal(await setConfig(client, 'first', 'retention.ms', '1000'), NONE)
   t.equal(await setConfig(client, 'first', 'confluent.value.schema.validation', 'false'), NONE)
 })
 
 t.test('the configs that a topic has brought from Confluent act, and do not block other changes', async (t) => {
   const own = new Map(Object.entries({ ...IDS, 'confluent.value.subject.name.strategy': 'com.shop.Own' }))
-  const state = { image: { configs: { of: () => own } } }
+  const state = { image: { configs: { of: () => own } }, config: { get: () => '_schemas' } }
   t.equal(schemaConfigError(state, 'orders', new Map([['retention.ms', '1']])), null)
   t.equal(schemaConfigError(state, 'orders', new Map([['confluent.value.schema.validation', null]])), null)
   const value = { strategy: 'TopicNameStrategy', checksContent: false }
-  t.strictSame(schemaRuleOf('orders', own, '_schemas'), { topic: 'orders', key: null, value })
+  t.strictSame(schemaRuleOf('orders', own, '_schemas'), { topic: 'orders', context: '', key: null, value })
   t.equal(schemaRuleOf('_schemas', own, '_schemas'), null)
 })
 

@@ -51,7 +51,9 @@ t.test('a pattern that backtracks is cut off, and meanwhile others are served', 
 
   let refusedCount = 0
   const costly = Array.from({ length: 8 }, () => send(0, `${'a'.repeat(60)}!`).finally(() => refusedCount++))
-  // The first two were given to the common thread.
+  // The first two are given to the common thread, which cuts them off long before their patterns' limit.
+  for (let count = 0; count < 8; count++) t.equal((await send(1, 'b')).errorCode, ErrorCode.NONE)
+  t.equal(refusedCount, 0, 'no costly batch has been decoded to its end')
   await until('two refusals', () => refusedCount >= 2)
   t.type(await register('new-value', { type: 'string' }), 'number')
   for (let count = 0; count < 8; count++) t.equal((await send(1, 'b')).errorCode, ErrorCode.NONE)

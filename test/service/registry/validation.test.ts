@@ -187,6 +187,17 @@ t.test("a delayed record is checked at the inlet, by its topic's subject and pre
   t.equal(await codeOf('later.delayed', delayed(text('plain'))), NONE)
 })
 
+t.test('a topic can name the context of its subjects', async (t) => {
+  const context = 'confluent.schema.validation.context.name'
+  const id = await topicWith('placed', { ...IDS, [context]: 'default' })
+  const westId = await registry.register(':.west:placed-value', record('West'))
+  t.strictSame([await codeOf('placed', framed(id)), await codeOf('placed', framed(westId))], [NONE, INVALID_RECORD])
+  t.equal(await setConfig(client, 'placed', context, '.west'), NONE)
+  t.equal(await codeOf('placed', framed(westId)), NONE)
+  t.match(await faultOf('placed', framed(id)), /subject :.west:placed-value/)
+  t.equal(await setConfig(client, 'placed', context, 'a:b'), ErrorCode.INVALID_CONFIG)
+})
+
 t.test('a topic whose name ends like that of a queue group is validated', async (t) => {
   const topic = 'catalog-550e8400-e29b-41d4-a716-446655440000'
   await client.createTopic(topic, 1, IDS)
@@ -196,6 +207,7 @@ t.test('a topic whose name ends like that of a queue group is validated', async 
 t.test('the schema of an id is looked up once, however many subjects share it or have deleted it', async (t) => {
   const shared = (subject: string, deleted: boolean) => foreignVersion(subject, 1, 5000, { ...record('S'), deleted })
   const others = Array.from({ length: 2000 }, (_, index) => shared(`old-${index}-value`, index % 2 === 0))
+  await setConfig(client, '_schemas', 'milena.registry.protection', 'off')
   await client.produce('_schemas', foreignBatch(...others, shared('shared-value', false)))
   await client.createTopic('shared', 1, IDS)
   t.equal(await codeOf('shared', framed(5000)), NONE)

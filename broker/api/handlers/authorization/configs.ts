@@ -1,12 +1,15 @@
 // Guards of the config APIs. Topics and groups have ACLs of their own; every other resource belongs to the cluster.
 
-import type { ApiError } from '../../../../protocol/api-error.ts'
+import { type ApiError, apiError } from '../../../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { isReservedTopic } from '../../../../protocol/internal-topics.ts'
+import { PROTECTION } from '../../../../protocol/registry-topic.ts'
 import { DEAD_LETTER_TOPIC } from '../../../config/group-configs.ts'
 import { ALTER } from '../../../controller/configs.ts'
+import { isFixedConfig } from '../../../controller/topics/derived-topics.ts'
 import { RESOURCE } from '../../../metadata/image.ts'
 import type { Access } from '../../../security/acl/access.ts'
+import { harmfulConfig, REGISTRY_TOPIC_REASON } from '../../../security/acl/registry-topic.ts'
 import type { AlteredResource } from '../configs/resources.ts'
 import type { Unthrottled } from '../handler.ts'
 import { checkDerivedTopics } from './derived-topics.ts'
@@ -30,7 +33,7 @@ export const describeConfigs: Guard<'DescribeConfigs'> = async (access, request,
 }
 
 export const alterConfigs: Guard<'AlterConfigs'> = async (access, request, next) => {
-  const [resources, refused] = screen(request.resources, (resource) => alterError(access, resource))
+  const [resources, refused] = screen(request.resources, (resource) => alterError(access, resource, true))
   return withRefused(await next({ ...request, resources }), refused)
 }
 
@@ -40,7 +43,7 @@ export const incrementalAlterConfigs: Guard<'IncrementalAlterConfigs'> = async (
     const isThrottle = configs.every(({ name }) => THROTTLE_KEYS.has(name))
     // Under Kafka's controllers nothing else raises it for a reserved topic that has gained replicas.
     const isRaise = isReservedTopic(resourceName) && configs.every(isMinIsrOfTwo)
-    if (resourceType !== RESOURCE.topic || !(isThrottle || isRaise)) return alterError(access, resource)
+    if (resourceType !== RESOURCE.topic || !(isThrottle || isRaise)) return alterError(access, resource, false)
     return access.checkTopicAcls('alterConfigs', resourceName) ? null : TOPIC_DENIED
   })
   return withRefused(await next({ ...request, resources }), refused)
@@ -73,16 +76,34 @@ function resourceError(access: Access, operation: 'describeConfigs' | 'alterConf
   return access.checkCluster(operation) ? null : CLUSTER_DENIED
 }
 
-function alterError(access: Access, resource: AlteredResource): ApiError | null {
+function alterError(access: Access, resource: AlteredResource, replacesAll: boolean): ApiError | null {
   const error = resourceError(access, 'alterConfigs', resource)
   // Kafka gives no message for the resources of a broker.
   if (error !== null && OF_BROKERS.includes(resource.resourceType)) return { ...error, errorMessage: null }
   if (error === null && resource.resourceType === RESOURCE.topic) {
-    return checkDerivedTopics(access, resource.resourceName, resource.configs) ? null : TOPIC_DENIED
+    if (!checkDerivedTopics(access, resource.resourceName, resource.configs)) return TOPIC_DENIED
+    return access.isRegistryTopic(resource.resourceName) ? registryError(access, resource, replacesAll) : null
   }
   if (error !== null || resource.resourceType !== RESOURCE.group || !access.isRestricted) return error
   const topics = resource.configs.flatMap(({ name, value }) => (name === DEAD_LETTER_TOPIC && value?.trim()) || [])
   return topics.every((topic) => checkDeadLetterTopic(access, topic)) ? null : TOPIC_DENIED
+}
+
+function registryError(access: Access, { resourceName, configs }: AlteredResource, replacesAll: boolean) {
+  const own = access.image.configs.of(RESOURCE.topic, resourceName)
+  const changes = new Map<string, string | null>()
+  if (replacesAll) for (const name of own.keys()) if (!isFixedConfig(name)) changes.set(name, null)
+  for (const { name, value, configOperation: operation = ALTER.set } of configs) {
+    // The result of a change within a list is not known here, so it is judged like an empty value.
+    changes.set(name, operation === ALTER.set ? value : operation === ALTER.delete ? null : '')
+  }
+  const harmful = harmfulConfig(access.image, resourceName, changes)
+  if (harmful !== undefined) {
+    return apiError(TOPIC_DENIED.errorCode, `${harmful} cannot be changed like this: ${REGISTRY_TOPIC_REASON}.`)
+  }
+  // Whoever can write to the topic can change every schema and setting of the registry.
+  const isNewLevel = changes.has(PROTECTION) && changes.get(PROTECTION) !== own.get(PROTECTION)
+  return isNewLevel && !access.checkCluster('alterConfigs') ? CLUSTER_DENIED : null
 }
 
 /** The broker writes to a group's dead letter topic, and may create it, on behalf of whoever named it. */

@@ -7,6 +7,7 @@ import type { ApiName, RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import type { Access } from '../../../security/acl/access.ts'
+import { REGISTRY_TOPIC_REASON } from '../../../security/acl/registry-topic.ts'
 import type { HandlerResponse, RequestContext } from '../handler.ts'
 
 export type Guard<Name extends ApiName> = (
@@ -20,6 +21,12 @@ export type Guard<Name extends ApiName> = (
 export const TOPIC_DENIED = apiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED, 'Topic authorization failed.')
 export const GROUP_DENIED = apiError(ErrorCode.GROUP_AUTHORIZATION_FAILED, 'Group authorization failed.')
 export const CLUSTER_DENIED = apiError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, 'Cluster authorization failed.')
+
+/** For an operation that has been denied. It says why if no ACL could allow the operation. */
+export function topicDenial(access: Access, operation: Operation, name: string): ApiError {
+  if (!access.harmsRegistry(operation, name)) return TOPIC_DENIED
+  return apiError(TOPIC_DENIED.errorCode, `Topic authorization failed: ${REGISTRY_TOPIC_REASON}.`)
+}
 
 /** For an API that needs one operation on the cluster. */
 export function onCluster<Name extends ApiName>(

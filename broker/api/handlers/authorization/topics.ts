@@ -9,7 +9,7 @@ import { areReservedConfigs } from '../../../metadata/reserved-topic-configs.ts'
 import type { Access } from '../../../security/acl/access.ts'
 import type { RequestContext } from '../handler.ts'
 import { checkDerivedTopics } from './derived-topics.ts'
-import { type Guard, split, TOPIC_DENIED } from './guard.ts'
+import { type Guard, split, TOPIC_DENIED, topicDenial } from './guard.ts'
 
 type Created = ResponseInputOf<'CreateTopics'>['topics'][number]
 type ToDelete = Pick<RequestOf<'DeleteTopics'>['topics'][number], 'name' | 'topicId'>
@@ -72,17 +72,22 @@ function deletionRefusal(access: Access, asked: ToDelete): Deleted | null {
   const name = asked.name ?? topics.byId(topicId)?.name
   // The controller may know an id that this broker cannot check yet.
   if (name === undefined) return access.allowsCluster('delete') ? null : { name: null, topicId, ...NO_SUCH_ID }
-  if (!isReservedTopic(name) && access.allowsCluster('delete')) return null
+  if (!isReservedTopic(name) && !access.harmsRegistry('delete', name) && access.allowsCluster('delete')) return null
   const mayDelete = access.check('delete', 'topic', name)
   const mayDescribe = mayDelete ? access.check('describe', 'topic', name) : access.allows('describe', 'topic', name)
   if (!mayDescribe) return { name: asked.name, topicId, ...TOPIC_DENIED }
   if (mayDelete) return null
-  return { name, topicId, ...(topics.byName(name) === undefined ? NO_SUCH_TOPIC : TOPIC_DENIED) }
+  return { name, topicId, ...(topics.byName(name) === undefined ? NO_SUCH_TOPIC : topicDenial(access, 'delete', name)) }
 }
 
 export const createPartitions: Guard<'CreatePartitions'> = async (access, request, next) => {
   const [topics, denied] = split(request.topics, ({ name }) => access.check('alter', 'topic', name))
   const response = await next({ ...request, topics })
-  const refused = denied.map(({ name }) => ({ name, errorCode: TOPIC_DENIED.errorCode }))
+  const refused = denied.map(({ name }) => ({
+    name,
+    ...(access.harmsRegistry('alter', name)
+      ? topicDenial(access, 'alter', name)
+      : { errorCode: TOPIC_DENIED.errorCode }),
+  }))
   return { ...response, results: [...response.results, ...refused] }
 }

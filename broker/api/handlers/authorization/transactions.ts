@@ -3,6 +3,7 @@
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { isInternalTopic, isReservedTopic } from '../../../../protocol/internal-topics.ts'
+import { FIRST_REGISTRY_PRODUCER_ID } from '../../../../protocol/registry-topic.ts'
 import { describeError } from '../../../coordinator/transaction/listing.ts'
 import type { Access } from '../../../security/acl/access.ts'
 import { CLUSTER_DENIED, GROUP_DENIED, type Guard, split, TOPIC_DENIED } from './guard.ts'
@@ -80,7 +81,11 @@ export const writeTxnMarkers: Guard<'WriteTxnMarkers'> = async (access, request,
   if (!access.allowsCluster('alter') && !access.checkCluster('clusterAction')) {
     return { markers: request.markers.map((marker) => failedMarker(marker, CLUSTER_DENIED.errorCode)) }
   }
-  const isAllowed = ({ topics }: Marker) => !topics.some(({ name }) => isUnwritable(access, name))
+  // A transaction that was open when the registry took its topic over must end, but no marker may fence the registry.
+  const fencesRegistry = (producerId: bigint, topic: string) =>
+    producerId >= FIRST_REGISTRY_PRODUCER_ID && access.harmsRegistry('write', topic)
+  const isAllowed = ({ producerId, topics }: Marker) =>
+    !topics.some(({ name }) => isUnwritable(access, name) || fencesRegistry(producerId, name))
   const [markers, denied] = split(request.markers, isAllowed)
   const response = await next({ ...request, markers })
   return { markers: [...response.markers, ...denied.map((marker) => failedMarker(marker, TOPIC_DENIED.errorCode))] }

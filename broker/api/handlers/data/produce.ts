@@ -15,6 +15,7 @@ import { BATCHES_SINCE } from '../../../data/produce/produced-records.ts'
 import type { SchemaReason } from '../../../data/produce/schema-refusals.ts'
 import { confirmGaps } from '../../../data/produce/sequence-gaps.ts'
 import { truncated } from '../../../network/clients/client.ts'
+import { harmsRegistry, REGISTRY_TOPIC_REASON } from '../../../security/acl/registry-topic.ts'
 import type { Services } from '../../services.ts'
 import { type Call, deferredHandler, NOT_THROTTLED } from '../handler.ts'
 import { currentLeader, leaderEndpoints } from './current-leader.ts'
@@ -92,6 +93,7 @@ class ProduceCall extends Produce {
   #respond(isFine: boolean): void {
     const { responses } = this
     if (!isFine && hasFailed(responses)) this.#services.requestMetrics.failedProduces++
+    if (!isFine) explainRegistryDenial(this.#services, responses)
     this.#call.diskMs = this.diskMs
     this.#call.replicationMs = this.replicationMs
     const isOld = this.#call.apiVersion < BATCHES_SINCE
@@ -131,6 +133,20 @@ function nameLeaders(responses: readonly ProducedTopic[], services: Services, { 
     }
   }
   return leaderEndpoints(services, listener, leaderIds)
+}
+
+/** No ACL would help, which the error code alone suggests. */
+function explainRegistryDenial(
+  { authorizer, metadata: { image } }: Services,
+  responses: readonly ProducedTopic[],
+): void {
+  for (const { name, topicId, partitionResponses } of responses) {
+    const topic = name || image.topics.byId(topicId)?.name || ''
+    if (!harmsRegistry(image, authorizer.registryTopic, 'Produce', 'write', topic)) continue
+    for (const response of partitionResponses) {
+      if (response.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) response.errorMessage = REGISTRY_TOPIC_REASON
+    }
+  }
 }
 
 function replaceUnknownErrors(responses: readonly ProducedTopic[]): void {
