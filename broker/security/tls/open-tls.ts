@@ -2,6 +2,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { correctedName } from '../../config/nearest-name.ts'
 import type { ListenerSetup } from '../../network/listener-setup.ts'
 import { SECURITY_PROTOCOLS } from '../../network/security-protocol.ts'
 import type { NodeTls } from './node-tls.ts'
@@ -9,6 +10,8 @@ import { listenerPrefix, refusePlugIn, TlsConfigError, underPrefix } from './set
 
 const PRINCIPAL_BUILDER = 'org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder'
 const SSL_OF_LISTENER = /^listener\.name\.[^.]+\.ssl\./
+/** Without its own value of one of these, a listener admits more clients. */
+const RESTRICTIONS = ['ssl.client.auth', 'ssl.truststore.location', 'ssl.truststore.certificates']
 
 /** null if no listener uses TLS. Rejects with TlsConfigError. */
 export async function openTls(host: Host, config: BrokerConfig, setup: ListenerSetup): Promise<NodeTls | null> {
@@ -21,6 +24,7 @@ export async function openTls(host: Host, config: BrokerConfig, setup: ListenerS
     throw new TlsConfigError(`milena.node.certificate.host needs TLS on the listener ${withoutTls}`)
   }
   const prefixes = [...names, ...httpsListeners(config)].map(listenerPrefix)
+  for (const prefix of prefixes) refuseMisspeltRestrictions(config.staticValues, prefix)
   const unused = [...config.staticValues.keys()].filter(
     (key) => SSL_OF_LISTENER.test(key) && !prefixes.some((prefix) => key.startsWith(prefix)),
   )
@@ -31,6 +35,17 @@ export async function openTls(host: Host, config: BrokerConfig, setup: ListenerS
   const tls = new (await import('./node-tls.ts')).NodeTls(host, config, setup)
   for (const name of names) await tls.load(name)
   return tls
+}
+
+/** Kafka ignores such a key, which leaves the listener open. */
+function refuseMisspeltRestrictions(values: ReadonlyMap<string, string>, prefix: string): void {
+  const dotted = (text: string) => text.toLowerCase().replace(/[_-]/g, '.')
+  for (const key of values.keys()) {
+    const intended = dotted(key).startsWith(dotted(prefix)) && correctedName(key.slice(prefix.length), RESTRICTIONS)
+    if (intended && !values.has(prefix + intended)) {
+      throw new TlsConfigError(`${key} would have no effect: did you mean ${prefix}${intended}?`)
+    }
+  }
 }
 
 /** Which of the REST API and the schema registry use TLS, by their listener names. */

@@ -236,6 +236,19 @@ t.test('no listener asks for certificates without a trust store, at the start or
   await t.rejects(Nodes.start(1, { ...EVERY_KIND, 'ssl.client.auth': 'required' }), NO_TRUST_STORE)
 })
 
+t.test("a misspelt restriction of a listener stops the start, and another listener's does not", async (t) => {
+  const start = (key: string) => Nodes.start(1, { ...EVERY_KIND, [`listener.name.${key}`]: 'required' })
+  for (const [written, intended] of [
+    ['SSL.ssl.client.auth', 'ssl.ssl.client.auth'],
+    ['sasl.ssl.ssl.client.auth', 'sasl_ssl.ssl.client.auth'],
+    ['service.ssl.cleint.auth', 'service.ssl.client.auth'],
+    ['controller.ssl.truststore.locaton', 'controller.ssl.truststore.location'],
+  ]) {
+    await t.rejects(start(written), { message: new RegExp(`did you mean listener.name.${intended}\\?$`) })
+  }
+  for (const key of ['external.ssl.client.auth', 'ssl.ssl.keystore.password']) await t.resolves(start(key))
+})
+
 const SECURED = { 'listener.security.protocol.map': 'PLAINTEXT:SSL,CONTROLLER:SSL', 'ssl.client.auth': 'required' }
 const nodeCredentials = (id: number, issuer = authority) => issuer.issue(`CN=node${id}`, { hosts: [`node${id}`] })
 
