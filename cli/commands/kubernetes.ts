@@ -61,6 +61,7 @@ export function register(kubernetes: Command, context: Context): void {
   withScale(kubernetes.command('drain'))
     .description('Before a StatefulSet shrinks, move all replicas off the brokers that will stop')
     .option('--voters', 'The new pods keep the metadata with voters; the command fails if the running pods differ')
+    .option('--unchosen <values>', 'tls or sasl, if on only by default; the command fails if the pods lack it', list)
     .action((scale: Scale) => drainLeaving(context, scale))
 
   withScale(kubernetes.command('unregister'))

@@ -9,6 +9,7 @@ const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount'
 
 /** The fields that Milena reads, for each kind. */
 export interface Objects {
+  readonly configmaps: { readonly data?: Readonly<Record<string, string>> }
   readonly nodes: {
     readonly metadata: { readonly labels?: Readonly<Record<string, string>> }
     readonly status?: { readonly addresses?: readonly { readonly type: string; readonly address: string }[] }

@@ -19,6 +19,8 @@ export interface Scale {
   readonly throttle?: number
   /** The brokers will keep the metadata themselves. */
   readonly voters?: boolean
+  /** Those of the chart's values `tls` and `sasl` that are on only by default. */
+  readonly unchosen?: readonly string[]
 }
 
 /** A topic that is created during a drain can get replicas on a leaving broker, which takes a further round. */
@@ -39,11 +41,28 @@ export async function drainLeaving(context: Context, scale: Scale): Promise<void
     const hint = hasVoters ? 'Set metadata=voters.' : 'Remove metadata=voters, or move it as docs/guides/etcd.md says.'
     throw new CommandFailure(problem, ExitCode.FAILED, hint)
   }
+  await refuseLockout(scale)
   if (current <= scale.replicas) return context.output.note('No broker is leaving.')
   const client = await context.kafka()
   const ids = await leavingIds(client, scale)
   if (hasVoters) await refuseVoters(client, scale, ids)
   await drainAll(context, scale, ids)
+}
+
+/** The clients' port has one protocol, so a client that lacks TLS or a login fails as soon as the pods restart. */
+async function refuseLockout({ statefulSet, unchosen = [] }: Scale): Promise<void> {
+  if (unchosen.length === 0) return
+  const properties = (await readObject('configmaps', statefulSet))?.data?.['server.properties'] ?? ''
+  const protocol = /protocol\.map=CLIENT:(\w+)/.exec(properties)?.[1]
+  if (protocol === undefined) return
+  const lacking = unchosen.filter((value) => !protocol.includes(value === 'tls' ? 'SSL' : 'SASL'))
+  if (lacking.length === 0) return
+  const values = lacking.map((value) => `${value}.enabled`).join(' and ')
+  throw new CommandFailure(
+    `this release runs without ${values}, and the default would lock its clients out`,
+    ExitCode.FAILED,
+    'Choose false to keep them working, or true when they are ready; see Security in docs/guides/kubernetes.md.',
+  )
 }
 
 /** A voter whose pod is gone would still count for the majority. */

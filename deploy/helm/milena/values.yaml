@@ -60,11 +60,6 @@ spread:
 # How long a broker that is told to stop waits for other brokers' replicas that are out of sync.
 stopWaitSeconds: 300
 
-# After all brokers were down, the first to start is not ready until a second has accepted its metadata, which could
-# have old ACLs, and retention waits for a majority. This applies from three replicas on. With auto, a new release
-# waits, and an upgrade changes nothing.
-loneStartWait: auto
-
 scaleDown:
   # Bytes per second for each broker. It must exceed the write rate of the partitions that move.
   throttle: 50MiB
@@ -76,7 +71,7 @@ scaleDown:
 console:
   enabled: true
 
-# The schema registry. It needs a login only with sasl.enabled.
+# The schema registry. It needs a login unless sasl.enabled is false.
 registry:
   enabled: false
 
@@ -114,9 +109,11 @@ internalTls:
   # True if that CA signs nothing else. No names are checked then, and etcd also serves gRPC (etcdctl) on port 2379.
   dedicatedCa: false
 
-# TLS for clients and the console. The certificate comes from one of the two sources, or else from a generated CA.
+# TLS for clients, the console and the registry. The certificate comes from one of the two sources, or else from a
+# generated CA.
 tls:
-  enabled: false
+  # auto is true, except that it refuses to upgrade a release that has TLS off, whose clients would be locked out.
+  enabled: auto
   # A Secret with the keys tls.crt and tls.key.
   existingSecret: ""
   certManager:
@@ -127,7 +124,8 @@ tls:
 
 # Logins and ACLs for clients. The user admin may do everything.
 sasl:
-  enabled: false
+  # auto is true, except that it refuses to upgrade a release that has logins off.
+  enabled: auto
   mechanisms: [SCRAM-SHA-512, SCRAM-SHA-256]
   # Further principals that ACLs do not restrict, such as User:operator.
   superUsers: []

@@ -9,15 +9,15 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { STANDARD_AUTHORIZER } from '../../../broker/config/authorizer-settings.ts'
 import { checkProperties } from '../../../broker/config/properties.ts'
 import { fillPlaceholders } from '../../../cli/providers.ts'
-import { SAFEGUARDS } from '../../../cli/safeguards.ts'
 import { readResourceFile } from '../../../service/api/declared/file.ts'
 import { parseEntries } from '../../../storage/java-properties.ts'
 import { expect, Report, refuse, run } from '../../clients/harness.ts'
 import { Authority } from '../../harness/certificates.ts'
 import { retried } from '../../harness/until.ts'
-import { CHART, ControlPlane, installTools, pathOf, repository } from './control-plane.ts'
+import { CHART, ControlPlane, chartOf, installTools, LATEST_RELEASE, pathOf, repository } from './control-plane.ts'
 import { checkGeneratedSecrets } from './generated-secrets.ts'
 
 const report = new Report('chart')
@@ -102,20 +102,42 @@ await report.check('helm lint has no complaint', async () => {
   expect(await plane.helm('default', ['lint', '--strict', CHART]), /0 chart\(s\) failed/)
 })
 
-await variant('a new release has the cluster safeguards, and an upgrade changes none', {}, async (namespace) => {
-  // A pod does not start without its volume, so it needs no file that lists its directories. The safeguards of the
-  // REST API refuse requests, and under `helm template` they would reach existing installations too.
-  const wanted = SAFEGUARDS.filter(({ scope }) => scope === 'cluster')
-  const setOnes = async () => {
-    const properties = await checkedProperties(namespace)
-    const [{ args }] = (await brokerSet(namespace)).spec.template.spec.containers
-    return SAFEGUARDS.filter(({ name, value }) => properties[name] === value || args.includes(`${name}=${value}`))
-  }
-  await apply(namespace)
-  assert.deepEqual(await setOnes(), wanted)
-  await apply(namespace, { config: { 'milena.replica.recovery.wait.ms': 300_000 }, loneStartWait: false })
-  await apply(namespace)
-  assert.deepEqual(await setOnes(), [])
+const REGISTRY = { registry: { enabled: true } }
+await variant(
+  'by default, clients need TLS, a login and ACLs at each port',
+  REGISTRY,
+  async (namespace, properties) => {
+    const wanted = {
+      'listener.security.protocol.map': 'CLIENT:SASL_SSL,INTERNAL:SSL,CONTROLLER:SSL',
+      'authorizer.class.name': STANDARD_AUTHORIZER,
+      'super.users': 'User:admin;User:milena-node',
+      'milena.service.listeners': 'https://:9292',
+      'milena.registry.listeners': 'https://:8081',
+      'milena.registry.anonymous.enable': 'false',
+      'milena.encryption.key.file': '/etc/milena/credentials/master-key',
+    }
+    assert.partialDeepStrictEqual(properties, wanted)
+    expect(await apply(namespace), /with SASL_SSL/, /create secret generic shop-kafka .* --from-file=ca.crt/)
+  },
+)
+
+await report.check("an upgrade of the latest release's chart locks no client out unless it is told to", async () => {
+  await plane.createNamespace('open')
+  await plane.helm('open', ['install', 'milena', await chartOf(LATEST_RELEASE, root)])
+  const protocol = async () =>
+    /CLIENT:(\w+)/.exec((await checkedProperties('open'))['listener.security.protocol.map'])[1]
+  const choose = (tls: unknown, sasl: unknown) => ({ tls: { enabled: tls }, sasl: { enabled: sasl } })
+  const before = await brokerSet('open')
+  expect(await apply('open', {}, [], 1), /without tls.enabled and sasl.enabled, and the default would lock/)
+  expect(await apply('open', choose('auto', false), [], 1), /without tls.enabled, and/)
+  assert.deepEqual(await brokerSet('open'), before)
+  expect(await apply('open', choose(false, false)), /WARNING: whoever can reach port 9092/)
+  assert.equal(await protocol(), 'PLAINTEXT')
+  await apply('open', choose(true, false))
+  expect(await apply('open', {}, [], 1), /without sasl.enabled, and/)
+  await apply('open', choose('auto', true))
+  await apply('open')
+  assert.equal(await protocol(), 'SASL_SSL')
 })
 
 const DECLARED = { version: 1, topics: [{ name: 'orders', configs: { 'retention.ms': 604_800_000 } }] }
@@ -126,21 +148,6 @@ await variant('the brokers get the declared resources as a file', { declare: DEC
   assert.deepEqual(topics, [{ name: 'orders', configs: { 'retention.ms': '604800000' } }])
   const [{ args }] = (await brokerSet(namespace)).spec.template.spec.containers
   assert.ok(args.includes('milena.resources.file=/etc/milena/config/resources.yaml'))
-})
-
-const LONE_WAIT = 'milena.lone.start.wait=true'
-await variant('a lone broker of a new release waits, unless no other would come', {}, async (namespace) => {
-  for (const [values, waits] of [
-    [{ replicas: 1 }, false],
-    [{ config: { 'milena.lone.start.wait': false } }, false],
-    [{}, true],
-    [{ loneStartWait: false }, false],
-    [{}, false],
-  ] as const) {
-    await apply(namespace, values)
-    const { podManagementPolicy, template } = (await brokerSet(namespace)).spec
-    assert.deepEqual([podManagementPolicy, template.spec.containers[0].args.includes(LONE_WAIT)], ['Parallel', waits])
-  }
 })
 
 await variant('the defaults give three brokers and three etcd members', {}, async (namespace, properties) => {
@@ -233,10 +240,12 @@ await variant('a new name gets a new certificate from the same CA', TLS, async (
 })
 
 await variant('secrets survive a reinstallation', {}, async (namespace) => {
-  const secrets = await secretsOf(namespace)
+  // The certificate for clients is issued again, by the same CA.
+  const kept = async () => (await secretsOf(namespace)).slice(0, 3)
+  const secrets = await kept()
   await plane.helm(namespace, ['uninstall', 'milena'])
   await apply(namespace)
-  assert.deepEqual(await secretsOf(namespace), secrets)
+  assert.deepEqual(await kept(), secrets)
 })
 
 await checkGeneratedSecrets(report, plane, root)
@@ -265,7 +274,7 @@ await variant('with an existing Secret, etcd checks names on both ports', OWN_SE
   // Pods of release 0.3 read this file during an upgrade, and would not start with that property.
   assert.equal((await checkedProperties(namespace))['milena.node.certificate.host'], undefined)
   await apply(namespace, { ...OWN_SECRETS, internalTls: { existingSecret: 'b', dedicatedCa: true } })
-  assert.equal(await lastArgument(), LONE_WAIT)
+  assert.equal(await lastArgument(), '/etc/milena/config/server.properties')
   assert.deepEqual(await allowed(), [])
 })
 
@@ -297,7 +306,7 @@ await variant('cert-manager, SASL and a load balancer for each broker', SECURED,
   assert.deepEqual(service.spec.loadBalancerSourceRanges, ['192.0.2.0/24'])
 })
 
-const CORES = { cores: 3, outside: { enabled: true, allowInsecure: true } }
+const CORES = { cores: 3, outside: { enabled: true, domain: 'kafka.example' } }
 await variant("several cores, each with a port on its pod's load balancer", CORES, async (namespace, properties) => {
   assert.equal(properties['milena.cores'], '3')
   const portsOf = async (name: string) =>
@@ -311,13 +320,14 @@ const SMALL = {
   etcd: { replicas: 1 },
   console: { enabled: false },
   rack: { source: 'none' },
+  tls: { enabled: false },
   outside: { enabled: true, type: 'NodePort', allowInsecure: true },
 }
 await variant('one broker and one member, behind a node port', SMALL, async (namespace, properties) => {
   assert.equal(properties['offsets.topic.replication.factor'], '1')
   assert.ok(!('broker.rack' in properties || 'milena.service.listeners' in properties))
   assert.ok((await plane.get(namespace, 'services', 'milena-0-outside')).spec.ports[0].nodePort > 0)
-  await apply(namespace)
+  await apply(namespace, TLS)
   expect(await apply(namespace, SMALL, [], 1), /etcd.replicas cannot be lowered/)
 })
 
@@ -441,10 +451,7 @@ await variant('pod 0 restores a named point, and the other empty pods wait', RES
 
   await apply(namespace, BACKUP)
   const after = await podOf()
-  assert.deepEqual(
-    [after.containers[0].args.slice(3), after.initContainers.length],
-    [[LONE_WAIT, 'milena.backup.enable=true'], 1],
-  )
+  assert.deepEqual([after.containers[0].args.slice(3), after.initContainers.length], [['milena.backup.enable=true'], 1])
 })
 
 const monitoringFile = (name: string) => join(repository, 'deploy/monitoring', name)
@@ -474,19 +481,19 @@ await report.check('a release with the longest name has valid objects', async ()
     'install',
     'a'.repeat(53),
     CHART,
-    '--set=outside.enabled=true,outside.allowInsecure=true',
+    '--set=outside.enabled=true,outside.domain=kafka.example',
   ])
 })
 
 for (const [values, message] of [
   ['replica=3', /additional properties 'replica' not allowed/],
-  ['cores=2,outside.enabled=true,outside.allowInsecure=true,outside.type=NodePort', /use the type LoadBalancer/],
+  ['cores=2,outside.enabled=true,outside.domain=a.test,outside.type=NodePort', /use the type LoadBalancer/],
   ['etcd.replicas=2', /etcd\/replicas/],
   ['config.listeners=PLAINTEXT://:1', /the chart sets listeners/],
-  ['outside.enabled=true,tls.enabled=true', /needs tls.enabled and sasl.enabled/],
-  ['outside.enabled=true,tls.enabled=true,sasl.enabled=true', /set outside.domain/],
+  ['outside.enabled=true,sasl.enabled=false', /needs tls.enabled and sasl.enabled/],
+  ['outside.enabled=true', /set outside.domain/],
   ['outside.type=NodePort,outside.loadBalancerSourceRanges={10.0.0.0/8}', /only the type LoadBalancer/],
-  ['tls.existingSecret=a', /TLS is off/],
+  ['tls.enabled=false,tls.existingSecret=a', /TLS is off/],
   ['tls.enabled=true,tls.existingSecret=a,tls.certManager.issuerRef.name=b', /remove one/],
   ['tls.enabled=true,tls.existingSecret=a,internalTls.existingSecret=a', /CA of its own/],
   ['commonLabels.app\\.kubernetes\\.io/name=a', /the chart sets app.kubernetes.io\/name/],

@@ -7,7 +7,7 @@ import { copyFileSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { sourceCommand } from '../../clients/built.ts'
 import { expect, type Report, run } from '../../clients/harness.ts'
-import { CHART, type ControlPlane, pathOf, repository } from './control-plane.ts'
+import { CHART, type ControlPlane, chartOf, pathOf, repository } from './control-plane.ts'
 
 /** Release 0.3, whose chart rendered the Secrets' data even without a cluster. */
 const EARLIER_COMMIT = 'e62d87cf52d6ae53ee9f6379a37ea26b2521b542'
@@ -17,10 +17,7 @@ const NEW_NAME = '--set=tls.extraHosts={kafka.example}'
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount'
 
 export async function checkGeneratedSecrets(report: Report, plane: ControlPlane, root: string): Promise<void> {
-  const archive = join(root, 'earlier.tar')
-  await run('git', ['archive', `--output=${archive}`, EARLIER_COMMIT, 'deploy/helm'], { cwd: repository })
-  await run('tar', ['-xf', archive, '-C', root])
-  const earlierChart = join(root, 'deploy/helm/milena')
+  const earlierChart = await chartOf(EARLIER_COMMIT, root)
 
   const secretsOf = (namespace: string) => Promise.all(SECRETS.map((name) => plane.secret(namespace, name)))
   const render = (namespace: string, chart: string, ...values: string[]) =>

@@ -21,7 +21,7 @@ async function assertSameCluster(): Promise<void> {
 }
 
 await step('the chart installs with one pod', async () => {
-  release.set('replicas=1,stopWaitSeconds=5')
+  release.set('replicas=1,stopWaitSeconds=5,tls.enabled=false,sasl.enabled=false')
   await release.helm('install')
   await release.writeSample()
   clusterId = (await release.describe()).cluster_id
@@ -61,6 +61,10 @@ await step("the guide's steps recover the metadata from the third pod's copy", a
   })
   await assertSameCluster()
   expect(await release.milena(['metadata', 'confirm', '--yes']), /Confirmed the restore/)
+})
+
+await step('the hook refuses a rendering whose defaults would lock the clients out', async () => {
+  expect(await release.refusedSync('tls.enabled=auto,sasl.enabled=auto'), /without tls.enabled and sasl.enabled/)
 })
 
 await step('an upgrade turns on TLS and logins', async () => {

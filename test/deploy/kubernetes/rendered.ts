@@ -13,7 +13,7 @@ const { release, step, finish } = await startScenario('rendered')
 const { nodes } = release
 
 await step('the pods wait for the Job, and then run on its Secrets', async () => {
-  release.set('tls.enabled=true,sasl.enabled=true,stopWaitSeconds=1')
+  release.set('stopWaitSeconds=1')
   await release.sync()
   await until('the pods exist', () => release.podNames.every((name) => nodes.pod(name)))
   await release.untilReady()

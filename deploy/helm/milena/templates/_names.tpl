@@ -106,10 +106,9 @@ labels: {{- include "milena.labels" (concat (list $root (index . 1) $managed) (s
 {{- else if .Values.scaleDown.guard }}true{{ end }}
 {{- end }}
 
-{{- /* Not empty if loneStartWait is on. The ConfigMap notes that for the next upgrade. */}}
-{{- define "milena.hasLoneStartWait" -}}
-{{- if eq (toString .Values.loneStartWait) "auto" }}
-{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "milena.name" .) }}
-{{- if or (not $installed) (dig "metadata" "annotations" "milena/lone-start-wait" "" $installed) }}true{{ end }}
-{{- else if .Values.loneStartWait }}true{{ end }}
+{{- /* Those of tls and sasl that are on although nobody has chosen that, separated by commas. */}}
+{{- define "milena.unchosenSecurity" -}}
+{{- $names := list -}}
+{{- range list "tls" "sasl" }}{{ if eq (toString (get $.Values .).enabled) "auto" }}{{ $names = append $names . }}{{ end }}{{ end -}}
+{{ join "," $names }}
 {{- end }}

@@ -2,6 +2,19 @@
 {{- $tls := .Values.tls }}
 {{- $outside := .Values.outside }}
 {{- $issuer := $tls.certManager.issuerRef }}
+{{- /* Where this check cannot see the cluster, the Job `drain` makes it. */}}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "milena.name" .) | dig "data" "server.properties" "" }}
+{{- with regexFind "protocol.map=CLIENT:[A-Z_]+" $installed }}
+{{- $isOn := dict "tls" (contains "SSL" .) "sasl" (contains "SASL" .) }}
+{{- $lacking := list }}
+{{- range include "milena.unchosenSecurity" $ | splitList "," | compact }}
+{{- if not (get $isOn .) }}{{ $lacking = append $lacking (print . ".enabled") }}{{ end }}
+{{- end }}
+{{- with $lacking }}
+{{- fail (printf "this release runs without %s, and the default would lock its clients out. Choose false to keep them working, or true when they are ready; see Security in docs/guides/kubernetes.md" (join " and " .)) }}
+{{- end }}
+{{- end }}
+
 {{- if and $tls.existingSecret $issuer }}
 {{- fail "tls.existingSecret and tls.certManager.issuerRef both name a certificate: remove one" }}
 {{- end }}

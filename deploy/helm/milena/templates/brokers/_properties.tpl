@@ -9,7 +9,11 @@ property that the latest release lacks therefore goes into the container's argum
 */}}
 
 {{- define "milena.clientProtocol" -}}
-{{ if .Values.sasl.enabled }}SASL_{{ end }}{{ .Values.tls.enabled | ternary "SSL" "PLAINTEXT" }}
+{{ if .Values.sasl.enabled }}SASL_{{ end }}{{ if .Values.tls.enabled }}SSL{{ else }}PLAINTEXT{{ end }}
+{{- end }}
+
+{{- define "milena.scheme" -}}
+http{{ if .Values.tls.enabled }}s{{ end }}
 {{- end }}
 
 {{/* Takes (list PREFIX FOLDER). The files are read again every few seconds, so a renewal needs no restart. */}}
@@ -65,11 +69,11 @@ milena.http.listeners: http://:9644
 {{ include "milena.keyStore" (list "" "/etc/milena/tls") }}
 {{- end }}
 {{- if .Values.console.enabled }}
-milena.service.listeners: {{ .Values.tls.enabled | ternary "https" "http" }}://:9292
+milena.service.listeners: {{ include "milena.scheme" . }}://:9292
 milena.service.admin.password: {{ $password }}
 {{- end }}
 {{- if .Values.registry.enabled }}
-milena.registry.listeners: {{ .Values.tls.enabled | ternary "https" "http" }}://:8081
+milena.registry.listeners: {{ include "milena.scheme" . }}://:8081
 milena.registry.anonymous.enable: {{ not .Values.sasl.enabled | quote }}
 {{- end }}
 
@@ -128,11 +132,6 @@ transaction.state.log.replication.factor: {{ $factor }}
 share.coordinator.state.topic.replication.factor: {{ $factor }}
 {{- end }}
 milena.auto.balance.enable: true
-{{- /* A release that was installed with the timer keeps it. */}}
-{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "milena.name" .) | dig "data" "server.properties" "" }}
-{{- if or (not $installed) (contains "milena.replica.recovery.wait.ms=-1" $installed) }}
-milena.replica.recovery.wait.ms: -1
-{{- end }}
 milena.instances.ports: 9400-9639
 {{- if not (hasKey .Values.config "milena.encryption.transit.url") }}
 milena.encryption.key.file: /etc/milena/credentials/master-key

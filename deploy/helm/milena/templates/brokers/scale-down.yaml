@@ -1,7 +1,8 @@
 {{- /*
 Two Jobs around each upgrade and rollback: `drain` empties the brokers that will stop, and `unregister` removes them from
 the metadata afterwards. They find out at run time whether any broker leaves, because neither a rollback nor a GitOps tool
-renders the chart with `lookup`. For the same reason, `drain` refuses a change of the value `metadata`.
+renders the chart with `lookup`. For the same reason, `drain` refuses a change of the value `metadata`, and a default that
+would lock the clients out.
 */}}
 {{- $name := include "milena.name" . }}
 
@@ -25,6 +26,7 @@ kind: Role
 metadata: {{- $account | nindent 2 }}
 rules:
   - { apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get] }
+  - { apiGroups: [""], resources: [configmaps], resourceNames: [{{ $name }}], verbs: [get] }
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -59,6 +61,9 @@ spec:
             - --throttle={{ $.Values.scaleDown.throttle }}
             {{- if and (eq $verb "drain") (include "milena.hasVoters" $) }}
             - --voters
+            {{- end }}
+            {{- if and (eq $verb "drain") (include "milena.unchosenSecurity" $) }}
+            - --unchosen={{ include "milena.unchosenSecurity" $ }}
             {{- end }}
           env:
             - { name: MILENA_BOOTSTRAP, value: {{ include "milena.firstBrokers" (list $ 9091) | quote }} }

@@ -5,11 +5,6 @@
 {{- $recoveryId := (.Values.recovery).id }}
 {{- $hasVoters := include "milena.hasVoters" . }}
 {{- $asksKubernetes := or (eq .Values.rack.source "node") $outside.enabled }}
-{{- /*
-A broker may wait only for pods that start without it. In a restore the others wait for pod 0. After scaling down to one,
-Helm waits for pod 0 before it unregisters the others. And of two brokers, either has to be able to restart alone.
-*/}}
-{{- $mayWait := and (ge (int .Values.replicas) 3) (not $restore.enabled) }}
 {{- /* Each of these Secrets is mounted in the folder of its key under /etc/milena. */}}
 {{- $secrets := dict "credentials" (include "milena.credentialsSecret" .) "internal" (include "milena.internalSecret" .) }}
 {{- if .Values.tls.enabled }}{{ $_ := set $secrets "tls" (include "milena.tlsSecret" .) }}{{ end }}
@@ -22,7 +17,6 @@ kind: ConfigMap
 metadata: {{- include "milena.metadata" (list . "broker" "") | nindent 2 }}
   annotations:
     milena/scale-guard: {{ include "milena.hasScaleGuard" . | quote }}
-    milena/lone-start-wait: {{ include "milena.hasLoneStartWait" . | quote }}
 data:
   server.properties: | {{- include "milena.properties" . | trim | nindent 4 }}
   {{- with .Values.declare }}
@@ -147,9 +141,6 @@ spec:
             - serve
             - --config
             - /etc/milena/config/server.properties
-            {{- if and $mayWait (include "milena.hasLoneStartWait" .) (not (hasKey .Values.config "milena.lone.start.wait")) }}
-            - milena.lone.start.wait=true
-            {{- end }}
             {{- if .Values.declare }}
             - milena.resources.file=/etc/milena/config/resources.yaml
             {{- end }}
