@@ -1,12 +1,11 @@
-// The Helm chart's pods through their life, under load: with the defaults, or with TLS, SASL and load balancers.
+// The Helm chart's pods through their life, under load: with the defaults, or with own Secrets and load balancers.
 //
-//   node --conditions=milena-source test/deploy/kubernetes/life-cycle.ts plain | secure [--etcd]
+//   node --conditions=milena-source test/deploy/kubernetes/life-cycle.ts default | outside [--etcd]
 
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { send } from '../../../cli/kubernetes/https.ts'
-import type { Access } from '../../clients/cluster/access.ts'
 import { buildClients, LOAD_TOPICS, Load } from '../../clients/cluster/load.ts'
 import { checkDenial } from '../../clients/cluster/secure.ts'
 import { expect } from '../../clients/harness.ts'
@@ -15,15 +14,14 @@ import { BROKERS, DOMAIN } from './release.ts'
 import { startScenario } from './scenario.ts'
 
 const variant = process.argv[2]
-if (variant !== 'plain' && variant !== 'secure') throw new Error('usage: life-cycle.ts plain | secure [--etcd]')
-const isSecure = variant === 'secure'
+if (variant !== 'default' && variant !== 'outside') throw new Error('usage: life-cycle.ts default | outside [--etcd]')
+const isOutside = variant === 'outside'
 const isOnEtcd = process.argv.includes('--etcd')
 const { root, report, release, step, finish } = await startScenario(variant, { isOnEtcd, install: buildClients })
 const { plane, nodes } = release
 
 const REVISION_BEFORE_SCALING = 2
 
-let access: Access = { addresses: [`milena.${DOMAIN}:9092`] }
 let load: Load
 
 /** These change when a voter or a member of etcd gets a new volume. */
@@ -31,11 +29,11 @@ const memberIds = async () =>
   isOnEtcd ? (await release.etcdMembers()).map(({ ID }) => ID) : release.untilVoters([0, 1, 2])
 
 await step('the chart installs, with a broker in each zone', async () => {
-  if (isSecure) {
+  if (isOutside) {
     const names = isOnEtcd ? `DNS:*.milena-etcd.${DOMAIN},DNS:` : 'DNS:'
     await plane.runFromGuide('create secret generic my-credentials', (script) => script.replace('DNS:', names))
     release.set('credentials.existingSecret=my-credentials,internalTls.existingSecret=my-internal-tls')
-    release.set('tls.enabled=true,sasl.enabled=true,outside.enabled=true,outside.domain=kafka.test')
+    release.set('outside.enabled=true,outside.domain=kafka.test')
   }
   await release.helm('install')
   const { brokers } = await release.describe()
@@ -57,20 +55,21 @@ await step("the ports between the chart's pods refuse a pod without the internal
 
 await step('the console is served, and admin logs in with the password of the Secret', () => release.logIn())
 
-await step('clients produce and consume', async () => {
-  if (isSecure) {
-    await release.milena(['users', 'create', 'shop', '--mechanism', 'SCRAM-SHA-256'], 'shop-secret\n')
-    const resources = LOAD_TOPICS.flatMap((name) => ['--topic', name, '--group', name, '--transactional-id', name])
-    await release.milena(['acls', 'create', '--principal', 'shop', '--operation', 'all', '--prefix', ...resources])
-    const caFile = join(root, 'ca.pem')
-    writeFileSync(caFile, (await release.secret('tls'))['ca.crt']!)
-    access = {
-      addresses: ['milena.kafka.test:9094'],
-      credentials: { caFile, username: 'shop', password: 'shop-secret' },
-    }
-  }
+await step("clients produce and consume with the guide's Secret, and nobody gets in without it", async () => {
+  await plane.runFromGuide('create secret generic shop-kafka')
+  const { username, password, 'ca.crt': ca } = (await plane.secret('default', 'shop-kafka'))!
+  await release.milena(['users', 'create', username], password)
+  const resources = LOAD_TOPICS.flatMap((name) => ['--topic', name, '--group', name, '--transactional-id', name])
+  await release.milena(['acls', 'create', '--principal', username, '--operation', 'all', '--prefix', ...resources])
+  const caFile = join(root, 'ca.pem')
+  writeFileSync(caFile, ca)
+  const addresses = [isOutside ? 'milena.kafka.test:9094' : `milena.${DOMAIN}:9092`]
+  const access = { addresses, credentials: { caFile, username, password } }
   load = await Load.start(access, root)
-  if (isSecure) await checkDenial(access)
+  await checkDenial(access)
+  const stranger = ['env', '-u', 'MILENA_CERT', '-u', 'MILENA_KEY', 'MILENA_CA=/etc/milena/tls/ca.crt']
+  const list = [`MILENA_BOOTSTRAP=milena.${DOMAIN}:9092`, 'milena', 'topics', 'list']
+  expect((await release.exec('milena-0', [...stranger, ...list])).stderr, /log ?in|SASL/)
 })
 
 await step('an upgrade replaces every pod, one at a time', async () => {
@@ -138,7 +137,7 @@ if (!isOnEtcd) {
 
 await step('scaling down drains the broker first, and unregisters it afterwards', async () => {
   release.set('replicas=3')
-  await (isSecure ? release.rollBack(REVISION_BEFORE_SCALING) : release.helm('upgrade'))
+  await (isOutside ? release.rollBack(REVISION_BEFORE_SCALING) : release.helm('upgrade'))
   expect(nodes.pod('milena-3').log, /milena has stopped/)
   await release.untilHealthy([0, 1, 2])
   await release.assertSample()
@@ -154,7 +153,7 @@ await step('scaling below three is refused, and stops no broker', async () => {
 
 await load!.verify(report)
 
-if (isSecure) {
+if (isOutside) {
   await step('a renewed certificate is served without a restart', async () => {
     const pod = nodes.pod('milena-0')
     release.set('tls.extraHosts={new.kafka.example}')
