@@ -122,15 +122,15 @@ export function buildImage(directory: string): Promise<Image> {
 }
 
 /** The same image in a few seconds, without buildah: it uses the installed packages, and follows the last stage. */
-export function assembleImage(directory: string): Promise<Image> {
+export function assembleImage(directory: string, checkout = repository): Promise<Image> {
   return once(directory, async () => {
     const root = join(directory, 'root')
     await Promise.all([
       makeBase(root),
-      run(process.execPath, [join(repository, 'deploy/image/build.mjs'), join(directory, 'image')]),
+      run(process.execPath, [join(checkout, 'deploy/image/build.mjs'), join(directory, 'image')]),
     ])
     cpSync(dirname(buildEtcd().program), join(directory, 'etcd'), { recursive: true })
-    const text = readFileSync(join(repository, 'Dockerfile'), 'utf8').replaceAll('\\\n', '')
+    const text = readFileSync(join(checkout, 'Dockerfile'), 'utf8').replaceAll('\\\n', '')
     const lines = text.slice(text.lastIndexOf('\nFROM ')).split('\n')
     const all = (word: string) =>
       lines.flatMap((line) => (line.startsWith(`${word} `) ? line.slice(word.length + 1) : []))

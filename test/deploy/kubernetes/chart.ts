@@ -17,7 +17,8 @@ import { parseEntries } from '../../../storage/java-properties.ts'
 import { expect, Report, refuse, run } from '../../clients/harness.ts'
 import { Authority } from '../../harness/certificates.ts'
 import { retried } from '../../harness/until.ts'
-import { CHART, ControlPlane, chartOf, installTools, LATEST_RELEASE, pathOf, repository } from './control-plane.ts'
+import { RELEASES } from '../../release/builds.ts'
+import { CHART, ControlPlane, chartOf, installTools, pathOf, repository } from './control-plane.ts'
 import { checkGeneratedSecrets } from './generated-secrets.ts'
 
 const report = new Report('chart')
@@ -123,7 +124,7 @@ await variant(
 
 await report.check("an upgrade of the latest release's chart locks no client out unless it is told to", async () => {
   await plane.createNamespace('open')
-  await plane.helm('open', ['install', 'milena', await chartOf(LATEST_RELEASE, root)])
+  await plane.helm('open', ['install', 'milena', await chartOf(RELEASES.latest, root)])
   const protocol = async () =>
     /CLIENT:(\w+)/.exec((await checkedProperties('open'))['listener.security.protocol.map'])[1]
   const choose = (tls: unknown, sasl: unknown) => ({ tls: { enabled: tls }, sasl: { enabled: sasl } })

@@ -27,9 +27,6 @@ export async function installTools(): Promise<void> {
   writeFileSync(marker, '')
 }
 
-/** Release 0.8, whose clients had neither TLS nor logins by default. */
-export const LATEST_RELEASE = '4d3c46aa49d77dde8a986f0e19db352886fc6176'
-
 /** Resolves to the folder of a commit's chart. */
 export async function chartOf(commit: string, root: string): Promise<string> {
   const archive = join(root, `${commit}.tar`)

@@ -30,13 +30,14 @@ export class Release {
   )
 
   /** Starts the cluster, without installing anything. */
-  static async prepare(network: PrivateNetwork, root: string, images: Record<'milena' | 'etcd', Image>) {
+  static async prepare(network: PrivateNetwork, root: string, images: Record<'milena' | 'earlier' | 'etcd', Image>) {
     // No node reports its health here, so none may be tainted until it does.
     const flag = '--disable-admission-plugins=TaintNodesByCondition'
     const plane = await ControlPlane.start(join(root, 'control-plane'), ROUTER, flag)
     plane.startControllers()
     await plane.kubectl('default', ['label', 'namespace/default', 'pod-security.kubernetes.io/enforce=restricted'])
-    const imageOf = (name: string) => (name.includes('/etcd:') ? images.etcd : images.milena)
+    const imageOf = (name: string) =>
+      images[name.includes('/etcd:') ? 'etcd' : name.endsWith(':earlier') ? 'earlier' : 'milena']
     const nodes = new Nodes(plane, network, root, 'default', imageOf)
     void nodes.run()
     return new Release(plane, nodes)
@@ -57,8 +58,8 @@ export class Release {
     this.podNames = BROKERS
   }
 
-  helm(verb: 'install' | 'upgrade', more: readonly string[] = [], exitCode = 0): Promise<string> {
-    const words = [verb, 'milena', CHART, ...HELM_OPTIONS, ...this.#settings, ...more]
+  helm(verb: 'install' | 'upgrade', more: readonly string[] = [], exitCode = 0, chart = CHART): Promise<string> {
+    const words = [verb, 'milena', chart, ...HELM_OPTIONS, ...this.#settings, ...more]
     return this.plane.helm('default', words, { exitCode, timeoutMs: HELM_LIMIT_MS })
   }
 

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { useRelease } from '../../broker/controller/backends/etcd/releases.ts'
 import { isInsidePrivateNetwork, PrivateNetwork, rerunInPrivateNetwork } from '../../clients/cluster/network.ts'
 import { Report } from '../../clients/harness.ts'
+import { buildRelease } from '../../release/builds.ts'
 import { assembleImage, programImage } from '../image.ts'
 import { installTools } from './control-plane.ts'
 import { Release } from './release.ts'
@@ -14,19 +15,23 @@ import { Release } from './release.ts'
 interface Options {
   /** The chart runs its separate etcd instead of voters. */
   readonly isOnEtcd?: boolean
+  /** The image with the tag `earlier` is the latest release's. */
+  readonly hasEarlierImage?: boolean
   /** Runs first, with the registries. */
   readonly install?: () => Promise<void>
 }
 
 /** Runs the script again in a private network, and resolves only there. */
-export async function startScenario(scenario: string, { isOnEtcd = false, install }: Options = {}) {
+export async function startScenario(scenario: string, { isOnEtcd = false, hasEarlierImage, install }: Options = {}) {
   const name = isOnEtcd ? `${scenario}-etcd` : scenario
   // The run inside the private network inherits the folder, with the images in it.
   process.env['MILENA_TEST_ROOT'] ??= mkdtempSync(join(tmpdir(), 'milena-kubernetes-'))
   const root = process.env['MILENA_TEST_ROOT']
   if (!isInsidePrivateNetwork()) await Promise.all([installTools(), useRelease('upstream'), install?.()])
+  const milena = await assembleImage(join(root, 'milena-image'))
   const images = {
-    milena: await assembleImage(join(root, 'milena-image')),
+    milena,
+    earlier: hasEarlierImage ? await assembleImage(join(root, 'earlier-image'), await buildRelease('latest')) : milena,
     etcd: await programImage(join(root, 'etcd-image'), ['etcd']),
   }
   if (!isInsidePrivateNetwork()) {
