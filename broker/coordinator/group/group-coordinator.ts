@@ -4,6 +4,7 @@
 
 import type { Host } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import { heapSizeOf, textSize } from '../../../host/memory/heap-size.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { mapDistinct } from '../../../host/scheduling/in-windows.ts'
 import { type ApiError, apiError } from '../../../protocol/api-error.ts'
@@ -82,7 +83,7 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
     this.topics = topics
     this.evictions = evictions
     this.#host = host
-    this.#admission = stateLimit && new GroupAdmission(stateLimit, (size) => this.sumOfShards(size))
+    this.#admission = stateLimit && new GroupAdmission(stateLimit, this)
     this.#confirmLeadership = confirmLeadership
     this.#logLimiter = new LogRateLimiter(host.clock)
   }
@@ -143,11 +144,25 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
     options?: GroupRunOptions,
   ): Promise<T> {
     const fail: OnError<T> = (errorCode, message) => onError(coordinatorErrorOf(errorCode), message)
+    const admission = this.#admission
     const ifAdmitted: typeof event = (machine, reply) => {
-      const refusal = options?.addsState ? this.#admission?.refusal(machine, groupId, options) : null
-      return refusal ? reply.only(onError(refusal.errorCode, refusal.errorMessage ?? undefined)) : event(machine, reply)
+      if (admission === undefined || !options?.addsState) return event(machine, reply)
+      const refuse = ({ errorCode, errorMessage }: ApiError) =>
+        reply.only(onError(errorCode, errorMessage ?? undefined))
+      const refusal = admission.refusal(machine, groupId, options)
+      if (refusal !== null) return refuse(refusal)
+      // An event that writes a member's metadata changes nothing and sends nothing until its records are applied.
+      const outcome = event(machine, reply)
+      const lateRefusal = admission.refusalOfRecords(machine, groupId, outcome.records, options.client)
+      return lateRefusal === null ? outcome : refuse(lateRefusal)
     }
-    return this.runAt(this.partitionOf(groupId), ifAdmitted, fail, options, ({ groups }) => groups.has(groupId))
+    const index = this.partitionOf(groupId)
+    const response = this.runAt(index, ifAdmitted, fail, options, ({ groups }) => groups.has(groupId))
+    return options?.waiter && admission ? admission.whileWaiting(options.waiter.size, response) : response
+  }
+
+  hasRoomFor(size: number): boolean {
+    return this.#admission?.hasRoomFor(size) ?? true
   }
 
   joinGroup(context: GroupRequestContext, request: RequestOf<'JoinGroup'>): Promise<ResponseInputOf<'JoinGroup'>> {
@@ -171,16 +186,16 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
       requiresMemberId: apiVersion >= 4,
       canSkipAssignment: apiVersion >= 9,
     }
-    const joiner = memberId === '' ? { memberId, instanceId: request.groupInstanceId } : undefined
+    const waiter = waiterOf(context, request, false)
     return this.run<ResponseInputOf<'JoinGroup'>>(
       groupId,
       (machine, reply) => joinGroup(machine, join, reply),
       (errorCode) => joinError(errorCode, ''),
-      { ...ADDS_STATE, client: context, joiner },
+      { ...ADDS_STATE, client: context, joiner: memberId === '' ? waiter : undefined, waiter },
     ).then(word)
   }
 
-  syncGroup(request: RequestOf<'SyncGroup'>): Promise<ResponseInputOf<'SyncGroup'>> {
+  syncGroup(request: RequestOf<'SyncGroup'>, context?: GroupRequestContext): Promise<ResponseInputOf<'SyncGroup'>> {
     const failed = (errorCode: number): ResponseInputOf<'SyncGroup'> => ({ errorCode, assignment: EMPTY_BYTES })
     if (request.groupId === '') return Promise.resolve(failed(ErrorCode.INVALID_GROUP_ID))
     return this.run(
@@ -189,7 +204,7 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
       // REBALANCE_IN_PROGRESS makes the client rejoin, which succeeds as soon as the group is loaded.
       (errorCode) =>
         failed(errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.REBALANCE_IN_PROGRESS : errorCode),
-      ADDS_STATE,
+      { ...ADDS_STATE, client: context, waiter: waiterOf(context, request, true) },
     )
   }
 
@@ -350,6 +365,16 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
       (errorCode) => ({ errorCode, errorMessage: null }),
     )
   }
+}
+
+/** A request that waits keeps its frame too, because its byte fields are views. */
+function waiterOf(
+  context: GroupRequestContext | undefined,
+  request: RequestOf<'JoinGroup'> | RequestOf<'SyncGroup'>,
+  isSync: boolean,
+) {
+  const size = heapSizeOf(request) + textSize(context?.clientId ?? '') + (context?.requestSize ?? 0)
+  return { memberId: request.memberId, instanceId: request.groupInstanceId, size, isSync }
 }
 
 /** The group keeps the metadata, but the request's buffer is reused. Only the first protocol of each name counts. */

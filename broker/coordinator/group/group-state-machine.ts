@@ -5,7 +5,7 @@
 import type { Host } from '../../../host/host.ts'
 import type { ShardTimers } from '../runtime/shard.ts'
 import { NOTHING, type StateMachine } from '../runtime/state-machine.ts'
-import { ClassicGroup, classicGroup } from './classic/classic-group.ts'
+import { ClassicGroup, classicGroup, countMembers } from './classic/classic-group.ts'
 import { forgetClassicTimers, onClassicCommit, resumeClassicGroup } from './classic/rebalance.ts'
 import { ConsumerGroup } from './consumer/consumer-group.ts'
 import { replayConsumer } from './consumer/replay.ts'
@@ -16,6 +16,7 @@ import type { Group } from './model/group.ts'
 import type { GroupConfig } from './model/group-config.ts'
 import type { GroupMachine, GroupOutcome } from './model/group-machine.ts'
 import type { GroupMetadataRecord, GroupRecord, OffsetRecord } from './model/group-records.ts'
+import { GroupSizes } from './model/group-sizes.ts'
 import { forgetMembers } from './model/member-timers.ts'
 import { OffsetStore } from './model/offset-store.ts'
 import type { TopicLookup } from './model/topic-lookup.ts'
@@ -36,6 +37,7 @@ export class GroupStateMachine implements GroupMachine, StateMachine<GroupRecord
   readonly timers: ShardTimers<GroupRecord>
   readonly groups = new Map<string, Group>()
   readonly offsets = new OffsetStore()
+  readonly sizes = new GroupSizes()
   readonly evictions: Evictions
 
   constructor(
@@ -57,6 +59,17 @@ export class GroupStateMachine implements GroupMachine, StateMachine<GroupRecord
   }
 
   replay(record: GroupRecord, offset: number, producerId: bigint): void {
+    const groupId = 'groupId' in record ? record.groupId : record.key.groupId
+    const before = this.groups.get(groupId)
+    this.#apply(record, offset, producerId)
+    const group = this.groups.get(groupId)
+    this.sizes.replace(before, group)
+    if (group === undefined || record.kind === 'offset') return
+    this.sizes.onRecord(group, record)
+    if (group instanceof ClassicGroup) countMembers(this, group)
+  }
+
+  #apply(record: GroupRecord, offset: number, producerId: bigint): void {
     switch (record.kind) {
       case 'offset':
         this.#replayOffset(record, offset, producerId)
@@ -109,8 +122,12 @@ export class GroupStateMachine implements GroupMachine, StateMachine<GroupRecord
       return
     }
     // An offset without a group comes from a consumer that assigns partitions manually, and creates a simple group.
-    if (!this.groups.has(groupId)) this.groups.set(groupId, new ClassicGroup(groupId, Number(value.commitTimestamp)))
-    this.offsets.commit(groupId, topic, partition, { ...value, recordOffset: offset }, producerId)
+    const group = this.groups.getOrInsertComputed(
+      groupId,
+      () => new ClassicGroup(groupId, Number(value.commitTimestamp)),
+    )
+    // Each record has a copy of the id, and only the group's own is counted.
+    this.offsets.commit(group.groupId, topic, partition, { ...value, recordOffset: offset }, producerId)
   }
 
   #replayClassic({ groupId, value }: GroupMetadataRecord): void {

@@ -18,11 +18,15 @@ export interface BatchDependencies<R> {
   readonly compression: () => Codec
 }
 
+/** Each record repeats its group's id, so a small request can make for gigabytes. No codec would shrink this enough. */
+const MAX_UNCOMPRESSED_SIZE = 32 * 1024 * 1024
+
+/** Returns null if the records must be one batch, and are far too large for that. */
 export function outcomeBatches<R>(
   { host, format, compression }: BatchDependencies<R>,
   outcome: Outcome<R>,
   maxBatchSize: number,
-): OutcomeBatch<R>[] {
+): OutcomeBatch<R>[] | null {
   const timestamp = host.clock.now()
   const { marker, records, producer } = outcome
   if (marker !== undefined) return [{ batch: markerBatch(marker, timestamp), records: [] }]
@@ -36,7 +40,10 @@ export function outcomeBatches<R>(
   }
   if (outcome.inPieces) return pieces(outcome, format, options, maxBatchSize)
   const builder = new BatchBuilder(options)
-  for (const record of records) builder.append(format.encode(record))
+  for (const record of records) {
+    builder.append(format.encode(record))
+    if (builder.size > Math.max(maxBatchSize, MAX_UNCOMPRESSED_SIZE)) return null
+  }
   return [{ batch: builder.build(), records }]
 }
 

@@ -34,6 +34,8 @@ export interface ShardTimers<R> {
   cancel(key: string): void
   /** How many timers are armed. */
   count(): number
+  /** What the keys of the armed timers take in the heap, in bytes. */
+  keysSize(): number
   /**
    * Runs an event at the end of this turn or, with `work`, when the scheduler has time for it, unless the shard has
    * reloaded by then. Can be called from anywhere.
@@ -169,7 +171,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
     const { partition } = this.#options
     const batches = outcomeBatches(this.#options, outcome, partition.maxBatchSize)
     // Sizes are checked first, because a partial append forces a reload, which fails other requests.
-    if (batches.some(({ batch }) => batch.length > partition.maxBatchSize)) {
+    if (batches === null || batches.some(({ batch }) => batch.length > partition.maxBatchSize)) {
       if (outcome.otherwise !== undefined) this.#append(outcome.otherwise())
       else this.#onRefused(outcome, ErrorCode.RECORD_LIST_TOO_LARGE, false)
       return
@@ -293,6 +295,7 @@ export class Shard<M extends StateMachine<R>, R> implements ReplyOwner {
       schedule: (key, delayMs, event) => this.#timers.schedule(key, delayMs, () => this.#execute(event)),
       cancel: (key) => this.#timers.cancel(key),
       count: () => this.#timers.size,
+      keysSize: () => this.#timers.keysSize,
       post: (event, work) => this.#post(incarnation, event, work),
       leaderEpoch: this.leaderEpoch,
       isCommitted: (recordOffset) => recordOffset < this.#committedOffset,

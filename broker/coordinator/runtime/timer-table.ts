@@ -2,6 +2,7 @@
 // creates no timer: the armed one fires early and re-arms for the remainder.
 
 import type { Host, Timer } from '../../../host/host.ts'
+import { textSize } from '../../../host/memory/heap-size.ts'
 
 interface Entry {
   deadline: number
@@ -13,6 +14,8 @@ interface Entry {
 export class TimerTable {
   readonly #host: Host
   readonly #entries = new Map<string, Entry>()
+  /** What the keys take in the heap. They hold copies of ids that clients have chosen. */
+  keysSize = 0
 
   constructor(host: Host) {
     this.#host = host
@@ -29,6 +32,7 @@ export class TimerTable {
     if (entry === undefined) {
       const timer = this.#host.timers.after(delayMs, () => this.#wake(key))
       this.#entries.set(key, { deadline, wakeAt: deadline, timer, run })
+      this.keysSize += textSize(key)
       return
     }
     entry.deadline = deadline
@@ -38,12 +42,17 @@ export class TimerTable {
 
   cancel(key: string): void {
     this.#entries.get(key)?.timer.cancel()
-    this.#entries.delete(key)
+    this.#delete(key)
   }
 
   cancelAll(): void {
     for (const entry of this.#entries.values()) entry.timer.cancel()
     this.#entries.clear()
+    this.keysSize = 0
+  }
+
+  #delete(key: string): void {
+    if (this.#entries.delete(key)) this.keysSize -= textSize(key)
   }
 
   #wake(key: string): void {
@@ -52,7 +61,7 @@ export class TimerTable {
     // Pending requests are read first: this process may have been paused for a whole session while its clients ran.
     this.#host.timers.endOfTurn(() => {
       if (this.#entries.get(key) !== entry || this.#isEarly(key, entry)) return
-      this.#entries.delete(key)
+      this.#delete(key)
       entry.run()
     })
   }

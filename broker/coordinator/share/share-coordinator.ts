@@ -9,8 +9,9 @@ import { SHARE_TOPIC } from '../../../protocol/internal-topics.ts'
 import type { ShareRecordInput } from '../../../protocol/messages/share-state/share-records.ts'
 import type { Codec } from '../../../protocol/records/layout.ts'
 import { CANCELLATIONS_ID } from '../../../protocol/share-record-state.ts'
-import { owningGroup } from '../../../protocol/subscribers.ts'
-import type { LimitedState, StateLimit } from '../../network/clients/state-limit.ts'
+import { isSubscriber, owningGroup } from '../../../protocol/subscribers.ts'
+import { truncated } from '../../network/clients/client.ts'
+import { type LimitedState, nameOfLargest, type StateLimit } from '../../network/clients/state-limit.ts'
 import { coordinatorApiError, coordinatorErrorOf } from '../runtime/coordinator-errors.ts'
 import type { CoordinatorPartition } from '../runtime/coordinator-partition.ts'
 import { ADDS_STATE, CoordinatorRuntime, type RunOptions } from '../runtime/coordinator-runtime.ts'
@@ -18,6 +19,8 @@ import type { Reply } from '../runtime/reply.ts'
 import { NOTHING } from '../runtime/state-machine.ts'
 import type { PartitionEpochs } from './partition-epochs.ts'
 import {
+  emptyStateSize,
+  entrySize,
   type ShareKey,
   ShareMachine,
   type ShareOutcome,
@@ -59,9 +62,6 @@ export interface ShareCoordinatorOptions {
   readonly compression: () => Codec
 }
 
-/** What the state of a group in one partition takes in the heap while no record is in flight, in bytes. */
-const STATE_SIZE = 640
-
 type Event<T> = (machine: ShareMachine, reply: Reply<T>) => ShareOutcome
 
 export class ShareCoordinator extends CoordinatorRuntime<ShareMachine, ShareRecordInput> {
@@ -83,8 +83,19 @@ export class ShareCoordinator extends CoordinatorRuntime<ShareMachine, ShareReco
       compression,
     })
     this.#options = options
-    const size = () => this.sumOfShards(({ states }) => states.size * STATE_SIZE)
-    this.#states = options.stateLimit.add({ name: 'share partitions', size })
+    const size = () => this.sumOfShards(({ heapSize }) => heapSize)
+    this.#states = options.stateLimit.add({ name: 'share partitions', size, largest: () => this.#largestGroup() })
+  }
+
+  #largestGroup(): string | null {
+    const sizes = new Map<string, number>()
+    this.forEachMachine(({ states }) => {
+      for (const entry of states.values()) {
+        const name = truncated(owningGroup(entry.key.groupId))
+        sizes.set(name, (sizes.get(name) ?? 0) + entrySize(entry))
+      }
+    })
+    return nameOfLargest('group', sizes)
   }
 
   override onElected(index: number, partition: CoordinatorPartition): void {
@@ -144,7 +155,7 @@ export class ShareCoordinator extends CoordinatorRuntime<ShareMachine, ShareReco
     const offsetsEpoch = startOffset > 0 ? await epochs.current(key) : UNKNOWN_EPOCH
     const asked = { stateEpoch, startOffset, offsetsEpoch, exemptOffset }
     const event: Event<StateResponse> = (machine, reply) => {
-      const refusal = machine.get(key) === undefined ? this.#states.admit() : null
+      const refusal = machine.get(key) === undefined ? this.#states.admit(emptyStateSize(key)) : null
       if (refusal !== null) return reply.only(failed(ErrorCode.POLICY_VIOLATION, refusal))
       return initializeState(machine, key, asked, hasPartition, reply)
     }
@@ -153,7 +164,13 @@ export class ShareCoordinator extends CoordinatorRuntime<ShareMachine, ShareReco
 
   read(key: ShareKey, leaderEpoch: number): Promise<ReadResponse> {
     const { hasPartition } = this.#options
-    const event: Event<ReadResponse> = (machine, reply) => readState(machine, key, leaderEpoch, hasPartition, reply)
+    const event: Event<ReadResponse> = (machine, reply) => {
+      // A subscriber of a broadcast group gets its state at its first read.
+      const isNew = isSubscriber(key.groupId) && machine.get(key) === undefined
+      const refusal = isNew ? this.#states.admit(emptyStateSize(key)) : null
+      if (refusal !== null) return reply.only(readFailed(failed(ErrorCode.GROUP_MAX_SIZE_REACHED, refusal)))
+      return readState(machine, key, leaderEpoch, hasPartition, reply)
+    }
     return this.#runInEpoch(key, leaderEpoch, event, (errorCode) => readFailed(stateError(errorCode)))
   }
 

@@ -3,9 +3,10 @@
 // ShareCoordinatorShard. state-records.ts writes these records.
 
 import type { Host } from '../../../host/host.ts'
+import { textSize } from '../../../host/memory/heap-size.ts'
 import { type ShareRecordInput, shareRecords } from '../../../protocol/messages/share-state/share-records.ts'
 import { Reader } from '../../../protocol/reader.ts'
-import { CANCELLATIONS_ID } from '../../../protocol/share-record-state.ts'
+import { CANCELLATIONS_ID, type StateBatch } from '../../../protocol/share-record-state.ts'
 import { type Removals, type Tagged, taggedRemovals, unknownBelow } from '../../../protocol/share-removals.ts'
 import { isSubscriber, owningGroup, SUBSCRIBER_IDLE_MS } from '../../../protocol/subscribers.ts'
 import type { ShardTimers } from '../runtime/shard.ts'
@@ -55,11 +56,45 @@ const FEW_RECORDS = 2
 /** Fewer than a part of a snapshot holds, except with long reasons. */
 const BATCHES_PER_RECORD = 500
 
+/**
+ * A state without batches, in bytes. It includes what the partition's leader keeps while the group consumes, since
+ * leaders are spread over the brokers as coordinators are.
+ */
+const STATE_SIZE = 4096
+const BATCH_SIZE = 96
+const ATTEMPT_SIZE = 160
+
+/** The id is in the key and in the key's text, and a subscriber's once more. */
+export const emptyStateSize = ({ groupId }: ShareKey): number => STATE_SIZE + 3 * textSize(groupId)
+
+function attemptsSize(batches: readonly StateBatch[]): number {
+  let size = 0
+  for (const { attempt } of batches) {
+    if (attempt !== undefined) size += ATTEMPT_SIZE + textSize(attempt.holderId) + textSize(attempt.reason)
+  }
+  return size
+}
+
+export interface Entry {
+  readonly key: ShareKey
+  readonly state: ShareState
+  /** An update only adds to this, because a walk of a large state would take too long. A snapshot counts anew. */
+  attemptsSize: number
+}
+
+export const entrySize = (entry: Entry | undefined): number =>
+  entry === undefined ? 0 : emptyStateSize(entry.key) + entry.state.batches.length * BATCH_SIZE + entry.attemptsSize
+
+/** A state with no more batches than this is counted exactly at each update. */
+const MAX_WALKED_BATCHES = 256
+
 export class ShareMachine implements StateMachine<ShareRecordInput> {
   readonly host: Host
   readonly config: ShareStateConfig
   readonly #timers: ShardTimers<ShareRecordInput>
-  readonly states = new Map<string, { readonly key: ShareKey; readonly state: ShareState }>()
+  readonly states = new Map<string, Entry>()
+  /** What `states` takes in the heap, in bytes. */
+  heapSize = 0
   /** When each subscriber's state was last changed or loaded, by the key's text. */
   readonly #subscribers = new Map<string, { readonly key: ShareKey; usedAtMs: number }>()
   /** After the last record that was replayed. */
@@ -90,9 +125,12 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
   }
 
   replay(record: ShareRecordInput, offset: number): void {
+    const text = keyText(record.key)
     this.#endOffset = offset + 1
+    this.heapSize -= entrySize(this.states.get(text))
     if (record.type === 'ShareSnapshot') this.#replaySnapshot(record, offset)
     else if (record.value !== null) this.#replayUpdate(record.key, record.value)
+    this.heapSize += entrySize(this.states.get(text))
   }
 
   #replaySnapshot(record: Extract<ShareRecordInput, { type: 'ShareSnapshot' }>, offset: number): void {
@@ -110,7 +148,9 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
     const endOffset = partedSnapshotEnd(value)
     // A crash can cut off the other parts, so the earlier state stays in force, and needed, until the last of them.
     const earlier = endOffset === null || before === undefined ? null : (truncated(before, endOffset) ?? before)
+    const kept = earlier === null ? batches : combine(earlier.batches, batches, startOffset)
     this.states.set(text, {
+      attemptsSize: attemptsSize(kept),
       key: { groupId: key.groupId, topicId: key.topicId, partition: key.partition },
       state: {
         snapshotEpoch: value.snapshotEpoch,
@@ -121,7 +161,7 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
         deliveryCompleteCount: value.deliveryCompleteCount ?? -1,
         createTimestamp: Number(value.createTimestamp),
         writeTimestamp: Number(value.writeTimestamp),
-        batches: earlier === null ? batches : combine(earlier.batches, batches, startOffset),
+        batches: kept,
         removals: replayedRemovals(value, before?.removals, startOffset),
         updateCount: 0,
         snapshotOffset: earlier?.snapshotOffset ?? offset,
@@ -131,15 +171,19 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
   }
 
   #replayUpdate(key: ShareKey, value: NonNullable<Extract<ShareRecordInput, { type: 'ShareUpdate' }>['value']>): void {
-    const state = this.get(key)
+    const entry = this.states.get(keyText(key))
     // The log may begin after the snapshot of a state that was deleted later.
-    if (state === undefined) return
+    if (entry === undefined) return
+    const { state } = entry
     const startOffset = Number(value.startOffset)
     if (startOffset !== -1) state.startOffset = startOffset
     if (value.leaderEpoch !== -1) state.leaderEpoch = Math.max(state.leaderEpoch, value.leaderEpoch)
     state.offsetsEpoch = state.leaderEpoch
     state.deliveryCompleteCount = value.deliveryCompleteCount ?? -1
-    state.batches = combineInPlace(state.batches, value.stateBatches.map(toBatch), state.startOffset)
+    const batches = value.stateBatches.map(toBatch)
+    state.batches = combineInPlace(state.batches, batches, state.startOffset)
+    if (state.batches.length <= MAX_WALKED_BATCHES) entry.attemptsSize = attemptsSize(state.batches)
+    else entry.attemptsSize += attemptsSize(batches)
     state.updateCount++
     if (endsSnapshot(value)) state.snapshotOffset = state.openSnapshotOffset ?? state.snapshotOffset
     const revision = state.removals?.revision

@@ -30,7 +30,7 @@ export function addPartitions(
   reply: Reply<number>,
 ): TransactionOutcome {
   const { transactionalId, partitions, clientVersion } = request
-  const transaction = machine.transactions.get(transactionalId)
+  const transaction = machine.get(transactionalId)
   const errorCode = participantError(machine, request)
   const isOngoing = transaction?.state === 'Ongoing'
   if (transaction === undefined || errorCode !== ErrorCode.NONE) return reply.only(errorCode)
@@ -58,7 +58,7 @@ function participantError(
   machine: TransactionMachine,
   { transactionalId, producerId, producerEpoch }: Omit<AddRequest, 'partitions' | 'clientVersion'>,
 ): number {
-  const transaction = machine.transactions.get(transactionalId)
+  const transaction = machine.get(transactionalId)
   if (transaction === undefined) return ErrorCode.INVALID_PRODUCER_ID_MAPPING
   if (isNextIdentity(transaction, producerId, producerEpoch)) return ErrorCode.CONCURRENT_TRANSACTIONS
   if (transaction.producerId !== producerId) return ErrorCode.INVALID_PRODUCER_ID_MAPPING
@@ -77,6 +77,6 @@ export function verifyPartition(
 ): number {
   const errorCode = participantError(machine, request)
   if (errorCode !== ErrorCode.NONE) return errorCode
-  const known = machine.transactions.get(request.transactionalId)?.partitions
+  const known = machine.get(request.transactionalId)?.partitions
   return known !== undefined && hasPartition(known, topic, index) ? ErrorCode.NONE : ErrorCode.TRANSACTION_ABORTABLE
 }

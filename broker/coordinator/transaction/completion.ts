@@ -50,13 +50,13 @@ export function writeMarkers(machine: TransactionMachine, decided: Transaction, 
 }
 
 function retry(machine: TransactionMachine, decided: Transaction, partitions: TopicPartitions): TransactionOutcome {
-  if (machine.transactions.get(decided.transactionalId) === decided) writeMarkers(machine, decided, partitions)
+  if (machine.get(decided.transactionalId) === decided) writeMarkers(machine, decided, partitions)
   return NOTHING
 }
 
 function complete(machine: TransactionMachine, decided: Transaction): TransactionOutcome {
   const { transactionalId, nextProducerId } = decided
-  if (machine.transactions.get(transactionalId) !== decided || !isDeciding(decided)) {
+  if (machine.get(transactionalId) !== decided || !isDeciding(decided)) {
     throw new Error(`assertion: the transaction of ${transactionalId} has changed while its markers were written`)
   }
   machine.host.verify?.((inspection) => verifyEnded(inspection, decided))

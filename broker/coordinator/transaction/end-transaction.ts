@@ -60,7 +60,7 @@ export function endTransaction(
   reply: Reply<ProducerResponse | AwaitsProducerId>,
 ): TransactionOutcome {
   const { transactionalId, committed, clientVersion } = request
-  const transaction = machine.transactions.get(transactionalId)
+  const transaction = machine.get(transactionalId)
   if (transaction === undefined) return reply.only(failed(ErrorCode.INVALID_PRODUCER_ID_MAPPING))
   const verdictOf = clientVersion >= EPOCH_BUMP_VERSION ? bumpingVerdict : classicVerdict
   const verdict = verdictOf(transaction, request)

@@ -2,6 +2,7 @@
 // transactional id unused for transactional.id.expiration.ms is deleted.
 
 import { earliestTime } from '../../../host/earliest-time.ts'
+import { keyPart } from '../../../host/memory/text-key.ts'
 import { scheduleSweep } from '../runtime/sweep.ts'
 import { decision, fence } from './end-transaction.ts'
 import type { Transaction } from './transaction.ts'
@@ -36,7 +37,7 @@ function abortTimedOut(
   const aborted: Transaction[] = []
   for (const transaction of transactions) {
     if (transaction.state !== 'Ongoing') continue
-    const key = `${transaction.startTimestamp} ${transaction.transactionalId}`
+    const key = `${transaction.startTimestamp} ${keyPart(transaction.transactionalId)}`
     const seenMs = seenBefore.get(key) ?? monotonicMs
     firstSeen.set(key, seenMs)
     if (Math.max(now - transaction.startTimestamp, monotonicMs - seenMs) <= transaction.timeoutMs) continue

@@ -30,7 +30,7 @@ export function initProducerId(
   reply: Reply<ProducerResponse | AwaitsProducerId>,
 ): TransactionOutcome {
   const { transactionalId, current } = request
-  const transaction = machine.transactions.get(transactionalId) ?? create(machine, request)
+  const transaction = machine.get(transactionalId) ?? create(machine, request)
   if (transaction === undefined) return reply.only(AWAITS_PRODUCER_ID)
   if (current !== null && (!mayBe(transaction, current) || isZombie(transaction, current))) {
     return reply.only(failed(ErrorCode.PRODUCER_FENCED))

@@ -49,7 +49,7 @@ export interface DescribedTransaction {
 }
 
 export function describeTransaction(machine: TransactionMachine, transactionalId: string): DescribedTransaction {
-  const transaction = machine.transactions.get(transactionalId)
+  const transaction = machine.get(transactionalId)
   if (transaction === undefined) return describeError(transactionalId, ErrorCode.TRANSACTIONAL_ID_NOT_FOUND)
   return {
     errorCode: ErrorCode.NONE,

@@ -30,7 +30,14 @@ import {
 } from './listing.ts'
 import type { MarkerSender } from './marker-sender.ts'
 import type { ProducerIds } from './producer-ids.ts'
-import { EPOCH_BUMP_VERSION, isDeciding, type TopicPartitions } from './transaction.ts'
+import {
+  EPOCH_BUMP_VERSION,
+  idSize,
+  includesAll,
+  isDeciding,
+  partitionsSize,
+  type TopicPartitions,
+} from './transaction.ts'
 import type { TransactionConfig } from './transaction-config.ts'
 import type { TransactionMachine, TransactionOutcome } from './transaction-machine.ts'
 import { type TransactionRecord, transactionRecordFormat } from './transaction-records.ts'
@@ -51,8 +58,8 @@ export interface TransactionCoordinatorOptions {
  * would only come too late to share the fsync of the Complete record.
  */
 const CLIENT_WAIT_FACTOR = 5
-/** What a transactional id of ordinary length takes in the heap, in bytes. */
-const ID_SIZE = 768
+/** A transaction whose partitions take no more bytes than this may begin however full the broker is. */
+const ORDINARY_PARTITIONS_SIZE = 1024
 
 export class TransactionCoordinator extends CoordinatorRuntime<TransactionStateMachine, TransactionRecord> {
   readonly #options: TransactionCoordinatorOptions
@@ -77,7 +84,7 @@ export class TransactionCoordinator extends CoordinatorRuntime<TransactionStateM
       compression: () => 'none',
     })
     this.#options = options
-    const size = () => this.sumOfShards(({ transactions }) => transactions.size * ID_SIZE)
+    const size = () => this.sumOfShards(({ heapSize }) => heapSize)
     this.#ids = options.stateLimit?.add({ name: 'transactional ids', size })
   }
 
@@ -93,7 +100,7 @@ export class TransactionCoordinator extends CoordinatorRuntime<TransactionStateM
     return this.#withProducerIds(
       transactionalId,
       (machine, reply) => {
-        const refusal = machine.transactions.has(transactionalId) ? null : this.#ids?.admit(client)
+        const refusal = machine.get(transactionalId) ? null : this.#ids?.admit(idSize(transactionalId), client)
         return refusal ? reply.only(failed(ErrorCode.POLICY_VIOLATION)) : initProducerId(machine, request, reply)
       },
       ADDS_STATE,
@@ -125,10 +132,21 @@ export class TransactionCoordinator extends CoordinatorRuntime<TransactionStateM
     if (request.transactionalId === '') return Promise.resolve(ErrorCode.INVALID_REQUEST)
     return this.#run<number>(
       request.transactionalId,
-      (machine, reply) => addPartitions(machine, request, reply),
+      (machine, reply) =>
+        // Transactions end by themselves, so the error is one that producers retry.
+        this.#hasRoom(machine, request)
+          ? addPartitions(machine, request, reply)
+          : reply.only(ErrorCode.COORDINATOR_NOT_AVAILABLE),
       (errorCode) => errorCode,
       ADDS_STATE,
     )
+  }
+
+  #hasRoom(machine: TransactionMachine, { transactionalId, partitions }: AddRequest): boolean {
+    const known = machine.get(transactionalId)?.partitions
+    if (known === undefined || includesAll(known, partitions)) return true
+    const size = partitionsSize(partitions)
+    return partitionsSize(known) + size <= ORDINARY_PARTITIONS_SIZE || !this.#ids?.admitGrowth(size)
   }
 
   /** The error code of each partition, by topic and partition. */
@@ -161,7 +179,7 @@ export class TransactionCoordinator extends CoordinatorRuntime<TransactionStateM
   async addPartitionsWhenIdle(request: AddRequest): Promise<number> {
     const { transactionalId } = request
     const machine = this.#machineOf(transactionalId)
-    const transaction = machine?.transactions.get(transactionalId)
+    const transaction = machine?.get(transactionalId)
     if (machine !== undefined && transaction !== undefined && isDeciding(transaction)) {
       const { promise: idle, resolve } = Promise.withResolvers<void>()
       const forget = machine.whenIdle(transactionalId, resolve)
@@ -203,7 +221,7 @@ export class TransactionCoordinator extends CoordinatorRuntime<TransactionStateM
       event,
       (errorCode) => onError(coordinatorErrorOf(errorCode)),
       options,
-      ({ transactions }) => transactions.has(transactionalId),
+      (machine) => machine.get(transactionalId) !== undefined,
     )
   }
 }

@@ -33,7 +33,10 @@ export interface TransactionMachine {
   readonly host: Host
   readonly config: TransactionConfig
   readonly timers: ShardTimers<TransactionRecord>
+  /** The keys are not always the ids, so a look-up uses `get`. */
   readonly transactions: ReadonlyMap<string, Transaction>
+
+  get(transactionalId: string): Transaction | undefined
 
   now(): number
 

@@ -3,20 +3,36 @@
 // completion.ts (markers) and expiry.ts (timeouts, ids that nobody uses).
 
 import type { Host } from '../../../host/host.ts'
+import { textKey } from '../../../host/memory/text-key.ts'
 import type { ShardTimers } from '../runtime/shard.ts'
 import { NOTHING, type StateMachine } from '../runtime/state-machine.ts'
 import { writeMarkers } from './completion.ts'
 import { scheduleExpiry, scheduleTimeouts } from './expiry.ts'
-import { isDeciding, type TopicPartitions, type Transaction, withPartitions } from './transaction.ts'
+import {
+  idSize,
+  isDeciding,
+  partitionsSize,
+  type TopicPartitions,
+  type Transaction,
+  withPartitions,
+} from './transaction.ts'
 import type { TransactionConfig } from './transaction-config.ts'
 import type { MachineDependencies, TransactionMachine, TransactionOutcome } from './transaction-machine.ts'
 import type { TransactionRecord } from './transaction-records.ts'
 import { noteReplayed } from './transaction-rules.ts'
 
+/** A key is a second copy of its id after a load, so a long id has a digest for a key. */
+const MAX_KEY_LENGTH = 256
+
+const sizeOf = (one: Transaction | null | undefined): number =>
+  one ? idSize(one.transactionalId) + partitionsSize(one.partitions) + partitionsSize(one.reserved) : 0
+
 export class TransactionStateMachine implements TransactionMachine, StateMachine<TransactionRecord> {
   readonly dependencies: MachineDependencies
   readonly timers: ShardTimers<TransactionRecord>
   readonly transactions = new Map<string, Transaction>()
+  /** What `transactions` takes in the heap, in bytes. */
+  heapSize = 0
   /** Batches that wait for the transaction before their own to be complete, by transactional id. */
   readonly #idleWaiters = new Map<string, Set<() => void>>()
 
@@ -39,8 +55,7 @@ export class TransactionStateMachine implements TransactionMachine, StateMachine
 
   replay({ transactionalId, transaction }: TransactionRecord, offset: number): void {
     this.host.verify?.((inspection) => noteReplayed(inspection, transaction, offset))
-    if (transaction === null) this.transactions.delete(transactionalId)
-    else this.transactions.set(transactionalId, transaction)
+    this.#set(transactionalId, transaction)
     if (transaction === null || !isDeciding(transaction)) this.#notifyIdle(transactionalId)
   }
 
@@ -61,7 +76,18 @@ export class TransactionStateMachine implements TransactionMachine, StateMachine
 
   addRecorded(transaction: Transaction, added: TopicPartitions): void {
     const partitions = withPartitions(transaction.partitions, added)
-    this.transactions.set(transaction.transactionalId, { ...transaction, partitions })
+    this.#set(transaction.transactionalId, { ...transaction, partitions })
+  }
+
+  #set(transactionalId: string, transaction: Transaction | null): void {
+    const key = textKey(transactionalId, MAX_KEY_LENGTH)
+    this.heapSize += sizeOf(transaction) - sizeOf(this.transactions.get(key))
+    if (transaction === null) this.transactions.delete(key)
+    else this.transactions.set(key, transaction)
+  }
+
+  get(transactionalId: string): Transaction | undefined {
+    return this.transactions.get(textKey(transactionalId, MAX_KEY_LENGTH))
   }
 
   whenIdle(transactionalId: string, run: () => void): () => void {

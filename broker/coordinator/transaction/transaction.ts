@@ -13,6 +13,8 @@
 // gives way to the first of a new producer id. PrepareEpochFence and Dead are Kafka's names for states between two
 // steps, which here are one.
 
+import { textSize } from '../../../host/memory/heap-size.ts'
+
 /** By their ids in the log. */
 export const TRANSACTION_STATES = [
   'Empty',
@@ -69,6 +71,19 @@ export function isExhausted(epoch: number): boolean {
 /** The same with some things changed. Whoever takes a step has been that producer until now. */
 export function step(transaction: Transaction, changes: Partial<Transaction>): Transaction {
   return { ...transaction, previousProducerId: transaction.producerId, ...changes }
+}
+
+/** The heap size in bytes of a transactional id's state, without the text of the id and the partitions. */
+const ID_SIZE = 700
+const TOPIC_SIZE = 256
+const PARTITION_SIZE = 32
+
+export const idSize = (transactionalId: string): number => ID_SIZE + textSize(transactionalId)
+
+export function partitionsSize(partitions: TopicPartitions): number {
+  let size = 0
+  for (const [topic, indexes] of partitions) size += TOPIC_SIZE + textSize(topic) + indexes.size * PARTITION_SIZE
+  return size
 }
 
 export function isDeciding({ state }: Transaction): boolean {

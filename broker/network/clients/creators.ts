@@ -1,5 +1,5 @@
-// Counts who has lately created one kind of state, such as producer ids, so that a problem can name the client. Clients
-// are counted by user and address, since many draw a new client id at each start.
+// Counts who has lately created how much of one kind of state, such as producer ids, so that a problem can name the
+// client. Clients are counted by user and address, since many draw a new client id at each start.
 
 import type { Clock } from '../../../host/host.ts'
 import { type ClientIdentity, truncated } from './client.ts'
@@ -34,7 +34,7 @@ export class Creators {
     this.#halvedAtMs = clock.monotonic()
   }
 
-  add({ clientId, principal, clientHost, listener }: CreatingClient): void {
+  add({ clientId, principal, clientHost, listener }: CreatingClient, amount = 1): void {
     this.#age()
     const creators = this.#creators
     const client = {
@@ -50,9 +50,9 @@ export class Creators {
       creators.delete([...creators].reduce((least, one) => (one[1].count < least[1].count ? one : least))[0])
     }
     const creator = creators.getOrInsertComputed(key, () => ({ client, votes: 0, count: 0 }))
-    if (creator.votes === 0) creator.client = client
-    creator.votes += creator.client.clientId === client.clientId ? 1 : -1
-    creator.count++
+    creator.votes += creator.client.clientId === client.clientId ? amount : -amount
+    if (creator.votes < 0) Object.assign(creator, { client, votes: -creator.votes })
+    creator.count += amount
   }
 
   /** Those that have created at least a tenth as much as the first, in descending order. */

@@ -7,9 +7,9 @@ import { handler } from '../handler.ts'
 const PROTOCOL_SINCE = 5
 const NOTHING = new Uint8Array(0)
 
-export const syncGroup = handler('SyncGroup', ({ groups }, request, { apiVersion }) => {
-  if (apiVersion >= PROTOCOL_SINCE && (request.protocolType === null || request.protocolName === null)) {
+export const syncGroup = handler('SyncGroup', ({ groups }, request, context) => {
+  if (context.apiVersion >= PROTOCOL_SINCE && (request.protocolType === null || request.protocolName === null)) {
     return { errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL, assignment: NOTHING }
   }
-  return groups.syncGroup(request)
+  return groups.syncGroup(request, context)
 })

@@ -117,7 +117,7 @@ async function create(
   refused: Set<string>,
 ): Promise<void> {
   const { logger } = services.host
-  if (services.topicLimit.admit(context) !== null) {
+  if (services.topicLimit.admit(names.length * services.config.get('num.partitions'), context) !== null) {
     for (const name of names) refused.add(name)
     return
   }

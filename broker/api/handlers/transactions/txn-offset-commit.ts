@@ -14,9 +14,10 @@ const LOADING_SINCE = 2
 const ABORTABLE_SINCE = 4
 const ADDS_SINCE = 5
 
-export const txnOffsetCommit = handler('TxnOffsetCommit', async (services, request, { apiVersion }) => {
+export const txnOffsetCommit = handler('TxnOffsetCommit', async (services, request, context) => {
+  const { apiVersion } = context
   const { admit, isOpen } = verification(services, request, apiVersion)
-  const response = await commitTransactionalOffsets(services.groups, request, apiVersion, admit, isOpen)
+  const response = await commitTransactionalOffsets(services.groups, request, apiVersion, admit, isOpen, context)
   if (apiVersion >= LOADING_SINCE) return response
   return {
     topics: response.topics.map((topic) => ({

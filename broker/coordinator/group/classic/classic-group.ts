@@ -14,14 +14,16 @@
 // rebalance, the members find their generation unknown, and rejoin.
 //
 // Invariants: every value of `staticMembers` is a key of `members`. `leaderId` is a member's id or null.
-// `awaitingJoinCount` and `#protocolCounts` are sums over the members. `pendingJoin`, which has the member ids that
-// were issued but not used yet, is disjoint from `members`. `pendingSync` is a subset of `members`.
+// `awaitingJoinCount`, `joinedSize` and `#protocolCounts` are sums over the members. `pendingJoin`, which has the
+// member ids that were issued but not used yet, is disjoint from `members`. `pendingSync` is a subset of `members`.
 
+import { heapSizeOf, textSize } from '../../../../host/memory/heap-size.ts'
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { MalformedRequest } from '../../../../protocol/errors.ts'
 import type { GroupMetadataValue } from '../../../../protocol/messages/group-state/classic-groups.ts'
 import { ConsumerProtocolSubscription } from '../../../../protocol/messages/groups/consumer-protocol.ts'
+import { Reader } from '../../../../protocol/reader.ts'
 import type { CommitRequest } from '../model/commit-request.ts'
 import type { Group } from '../model/group.ts'
 import type { GroupMachine } from '../model/group-machine.ts'
@@ -41,6 +43,12 @@ const PREVIOUS_STATES: Readonly<Record<ClassicGroupState, readonly ClassicGroupS
 
 /** The coordinator can parse the members' metadata only for this protocol type. */
 const CONSUMER_PROTOCOL_TYPE = 'consumer'
+/**
+ * The names are decoded from bytes that were admitted earlier, and take far more memory than those. Beyond either
+ * limit the subscriptions count as unknown. The record of such a group would exceed the default batch size.
+ */
+const MAX_SUBSCRIBED_TOPICS = 100_000
+const MAX_SUBSCRIBED_SIZE = 8 * 1024 * 1024
 
 export class ClassicGroup implements Group {
   readonly groupId: string
@@ -64,8 +72,10 @@ export class ClassicGroup implements Group {
   newMemberAdded = false
   /** This is null if the subscriptions are unknown, as when the members do not use the consumer protocol type. */
   subscribedTopics: ReadonlySet<string> | null = null
+  subscribedSize = 0
   readonly lateTopics = new LateTopics()
   awaitingJoinCount = 0
+  joinedSize = 0
   readonly #protocolCounts = new Map<string, number>()
 
   constructor(groupId: string, stateTimestamp: number) {
@@ -209,7 +219,7 @@ export class ClassicGroup implements Group {
     this.generationId++
     this.pendingSync.clear()
     this.protocolName = this.members.size === 0 ? null : this.selectProtocol()
-    this.subscribedTopics = this.#subscriptions()
+    this.#subscribe()
     this.transitionTo(this.members.size === 0 ? 'Empty' : 'CompletingRebalance', now)
   }
 
@@ -299,7 +309,7 @@ export class ClassicGroup implements Group {
     const state = this.members.size === 0 ? 'Empty' : 'Stable'
     if (state !== this.state) this.previousState = this.state
     this.state = state
-    this.subscribedTopics = this.#subscriptions()
+    this.#subscribe()
   }
 
   #restoreMember(stored: GroupMetadataValue['members'][number], protocolName: string, protocolType: string): void {
@@ -334,11 +344,17 @@ export class ClassicGroup implements Group {
   }
 
   #count(member: ClassicMember, difference: 1 | -1): void {
+    this.joinedSize += difference * member.joinedSize
     for (const { name } of member.protocols) {
       const count = (this.#protocolCounts.get(name) ?? 0) + difference
       if (count === 0) this.#protocolCounts.delete(name)
       else this.#protocolCounts.set(name, count)
     }
+  }
+
+  #subscribe(): void {
+    this.subscribedTopics = this.#subscriptions()
+    this.subscribedSize = heapSizeOf(this.subscribedTopics)
   }
 
   /** Every version of a subscription begins with the fields of version 0, so all are read as that version. */
@@ -347,11 +363,17 @@ export class ClassicGroup implements Group {
     const topics = new Set<string>()
     if (this.members.size === 0) return topics
     if (this.protocolName === null) return null
+    let size = 0
     try {
       for (const member of this.members.values()) {
         const metadata = member.metadata(this.protocolName)
         if (metadata.length < 2) return null
-        for (const topic of ConsumerProtocolSubscription.decode(metadata.subarray(2), 0).topics) topics.add(topic)
+        const reader = new Reader(metadata.subarray(2), MAX_SUBSCRIBED_TOPICS)
+        for (const topic of ConsumerProtocolSubscription.decode(reader, 0).topics) {
+          if (!topics.has(topic)) size += textSize(topic)
+          topics.add(topic)
+        }
+        if (topics.size > MAX_SUBSCRIBED_TOPICS || size > MAX_SUBSCRIBED_SIZE) return null
       }
     } catch (error) {
       // One malformed subscription makes the group's subscriptions unknown.
@@ -360,6 +382,12 @@ export class ClassicGroup implements Group {
     }
     return topics
   }
+}
+
+/** Members join and leave without a record, so this follows each such change. */
+export function countMembers({ sizes }: GroupMachine, group: ClassicGroup): void {
+  const { joinedSize, protocolType, subscribedSize } = group
+  sizes.setUnlogged(group, 'joined', joinedSize && joinedSize + subscribedSize + textSize(protocolType ?? ''))
 }
 
 export function classicGroup(machine: GroupMachine, groupId: string): ClassicGroup | undefined {

@@ -1,5 +1,6 @@
 // A member of a classic group. The fields up to `assignment` are in the log, and the others exist only in memory.
 
+import { heapSizeOf, textSize } from '../../../../host/memory/heap-size.ts'
 import type { ResponseInputOf } from '../../../../protocol/apis.ts'
 import type { Reply } from '../../runtime/reply.ts'
 
@@ -51,6 +52,12 @@ export class ClassicMember {
     this.rebalanceTimeoutMs = input.rebalanceTimeoutMs
     this.sessionTimeoutMs = input.sessionTimeoutMs
     this.protocols = input.protocols
+  }
+
+  /** What the member's join has left in the heap. The member id counts with the session's timer. */
+  get joinedSize(): number {
+    const idsSize = textSize(this.clientId) + textSize(this.groupInstanceId ?? '')
+    return idsSize + heapSizeOf(this.protocols)
   }
 
   get isStatic(): boolean {

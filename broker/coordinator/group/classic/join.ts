@@ -12,7 +12,7 @@ import { coordinatorErrorOf } from '../../runtime/coordinator-errors.ts'
 import { NEW_MEMBER_JOIN_TIMEOUT_MS } from '../model/group-config.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import type { GroupRecord } from '../model/group-records.ts'
-import { type ClassicGroup, classicGroup } from './classic-group.ts'
+import { type ClassicGroup, classicGroup, countMembers } from './classic-group.ts'
 import { ClassicMember, EMPTY_BYTES, type JoinReply, type MemberProtocol } from './classic-member.ts'
 import { newMemberId } from './member-id.ts'
 import {
@@ -89,6 +89,12 @@ export function joinClassic(
   request: JoinRequest,
   reply: JoinReply,
 ): GroupOutcome {
+  const outcome = join(machine, group, request, reply)
+  countMembers(machine, group)
+  return outcome
+}
+
+function join(machine: GroupMachine, group: ClassicGroup, request: JoinRequest, reply: JoinReply): GroupOutcome {
   const { memberId, groupInstanceId } = request
   // A static member that rejoins without a member id is still in the group under its former id.
   const formerId = memberId === '' && groupInstanceId !== null ? group.staticMembers.get(groupInstanceId) : undefined

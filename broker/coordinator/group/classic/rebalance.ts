@@ -12,7 +12,7 @@ import { NOTHING } from '../../runtime/state-machine.ts'
 import type { GroupMachine, GroupOutcome } from '../model/group-machine.ts'
 import type { GroupMetadataRecord } from '../model/group-records.ts'
 import { memberTimer } from '../model/member-timers.ts'
-import { type ClassicGroup, classicGroup } from './classic-group.ts'
+import { type ClassicGroup, classicGroup, countMembers } from './classic-group.ts'
 import { type ClassicMember, EMPTY_BYTES } from './classic-member.ts'
 
 /**
@@ -158,6 +158,7 @@ function completeJoin(machine: GroupMachine, group: ClassicGroup): GroupOutcome 
     return NOTHING
   }
   group.startGeneration(machine.now())
+  countMembers(machine, group)
   group.lateTopics.update(group.subscribedTopics, (name) => machine.topics.partitionCount(name) === 0)
   if (group.members.size === 0) {
     machine.host.logger.info('group: empty', { group: group.groupId, generation: group.generationId })
@@ -245,6 +246,7 @@ export function removeMember(machine: GroupMachine, group: ClassicGroup, member:
   group.park(member, null)
   member.sync = null
   group.remove(member.memberId)
+  countMembers(machine, group)
   endSession(machine, group, member.memberId)
 }
 

@@ -4,6 +4,7 @@
 // only if its member has joined since.
 
 import type { Clock } from '../../../../host/host.ts'
+import { heapSizeOf } from '../../../../host/memory/heap-size.ts'
 import { keyPart } from '../../../../host/memory/text-key.ts'
 import { type Pace, Streak } from '../../../../host/metrics/streak.ts'
 import { clientOf, type GroupRequestContext } from './request-context.ts'
@@ -12,6 +13,8 @@ import { clientOf, type GroupRequestContext } from './request-context.ts'
 export const EVICTION_PACE: Pace = { lastingPeriods: 3, maxPauseMs: 900_000 }
 /** While this many groups are tracked, the evictions of further groups are ignored. */
 const MAX_GROUPS = 1000
+/** So they are while the ids of the tracked groups and of their members take this many bytes. */
+const MAX_SIZE = 8 * 1024 * 1024
 /** At this limit, the connection that joined first is forgotten. */
 const MAX_CONNECTIONS = 10_000
 /** The reason with which Java's consumer leaves (KIP-800). */
@@ -36,6 +39,7 @@ interface Entry {
   readonly last: Eviction
   /** The ids of the group's other members at that eviction. */
   readonly bystanders: Set<string>
+  readonly size: number
 }
 
 interface Membership {
@@ -52,6 +56,7 @@ export class Evictions {
   readonly #clock: Clock
   readonly #byGroup = new Map<string, Entry>()
   readonly #memberships = new Map<string, Membership>()
+  #size = 0
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -101,17 +106,23 @@ export class Evictions {
   *lasting(): Generator<Pick<Entry, 'streak' | 'last'>> {
     const nowMs = this.#clock.monotonic()
     for (const [key, entry] of this.#byGroup) {
-      if (entry.streak.hasEnded(nowMs)) this.#byGroup.delete(key)
-      else if (entry.streak.isLasting) yield entry
+      if (entry.streak.hasEnded(nowMs)) {
+        this.#byGroup.delete(key)
+        this.#size -= entry.size
+      } else if (entry.streak.isLasting) yield entry
     }
   }
 
   #add(last: Eviction, memberIds: Iterable<string> = []): Entry | undefined {
     const [key, nowMs] = [keyPart(last.groupId), this.#clock.monotonic()]
-    const known = this.#byGroup.get(key)?.streak
+    const { streak: known, size: knownSize = 0 } = this.#byGroup.get(key) ?? {}
+    const bystanders = new Set(memberIds)
+    const size = heapSizeOf(last) + heapSizeOf(bystanders)
     if (known === undefined && this.#byGroup.size >= MAX_GROUPS) return undefined
+    if (this.#size + size - knownSize > MAX_SIZE) return undefined
+    this.#size += size - knownSize
     const streak = known === undefined || known.hasEnded(nowMs) ? new Streak(EVICTION_PACE, nowMs) : known
-    const entry = { streak, last, bystanders: new Set(memberIds) }
+    const entry = { streak, last, bystanders, size }
     streak.extend(nowMs)
     this.#byGroup.set(key, entry)
     return entry

@@ -9,6 +9,7 @@ import type { Evictions } from './evictions.ts'
 import type { Group } from './group.ts'
 import type { GroupConfig } from './group-config.ts'
 import type { GroupRecord } from './group-records.ts'
+import type { GroupSizes } from './group-sizes.ts'
 import type { OffsetStore } from './offset-store.ts'
 import type { TopicLookup } from './topic-lookup.ts'
 
@@ -21,6 +22,7 @@ export interface GroupMachine {
   readonly timers: ShardTimers<GroupRecord>
   readonly groups: Map<string, Group>
   readonly offsets: OffsetStore
+  readonly sizes: GroupSizes
   /** All shards share this object. */
   readonly evictions: Evictions
 

@@ -1,5 +1,6 @@
 // The interface through which the requests of each group type reach the shard of a group.
 
+import { heapSizeOf } from '../../../../host/memory/heap-size.ts'
 import { mapDistinct } from '../../../../host/scheduling/in-windows.ts'
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -14,22 +15,29 @@ import type { TopicLookup } from './topic-lookup.ts'
 export interface Joiner {
   readonly memberId: string
   readonly instanceId: string | null
+  /** What the request takes in the heap, in bytes. */
+  readonly size: number
 }
 
 /** Describes what an event with `addsState` would add to its group, for the admission check. */
 export interface GroupRunOptions extends RunOptions {
-  readonly client?: CreatingClient
+  readonly client?: CreatingClient | undefined
   /** This is set if the request asks to join the group. The sender may be a member already. */
   readonly joiner?: Joiner | undefined
+  /** A JoinGroup or SyncGroup, which may have to wait for the other members. */
+  readonly waiter?: Joiner & { readonly isSync: boolean }
   readonly commits?: readonly CommitTopic[]
+  readonly isTransactional?: boolean
 }
 
 /** The options for a consumer, share or streams heartbeat. A leave adds no state, so no limit refuses it. */
 export function heartbeatOptions(
   client: CreatingClient,
-  { memberId, memberEpoch, instanceId = null }: { memberId: string; memberEpoch: number; instanceId?: string | null },
+  request: { memberId: string; memberEpoch: number; instanceId?: string | null },
 ): GroupRunOptions {
-  return { addsState: memberEpoch >= 0, client, joiner: memberEpoch === 0 ? { memberId, instanceId } : undefined }
+  const { memberId, memberEpoch, instanceId = null } = request
+  const joiner = memberEpoch === 0 ? { memberId, instanceId, size: heapSizeOf(request) } : undefined
+  return { addsState: memberEpoch >= 0, client, joiner }
 }
 
 export interface GroupShards {
@@ -37,6 +45,8 @@ export interface GroupShards {
   readonly topics: TopicLookup
   /** Loads the package for topic hashes, which all but classic groups need. Returns null on success. */
   loadHashPackage(): ApiError | null
+  /** Whether the members that exist may keep so many further bytes. */
+  hasRoomFor(size: number): boolean
   /** Runs an event on the shard of the group. */
   run<T>(
     groupId: string,

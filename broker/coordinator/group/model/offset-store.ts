@@ -2,6 +2,7 @@
 // takes effect at its producer's commit marker, unless a later record has committed the same partition. Only the replay
 // of records changes this store.
 
+import { textSize } from '../../../../host/memory/heap-size.ts'
 import type { OffsetCommitValue } from '../../../../protocol/messages/group-state/offsets.ts'
 
 export interface CommittedOffset extends Readonly<OffsetCommitValue> {
@@ -15,12 +16,13 @@ export type TopicOffsets = ReadonlyMap<string, ReadonlyMap<number, CommittedOffs
 type Partitions = Map<number, CommittedOffset>
 type Topics = Map<string, Partitions>
 
-/** The heap size in bytes of an offset without metadata, and what a group's first offset of a topic adds to that. */
-const OFFSET_SIZE = 200
-const TOPIC_SIZE = 300
+/** The heap size in bytes of an offset, and what a group's first offset of a topic adds to that. */
+export const offsetSize = (metadata: string): number => 200 + textSize(metadata)
+export const topicSize = (topic: string): number => 300 + textSize(topic)
+/** The tables of one transaction's offsets. */
+const PENDING_TABLE_SIZE = 1536
 
-const sizeOf = (offset: CommittedOffset | undefined): number =>
-  offset === undefined ? 0 : OFFSET_SIZE + offset.metadata.length
+const sizeOf = (offset: CommittedOffset | undefined): number => (offset === undefined ? 0 : offsetSize(offset.metadata))
 
 /** Offsets by group, topic and partition; empty levels are dropped. */
 class OffsetTable {
@@ -42,7 +44,7 @@ class OffsetTable {
     if (partitions === undefined) {
       partitions = new Map()
       topics.set(topic, partitions)
-      this.heapSize += TOPIC_SIZE
+      this.heapSize += topicSize(topic)
       this.groupsByTopic.set(topic, (this.groupsByTopic.get(topic) ?? new Set<string>()).add(groupId))
     }
     this.heapSize += sizeOf(offset) - sizeOf(partitions.get(partition))
@@ -59,7 +61,7 @@ class OffsetTable {
     this.revisions.delete(groupId)
     if (partitions.size > 0) return
     topics.delete(topic)
-    this.heapSize -= TOPIC_SIZE
+    this.heapSize -= topicSize(topic)
     if (topics.size === 0) this.groups.delete(groupId)
     const groupIds = this.groupsByTopic.get(topic)
     groupIds?.delete(groupId)
@@ -74,10 +76,15 @@ export class OffsetStore {
   readonly #pending = new Map<bigint, OffsetTable>()
   /** The ids of the producers whose open transactions have offsets of a group, by group id. */
   readonly #openTransactions = new Map<string, Set<bigint>>()
+  #pendingOffsetsSize = 0
 
-  /** The estimated size in bytes. Pending offsets are not counted, because their transactions end soon. */
+  /** The estimated size of the committed offsets, in bytes. */
   get heapSize(): number {
     return this.#committed.heapSize
+  }
+
+  get pendingSize(): number {
+    return this.#pendingOffsetsSize + this.#pending.size * PENDING_TABLE_SIZE
   }
 
   of(groupId: string): TopicOffsets {
@@ -165,7 +172,9 @@ export class OffsetStore {
       return
     }
     const table = this.#pending.getOrInsertComputed(producerId, () => new OffsetTable())
+    this.#pendingOffsetsSize -= table.heapSize
     table.put(groupId, topic, partition, offset)
+    this.#pendingOffsetsSize += table.heapSize
     const producers = this.#openTransactions.getOrInsertComputed(groupId, () => new Set())
     producers.add(producerId)
   }
@@ -173,9 +182,11 @@ export class OffsetStore {
   delete(groupId: string, topic: string, partition: number): void {
     this.#committed.delete(groupId, topic, partition)
     for (const producerId of this.#openTransactions.get(groupId) ?? []) {
-      const table = this.#pending.get(producerId)
-      table?.delete(groupId, topic, partition)
-      if (table?.groups.has(groupId) !== true) this.#leave(groupId, producerId)
+      const table = this.#pending.get(producerId)!
+      this.#pendingOffsetsSize -= table.heapSize
+      table.delete(groupId, topic, partition)
+      this.#pendingOffsetsSize += table.heapSize
+      if (!table.groups.has(groupId)) this.#leave(groupId, producerId)
     }
   }
 
@@ -183,6 +194,7 @@ export class OffsetStore {
     const table = this.#pending.get(producerId)
     if (table === undefined) return
     this.#pending.delete(producerId)
+    this.#pendingOffsetsSize -= table.heapSize
     for (const groupId of table.groups.keys()) this.#leave(groupId, producerId)
     if (!committed) return
     for (const [groupId, topics] of table.groups) {

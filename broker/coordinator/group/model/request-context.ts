@@ -4,6 +4,8 @@ import type { CreatingClient } from '../../../network/clients/creators.ts'
 
 export interface GroupRequestContext extends CreatingClient {
   readonly apiVersion: number
+  /** The size of the request's frame in bytes, if it has come over a connection. */
+  readonly requestSize?: number
 }
 
 /** The host gets a leading slash, because Kafka reports it as Java prints an address without a host name. */

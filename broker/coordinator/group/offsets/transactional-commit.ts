@@ -4,6 +4,7 @@
 
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
+import type { CreatingClient } from '../../../network/clients/creators.ts'
 import { ADDS_STATE } from '../../runtime/coordinator-runtime.ts'
 import type { TransactionEnd } from '../../runtime/state-machine.ts'
 import type { GroupShards } from '../model/group-shards.ts'
@@ -27,6 +28,7 @@ export async function commitTransactionalOffsets(
   apiVersion: number,
   admit: () => Promise<number>,
   isOpen: () => number,
+  client?: CreatingClient,
 ): Promise<Pick<ResponseInputOf<'TxnOffsetCommit'>, 'topics'>> {
   const split = splitCommit(request.topics, groups.topics, apiVersion >= TOPIC_IDS_SINCE ? BY_ID : BY_NAME)
   const { groupId, generationIdOrMemberEpoch, memberId, groupInstanceId, producerId, producerEpoch } = request
@@ -54,7 +56,7 @@ export async function commitTransactionalOffsets(
       return { records: [], refused: () => {} }
     },
     refuse,
-    { ...ADDS_STATE, commits: split.known },
+    { ...ADDS_STATE, client, commits: split.known, isTransactional: true },
   )
   return respondWith(apiVersion >= TOPIC_IDS_SINCE ? codes : codes.map((partitions) => partitions.map(wording)))
 }

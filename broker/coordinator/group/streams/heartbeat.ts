@@ -26,7 +26,7 @@ import { approach, type MemberUpdate, type Prepared, prepare, type StreamsDraft,
 import { assignmentConfigs, rackAwareTags, streamsConfig } from './streams-config.ts'
 import { type StreamsGroup, streamsGroup } from './streams-group.ts'
 import { equalEndpoints, type StreamsMember } from './streams-member.ts'
-import { NO_OFFSETS, reportOffsets } from './task-offsets.ts'
+import { keepOffsets, NO_OFFSETS, reportOffsets } from './task-offsets.ts'
 import { isSame, type TaskIds, type TaskSets, toTaskIds, toTasks } from './tasks.ts'
 import { extendSession } from './timers.ts'
 import { Topology } from './topology.ts'
@@ -65,7 +65,7 @@ export function heartbeat(machine: GroupMachine, request: HeartbeatRequest, repl
       const current = streamsGroup(machine, groupId)
       if (current !== undefined) {
         current.configured = prepared.configured
-        if (taskOffsets !== null || taskEndOffsets !== null) current.taskOffsets.set(memberId, offsets)
+        if (taskOffsets !== null || taskEndOffsets !== null) keepOffsets(machine, current, memberId, offsets)
         if (isKnown) current.endpointEpoch = endpointEpoch
         if (request.shutdownApplication) current.shutdownRequestedBy ??= memberId
         const { initialRebalanceDelayMs } = streamsConfig(machine.config, groupId)

@@ -5,6 +5,7 @@ import type { StreamsRecord } from '../model/group-records.ts'
 import { replayedGroup } from '../modern/replayed-group.ts'
 import { StreamsGroup } from './streams-group.ts'
 import { MEMBER_STATE, type MemberState, newMember } from './streams-member.ts'
+import { keepOffsets } from './task-offsets.ts'
 import { type EpochTasks, type HeldTasks, NONE_HELD, type TaskSets, toTasks } from './tasks.ts'
 import { Topology } from './topology.ts'
 
@@ -15,6 +16,9 @@ export function replayStreams(machine: GroupMachine, record: StreamsRecord): voi
   const group = replayedGroup(machine.groups, StreamsGroup, groupId, record.value !== null)
   if (group === undefined) return
   applyRecord(group, record)
+  if (record.type === 'StreamsGroupMemberMetadata' && record.value === null) {
+    keepOffsets(machine, group, record.key.memberId, null)
+  }
   if (record.type === 'StreamsGroupMetadata' && record.value === null) machine.groups.delete(groupId)
 }
 

@@ -1,6 +1,7 @@
 // The handlers' entry points for streams groups. Each validates its request, and runs it on the group's shard. Source:
 // GroupCoordinatorService and KafkaApis of Apache Kafka.
 
+import { heapSizeOf } from '../../../../host/memory/heap-size.ts'
 import { type ApiError, invalidRequest } from '../../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
@@ -13,6 +14,8 @@ import { type HeartbeatResult, heartbeatError } from './heartbeat-response.ts'
 
 type Heartbeat = RequestOf<'StreamsGroupHeartbeat'>
 
+const NO_REPORTS = { taskOffsets: null, taskEndOffsets: null }
+
 export async function streamsGroupHeartbeat(
   groups: GroupShards,
   context: GroupRequestContext,
@@ -20,7 +23,10 @@ export async function streamsGroupHeartbeat(
 ): Promise<HeartbeatResult> {
   const fault = heartbeatProblem(request) ?? groups.loadHashPackage()
   if (fault !== null) return heartbeatError(fault.errorCode, fault.errorMessage)
-  const withClient = { ...request, apiVersion: context.apiVersion, ...clientOf(context) }
+  // The reports only improve the next assignment, so a member is better off without them than refused.
+  const reports = [request.taskOffsets, request.taskEndOffsets]
+  const dropped = reports.some(Boolean) && !groups.hasRoomFor(heapSizeOf(reports)) && NO_REPORTS
+  const withClient = { ...request, ...dropped, apiVersion: context.apiVersion, ...clientOf(context) }
   return groups.run<HeartbeatResult>(
     request.groupId,
     (machine, reply) => heartbeat(machine, withClient, reply),

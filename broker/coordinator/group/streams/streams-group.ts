@@ -84,7 +84,6 @@ export class StreamsGroup extends ModernGroup<StreamsMember, TaskSets> implement
   override remove(memberId: string): void {
     if (!this.members.has(memberId)) return
     super.remove(memberId)
-    this.taskOffsets.delete(memberId)
     if (this.members.size === 0) this.shutdownRequestedBy = null
   }
 

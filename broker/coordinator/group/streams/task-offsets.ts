@@ -1,7 +1,10 @@
 // The progress of each task's state as the members report it. An offset or an end offset is the sum over the task's
 // changelogs. The reports are kept only in memory. Source: MemberTaskOffsets of Apache Kafka.
 
+import { heapSizeOf } from '../../../../host/memory/heap-size.ts'
 import type { RequestOf } from '../../../../protocol/apis.ts'
+import type { Group } from '../model/group.ts'
+import type { GroupMachine } from '../model/group-machine.ts'
 import { inOrder } from './tasks.ts'
 
 type Reported = RequestOf<'StreamsGroupHeartbeat'>['taskOffsets']
@@ -23,6 +26,18 @@ export function reportOffsets(before: TaskOffsets, offsets: Reported, endOffsets
   const reportedEnds = endOffsets === null ? before.endOffsets : toOffsets(endOffsets)
   if (typeof reportedEnds === 'string') return reportedEnds
   return { offsets: reported, endOffsets: reportedEnds }
+}
+
+/** null forgets the member's report. */
+export function keepOffsets(
+  { sizes }: GroupMachine,
+  group: Group & { readonly taskOffsets: Map<string, TaskOffsets> },
+  memberId: string,
+  offsets: TaskOffsets | null,
+): void {
+  if (offsets === null) group.taskOffsets.delete(memberId)
+  else group.taskOffsets.set(memberId, offsets)
+  sizes.setUnlogged(group, `offsets ${memberId}`, heapSizeOf(offsets))
 }
 
 /** Limits the memory that a member's report takes. The limit is far above the task count of a real application. */
