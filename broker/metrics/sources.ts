@@ -66,7 +66,10 @@ export interface MetricSources {
   readonly groupStalls: GroupStalls
   readonly shareCoordinator: ShareCoordinator
   readonly transactions: TransactionCoordinator
-  readonly shares: Pick<SharePartitions, 'leavingCounts' | 'emptyLetterCount' | 'settingsOf'>
+  readonly shares: Pick<
+    SharePartitions,
+    'leavingCounts' | 'emptyLetterCount' | 'settingsOf' | 'memory' | 'memoryByGroup'
+  >
   readonly delay: { readonly forwarders: DelayReport | null }
   readonly telemetry: ClientTelemetry
   /** Those of the REST service, which adds them when it starts. */

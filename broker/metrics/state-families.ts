@@ -2,6 +2,7 @@
 
 import { type Family, family, single } from '../../host/metrics/exposition.ts'
 import type { Creators } from '../network/clients/creators.ts'
+import { nameOfLargest } from '../network/clients/state-limit.ts'
 import type { MetricSources } from './sources.ts'
 
 export interface StateUse {
@@ -10,13 +11,26 @@ export interface StateUse {
   /** The fraction of the limit that is used. It can exceed 1. */
   readonly usage: number
   readonly refusalCount: number
-  readonly creators: Creators
+  readonly creators: Creators | null
+  /** Says what holds the most. */
+  largest(): string | null
 }
 
-export function stateUses({ environment, clientList, coordinatorLimit, topicLimit }: MetricSources): StateUse[] {
+export function stateUses(sources: MetricSources): StateUse[] {
+  const { environment, clientList, coordinatorLimit, topicLimit, shares } = sources
   const { count, maxCount, refusalCount } = environment.producerLimit
-  const producers = { kind: 'producers', usage: count / maxCount, refusalCount, creators: clientList.producerCreators }
-  return [producers, ...coordinatorLimit.kinds, topicLimit]
+  const largest = () => nameOfLargest('topic', environment.producerLimit.countsByTopic())
+  const { producerCreators: creators } = clientList
+  const producers = { kind: 'producers', usage: count / maxCount, refusalCount, creators, largest }
+  // From half of the pool on, the groups that hold most get no more.
+  const deliveries = {
+    kind: 'deliveries',
+    usage: shares.memory.used / (shares.memory.limit / 2),
+    refusalCount: 0,
+    creators: null,
+    largest: () => nameOfLargest('group', shares.memoryByGroup()),
+  }
+  return [producers, ...coordinatorLimit.kinds, topicLimit, deliveries]
 }
 
 export function stateFamilies(sources: MetricSources): Family[] {

@@ -65,7 +65,10 @@ const failed = (errorCode: number, errorMessage = ''): CancelResult => ({
 const NOT_LEADER = failed(ErrorCode.NOT_LEADER_OR_FOLLOWER)
 const TIMED_OUT = failed(ErrorCode.REQUEST_TIMED_OUT)
 const NOT_ENABLED = failed(ErrorCode.INVALID_CONFIG, 'the topic lacks the config milena.cancel.enable')
-const FULL = failed(ErrorCode.POLICY_VIOLATION, `a partition holds at most ${MAX_CANCELLED} cancelled messages`)
+const FULL = failed(
+  ErrorCode.POLICY_VIOLATION,
+  `a partition holds at most ${MAX_CANCELLED} cancelled messages, and fewer while its broker's memory is full`,
+)
 
 interface Opened {
   readonly partition: Partition

@@ -6,6 +6,7 @@
 // its progress before `whenSaved`, or a crash could leave the record neither cancelled nor delivered.
 
 import type { Host } from '../../../host/host.ts'
+import type { PoolHolder } from '../../../host/memory/memory-pool.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { lastPassing } from '../../../protocol/binary-search.ts'
@@ -17,6 +18,8 @@ import type { SnapshotRoom } from '../share/snapshot-room.ts'
 
 /** Per partition, among the records that its log still has. */
 export const MAX_CANCELLED = 250_000
+/** What a cancelled offset takes in the heap, here and at its coordinator, in bytes. */
+const OFFSET_SIZE = 112
 /** So many offsets stay after the log has deleted their records, because a dead letter can outlive its original. */
 const MAX_OUTLIVING = 10_000
 /** A coordinator on another broker refuses more than 20,000 batches. */
@@ -39,6 +42,7 @@ export class CancelledRecords {
   #offsets: number[] = []
   readonly #parts: CancelledParts
   readonly #partition: Partition
+  readonly #memory: PoolHolder
   readonly #unsaved: number[] = []
   #savedCount = 0
   /** As loaded. The coordinator would ignore the count of a write with a lower one. */
@@ -47,7 +51,8 @@ export class CancelledRecords {
   #loading: Promise<number> | null = null
   #saving: Promise<boolean> | null = null
 
-  constructor(parts: CancelledParts, partition: Partition) {
+  constructor(parts: CancelledParts, partition: Partition, memory: PoolHolder) {
+    this.#memory = memory
     this.#parts = parts
     this.#partition = partition
     this.leaderEpoch = partition.leaderEpoch
@@ -64,7 +69,8 @@ export class CancelledRecords {
 
   /** How many more records may be cancelled. */
   get room(): number {
-    return MAX_CANCELLED - this.countFrom(this.#partition.log.earliestOffset)
+    const count = this.countFrom(this.#partition.log.earliestOffset)
+    return Math.min(MAX_CANCELLED - count, Math.floor(this.#memory.roomAt(count * OFFSET_SIZE) / OFFSET_SIZE))
   }
 
   /** null if all is saved. Resolves to false if this broker was replaced as the leader first. */

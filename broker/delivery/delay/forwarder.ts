@@ -34,6 +34,7 @@ import type { PartitionWatcher } from '../../replication/waiting/watchers.ts'
 import type { CancelledRecords } from '../cancel/cancelled-records.ts'
 import { signedIdRetentionMs } from '../cancel/configs.ts'
 import { SEARCH_ENDED } from '../copy/calls.ts'
+import type { Reservation } from '../copy/copy-memory.ts'
 import { MAX_SPAN } from '../copy/target.ts'
 import {
   AppendMoved,
@@ -73,6 +74,12 @@ interface Built {
   /** null if all the records have been deleted from a view's source. */
   readonly batch: Uint8Array | null
   readonly timestamp: number
+}
+
+/** The batch for the first attempt. Each further attempt builds its own, so that none is held between them. */
+interface Prepared {
+  built: Built | null
+  readonly reservation: Reservation
 }
 
 export class Forwarder implements PartitionWatcher {
@@ -201,7 +208,7 @@ export class Forwarder implements PartitionWatcher {
     this.#progress = withinLog(decodeProgress(progress!), this.move.source)
     this.#onCommitted(this.#progress)
     const { cursor, intent } = this.#progress
-    if (intent !== null) await this.#append(intent, await this.#build(intent))
+    if (intent !== null) await this.#append(intent, MAX_BATCH_SIZE, null)
     this.#checkRunning()
     await this.selector.open(cursor, () => this.#isStopped)
   }
@@ -238,8 +245,7 @@ export class Forwarder implements PartitionWatcher {
       this.isRetrying = false
       if (step.offsets.length > 0) {
         const intent = { ...producer, offsets: step.offsets, ...(await this.#targetEnd()) }
-        const [built] = await Promise.all([this.#build(intent), this.#store(intent)])
-        await this.#append(intent, built)
+        await this.#storeAndAppend(intent, step.size)
         producer.sequence += step.offsets.length
         this.move.onMoved(step)
         hasMoved = true
@@ -316,22 +322,43 @@ export class Forwarder implements PartitionWatcher {
     return { batch: buildBatchWithin(maxMessageBytes, { records, timestamp, compression, ...producer }), timestamp }
   }
 
-  async #append(intent: Intent, prepared: Built): Promise<void> {
+  /** If there is memory for the batch, it is built while the intent is being stored. */
+  async #storeAndAppend(intent: Intent, size: number): Promise<void> {
+    const reservation = this.#parts.shares.copyMemory.tryReserve(size)
+    const prepared: Prepared | null = reservation && { built: null, reservation }
+    const build = async () => {
+      if (prepared !== null) prepared.built = await this.#build(intent)
+    }
+    try {
+      await Promise.all([build(), this.#store(intent)])
+      await this.#append(intent, size, prepared)
+    } finally {
+      reservation?.release()
+    }
+  }
+
+  async #append(intent: Intent, size: number, prepared: Prepared | null): Promise<void> {
     if (this.#committed.intent === null || this.#committed.step < this.#progress.step) {
       throw new Error(`assertion: ${this.#key} appends a batch whose intent is not committed`)
     }
-    const { host, calls, encryption } = this.#parts
+    const { host, calls, encryption, shares } = this.#parts
     const { source, target } = this.move
-    let built = prepared
     await encryption.inherit(source.topic, target.name, target.index)
     let targetOffset = intent.targetOffset ?? (await this.#recentOffset())
     let from = targetOffset
     const call = async () => {
-      if (host.clock.now() - built.timestamp > MAX_BATCH_AGE_MS) built = await this.#build(intent)
-      const { batch } = built
-      if (batch === null) return { errorCode: ErrorCode.NONE, next: SEARCH_ENDED }
-      const request = { topicId: target.id, index: target.index, batch, targetOffset, from }
-      return await calls.toLeader(target.name, target.index, AppendMoved, request, CALL_TIMEOUT_MS)
+      const attempt = prepared?.built ? prepared : { built: null, reservation: await shares.copyMemory.reserve(size) }
+      try {
+        const { built } = attempt
+        const isFresh = built !== null && host.clock.now() - built.timestamp <= MAX_BATCH_AGE_MS
+        const { batch } = isFresh ? built : await this.#build(intent)
+        if (batch === null) return { errorCode: ErrorCode.NONE, next: SEARCH_ENDED }
+        const request = { topicId: target.id, index: target.index, batch, targetOffset, from }
+        return await calls.toLeader(target.name, target.index, AppendMoved, request, CALL_TIMEOUT_MS)
+      } finally {
+        attempt.built = null
+        attempt.reservation.release()
+      }
     }
     for (; ; await this.#nextTurn()) {
       const { errorCode, next } = await this.#untilDone('appending', call, INTENT_LAPSED)

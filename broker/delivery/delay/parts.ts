@@ -9,7 +9,7 @@ import type { MovedRecords } from './moved-records.ts'
 export interface DelayParts extends Omit<MovesParts, 'createTopics'> {
   readonly producerIds: ProducerIds
   readonly encryption: Pick<Encryption, 'inherit'>
-  readonly shares: Pick<SharePartitions, 'cancelledIn'>
+  readonly shares: Pick<SharePartitions, 'cancelledIn' | 'copyMemory'>
   readonly moves: MovesStore
   readonly moved: MovedRecords
 }

@@ -17,17 +17,19 @@ export class Step {
   nextAt = Infinity
   /** The cursor has passed cancelled records. */
   hasDropped = false
-  #sizeLeft: number
+  /** Of the records, decompressed. */
+  size = 0
+  readonly #maxSize: number
 
   constructor(maxSize: number) {
-    this.#sizeLeft = maxSize
+    this.#maxSize = maxSize
   }
 
   /** False if the batch is full. The first record always fits. */
   add(offset: number, size: number): boolean {
-    const fits = this.offsets.length < MAX_STEP_RECORDS && size + RECORD_OVERHEAD <= this.#sizeLeft
+    const fits = this.offsets.length < MAX_STEP_RECORDS && this.size + size + RECORD_OVERHEAD <= this.#maxSize
     if (!fits && this.offsets.length > 0) return false
-    this.#sizeLeft -= size + RECORD_OVERHEAD
+    this.size += size + RECORD_OVERHEAD
     this.offsets.push(offset)
     return true
   }

@@ -8,6 +8,7 @@
 
 import { DiskError } from '../../../host/disk.ts'
 import type { Host, Timer } from '../../../host/host.ts'
+import type { MemoryPool } from '../../../host/memory/memory-pool.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { ARCHIVED, CANCELLATIONS_ID, RENEW, type StateBatch } from '../../../protocol/share-record-state.ts'
@@ -55,6 +56,8 @@ export interface SharePartitionOptions {
   readonly deadLetters: DeadLetters
   readonly copySender: CopySender
   readonly snapshotRoom: SnapshotRoom
+  /** For the records in flight and the look-ahead of all share partitions of the broker. */
+  readonly memory: MemoryPool
   /** Only queue groups leave out cancelled records. */
   readonly cancelled: CancelledRecords
   readonly settings: () => ShareGroupSettings
@@ -238,7 +241,7 @@ export class SharePartition {
       this.fence(ErrorCode.KAFKA_STORAGE_ERROR)
       return
     }
-    const records = new InFlightRecords(start, batches, settings, this.#options.host)
+    const records = new InFlightRecords(start, batches, settings, this.#options.host, this.#options.memory)
     this.#tracker = this.#newTracker(records, removals)
     if (this.settings.isQueue) records.followCancelled(cancelled)
     if (this.#expiry !== null) await this.#expiry.follow()
@@ -587,6 +590,8 @@ export class SharePartition {
     this.#skippedTimer?.cancel()
     this.#deliveries?.stop()
     this.#orders?.stop()
+    this.#records?.memory.close()
+    this.#records?.lookAheadMemory.close()
     this.#leaveHandOvers?.()
     this.#keepAliveTimer?.cancel()
     this.#expiry?.stop()

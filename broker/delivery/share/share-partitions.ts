@@ -1,10 +1,13 @@
 // The share partitions of this broker: made when a member first fetches from them, gone with the leadership, the topic,
 // or the last session of the group. Source: SharePartitionManager, SharePartitionCache.
 
+import { MemoryPool, PoolHolder } from '../../../host/memory/memory-pool.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { MAX_SUBSCRIBER_NAME_LENGTH, owningGroup, subscriberId } from '../../../protocol/subscribers.ts'
+import { heapLimit } from '../../config/state-limits.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { type CancelledParts, CancelledRecords } from '../cancel/cancelled-records.ts'
+import type { CopyMemory } from '../copy/copy-memory.ts'
 import type { ShareGroupSettings } from './share-group-settings.ts'
 import { SharePartition, type SharePartitionOptions } from './share-partition.ts'
 import { type ShareSession, ShareSessions } from './share-sessions.ts'
@@ -14,6 +17,7 @@ export interface SharePartitionsOptions
     Pick<SharePartitionOptions, 'deadLetters' | 'copySender'> {
   readonly settingsOf: (groupId: string) => ShareGroupSettings
   readonly setQueueLock: (groupId: string, durationMs: number | null) => void
+  readonly copyMemory: CopyMemory
   readonly maxSessions: () => number
   readonly onLeaderChange: (
     listener: (topic: string, index: number, isLeader: boolean, leaderEpoch: number) => void,
@@ -22,15 +26,19 @@ export interface SharePartitionsOptions
 
 export class SharePartitions {
   readonly sessions: ShareSessions
+  readonly memory: MemoryPool
   readonly #options: SharePartitionsOptions
   /** By group, then by `topicId:index`. */
   readonly #byGroup = new Map<string, Map<string, SharePartition>>()
   readonly #byPartition = new Map<Partition, Set<SharePartition>>()
   readonly #cancelled = new WeakMap<Partition, CancelledRecords>()
+  /** The memory of the cancellations of the partitions that this broker leads, by `topic:index`. */
+  readonly #cancelledMemory = new Map<string, PoolHolder>()
 
   constructor(options: SharePartitionsOptions) {
     this.#options = options
-    this.sessions = new ShareSessions(options.maxSessions, {
+    this.memory = new MemoryPool(heapLimit(options.host, 'deliveries'))
+    this.sessions = new ShareSessions(options.maxSessions, heapLimit(options.host, 'shareSessions'), {
       onMemberGone: (session, done) => this.#release(session, done),
       onGroupGone: (groupId) => this.#forget(groupId),
     })
@@ -39,6 +47,10 @@ export class SharePartitions {
 
   get copySender(): SharePartitionsOptions['copySender'] {
     return this.#options.copySender
+  }
+
+  get copyMemory(): CopyMemory {
+    return this.#options.copyMemory
   }
 
   settingsOf(groupId: string): ShareGroupSettings {
@@ -73,7 +85,11 @@ export class SharePartitions {
   /** The same object for as long as the partition has this leader epoch. */
   cancelledIn(partition: Partition): CancelledRecords {
     if (this.#cancelled.get(partition)?.leaderEpoch !== partition.leaderEpoch) {
-      this.#cancelled.set(partition, new CancelledRecords(this.#options, partition))
+      const memory = this.#cancelledMemory.getOrInsertComputed(
+        `${partition.topic}:${partition.index}`,
+        () => new PoolHolder(this.memory),
+      )
+      this.#cancelled.set(partition, new CancelledRecords(this.#options, partition, memory))
     }
     return this.#cancelled.get(partition)!
   }
@@ -109,6 +125,7 @@ export class SharePartitions {
         deadLetters,
         copySender,
         snapshotRoom,
+        memory: this.memory,
         cancelled: this.cancelledIn(partition),
         settings: () => settingsOf(groupId),
         onFenced: (fenced) => this.#drop(fenced),
@@ -155,6 +172,15 @@ export class SharePartitions {
       }
     }
     return counts
+  }
+
+  /** What each group holds of `memory`, in bytes. */
+  *memoryByGroup(): Generator<[groupId: string, size: number]> {
+    for (const [groupId, shares] of this.#byGroup) {
+      let size = 0
+      for (const { records } of shares.values()) if (records) size += records.memory.size + records.lookAheadMemory.size
+      yield [owningGroup(groupId), size]
+    }
   }
 
   get emptyLetterCount(): number {
@@ -205,6 +231,10 @@ export class SharePartitions {
   }
 
   #onLeaderChange(topic: string, index: number, isLeader: boolean): void {
+    if (!isLeader) {
+      this.#cancelledMemory.get(`${topic}:${index}`)?.close()
+      this.#cancelledMemory.delete(`${topic}:${index}`)
+    }
     for (const ofGroup of [...this.#byGroup.values()]) {
       for (const one of [...ofGroup.values()]) {
         const { partition } = one

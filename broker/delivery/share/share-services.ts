@@ -1,5 +1,6 @@
 // Wires share group delivery to the other parts of the broker.
 
+import { textSize } from '../../../host/memory/heap-size.ts'
 import { owningGroup } from '../../../protocol/subscribers.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { CreateTopics } from '../../coordinator/runtime/internal-topic.ts'
@@ -12,6 +13,7 @@ import type { Authorizer } from '../../security/acl/authorizer.ts'
 import { deadLetterDenial } from '../../security/acl/dead-letter-access.ts'
 import type { Encryption } from '../../security/encryption/encryption.ts'
 import { allowsCancelling } from '../cancel/configs.ts'
+import { CopyMemory } from '../copy/copy-memory.ts'
 import { CopySender } from '../copy/copy-sender.ts'
 import type { CopyParts } from '../copy/target.ts'
 import { DeadLetters } from './dead-letters/dead-letters.ts'
@@ -31,7 +33,9 @@ export interface ShareDependencies extends CopyParts {
 
 /** Since this level of share.version there are dead letter queues. */
 const DEAD_LETTERS_LEVEL = 2
-const MAX_KNOWN_GROUPS = 1000
+/** For the cache of settings, in bytes. An entry has the group's id as a key, and again in its filter. */
+const MAX_KNOWN_SIZE = 2 * 1024 * 1024
+const knownSize = (groupId: string): number => 1024 + 2 * textSize(groupId)
 
 export function createSharePartitions(dependencies: ShareDependencies): SharePartitions {
   const { host, config, metadata, replicas, shareState, controller, authorizer, createTopics } = dependencies
@@ -42,16 +46,19 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     configs: metadata.image.configs,
     features: metadata.image.features,
     byGroup: new Map<string, ShareGroupSettings>(),
+    size: 0,
   }
   const queueLocks = new Map<string, number>()
   const settingsOf = (groupOrSubscriber: string): ShareGroupSettings => {
     const groupId = owningGroup(groupOrSubscriber)
     const { configs, features } = metadata.image
-    if (known.configs !== configs || known.features !== features) known = { configs, features, byGroup: new Map() }
+    if (known.configs !== configs || known.features !== features)
+      known = { configs, features, byGroup: new Map(), size: 0 }
     let settings = known.byGroup.get(groupId)
     if (settings === undefined) {
       // The cache is bounded, because a client can name any group.
-      if (known.byGroup.size >= MAX_KNOWN_GROUPS) known.byGroup.clear()
+      if (known.size >= MAX_KNOWN_SIZE) known = { configs, features, byGroup: new Map(), size: 0 }
+      known.size += knownSize(groupId)
       settings = shareGroupSettings(config, ownValues(groupId), hasDeadLetters(), groupId, queueLocks.get(groupId))
       known.byGroup.set(groupId, settings)
     }
@@ -64,8 +71,10 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
   }
   const raiseLimits = (topic: string, sizes: NeededSizes) =>
     raiseSizeLimits({ logger: host.logger, config, metadata, controller }, topic, sizes)
+  const copyMemory = new CopyMemory()
   const deadLetters = new DeadLetters({
     host,
+    memory: copyMemory,
     settings: (groupId) => {
       const { deadLetterTopic, copiesDeadLetters, isQueue } = settingsOf(groupId)
       return {
@@ -88,6 +97,7 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     host,
     persister: shareState,
     deadLetters,
+    copyMemory,
     copySender: new CopySender(dependencies),
     snapshotRoom: new SnapshotRoom(host, raiseLimits),
     settingsOf,

@@ -6,11 +6,18 @@
 //
 // A session ends with its connection; what its member has acquired is released. Source: ShareSessionCache.
 
+import { textSize } from '../../../host/memory/heap-size.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { FINAL_EPOCH, INITIAL_EPOCH, nextEpoch } from '../../data/fetch/session-epochs.ts'
 
-/** The limit on partitions in all sessions together, about 250 bytes each. */
-const MAX_PARTITIONS = 1_000_000
+/** In bytes. The limit is for all sessions together, however large the heap is. */
+const MAX_SIZE = 256 * 1024 * 1024
+const SESSION_SIZE = 1024
+const PARTITION_SIZE = 256
+
+/** The group's id is also a key of the sessions. */
+const sizeOf = ({ groupId, memberId, partitionCount }: ShareSession): number =>
+  SESSION_SIZE + 2 * textSize(groupId) + textSize(memberId) + partitionCount * PARTITION_SIZE
 
 export interface SessionPartition {
   readonly topicId: string
@@ -39,6 +46,10 @@ export class ShareSession {
 
   get partitions(): Iterable<SessionPartition> {
     return this.#partitions.values()
+  }
+
+  countNew(partitions: readonly SessionPartition[]): number {
+    return partitions.filter(({ topicId, index }) => !this.#partitions.has(`${topicId}:${index}`)).length
   }
 
   /** For ShareSessions alone, which counts them. */
@@ -77,9 +88,11 @@ export class ShareSessions {
   readonly #byGroup = new Map<string, Map<string, ShareSession>>()
   readonly #byConnection = new Map<number, Set<ShareSession>>()
   #count = 0
-  #partitionCount = 0
+  readonly #maxSize: number
+  #size = 0
 
-  constructor(maxSessions: () => number, listener: ShareSessionListener) {
+  constructor(maxSessions: () => number, maxSize: number, listener: ShareSessionListener) {
+    this.#maxSize = Math.min(maxSize, MAX_SIZE)
     this.#maxSessions = maxSessions
     this.#listener = listener
   }
@@ -101,8 +114,9 @@ export class ShareSessions {
     const old = this.get(groupId, memberId)
     // The member has restarted its session. It keeps its records until their locks expire, as in Kafka.
     if (old !== undefined) this.#drop(old)
-    if (this.#count >= this.#maxSessions()) return null
     const session = new ShareSession(groupId, memberId, connectionId)
+    if (this.#count >= this.#maxSessions() || this.#size + sizeOf(session) > this.#maxSize) return null
+    this.#size += sizeOf(session)
     const members = this.#byGroup.get(groupId) ?? new Map<string, ShareSession>()
     members.set(memberId, session)
     this.#byGroup.set(groupId, members)
@@ -126,10 +140,10 @@ export class ShareSessions {
   /** False: there is no room for more partitions. */
   change(session: ShareSession, added: readonly SessionPartition[], forgotten: readonly SessionPartition[]): boolean {
     const before = session.partitionCount
-    if (this.#partitionCount + added.length > MAX_PARTITIONS) return false
+    if (this.#size + session.countNew(added) * PARTITION_SIZE > this.#maxSize) return false
     for (const { topicId, index } of added) session.add(topicId, index)
     for (const { topicId, index } of forgotten) session.forget(topicId, index)
-    this.#partitionCount += session.partitionCount - before
+    this.#size += (session.partitionCount - before) * PARTITION_SIZE
     return true
   }
 
@@ -157,6 +171,6 @@ export class ShareSessions {
     ofConnection?.delete(session)
     if (ofConnection?.size === 0) this.#byConnection.delete(session.connectionId)
     this.#count--
-    this.#partitionCount -= session.partitionCount
+    this.#size -= sizeOf(session)
   }
 }

@@ -3,10 +3,10 @@
 import { printable } from '../../../host/logging/log-line.ts'
 import { type StateUse, stateUses } from '../../metrics/state-families.ts'
 import { check, nodeSubject } from '../condition.ts'
-import type { ProblemSources } from '../sources.ts'
 import { clientText, firstFew } from './refusals.ts'
 
 const NEAR_USAGE = 0.8
+const REFUSING_USAGE = 0.5
 /** A refusal is listed for this long. */
 const REFUSAL_MS = 60_000
 
@@ -14,8 +14,9 @@ const COMMON = {
   section: "Clients fill a broker's memory",
   remedy:
     'Make the named client reuse its producer, transactional id, group or topic, instead of creating one for each ' +
-    'request. Then delete the groups or topics that it has left. If the load is intended, give the broker a larger ' +
-    'heap.',
+    'request. Then delete the groups or topics that it has left, but none that is still needed: a deleted group ' +
+    'loses its offsets. For `deliveries`, let the named group finish or retry its messages sooner. If the load is ' +
+    'intended, give the broker a larger heap.',
   manual: 'reference/limits.md#state-of-clients',
 } as const
 
@@ -42,24 +43,21 @@ export const clientState = check({
       for (const use of stateUses(sources)) {
         const { kind, usage, refusalCount: count } = use
         if (count > (lastRefusals.get(kind)?.count ?? 0)) lastRefusals.set(kind, { count, atMs: nowMs })
-        if (usage < NEAR_USAGE) continue
         const isRefusing = nowMs - (lastRefusals.get(kind)?.atMs ?? Number.NEGATIVE_INFINITY) < REFUSAL_MS
+        // A large request is refused before the limit is reached.
+        if (usage < (isRefusing ? REFUSING_USAGE : NEAR_USAGE)) continue
         const name = isRefusing ? 'client_state_refused' : 'client_state_high'
-        yield { name, subject: nodeSubject(sources.nodeId), part: kind, detail: printable(describe(use, sources)) }
+        yield { name, subject: nodeSubject(sources.nodeId), part: kind, detail: printable(describe(use)) }
       }
     }
   },
 })
 
-function describe({ kind, usage, creators }: StateUse, { environment }: ProblemSources): string {
-  const texts = [`${Math.round(usage * 100)} % of the limit`]
-  if (kind === 'producers') {
-    const [topic] = [...environment.producerLimit.countsByTopic()].reduce((most, one) =>
-      one[1] > most[1] ? one : most,
-    )
-    texts.push(`most in topic ${topic}`)
-  }
-  const clients = creators.leading()
+function describe(use: StateUse): string {
+  const texts = [`${Math.round(use.usage * 100)} % of the limit`]
+  const largest = use.largest()
+  if (largest !== null) texts.push(`most in ${largest}`)
+  const clients = use.creators?.leading() ?? []
   if (clients.length > 0) texts.push(`lately created by ${firstFew(clients, clientText)}`)
   return texts.join(', ')
 }

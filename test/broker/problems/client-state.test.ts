@@ -112,10 +112,12 @@ function requestsOf(client: Client) {
     initialize: (transactionalId: string) => ask('InitProducerId', 2, { transactionalId, transactionTimeoutMs: 1000 }),
     classic: (groupId: string) =>
       ask('JoinGroup', 5, { groupId, sessionTimeoutMs: 45_000, memberId: '', protocolType: 'consumer', protocols }),
-    consumer: (groupId: string, memberId = 'm') =>
+    oldClassic: (groupId: string) =>
+      ask('JoinGroup', 2, { groupId, sessionTimeoutMs: 45_000, memberId: '', protocolType: 'consumer', protocols }),
+    consumer: (groupId: string, memberId = 'm', subscribedTopicNames = ['a']) =>
       ask('ConsumerGroupHeartbeat', 1, {
         ...{ groupId, memberId, memberEpoch: 0, rebalanceTimeoutMs: 1000 },
-        ...{ subscribedTopicNames: ['a'], topicPartitions: [] },
+        ...{ subscribedTopicNames, topicPartitions: [] },
       }),
     share: (groupId: string, topic = 'a') =>
       ask('ShareGroupHeartbeat', 1, { groupId, memberId: 'm', memberEpoch: 0, subscribedTopicNames: [topic] }),
@@ -139,7 +141,7 @@ async function untilRefused(create: (id: string) => Promise<string>, success = '
 
 t.test('a group for each request is refused, and deleting groups makes room', async (t) => {
   const { cluster, web } = await startNode()
-  t.same(await untilRefused(web.commit), [63, 'POLICY_VIOLATION'])
+  t.same(await untilRefused(web.commit), [60, 'POLICY_VIOLATION'])
   for (const kind of ['classic', 'consumer', 'share', 'streams'] as const) {
     t.equal(await web[kind]('new'), 'POLICY_VIOLATION', kind)
   }
@@ -147,7 +149,7 @@ t.test('a group for each request is refused, and deleting groups makes room', as
   t.same([await web.consumer('request-1'), await web.initialize('new')], ['NONE', 'NONE'])
   t.match(await listed(cluster), /client_state_refused 1 groups \d+ % of the limit, lately created by client "web" at /)
   t.equal(await metric(cluster, 1, 'milena_client_state_refusals_total{kind="groups"}'), 5)
-  const groupsNames = Array.from({ length: 61 }, (_, index) => `request-${index + 2}`)
+  const groupsNames = Array.from({ length: 58 }, (_, index) => `request-${index + 2}`)
   await web.client.request('DeleteGroups', 2, { groupsNames })
   t.same([await web.commit('new'), await listed(cluster)], ['NONE', ''])
   t.ok((await metric(cluster, 1, 'milena_client_state_usage_ratio{kind="groups"}')) < 0.06)
@@ -156,14 +158,14 @@ t.test('a group for each request is refused, and deleting groups makes room', as
 t.test('a broker that starts far over its limit serves what it has, and refuses further offsets', async (t) => {
   const { cluster, connect, web } = await startNode()
   t.equal(await web.initialize('old'), 'NONE')
-  t.same(await untilRefused((id) => web.commit(id, 'a', 'x'.repeat(4000))), [27, 'POLICY_VIOLATION'])
+  t.same(await untilRefused((id) => web.commit(id, 'a', 'x'.repeat(4000))), [17, 'POLICY_VIOLATION'])
   await cluster.stop(1)
   await cluster.start(1, { 'milena.max.coordinator.bytes': '1000' })
   const again = await connect()
-  const { topics } = await again.client.request('OffsetFetch', 7, { groupId: 'request-26', topics: null })
+  const { topics } = await again.client.request('OffsetFetch', 7, { groupId: 'request-16', topics: null })
   t.equal(topics[0]!.partitions[0]!.committedOffset, 7n)
-  t.same([await again.commit('request-26'), await again.initialize('old')], ['NONE', 'NONE'])
-  const refused = [await again.commit('request-26', 'wide'), await again.commit('new'), await again.initialize('new')]
+  t.same([await again.commit('request-16'), await again.initialize('old')], ['NONE', 'NONE'])
+  const refused = [await again.commit('request-16', 'wide'), await again.commit('new'), await again.initialize('new')]
   t.same(refused, Array(3).fill('POLICY_VIOLATION'))
 })
 
@@ -172,7 +174,7 @@ t.test('a transactional id for each request is refused until ids expire', async 
     'transactional.id.expiration.ms': '60000',
     'transaction.remove.expired.transaction.cleanup.interval.ms': '10000',
   })
-  t.same(await untilRefused(web.initialize), [254, 'POLICY_VIOLATION'])
+  t.same(await untilRefused(web.initialize), [262, 'POLICY_VIOLATION'])
   t.same([await web.initialize('request-0'), await web.commit('new')], ['NONE', 'NONE'])
   t.match(await listed(cluster), /client_state_refused 1 transactional ids .* by client "web" at /)
   await cluster.simulation.run(80_000)
@@ -187,7 +189,7 @@ for (const [kind, success] of [
     const { cluster, web } = await startNode({ 'milena.max.coordinator.bytes': String(2 * ROOM) })
     await web[kind]('small', 'first')
     const [count, error] = await untilRefused((id) => web[kind]('crowd', id), success)
-    t.same([count > 140 && count < 160, error], [true, 'GROUP_MAX_SIZE_REACHED'], `${count} members`)
+    t.same([count > 100 && count < 170, error], [true, 'GROUP_MAX_SIZE_REACHED'], `${count} members`)
     t.equal(await web[kind]('small', 'second'), success)
     if (kind === 'consumer') t.equal(await web.consumer('crowd', 'request-0'), 'NONE', 'a member can join again')
     t.match(await listed(cluster), /client_state_refused 1 group members .* by client "web" at /)
@@ -197,10 +199,46 @@ for (const [kind, success] of [
 }
 
 t.test('a share group for each request is refused when its partitions have no room', async (t) => {
-  const { cluster, web } = await startNode()
+  const { cluster, web } = await startNode({ 'milena.max.coordinator.bytes': String(6 * ROOM) })
   t.same(await untilRefused((id) => web.share(id, 'wide')), [5, 'POLICY_VIOLATION'])
   t.equal(await web.share('request-0', 'wide'), 'NONE')
-  t.match(await listed(cluster), /client_state_refused 1 share partitions /)
+  t.match(await listed(cluster), /client_state_refused 1 share partitions .* most in group request-\d/)
+})
+
+t.test('long ids use up the limit by their bytes', async (t) => {
+  const { web } = await startNode()
+  const long = (id: string) => id.padEnd(10_000, 'x')
+  t.same(await untilRefused((id) => web.commit(long(id))), [8, 'POLICY_VIOLATION'])
+  t.same(await untilRefused((id) => web.initialize(long(id))), [1, 'POLICY_VIOLATION'])
+  t.same(
+    [await web.consumer('new', long('member')), await web.initialize(long('request-0'))],
+    ['POLICY_VIOLATION', 'NONE'],
+  )
+})
+
+t.test('offsets and members that exist grow only up to the ceiling, and go on unchanged', async (t) => {
+  const { web } = await startNode()
+  for (let count = 0; count < 40; count++) await web.commit(`request-${count}`)
+  const topics = (count: number) => Array.from({ length: count }, (_, index) => `topic-${index}`)
+  t.equal(await web.consumer('member', 'm', topics(100)), 'NONE')
+  const [count, error] = await untilRefused((id) => web.commit(id, 'a', 'x'.repeat(4000)))
+  t.same([count > 15 && count < 25, error], [true, 'POLICY_VIOLATION'], `${count} offsets`)
+  t.same([await web.commit('request-0', 'a', 'y'.repeat(4000)), await web.commit('request-39')], ['NONE', 'NONE'])
+  const joined = [await web.consumer('member', 'm', topics(1000)), await web.consumer('member', 'm', topics(100))]
+  t.same(joined, ['COORDINATOR_NOT_AVAILABLE', 'NONE'])
+})
+
+t.test('groups of every type give back all that they have counted', async (t) => {
+  const { cluster, web } = await startNode()
+  const usage = (kind: string) => metric(cluster, 1, `milena_client_state_usage_ratio{kind="${kind}"}`)
+  const kinds = ['consumer', 'share', 'streams', 'oldClassic'] as const
+  const idle = await usage('group members')
+  for (const kind of kinds) t.equal(await web[kind](kind), 'NONE')
+  t.ok((await usage('group members')) > idle + 0.05)
+  await cluster.simulation.run(120_000)
+  await web.client.request('DeleteGroups', 2, { groupsNames: [...kinds] })
+  await cluster.simulation.run(10_000)
+  t.same([await usage('groups'), await usage('group members'), await usage('share partitions')], [0, idle, 0])
 })
 
 t.test('a topic for each request is not created beyond the limit, except by hand', async (t) => {

@@ -11,6 +11,7 @@
 import type { Host } from '../../../../host/host.ts'
 import { LogRateLimiter } from '../../../../host/logging/log-rate-limiter.ts'
 import { Backoff } from '../../../../host/scheduling/backoff.ts'
+import { Semaphore } from '../../../../host/scheduling/semaphore.ts'
 import { sleep } from '../../../../host/scheduling/sleep.ts'
 import type { RequestOf, ResponseInputOf } from '../../../../protocol/apis.ts'
 import { ErrorCode, errorName } from '../../../../protocol/error-codes.ts'
@@ -29,6 +30,7 @@ import type { NeededSizes, SizeLimit } from '../../../data/produce/size-limits.t
 import type { Partition } from '../../../replication/partition.ts'
 import type { DeadLetterRoute } from '../../../security/acl/dead-letter-access.ts'
 import type { CopyResult } from '../../copy/calls.ts'
+import type { CopyMemory } from '../../copy/copy-memory.ts'
 import type { Copy } from '../../copy/copy-sender.ts'
 import type { Ending } from '../in-flight/in-flight-run.ts'
 import { SourceRecords } from './source-records.ts'
@@ -69,6 +71,7 @@ export interface DeadLetterDependencies {
   readonly raiseLimits: (topic: string, sizes: NeededSizes) => Promise<boolean>
   /** Resolves once the partition's leader encrypts, if the source topic is encrypted. */
   readonly inheritEncryption: (source: string, topic: string, index: number) => Promise<void>
+  readonly memory: CopyMemory
   readonly createTopics: (request: RequestOf<'CreateTopics'>) => Promise<ResponseInputOf<'CreateTopics'>>
 }
 
@@ -95,6 +98,8 @@ const EXCEEDED: ReadonlyMap<number, SizeLimit> = new Map([
 ])
 /** No codec makes data grow by more than this factor. */
 const MAX_EXPANSION = 1.25
+/** The batches that are being built at one time, before their memory can be counted. */
+const MAX_BUILDS = 4
 const CREATE_TIMEOUT_MS = 30_000
 const DEFAULT = -1
 const encoder = new TextEncoder()
@@ -104,6 +109,7 @@ export class DeadLetters {
   emptyCount = 0
   readonly #dependencies: DeadLetterDependencies
   readonly #errors: LogRateLimiter
+  readonly #builds = new Semaphore(MAX_BUILDS)
 
   constructor(dependencies: DeadLetterDependencies) {
     this.#dependencies = dependencies
@@ -131,12 +137,15 @@ export class DeadLetters {
         if (denial !== null) throw new Error(denial)
         const target = await this.#target(settings.topic, partition.index)
         await this.#dependencies.inheritEncryption(partition.topic, target.topic, target.index)
-        const built = await this.#build(letters, from, settings.copiesRecords ? sources : null, target, settings)
-        await this.#produce(target, built, (copy) => outbox.copy(rangesBetween(letters, from, built.next), copy))
+        const build = () => this.#build(letters, from, settings.copiesRecords ? sources : null, target, settings)
+        const { built, reservation } = await this.#withinMemory(build, sources)
+        const send = (copy: Copy) => outbox.copy(rangesBetween(letters, from, built.next), copy)
+        await this.#produce(target, built, send).finally(reservation.release)
         this.emptyCount += built.emptyCount
         next = built.next
         backoff.reset()
       } catch (error) {
+        sources.forget()
         failures?.repeated(DEAD_LETTER_JOB, error, RETRY.maxMs, partition.topic)
         if (backoff.delayMs >= LOG_FROM_PAUSE_MS && this.#errors.take()) {
           const text = error instanceof Error ? error.message : String(error)
@@ -148,6 +157,27 @@ export class DeadLetters {
         }
         await sleep(timers, backoff.next())
       }
+    }
+  }
+
+  /** The size of a batch is known only once it is built. One that finds no room is dropped, and built again later. */
+  async #withinMemory(build: () => Promise<Built>, sources: SourceRecords) {
+    const { memory } = this.#dependencies
+    const first = await this.#builds.run(async () => {
+      const built = await build()
+      const size = built.batch.length + sources.size
+      const reservation = memory.tryReserve(size)
+      if (reservation !== null) return { built, reservation }
+      sources.forget()
+      return size
+    })
+    if (typeof first !== 'number') return first
+    const reservation = await memory.reserve(first)
+    try {
+      return { built: await build(), reservation }
+    } catch (error) {
+      reservation.release()
+      throw error
     }
   }
 

@@ -26,6 +26,8 @@ export class SourceRecords {
   #records = new Map<number, LogRecord & Headers>()
   #from = 0
   #end = 0
+  /** What the records of the chunk take in memory, in bytes. */
+  size = 0
 
   constructor(partition: { readonly log: ReadableLog }, wanted: readonly OffsetRange[]) {
     this.#partition = partition
@@ -41,11 +43,16 @@ export class SourceRecords {
     return this.#records.get(offset)
   }
 
+  /** The records of the last chunk must then be read again, or they would count as deleted. */
+  forget(): void {
+    this.#records = new Map()
+    this.#end = this.#from
+    this.size = 0
+  }
+
   /** Reads the chunk that starts at this offset. Rejects if the disk or a key fails, or the log is damaged. */
   async read(offset: number): Promise<void> {
-    this.#records = new Map()
-    // If the read fails, the records of the last chunk must be read again, or they would count as deleted.
-    this.#end = this.#from
+    this.forget()
     const { log } = this.#partition
     const from = Math.max(offset, log.earliestOffset)
     if (offset < from && log.config.isTiered && log.remote === null) {
@@ -75,7 +82,6 @@ export class SourceRecords {
     let end = from
     let index = 0
     let walkedSize = 0
-    let copiedSize = 0
     /** The first range that does not end before `offset`, which only grows. */
     const rangeFrom = (offset: number): OffsetRange | undefined => {
       while (index < wanted.length && wanted[index]!.lastOffset < offset) index++
@@ -84,7 +90,7 @@ export class SourceRecords {
     for (const cursor of eachBatch(slices)) {
       const { bytes, view, position } = cursor
       const range = rangeFrom(cursor.baseOffset)
-      if (range === undefined || walkedSize >= MAX_WALKED_SIZE || copiedSize >= MAX_COPIED_SIZE) return end
+      if (range === undefined || walkedSize >= MAX_WALKED_SIZE || this.size >= MAX_COPIED_SIZE) return end
       end = cursor.lastOffset + 1
       if (range.firstOffset >= end || isControl(view, position)) continue
       const start = Math.max(from, range.firstOffset)
@@ -93,9 +99,9 @@ export class SourceRecords {
         if (first === undefined || record.offset < first) return first !== undefined
         const copy = copyRecord(record, headers, headersSize)
         this.#records.set(record.offset, copy)
-        copiedSize += memorySizeOf(copy)
-        if (copiedSize >= MAX_COPIED_SIZE) end = record.offset + 1
-        return copiedSize < MAX_COPIED_SIZE
+        this.size += memorySizeOf(copy)
+        if (this.size >= MAX_COPIED_SIZE) end = record.offset + 1
+        return this.size < MAX_COPIED_SIZE
       })
     }
     return end

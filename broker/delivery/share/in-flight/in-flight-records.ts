@@ -17,6 +17,8 @@
 // acknowledge it after its lock has ended. A RecordOrder chooses which of the available records are delivered next.
 
 import type { Host } from '../../../../host/host.ts'
+import { textSize } from '../../../../host/memory/heap-size.ts'
+import { MemoryPool, PoolHolder } from '../../../../host/memory/memory-pool.ts'
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { type OffsetRange, subtractRanges } from '../../../../protocol/offset-ranges.ts'
 import type { StateBatch } from '../../../../protocol/share-record-state.ts'
@@ -37,6 +39,10 @@ import { stateBatches } from './stored-runs.ts'
 /** Once the reasons of a partition's open records have this many characters, further ones are cut short. */
 const MAX_REASONS_LENGTH = 1_000_000
 const SHORT_REASON_LENGTH = 50
+/** What a run takes in the heap with its holder's id and its places in the indexes, in bytes. */
+const RUN_SIZE = 448
+/** So many records may be locked or wait for a retry however little memory there is, so that every group advances. */
+const MIN_BUSY_RECORDS = 10
 
 /** The group settings that affect delivery. */
 export interface DeliverySettings {
@@ -57,6 +63,9 @@ export const MAX_VOLATILE_LOCK_MS = 300_000
 const NOTHING: AcquiredRecords[] = []
 
 export class InFlightRecords {
+  /** Two holders, so that an order's look-ahead does not take the memory that the locks need. */
+  readonly memory: PoolHolder
+  readonly lookAheadMemory: PoolHolder
   #startOffset: number
   #nextOffset: number
   readonly #runs = new InFlightRuns()
@@ -74,7 +83,10 @@ export class InFlightRecords {
     batches: readonly StateBatch[],
     settings: () => DeliverySettings,
     host: Pick<Host, 'clock' | 'random'>,
+    pool = new MemoryPool(Number.POSITIVE_INFINITY),
   ) {
+    this.memory = new PoolHolder(pool)
+    this.lookAheadMemory = new PoolHolder(pool)
     this.#host = host
     this.#settings = settings
     this.#startOffset = startOffset
@@ -145,7 +157,14 @@ export class InFlightRecords {
   /** How many new records may be acquired. */
   freeLocks(): number {
     if (this.counts.waiting >= state.MAX_WAITING_RECORDS) return 0
-    return this.#settings().maxRecordLocks - this.#inFlightCount()
+    const { locked, waiting } = this.counts
+    const affordable = Math.max(Math.floor(this.#room() / RUN_SIZE), MIN_BUSY_RECORDS - locked - waiting)
+    return Math.min(this.#settings().maxRecordLocks - this.#inFlightCount(), affordable)
+  }
+
+  /** The bytes by which the runs may grow. */
+  #room(): number {
+    return this.memory.roomAt(this.#runs.runs.length * RUN_SIZE + 2 * this.#runs.reasonsLength)
   }
 
   /**
@@ -413,8 +432,8 @@ export class InFlightRecords {
   /** A record keeps the last reason that was given, for the dead letter that it may become. */
   #reasonAfter(run: InFlightRun, next: state.RecordState, given: string | undefined): string {
     if (!given || !this.#settings().isQueue) return run.reason
-    const hasRoom = next === state.ARCHIVING || this.#runs.reasonsLength + given.length <= MAX_REASONS_LENGTH
-    return hasRoom ? given : [...given].slice(0, SHORT_REASON_LENGTH).join('')
+    const hasRoom = this.#runs.reasonsLength + given.length <= MAX_REASONS_LENGTH && this.#room() >= textSize(given)
+    return hasRoom || next === state.ARCHIVING ? given : [...given].slice(0, SHORT_REASON_LENGTH).join('')
   }
 
   #retryDelayMs({ deliveryCount }: InFlightRun, askedMs: number | undefined): number {

@@ -63,7 +63,7 @@ export class FairOrder implements RecordOrder {
   readonly #records: InFlightRecords
   readonly #byAge: AgeOrder
   readonly #reads: KeyedReads
-  readonly #index = new KeyIndex()
+  readonly #index: KeyIndex
   readonly #scheduler = new KeyScheduler<FairKey>()
   /** By hash, the keys that have queued records or a tracked record. */
   readonly #keys = new Map<number, FairKey>()
@@ -81,6 +81,7 @@ export class FairOrder implements RecordOrder {
   constructor(records: InFlightRecords, byAge: AgeOrder, onSkipped: () => void) {
     this.#byAge = byAge
     this.#records = records
+    this.#index = new KeyIndex(records.lookAheadMemory)
     this.#reads = new KeyedReads(records, onSkipped)
     this.#indexedTo = records.startOffset
     this.#startOffset = records.startOffset
@@ -118,6 +119,7 @@ export class FairOrder implements RecordOrder {
       if (this.#takeNext(key)) planned.push(offset)
     }
     planned.sort((a, b) => a - b)
+    this.#index.affordableCount()
   }
 
   /** Locks the planned records that were read. */
@@ -197,7 +199,8 @@ export class FairOrder implements RecordOrder {
   /** `read` began at `unindexedOffset`. It may take the look-ahead a little past its limits. */
   learn(read: FilteredRead): void {
     const from = this.unindexedOffset()
-    this.#indexedTo = this.#reads.learnKeys(read, from, MAX_LEARNED_RECORDS, (offset, hash, run) => {
+    const maxRecords = Math.min(MAX_LEARNED_RECORDS, Math.max(1, this.#index.affordableCount()))
+    this.#indexedTo = this.#reads.learnKeys(read, from, maxRecords, (offset, hash, run) => {
       let key = this.#keys.get(hash)
       if (key === undefined) {
         key = new FairKey(hash)

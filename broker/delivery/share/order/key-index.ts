@@ -7,6 +7,7 @@
 // Keys are held as hashes. Two keys with one hash share a queue, which costs parallelism or fairness, never
 // order.
 
+import type { PoolHolder } from '../../../../host/memory/memory-pool.ts'
 import { batchCodec } from '../../../../protocol/records/batch.ts'
 import { isNextHeader, readHeaderValue, skipHeader } from '../../../../protocol/records/headers.ts'
 import { KEY_HEADER } from '../../../../protocol/records/queue-headers.ts'
@@ -18,6 +19,12 @@ import type { ReadBatches } from '../read-batches.ts'
 /** The look-ahead: the ranges bound the memory, and the records bound the reading. */
 export const MAX_RANGES = 120_000
 export const MAX_INDEXED_RECORDS = 1_000_000
+
+/** In bytes. The size of a key includes what its order keeps for it. */
+const RANGE_SIZE = 96
+const KEY_SIZE = 384
+/** So many ranges fit however little memory there is, so that every group advances. */
+const MIN_RANGES = 16
 
 /** Records without a key share one per-key queue. */
 export const NO_KEY = -1
@@ -51,6 +58,11 @@ export class KeyIndex {
   #ranges: KeyRange[] = []
   #emptyCount = 0
   #recordCount = 0
+  readonly #memory: PoolHolder
+
+  constructor(memory: PoolHolder) {
+    this.#memory = memory
+  }
 
   get recordCount(): number {
     return this.#recordCount
@@ -58,8 +70,17 @@ export class KeyIndex {
 
   /** How many more records fit, whatever their keys. */
   get room(): number {
-    const rangeCount = this.#ranges.length - this.#emptyCount
-    return Math.min(MAX_RANGES - rangeCount, MAX_INDEXED_RECORDS - this.#recordCount)
+    return Math.min(MAX_RANGES - this.#rangeCount, MAX_INDEXED_RECORDS - this.#recordCount, this.affordableCount())
+  }
+
+  /** As `room`, as far as the broker's memory goes. It also tells the pool what the index takes. */
+  affordableCount(): number {
+    const room = this.#memory.roomAt(this.#ranges.length * RANGE_SIZE + this.#keyQueues.size * KEY_SIZE)
+    return Math.max(Math.floor(room / (RANGE_SIZE + KEY_SIZE)), MIN_RANGES - this.#rangeCount)
+  }
+
+  get #rangeCount(): number {
+    return this.#ranges.length - this.#emptyCount
   }
 
   /** `offset` is above all that were added before. */

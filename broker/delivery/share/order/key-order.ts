@@ -29,7 +29,7 @@ interface FreeKey {
 export class KeyOrder implements RecordOrder {
   readonly #records: InFlightRecords
   readonly #reads: KeyedReads
-  readonly #index = new KeyIndex()
+  readonly #index: KeyIndex
   /** Every open record below this offset is in the index. */
   #indexedTo: number
   /** The start offset that the index has followed. */
@@ -45,6 +45,7 @@ export class KeyOrder implements RecordOrder {
 
   constructor(records: InFlightRecords, onSkipped: () => void) {
     this.#records = records
+    this.#index = new KeyIndex(records.lookAheadMemory)
     this.#reads = new KeyedReads(records, onSkipped)
     this.#indexedTo = records.startOffset
     this.#startOffset = records.startOffset

@@ -46,6 +46,7 @@ export class RecordOrders {
     const staysFair = isFair && this.#lookAhead?.maxDeliveryCount === maxDeliveryCount
     if (staysFair || (isFifo && this.#fifoOrder !== null)) return
     records.onChange = null
+    records.lookAheadMemory.roomAt(0)
     this.stop()
     this.#fifoOrder = isFifo ? new KeyOrder(records, () => share.onSkipped()) : null
     this.#lookAhead = isFair ? new FairLookAhead(this.#host, share, records, this.byAge, this.#onBug) : null

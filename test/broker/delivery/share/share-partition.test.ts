@@ -48,7 +48,7 @@ async function begin(settings: Partial<typeof SETTINGS> = {}) {
       write: () => new Promise((resolve) => writes.push(resolve)),
     },
     deadLetters,
-    cancelled: new CancelledRecords({ allowsCancelling: () => false } as never, partition),
+    cancelled: new CancelledRecords({ allowsCancelling: () => false } as never, partition, null as never),
     settings: () => ({ ...SETTINGS, ...settings }) as never,
     onFenced: () => {},
   })
