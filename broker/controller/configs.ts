@@ -97,9 +97,8 @@ function limitsOf(state: ControllerState) {
     if (resourceType === RESOURCE.broker) return null
     const current = state.image.configs.of(resourceType, resourceName)
     const replaced = [...current].filter(([name]) => changes.has(name))
-    const partitionCount = derived.filter(({ type }) => type === 'PartitionRecord').length
     return (
-      (partitionCount === 0 ? null : takePartitions(resourceName, partitionCount)) ??
+      takePartitions(resourceName, derived) ??
       takeSize(configEntries(resourceName, changes), configEntries(resourceName, replaced))
     )
   }

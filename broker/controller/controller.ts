@@ -322,6 +322,7 @@ export class Controller {
       nextOffset: this.quorum.logEndOffset,
       clusterId: this.#clusterId,
       config: this.#config,
+      host: this.#host,
       sessions: this.#sessions,
       quorum: this.quorum,
       observers: this.observers,

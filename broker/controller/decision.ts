@@ -1,6 +1,7 @@
 // The input and output of a decider: a function from state and request to records and a response. The metadata changes
 // only by replaying the records, and the response is sent when they are committed.
 
+import type { Host } from '../../host/host.ts'
 import type { ApiError } from '../../protocol/api-error.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { MetadataRecordType } from '../../protocol/messages/metadata-log/frame.ts'
@@ -30,6 +31,8 @@ export interface ControllerState {
   readonly clusterId: string
   /** The configuration of the controller's node, with the image's dynamic values. It supplies topic defaults. */
   readonly config: BrokerConfig
+  /** The brokers' heaps are taken to be as large as the controller's. */
+  readonly host: Pick<Host, 'heap'>
   readonly sessions: Sessions
   /** The offsets and the voters of the metadata log. */
   readonly quorum: Pick<

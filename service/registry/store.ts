@@ -11,6 +11,7 @@
 // id or version, the change is undone before any client learns of it, and planned again.
 
 import type { LocalClient, ServicePort } from '../../broker/api/service-port.ts'
+import { registryLimit } from '../../broker/api/service-port.ts'
 import { FairQueue } from '../../host/scheduling/fair-queue.ts'
 import { retry } from '../../host/scheduling/retry.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
@@ -220,7 +221,7 @@ export class RegistryStore {
   checkRoom(state: RegistryState, size: number): void {
     if (size === 0) return
     this.#topic.checkNotMirrored()
-    const limit = this.#services.config.get('milena.registry.max.bytes')
+    const limit = registryLimit(this.#services)
     if (state.size + size <= limit) return
     const advice = 'delete schemas permanently, or raise milena.registry.max.bytes'
     throw new RegistryError('too-large', `The registry is full at ${limit} bytes; ${advice}.`)

@@ -67,12 +67,12 @@ export const instanceConfigs = {
   'milena.limit.metadata.bytes': long(null, {
     min: 1024,
     dynamic: 'cluster',
-    doc: "Approximate limit for the size of all ACLs, users, quotas and configs. Only Milena's controllers enforce it.",
+    doc: 'Limit for the encoded size of all ACLs, users, quotas, tokens and configs. The default follows the heap.',
   }),
   'milena.limit.partitions': int(null, {
     min: 0,
     dynamic: 'cluster',
-    doc: "Limit for the cluster's partitions, without those of internal topics. Only Milena's controllers enforce it.",
+    doc: "Limit for the cluster's partitions, without those of internal topics. The default follows the heap.",
   }),
   'milena.limit.storage.bytes': long(null, {
     min: 65_536,

@@ -19,7 +19,11 @@ export const networkConfigs = {
     dynamic: 'cluster',
     doc: 'Connections accepted per second; others wait for up to ten seconds or are closed.',
   }),
-  'max.connections': int(2_147_483_647, { min: 0, dynamic: 'cluster', doc: 'Maximum open connections.' }),
+  'max.connections': int(2_147_483_647, {
+    min: 0,
+    dynamic: 'cluster',
+    doc: 'Maximum open connections. Unset, the limit follows the heap.',
+  }),
   'max.connections.per.ip': int(2_147_483_647, {
     min: 0,
     dynamic: 'cluster',

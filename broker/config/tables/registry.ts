@@ -28,6 +28,6 @@ export const registryConfigs = {
   }),
   'milena.registry.max.bytes': long(256 * 1024 * 1024, {
     min: 1,
-    doc: "Limit for all schemas, which are held in memory. Each version counts with its record's size and 1 KiB.",
+    doc: "Limit for all schemas in memory, each with its record's size and 1 KiB. Unset, also an eighth of the heap.",
   }),
 }

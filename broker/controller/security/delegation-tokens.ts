@@ -14,6 +14,7 @@ import {
 import { TOKENS_METADATA_VERSION } from '../../metadata/features.ts'
 import { tokensOf } from '../../metadata/keyed-records.ts'
 import { type ControllerState, type Decision, recordMaker } from '../decision.ts'
+import { metadataAllowance } from '../metadata-limit.ts'
 
 /** Every node keeps all tokens in memory, and any authenticated user may create one. */
 const MAX_TOKENS = 50_000
@@ -43,6 +44,7 @@ export function createDelegationToken(
   const expirationTimestamp = after(state, config.get('delegation.token.expiry.time.ms'), maxTimestamp)
   const times = { issueTimestamp: BigInt(state.now), maxTimestamp, expirationTimestamp }
   const token = { owner, requester, renewers, ...times, tokenId: state.newUuid() }
+  if (metadataAllowance(state)(token) !== null) return refused(ErrorCode.POLICY_VIOLATION)
   const response = {
     ...uncreatedToken(ErrorCode.NONE, request, requester),
     issueTimestampMs: token.issueTimestamp,

@@ -71,7 +71,7 @@ export function createTopics(
       continue
     }
     const configs = isInternalTopic(topic.name) ? [] : topic.configs.map(({ name, value }) => [name, value] as const)
-    const overLimit = take(topic.name, outcome.partitionCount) ?? takeSize(configEntries(topic.name, configs))
+    const overLimit = take(topic.name, outcome.records) ?? takeSize(configEntries(topic.name, configs))
     if (overLimit !== null) {
       results.push(refusal(topic.name, overLimit))
       continue
@@ -294,7 +294,7 @@ export function createPartitions(
       responses.push({ name: topic.name, ...added })
       continue
     }
-    const overLimit = take(topic.name, added.length)
+    const overLimit = take(topic.name, added)
     if (overLimit !== null) {
       responses.push({ name: topic.name, ...overLimit })
       continue

@@ -72,7 +72,7 @@ export class ControllerModel {
     const { image, isExternal } = this
     const state: Partial<ControllerState> = {
       ...{ image, nextOffset: image.offset + 1, clusterId: 'cluster', config: this.#config },
-      ...{ sessions: this.#sessions, mutations: UNLIMITED, newUuid: () => this.#newUuid(), random: () => 0 },
+      ...{ host: {}, sessions: this.#sessions, mutations: UNLIMITED, newUuid: () => this.#newUuid(), random: () => 0 },
       quorum: { nodeId: 1, isExternal } as ControllerState['quorum'],
     }
     const { records, response } = decide(state as ControllerState)
