@@ -35,7 +35,7 @@ export async function takePorts(node: NodeSetup): Promise<BoundPorts> {
   const quotas = new Quotas(host.clock, config)
   const { network, clock, timers, slabs, logger } = hostOf('network')
   const protectedListener = plan.clients.length > 1 ? plan.interBroker : null
-  const limits = serverLimits(config, { clock, network, logger }, protectedListener)
+  const limits = serverLimits(config, hostOf('network'), protectedListener)
   const clientList = new ClientList(clock)
   logins.subscribe((login) => clientList.onLogin(login))
   const options = { network, clock, timers, slabs, logger, clientList, descriptors: host.descriptors }

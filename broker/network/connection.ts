@@ -145,6 +145,15 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
     return this.#unsent.holdsMemory
   }
 
+  /** The bytes of the requests that are incomplete, have not started, or are Produce requests without a response. */
+  get requestsSize(): number {
+    return this.#partialCharge + this.#queue.size
+  }
+
+  get responsesSize(): number {
+    return this.#unsent.size
+  }
+
   unsentAgeMs(now: number): number {
     return this.#unsent.ageMs(now)
   }
@@ -237,7 +246,7 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
 
   #mayStart(slot: Slot, isUrgent: boolean): boolean {
     if (this.#isPosted || !this.#queue.allowsStart(slot)) return false
-    const pauseMs = this.#options.dispatcher.pauseMs?.(this.peer) ?? 0
+    const pauseMs = this.#options.dispatcher.pauseMs?.(this.peer, slot.frame!) ?? 0
     if (pauseMs > 0) {
       this.mute(pauseMs)
       return false

@@ -69,7 +69,7 @@ export interface RequestDispatcher {
   /** How the frame's request is scheduled, once the peer has logged in. */
   workOf(frame: Uint8Array, peer: Peer): Work
   /** How long the peer's next request has to wait before it may start; 0 if it may start now. */
-  pauseMs?(peer: Peer): number
+  pauseMs?(peer: Peer, frame: Uint8Array): number
   /** Handles one request. The connection releases the frame afterwards, so a handler must retain what it keeps. */
   dispatch(frame: Uint8Array, peer: Peer, slot: ResponseSlot): void
   /** The peer may have left, so a long poll is to respond now. Returns false if it has to be cancelled instead. */

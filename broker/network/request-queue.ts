@@ -57,6 +57,11 @@ export class RequestQueue {
     return this.#waitingSize
   }
 
+  /** Bytes in the frames that may still take memory. */
+  get size(): number {
+    return Math.max(this.#waitingSize, this.#overlapSize)
+  }
+
   /** The caller follows this with `markStarted` or `markWaiting`. */
   add(slot: Slot): void {
     if (this.#last === null) {

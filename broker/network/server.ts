@@ -15,6 +15,7 @@ import type { MemoryBudget } from './memory-budget.ts'
 import { PendingLogins } from './pending-logins.ts'
 import { SECURITY_PROTOCOLS, type SecurityProtocol } from './security-protocol.ts'
 import { FlushQueue } from './slot.ts'
+import { SpareConnections } from './spare-connections.ts'
 
 /** A peer that stops in the middle of a frame is disconnected after this time, because the frame occupies memory. */
 const STALLED_FRAME_MS = 30_000
@@ -107,9 +108,15 @@ const MIN_BLOCKED_SIZE = 1024 * 1024
 /** The one reason to close a connection that is routine, and so is logged without a warning. */
 const IDLE = 'no request within connections.max.idle.ms'
 
+const OPEN_FILES = 'open files (ulimit -n)'
+const ALL_CONNECTIONS = 'max.connections'
+const PER_ADDRESS = 'max.connections.per.ip'
+
 let lastConnectionId = 0
 
 export class Server {
+  /** When a connection was last refused at max.connections, on the monotonic clock. */
+  fullAtMs = Number.NEGATIVE_INFINITY
   readonly #options: ServerOptions
   /** For connections that the broker refuses or closes. */
   readonly #log: RateLimitedLog
@@ -124,6 +131,8 @@ export class Server {
   #isClosing = false
   /** null before there is a dispatcher. */
   #connectionOptions: ConnectionOptions | null = null
+  #spareOptions: ConnectionOptions | null = null
+  readonly #spares: SpareConnections
   /** Connections accepted before there is a dispatcher. */
   readonly #early: AcceptedSocket[] = []
   /** Connections delayed by the connection rate quota. */
@@ -133,6 +142,7 @@ export class Server {
   constructor(options: ServerOptions) {
     this.#options = options
     this.#log = new RateLimitedLog(options.logger, options.timers)
+    this.#spares = new SpareConnections(options.timers)
     this.#pendingLogins = new PendingLogins(() => options.clock.monotonic())
   }
 
@@ -169,6 +179,11 @@ export class Server {
       after: (delayMs, run) => timers.after(delayMs, run),
       onClose: (closed, reason, error) => this.#onClose(closed, reason, error),
     }
+    this.#spareOptions = {
+      ...this.#connectionOptions,
+      dispatcher: this.#spares.guard(dispatcher),
+      onClose: (closed) => this.#spares.onClose(closed),
+    }
     this.#scheduleSweep()
     for (const accepted of this.#early.splice(0)) this.#accept(accepted)
   }
@@ -178,9 +193,14 @@ export class Server {
     return this.#countByListener
   }
 
+  get connections(): Iterable<Pick<ClientConnection, 'peer' | 'requestsSize' | 'responsesSize'>> {
+    return this.#connections
+  }
+
   /** Closes every connection, without waiting for responses. The listeners stay open. */
   disconnectAll(): void {
     for (const connection of this.#connections) connection.close(null)
+    this.#spares.closeAll()
   }
 
   /** Stops accepting and reading, waits a limited time for the responses in flight, and closes every connection. */
@@ -194,6 +214,7 @@ export class Server {
       connection.destroy()
     }
     this.#delayed.clear()
+    this.#spares.closeAll()
     if (this.#connections.size > 0) await this.#drainConnections()
     this.#log.flush()
   }
@@ -228,16 +249,41 @@ export class Server {
     else this.#admit(accepted, connectionOptions)
   }
 
-  /** Closes the socket if a limit is reached. Delayed sockets count once admitted, as in Kafka's ConnectionQuotas. */
+  /** Takes the socket if a limit is reached. Delayed sockets count once admitted, as in Kafka's ConnectionQuotas. */
   #refuse(accepted: AcceptedSocket): boolean {
     const { host } = accepted.connection.remote
     const limit = this.#limitReached(host, this.#countByHost.get(host) ?? 0, accepted.listener)
-    if (limit !== null) this.#drop(accepted, limit)
-    return limit !== null
+    if (limit === null) return false
+    const options = this.#spareOptions
+    if (options === null || !this.#mayBeSpare(host, limit)) this.#drop(accepted, limit)
+    else {
+      const { connection, listener } = accepted
+      const remote = { ...connection.remote }
+      const client = this.#newConnection(accepted, options)
+      this.#spares.add(client, () => this.#noteRefusal(remote, listener, limit))
+      client.start()
+    }
+    return true
+  }
+
+  /** An address that may have no connection at all is shut out on purpose. */
+  #mayBeSpare(host: string, limit: string): boolean {
+    const isOfCount = limit === OPEN_FILES || limit === ALL_CONNECTIONS || limit === PER_ADDRESS
+    return isOfCount && this.#maxConnectionsFrom(host) > 0 && !this.#options.descriptors?.hasTooManyConnections
+  }
+
+  #maxConnectionsFrom(host: string): number {
+    const { limits } = this.#options
+    return limits.maxConnectionsPerIpOverrides.get(host) ?? limits.maxConnectionsPerIp
   }
 
   #drop({ connection, listener }: AcceptedSocket, limit: string): void {
-    const { host, port } = connection.remote
+    this.#noteRefusal(connection.remote, listener, limit)
+    connection.destroy()
+  }
+
+  #noteRefusal({ host, port }: Address, listener: string, limit: string): void {
+    if (limit === ALL_CONNECTIONS) this.fullAtMs = this.#options.clock.monotonic()
     const counts = {
       open: this.#connections.size,
       held: this.#delayed.size,
@@ -245,21 +291,17 @@ export class Server {
     }
     this.#log.write('warn', 'connection refused', limit, { from: `${host}:${port}`, listener, limit, ...counts })
     this.#options.clientList.onRefusedConnection(host, listener, limit)
-    connection.destroy()
   }
 
   #limitReached(host: string, fromHost: number, listener: string): string | null {
     const { limits, descriptors, isController } = this.#options
     const { size: open } = this.#connections
     const isForNodes = isController || listener === limits.protectedListener
-    if (isForNodes ? descriptors?.hasTooManyConnections : descriptors?.hasTooManyClients)
-      return 'open files (ulimit -n)'
-    if (fromHost >= (limits.maxConnectionsPerIpOverrides.get(host) ?? limits.maxConnectionsPerIp)) {
-      return 'max.connections.per.ip'
-    }
+    if (isForNodes ? descriptors?.hasTooManyConnections : descriptors?.hasTooManyClients) return OPEN_FILES
+    if (fromHost >= this.#maxConnectionsFrom(host)) return PER_ADDRESS
     const ofListener = this.#countByListener.get(listener) ?? 0
     const isBrokerFull = open >= limits.maxConnections && listener !== limits.protectedListener
-    if (isBrokerFull || ofListener >= limits.maxConnectionsOf(listener)) return 'max.connections'
+    if (isBrokerFull || ofListener >= limits.maxConnectionsOf(listener)) return ALL_CONNECTIONS
     return this.#delayed.size >= MAX_DELAYED ? 'connections kept waiting' : null
   }
 
@@ -276,10 +318,17 @@ export class Server {
     this.#delayed.set(accepted, timer)
   }
 
-  #admit({ connection, listener, security }: AcceptedSocket, connectionOptions: ConnectionOptions): void {
+  #admit(accepted: AcceptedSocket, connectionOptions: ConnectionOptions): void {
+    const client = this.#newConnection(accepted, connectionOptions)
+    count(this.#countByHost, client.peer.host, 1)
+    count(this.#countByListener, accepted.listener, 1)
+    this.#connections.add(client)
+    this.#options.clientList.onOpen(client.peer)
+    client.start()
+  }
+
+  #newConnection({ connection, listener, security }: AcceptedSocket, connectionOptions: ConnectionOptions) {
     const { host, port } = connection.remote
-    count(this.#countByHost, host, 1)
-    count(this.#countByListener, listener, 1)
     const peer: Peer = {
       connectionId: ++lastConnectionId,
       host,
@@ -292,15 +341,13 @@ export class Server {
     const work = { priority: 'bulk', name: `login on ${listener}` } as const
     const login = maxFrameSize === undefined ? null : { pending: this.#pendingLogins, work, maxFrameSize }
     const client = new ClientConnection(connection, peer, connectionOptions, login)
-    this.#connections.add(client)
-    this.#options.clientList.onOpen(peer)
     const { tls } = security
     if (tls !== undefined) {
       connection.onHandshake = () => {
         if (!tls.onHandshake(peer, connection.peerCertificate ?? null)) client.close(null)
       }
     }
-    client.start()
+    return client
   }
 
   #onClose(client: ClientConnection, reason: string | null, error: NetworkError | null): void {

@@ -45,6 +45,10 @@ export class Slot implements ResponseSlot {
     this.work = work
   }
 
+  get frame(): Uint8Array | null {
+    return this.#frame
+  }
+
   get isWaiting(): boolean {
     return this.#frame !== null
   }

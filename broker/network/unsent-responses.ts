@@ -29,6 +29,10 @@ export class UnsentResponses {
     return this.#isPeerSlow
   }
 
+  get size(): number {
+    return this.#charge
+  }
+
   get holdsMemory(): boolean {
     return this.#charge > 0
   }

@@ -5,6 +5,8 @@ import type { Finding } from './condition.ts'
 
 /** For each condition, on a node and in the cluster's list. */
 export const MAX_PROBLEMS = 1000
+/** A problem counts once more for each so many characters of its subject, which can be a group of a very long name. */
+const ORDINARY_LENGTH = 256
 
 /** The subject's id is last, because only a group's name can hold any character. */
 export const keyOf = ({ name, subject, topic = '', part = '' }: Finding): string =>
@@ -34,7 +36,7 @@ export class Tally<One extends Finding> {
     else if (count >= MAX_PROBLEMS) this.overflowed.add(finding.name)
     else {
       this.#byKey.set(key, finding)
-      this.#countsByName.set(finding.name, count + 1)
+      this.#countsByName.set(finding.name, count + 1 + Math.floor(finding.subject.id.length / ORDINARY_LENGTH))
     }
   }
 

@@ -36,7 +36,13 @@ export function examineBrokers({ brokers, clusterId }: ResponseOf<'Metadata'>, e
     if (diagnosis !== null && !ADDRESS_CAUSES.includes(diagnosis.cause)) {
       return { subject, status: 'problem', ...diagnosis, message }
     }
+    // A change of the address, and the restart for it, would not help a broker that is only full.
+    const check =
+      diagnosis?.cause === 'no-response'
+        ? 'First see whether `milena problems` lists the broker as overloaded or at a limit. If it does not: '
+        : ''
     const remedy =
+      check +
       `Set advertised.listeners of broker ${broker.nodeId} (in a container, KAFKA_ADVERTISED_LISTENERS) to an ` +
       'address at which this machine reaches it, and restart it. Clients in different networks need a listener ' +
       'each. If the address is right, the broker has just stopped or a firewall is in the way.'

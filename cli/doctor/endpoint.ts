@@ -90,7 +90,7 @@ function diagnoseListener(address: Address, { tls, protocol }: Probe, examiner: 
     message: `${where} accepts connections, but ${protocol === 'closed' ? 'closes them' : 'does not respond'}`,
     remedy:
       'A proxy or a published container port may have no broker behind it. Otherwise the broker is starting, ' +
-      'overloaded or at its limit of connections (max.connections, max.connections.per.ip); see its log.' +
+      'overloaded or at its limit of connections (max.connections, max.connections.per.ip, ulimit -n); see its log.' +
       (protocol === 'silent' ? ' A wrong MTU on the way has the same effect.' : ''),
   }
 }

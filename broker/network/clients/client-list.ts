@@ -6,7 +6,7 @@ import type { Clock } from '../../../host/host.ts'
 import { REFUSAL_KINDS } from '../../../protocol/refusal-kinds.ts'
 import type { Peer } from '../dispatcher.ts'
 import { SECURITY_PROTOCOLS } from '../security-protocol.ts'
-import { ANONYMOUS, Client, type ClientRefusal, claimsToBeBroker } from './client.ts'
+import { ANONYMOUS, Client, type ClientIdentity, type ClientRefusal, claimsToBeBroker } from './client.ts'
 import { ClientHistory } from './client-history.ts'
 import { Creators } from './creators.ts'
 import { type Refusal, RefusalStreaks } from './refusal-streaks.ts'
@@ -71,6 +71,10 @@ export class ClientList {
       if (departed.size <= MAX_DEPARTED_CLIENTS && !traffic.isIdle(nowMs)) break
       departed.delete(key)
     }
+  }
+
+  identityOf(peer: Peer): ClientIdentity | undefined {
+    return this.#byPeer.get(peer)?.identity
   }
 
   trafficOf(peer: Peer): Traffic | null {
@@ -161,7 +165,7 @@ export class ClientList {
 
 const labelOf = (text: string | null): string => (text === null ? 'unknown' : LABEL.test(text) ? text : 'other')
 
-function clientIdOf(frame: Uint8Array): string | null {
+export function clientIdOf(frame: Uint8Array): string | null {
   if (frame.length < CLIENT_ID_POSITION) return null
   const bytes = Buffer.from(frame.buffer, frame.byteOffset, frame.length)
   const end = CLIENT_ID_POSITION + bytes.readInt16BE(CLIENT_ID_POSITION - 2)

@@ -4,6 +4,7 @@ import { LONE_START } from '../../config/confirmation.ts'
 import { FAULT_NAMES, FAULTS, type Fault, faultTextsOf } from '../../metadata/broker-health.ts'
 import { followCleanStops, RESTART_MINUTES } from '../clean-stops.ts'
 import { CLUSTER, type Condition, check, type Finding, nodeSubject, type Resources } from '../condition.ts'
+import { holdersText } from '../holders.ts'
 import {
   anyMachine,
   controllersMachine,
@@ -116,8 +117,8 @@ const conditions = {
     title: 'Brokers have too many open files',
     meaning: 'They refuse new connections.',
     remedy:
-      'Find the client that holds the connections with `ss -tn` on that machine, and stop it. Or raise the ' +
-      "process's limit of open files, and restart it.",
+      'If the named client leaks connections, restart it, and limit its address with `max.connections.per.ip`. ' +
+      "If the connections are intended, raise the broker's limit of open files, and restart it.",
     breaks: [itsBroker, itsNetwork, itsDisks],
   },
   setting_unusable: {
@@ -177,6 +178,9 @@ export const brokers = check({
         if (isOutOfInodes) yield { ...found, detail: `no inode is free in ${part}, so no file can be created` }
         else if (limitError !== null)
           yield { ...found, detail: `${part} has free space, but writes fail: ${limitError}` }
+      }
+      if (sources.host.descriptors?.acceptsConnections === false) {
+        yield { name: 'too_many_files', subject: nodeSubject(nodeId), detail: holdersText(sources) }
       }
       yield* findUnready(sources)
       const detail = control.channel.fault ?? control.lifecycle.problem ?? metadata.problem

@@ -1,6 +1,7 @@
-// A node's clock, CPU and memory.
+// A node's clock, CPU, memory and connections.
 
 import { check, nodeSubject } from '../condition.ts'
+import { holdersText } from '../holders.ts'
 import { anyMachine, itsDiskSpeed } from '../resources.ts'
 import { trend } from '../trend.ts'
 
@@ -10,6 +11,8 @@ const MAX_MEMORY_SHARE = 0.9
 
 const CLOCK = { severity: 'warning', section: 'A clock is wrong', alerts: ['MilenaClockWrong'] } as const
 const OVERLOAD = { severity: 'warning', section: 'A node is overloaded' } as const
+
+const mebibytes = (size: number): string => `${(size / 1024 ** 2).toFixed(1)} MiB`
 
 export const machine = check({
   what: 'the clock and the load',
@@ -44,14 +47,30 @@ export const machine = check({
       ...OVERLOAD,
       alerts: ['MilenaMemoryBudgetExhausted'],
       title: 'Brokers pause clients for lack of memory',
-      meaning: 'For `requests`, the disk or the followers are too slow. For `answers`, the consumers are.',
-      remedy: 'Set quotas with `milena quotas`, or raise the limits.',
+      meaning:
+        'For `requests`, the disk or the followers are too slow, or the named client sends too slowly. For ' +
+        '`answers`, the named client reads too slowly.',
+      remedy:
+        'Correct the named client, or give it a quota with `milena quotas`. Raise the limits only if the machine ' +
+        'has memory to spare.',
       manual: 'reference/limits.md',
       afterMs: 10 * MINUTE_MS,
       needs: [itsDiskSpeed],
     },
+    connections_exhausted: {
+      ...OVERLOAD,
+      severity: 'critical',
+      title: 'Brokers have too many connections',
+      meaning: 'They have reached `max.connections`, which follows the heap unless it is set, and refuse new clients.',
+      remedy:
+        'If the named client leaks connections, restart it, and limit its address with `max.connections.per.ip`. ' +
+        'If the connections are intended, raise `max.connections` or give the broker a larger heap.',
+      manual: 'reference/limits.md#connections',
+      hasPlainDetail: true,
+    },
   },
-  start({ host, nodeId, clockWatch, clusterClock, budgets }) {
+  start(sources) {
+    const { host, nodeId, clockWatch, clusterClock, budgets, servers } = sources
     const subject = nodeSubject(nodeId)
     const busyShare = trend(host.clock, 5 * MINUTE_MS)
     return function* () {
@@ -63,7 +82,13 @@ export const machine = check({
       }
       if (busyShare(host.usage?.().busySeconds ?? 0) > MAX_BUSY_SHARE) yield { name: 'thread_saturated', subject }
       for (const [part, { used, limit }] of budgets) {
-        if (used > MAX_MEMORY_SHARE * limit) yield { name: 'memory_exhausted', subject, part }
+        if (used <= MAX_MEMORY_SHARE * limit) continue
+        const field = part === 'requests' ? 'requestsSize' : 'responsesSize'
+        const detail = holdersText(sources, (connection) => connection[field], mebibytes)
+        yield { name: 'memory_exhausted', subject, part, detail }
+      }
+      if (servers.some(({ fullAtMs }) => host.clock.monotonic() - fullAtMs < MINUTE_MS)) {
+        yield { name: 'connections_exhausted', subject, detail: holdersText(sources) }
       }
     }
   },

@@ -31,7 +31,9 @@ const conditions = {
     ...COMMON,
     title: 'Connections or logins are refused',
     meaning: 'Clients or nodes keep failing at a limit, at the TLS handshake or at the login, or are disconnected.',
-    remedy: 'Correct the settings or the certificate of the client at that address, or raise the limit.',
+    remedy:
+      'Correct the settings or the certificate of the client at that address. At a limit of the whole broker, ' +
+      'another client may be at fault: `milena clients` shows who holds the connections.',
     manual: 'guides/monitor.md#who-is-connected',
     hasPlainDetail: true,
   },

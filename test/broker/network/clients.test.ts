@@ -62,7 +62,7 @@ t.test('refusals are listed with their reasons, also after they have closed the 
     await world.simulation.run(2000)
   }
   for (const name of ['second', 'third']) await world.connect(name)
-  await world.simulation.run(100)
+  await world.simulation.run(1100)
   t.match(await refusalsSeenBy(operator), [
     'body User:ANONYMOUS 0: 1 malformed, malformed request: ',
     'key User:ANONYMOUS 0: 1 unsupported, unsupported API 9999',

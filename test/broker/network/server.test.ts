@@ -112,6 +112,7 @@ t.test('a frame over socket.request.max.bytes closes its connection before it is
 t.test('connections over max.connections and max.connections.per.ip are refused', async (t) => {
   const total = await world(t, { maxConnections: 2 })
   const [first, second, third] = [await total.connect(), await total.connect('b'), await total.connect('c')]
+  await total.simulation.run(1100)
   t.same([first.isClosed, second.isClosed, third.isClosed], [false, false, true])
   first.connection.end()
   await total.simulation.run(50)
@@ -119,7 +120,10 @@ t.test('connections over max.connections and max.connections.per.ip are refused'
 
   const perIp = await world(t, { maxConnectionsPerIp: 1, maxConnectionsPerIpOverrides: new Map([['b', 2]]) })
   t.equal((await perIp.connect('a')).isClosed, false)
-  t.equal((await perIp.connect('a')).isClosed, true)
+  const excess = await perIp.connect('a')
+  excess.connection.write([prefixed(1)])
+  await perIp.simulation.run(50)
+  t.same([excess.isClosed, excess.received], [true, []])
   await perIp.connect('b')
   t.equal((await perIp.connect('b')).isClosed, false)
   t.match(perIp.lines(), /max.connections.per.ip/)
@@ -144,11 +148,11 @@ t.test('connections that were kept waiting for the rate count when their turn co
     [{ maxConnections: 2 }, /connection refused .*max.connections\b/g],
   ] as const) {
     let turn = 0
-    const admission = { admit: () => ({ waitMs: 1000 * ++turn, isRefused: false }) }
+    const admission = { admit: () => ({ waitMs: 2000 * ++turn, isRefused: false }) }
     const { simulation, server, connect, lines } = await world(t, limits, echo, admission)
     const clients = [await connect(), await connect(), await connect(), await connect()]
     t.equal(server.connectionCounts.get('PLAINTEXT'), 0, 'all wait')
-    await simulation.run(3500)
+    await simulation.run(7500)
     t.same(
       clients.map(({ isClosed }) => isClosed),
       [false, false, true, false],

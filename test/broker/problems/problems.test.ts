@@ -192,6 +192,7 @@ t.test('lasting trends are problems until they end', async (t) => {
       audit: { droppedTotal: 1 },
       clockWatch: {},
       clusterClock: {},
+      servers: [],
       budgets: new Map([['requests', { used: 95, limit: 100 }]]),
     }
   }
