@@ -22,6 +22,9 @@ export const MAX_ELEMENTS = 1 << 20
 const MAX_HASHED_SIZE = 16_383
 const LONG_STRING_ELEMENTS = MAX_ELEMENTS / 512
 
+/** What a decoded element takes in the heap with the objects that its handler makes of it, in bytes. */
+export const ELEMENT_SIZE = 512
+
 const EMPTY = new Uint8Array(0)
 const NO_MEMORY = Buffer.alloc(0)
 const NO_VIEW = new DataView(EMPTY.buffer)
@@ -34,13 +37,15 @@ export class Reader {
   #end = 0
   #position = 0
   #elementsLeft = 0
+  #decodedSize = 0
+  #maxDecodedSize = Number.POSITIVE_INFINITY
 
   constructor(bytes: Uint8Array, maxElements?: number) {
     this.reset(bytes, maxElements)
   }
 
   /** Starts on new bytes. The views are reused if possible, since creating one costs as much as a small message. */
-  reset(bytes: Uint8Array, maxElements = MAX_ELEMENTS): void {
+  reset(bytes: Uint8Array, maxElements = MAX_ELEMENTS, maxDecodedSize = Number.POSITIVE_INFINITY): void {
     const { buffer, byteOffset, byteLength } = bytes
     if (buffer !== this.#view.buffer) {
       this.#memory = Buffer.from(buffer)
@@ -50,6 +55,8 @@ export class Reader {
     this.#position = byteOffset
     this.#end = byteOffset + byteLength
     this.#elementsLeft = maxElements
+    this.#decodedSize = 0
+    this.#maxDecodedSize = maxDecodedSize
   }
 
   /** The position relative to the start of the bytes. */
@@ -60,6 +67,11 @@ export class Reader {
   /** Negative once a message has had too many. */
   get elementsLeft(): number {
     return this.#elementsLeft
+  }
+
+  /** An estimate of what the elements and strings that were read take in the heap, in bytes. */
+  get decodedSize(): number {
+    return this.#decodedSize
   }
 
   get remaining(): number {
@@ -152,7 +164,9 @@ export class Reader {
   #string(size: number): string {
     if (size < 0 || size > MAX_STRING_SIZE) this.#fail(`string of size ${size}`)
     if (size > MAX_HASHED_SIZE) this.#spend(LONG_STRING_ELEMENTS)
-    const text = interned(this.#memory, this.#take(size), size)
+    const at = this.#take(size)
+    this.#charge(2 * size)
+    const text = interned(this.#memory, at, size)
     // An invalid UTF-8 byte decodes to a three-byte character, so a response might be unable to repeat the string.
     if (size > MAX_STRING_SIZE / 3 && Buffer.byteLength(text) > MAX_STRING_SIZE)
       this.#fail(`string of ${size} bytes that are not UTF-8`)
@@ -213,12 +227,18 @@ export class Reader {
     if (count < 0) this.#fail(`array of length ${count}`)
     if (count * elementSize > this.remaining) this.#fail(`array of length ${count} with ${this.remaining} bytes left`)
     this.#spend(count)
+    this.#charge(count * ELEMENT_SIZE)
     return count
   }
 
   #spend(elements: number): void {
     this.#elementsLeft -= elements
     if (this.#elementsLeft < 0) this.#fail('too many elements in one message')
+  }
+
+  #charge(size: number): void {
+    this.#decodedSize += size
+    if (this.#decodedSize > this.#maxDecodedSize) this.#fail("more elements and text than this broker's heap allows")
   }
 
   /** Whether a nullable struct follows: one byte, negative = null. */
@@ -229,6 +249,7 @@ export class Reader {
   /** Where the tagged field that begins here ends. */
   taggedFieldEnd(): number {
     this.#spend(1)
+    this.#charge(ELEMENT_SIZE)
     const size = this.uvarint()
     if (size > this.remaining) this.#fail(`tagged field of size ${size} with ${this.remaining} bytes left`)
     return this.position + size

@@ -19,16 +19,18 @@ import { type Api, apiByKey, apis } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { MalformedRequest } from '../../protocol/errors.ts'
 import { RequestHeader } from '../../protocol/messages/headers.ts'
-import { Reader } from '../../protocol/reader.ts'
+import { ELEMENT_SIZE, MAX_ELEMENTS, Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
 import { LONE_START } from '../config/confirmation.ts'
+import { heapLimit } from '../config/state-limits.ts'
 import { RefusedPartitions } from '../data/produce/refused-partitions.ts'
-import { ANONYMOUS } from '../network/clients/client.ts'
+import { ANONYMOUS, truncated } from '../network/clients/client.ts'
 import type { Peer, RequestDispatcher, ResponseSlot } from '../network/dispatcher.ts'
 import { type HandlerRow, servedVersions } from './handlers/handler.ts'
 import { MAX_SMALL_REQUEST_SIZE, REPLICA_FETCH, requestWork, UNKNOWN_REQUEST } from './request-work.ts'
 import { type ConnectionSession, type CountedApi, encodeResponse, ServedCall } from './served-call.ts'
 import type { ControlServices, Services } from './services.ts'
+import { MIN_COUNTED_SIZE, WaitingRequests } from './waiting-requests.ts'
 
 /** Responses are encoded back to back into buffers of this size. A buffer is freed when its last response is sent. */
 const RESPONSE_MEMORY_SIZE = 16 * 1024
@@ -36,6 +38,10 @@ const RESPONSE_MEMORY_SIZE = 16 * 1024
 const PAUSE_MS = 5
 /** A paused connection holds the requests that it has read, so pauses end when this share of the memory is used. */
 const MAX_PAUSED_SHARE = 0.75
+/** A smaller request starts however many others wait, so that heartbeats and an operator's questions get through. */
+const MIN_PAUSED_FRAME_SIZE = 1024
+/** They wait for as long as other clients like, and count among the members of their groups. */
+const COUNTED_BY_COORDINATOR: readonly string[] = ['JoinGroup', 'SyncGroup']
 
 interface Route<Parts> extends CountedApi {
   readonly row: HandlerRow<Parts>
@@ -56,10 +62,14 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
   /** Shared by all requests and responses, which are decoded and encoded one at a time. */
   readonly #reader = new Reader(new Uint8Array(0))
   readonly #writer = new Writer<FilePart>(RESPONSE_MEMORY_SIZE)
+  readonly #maxDecodedSize: number
+  readonly #waiting: WaitingRequests
 
   constructor(services: Parts, rows: readonly HandlerRow<Parts>[]) {
     this.#services = services
     this.#logger = services.host.logger
+    this.#maxDecodedSize = heapLimit(services.host, 'decodedRequest')
+    this.#waiting = new WaitingRequests(heapLimit(services.host, 'waitingRequests'))
     for (const row of rows) {
       const advertised = services.servedApis.find(({ name }) => name === row.name)
       const { minVersion, maxVersion } = advertised ?? servedVersions(row)
@@ -86,7 +96,8 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     return frame.length > MAX_SMALL_REQUEST_SIZE ? route.work.large : route.work.small
   }
 
-  pauseMs(peer: Peer): number {
+  pauseMs(peer: Peer, frame: Uint8Array): number {
+    if (this.#waiting.isFull && this.#addsToWaiting(frame)) return PAUSE_MS
     const { quotas, requestMemory } = this.#services
     const session = this.#sessions.get(peer.connectionId)
     if (session?.isPaused) {
@@ -95,6 +106,12 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
       session.isPaused = false
     }
     return quotas.cpuPauseMs(peer.listener)
+  }
+
+  /** The waiting requests may need a follower's fetch, or another request between nodes, in order to end. */
+  #addsToWaiting(frame: Uint8Array): boolean {
+    const route = frame.length < MIN_PAUSED_FRAME_SIZE ? undefined : this.#routes[(frame[0]! << 8) | frame[1]!]
+    return route !== undefined && route.api.name !== 'Fetch' && !route.row.isExemptFromQuotas
   }
 
   respondEarly(peer: Peer): boolean {
@@ -160,9 +177,10 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
       return
     }
     const reader = this.#reader
-    reader.reset(frame)
+    reader.reset(frame, MAX_ELEMENTS, this.#maxDecodedSize)
     const header = RequestHeader.decode(reader, api.requestHeaderVersion(apiVersion))
     const request = api.request.decode(reader, apiVersion)
+    const { decodedSize } = reader
     session.onDisconnect = null
     session.longPoll = null
     if (api.name === 'ApiVersions') {
@@ -177,6 +195,35 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
     if (route.row.isExemptFromQuotas) call.exemptFromQuotas()
     this.#handle(route.row, request, call)
     call.onHandlerReturned()
+    this.#countWaiting(call, session, decodedSize)
+  }
+
+  #countWaiting(call: ServedCall, session: ConnectionSession, decodedSize: number): void {
+    const { onDisconnect: cancel, longPoll } = session
+    const size = Math.max(decodedSize, (longPoll?.partitionCount ?? 0) * ELEMENT_SIZE)
+    if (size < MIN_COUNTED_SIZE || COUNTED_BY_COORDINATOR.includes(call.api.name)) return
+    // The callbacks would keep the whole request until the connection sends its next one.
+    const forgetPoll = () => {
+      session.onDisconnect = null
+      session.longPoll = null
+    }
+    if (call.hasEnded) forgetPoll()
+    else if (cancel === null) call.onEnd = this.#waiting.add(size)
+    if (call.hasEnded || cancel === null) return
+    const remove = this.#waiting.addPoll(call.clientHost, size, () => {
+      if (longPoll !== null) return longPoll.respondEarly()
+      cancel()
+      call.close()
+    })
+    call.onEnd = () => {
+      remove()
+      forgetPoll()
+    }
+    session.onDisconnect = () => {
+      remove()
+      cancel()
+    }
+    this.#waiting.makeRoom()
   }
 
   #handle(row: HandlerRow<Parts>, request: unknown, call: ServedCall): void {
@@ -248,6 +295,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
 }
 
 function noteSoftware(session: ConnectionSession, request: object): void {
-  if ('clientSoftwareName' in request) session.clientSoftwareName = String(request.clientSoftwareName)
-  if ('clientSoftwareVersion' in request) session.clientSoftwareVersion = String(request.clientSoftwareVersion)
+  if ('clientSoftwareName' in request) session.clientSoftwareName = truncated(String(request.clientSoftwareName))
+  if ('clientSoftwareVersion' in request)
+    session.clientSoftwareVersion = truncated(String(request.clientSoftwareVersion))
 }

@@ -73,6 +73,9 @@ export class ServedCall implements RequestContext {
   /** The group and the transactional id that the request names, which its response does not repeat. */
   groupId: string | null = null
   transactionalId: string | null = null
+  hasEnded = false
+  /** Set while the request counts among the waiting ones. */
+  onEnd: (() => void) | null = null
   readonly #services: ControlServices
   readonly #writer: Writer<FilePart>
   readonly #header: RequestHeader
@@ -230,6 +233,8 @@ export class ServedCall implements RequestContext {
 
   #count(chunks: readonly Chunk[], response: object | null): void {
     const { requestMetrics, host } = this.#services
+    this.hasEnded = true
+    this.onEnd?.()
     let size = 0
     for (let index = 0; index < chunks.length; index++) size += chunks[index]!.length
     if (!this.#session.isClosed) {

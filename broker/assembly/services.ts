@@ -7,6 +7,7 @@ import { clientHandlers } from '../api/handlers/table.ts'
 import { createTopicLimit } from '../api/handlers/topics/auto-create.ts'
 import { BROKER, LocalClient } from '../api/local-client/local-client.ts'
 import type { ControlServices, Services } from '../api/services.ts'
+import { heapLimit } from '../config/state-limits.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { FetchService } from '../data/fetch/fetch-service.ts'
 import { FetchSessions } from '../data/fetch/fetch-sessions.ts'
@@ -109,7 +110,12 @@ export function createServices(
       responseMemory: consumerMemory,
       counts: controlServices.requestMetrics,
     }),
-    fetchSessions: new FetchSessions(config.get('max.incremental.fetch.session.cache.slots'), host.clock, host.random),
+    fetchSessions: new FetchSessions(
+      config.get('max.incremental.fetch.session.cache.slots'),
+      host.clock,
+      host.random,
+      heapLimit(host, 'fetchSessions'),
+    ),
     ...coordinators,
     privateCalls: calls,
     clusterClock: node.clock,

@@ -6,7 +6,12 @@
 //
 // A family is a generator of samples, so that whoever writes them may pause between any two.
 
+import { keyPart } from '../memory/text-key.ts'
+
 const ITEMS_PER_STEP = 16
+/** Each series repeats its labels, so one group with a very long id could push a scrape over its limit. */
+const MAX_LABEL_LENGTH = 512
+const KEPT_LABEL_LENGTH = 200
 
 export type MetricType = 'counter' | 'gauge' | 'histogram'
 
@@ -75,8 +80,14 @@ export function* lines(families: Iterable<Family>): Generator<string> {
 
 function labelText(labels: Labels): string {
   let text = ''
-  for (const name in labels) text += `${text === '' ? '' : ','}${name}="${escaped(String(labels[name]))}"`
+  for (const name in labels) text += `${text === '' ? '' : ','}${name}="${escaped(shortened(String(labels[name])))}"`
   return text === '' ? '' : `{${text}}`
+}
+
+/** The digest keeps the series of different values apart. */
+function shortened(value: string): string {
+  if (value.length <= MAX_LABEL_LENGTH) return value
+  return `${value.slice(0, KEPT_LABEL_LENGTH).toWellFormed()}…${keyPart(value).slice(1)}`
 }
 
 const SPECIAL = /[\\"\n]/g

@@ -4,6 +4,7 @@
 // That limit is a token bucket: five failures at once, and then five a minute.
 
 import type { Clock } from '../../host/host.ts'
+import { textKey } from '../../host/memory/text-key.ts'
 import { type CommonError, throttled } from '../errors.ts'
 
 const WINDOW_MS = 60_000
@@ -13,6 +14,9 @@ const MAX_FAILURES_PER_ADDRESS = 30
 /** These two bound the memory. Beyond them, the oldest entries are forgotten. */
 const MAX_TRACKED_ADDRESSES = 10_000
 const MAX_FAMILIAR = 20_000
+
+/** A digest, because a client chooses the name, and even a short one can be a slice that keeps its whole request. */
+const keyOf = (userName: string): string => textKey(userName, 0)
 
 interface Failures {
   /** The end of the window in which `count` counts. */
@@ -36,7 +40,7 @@ export class LoginFailures {
   }
 
   isFamiliar(network: string, userName: string): boolean {
-    return this.#familiar.has(`${network} ${userName}`)
+    return this.#familiar.has(`${network} ${keyOf(userName)}`)
   }
 
   hasFailedLately(network: string): boolean {
@@ -50,7 +54,7 @@ export class LoginFailures {
     const nowMs = this.#clock.monotonic()
     const isBlocked = failures.count >= MAX_FAILURES_PER_ADDRESS && failures.untilMs > nowMs
     if (isBlocked && !isAdmin && !this.isFamiliar(network, userName)) throw tooManyFailures(failures.untilMs - nowMs)
-    const fullAtMs = failures.byUser.get(userName) ?? nowMs
+    const fullAtMs = failures.byUser.get(keyOf(userName)) ?? nowMs
     return Math.max(0, Math.ceil(fullAtMs - nowMs - (WINDOW_MS - MS_PER_FAILURE)))
   }
 
@@ -61,7 +65,7 @@ export class LoginFailures {
   }
 
   succeed(network: string, userName: string): void {
-    const key = `${network} ${userName}`
+    const key = `${network} ${keyOf(userName)}`
     this.#familiar.delete(key)
     this.#familiar.add(key)
     if (this.#familiar.size > MAX_FAMILIAR) this.#familiar.delete(this.#familiar.values().next().value!)
@@ -83,8 +87,8 @@ export class LoginFailures {
       failures.count = 0
       for (const [name, fullAtMs] of byUser) if (fullAtMs <= nowMs) byUser.delete(name)
     }
-    const fullAtMs = Math.max(nowMs, byUser.get(userName) ?? nowMs) + MS_PER_FAILURE
-    byUser.set(userName, fullAtMs)
+    const fullAtMs = Math.max(nowMs, byUser.get(keyOf(userName)) ?? nowMs) + MS_PER_FAILURE
+    byUser.set(keyOf(userName), fullAtMs)
     failures.expiresAtMs = Math.max(failures.expiresAtMs, failures.untilMs, fullAtMs)
     if (++failures.count > MAX_FAILURES_PER_ADDRESS) throw tooManyFailures(failures.untilMs - nowMs)
   }

@@ -8,10 +8,10 @@ import { sendOnce } from './send-once.ts'
 export type Listed = ProblemKind['findings'][number] & { readonly name: string }
 
 /** Resolves to null if the node does not respond. The caller runs the simulation. */
-export async function problemsAt(cluster: SimulatedCluster, id: number): Promise<Listed[] | null> {
+export async function problemsAt(cluster: SimulatedCluster, id: number, clientId?: string): Promise<Listed[] | null> {
   const body = ListProblems.request.encodeBytes({}, 0)
   const request = { brokerProof: null, callName: ListProblems.name, callVersion: 0, body }
-  const response = await sendOnce(cluster, id, 'MilenaCall', 0, request)
+  const response = await sendOnce(cluster, id, 'MilenaCall', 0, request, clientId)
   if (response === null) return null
   const { kinds } = ListProblems.result.decode(OperatorReply.decode(response.body, 0).result, 0)
   return kinds.flatMap(({ name, findings }) => findings.map((finding) => ({ name, ...finding })))

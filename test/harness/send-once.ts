@@ -14,10 +14,11 @@ export async function sendOnce<Name extends ApiName>(
   name: Name,
   version: number,
   request: RequestInputOf<Name>,
+  clientId = 'checker',
 ) {
   const { network, timers } = cluster.clientHost
   try {
-    const client = new WireClient(await network.connect({ host: cluster.machine(id), port: 9092 }), 'checker')
+    const client = new WireClient(await network.connect({ host: cluster.machine(id), port: 9092 }), clientId)
     const timer = timers.after(LIMIT_MS, () => client.close())
     const response = await client.send(name, version, request)
     timer.cancel()

@@ -53,10 +53,12 @@ export class BrokerProcess {
   idleSize = 0
   readonly #directory = mkdtempSync(join(tmpdir(), 'milena-overload-'))
   readonly #properties: readonly string[]
+  readonly #nodeOptions: readonly string[]
   #child: MilenaProcess | null = null
   #watcher: Worker | null = null
 
-  constructor(properties: Readonly<Record<string, string>>) {
+  constructor(properties: Readonly<Record<string, string>>, nodeOptions: readonly string[] = []) {
+    this.#nodeOptions = nodeOptions
     this.#properties = Object.entries(properties).map(([key, value]) => `${key}=${value}`)
   }
 
@@ -67,7 +69,7 @@ export class BrokerProcess {
       diskRate === undefined
         ? [MILENA, 'serve', '--listen', address, '--data', this.#directory]
         : [SLOW_BROKER, `${diskRate}`, `listeners=PLAINTEXT://${address}`, `log.dirs=${this.#directory}`]
-    const command = ['--conditions=milena-source', '--expose-gc', '--import', COLLECTOR, script!]
+    const command = [...this.#nodeOptions, '--conditions=milena-source', '--expose-gc', '--import', COLLECTOR, script!]
     const child = new MilenaProcess([...words, ...this.#properties], { command })
     this.#child = child
     this.port = (await child.ready()).port

@@ -141,6 +141,8 @@ export function servedApis(rows: readonly HandlerRow[], withOldVersions = false)
 export interface LongPoll {
   /** It is cancelled if its peer may have left, because a response that nobody reads would count as a delivery. */
   readonly locksRecords?: boolean
+  /** With a session, these can be far more than the request names. */
+  readonly partitionCount?: number
   /** As if the maximum wait were over. Does nothing once the request has its response. */
   respondEarly(): void
 }

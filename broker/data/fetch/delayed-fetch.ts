@@ -145,6 +145,10 @@ export class DelayedFetch extends Deadline {
     if (this.#waiting) this.#readAgain()
   }
 
+  get partitionCount(): number {
+    return this.#targets.length
+  }
+
   /** As if the maximum wait were over. */
   respondEarly(): void {
     if (this.#isDone || this.#isTimeUp) return

@@ -16,12 +16,12 @@ import type { Clock, Random } from '../../../host/host.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { type AskedTopic, FetchTarget } from './fetch-target.ts'
 import { FINAL_EPOCH, INITIAL_EPOCH, MAX_EPOCH, nextEpoch } from './session-epochs.ts'
-import { type ForgottenTopic, SessionTargets, sortByRank } from './session-targets.ts'
+import { type ForgottenTopic, SessionTargets, sortByRank, targetSize } from './session-targets.ts'
 
 /** A session unused for this long may give its slot to another (Kafka: min.incremental.fetch.session.eviction.ms). */
 const EVICTION_MS = 120_000
-/** The limit on partitions in all sessions together, about 250 bytes each. Further fetches get no session. */
-const MAX_TARGETS = 1_000_000
+/** For all sessions together, however large the heap is. Beyond their limit, fetches get no session. */
+const MAX_SIZE = 512 * 1024 * 1024
 
 /** Fields as in FetchRequest. */
 export interface FetchSessionRequest {
@@ -94,18 +94,18 @@ interface FetchSession {
 
 export class FetchSessions {
   readonly #maxSessions: number
-  readonly #maxTargets: number
+  readonly #maxSize: number
   readonly #clock: Clock
   readonly #random: Random
   /** In order of last use. */
   readonly #sessions = new Map<number, FetchSession>()
-  /** The number of targets in all sessions. */
-  #targetCount = 0
+  /** What the targets of all sessions take in the heap, in bytes. */
+  #size = 0
 
   /** `maxSessions`: max.incremental.fetch.session.cache.slots. */
-  constructor(maxSessions: number, clock: Clock, random: Random, maxTargets = MAX_TARGETS) {
+  constructor(maxSessions: number, clock: Clock, random: Random, maxSize = MAX_SIZE) {
     this.#maxSessions = maxSessions
-    this.#maxTargets = maxTargets
+    this.#maxSize = Math.min(maxSize, MAX_SIZE)
     this.#clock = clock
     this.#random = random
   }
@@ -123,8 +123,8 @@ export class FetchSessions {
       if (session !== undefined) this.#forget(sessionId)
       if (sessionEpoch === FINAL_EPOCH) return sessionless(topics)
       if (isFollower) this.#forgetAbandoned()
-      const count = topics.reduce((sum, { partitions }) => sum + partitions.length, 0)
-      return this.#makeRoom(1, count, isFollower) ? this.#open(topics, usesTopicIds, isFollower) : sessionless(topics)
+      const size = topics.reduce((sum, { topic, partitions }) => sum + partitions.length * targetSize(topic), 0)
+      return this.#makeRoom(1, size, isFollower) ? this.#open(topics, usesTopicIds, isFollower) : sessionless(topics)
     }
     if (session === undefined) return refused(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
     if (session.epoch !== sessionEpoch) return refused(ErrorCode.INVALID_FETCH_SESSION_EPOCH)
@@ -142,7 +142,7 @@ export class FetchSessions {
     if (session === undefined) return
     // The partitions must not keep the targets, and a fetch that still waits has to watch them itself.
     session.targets.wakeAll()
-    this.#targetCount -= session.targets.count
+    this.#size -= session.targets.size
     this.#sessions.delete(id)
   }
 
@@ -161,7 +161,7 @@ export class FetchSessions {
     const session = { id: this.#newId(), isFollower, epoch: nextEpoch(INITIAL_EPOCH), lastUsed, targets }
     targets.ask(topics)
     this.#sessions.set(session.id, session)
-    this.#targetCount += targets.count
+    this.#size += targets.size
     return new FetchContext(ErrorCode.NONE, targets.active, session)
   }
 
@@ -172,15 +172,15 @@ export class FetchSessions {
     this.#sessions.set(session.id, session)
     if (session.targets.isBusy) session.targets = session.targets.copy()
     const { targets } = session
-    const before = targets.count
+    const before = targets.size
     targets.ask(request.topics)
     if (request.forgottenTopicsData.length > 0) targets.forget(request.forgottenTopicsData)
-    this.#targetCount += targets.count - before
+    this.#size += targets.size - before
     if (targets.count === 0) {
       this.#forget(session.id)
       return sessionless(request.topics)
     }
-    if (targets.count > before && !this.#makeRoom(0, 0, session.isFollower)) {
+    if (targets.size > before && !this.#makeRoom(0, 0, session.isFollower)) {
       // The client starts over without a session.
       this.#forget(session.id)
       return refused(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
@@ -188,11 +188,11 @@ export class FetchSessions {
     return new FetchContext(ErrorCode.NONE, targets.active, session, false)
   }
 
-  /** Evicts sessions, the least recently used first, until so many further sessions and targets fit in. */
-  #makeRoom(sessionCount: number, targetCount: number, isFollower: boolean): boolean {
-    if (targetCount > this.#maxTargets) return false
+  /** Evicts sessions, the least recently used first, until so many further sessions and bytes fit in. */
+  #makeRoom(sessionCount: number, size: number, isFollower: boolean): boolean {
+    if (size > this.#maxSize) return false
     const hasRoom = () =>
-      this.#sessions.size + sessionCount <= this.#maxSessions && this.#targetCount + targetCount <= this.#maxTargets
+      this.#sessions.size + sessionCount <= this.#maxSessions && this.#size + size <= this.#maxSize
     for (const [id, session] of this.#sessions) {
       if (hasRoom()) return true
       const isStale = this.#clock.monotonic() - session.lastUsed >= EVICTION_MS

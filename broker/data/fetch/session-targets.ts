@@ -7,6 +7,8 @@
 // An idle target is as if every request had checked it. So it joins a fetch that is under way without another check,
 // and each request of a follower counts as a fetch from the end of its log (isr.ts).
 
+import { textKey } from '../../../host/memory/text-key.ts'
+import { textSize } from '../../../host/memory/heap-size.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { LiveSession } from '../../replication/leader/isr.ts'
 import type { DelayedFetch } from './delayed-fetch.ts'
@@ -20,11 +22,18 @@ export interface ForgottenTopic {
   readonly partitions: readonly number[]
 }
 
+/** What a target takes in the heap. Each can have its own copy of the name, and be the only one of its topic. */
+export const targetSize = (topic: string): number => 576 + textSize(topic)
+/** A session keeps a digest in place of a longer rack. */
+const MAX_RACK_LENGTH = 256
+
 export class SessionTargets implements LiveSession {
   readonly usesTopicIds: boolean
   /** The fetch under way shares this array, which only grows until that fetch has ended. */
   active: FetchTarget[] = []
   count = 0
+  /** What the targets take in the heap, in bytes. */
+  size = 0
   /** A fetch is using the targets. */
   isBusy = false
   lastFetchMs = Number.NEGATIVE_INFINITY
@@ -69,6 +78,7 @@ export class SessionTargets implements LiveSession {
         this.wake(target)
         byIndex.delete(index)
         gone.add(target)
+        this.size -= targetSize(target.topic)
       }
       if (byIndex.size === 0) this.#byTopic.delete(key)
     }
@@ -85,7 +95,8 @@ export class SessionTargets implements LiveSession {
   }
 
   /** To be called before the active targets are checked. */
-  setReader(reader: SessionReader): void {
+  setReader(given: SessionReader): void {
+    const reader = given.rack.length > MAX_RACK_LENGTH ? { ...given, rack: textKey(given.rack, 0) } : given
     if (this.#reader !== null && !isSameReader(this.#reader, reader)) {
       this.wakeAll()
       sortByRank(this.active)
@@ -161,6 +172,7 @@ export class SessionTargets implements LiveSession {
     target.rank = this.#nextRank++
     this.active.push(target)
     this.count++
+    this.size += targetSize(target.topic)
     return target
   }
 

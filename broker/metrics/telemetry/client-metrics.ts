@@ -13,6 +13,9 @@ const MAX_SIZE = 32 * 1024 * 1024
 const MAX_CLIENT_SERIES = 10_000
 const MAX_CLIENT_SIZE = 4 * 1024 * 1024
 
+/** A series has its texts in its key, and again in its name and labels, in up to two bytes for each character. */
+const heapSizeOf = (seriesCount: number, keysSize: number): number => 384 * seriesCount + 4 * keysSize
+
 export interface ClientSeries {
   /** Valid in Prometheus, as the names of the labels are (series-names.ts). */
   readonly name: string
@@ -28,10 +31,11 @@ class SeriesSet {
   size = 0
 
   /** False: the client's limits leave no room for it. */
-  set(key: string, series: ClientSeries): boolean {
+  set(key: string, series: ClientSeries, maxHeapSize: number): boolean {
     if (!this.byKey.has(key)) {
       const size = this.size + Buffer.byteLength(key)
       if (size > MAX_CLIENT_SIZE || this.byKey.size >= MAX_CLIENT_SERIES) return false
+      if (heapSizeOf(this.byKey.size + 1, size) > maxHeapSize) return false
       this.size = size
     }
     this.byKey.set(key, series)
@@ -44,6 +48,11 @@ export class ClientMetrics {
   readonly #byClient = new Map<string, SeriesSet>()
   #count = 0
   #size = 0
+  readonly #maxHeapSize: number
+
+  constructor(maxHeapSize = Number.POSITIVE_INFINITY) {
+    this.#maxHeapSize = maxHeapSize
+  }
 
   /**
    * A gauge that is missing from a push has ended, as the lag of a revoked partition does. A counter is retained while
@@ -59,19 +68,20 @@ export class ClientMetrics {
       const key = JSON.stringify([name, labels])
       const known = current.byKey.get(key) ?? previous.byKey.get(key)
       const value = point.isDelta ? (known?.value ?? 0) + point.value : point.value
-      if (!current.set(key, { name, kind: point.kind, labels, value })) {
-        throw new TooManyPoints(`more than ${MAX_CLIENT_SIZE} bytes of names and labels in one push`)
+      if (!current.set(key, { name, kind: point.kind, labels, value }, this.#maxHeapSize / 2)) {
+        throw new TooManyPoints('too many series, or too many bytes of names and labels, in one push')
       }
     }
     for (const [key, series] of previous.byKey) {
-      if (series.kind === 'counter' && !current.byKey.has(key)) current.set(key, series)
+      if (series.kind === 'counter' && !current.byKey.has(key)) current.set(key, series, this.#maxHeapSize / 2)
     }
     this.forget(instanceId)
     this.#byClient.set(instanceId, current)
     this.#count += current.byKey.size
     this.#size += current.size
     for (const id of this.#byClient.keys()) {
-      if (this.#count <= MAX_SERIES && this.#size <= MAX_SIZE) break
+      const fitsHeap = heapSizeOf(this.#count, this.#size) <= this.#maxHeapSize
+      if (fitsHeap && this.#count <= MAX_SERIES && this.#size <= MAX_SIZE) break
       this.forget(id)
     }
   }

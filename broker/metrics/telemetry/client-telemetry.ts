@@ -6,6 +6,7 @@
 //            └───────────────────────────────────────────────────────┘
 
 import type { Host } from '../../../host/host.ts'
+import { heapSizeOf } from '../../../host/memory/heap-size.ts'
 import { randomUuid } from '../../../host/random/random-uuid.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { METADATA_TOPIC_ID } from '../../../protocol/internal-topics.ts'
@@ -21,6 +22,7 @@ import {
   type Subscription,
   subscriptionOf,
 } from '../../config/client-metrics/subscription.ts'
+import { heapLimit } from '../../config/state-limits.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import { ClientMetrics } from './client-metrics.ts'
@@ -70,7 +72,7 @@ export interface TelemetryConfig {
 }
 
 export class ClientTelemetry {
-  readonly metrics = new ClientMetrics()
+  readonly metrics: ClientMetrics
   readonly #host: Pick<Host, 'clock' | 'random' | 'logger'>
   readonly #config: TelemetryConfig
   readonly #matcher: Matcher
@@ -80,8 +82,17 @@ export class ClientTelemetry {
   /** The one that was heard of last at the end. */
   readonly #instances = new Map<string, Instance>()
   readonly #byConnection = new Map<number, string>()
+  /** In bytes, for the instances. Their metrics may take twice as much. */
+  readonly #maxInstancesSize: number
+  #instancesSize = 0
 
-  constructor(host: Pick<Host, 'clock' | 'random' | 'logger'>, config: TelemetryConfig, matcher = new Matcher()) {
+  constructor(
+    host: Pick<Host, 'clock' | 'random' | 'logger' | 'heap'>,
+    config: TelemetryConfig,
+    matcher = new Matcher(),
+  ) {
+    this.metrics = new ClientMetrics(heapLimit(host, 'telemetry'))
+    this.#maxInstancesSize = heapLimit(host, 'telemetry') / 2
     this.#host = host
     this.#config = config
     this.#matcher = matcher
@@ -194,6 +205,7 @@ export class ClientTelemetry {
     if (instance === undefined || instance.generation < this.#generation) {
       const before = instance
       instance = this.#newInstance(id, asker)
+      this.#instancesSize += heapSizeOf(instance) - heapSizeOf(before)
       // What it is not asked for any more would stand still.
       if (before !== undefined && before.subscriptionId !== instance.subscriptionId) this.metrics.forget(id)
       this.#byConnection.set(asker.connectionId, id)
@@ -228,7 +240,7 @@ export class ClientTelemetry {
   #expire(now: number): void {
     for (const { id, lastHeard, intervalMs } of this.#instances.values()) {
       const isSilent = now - lastHeard >= Math.max(MIN_EXPIRY_MS, 3 * intervalMs)
-      if (!isSilent && this.#instances.size < MAX_INSTANCES) return
+      if (!isSilent && this.#instances.size < MAX_INSTANCES && this.#instancesSize < this.#maxInstancesSize) return
       this.#forget(id)
     }
   }
@@ -238,6 +250,7 @@ export class ClientTelemetry {
     if (instance !== undefined && this.#byConnection.get(instance.connectionId) === id) {
       this.#byConnection.delete(instance.connectionId)
     }
+    this.#instancesSize -= heapSizeOf(instance)
     this.#instances.delete(id)
     this.metrics.forget(id)
   }

@@ -61,5 +61,5 @@ export class Client {
 }
 
 /** A long text is copied, because a slice would keep all of it in memory. */
-export const truncated = (text: string): string =>
-  text.length <= MAX_TEXT_LENGTH ? text : Buffer.from(`${text.slice(0, MAX_TEXT_LENGTH - 1)}…`).toString()
+export const truncated = (text: string, maxLength = MAX_TEXT_LENGTH): string =>
+  text.length <= maxLength ? text : Buffer.from(`${text.slice(0, maxLength - 1)}…`).toString()

@@ -16,6 +16,8 @@ import { entityKey, type QuotaEntity, quotasOf } from '../../metadata/keyed-reco
 
 /** The size of the cache of resolved quotas per client. */
 const MAX_REMEMBERED = 10_000
+/** A longer key is replaced by its digest, so that the limits on the number of keys bound their bytes too. */
+const MAX_KEY_LENGTH = 160
 
 export interface Bound {
   readonly limit: number
@@ -45,7 +47,7 @@ export class Bounds {
 
   /** Null if no quota applies to the client. */
   find(user: string, clientId: string): Bound | null {
-    const key = textKey(`${user}\u0000${clientId}`)
+    const key = textKey(`${user}\u0000${clientId}`, MAX_KEY_LENGTH)
     let bound = this.#remembered.get(key)
     if (bound === undefined) {
       if (this.#remembered.size >= MAX_REMEMBERED) this.#remembered.clear()
@@ -71,7 +73,10 @@ export class Bounds {
         if (limit === undefined) continue
         return {
           limit,
-          key: textKey(JSON.stringify([ofUser === undefined ? null : user, ofClient === undefined ? null : clientId])),
+          key: textKey(
+            JSON.stringify([ofUser === undefined ? null : user, ofClient === undefined ? null : clientId]),
+            MAX_KEY_LENGTH,
+          ),
         }
       }
     }

@@ -4,6 +4,7 @@
 import type { Clock } from '../../../host/host.ts'
 import { WindowedRate, type Windows } from '../../../host/metrics/rate.ts'
 import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
+import { truncated } from '../clients/client.ts'
 import type { Bounds } from './bounds.ts'
 import { ThrottledClients } from './throttled-clients.ts'
 
@@ -25,6 +26,12 @@ export function quotaClient(principal: string, clientId: string | null): QuotaCl
   const user = principal.startsWith(USER_PREFIX) ? principal.slice(USER_PREFIX.length) : principal
   return { user, clientId: clientId ?? '', isExempt: principal === BROKER_PRINCIPAL }
 }
+
+/** As the list of throttled clients keeps it. */
+export const shortened = ({ user, clientId }: QuotaClient): QuotaClient => ({
+  user: truncated(user),
+  clientId: truncated(clientId),
+})
 
 export class ClientQuota {
   readonly throttled = new ThrottledClients<QuotaClient>()
@@ -54,7 +61,7 @@ export class ClientQuota {
     const rate = this.#rate(bound.key, now)
     rate.record(amount, now)
     const throttleMs = Math.min(rate.excessMs(bound.limit, now), this.#maxThrottleMs)
-    if (throttleMs > 0) this.throttled.note(bound, client, throttleMs, now)
+    if (throttleMs > 0) this.throttled.note(bound, shortened(client), throttleMs, now)
     return throttleMs
   }
 

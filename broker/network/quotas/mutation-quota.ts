@@ -7,7 +7,7 @@ import type { Windows } from '../../../host/metrics/rate.ts'
 import { TokenBucket } from '../../../host/metrics/token-bucket.ts'
 import type { Mutations } from '../../metadata/controller-channel.ts'
 import type { Bounds } from './bounds.ts'
-import type { QuotaClient } from './client-quota.ts'
+import { type QuotaClient, shortened } from './client-quota.ts'
 import { ThrottledClients } from './throttled-clients.ts'
 
 /** The most buckets that are tracked at a time. An evicted bucket starts full again. */
@@ -37,7 +37,8 @@ export class MutationQuota {
     const owed = () => bucket.debtMs(bound.limit, clock.monotonic())
     const throttle = () => {
       throttleTimeMs = owed()
-      if (throttleTimeMs > 0) this.throttled.note(bound, { user, clientId }, throttleTimeMs, clock.monotonic())
+      if (throttleTimeMs > 0)
+        this.throttled.note(bound, shortened({ user, clientId }), throttleTimeMs, clock.monotonic())
     }
     return {
       admit(partitionCount) {

@@ -2,12 +2,15 @@
 // window, an event is written when it first occurs, and its repetitions as one more record with their count.
 
 import type { Timer, Timers } from '../../../host/host.ts'
+import { heapSizeOf, textSize } from '../../../host/memory/heap-size.ts'
 
 export const WINDOW_MS = 60_000
 /** For the distinct events of a window, and again for the summaries of further ones. */
 const MAX_DISTINCT = 1000
 /** One source must not use up the window's room, and so hide the details of the others. */
 const MAX_DISTINCT_PER_SOURCE = 100
+/** The events of a window are also summarized once their keys and details take this many bytes. */
+const MAX_SIZE = 4 * 1024 * 1024
 
 interface Counted {
   readonly fields: object
@@ -20,6 +23,7 @@ export class Repeats {
   readonly #events = new Map<string, Counted>()
   readonly #summaries = new Map<string, Counted>()
   readonly #countBySource = new Map<string, number>()
+  #size = 0
   #timer: Timer | null = null
 
   constructor(timers: Timers, write: (fields: object) => void) {
@@ -34,8 +38,9 @@ export class Repeats {
     const known = this.#events.get(sourceKey + key)
     const ofSource = this.#countBySource.get(sourceKey) ?? 0
     if (known !== undefined) known.count++
-    else if (this.#events.size < MAX_DISTINCT && ofSource < MAX_DISTINCT_PER_SOURCE) {
+    else if (this.#events.size < MAX_DISTINCT && ofSource < MAX_DISTINCT_PER_SOURCE && this.#size < MAX_SIZE) {
       const fields = { ...source, ...details() }
+      this.#size += textSize(sourceKey + key) + heapSizeOf(fields)
       this.#events.set(sourceKey + key, { fields, count: 0 })
       this.#countBySource.set(sourceKey, ofSource + 1)
       this.#write({ ...fields, count: 1 })
@@ -50,6 +55,7 @@ export class Repeats {
     for (const { fields, count } of [...this.#events.values(), ...this.#summaries.values()]) {
       if (count > 0) this.#write({ ...fields, count })
     }
+    this.#size = 0
     this.#events.clear()
     this.#summaries.clear()
     this.#countBySource.clear()

@@ -2,9 +2,11 @@
 // tasks until they exist. A creation failure is reported in the following heartbeats, and retried after a delay.
 // Source: AutoTopicCreationManager of Apache Kafka.
 
+import { keyPart } from '../../../../host/memory/text-key.ts'
 import type { ApiError } from '../../../../protocol/api-error.ts'
 import { ErrorCode, errorName } from '../../../../protocol/error-codes.ts'
 import type { TopicInfo } from '../../../coordinator/group/streams/topology.ts'
+import { truncated } from '../../../network/clients/client.ts'
 import type { Services } from '../../services.ts'
 import { audited } from '../auditing/audited.ts'
 import type { RequestContext } from '../handler.ts'
@@ -25,8 +27,9 @@ interface Creations {
 
 const TIMEOUT_MS = 30_000
 const DEFAULT = -1
-/** Bounds the memory that a client can use by naming new topics. */
+/** These bound the memory that a client can use by naming new topics. */
 const MAX_FAILURES = 1_000
+const MAX_MESSAGE_LENGTH = 1_000
 
 const creationsOf = new WeakMap<Services, Creations>()
 
@@ -43,10 +46,10 @@ export function createInternalTopics(
   const now = services.host.clock.monotonic()
   for (const [name, { until }] of failures) if (until <= now) failures.delete(name)
   const known = topics.flatMap(({ name }) => {
-    const failure = failures.get(name)
+    const failure = failures.get(keyPart(name))
     return failure === undefined ? [] : [[name, failure.message] as const]
   })
-  const wanted = topics.filter(({ name }) => !inFlight.has(name) && !failures.has(name))
+  const wanted = topics.filter(({ name }) => !inFlight.has(name) && !failures.has(keyPart(name)))
   if (wanted.length > 0) create(services, creations, wanted, retryMs, context)
   return new Map(known)
 }
@@ -62,7 +65,8 @@ function create(
   const { logger, clock } = services.host
   const fail = (name: string, message: string): void => {
     logger.warn('internal topic was not created', { name, reason: message })
-    if (failures.size < MAX_FAILURES) failures.set(name, { message, until: clock.monotonic() + retryMs })
+    const failure = { message: truncated(message, MAX_MESSAGE_LENGTH), until: clock.monotonic() + retryMs }
+    if (failures.size < MAX_FAILURES) failures.set(keyPart(name), failure)
   }
   for (const { name } of topics) inFlight.add(name)
   const creatable = topics.map(({ name, partitions, replicationFactor, topicConfigs }) => ({

@@ -42,7 +42,8 @@ export const shareFetch = deferredHandler('ShareFetch', (services, request, call
   )
   if (session === ErrorCode.SHARE_SESSION_LIMIT_REACHED) {
     // The error is delayed, because an immediate retry would fail too.
-    services.host.timers.after(Math.max(0, request.maxWaitMs), () => refuse(session))
+    const timer = services.host.timers.after(Math.max(0, request.maxWaitMs), () => refuse(session))
+    call.onDisconnect(() => timer.cancel())
     return
   }
   if (typeof session === 'number') return refuse(session)
@@ -143,7 +144,8 @@ function serve(
     response()
   })
   reading = fetch
-  call.onDisconnect(() => fetch.cancel(), { locksRecords: true, respondEarly: () => fetch.respondEarly() })
+  const longPoll = { locksRecords: true, partitionCount: targets.length, respondEarly: () => fetch.respondEarly() }
+  call.onDisconnect(() => fetch.cancel(), longPoll)
   // The fsync of the acknowledgements starts at the end of this turn, and must not wait for this fetch's reads.
   if (acknowledged !== null) fetch.start()
   else host.timers.endOfTurn(() => fetch.start())

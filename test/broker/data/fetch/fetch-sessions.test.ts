@@ -1,6 +1,7 @@
 import t from 'tap'
 import { type FetchContext, FetchSessions } from '../../../../broker/data/fetch/fetch-sessions.ts'
 import type { AskedPartition, FetchTarget } from '../../../../broker/data/fetch/fetch-target.ts'
+import { targetSize } from '../../../../broker/data/fetch/session-targets.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 
@@ -17,7 +18,7 @@ function sessions(maxSessions = 10, maxTargets?: number) {
   let next = 100
   const clock = { now: () => now, monotonic: () => now }
   const random = { below: () => next++, fill: (target: Uint8Array) => target }
-  const cache = new FetchSessions(maxSessions, clock, random, maxTargets)
+  const cache = new FetchSessions(maxSessions, clock, random, maxTargets && maxTargets * targetSize(topic))
   const resolve = (
     sessionId: number,
     sessionEpoch: number,
