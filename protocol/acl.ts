@@ -44,6 +44,10 @@ export const CLUSTER_NAME = 'kafka-cluster'
 /** In an ACL, this principal matches all others. */
 export const EVERY_USER = 'User:*'
 
+export const USER_PREFIX = 'User:'
+/** A user of the REST service who is not linked to the Kafka login of its name. No Kafka login yields this type. */
+export const REST_USER_PREFIX = 'RestUser:'
+
 /** The property that turns the ACLs of groups on. */
 export const GROUPS_CLAIM = 'milena.acl.groups.claim.name'
 /** The property that takes a token without that claim to be in no group. */
@@ -64,6 +68,12 @@ export const isForUsersOnly = (operation: keyof typeof OPERATION, type: Resource
 
 /** The broker itself, in its own requests. No login yields it, since those have the type `User`. */
 export const BROKER_PRINCIPAL = 'Broker:milena'
+
+/**
+ * `Source:TOPIC` is no login. Its ACL on the dead letter topic of a queue tells every node the queue's topic, whose
+ * denials apply to the dead letters too. It is written and restored together with the ACLs that give access to them.
+ */
+export const SOURCE_PREFIX = 'Source:'
 
 export interface AclBinding {
   readonly resourceType: number

@@ -178,7 +178,7 @@ export class ServedCall implements RequestContext {
   }
 
   onDenied({ api, operation, resourceType: type, resourceName: name }: Denial): void {
-    const reason = `${api}: may not ${operation} the ${type}`
+    const reason = `${api}: may not ${operation} the ${type}${this.#services.authorizer.groupsNote(this)}`
     this.#services.clientList.onRefusal(this.#peer, { kind: 'denied', reason, resource: { type, name } })
   }
 

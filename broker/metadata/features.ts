@@ -114,6 +114,7 @@ const CAPABILITIES = {
   schemaValidation: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
   signedProofs: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   validationContexts: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
+  userLinks: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
 } as const
 
 export type Capability = keyof typeof CAPABILITIES

@@ -90,7 +90,11 @@ export function register(acls: Command, context: Context): void {
 function withSelection(command: Command): Command {
   const names = repeated(String)
   return command
-    .option('--principal <name>', "User:NAME, Group:NAME, or a user's NAME; * is everybody", repeated(principal))
+    .option(
+      '--principal <name>',
+      'User:NAME or just NAME, RestUser:NAME, or Group:NAME; * is everybody',
+      repeated(principal),
+    )
     .option('-o, --operation <list>', OPERATIONS.map(kebabCase).join(', '), operations)
     .option('--producer', 'The operations that a producer needs')
     .option('--consumer', 'The operations that a consumer needs')
@@ -110,7 +114,7 @@ function withSelection(command: Command): Command {
 const userResource = (text: string): string => (text === WILDCARD ? text : principal(text))
 
 function principal(text: string): string {
-  if (/^(User:|Group:)?$/.test(text)) throw new InvalidArgumentError('Write a name, such as User:ada.')
+  if (/^(User:|RestUser:|Group:)?$/.test(text)) throw new InvalidArgumentError('Write a name, such as User:ada.')
   return text.includes(':') ? text : `User:${text}`
 }
 

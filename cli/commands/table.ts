@@ -68,7 +68,7 @@ export const commandGroups: Readonly<Record<string, readonly CommandRow[]>> = {
     { name: 'mirrors', summary: 'Copy another cluster with the same offsets', load: () => import('./mirrors.ts') },
   ],
   Security: [
-    { name: 'users', summary: 'Manage SCRAM users', load: () => import('./users.ts') },
+    { name: 'users', summary: 'Manage SCRAM users, and link them to REST users', load: () => import('./users.ts') },
     { name: 'acls', summary: 'Allow and deny operations', load: () => import('./acls.ts') },
     { name: 'secrets', summary: 'Rotate the keys behind tokens and instances', load: () => import('./secrets.ts') },
     { name: 'audit', summary: 'List and verify the audit log', load: () => import('./audit.ts') },

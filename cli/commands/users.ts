@@ -2,7 +2,6 @@
 
 import { type Command, InvalidArgumentError } from 'commander'
 import { userNameMistake } from '../../client/admin/acl-mistakes.ts'
-import { isRestUser } from '../../client/admin/rest-users.ts'
 import {
   deleteScramUser,
   listScramUsers,
@@ -11,13 +10,13 @@ import {
   setScramPassword,
 } from '../../client/admin/scram.ts'
 import { MAX_ITERATIONS, MIN_ITERATIONS } from '../../client/connection/sasl/scram-keys.ts'
-import { asClientError } from '../../client/errors.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { type PasswordSource, readPassword, refusePasswordArgument, withPasswordSource } from '../input/password.ts'
 import { destructive, examples, integer } from '../options.ts'
 import { forEachName } from './partial-failure.ts'
+import { registerLinks } from './user-links.ts'
 
 interface PasswordOptions extends PasswordSource {
   readonly mechanism?: ScramMechanism
@@ -35,7 +34,6 @@ export function register(users: Command, context: Context): void {
     'milena users create ada --password-file ada.txt --mechanism SCRAM-SHA-512',
   )
     .description('Create a user. The password is asked for, or read from the standard input or a file')
-    .option('-y, --yes', 'Do not ask if a REST user has the same name')
     .action((name: string, options: PasswordOptions) => setPassword(context, name, options, { isNew: true }))
 
   examples(withPassword(users.command('passwd').alias('update')), 'milena users passwd ada < new-password.txt')
@@ -46,6 +44,8 @@ export function register(users: Command, context: Context): void {
     .description('Delete the credentials of users. Their ACLs stay')
     .argument('<names...>')
     .action((names: string[]) => remove(context, names))
+
+  registerLinks(users, context)
 }
 
 function withPassword(command: Command): Command {
@@ -87,7 +87,6 @@ async function setPassword(context: Context, name: string, options: PasswordOpti
   const [user] = await listScramUsers(client, [name])
   if (isNew && user) throw new CommandFailure(`user ${name} exists; milena users passwd changes the password`)
   if (!isNew && !user) throw notFound(name)
-  if (isNew) await confirmSharedName(context, name)
   const existing = user?.credentials.map((one) => one.mechanism)
   const mechanisms = options.mechanism ? [options.mechanism] : (existing ?? SCRAM_MECHANISMS)
   const iterations = options.iterations ?? Math.max(MIN_ITERATIONS, ...(user?.credentials ?? []).map(iterationsOf))
@@ -98,14 +97,6 @@ async function setPassword(context: Context, name: string, options: PasswordOpti
   if (mistake !== null) output.warn(`the name '${name}' ${mistake}`)
   const untouched = existing?.find((one) => !mechanisms.includes(one))
   if (untouched !== undefined) output.warn(`the old password still works with ${untouched}`)
-}
-
-async function confirmSharedName(context: Context, name: string): Promise<void> {
-  const found = await isRestUser(await context.kafka(), name).catch(asClientError)
-  if (found === false) return
-  if (found !== true) return context.output.warn(`it is not known whether ${name} is a REST user: ${found.message}`)
-  context.output.warn(`${name} is also a user of the console and the REST API, and both will have the same ACLs`)
-  await context.confirm('Do both belong to the same person or application?')
 }
 
 const iterationsOf = ({ iterations }: { readonly iterations: number }) => iterations

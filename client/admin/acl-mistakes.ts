@@ -2,7 +2,14 @@
 // the only wildcard is an ACL's `*` that stands by itself. Each function returns the reason, or null.
 
 import { parseCidr } from '../../host/ip-address.ts'
-import { EVERY_GROUP, GROUP_PREFIX, GROUPS_CLAIM, isForUsersOnly, WILDCARD } from '../../protocol/acl.ts'
+import {
+  EVERY_GROUP,
+  GROUP_PREFIX,
+  GROUPS_CLAIM,
+  isForUsersOnly,
+  REST_USER_PREFIX,
+  WILDCARD,
+} from '../../protocol/acl.ts'
 import type { AclEntry, AclQuery } from './acls.ts'
 import type { QuotaEntity } from './quotas.ts'
 
@@ -42,6 +49,18 @@ export function aclMistake({ principal, host, ...resource }: AclQuery, hasGroups
     ) ??
     about('host', host, hostMistake) ??
     about('name', resource.resourceName, (name) => resourceMistake(name, resource))
+  )
+}
+
+/** The part of `aclMistake` that leaves no doubt, for which a broker refuses a denial. */
+export function certainMistake({ principal = '', host, ...resource }: AclQuery): string | null {
+  // A provider can give a login or a group any name, whereas those of REST users are restricted.
+  const hasFreeName = principal.startsWith(USER) || principal.startsWith(GROUP_PREFIX)
+  const topic = resource.resourceType === 'topic' ? resource.resourceName : undefined
+  return (
+    (hasFreeName ? null : about('principal', principal, principalMistake)) ??
+    about('host', host, hostMistake) ??
+    about('name', topic, (name) => resourceMistake(name, resource))
   )
 }
 
@@ -92,6 +111,7 @@ function groupMistake(principal: string, { permission, operation, resourceType }
 function principalMistake(principal: string): string | null {
   if (principal === USER + WILDCARD) return null
   if (principal.startsWith(USER)) return userNameMistake(principal.slice(USER.length))
+  if (principal.startsWith(REST_USER_PREFIX)) return nameMistake(principal.slice(REST_USER_PREFIX.length))
   const [type = '', ...name] = principal.split(':')
   if (type !== 'Group' && /^groups?$/i.test(type.trim())) {
     return `has the type '${type}'; write ${GROUP_PREFIX}${name.join(':')}`

@@ -20,7 +20,7 @@ export interface AuditEvent {
   readonly operation: string
   outcome: AuditOutcome
   readonly principal: string | null
-  /** The principal without `User:`. For a failed login, the unverified name that the client gave. */
+  /** The principal without `User:` or `RestUser:`. For a failed login, the unverified name that the client gave. */
   readonly user: string | null
   /** The `Group:` principals of the user's token. */
   readonly groups: readonly string[]
@@ -142,7 +142,7 @@ function eventOf(offset: bigint, record: AuditRecord): AuditEvent {
     operation: record.api ?? kind,
     outcome: OUTCOME_OF_KIND[kind] ?? 'unknown',
     principal,
-    user: principal?.replace(/^User:/, '') ?? record.user ?? null,
+    user: principal?.replace(/^(Rest)?User:/, '') ?? record.user ?? null,
     groups: record.groups ?? [],
     project: record.project ?? null,
     clientHost: record.clientHost ?? null,

@@ -115,6 +115,8 @@ export const OPERATIONS: Readonly<Record<string, Readonly<Record<string, string>
     getUser: 'GET /v3/users/{id}',
     updateUser: 'PATCH /v3/users/{id}',
     deleteUser: 'DELETE /v3/users/{id}',
+    linkUser: 'PUT /v3/users/{id}/kafka-link',
+    unlinkUser: 'DELETE /v3/users/{id}/kafka-link',
     changePassword: 'POST /v3/users/{id}/password',
     createAccessKey: `POST ${ACCESS_KEYS}`,
     listAccessKeys: `GET ${ACCESS_KEYS}`,

@@ -22,6 +22,8 @@ export interface User {
   readonly defaultProjectId: string | null
   /** `target` is a project's id, or the domain's for a role in every project. */
   readonly grants: readonly { readonly target: string; readonly role: Role }[]
+  /** Whether the Kafka login of this name is the same user (principals.ts). Absent until somebody has decided. */
+  readonly isLinked?: boolean
   /** Set for a user of the identity provider, who has no password and no access keys. The grants end at `untilMs`. */
   readonly provider?: {
     readonly issuer: string
@@ -68,9 +70,6 @@ export const PROJECT_NAMES = catalogKind<string>('project-name')
 export { USER_NAMES }
 
 export const newId = (random: Random): string => Buffer.from(random.fill(new Uint8Array(16))).toString('hex')
-
-/** A REST user and a SASL user of the same name are one principal, so the same ACLs apply to both. */
-export const principalOf = (user: { readonly name: string }): string => `User:${user.name}`
 
 /** A local user is in no group. */
 export const groupsOf = ({ provider }: User): Groups =>

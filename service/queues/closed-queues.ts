@@ -9,8 +9,9 @@ import { CatalogUnavailable } from '../../broker/coordinator/catalog/entries.ts'
 import { isQueueTopic } from '../../broker/metadata/derived-topics.ts'
 import type { Timer } from '../../host/host.ts'
 import { Task } from '../../host/scheduling/task.ts'
-import { type Acl, EVERY_USER, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../protocol/acl.ts'
+import { type Acl, type AclBinding, EVERY_USER, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../protocol/acl.ts'
 import { CATALOG_TOPIC } from '../../protocol/internal-topics.ts'
+import { linksEverybody } from '../identity/principals.ts'
 import { PROJECTS, USERS, UserStore } from '../identity/user-store.ts'
 import { QUEUES, type Queue } from './definition.ts'
 import { type Pattern, queuePatterns, userAcls } from './reconcile/acls.ts'
@@ -22,7 +23,8 @@ const MAX_LOADING_MS = 15_000
 /** The pause between checks of the catalog, and the time limit of each. Three failures take about 30 seconds. */
 const CHECK_MS = 5000
 const MAX_FAILED_CHECKS = 3
-const USER_PREFIX = 'User:'
+
+type Services = Pick<ServicePort, 'host' | 'catalog' | 'metadata' | 'authorizer'>
 
 const keyOf = ({ resourceType, resourceName }: Pattern): string => `${resourceType}/${resourceName}`
 
@@ -31,7 +33,7 @@ const closes = ({ patternType, permissionType }: Acl): boolean =>
 
 export class ClosedQueues implements AclSource {
   changeCount = 0
-  readonly #services: Pick<ServicePort, 'host' | 'catalog' | 'metadata'>
+  readonly #services: Services
   readonly #userStore: UserStore
   /** By the keys of their patterns. null after a change of a queue. */
   #queues: Map<string, Queue> | null = null
@@ -41,7 +43,7 @@ export class ClosedQueues implements AclSource {
   readonly #checks: Task
   #failedCheckCount = 0
 
-  constructor(services: Pick<ServicePort, 'host' | 'catalog' | 'metadata'>) {
+  constructor(services: Services) {
     const { host, catalog, metadata } = services
     this.#services = services
     this.#checks = new Task(host, () => this.#check(), 'checking the access to queues')
@@ -52,6 +54,12 @@ export class ClosedQueues implements AclSource {
     })
     catalog.subscribe(USERS, () => this.#onChange())
     catalog.subscribe(PROJECTS, () => this.#onChange())
+    let wereLinked = linksEverybody(services)
+    metadata.subscribe(() => {
+      if (wereLinked === linksEverybody(services)) return
+      wereLinked = !wereLinked
+      this.#onChange()
+    })
     const closesQueue = (acl: Acl) =>
       closes(acl) && acl.resourceType === RESOURCE_TYPE.topic && isQueueTopic(acl.resourceName)
     if ([...metadata.image.acls.patterns()].some((pattern) => pattern.get(EVERY_USER)?.some(closesQueue))) {
@@ -72,12 +80,13 @@ export class ClosedQueues implements AclSource {
     const queue = this.#queuesByPattern().get(key)
     if (queue === undefined || this.#failedCheckCount >= MAX_FAILED_CHECKS) return null
     this.#checks.schedule(CHECK_MS)
-    const user = principal.startsWith(USER_PREFIX) && this.#userStore.userNamed(principal.slice(USER_PREFIX.length))
+    const user = this.#userStore.userNamed(principal.slice(principal.indexOf(':') + 1))
     if (!user) return []
-    const cacheKey = `${key}/${user.key}`
+    const cacheKey = `${key}/${principal}`
     let acls = this.#cache.get(cacheKey)
     if (acls === undefined) {
-      const own = userAcls(this.#services.catalog, queue, user).filter((acl) => keyOf(acl) === key)
+      const applies = (acl: AclBinding) => acl.principal === principal || acl.permissionType === PERMISSION.deny
+      const own = userAcls(this.#services, queue, user).filter((acl) => keyOf(acl) === key && applies(acl))
       acls = own.map((acl) => ({ ...acl, id: closing.id }))
       if (this.#cache.size >= MAX_CACHED) this.#cache.clear()
       this.#cache.set(cacheKey, acls)

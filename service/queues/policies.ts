@@ -50,6 +50,11 @@ export const actionsOfScope = (...scopes: ActionRow['scope'][]): Action[] =>
 
 export const EVERYBODY = '*'
 const EVERY_ACTION = 'DMS:*'
+/** Dead letters are copies of the messages, so the denial of an action on messages also holds for its counterpart. */
+const ON_MESSAGES: Partial<Record<Action, Action>> = {
+  ConsumeDeadLetters: 'ConsumeMessages',
+  AckDeadLetters: 'AckMessages',
+}
 /** What a policy may name. */
 export const POLICY_ACTIONS = [EVERY_ACTION, ...actionsOfScope('wire', 'rest').map((action) => `DMS:${action}`)]
 
@@ -64,7 +69,9 @@ export function effectOf(queue: Queue, actor: Actor, action: Action): Policy['ef
   let effect: Policy['effect'] | null = actor.projectId === queue.projectId ? 'Allow' : null
   if (ACTIONS[action].scope === 'owner') return effect
   for (const policy of queue.policies) {
-    const namesAction = policy.actions.includes(EVERY_ACTION) || policy.actions.includes(`DMS:${action}`)
+    const names = (one: Action | undefined) => one !== undefined && policy.actions.includes(`DMS:${one}`)
+    const namesAction =
+      policy.actions.includes(EVERY_ACTION) || names(action) || (policy.effect === 'Deny' && names(ON_MESSAGES[action]))
     if (!namesAction || !namesActor(policy, actor)) continue
     if (policy.effect === 'Deny') return 'Deny'
     effect = 'Allow'

@@ -16,12 +16,14 @@ export class SubjectAccess {
   readonly user: string
   readonly #access: Access
   readonly #principal: string
+  readonly #groupsNote: string
   readonly #hasAcls: boolean
 
   constructor(services: ServicePort, caller: Requester) {
     this.#access = new Access(services, caller, 'Registry')
     this.user = caller.principal === 'User:ANONYMOUS' ? caller.clientHost : caller.principal
     this.#principal = caller.principal
+    this.#groupsNote = services.authorizer.groupsNote(caller)
     this.#hasAcls = services.authorizer.isEnabled
   }
 
@@ -61,6 +63,6 @@ export class SubjectAccess {
     if (topic === null ? this.#access.checkCluster(operation) : this.#access.check(operation, 'topic', topic)) return
     const right = operation[0]!.toUpperCase() + operation.slice(1)
     const resource = topic === null ? 'the cluster' : `the topic ${topic}`
-    throw new CommonError('denied', `${this.#principal} needs the right ${right} on ${resource}.`)
+    throw new CommonError('denied', `${this.#principal} needs the right ${right} on ${resource}${this.#groupsNote}.`)
   }
 }

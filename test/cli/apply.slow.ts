@@ -19,7 +19,7 @@ const PROPERTIES = {
   'milena.service.admin.password': PASSWORD,
   'milena.service.password.cost': 1,
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-  'super.users': 'User:ANONYMOUS',
+  'super.users': 'User:ANONYMOUS;User:admin',
 }
 
 const home = mkdtempSync(join(tmpdir(), 'milena-apply-'))
@@ -56,7 +56,7 @@ t.test('milena apply shows and makes the difference, and refuses before it chang
     )
   }
   const preview = await apply(GUIDE, '--dry-run')
-  t.match(preview, { code: 0, stdout: /^create topic orders: partitions 6/, stderr: 'Would make 11 changes.' })
+  t.match(preview, { code: 0, stdout: /^create topic orders: partitions 6/, stderr: 'Would make 12 changes.' })
   t.match(await sqs(service, 'ListQueues', {}), { status: 403 })
 
   const wrong = GUIDE.replace('7d', 'a week')

@@ -50,6 +50,7 @@ try {
     allowing('User:ian', 'create', 'topic', 'dev-*'),
     allowing('Group:dev', 'create', 'topic', 'dev-*'),
     allowing('User:grace', 'all', 'topic', 'notes'),
+    allowing('RestUser:grace', 'all', 'topic', 'notes'),
   )
   const session = await retried(() => cluster.signOn(oldId, 'grace', ['staff']))
 

@@ -72,8 +72,9 @@ t.test('a refusal, its audit event and a question all name the deciding ACL', as
   const allow = { permission: 'allow', principal: 'User:*', host: '*', operation: 'all', ...resource }
   const deny = { ...allow, permission: 'deny', host: '10.0.0.0/8', operation: 'describeConfigs' }
   await admin.expect(400, 'POST', `${V1}/acls`, { acls: [{ ...deny, host: 'localhost' }] })
-  const foreign = { ...deny, principal: 'system:serviceaccount:shop:intern' }
+  const foreign = { ...allow, principal: 'system:serviceaccount:shop:intern' }
   await admin.expect(400, 'POST', `${V1}/acls`, { acls: [foreign] })
+  await admin.expect(400, 'POST', `${V1}/acls`, { acls: [{ ...foreign, permission: 'deny' }], force: true })
   await admin.expect(204, 'POST', `${V1}/acls`, { acls: [foreign], force: true })
   await admin.expect(204, 'DELETE', `${V1}/acls?${new URLSearchParams(foreign)}`)
   const quota = { entity: [{ type: 'user', name: 'User:ada' }], values: { producer_byte_rate: 1 } }

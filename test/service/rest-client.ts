@@ -110,4 +110,12 @@ export class RestClient {
     await this.expect(204, 'PUT', `/v3/projects/${id}/users/${user.id}/roles/${role}`)
     return RestClient.logIn(this.nodes, name, password, project)
   }
+
+  /** Links REST users to the Kafka logins of their names. */
+  async link(...names: string[]): Promise<void> {
+    for (const name of names) {
+      const [{ id }] = (await this.expect(200, 'GET', `/v3/users?name=${encodeURIComponent(name)}`)).body.users
+      await this.expect(200, 'PUT', `/v3/users/${id}/kafka-link`)
+    }
+  }
 }

@@ -116,7 +116,7 @@ t.test('the request has PKCE, a nonce, and the configured redirect URI whatever 
 t.test('groups give roles, each login replaces them, and a login without any ends the sessions', async (t) => {
   const ada = clientOf(await logIn('ada@example.com', ['shop', 'urn:all', 'other']))
   t.match((await sessionOf(ada)).body, {
-    principal: 'User:ada@example.com',
+    principal: 'RestUser:ada@example.com',
     domain_role: 'read-only',
     projects: [{ name: 'default', role: 'user' }],
   })
@@ -131,14 +131,11 @@ t.test('groups give roles, each login replaces them, and a login without any end
 
 t.test('a name that belongs to somebody else is refused', async (t) => {
   await admin.addUser('local', 'full')
-  await admin.expect(204, 'POST', '/milena/v1/scram-users', { name: 'app', password: 'password of app' })
   const bob = clientOf(await logIn('bob', ['shop']))
   for (const [name, expected] of [
     ['local', /^403 local is a local user/],
     ['admin', /^403 The name admin is reserved/],
     ['ANONYMOUS', /^403 The name ANONYMOUS is reserved/],
-    ['root', /^403 root is a super user/],
-    ['app', /^403 app is a SCRAM user/],
     ['bob', /^403 The name bob belongs to another account/],
     ['*', /^403 .*preferred_username must be a name/],
   ]) {
@@ -149,17 +146,11 @@ t.test('a name that belongs to somebody else is refused', async (t) => {
   t.match(refusalOf(await logIn('bob', ['shop'])), /^403 The user bob is disabled/)
 })
 
-t.test('a super user logs in only with an access token that SASL accepts for that name', async (t) => {
-  t.teardown(() => {
-    rewrite = null
-  })
-  const withAccessToken = (more: object) => {
-    rewrite = async (claims) => ({ access_token: await provider.sign({ ...claims, ...more }) })
-    return logIn('root', ['ops'])
-  }
-  t.equal((await withAccessToken({})).status, 403)
-  t.equal((await withAccessToken({ aud: 'kafka', preferred_username: 'other' })).status, 403)
-  t.equal((await sessionOf(clientOf(await withAccessToken({ aud: 'kafka' })))).body.super_user, true)
+t.test("a super user's name gives its status only after a link", async (t) => {
+  const root = clientOf(await logIn('root', ['ops']))
+  t.match((await sessionOf(root)).body, { principal: 'RestUser:root', super_user: false })
+  await admin.link('root')
+  t.match((await sessionOf(clientOf(await logIn('root', ['ops'])))).body, { principal: 'User:root', super_user: true })
 })
 
 t.test('a callback works once, and only with the ticket of its own login', async (t) => {

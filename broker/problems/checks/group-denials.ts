@@ -1,9 +1,9 @@
 // ACLs that deny a group while some broker ignores them. Nothing else shows this, since their members are served.
 
-import { GROUP_PREFIX, GROUPS_CLAIM, PERMISSION } from '../../../protocol/acl.ts'
 import type { AclsImage } from '../../metadata/acls-image.ts'
-import { GROUP_ACLS_FEATURE, isListedByAny, supports } from '../../metadata/features.ts'
+import { supports } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import { groupDenialsIn } from '../../security/acl/group-acls.ts'
 import { CLUSTER, check } from '../condition.ts'
 
 export const groupDenials = check({
@@ -14,8 +14,7 @@ export const groupDenials = check({
       title: 'ACLs that deny groups are ignored',
       meaning: 'The members of these groups can do whatever their other ACLs allow.',
       remedy:
-        `Upgrade every broker, and set \`${GROUPS_CLAIM}\`. Or find the denials with ` +
-        '`milena acls list`, and replace them with denials of users.',
+        'Upgrade every broker. Or find the denials with `milena acls list`, and replace them with denials of users.',
       manual: 'guides/security.md#acls-for-groups',
       unit: 'ACL',
       isSeenByAll: true,
@@ -37,18 +36,12 @@ export const groupDenials = check({
 })
 
 function whyIgnored({ brokers }: MetadataImage): string | null {
-  if (!isListedByAny(brokers.values(), GROUP_ACLS_FEATURE)) return `no broker has ${GROUPS_CLAIM}`
   const broker = [...brokers.values()].find((one) => !supports(one, 'groupAcls'))
   return broker === undefined ? null : `broker ${broker.id} is Kafka or an earlier release`
 }
 
 function countGroupDenials(acls: AclsImage): number {
   let count = 0
-  for (const pattern of acls.patterns()) {
-    for (const [principal, own] of pattern) {
-      if (principal.startsWith(GROUP_PREFIX))
-        count += own.filter((acl) => acl.permissionType === PERMISSION.deny).length
-    }
-  }
+  for (const pattern of acls.patterns()) count += groupDenialsIn(pattern).length
   return count
 }

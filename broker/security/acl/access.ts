@@ -10,6 +10,7 @@ import { delayTargetOf, viewSourceOf } from '../../metadata/derived-topics.ts'
 import { collisionKey, type MetadataImage } from '../../metadata/image.ts'
 import type { Audit, Requester } from '../audit/audit.ts'
 import type { AccessDecision, Authorizer } from './authorizer.ts'
+import { queueGroupOf, queueTopicOf } from './dead-letter-origins.ts'
 import { harmsRegistry } from './registry-topic.ts'
 import { isOperatorOnly } from './tenants.ts'
 
@@ -157,18 +158,33 @@ export class Access {
   #decideOnGroup(operation: Operation, name: string): AccessDecision {
     const { authorizer } = this.#services
     const owner = owningGroup(name)
-    const decision = authorizer.decide(this.#caller, operation, 'group', owner)
+    const denial =
+      this.#denial(operation, 'group', owner === name ? null : name) ??
+      this.#denial(operation, 'group', queueGroupOf(owner))
+    const decision = denial ?? authorizer.decide(this.#caller, operation, 'group', owner)
     const needsOwnRight = decision.isAllowed && owner !== name && CREATE_GROUPS.has(this.#api)
     return needsOwnRight ? authorizer.decide(this.#caller, operation, 'group', name) : decision
   }
 
-  /** An inlet has the ACLs of its topic. A view holds its source's records, so reading it needs Read on both. */
+  /** A view holds its source's records, so reading it needs Read on both. */
   #decideOnTopic(operation: Operation, name: string): AccessDecision {
-    const { authorizer } = this.#services
-    const { configs } = this.image
-    const decision = authorizer.decide(this.#caller, operation, 'topic', delayTargetOf(configs, name) ?? name)
-    const source = operation === 'read' && decision.isAllowed ? viewSourceOf(configs, name) : null
-    return source === null ? decision : authorizer.decide(this.#caller, operation, 'topic', source)
+    const decision = this.#decideByTopicAcls(operation, name)
+    const source = operation === 'read' && decision.isAllowed ? viewSourceOf(this.image.configs, name) : null
+    return source === null ? decision : this.#decideByTopicAcls(operation, source)
+  }
+
+  /** An inlet has the ACLs of its topic, and its own denials. A queue's dead letters have the denials of its topic. */
+  #decideByTopicAcls(operation: Operation, name: string): AccessDecision {
+    const { configs, acls } = this.image
+    const target = delayTargetOf(configs, name)
+    const denial = this.#denial(operation, 'topic', target === null ? queueTopicOf(acls, name) : name)
+    return denial ?? this.#services.authorizer.decide(this.#caller, operation, 'topic', target ?? name)
+  }
+
+  /** null unless an ACL denies the operation on that resource. */
+  #denial(operation: Operation, type: ResourceType, name: string | null): AccessDecision | null {
+    const decision = name === null ? null : this.#services.authorizer.decide(this.#caller, operation, type, name)
+    return decision?.isAllowed === false && decision.acl !== null ? decision : null
   }
 
   #enforce(decision: AccessDecision, operation: Operation, resourceType: ResourceType, resourceName: string): boolean {

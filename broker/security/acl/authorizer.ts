@@ -4,6 +4,7 @@
 //   no ACL at all applies to the resource ─▶ allow.everyone.if.no.acl.found;  otherwise denied
 //
 // An ACL matches by the user or by one of its groups. Unknown groups match every group's deny, and no group's allow.
+// A deny matches both the Kafka login and the REST user of its name, so that no change of their link lifts it.
 //
 // Every decision reads the current metadata image, so a revocation takes effect at once. Callers use access.ts, which
 // adds the rules for reserved topics and reports denials.
@@ -12,9 +13,7 @@ import {
   type Acl,
   BROKER_PRINCIPAL,
   CLUSTER_NAME,
-  EVERY_GROUP,
   EVERY_USER,
-  GROUP_PREFIX,
   GROUPS_CLAIM,
   type Groups,
   isForUsersOnly,
@@ -24,8 +23,10 @@ import {
   PATTERN_TYPE,
   PERMISSION,
   RESOURCE_TYPE,
+  REST_USER_PREFIX,
   type ResourceType,
   UNKNOWN_GROUPS,
+  USER_PREFIX,
 } from '../../../protocol/acl.ts'
 import { parseSuperUsers } from '../../config/authorizer-settings.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -34,6 +35,7 @@ import type { AclsImage, PatternAcls } from '../../metadata/acls-image.ts'
 import { isQueueGroup } from '../../metadata/derived-topics.ts'
 import { GROUP_ACLS_FEATURE, isListedByAny } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
+import { aclsOfGroups, groupDenialsIn } from './group-acls.ts'
 import { needsAcl } from './tenants.ts'
 
 export interface Identity {
@@ -101,17 +103,18 @@ export class Authorizer {
   #cachedAcls: AclsImage | null = null
   #countedAcls: AclsImage | null = null
   #aclChangeCount = 0
-  readonly #readsGroups: boolean
+  readonly #groupsClaim: string | null
+  readonly #deniesGroups = new WeakMap<AclsImage, boolean>()
   /** Whether one of `#checkedBrokers` reads groups. */
   #isAnyReadingGroups = false
   #checkedBrokers: MetadataImage['brokers'] | null = null
-  #countedUsesGroups = false
+  #countedReadsGroups = false
 
   constructor(config: BrokerConfig, metadata: { readonly image: MetadataImage }) {
     this.isEnabled = config.get('authorizer.class.name') !== ''
     this.registryTopic = config.get('milena.registry.topic')
     this.#metadata = metadata
-    this.#readsGroups = config.get(GROUPS_CLAIM) !== null
+    this.#groupsClaim = config.get(GROUPS_CLAIM)
     this.#hasTenants = this.isEnabled && config.role.isInstanceBroker
     this.#superUsers = new Set([BROKER_PRINCIPAL, ...parseSuperUsers(config.get('super.users'))])
     const isAllowed = config.get('allow.everyone.if.no.acl.found')
@@ -121,20 +124,36 @@ export class Authorizer {
   /** Grows whenever decisions may change. A request that has waited meanwhile has to be authorized again. */
   get changeCount(): number {
     const { acls } = this.#metadata.image
-    const { usesGroups } = this
-    if (acls !== this.#countedAcls || usesGroups !== this.#countedUsesGroups) this.#aclChangeCount++
+    const { readsGroups } = this
+    if (acls !== this.#countedAcls || readsGroups !== this.#countedReadsGroups) this.#aclChangeCount++
     this.#countedAcls = acls
-    this.#countedUsesGroups = usesGroups
+    this.#countedReadsGroups = readsGroups
     return this.#aclChangeCount + (this.source?.changeCount ?? 0)
   }
 
-  /** Whether the ACLs of groups apply. One broker's setting is enough, so that no node lets a denied member in. */
-  get usesGroups(): boolean {
+  /** Whether this node or any broker reads groups from tokens. */
+  get readsGroups(): boolean {
     if (!this.isEnabled) return false
     const { brokers } = this.#metadata.image
     if (brokers !== this.#checkedBrokers) this.#isAnyReadingGroups = isListedByAny(brokers.values(), GROUP_ACLS_FEATURE)
     this.#checkedBrokers = brokers
-    return this.#readsGroups || this.#isAnyReadingGroups
+    return this.#groupsClaim !== null || this.#isAnyReadingGroups
+  }
+
+  /** Whether the ACLs of groups apply. A denial does so even if no node can tell who is a member. */
+  get usesGroups(): boolean {
+    if (!this.isEnabled || this.readsGroups) return this.isEnabled
+    return this.#deniesGroups.getOrInsertComputed(this.#metadata.image.acls, (acls) =>
+      [...acls.patterns()].some((pattern) => groupDenialsIn(pattern).length > 0),
+    )
+  }
+
+  /** A clause to append to a refusal; empty unless the caller's groups are unknown and matter. */
+  groupsNote({ groups }: Pick<Identity, 'groups'>): string {
+    if (groups !== UNKNOWN_GROUPS || !this.usesGroups) return ''
+    const claim = this.#groupsClaim
+    const why = claim === null ? `the node has no ${GROUPS_CLAIM}` : `its token has no usable claim ${claim}`
+    return `, and its groups are unknown because ${why}`
   }
 
   /** Whether a node that ignores groups could decide wrongly on this caller, and so must not get its requests. */
@@ -178,6 +197,9 @@ export class Authorizer {
       const replaced = forEverybody && this.source?.replace(forEverybody, principal)
       const own = decidingAcl(replaced ?? pattern.get(principal) ?? NO_ACLS, code, clientHost)
       if (own?.permissionType === PERMISSION.deny) return { isAllowed: false, reason: 'ACL', acl: own }
+      const ofNamesake = namesakeDenials.getOrInsertComputed(pattern, denialsByNamesake).get(principal)
+      const shared = decidingAcl(ofNamesake ?? NO_ACLS, code, clientHost)
+      if (shared !== null) return { isAllowed: false, reason: 'ACL', acl: shared }
       const common = replaced ? null : decidingAcl(forEverybody ?? NO_ACLS, code, clientHost)
       if (common?.permissionType === PERMISSION.deny) return { isAllowed: false, reason: 'ACL', acl: common }
       const ofGroup = groups?.length === 0 ? null : decidingAcl(aclsOfGroups(pattern, groups), code, clientHost)
@@ -229,21 +251,16 @@ function extendsQueueGroup(pattern: PatternAcls, { resourceName }: Acl, name: st
   return resourceName !== name && pattern.has(BROKER_PRINCIPAL) && isQueueGroup(resourceName)
 }
 
-/** The ACLs of all groups in a pattern. A pattern never changes, and most have none. */
-const groupAcls = new WeakMap<PatternAcls, readonly Acl[]>()
+/** A pattern never changes, and most have no denial. */
+const namesakeDenials = new WeakMap<PatternAcls, ReadonlyMap<string, readonly Acl[]>>()
 
-/** The ACLs that apply to a member of at least one group, or to a caller whose groups are unknown. */
-function aclsOfGroups(pattern: PatternAcls, groups: Groups): readonly Acl[] {
-  let all = groupAcls.get(pattern)
-  if (all === undefined) {
-    all = [...pattern].flatMap(([principal, acls]) => (principal.startsWith(GROUP_PREFIX) ? acls : NO_ACLS))
-    groupAcls.set(pattern, all)
-  }
-  if (all.length === 0) return all
-  if (groups === UNKNOWN_GROUPS) return all.filter(({ permissionType }) => permissionType === PERMISSION.deny)
-  const found = [...(pattern.get(EVERY_GROUP) ?? NO_ACLS)]
-  for (const group of groups) for (const acl of pattern.get(group) ?? NO_ACLS) found.push(acl)
-  return found
+/** The denials of `User:NAME` under the key `RestUser:NAME`, and the other way round. */
+function denialsByNamesake(pattern: PatternAcls): ReadonlyMap<string, readonly Acl[]> {
+  const denials = [...pattern.values()].flat().filter(({ permissionType }) => permissionType === PERMISSION.deny)
+  return Map.groupBy(denials, ({ principal }) => {
+    if (principal.startsWith(USER_PREFIX)) return REST_USER_PREFIX + principal.slice(USER_PREFIX.length)
+    return principal.startsWith(REST_USER_PREFIX) ? USER_PREFIX + principal.slice(REST_USER_PREFIX.length) : ''
+  })
 }
 
 /** A matching deny, or else a matching allow. */

@@ -65,7 +65,7 @@ export function AclForm(props: { initial?: Partial<Acl>; onCreated(): void; onCl
           required
           mono
           placeholder="User:alice"
-          hint="User:NAME or Group:NAME. User:* is everybody."
+          hint="User:NAME, RestUser:NAME or Group:NAME. User:* is everybody."
           {...field('principal')}
         />
         <TextField label="Host" required mono hint="An IP address, a CIDR block or *." {...field('host')} />

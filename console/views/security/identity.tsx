@@ -2,6 +2,7 @@
 
 import type { ProjectView } from '../../../service/api/keystone/projects.ts'
 import type { AssignmentView } from '../../../service/api/keystone/roles.ts'
+import type { UserView as ShownUser } from '../../../service/api/keystone/users.ts'
 import { api } from '../../core/api.ts'
 import { Badge } from '../../ui/display.tsx'
 import { TextField } from '../../ui/fields.tsx'
@@ -9,7 +10,7 @@ import { TextField } from '../../ui/fields.tsx'
 /** A user or a project. */
 export type Described = Required<Omit<ProjectView, 'domain_id'>>
 
-export type UserView = Described & { readonly identity_provider?: string }
+export type UserView = Described & Pick<ShownUser, 'identity_provider' | 'kafka_link' | 'principal'>
 
 export type Assignment = AssignmentView
 

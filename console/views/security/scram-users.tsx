@@ -19,7 +19,6 @@ import { EmptyState, Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { PasswordField } from './identity.tsx'
-import { useSharedName } from './shared-name.tsx'
 
 const USERS = '/milena/v1/scram-users'
 const BOTH = 'both'
@@ -60,7 +59,7 @@ export function ScramUsers() {
   return (
     <Page
       title="SCRAM users"
-      description="The logins of Kafka clients on SASL listeners. A console user of the same name has the same ACLs."
+      description="The logins of Kafka clients on SASL listeners. A console user of the same name is separate, unless you link it."
       actions={
         canCreateCredentials() ? (
           <Button kind="primary" icon="plus" onClick={() => setEdited('new')}>
@@ -118,12 +117,7 @@ function ScramForm({ user, onSaved, onClose }: { user: ScramUser | null; onSaved
   const [name, setName] = useState(user?.name ?? '')
   const [password, setPassword] = useState('')
   const [mechanism, setMechanism] = useState(BOTH)
-  const shared = useSharedName(name, 'console user', async () => {
-    const { users } = await api<{ users: unknown[] }>('GET', '/v3/users', { query: { name } })
-    return users.length > 0
-  })
   const save = async () => {
-    if (user === null && !(await shared.mayCreate())) return 'keep-open'
     const mechanisms = mechanism === BOTH ? MECHANISMS : [mechanism]
     if (user === null) await api('POST', USERS, { body: { name, password, mechanisms } })
     else await api('PUT', USERS + path`/${name}`, { body: { password } })
@@ -134,12 +128,10 @@ function ScramForm({ user, onSaved, onClose }: { user: ScramUser | null; onSaved
     <FormDialog
       title={user ? `Set the password of ${name}` : 'Create a SCRAM user'}
       submitLabel={user ? 'Set password' : 'Create'}
-      canSubmit={!shared.isWaiting}
       onSubmit={save}
       onClose={onClose}
     >
       {!user && <TextField label="Name" required maxLength={256} value={name} onChange={setName} />}
-      {shared.question}
       <PasswordField required hint="At least 8 characters." value={password} onChange={setPassword} />
       {!user && (
         <SelectField

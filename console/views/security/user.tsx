@@ -21,7 +21,7 @@ import { RolesCard } from './roles.tsx'
 export function UserPage({ params: { id = '' } }: ViewProps) {
   const url = path`/v3/users/${id}`
   const resource = useResource(async (signal) => (await api<{ user: UserView }>('GET', url, { signal })).user, [id])
-  const [dialog, setDialog] = useState<'edit' | 'delete' | null>(null)
+  const [dialog, setDialog] = useState<'edit' | 'link' | 'delete' | null>(null)
   const user = resource.data
   const isSelf = id === currentSession().user.id
   const close = () => setDialog(null)
@@ -35,6 +35,7 @@ export function UserPage({ params: { id = '' } }: ViewProps) {
       <Button icon="edit" onClick={() => setDialog('edit')}>
         Edit
       </Button>
+      <Button onClick={() => setDialog('link')}>{user?.kafka_link ? 'Unlink' : 'Link'} Kafka login</Button>
       {!isSelf && (
         <Button kind="danger" icon="trash" onClick={() => setDialog('delete')}>
           Delete
@@ -57,12 +58,13 @@ export function UserPage({ params: { id = '' } }: ViewProps) {
               <Facts
                 facts={[
                   ['Id', <span class="mono">{id}</span>],
-                  ['Principal', <span class="mono">User:{user.name}</span>],
+                  ['Principal', <span class="mono">{user.principal}</span>],
+                  ['Kafka login', user.kafka_link ? `Linked to ${user.name}` : 'Not linked'],
                   [
                     'Logs in',
                     user.identity_provider ? `Through ${user.identity_provider}` : 'With a password or a key',
                   ],
-                  ['ACLs', <a href={href('/acls', { search: `User:${user.name}` })}>ACLs of this principal</a>],
+                  ['ACLs', <a href={href('/acls', { search: user.principal })}>ACLs of this principal</a>],
                   ['Activity', <a href={href('/audit', { user: user.name })}>Events in the audit trail</a>],
                 ]}
               />
@@ -70,6 +72,7 @@ export function UserPage({ params: { id = '' } }: ViewProps) {
             <RolesCard user={user} />
             {user.identity_provider === undefined && <AccessKeysCard user={user} />}
             {dialog === 'edit' && <EditUser user={user} isSelf={isSelf} onSaved={resource.reload} onClose={close} />}
+            {dialog === 'link' && <ChangeLink user={user} isSelf={isSelf} onSaved={resource.reload} onClose={close} />}
             {dialog === 'delete' && (
               <ConfirmByName
                 title="Delete the user"
@@ -88,8 +91,33 @@ export function UserPage({ params: { id = '' } }: ViewProps) {
   )
 }
 
-function EditUser(props: { user: UserView; isSelf: boolean; onSaved(): void; onClose(): void }) {
-  const { user, isSelf, onSaved, onClose } = props
+interface DialogProps {
+  readonly user: UserView
+  readonly isSelf: boolean
+  onSaved(): void
+  onClose(): void
+}
+
+function ChangeLink({ user: { id, name, kafka_link: isLinked }, isSelf, onSaved, onClose }: DialogProps) {
+  const verb = isLinked ? 'Unlink' : 'Link'
+  const save = async () => {
+    await api(isLinked ? 'DELETE' : 'PUT', path`/v3/users/${id}/kafka-link`)
+    toast(`${verb}ed ${name}`)
+    if (isSelf) await refreshSession()
+    onSaved()
+  }
+  return (
+    <FormDialog title={`${verb} the Kafka login ${name}`} submitLabel={verb} onSubmit={save} onClose={onClose}>
+      <p>
+        {isLinked
+          ? `Kafka clients that log in as ${name} lose this user's queues, and the user loses the ACLs of User:${name}.`
+          : `Whoever logs in to Kafka as ${name} can use this user's queues, and the user has the ACLs of User:${name}.`}
+      </p>
+    </FormDialog>
+  )
+}
+
+function EditUser({ user, isSelf, onSaved, onClose }: DialogProps) {
   const [description, setDescription] = useState(user.description)
   const [enabled, setEnabled] = useState(user.enabled)
   const [password, setPassword] = useState('')

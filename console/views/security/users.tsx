@@ -2,7 +2,7 @@
 
 import { useState } from 'preact/hooks'
 import { api } from '../../core/api.ts'
-import { ApiError, messageOf, path } from '../../core/http.ts'
+import { messageOf, path } from '../../core/http.ts'
 import { pageLocally, useList } from '../../core/list.ts'
 import { href, navigate } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
@@ -27,10 +27,8 @@ import {
   type UserView,
 } from './identity.tsx'
 import { defaultGrant, GrantFields, grantPath } from './roles.tsx'
-import { useSharedName } from './shared-name.tsx'
 
 const SHOWN_ROLES = 3
-const SCRAM_PAGE_SIZE = 1000
 
 async function load(signal: AbortSignal) {
   const [{ users }, assignments] = await Promise.all([
@@ -48,7 +46,7 @@ export function Users() {
   return (
     <Page
       title="Users"
-      description="Who can use the console and the REST API. In ACLs, the user NAME is the principal User:NAME."
+      description="Who can use the console and the REST API. They share no rights with Kafka logins, unless you link them."
       actions={
         <Button kind="primary" icon="plus" onClick={() => setCreating(true)}>
           Create user
@@ -99,31 +97,12 @@ function Roles({ roles }: { roles: readonly Assignment[] }) {
   )
 }
 
-async function isScramUser(name: string): Promise<boolean> {
-  type Found = { total: number; users: { name: string }[] }
-  try {
-    for (let offset = 0; ; offset += SCRAM_PAGE_SIZE) {
-      const query = { search: name, offset, limit: SCRAM_PAGE_SIZE }
-      const { total, users } = await api<Found>('GET', '/milena/v1/scram-users', { query })
-      if (users.some((user) => user.name === name)) return true
-      if (offset + SCRAM_PAGE_SIZE >= total) return false
-    }
-  } catch (error) {
-    // Creating a user needs no ACL, but this list does.
-    if (!(error instanceof ApiError) || error.status !== 403) throw error
-    toast(`You may not list the SCRAM users. If one is called ${name}, both have the same ACLs.`, 'warning')
-    return false
-  }
-}
-
 function CreateUser({ onClose }: { onClose(): void }) {
   const [name, setName] = useState('')
   const [description, setDescription] = useState('')
   const [password, setPassword] = useState('')
   const [grant, setGrant] = useState(defaultGrant)
-  const shared = useSharedName(name, 'SCRAM user', () => isScramUser(name))
   const create = async () => {
-    if (!(await shared.mayCreate())) return 'keep-open'
     const body = { user: { name, description, password: password || undefined } }
     const { user } = await api<{ user: Described }>('POST', '/v3/users', { body })
     try {
@@ -138,12 +117,11 @@ function CreateUser({ onClose }: { onClose(): void }) {
     <FormDialog
       title="Create a user"
       submitLabel="Create user"
-      canSubmit={isValidName(name) && !shared.isWaiting}
+      canSubmit={isValidName(name)}
       onSubmit={create}
       onClose={onClose}
     >
       <NameField value={name} onChange={setName} />
-      {shared.question}
       <DescriptionField value={description} onChange={setDescription} />
       {canCreateCredentials() && (
         <PasswordField

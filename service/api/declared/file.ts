@@ -45,8 +45,8 @@ interface Reading extends Surroundings {
   readonly mistakes: Mistakes
 }
 
-export const isRestUser = ({ kafka_password, password, role, access_keys }: DeclaredUser): boolean =>
-  (password ?? role ?? access_keys) !== undefined || kafka_password === undefined
+export const isRestUser = ({ kafka_password, kafka_link, password, role, access_keys }: DeclaredUser): boolean =>
+  (kafka_link ?? password ?? role ?? access_keys) !== undefined || kafka_password === undefined
 
 /** Throws ResourceFileError, and what `readFile` throws for the file itself. */
 export function readResourceFile(name: string, surroundings: Surroundings): ResourceFile {

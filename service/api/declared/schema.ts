@@ -63,6 +63,7 @@ const Key = Type.Object({ access: ChosenKey.access, secret: secret(ChosenKey.sec
 const User = Type.Object({
   name: Type.String({ minLength: 1 }),
   kafka_password: Type.Optional(secret(Type.String())),
+  kafka_link: Type.Optional(Type.Boolean()),
   password: Type.Optional(secret(NewPassword)),
   role: Type.Optional(oneOf(ROLES)),
   access_keys: Type.Optional(Type.Array(Key, { maxItems: MAX_KEYS_PER_USER })),

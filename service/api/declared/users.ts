@@ -9,6 +9,7 @@ import type { Role } from '../../caller.ts'
 import { DOMAIN } from '../../identity/user-store.ts'
 import { KEYS, type KeyView } from '../keystone/access-keys.ts'
 import type { NamedView } from '../keystone/common.ts'
+import type { UserView } from '../keystone/users.ts'
 import { isRestUser } from './file.ts'
 import type { Path } from './mistakes.ts'
 import { initially, type Plan, type RestApi, statusOf, type Target } from './plan.ts'
@@ -59,7 +60,7 @@ export async function planRestUsers(
 ): Promise<void> {
   if (!users.some(isRestUser)) return
   const rest = await target.rest()
-  const listed = await rest.call<{ users: (NamedView & { identity_provider?: string })[] }>('GET', '/v3/users')
+  const listed = await rest.call<{ users: UserView[] }>('GET', '/v3/users')
   const existing = new Map(listed.users.map((user) => [user.name, user]))
   for (const [index, user] of users.entries()) {
     if (!isRestUser(user)) continue
@@ -74,6 +75,9 @@ export async function planRestUsers(
       const make = () => rest.call('PATCH', `/v3/users/${found.id}`, { user: { password } })
       plan.changes.push({ path, action: 'update', type: 'user', name, differences: NEW_PASSWORD, make })
     }
+    // An entry that declares both accounts says that they are one user.
+    const isLinked = user.kafka_link ?? (user.kafka_password === undefined ? undefined : true)
+    if (isLinked !== undefined && isLinked !== (found?.kafka_link ?? false)) planLink(plan, account, isLinked)
     if (role !== undefined) await planRole(plan, account, role)
     for (const [at, key] of keys.entries()) await planKey(plan, account, [...path, 'access_keys', at], key)
   }
@@ -87,6 +91,13 @@ function planCreation(plan: Plan, account: Account, password: string | undefined
   }
   const differences = password === undefined ? [] : NEW_PASSWORD
   plan.changes.push({ path, action: 'create', type: 'user', name, differences, make })
+}
+
+function planLink(plan: Plan, account: Account, isLinked: boolean): void {
+  const { rest, path, name } = account
+  const make = () => rest.call(isLinked ? 'PUT' : 'DELETE', `/v3/users/${account.id}/kafka-link`)
+  const differences = [{ field: 'kafka_link', from: String(!isLinked), to: String(isLinked) }]
+  plan.changes.push({ path, action: 'update', type: 'user', name, differences, make })
 }
 
 async function planRole(plan: Plan, account: Account, role: Role): Promise<void> {

@@ -108,7 +108,7 @@ export const accessKeyRoutes = ({ identity }: IdentityContext): Route[] => [
         if (identity.services.catalog.get(ACCESS_KEYS, id) !== undefined) throw conflict(`The access key ${id} exists.`)
         const user = existingUser(identity, userId)
         checkIsLocal(user.value, 'cannot have access keys')
-        checkNoEscalation(identity, caller, user.value.name)
+        checkNoEscalation(identity, caller, user.value)
         checkLimit(identity.userStore.accessKeysOf(userId).length, MAX_KEYS_PER_USER, 'access keys per user')
         // Rewriting the user makes this conflict with a concurrent creation, and with the user's deletion.
         return [put(ACCESS_KEYS, id, key, ABSENT), put(USERS, userId, user.value, user.revision)]

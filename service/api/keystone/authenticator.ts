@@ -15,8 +15,9 @@ import type { ReadBody } from '../../http/route.ts'
 import { secretOf } from '../../identity/access-keys.ts'
 import type { Identity } from '../../identity/identity.ts'
 import { auditFailedLogin } from '../../identity/password-checks.ts'
+import { principalOf } from '../../identity/principals.ts'
 import { type Claims, Tokens } from '../../identity/tokens.ts'
-import { ACCESS_KEYS, DOMAIN, groupsOf, principalOf, roleOf, type User } from '../../identity/user-store.ts'
+import { ACCESS_KEYS, DOMAIN, groupsOf, roleOf, type User } from '../../identity/user-store.ts'
 import { isSignedBy, parseAuthorization, type Signature, signingTimeMs } from './signatures.ts'
 
 export const MAX_CLOCK_SKEW_MS = 15 * 60_000
@@ -127,13 +128,13 @@ export class Authenticator implements Authentication {
     }
     try {
       const lookUp = await credentials.verify()
-      const known = callerOf(lookUp(), request, credentials)
+      const known = callerOf(this.#identity, lookUp(), request, credentials)
       // The user or the role may have been created at another node a moment ago.
       if (known === null || !isSufficient(known)) await this.#identity.sync()
       let first: Caller | undefined
       return () => {
         try {
-          const caller = callerOf(lookUp(), request, credentials)
+          const caller = callerOf(this.#identity, lookUp(), request, credentials)
           if (caller === null) throw credentials.ended()
           first ??= caller
           // A handler goes on with the caller that it was given, so its decisions would use the former groups.
@@ -255,11 +256,16 @@ function isSameGroups(one: Groups, other: Groups): boolean {
   return one.length === other.length && new Set([...one, ...other]).size === one.length
 }
 
-function callerOf(session: ScopedUser | null, { peer }: HttpRequest, credentials: Credentials): Caller | null {
+function callerOf(
+  { services }: Identity,
+  session: ScopedUser | null,
+  { peer }: HttpRequest,
+  credentials: Credentials,
+): Caller | null {
   if (session === null) return null
   const { user, project, role } = session
   return {
-    principal: principalOf(user.value),
+    principal: principalOf(services, user.value),
     groups: groupsOf(user.value),
     clientHost: peer.host,
     clientPort: peer.port,

@@ -1,20 +1,22 @@
 // Users, as in Keystone v3. An administrator cannot disable or delete the own user, so that one always remains.
 
 import * as Type from 'typebox'
+import { Access } from '../../../broker/api/service-port.ts'
 import { ABSENT, ANY_REVISION, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
+import { REST_USER_PREFIX } from '../../../protocol/acl.ts'
 import { type Caller, checkMayCreateCredentials } from '../../caller.ts'
 import { invalid } from '../../errors.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
 import { type Route, route } from '../../http/route.ts'
 import type { Identity } from '../../identity/identity.ts'
+import { hasLink, isSuperUser, principalOf } from '../../identity/principals.ts'
 import {
   ACCESS_KEYS,
   DOMAIN,
   MAX_USERS,
   NEW_USER,
   newId,
-  principalOf,
   USER_NAMES,
   USERS,
   type User,
@@ -49,10 +51,13 @@ const UserView = Type.Object({
   ...describable,
   default_project_id: Type.Optional(Type.String()),
   identity_provider: ProviderName,
+  kafka_link: Type.Boolean({ description: 'Whether the Kafka login of this name is the same user' }),
+  principal: Type.String({ description: 'The name that ACLs use' }),
 })
+export type UserView = Type.Static<typeof UserView>
 const OneUser = Type.Object({ user: UserView })
 
-const viewOf = ({ key: id, value }: Entry<User>) => ({
+const viewOf = ({ services }: Identity, { key: id, value }: Entry<User>) => ({
   id,
   name: value.name,
   description: value.description,
@@ -60,6 +65,8 @@ const viewOf = ({ key: id, value }: Entry<User>) => ({
   domain_id: DOMAIN.id,
   default_project_id: value.defaultProjectId ?? undefined,
   identity_provider: value.provider?.issuer,
+  kafka_link: hasLink(services, value),
+  principal: principalOf(services, value),
   password_expires_at: null,
 })
 
@@ -74,7 +81,10 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
     audit: null,
     handle: async ({ query }) => {
       await identity.sync()
-      const users = withName(identity.services.catalog.list(USERS).map(viewOf), query.name)
+      const users = withName(
+        identity.services.catalog.list(USERS).map((user) => viewOf(identity, user)),
+        query.name,
+      )
       return jsonResponse(200, { users, ...ONE_PAGE })
     },
   }),
@@ -89,7 +99,7 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
     handle: async ({ caller, params: { id } }) => {
       checkSelfOrAdmin(caller, id)
       await identity.sync()
-      return jsonResponse(200, { user: viewOf(existingUser(identity, id)) })
+      return jsonResponse(200, { user: viewOf(identity, existingUser(identity, id)) })
     },
   }),
   route({
@@ -104,7 +114,7 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
       const { catalog, host } = identity.services
       const { name } = user
       if (name === 'ANONYMOUS') throw invalid('ANONYMOUS is the name of Kafka clients that have not logged in.')
-      checkNoEscalation(identity, caller, name)
+      checkNoEscalation(identity, caller, { name })
       const id = newId(host.random)
       const hash = await hashOf(identity, caller, user)
       await changeAs(identity, caller, () => {
@@ -113,7 +123,7 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
         const created = changed(identity, { ...NEW_USER, name }, user, hash)
         return [put(USERS, id, created, ABSENT), put(USER_NAMES, name, id, ABSENT)]
       })
-      return jsonResponse(201, { user: viewOf(existingUser(identity, id)) })
+      return jsonResponse(201, { user: viewOf(identity, existingUser(identity, id)) })
     },
   }),
   route({
@@ -141,10 +151,10 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
       const hash = await hashOf(identity, caller, user)
       await changeAs(identity, caller, () => {
         const { value, revision } = existingUser(identity, id)
-        checkNoEscalation(identity, caller, value.name)
+        checkNoEscalation(identity, caller, value)
         return [put(USERS, id, changed(identity, value, user, hash), revision)]
       })
-      return jsonResponse(200, { user: viewOf(existingUser(identity, id)) })
+      return jsonResponse(200, { user: viewOf(identity, existingUser(identity, id)) })
     },
   }),
   route({
@@ -195,12 +205,49 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
       return NO_CONTENT
     },
   }),
+  linkRoute(identity, true),
+  linkRoute(identity, false),
 ]
 
+const linkRoute = (identity: Identity, isLinked: boolean): Route =>
+  route({
+    method: isLinked ? 'PUT' : 'DELETE',
+    paths: ['/v3/users/{id}/kafka-link'],
+    summary: isLinked
+      ? 'Links a user to the Kafka login of the same name, so that each has the rights of the other'
+      : 'Separates a user from the Kafka login of the same name',
+    access: 'admin',
+    params: ById,
+    responses: { 200: OneUser },
+    audit: {
+      name: isLinked ? 'linkUser' : 'unlinkUser',
+      resources: ({ params: { id } }) => [{ type: 'user', name: userName(identity, id), id }],
+    },
+    handle: async ({ caller, params: { id } }) => {
+      await changeAs(identity, caller, () => {
+        const { value, revision } = existingUser(identity, id)
+        // A link passes ACLs on, so it needs the right that creating them needs.
+        if (!new Access(identity.services, caller, 'REST').checkCluster('alter')) {
+          throw new ApiFailure(
+            403,
+            DMS_ERROR.denied,
+            `${caller.principal} needs Alter on the cluster to change a link.`,
+          )
+        }
+        checkNoEscalation(identity, caller, { ...value, isLinked: true })
+        return [put(USERS, id, { ...value, isLinked }, revision)]
+      })
+      return jsonResponse(200, { user: viewOf(identity, existingUser(identity, id)) })
+    },
+  })
+
 /** Whoever sets a user's credentials can act as that principal, so only a super user may do it for a super user. */
-export function checkNoEscalation({ services: { authorizer } }: Identity, caller: Caller, name: string): void {
-  if (!authorizer.restricts(caller.principal) || authorizer.restricts(principalOf({ name }))) return
-  throw new ApiFailure(403, DMS_ERROR.role, `${name} is in super.users, and the caller is not.`)
+export function checkNoEscalation({ services }: Identity, caller: Caller, user: Pick<User, 'name' | 'isLinked'>): void {
+  const principal = [principalOf(services, user), REST_USER_PREFIX + user.name].find((one) =>
+    isSuperUser(services, one),
+  )
+  if (principal === undefined || isSuperUser(services, caller.principal)) return
+  throw new ApiFailure(403, DMS_ERROR.role, `${principal} is in super.users, and the caller is not.`)
 }
 
 async function hashOf({ passwords }: Identity, caller: Caller, { password }: UserChange): Promise<string | null> {

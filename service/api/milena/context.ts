@@ -28,7 +28,8 @@ export function authorize(
   if (isCreation ? access.checkTopicCreation(name) : access.check(operation, type, name)) return
   const resource = type === 'cluster' ? 'the cluster' : `the ${type} ${name}`
   const why = explanationOf(access.decide(operation, type, name))
-  throw new ApiFailure(403, DMS_ERROR.denied, `${caller.principal} may not ${operation} ${resource}: ${why}.`)
+  const note = services.authorizer.groupsNote(caller)
+  throw new ApiFailure(403, DMS_ERROR.denied, `${caller.principal} may not ${operation} ${resource}${note}: ${why}.`)
 }
 
 /** Waits for a bounded time until this node's metadata has all committed changes, so that the next read shows them. */

@@ -4,7 +4,8 @@ import type { HttpRequest } from '../../../host/http.ts'
 import { type Caller, REGISTRY_LISTENER_NAME } from '../../caller.ts'
 import type { Identity } from '../../identity/identity.ts'
 import type { PasswordChecks } from '../../identity/password-checks.ts'
-import { groupsOf, principalOf, roleOf } from '../../identity/user-store.ts'
+import { principalOf } from '../../identity/principals.ts'
+import { groupsOf, roleOf } from '../../identity/user-store.ts'
 import { Authenticator } from '../keystone/authenticator.ts'
 
 export interface ServiceLogins {
@@ -58,7 +59,7 @@ export class ServiceUsers {
     const role = roleOf(user, null)
     const from = { clientHost: peer.host, clientPort: peer.port, listener: REGISTRY_LISTENER_NAME, clientId: null }
     return {
-      principal: principalOf(user),
+      principal: principalOf(this.#identity.services, user),
       groups: groupsOf(user),
       ...from,
       user: { id, name: user.name },

@@ -22,7 +22,8 @@ import { LISTENER_NAME } from '../../caller.ts'
 import { CommonError, unavailable } from '../../errors.ts'
 import type { Identity } from '../identity.ts'
 import { auditFailedLogin } from '../password-checks.ts'
-import { newId, principalOf, type User } from '../user-store.ts'
+import { principalOf } from '../principals.ts'
+import { newId, type User } from '../user-store.ts'
 import { accountOf, admit, checkName, grantsOf, type ProviderAccount } from './provider-users.ts'
 import { type LoginSecrets, type ProvenLogin, RelyingParty, refusal } from './relying-party.ts'
 
@@ -126,7 +127,8 @@ export class ProviderLogins {
       outcome: result instanceof CommonError ? 'failure' : 'success',
       errors: [],
     })
-    const requester = { ...from, principal: principalOf(account), groups: account.aclGroups }
+    const principal = principalOf(services, userStore.userNamed(name)?.value ?? account)
+    const requester = { ...from, principal, groups: account.aclGroups }
     const result = await services.audit.operation(requester, operation, attempt, outcomeOf)
     if (result instanceof CommonError) throw result
     return result

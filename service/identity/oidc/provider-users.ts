@@ -16,7 +16,8 @@ import { GROUPS_CLAIM, GROUPS_CLAIM_OPTIONAL, type Groups } from '../../../proto
 import { ROLES } from '../../caller.ts'
 import { CommonError } from '../../errors.ts'
 import type { Identity } from '../identity.ts'
-import { DOMAIN, MAX_USERS, NEW_USER, newId, principalOf, USER_NAMES, USERS, type User } from '../user-store.ts'
+import { isSuperUser, linksEverybody, principalOf } from '../principals.ts'
+import { DOMAIN, MAX_USERS, NEW_USER, newId, USER_NAMES, USERS, type User } from '../user-store.ts'
 import type { ProvenLogin } from './relying-party.ts'
 
 /** A name becomes part of a Kafka principal, so it has no `*`, `:` or space. */
@@ -53,21 +54,23 @@ export function accountOf({ services }: Identity, provider: IdentityProvider, cl
 }
 
 /**
- * Rejects with CommonError if the name belongs to somebody else. The provider may admit more people to the console than
- * to Kafka, so a super user's or a SCRAM user's name needs an access token with which SASL would grant it too.
+ * Rejects with CommonError if the name belongs to somebody else. While every user counts as linked, a super user's or a
+ * SCRAM user's name needs an access token with which SASL would grant it too.
  */
 export async function checkName(
-  { services: { authorizer, metadata } }: Identity,
+  { services }: Identity,
   provider: IdentityProvider,
   { name }: ProviderAccount,
   { accessToken }: ProvenLogin,
 ): Promise<void> {
   if (RESERVED_NAMES.includes(name)) throw denial(`The name ${name} is reserved.`)
-  const principal = principalOf({ name })
-  const isSuperUser = authorizer.isEnabled && !authorizer.restricts(principal)
-  const isScramUser = SCRAM_HASHES.some(({ id }) => metadata.image.keyedRecords.get(scramKey(id, name)) !== undefined)
-  if (!(isSuperUser || isScramUser) || (await provider.principalOf(accessToken)) === principal) return
-  const kind = isSuperUser ? 'a super user' : 'a SCRAM user'
+  if (!linksEverybody(services)) return
+  const principal = principalOf(services, { name })
+  const isSuper = isSuperUser(services, principal)
+  const { keyedRecords } = services.metadata.image
+  const isScramUser = SCRAM_HASHES.some(({ id }) => keyedRecords.get(scramKey(id, name)) !== undefined)
+  if (!(isSuper || isScramUser) || (await provider.principalOf(accessToken)) === principal) return
+  const kind = isSuper ? 'a super user' : 'a SCRAM user'
   throw denial(`${name} is ${kind}, and SASL would not accept the access token of this login for that name.`)
 }
 

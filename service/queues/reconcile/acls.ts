@@ -1,5 +1,6 @@
-// The ACLs that give Kafka clients the rights which a queue's project and policies give over REST. The reconciler owns
-// the prefixed patterns whose prefix is the whole name of one of the queue's resources; it leaves all others alone.
+// The ACLs that give each user's principal the rights which a queue's project and policies give over REST. A Kafka login
+// has them only if it is linked to that user. The reconciler owns the prefixed patterns whose prefix is the whole name
+// of one of the queue's resources; it leaves all others alone.
 //
 // Their number is that of the users times that of the groups, so a queue has a limit. A queue beyond it is closed: each
 // right is denied to `User:*`, and nodes derive a user's ACLs when they need them (closed-queues.ts). A broker that
@@ -15,14 +16,19 @@ import {
   PATTERN_TYPE,
   PERMISSION,
   RESOURCE_TYPE,
+  SOURCE_PREFIX,
+  USER_PREFIX,
   WILDCARD,
 } from '../../../protocol/acl.ts'
 import { includesRole } from '../../caller.ts'
-import { DOMAIN, PROJECTS, principalOf, roleOf, USERS, type User } from '../../identity/user-store.ts'
-import type { Group, Queue } from '../definition.ts'
+import { type PrincipalServices, principalOf } from '../../identity/principals.ts'
+import { DOMAIN, PROJECTS, roleOf, USERS, type User } from '../../identity/user-store.ts'
+import { type Group, type Queue, topicOf } from '../definition.ts'
 import { ACTIONS, type Action, actionsOfScope, effectOf, kafkaResource, type Resource } from '../policies.ts'
 
 export type Pattern = Pick<AclBinding, 'resourceType' | 'resourceName' | 'patternType'>
+
+export type AclServices = PrincipalServices & { readonly catalog: Catalog }
 
 const GROUP_RESOURCES: readonly Resource[] = ['group', 'deadLetterTopic', 'deadLetterGroup']
 
@@ -56,23 +62,38 @@ function acl(pattern: Pattern, principal: string, operation: number, permissionT
 }
 
 /** If the users' ACLs would bring the queue to more than `maxCount`, it is closed instead. */
-export function wantedAcls(catalog: Catalog, queue: Queue, maxCount: number): AclBinding[] {
-  // A resource without any ACL would be open under allow.everyone.if.no.acl.found.
-  const own = queuePatterns(queue).map((pattern) => acl(pattern, BROKER_PRINCIPAL, OPERATION.all, PERMISSION.allow))
+export function wantedAcls(services: AclServices, queue: Queue, maxCount: number): AclBinding[] {
+  const allow = (principal: string) => (pattern: Pattern) => acl(pattern, principal, OPERATION.all, PERMISSION.allow)
+  const own = [
+    // A resource without any ACL would be open under allow.everyone.if.no.acl.found.
+    ...queuePatterns(queue).map(allow(BROKER_PRINCIPAL)),
+    ...patternsOf('deadLetterTopic', queue, queue.groups).map(allow(SOURCE_PREFIX + topicOf(queue))),
+  ]
   if (queue.isDeleted) return own
   const acls = [...own]
-  for (const user of catalog.list(USERS)) {
-    acls.push(...userAcls(catalog, queue, user))
+  for (const user of services.catalog.list(USERS)) {
+    acls.push(...userAcls(services, queue, user))
     if (acls.length > maxCount) return [...own, ...aclsOf(queue, EVERY_USER, () => PERMISSION.deny)]
   }
   return acls
 }
 
-export function userAcls(catalog: Catalog, queue: Queue, user: Entry<User>): AclBinding[] {
-  const projectIds = user.value.isEnabled && !queue.isDeleted ? projectsOf(catalog, user.value, queue) : []
-  if (projectIds.length === 0) return []
-  return aclsOf(queue, principalOf(user.value), (actions) => permissionOf(queue, user, projectIds, actions))
+/** A denial holds for both principals of a name. It is stored for the one that every kind of broker knows. */
+export function userAcls(services: AclServices, queue: Queue, user: Entry<User>): AclBinding[] {
+  if (queue.isDeleted) return []
+  const projectIds = user.value.isEnabled ? projectsOf(services.catalog, user.value, queue) : []
+  // The Kafka login may have ACLs of its own, so the loss of the user's roles must not lift a denial that names it.
+  const isNamed = queue.policies.some(({ subjects }) => subjects.includes(`user:${user.key}`))
+  if (projectIds.length === 0 && !isNamed) return []
+  const acls = aclsOf(queue, principalOf(services, user.value), (actions) =>
+    projectIds.length > 0 ? permissionOf(queue, user, projectIds, actions) : denialOf(queue, user, actions),
+  )
+  const login = USER_PREFIX + user.value.name
+  return acls.map((one) => (one.permissionType === PERMISSION.deny ? { ...one, principal: login } : one))
 }
+
+const denialOf = (queue: Queue, { key: userId }: Entry<User>, actions: readonly Action[]): number | null =>
+  actions.some((action) => effectOf(queue, { userId, projectId: '' }, action) === 'Deny') ? PERMISSION.deny : null
 
 function aclsOf(queue: Queue, principal: string, permissionFor: (actions: readonly Action[]) => number | null) {
   return WIRE_RIGHTS.flatMap(({ right: [operation, resource], actions }) => {

@@ -24,7 +24,7 @@ export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Pr
   const { key: id, value: queue, revision } = entry
   const maxAcls = services.config.get('milena.queues.max.acls')
   // A queue keeps the ACLs that it has from an earlier release or a higher limit, until it needs more.
-  await admin.setAcls(queuePatterns(queue), (count) => wantedAcls(catalog, queue, Math.max(count, maxAcls)))
+  await admin.setAcls(queuePatterns(queue), (count) => wantedAcls(services, queue, Math.max(count, maxAcls)))
   const deletedTopics = queue.deletedGroups.flatMap((group) => deadLetterTopics(queue, group))
   for (const { name } of queue.isDeleted ? [...wantedTopics(queue), ...deletedTopics] : deletedTopics) {
     await admin.deleteTopic(name)

@@ -47,7 +47,7 @@ export class Reconciler {
     catalog.subscribe(QUEUES, (id) => this.#enqueue(id))
     catalog.onStatusChange(() => this.#onLeaderChange())
     if (authorizer.isEnabled) {
-      this.#checkOnChange(USERS, ({ name, isEnabled, grants }) => [name, isEnabled, grants])
+      this.#checkOnChange(USERS, ({ name, isEnabled, isLinked, grants }) => [name, isEnabled, isLinked, grants])
       this.#checkOnChange(PROJECTS, ({ isEnabled }) => isEnabled)
     }
     let seen = metadata.image

@@ -3,7 +3,8 @@
 import { BROKER } from '../../../broker/api/service-port.ts'
 import { NO_GROUPS } from '../../../protocol/acl.ts'
 import { includesRole } from '../../caller.ts'
-import { groupsOf, PROJECTS, principalOf, roleOf, USERS } from '../../identity/user-store.ts'
+import { principalOf } from '../../identity/principals.ts'
+import { groupsOf, PROJECTS, roleOf, USERS } from '../../identity/user-store.ts'
 import type { QueueNode } from '../context.ts'
 import { type Queue, topicOf } from '../definition.ts'
 import { ACTIONS } from '../policies.ts'
@@ -45,9 +46,9 @@ export const ownerName = ({ services }: QueueNode, { owner }: Schedule): string 
 
 function requesterOf(node: QueueNode, schedule: Schedule) {
   const { owner, projectId } = schedule
-  const principal = owner.id === BROKER.principal ? owner.id : principalOf({ name: ownerName(node, schedule) })
   const address = { clientHost: owner.host, clientPort: 0, listener: '', clientId: null }
   const user = node.services.catalog.get(USERS, owner.id)?.value
+  const principal = owner.id === BROKER.principal ? owner.id : principalOf(node.services, user ?? owner)
   const groups = user === undefined ? NO_GROUPS : groupsOf(user)
   return { ...address, principal, groups, auditProjectId: projectId, user: owner, project: { id: projectId } }
 }

@@ -6,7 +6,8 @@ import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { includesRole } from '../../caller.ts'
 import { CommonError, ResourceError } from '../../errors.ts'
-import { groupsOf, PROJECTS, principalOf, roleOf, USERS } from '../../identity/user-store.ts'
+import { principalOf } from '../../identity/principals.ts'
+import { groupsOf, PROJECTS, roleOf, USERS } from '../../identity/user-store.ts'
 import type { Principal } from '../access.ts'
 import { type QueueNode, topicImage } from '../context.ts'
 import { deadLetterQueueOf } from '../dead-letter-queues.ts'
@@ -184,7 +185,8 @@ export class MoveRun {
       throw new CommonError('denied', 'The user who started the task no longer has the role that it needs.')
     }
     const address = { clientHost: host, clientPort: 0, listener: '', clientId: null }
-    const requester = { ...address, principal: principalOf(user), groups: groupsOf(user), auditProjectId: projectId }
+    const principal = principalOf(this.#node.services, user)
+    const requester = { ...address, principal, groups: groupsOf(user), auditProjectId: projectId }
     return { ...requester, user: { id: userId }, project: { id: projectId } }
   }
 

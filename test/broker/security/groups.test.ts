@@ -108,12 +108,39 @@ t.test('unknown groups have the denials of all groups, and the rights of none', 
   t.equal(readers([ofAlice, { ...denying('Group:dev', 'read', 'topic', 'orders'), host: '10.0.0.1' }]), '1111')
 })
 
-t.test('without the property, the ACLs of groups match nobody', async (t) => {
-  t.equal(readers([allowing('Group:dev', 'read', 'topic', 'orders')], {}), '0000')
-  t.equal(readers([allowing('User:*', 'read', 'topic', '*'), denying('Group:*', 'read', 'topic', '*')], {}), '1111')
-  t.match(aclMistake({ principal: 'Group:dev' }, false), /matches nobody/)
-  t.equal(aclMistake({ principal: 'Group:Domain Users' }, true), null)
+t.test('a path has the rights of its own group, and the denials of every group that it may be in', async (t) => {
+  const NAMES = ['interns', '/interns', 'staff', '/staff', 'staff/interns', '/staff/interns', 'intern', '/sta']
+  const everybody = allowing('User:*', 'read', 'topic', 'orders')
+  const mayRead = (acls, group) =>
+    servicesOf(acls).authorizer.decide(alice([`Group:${group}`]), 'read', 'topic', 'orders').isAllowed
+  const matches = (group) => [
+    NAMES.filter((name) => mayRead([allowing(`Group:${name}`, 'read', 'topic', 'orders')], group)).join(),
+    NAMES.filter((name) => !mayRead([everybody, denying(`Group:${name}`, 'read', 'topic', 'orders')], group)).join(),
+  ]
+  t.strictSame(matches('/interns'), ['interns,/interns', 'interns,/interns'])
+  t.strictSame(matches('/staff/interns'), [
+    'staff/interns,/staff/interns',
+    'interns,staff,/staff,staff/interns,/staff/interns',
+  ])
+  t.strictSame(matches('interns'), ['interns', 'interns,/interns,/staff/interns'])
 })
+
+t.test(
+  "without the property, a group's denial still applies to unknown groups, and the refusal says why",
+  async (t) => {
+    const acls = [allowing('User:*', 'read', 'topic', '*'), denying('Group:dev', 'read', 'topic', '*')]
+    t.equal(readers([allowing('Group:dev', 'read', 'topic', 'orders')], {}), '0000')
+    t.equal(readers(acls, {}), '0110')
+    t.match(
+      servicesOf(acls, {}).authorizer.groupsNote(alice(null)),
+      /unknown because the node has no milena.acl.groups/,
+    )
+    t.match(servicesOf(acls).authorizer.groupsNote(alice(null)), /unknown because its token has no usable claim groups/)
+    t.equal(servicesOf(acls).authorizer.groupsNote(alice([])), '')
+    t.match(aclMistake({ principal: 'Group:dev' }, false), /matches nobody/)
+    t.equal(aclMistake({ principal: 'Group:Domain Users' }, true), null)
+  },
+)
 
 t.test("the claim with a listener's prefix stops the start", async (t) => {
   for (const prefix of ['listener.name.clients.', 'listener.name.clients.oauthbearer.']) {

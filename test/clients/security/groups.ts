@@ -299,16 +299,25 @@ try {
     )
   })
 
-  await report.check('the denials of groups are a problem once no broker has the claim', async () => {
-    const { token } = await logIn(cluster.addressOf(3, 'service'))
-    const isListed = async () => {
-      const { status, body } = await rest(3, token, 'GET', '/milena/v1/problems')
-      assert.equal(status, 200)
-      return JSON.stringify(body).includes('group_denials_ignored')
-    }
-    assert.equal(await isListed(), false)
+  await report.check(
+    "a token in Keycloak's shape has the rights and denials of its paths, or of no group",
+    async () => {
+      const codeOf = async (user: string, groups: string[] | undefined, name: string) =>
+        (await createAs(await cluster.logIn(1, user, groups), name)).errorCode
+      assert.equal(await codeOf('ada', ['/dev'], 'dev-path'), NONE)
+      assert.equal(await codeOf('ian', ['/staff/interns'], 'dev-nested'), DENIED)
+      assert.equal(await codeOf('ian', undefined, 'dev-missing'), DENIED)
+      expect(await milena('clients --refused'), /groups are unknown because its token has no usable claim groups/)
+      await cluster.start(1, [READS_GROUPS, 'milena.acl.groups.claim.optional=true'])
+      await eventually('the topic is created', async () => (await codeOf('ian', undefined, 'dev-missing')) === NONE)
+    },
+  )
+
+  await report.check('a denial outlasts the claim, and no further one is accepted', async () => {
     for (const id of [1, 2]) await cluster.start(id, [])
-    await eventually('the problem is listed', () => retried(isListed))
+    assert.equal((await createAs(await cluster.logIn(1, 'ian', ['interns']), 'dev-late')).errorCode, DENIED)
+    const refused = () => milena('acls create --force --deny --principal Group:late -o read -t leads', 1)
+    expect(await retried(refused), /A group cannot be denied until/)
   })
 } finally {
   await cluster.stop()

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { deleteRecords } from '../../../client/admin/offsets.ts'
 import { listQuotas } from '../../../client/admin/quotas.ts'
-import { listScramUsers, setScramPassword } from '../../../client/admin/scram.ts'
+import { listScramUsers } from '../../../client/admin/scram.ts'
 import { createTopic } from '../../../client/admin/topics.ts'
 import { eventually } from '../../harness/until.ts'
 import { USER_PASSWORD } from '../broker.ts'
@@ -62,24 +62,17 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await admin.inspect('users')
   })
 
-  await step('a name of the other kind of user needs a confirmation', async () => {
-    await admin.open('/scram-users')
-    await click('Create SCRAM user')
-    await fill('Name', 'security-ada')
-    await fill('Password', USER_PASSWORD)
-    await dialog.locator('[type=submit]').click()
-    await dialog.getByLabel('Share the ACLs of the console user').check()
-    assert.deepEqual(await listScramUsers(broker.kafka, ['security-ada']), [])
-    await submit()
-    await remove('security-ada', 'Delete')
-    await setScramPassword(broker.kafka, 'security-app', USER_PASSWORD)
+  await step('a user is linked to the Kafka login of its name, and separated again', async () => {
     await admin.open('/users')
-    await click('Create user')
-    await fill('Name', 'security-app')
-    await dialog.locator('[type=submit]').click()
-    await dialog.getByLabel('Share the ACLs of the SCRAM user').waitFor()
-    await admin.inspect('shared-name')
-    await click('Cancel')
+    await page.getByRole('link', { name: 'security-ada' }).click()
+    await admin.sees('RestUser:security-ada')
+    await click('Link Kafka login')
+    await admin.inspect('link')
+    await submit()
+    await admin.sees('Linked to security-ada')
+    await click('Unlink Kafka login')
+    await submit()
+    await admin.sees('Not linked')
   })
 
   await step('a SCRAM user and a quota are set and removed', async () => {

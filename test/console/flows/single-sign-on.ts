@@ -72,7 +72,7 @@ async function logIn(
     await grace.inspect('group-form')
     await dialog.locator('[type=submit]').click()
     await page.getByRole('cell', { name: 'Group:platform', exact: true }).waitFor()
-    await grace.open('/acls/why?principal=User:grace@example.com&resource_name=leads')
+    await grace.open('/acls/why?principal=RestUser:grace@example.com&resource_name=leads')
     await grace.sees('This ACL decides:')
     await grace.sees('Group:platform')
     await grace.inspect('group-decision')

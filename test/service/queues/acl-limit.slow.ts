@@ -41,13 +41,16 @@ await t.test('the ACLs of a queue are bounded, and its policies keep their meani
   const table = (node = 2) => NAMES.map((name) => rightsBy(nodes.services(node).authorizer, name))
   const settle = () => nodes.simulation.run(500)
   const addUsers = async (prefix: string, count: number) => {
-    for (let at = 0; at < count; at++) await admin.addUser(`${prefix}${at}`, 'user', 'other')
+    for (let at = 0; at < count; at++) {
+      await admin.addUser(`${prefix}${at}`, 'user', 'other')
+    }
     await settle()
   }
 
   await admin.addUser('viewer', 'read-only')
   const stranger = await admin.addUser('stranger', 'user', 'other')
   const intern = await admin.addUser('intern', 'user')
+  await admin.link('admin', 'viewer', 'stranger', 'intern')
   const policies = [
     { users: ['*'], actions: ['DMS:*'] },
     { effect: 'Deny', users: ['intern'], actions: ['DMS:*'] },
@@ -82,9 +85,14 @@ await t.test('the ACLs of a queue are bounded, and its policies keep their meani
     const seen = new Set<string>()
     nodes.services(2).metadata.subscribe(() => void seen.add(JSON.stringify(table())))
     await addUsers('user', 14)
+    await admin.link('user13')
     await cluster.ok('POST', `${queue}/groups`, { groups: [{ name: 'b' }, { name: 'c' }] })
     await settle()
-    t.equal(storedAcls().length, 1 + 10 + 15, "the operator's, the broker's, and a denial of each right")
+    t.equal(
+      storedAcls().length,
+      1 + 10 + 3 + 15,
+      "the operator's, the broker's, the sources, and a denial of each right",
+    )
     t.strictSame([...seen], [JSON.stringify(expected)], 'no right changes at any step')
     t.strictSame(table(1), expected)
     t.strictSame(otherGroups(), onlySubscribers)
@@ -200,7 +208,7 @@ await t.test('the ACLs of a queue are bounded, and its policies keep their meani
     await nodes.simulation.run(6000)
     t.equal(storedAcls().length, length)
     await addUsers('late', 1)
-    t.equal(storedAcls().length, 2 + 10 + 15)
+    t.equal(storedAcls().length, 2 + 10 + 3 + 15)
     t.strictSame(table(1), expected)
   })
 })

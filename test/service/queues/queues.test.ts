@@ -429,6 +429,7 @@ await t.test('three nodes with an authorizer', async (t) => {
     const { queue, group, groupId, topic } = await cluster.createQueue(REDRIVE, undefined, { node: 2 })
     await cluster.admin.addUser('viewer', 'read-only', 'default')
     const as = await cluster.admin.addUser('stranger', 'user', 'other')
+    await cluster.admin.link('admin', 'viewer', 'stranger')
     const rights = async (name: string) => {
       await nodes.simulation.run(500)
       const caller = { principal: `User:${name}`, clientHost: '127.0.0.1', clientPort: 0, listener: '', clientId: null }

@@ -173,6 +173,8 @@ t.test("the service's users need a role on the domain, at both listeners", async
     [40301, 40301],
   )
   await rest.expect(204, 'PUT', `/v3/domains/default/users/${ada.userId}/roles/read-only`)
+  t.strictSame(await byPassword.get('/subjects'), [], "the Kafka login's ACLs need a link")
+  await rest.link('ada')
   t.strictSame((await ada.expect(200, 'GET', path)).body, [1])
   t.strictSame(await byPassword.get('/subjects'), ['orders-key', 'orders-value'])
   await ada.expect(403, 'POST', path, record('Order', 'a'))

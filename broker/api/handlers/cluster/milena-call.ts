@@ -50,7 +50,6 @@ const OPERATOR_CALLS = [
   'DescribeClients',
   'DescribeHolds',
   'DescribePendingOffsets',
-  'FindRestUser',
   'CheckVoters',
 ]
 const CLIENT_CALLS: ReadonlySet<string> = new Set([CONFIRM_CLOCK, DESCRIBE_TIERS, NAME_QUEUES, ...OPERATOR_CALLS])

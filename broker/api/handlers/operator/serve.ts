@@ -15,7 +15,6 @@ import { checkVoters } from './check-voters.ts'
 import { serveDropDamage } from './damage.ts'
 import { describeClients } from './describe-clients.ts'
 import { describeHolds } from './describe-holds.ts'
-import { findRestUser } from './find-rest-user.ts'
 import { describeMasterKeys } from './master-keys.ts'
 import { mirrorCalls } from './mirrors.ts'
 import { describePendingOffsets } from './pending-offsets.ts'
@@ -40,7 +39,6 @@ const CALLS = [
   describeMasterKeys,
   describeClients,
   describeHolds,
-  findRestUser,
   checkVoters,
 ]
 

@@ -2,8 +2,17 @@
 // controller (controller/security/acls.ts). Without an authorizer all three fail, and stored ACLs are kept but not
 // enforced.
 
-import { GROUP_PREFIX, isValidFilter, PERMISSION } from '../../../../protocol/acl.ts'
-import { type ApiError, apiError } from '../../../../protocol/api-error.ts'
+import { certainMistake } from '../../../../client/admin/acl-mistakes.ts'
+import {
+  BROKER_PRINCIPAL,
+  GROUP_PREFIX,
+  GROUPS_CLAIM,
+  isValidFilter,
+  PATTERN_TYPE,
+  PERMISSION,
+  RESOURCE_TYPE,
+} from '../../../../protocol/acl.ts'
+import { type ApiError, apiError, invalidRequest } from '../../../../protocol/api-error.ts'
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { INVALID_FILTER } from '../../../controller/security/acls.ts'
@@ -32,12 +41,24 @@ export function createAclsError({ creations }: RequestOf<'CreateAcls'>, error: A
   return { throttleTimeMs: 0, results: creations.map(() => error) }
 }
 
-/** Fails the whole request, so that no right is created without the denial that limits it. */
-function groupDenialError({ authorizer, metadata }: ControlServices, { creations }: RequestOf<'CreateAcls'>) {
-  const deniesGroup = creations.some(
-    (one) => one.permissionType === PERMISSION.deny && one.principal.startsWith(GROUP_PREFIX),
-  )
-  if (!deniesGroup || !authorizer.usesGroups) return null
+/** Refuses a denial that would not apply. It fails the whole request, so that no right is created without its limit. */
+function denialError(services: ControlServices, { creations }: RequestOf<'CreateAcls'>, caller: string) {
+  const denials = creations.filter(({ permissionType }) => permissionType === PERMISSION.deny)
+  // A mirror copies denials as they are, and would otherwise copy none of the ACLs that follow them.
+  for (const { principal, host, resourceType, resourceName, resourcePatternType } of caller === BROKER_PRINCIPAL
+    ? []
+    : denials) {
+    const patternType = resourcePatternType === PATTERN_TYPE.prefixed ? 'prefixed' : 'literal'
+    const topic =
+      resourceType === RESOURCE_TYPE.topic && ({ resourceType: 'topic', resourceName, patternType } as const)
+    const mistake = certainMistake({ principal, host, ...topic })
+    if (mistake !== null) return invalidRequest(`A denial would stop nobody: ${mistake}.`)
+  }
+  return denials.some(({ principal }) => principal.startsWith(GROUP_PREFIX)) ? groupDenialError(services) : null
+}
+
+function groupDenialError({ authorizer, metadata }: ControlServices): ApiError | null {
+  if (!authorizer.readsGroups) return invalidRequest(`A group cannot be denied until the brokers have ${GROUPS_CLAIM}.`)
   const broker = [...metadata.image.brokers.values()].find((one) => !supports(one, 'groupAcls'))
   if (broker === undefined) return null
   const message = `Broker ${broker.id} would ignore the denial of a group, because it is Kafka or an earlier release.`
@@ -45,7 +66,7 @@ function groupDenialError({ authorizer, metadata }: ControlServices, { creations
 }
 
 export const createAcls = controlHandler('CreateAcls', (services, request, client) => {
-  const refusal = services.authorizer.isEnabled ? groupDenialError(services, request) : DISABLED
+  const refusal = services.authorizer.isEnabled ? denialError(services, request, client.principal) : DISABLED
   if (refusal !== null) return createAclsError(request, refusal)
   return askController(services, 'CreateAcls', request, (error) => createAclsError(request, error), { client })
 })

@@ -21,6 +21,7 @@ import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
 import { type Route, route } from '../../../http/route.ts'
+import { principalOf } from '../../../identity/principals.ts'
 import { groupsOf } from '../../../identity/user-store.ts'
 import { type AdminContext, authorize, catchUp, explanationOf } from '../context.ts'
 import { foldingMembers, foldingQuery, foldQueues } from '../queue-folding.ts'
@@ -35,7 +36,7 @@ const Text = Type.String({ minLength: 1, maxLength: 4096 })
 const Principal = Type.String({
   pattern: '^[^:]+:.',
   maxLength: 4096,
-  description: 'Type:name, such as User:alice or Group:sales',
+  description: 'Type:name, such as User:alice, RestUser:bob or Group:sales',
 })
 
 const AclView = Type.Object({
@@ -66,10 +67,10 @@ const AccessDecision = Type.Object({
 export type AccessDecision = Static<typeof AccessDecision>
 
 /** A group stands for a member without ACLs of its own. A user of single sign-on has the groups of its latest login. */
-function subjectOf({ userStore }: AdminContext, principal: string) {
+function subjectOf({ services, userStore }: AdminContext, principal: string) {
   if (principal.startsWith(GROUP_PREFIX)) return { principal: EVERY_USER, groups: [principal] }
-  const user = principal.startsWith('User:') ? userStore.userNamed(principal.slice('User:'.length)) : undefined
-  return { principal, groups: user === undefined ? NO_GROUPS : groupsOf(user.value) }
+  const user = userStore.userNamed(principal.slice(principal.indexOf(':') + 1))?.value
+  return { principal, groups: user && principalOf(services, user) === principal ? groupsOf(user) : NO_GROUPS }
 }
 
 function viewOf(acl: AclEntry | ReturnType<typeof describeAcl>) {
@@ -128,7 +129,7 @@ export const aclRoutes = (context: AdminContext): Route[] => [
     handle: async ({ caller, body: { acls, force } }) => {
       authorize(context, caller, 'alter', 'cluster')
       const entries = acls.map(entryOf)
-      const hasGroups = context.services.authorizer.usesGroups
+      const hasGroups = context.services.authorizer.readsGroups
       // The controller accepts any text, but a deny that matches nobody would look like protection.
       const [mistake] = force ? [] : entries.flatMap((entry) => aclMistake(entry, hasGroups) ?? [])
       if (mistake !== undefined) throw invalid(`The ACL would have no effect: ${mistake}.`)

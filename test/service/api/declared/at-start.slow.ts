@@ -49,11 +49,11 @@ t.test('a node makes and audits the changes once, and a longer retention survive
   const named = (name: string) => queues.find((queue) => queue.name === name)
   t.match(named('jobs'), { group_count: 2, max_attempts: 2, dead_letter_queue_id: named('failed').id })
   t.strictSame(named('failed').allowed_source_ids, [named('jobs').id])
-  t.equal(changeCount(nodes.log(1)), 10)
+  t.equal(changeCount(nodes.log(1)), 11)
   t.equal(await setConfig(await nodes.connect(1), 'orders', 'retention.ms', '-1'), 0)
   await nodes.stop(1)
   await nodes.start(1, PROPERTIES)
-  t.equal(changeCount(nodes.log(1)), 10)
+  t.equal(changeCount(nodes.log(1)), 11)
   t.match(nodes.log(1), /it would lose records.*retention.ms -1 -> 3600000/)
   t.notMatch(nodes.log(1), SECRET)
   for (const api of ['CreateTopics', 'CreateAcls', 'createQueue', 'createUser', 'grantRole', 'createAccessKey']) {

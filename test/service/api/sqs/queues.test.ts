@@ -183,7 +183,7 @@ await t.test('roles and policies decide as over REST, also after a long poll, an
   t.equal(errorOf(await cluster.complete(poll)), '403 InvalidClientTokenId')
   t.strictSame(await jobs.bodies({ WaitTimeSeconds: 5 }), ['secret'])
 
-  const denials = (await audited('denial')).filter(({ principal }) => principal === 'User:reader')
+  const denials = (await audited('denial')).filter(({ principal }) => principal === 'RestUser:reader')
   t.equal(denials[0].api, 'SQS SendMessage')
   const changes = new Set((await audited('outcome')).map(({ api }) => api))
   t.ok(['createQueue', 'updateQueue', 'createQueueTag', 'deleteQueue'].every((api) => changes.has(api)))
