@@ -6,7 +6,7 @@ import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { nodeOf, secondOnNode } from '../../../protocol/broker-ids.ts'
 import { annotationsText, CONTROLLER_ANNOTATIONS } from '../../../protocol/controller-annotations.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { isInternalTopic, METADATA_TOPIC } from '../../../protocol/internal-topics.ts'
+import { isInternalTopic, isKafkaInternalTopic, METADATA_TOPIC } from '../../../protocol/internal-topics.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { JOURNAL_NAME } from '../../../storage/durability/journal/journal-layout.ts'
 import { describeTopicValues } from '../../config/describe.ts'
@@ -315,6 +315,11 @@ function addPartitions(
   const existing = image.topics.byName(topic.name)
   if (existing === undefined) {
     return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage: null }
+  }
+  // A coordinator finds a key's state by the number of partitions. Kafka lets that change, and loses the state.
+  if (isKafkaInternalTopic(topic.name)) {
+    const reason = 'because most groups and transactions would lose their state'
+    return apiError(ErrorCode.INVALID_REQUEST, `The topic ${topic.name} cannot gain partitions, ${reason}.`)
   }
   const ofDerived = derivedTopicError(image, topic.name, 'grow') ?? mirrorGrowthError(state, topic.name)
   if (ofDerived !== null) return ofDerived

@@ -302,7 +302,7 @@ t.test('a count of threads goes to half or double at a time, as of Kafka', async
   await world.stop()
 })
 
-t.test('groups keep what they have when their topic gets more partitions', async (t) => {
+t.test('the groups' topic cannot gain partitions, and the groups keep their offsets', async (t) => {
   const { world, client } = await ready(t)
   const groups = Array.from({ length: 8 }, (_, index) => `readers-${index}`)
   const offsets = async () => {
@@ -320,13 +320,12 @@ t.test('groups keep what they have when their topic gets more partitions', async
   }
   const topics = [{ name: '__consumer_offsets', count: 50, assignments: null }]
   const { results } = await client.request('CreatePartitions', 3, { topics, timeoutMs: 10_000, validateOnly: false })
-  t.equal(results[0]?.errorCode, ErrorCode.NONE)
+  t.match(results[0], { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: /would lose their state/ })
   await world.simulation.run(1_000)
   t.same(
     await offsets(),
     groups.map(() => 5n),
   )
-  t.match(world.logLines(), /the internal topic gained partitions/)
   await world.stop()
 })
 
