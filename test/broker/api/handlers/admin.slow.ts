@@ -302,7 +302,7 @@ t.test('a count of threads goes to half or double at a time, as of Kafka', async
   await world.stop()
 })
 
-t.test('the groups' topic cannot gain partitions, and the groups keep their offsets', async (t) => {
+t.test('__consumer_offsets cannot gain partitions, and the groups keep their offsets', async (t) => {
   const { world, client } = await ready(t)
   const groups = Array.from({ length: 8 }, (_, index) => `readers-${index}`)
   const offsets = async () => {
