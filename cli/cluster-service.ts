@@ -15,6 +15,7 @@ const PASSWORD_FILE = 'milena-admin-password'
 /** A node waits for up to 10 s for its setup before it responds. */
 const SETUP_TIMEOUT_MS = 30_000
 const SERVICE = 'milena.service.listeners'
+const RESET = 'milena.service.admin.reset'
 const SERVICES = [
   { name: 'console and queues', property: SERVICE, url: DEFAULT_SERVICE, option: '--service' },
   { name: 'schema registry', property: 'milena.registry.listeners', url: DEFAULT_REGISTRY, option: '--registry' },
@@ -51,7 +52,9 @@ export async function describeServices(
   })
   await Promise.all(urlsOf(SERVICE).map(awaitSetup))
   const file = gatherPassword(directory, nodes.length)
-  if (file !== null && urlsOf(SERVICE).length > 0) lines.splice(1, 0, `login: admin, with the password in ${file}`)
+  const where =
+    file === null ? `its password; if that is lost, start once with ${RESET}=DATE` : `the password in ${file}`
+  if (urlsOf(SERVICE).length > 0) lines.splice(1, 0, `login: admin, with ${where}`)
   return lines
 }
 

@@ -141,7 +141,10 @@ export function register(servers: Command, context: Context): void {
       change(root, options, async (job) => {
         const release = options.archive && (await readRelease(options.archive))
         await restoreCluster(job, { places: hosts.map(parsePlace), point: options.point, release })
-        return 'The cluster is restored. Check its data, and then run milena backups confirm.'
+        return (
+          'The cluster is restored. Check its data, and then run milena backups confirm. The user admin has the ' +
+          'password of the restore point; if that is lost, see "Logging in" in docs/guides/restore.md.'
+        )
       }),
     )
 

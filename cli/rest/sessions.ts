@@ -86,6 +86,7 @@ function loginHint(url: string): string {
   return [
     `Log in with: milena login${url === DEFAULT_SERVICE ? '' : ` --service ${url}`} [--user NAME]`,
     `The first password of ${ADMIN} is in the file milena-admin-password of the broker's data directory.`,
+    'If it is lost, as after a restore, restart one node with milena.service.admin.reset=DATE to get a new one.',
     'Scripts can set MILENA_USER and MILENA_PASSWORD instead.',
   ].join('\n')
 }

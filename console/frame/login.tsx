@@ -61,7 +61,8 @@ export function Login() {
         {!consoleUrl && (
           <p class="muted">
             First time here? The user is <code>admin</code>. Unless a password was configured, it is in the file{' '}
-            <code class="nowrap">milena-admin-password</code> in the broker’s data directory.
+            <code class="nowrap">milena-admin-password</code> in the broker’s data directory. If it is lost, restart one
+            node with <code class="nowrap">milena.service.admin.reset</code> set to today’s date.
           </p>
         )}
       </div>

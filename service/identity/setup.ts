@@ -93,9 +93,10 @@ export class Setup {
     const grants = [{ target: DOMAIN.id, role: 'admin' } as const]
     const admin = { ...before, isEnabled: true, passwordHash, tokenEpoch: before.tokenEpoch + 1, grants }
     const name = existing === undefined ? [put(USER_NAMES, ADMIN, id, ABSENT)] : []
-    // A reset must also end the access of whoever has taken over the user.
-    const keys = this.#userStore.accessKeysOf(id).map(({ key }) => remove(ACCESS_KEYS, key, ANY_REVISION))
-    return [put(USERS, id, admin, existing?.revision ?? ABSENT), ...name, ...keys]
+    // Workers use these keys, and a lost password is no reason to stop them.
+    const keys = this.#services.config.get('milena.service.admin.reset.keys') ? this.#userStore.accessKeysOf(id) : []
+    const removals = keys.map(({ key }) => remove(ACCESS_KEYS, key, ANY_REVISION))
+    return [put(USERS, id, admin, existing?.revision ?? ABSENT), ...name, ...removals]
   }
 
   /** An earlier attempt's password is kept, because its write may still take effect. */
@@ -128,8 +129,13 @@ export class Setup {
       else disk.remove(this.#pendingPath)
       disk.syncDirectory(this.#logDir)
     }
-    if (!disk.exists(this.#path)) return
-    logger.info(`the generated password of the REST user ${ADMIN} is in a file`, { path: this.#path })
+    if (disk.exists(this.#path)) {
+      logger.info(`the generated password of the REST user ${ADMIN} is in a file`, { path: this.#path })
+    } else if (this.#services.config.get('milena.service.admin.password') === null) {
+      const advice =
+        'if it is lost, restart one node with milena.service.admin.reset set to a new value, such as the date'
+      logger.info(`this node has no file with the password of the REST user ${ADMIN}; ${advice}`)
+    }
   }
 
   #randomHex(size: number): string {

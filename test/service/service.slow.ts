@@ -68,6 +68,7 @@ t.test('one node of a cluster writes the generated password, and a reset replace
   const first = passwordAt(nodes, written[0]!.id)
   t.match(nodes.log(written[0]!.id), PASSWORD_FILE)
   t.notMatch(nodes.log(written[0]!.id), first)
+  t.match(nodes.log(3 - written[0]!.id), 'milena.service.admin.reset')
   t.match(nodes.log(1), 'Kafka clients can reach the queues of all projects')
   const admin = await RestClient.logIn(nodes, 'admin', first)
   const { credential } = (await admin.expect(201, 'POST', KEYS, { credential: {} })).body
@@ -83,7 +84,20 @@ t.test('one node of a cluster writes the generated password, and a reset replace
   const old = [await admin.call('GET', '/v3/users'), await signedGet(admin, '/v3/users', credential)]
   t.strictSame(
     [...logins, ...old].map(({ status }) => status),
-    [401, 201, 401, 401],
+    [401, 201, 401, 200],
+  )
+
+  await nodes.stop(2)
+  await nodes.start(2, {
+    ...properties,
+    'milena.service.admin.reset': 'twice',
+    'milena.service.admin.reset.keys': 'true',
+  })
+  await nodes.simulation.run(3000)
+  t.equal(
+    (await signedGet(admin, '/v3/users', credential)).status,
+    401,
+    'the access keys end only if that is asked for',
   )
 })
 

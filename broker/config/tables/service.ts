@@ -61,6 +61,9 @@ export const serviceConfigs = {
     check: (text) => (/^[\w.:-]{1,64}$/.test(text) ? null : 'Must be 1 to 64 letters, digits or _ - . :'),
     doc: 'Resets the password and the role of the REST user admin at the start, once for each value, such as a date.',
   }),
+  'milena.service.admin.reset.keys': boolean(false, {
+    doc: 'Whether that reset also deletes the access keys of admin, as it should if somebody has taken the user over.',
+  }),
   'milena.service.token.lifetime.ms': long(86_400_000, {
     min: 60_000,
     max: 2_592_000_000,
