@@ -15,7 +15,12 @@ export interface PointSummary {
   readonly downloadSize: number | null
   /** The status's `damage`, on the newest point of a running cluster. The cluster checks no other. */
   readonly damage?: string
+  /** What a restore of it would lack although nobody has excluded that, in words. Absent if there is nothing. */
+  readonly omissions?: readonly string[]
 }
+
+export const isComplete = ({ timeMs, completeMs, omissions }: PointSummary): boolean =>
+  completeMs === timeMs && omissions === undefined
 
 export interface PointTopic {
   readonly name: string

@@ -20,7 +20,8 @@ const upTo = (length: number) => Array.from({ length }, (_, index) => index)
 
 export async function backupStalls(): Promise<void> {
   const bucket = mkdtempSync(join(tmpdir(), 'milena-bucket-'))
-  const settings = ['backup.enable=true', 'backup.interval.ms=3600000', `remote.url=${pathToFileURL(bucket)}`]
+  const key = `encryption.key=${Buffer.alloc(32, 1).toString('base64')}`
+  const settings = ['backup.enable=true', key, 'backup.interval.ms=3600000', `remote.url=${pathToFileURL(bucket)}`]
   const broker = await startBroker(
     'milena',
     settings.map((setting) => `milena.${setting}`),

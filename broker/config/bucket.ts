@@ -8,6 +8,8 @@ const SYSTEM = 'remote.log.storage.system.enable'
 /** Each of these turns the bucket on, unless SYSTEM says otherwise. */
 const USES = [SYSTEM, 'milena.backup.enable', 'milena.remote.restore', 'milena.remote.read.only']
 
+const KEY_SOURCES = ['milena.encryption.key.file', 'milena.encryption.transit.url', 'milena.encryption.key']
+
 const isOn = (properties: Properties, name: string): boolean => properties[name]?.trim().toLowerCase() === 'true'
 
 export const usesBucket = (properties: Properties): boolean => USES.some((name) => isOn(properties, name))
@@ -23,7 +25,14 @@ export function* bucketErrors(properties: Properties): Iterable<string> {
     yield 'milena.remote.access.key and milena.remote.secret.key must be set together'
   }
   const isRehearsal = isOn(properties, 'milena.remote.read.only')
-  const { home } = roleOf(properties)
+  const { home, isControllerOnly, isFurtherCore } = roleOf(properties)
+  // A backup that was taken without a key can be restored only without one. A further core has its node's settings.
+  const mayLackKey = isRehearsal || isOn(properties, 'milena.remote.restore') || isControllerOnly || isFurtherCore
+  const hasBackups = isOn(properties, 'milena.backup.enable') && isSet('milena.remote.url')
+  if (hasBackups && !KEY_SOURCES.some(isSet) && !mayLackKey) {
+    yield 'milena.backup.enable needs a master key, without which a backup lacks access keys and instances: ' +
+      'set milena.encryption.key.file on every node (docs/guides/backups.md)'
+  }
   if (isRehearsal && home === 'etcd') {
     yield 'milena.remote.read.only is for a node of its own; with etcd it would join the cluster there'
   }

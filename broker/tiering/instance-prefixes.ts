@@ -4,8 +4,13 @@
 
 import { earliestTime } from '../../host/earliest-time.ts'
 import { INSTANCE_ID } from '../config/instance-dirs.ts'
-import { ABSENT, put, remove } from '../coordinator/catalog/entries.ts'
-import { INSTANCE_BACKUPS, isEnding, SAVED_INSTANCES } from '../coordinator/catalog/instance-backups.ts'
+import { ABSENT, type Entry, put, remove } from '../coordinator/catalog/entries.ts'
+import {
+  INSTANCE_BACKUPS,
+  isEnding,
+  SAVED_INSTANCES,
+  type SavedInstance,
+} from '../coordinator/catalog/instance-backups.ts'
 import type { TieringContext } from './context.ts'
 import type { Deletions } from './deletions.ts'
 import { INSTANCES_PREFIX } from './open-store.ts'
@@ -21,6 +26,13 @@ export function unsavedInstances({ catalog }: Pick<TieringContext, 'catalog'>) {
     .filter(({ isSaved }) => !isSaved)
   const isFailing = unsaved.some(({ problem }) => problem)
   return { count: unsaved.length, problem: isFailing ? 'the backup of an instance fails' : null }
+}
+
+/** As the count of `unsavedInstances`, without those that are being restored from a point of theirs. */
+export function instancesWithoutPoint({ catalog }: Pick<TieringContext, 'catalog'>): number {
+  const isDue = ({ key, value }: Entry<SavedInstance>) =>
+    !isEnding(value) && value.state !== 'restoring' && !catalog.get(INSTANCE_BACKUPS, key)?.value.isSaved
+  return catalog.list(SAVED_INSTANCES).filter(isDue).length
 }
 
 export class EndedInstances {

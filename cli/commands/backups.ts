@@ -2,7 +2,7 @@
 
 import { type Command, InvalidArgumentError } from 'commander'
 import { callBackups } from '../../client/admin/backups.ts'
-import { isPointName, type VerifyStep } from '../../protocol/backups.ts'
+import { isComplete, isPointName, type VerifyStep } from '../../protocol/backups.ts'
 import type { Context } from '../context.ts'
 import { ExitCode } from '../failure.ts'
 import { examples } from '../options.ts'
@@ -76,8 +76,9 @@ async function take(context: Context, kind: 'take' | 'startOver'): Promise<void>
   const point = await callBackups(await context.kafka(), kind)
   output.result(snakeCase(point), `Took restore point ${point.id}.`)
   for (const line of point.lacking) output.warn(`the point lacks the newest state of ${line}`)
+  for (const omission of point.omissions ?? []) output.warn(`the point lacks ${omission}`)
   warnOfDamage(output, [point])
-  if (point.completeMs !== point.timeMs) context.exitCode = ExitCode.FAILED
+  if (!isComplete(point)) context.exitCode = ExitCode.FAILED
 }
 
 async function verify(context: Context, source: Source, name: string | null): Promise<void> {

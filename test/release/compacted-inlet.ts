@@ -3,7 +3,7 @@
 //   node --conditions=milena-source test/release/compacted-inlet.ts
 
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -25,7 +25,12 @@ const [released] = await Promise.all([buildRelease('fourth'), build(CURRENT)])
 const root = mkdtempSync(join(tmpdir(), 'milena-inlet-'))
 mkdirSync(join(root, 'bucket'))
 const port = await reservePorts(5)
-const common = ['milena.backup.enable=true', `milena.remote.url=${pathToFileURL(join(root, 'bucket'))}`]
+writeFileSync(join(root, 'key'), Buffer.alloc(32, 1).toString('base64'), { mode: 0o600 })
+const common = [
+  'milena.backup.enable=true',
+  `milena.encryption.key.file=${join(root, 'key')}`,
+  `milena.remote.url=${pathToFileURL(join(root, 'bucket'))}`,
+]
 const controller = `127.0.0.1:${port + 2}`
 const roles = [
   [`listeners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://${controller}`],

@@ -52,6 +52,8 @@ const MAX_NAMES = 100
 /** Its methods reject with BackupError, StoreError, KeyUnavailable, CatalogUnavailable or ClientError. */
 export class Backups {
   readonly browser: PointBrowser
+  /** Has each dedicated instance take a point of its own, and notes in the catalog which of them have failed. */
+  takeInstancePoints: (() => Promise<unknown>) | null = null
   readonly #context: TieringContext
   readonly #snapshots: SnapshotStore
   readonly #backupCoordinator: BackupCoordinator | null
@@ -183,6 +185,8 @@ export class Backups {
   }
 
   async #takeHere(startsOver: boolean): Promise<BackupResults['take']> {
+    // An instance is restored to its last point before the cluster's.
+    if (!startsOver) await this.takeInstancePoints?.()
     const isRetried = (error: unknown) => error instanceof StoreUnavailable
     const point = await retry(this.#context.host, { ...TAKE_RETRY, isRetried }, () =>
       this.#backupCoordinator!.takePoint(startsOver),

@@ -25,8 +25,9 @@ const STEP_MS = 1000
 /** A verification takes many steps, and its point may be thinned out before the last. */
 const CACHE_MS = 60_000
 
-export function summaryOf({ id, timeMs, completeMs, pin, tieredSize, downloadSize }: RestorePoint): PointSummary {
-  return { id, timeMs, completeMs, pin, tieredSize: tieredSize ?? null, downloadSize: downloadSize ?? null }
+export function summaryOf(point: RestorePoint): PointSummary {
+  const { id, timeMs, completeMs, pin, tieredSize = null, downloadSize = null, omissions } = point
+  return { id, timeMs, completeMs, pin, tieredSize, downloadSize, ...(omissions && { omissions }) }
 }
 
 /** Gets the places of a step's faults, and none at the end of a verification. */

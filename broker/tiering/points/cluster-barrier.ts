@@ -3,10 +3,12 @@
 
 import { randomUuid } from '../../../host/random/random-uuid.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
+import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import { partitionKey } from '../../../storage/remote/manifest.ts'
 import { supports } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { COPIES, MANIFESTS, type TieringContext } from '../context.ts'
+import { instancesWithoutPoint } from '../instance-prefixes.ts'
 import { decodeReport, type KnownReport } from '../state/reports.ts'
 import { pointBudget } from '../state/tables.ts'
 import { MAX_HOLD_MS } from './broker-barrier.ts'
@@ -21,7 +23,7 @@ import {
   ReadBarrier,
 } from './calls.ts'
 import { type Scope, scopeOf } from './scope.ts'
-import { type ClusterState, type Snapshot, stateOf } from './snapshot.ts'
+import { type ClusterState, type Snapshot, stateOf, type Unsaved } from './snapshot.ts'
 
 const CALL_TIMEOUT_MS = 3000
 /** Two steps may time out before the other brokers' holds end. */
@@ -81,7 +83,9 @@ export async function runBarrier(
 
   const [isCurrent] = await Promise.all([metadata.catchUp(CALL_TIMEOUT_MS), catalog.sync()])
   const { image } = metadata
-  const known = { timeMs, image, scope: scopeOf(context), state: stateOf(image, catalog, plan.isSealed), minRevisions }
+  const scope = scopeOf(context)
+  const state = stateOf(image, catalog, plan.isSealed, unsavedOf(context, scope, plan.isSealed))
+  const known = { timeMs, image, scope, state, minRevisions }
   const reports = new Map<number, BarrierReport>()
   const reading = Promise.all(brokerIds.map((from) => readReport(context, from, id, earlier.get(from))))
   while ((await within(host.timers, POLL_MS, reading, undefined)) === undefined) await keepAlive()
@@ -117,5 +121,16 @@ export function announce({ calls, metadata: { image } }: TieringContext, snapsho
   )
   for (const [leader, partitions] of Map.groupBy(saved, (one) => one.leader)) {
     void calls.toBroker(leader, NoteSaved, { partitions }, CALL_TIMEOUT_MS)
+  }
+}
+
+/** With backups, a topic is left out only by the operator's choice. Without a key, the instances' definitions are. */
+function unsavedOf(context: TieringContext, { isBackup, copied, tiered }: Scope, isSealed: boolean): Unsaved {
+  const { config, metadata } = context
+  const countOf = (topics: Iterable<{ name: string }>) =>
+    [...topics].filter(({ name }) => !isInternalTopic(name)).length
+  return {
+    topics: isBackup ? 0 : countOf(metadata.image.topics.values()) - countOf(copied) - countOf(tiered),
+    instances: isSealed && config.get('milena.instances.backup.enable') ? instancesWithoutPoint(context) : 0,
   }
 }

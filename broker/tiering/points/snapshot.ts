@@ -27,7 +27,14 @@ const UNRESTORED_KINDS = /^(instance-(broker|backup|last-written)|queue-move-tas
 const BUCKET_KINDS = /^(tiered-bucket|tiered-partition|backup-copy|backup-check|restore-gaps)$/
 /** Without a master key only these are kept. They hold no secret but salted hashes of passwords. */
 const CLEAR_KINDS = /^(data-keys|project(-name)?|user(-name)?|queue(-status|-schedule|-schedule-progress)?|schema-ids)$/
-const RESTORED_RECORDS = /^(acl|scram|quota)\//
+const RESTORED_RECORDS = /^(acl|scram|quota|token)\//
+/** Keys of `omitted` beside the catalog's kinds. A single broker's configs describe a machine that is gone. */
+const OMITTED = {
+  configs: 'broker-config',
+  tokens: 'delegation-token',
+  topics: 'topic-records',
+  instances: 'instance-records',
+} as const
 
 export interface SavedTopic {
   readonly name: string
@@ -133,20 +140,42 @@ export interface Figures {
   /** The bytes that a restore leaves in the bucket, and those that it downloads. */
   readonly tieredSize: number
   readonly downloadSize: number
+  /** What a restore would lack although nobody has excluded it, in words. Absent if there is nothing. */
+  readonly omissions?: readonly string[]
 }
 
-export function figuresOf({ topics, partitions }: Snapshot): Figures {
+export function figuresOf({ topics, partitions, omitted }: Snapshot): Figures {
   const saved = Object.values(partitions)
+  const omissions = [...omissionsOf(omitted)]
   return {
     topicCount: topics.length,
     tieredSize: saved.reduce((all, { tier }) => all + (tier?.size ?? 0), 0),
     downloadSize: saved.reduce((all, one) => all + downloadSizeOf(one), 0),
+    ...(omissions.length > 0 && { omissions }),
   }
 }
 
+function* omissionsOf(omitted: Snapshot['omitted']): Generator<string> {
+  const { [OMITTED.topics]: topics, [OMITTED.instances]: instances, [OMITTED.tokens]: tokens, ...kinds } = omitted
+  const secrets = Object.keys(kinds).filter((kind) => kind !== OMITTED.configs && !UNRESTORED_KINDS.test(kind))
+  if (secrets.length > 0) yield `what has secrets, and is saved only under a master key (${secrets.sort().join(', ')})`
+  if (tokens) yield `${tokens} of the delegation tokens, which release 0.8 did not save`
+  if (topics) yield `the records of ${topics} of the topics, which only milena.backup.enable=true saves`
+  if (instances) yield `the records of ${instances} of the dedicated instances, which have no current backup`
+}
+
+/** How many topics and dedicated instances have no records in the bucket, although nobody has excluded them. */
+export interface Unsaved {
+  readonly topics: number
+  readonly instances: number
+}
+
 /** `isSealed`: the snapshot will be encrypted, so it may hold secrets. */
-export function stateOf(image: MetadataImage, catalog: Catalog, isSealed: boolean): ClusterState {
-  const omitted: Record<string, number> = {}
+export function stateOf(image: MetadataImage, catalog: Catalog, isSealed: boolean, unsaved: Unsaved): ClusterState {
+  const omitted: Record<string, number> = {
+    ...(unsaved.topics > 0 && { [OMITTED.topics]: unsaved.topics }),
+    ...(unsaved.instances > 0 && { [OMITTED.instances]: unsaved.instances }),
+  }
   const keeps = (what: string, isKept: boolean): boolean => {
     if (!isKept) omitted[what] = (omitted[what] ?? 0) + 1
     return isKept
@@ -166,12 +195,12 @@ export function stateOf(image: MetadataImage, catalog: Catalog, isSealed: boolea
       if (type !== RESOURCE.broker) return true
       if (key === UNCONFIRMED) return false
       const isClear = (brokerConfigRow(key)?.type ?? 'PASSWORD') !== 'PASSWORD'
-      return keeps('broker-config', name === '' && (isSealed || isClear))
+      return keeps(OMITTED.configs, name === '' && (isSealed || isClear))
     })
     return values.length === 0 ? [] : { type, name, values }
   })
   const records = [...image.keyedRecords]
-    .filter(([key]) => (key.startsWith('token/') ? keeps('delegation-token', false) : RESTORED_RECORDS.test(key)))
+    .filter(([key]) => RESTORED_RECORDS.test(key))
     .map(([key, { bytes }]) => [key, Buffer.from(bytes).toString('base64')] as const)
   const entries = catalog.kinds().flatMap((kind) => {
     if (BUCKET_KINDS.test(kind.name)) return []

@@ -16,8 +16,9 @@ export function warnOfDamage(output: Output, points: readonly PointSummary[]): v
   if (damage !== undefined) output.warn(`${damage}; older points may need the same objects, see milena backups verify`)
 }
 
-function stateOf({ timeMs, completeMs, damage }: PointSummary): string {
+function stateOf({ timeMs, completeMs, damage, omissions }: PointSummary): string {
   if (damage !== undefined) return 'damaged'
+  if (omissions !== undefined) return 'partial'
   if (completeMs === timeMs) return 'complete'
   return completeMs === null ? 'partial' : `complete to ${timeText(completeMs)}`
 }
@@ -42,6 +43,7 @@ export function printPoint(output: Output, point: BackupResults['describe']): vo
     ['Point', point.id],
     ['Time', timeText(point.timeMs)],
     ['State', stateOf(point)],
+    ...(point.omissions ?? []).map((omission): [string, string] => ['Lacks', omission]),
     ['To download', sizeCell(point.downloadSize)],
     ['Tiered', sizeCell(point.tieredSize)],
     ['Groups', point.groupCount],

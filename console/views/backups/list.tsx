@@ -54,9 +54,10 @@ export function Backups() {
   )
   const take = async () => {
     const point = await api<TakenPoint>('POST', POINTS)
+    const [reason = ''] = [...point.lacking, ...(point.omissions ?? []).map((omission) => `It lacks ${omission}.`)]
     if (point.damage !== undefined) toast(`Took restore point ${point.id}, but ${point.damage}.`, 'danger')
     else if (isComplete(point)) toast(`Took restore point ${point.id}.`)
-    else toast(`Restore point ${point.id} is partial. ${point.lacking[0] ?? ''}`, 'danger')
+    else toast(`Restore point ${point.id} is partial. ${reason}`, 'danger')
     points.reload()
     state.reload()
   }

@@ -12,7 +12,7 @@ import { SearchBox } from '../../ui/fields.tsx'
 import { Page, Stack } from '../../ui/layout.tsx'
 import { Loaded, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
-import { isComplete, POINTS, pinBadge, stateBadge } from './point.tsx'
+import { POINTS, pinBadge, stateBadge } from './point.tsx'
 
 const CRUMBS = [{ label: 'Backups', href: href('/backups') }]
 
@@ -58,7 +58,12 @@ function Contents({ point }: { point: PointDetails }) {
     )
   return (
     <>
-      {!isComplete(point) && (
+      {point.omissions !== undefined && (
+        <Notice tone="warning" title="A restore would be incomplete">
+          The point lacks {point.omissions.join('; ')}.
+        </Notice>
+      )}
+      {point.complete_time !== point.time && (
         <Notice tone="warning" title="A partition could not be saved">
           Its records, all transactions and the groups' offsets are those of{' '}
           {point.complete_time === null ? 'an earlier time' : formatTime(point.complete_time)}.

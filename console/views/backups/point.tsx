@@ -12,7 +12,8 @@ const PINS: Readonly<Record<string, string>> = {
   purge: 'Last before a purge',
 }
 
-export const isComplete = (point: RestorePoint): boolean => point.complete_time === point.time
+export const isComplete = (point: RestorePoint): boolean =>
+  point.complete_time === point.time && point.omissions === undefined
 
 export function stateBadge(point: RestorePoint) {
   if (point.damage !== undefined)

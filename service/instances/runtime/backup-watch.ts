@@ -1,12 +1,12 @@
 // Looks after the backup of one instance for the operator, who has no login there. Only the catalog's leader does this.
 
 import { INSTANCE_BACKUPS, type InstanceBackup, isUnconfirmed } from '../../../broker/api/service-port.ts'
-import { ANY_REVISION, check, put } from '../../../broker/coordinator/catalog/entries.ts'
+import { ANY_REVISION, check, type Entry, put } from '../../../broker/coordinator/catalog/entries.ts'
 import { backupRisks } from '../../../client/admin/backup-review.ts'
 import { callBackups } from '../../../client/admin/backups.ts'
 import { ClientError } from '../../../client/errors.ts'
 import type { Task } from '../../../host/scheduling/task.ts'
-import type { InstanceDeletions, PendingDeletions } from '../../../protocol/backups.ts'
+import { type InstanceDeletions, isComplete, type PendingDeletions } from '../../../protocol/backups.ts'
 import type { InstanceClients } from '../clients.ts'
 import { INSTANCES, type Instance } from '../definition.ts'
 import { InstanceError } from '../errors.ts'
@@ -32,6 +32,20 @@ export class BackupWatch {
     this.worker = instanceWorker(services.host, id, () => this.#step())
   }
 
+  /** Takes a restore point of the instance. Rejects only with CatalogUnavailable. */
+  async take(): Promise<void> {
+    const { catalog, config } = this.#services
+    const entry = catalog.get(INSTANCES, this.#id)
+    if (entry?.value.state !== 'running' || !savesInstances(config)) return
+    await this.#note(entry, await this.#examine(entry.value, true))
+  }
+
+  async #note({ revision }: Entry<Instance>, found: InstanceBackup): Promise<void> {
+    const { catalog } = this.#services
+    if (JSON.stringify(found) === JSON.stringify(catalog.get(INSTANCE_BACKUPS, this.#id)?.value)) return
+    await catalog.write([check(INSTANCES, this.#id, revision), put(INSTANCE_BACKUPS, this.#id, found, ANY_REVISION)])
+  }
+
   async #step(): Promise<number | null> {
     const { catalog, config, metadata } = this.#services
     const entry = catalog.get(INSTANCES, this.#id)
@@ -39,20 +53,19 @@ export class BackupWatch {
     const known = catalog.get(INSTANCE_BACKUPS, this.#id)?.value
     const isWanted = savesInstances(config)
     const found = isWanted ? await this.#examine(entry.value) : known && { isSaved: false, problem: null }
-    if (found !== undefined && JSON.stringify(found) !== JSON.stringify(known)) {
-      const write = put(INSTANCE_BACKUPS, this.#id, found, ANY_REVISION)
-      await catalog.write([check(INSTANCES, this.#id, entry.revision), write])
-    }
+    if (found !== undefined) await this.#note(entry, found)
     const { restore } = entry.value
     const isDue = restore !== undefined && !restore.isAlone && !isUnconfirmed(metadata.image.configs)
     if (isDue && config.confirmation.mayDelete('safeguards of instances')) await this.#confirm(entry.value)
     return isWanted || isDue ? config.get('remote.log.manager.task.interval.ms') : null
   }
 
-  async #examine(instance: Instance): Promise<InstanceBackup> {
+  async #examine(instance: Instance, takesPoint = false): Promise<InstanceBackup> {
     const failing = (problem: string) => ({ isSaved: false, problem: problem.slice(0, MAX_PROBLEM_LENGTH) })
     try {
       const client = await this.#clients.service(instance)
+      const point = takesPoint ? await callBackups(client, 'take') : null
+      if (point !== null && !isComplete(point)) return failing(`its point is partial: ${point.lacking.join('; ')}`)
       const status = await callBackups(client, 'status')
       if (status === null)
         return failing('one of its brokers has no bucket; give all nodes the same release and properties')

@@ -37,6 +37,9 @@ export class InstanceRuntime {
     this.#store = new InstanceStore(services)
     this.#authority = new Authority(services)
     this.#clients = new InstanceClients(services, this.#store, this.#authority)
+    const backups = services.tiering?.backups
+    if (backups)
+      backups.takeInstancePoints = () => Promise.all([...this.#workers.values()].map((one) => one.backup.take()))
     catalog.subscribe(INSTANCES, (id) => this.#wake(id))
     catalog.subscribe(BROKER_REPORTS, (key) => this.#wake(key.slice(0, key.indexOf('/'))))
     catalog.subscribe(AUTHORITIES, () => this.#wakeAll())

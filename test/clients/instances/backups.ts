@@ -69,7 +69,8 @@ async function disaster(report: Report, etcd: RealEtcd | null): Promise<void> {
     const points = async () => (await api.ok('GET', `${BACKUPS}/instances/${id}/points`)).points
     await eventually('a point with the record', async () => (await points()).some(hasRecords), POLL)
     await eventually('a backup without risks', async () => (await api.ok('GET', BACKUPS)).risks.length === 0, POLL)
-    await api.ok('POST', `${BACKUPS}/points`)
+    await produce(kafka, 'orders', [SECRET])
+    assert.equal((await api.ok('POST', `${BACKUPS}/points`)).omissions, undefined)
     await Promise.all(service.nodes.map((node) => node.kill('SIGKILL')))
     await eventually(
       'the end of the brokers',
@@ -91,7 +92,7 @@ async function disaster(report: Report, etcd: RealEtcd | null): Promise<void> {
       api = await service.apiAt(0)
       await running()
       assert.equal(service.nodes.flatMap((node) => node.brokerPids(id)).length, etcd ? 2 : 1)
-      assert.deepEqual(await consume(kafka, 'orders'), [SECRET])
+      assert.deepEqual(await consume(kafka, 'orders'), [SECRET, SECRET], 'with the record just before the point')
     },
   )
 
@@ -129,7 +130,7 @@ async function disaster(report: Report, etcd: RealEtcd | null): Promise<void> {
     }
     await eventually('the beginning of the restore', async () => (await restore()).status === 204, POLL)
     await running()
-    assert.deepEqual(await consume(kafka, 'orders'), [SECRET])
+    assert.deepEqual(await consume(kafka, 'orders'), [SECRET, SECRET])
     assert.equal(await hold(), 'unconfirmed')
     await api.ok('POST', `${BACKUPS}/instances/${id}/confirmation`)
     await eventually('the end of the hold', async () => (await hold()) === null, POLL)

@@ -1,7 +1,7 @@
 // What else has to work on voters: cores, dedicated instances, a restore, and full disks, which need root.
 
 import assert from 'node:assert/strict'
-import { mkdirSync, readdirSync, statfsSync } from 'node:fs'
+import { mkdirSync, readdirSync, statfsSync, writeFileSync } from 'node:fs'
 import { eventually } from '../../harness/until.ts'
 import { expect, refuse, run } from '../harness.ts'
 import { type Site, sparePort, WAIT } from './site.ts'
@@ -49,7 +49,14 @@ export const instances = (site: Site) => ({
 
 export const restore = (site: Site, quorum = {}) => ({
   'three empty voters that start together restore a backup': async () => {
-    const bucket = { ...quorum, 'milena.backup.enable': 'true', 'milena.remote.url': `file://${site.root}/bucket` }
+    writeFileSync(`${site.root}/backup.key`, Buffer.alloc(32, 1).toString('base64'), { mode: 0o600 })
+    const key = { 'milena.encryption.key.file': `${site.root}/backup.key` }
+    const bucket = {
+      ...quorum,
+      ...key,
+      'milena.backup.enable': 'true',
+      'milena.remote.url': `file://${site.root}/bucket`,
+    }
     mkdirSync(`${site.root}/bucket`)
     site.settings = () => bucket
     await site.start(1, 2, 3)

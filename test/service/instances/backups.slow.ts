@@ -40,7 +40,8 @@ async function start(properties: object, lost?: FakeService): Promise<FakeServic
 const live = await start({})
 await live.order({ name: 'first' })
 await live.order({ name: 'second' })
-await live.api.expect(201, 'POST', '/milena/v1/backups/points')
+const taken = (await live.api.expect(201, 'POST', '/milena/v1/backups/points')).body
+t.match(taken.omissions, [/records of 2 of the dedicated instances/], 'these scripted brokers take no points')
 const [first, second] = live.brokers.map(({ properties }) => properties)
 const id = first!['milena.remote.instance']!
 const { objects } = live.nodes.simulation.bucket

@@ -23,7 +23,16 @@ const PointId = Type.String({ pattern: '^\\d{1,16}$' })
 const InstanceParams = Type.Object({ instance_id: Type.String() })
 const Points = Type.Object({ points: Type.Array(RestorePoint) })
 
-const shown = ({ id, timeMs, completeMs, pin, tieredSize, downloadSize, damage }: PointSummary): RestorePoint => ({
+const shown = ({
+  id,
+  timeMs,
+  completeMs,
+  pin,
+  tieredSize,
+  downloadSize,
+  damage,
+  omissions,
+}: PointSummary): RestorePoint => ({
   id,
   time: timeMs,
   complete_time: completeMs,
@@ -31,6 +40,7 @@ const shown = ({ id, timeMs, completeMs, pin, tieredSize, downloadSize, damage }
   tiered_size: tieredSize,
   download_size: downloadSize,
   ...(damage !== undefined && { damage }),
+  ...(omissions !== undefined && { omissions: [...omissions] }),
 })
 
 export function backupRoutes(context: AdminContext, { store, clients }: InstanceContext): Route[] {

@@ -12,6 +12,7 @@ export const RestorePoint = Type.Object({
   tiered_size: nullable(Type.Number({ description: 'The bytes that a restore leaves in the bucket' })),
   download_size: nullable(Type.Number()),
   damage: Type.Optional(Type.String({ description: 'Why it cannot be restored. Only the newest point is checked' })),
+  omissions: Type.Optional(Type.Array(Type.String({ description: 'What a restore would lack; the point is partial' }))),
 })
 export type RestorePoint = Static<typeof RestorePoint>
 
