@@ -51,6 +51,7 @@ const BROKER_INTERFACES: Readonly<Record<string, readonly string[]>> = {
   cli: [
     'assembly/broker.ts',
     'assembly/check.ts',
+    'assembly/controller-login.ts',
     'assembly/move-from-etcd.ts',
     'assembly/move-to-etcd.ts',
     'assembly/options.ts',

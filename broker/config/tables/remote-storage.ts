@@ -144,7 +144,7 @@ export const remoteStorageConfigs = {
     doc: 'Makes an empty node serve a restore point as a rehearsal, without any change to the bucket.',
   }),
   'milena.backup.enable': boolean(false, {
-    doc: 'Whether restore points in milena.remote.url have the records of untiered topics too. Needs a master key.',
+    doc: 'Whether restore points in milena.remote.url have untiered topics too. A node with it needs a master key.',
   }),
   'milena.backup.interval.ms': long(null, {
     min: 1,

@@ -32,6 +32,7 @@ const PROPERTIES = {
   'remote.log.storage.system.enable': 'true',
   'milena.remote.url': 'https://store/bucket',
   'milena.backup.enable': 'true',
+  'milena.encryption.key': Buffer.alloc(32, 1).toString('base64'),
   'milena.journal.size': '4194304',
   'milena.auto.balance.delay.ms': String(DELAY_MS),
   'min.insync.replicas': '2',

@@ -58,7 +58,7 @@ export function drawFeatures(random: SeededRandom, only: readonly string[], isWi
 
 export const hasBucket = (has: Features): boolean => has.tiering || has.backups
 
-/** A backup without a master key leaves mirrors out. */
+/** A restore point without a master key leaves mirrors out. */
 export const needsMasterKey = (has: Features): boolean => has.encryption || (has.mirror && has.backups)
 
 /** They apply to the live cluster and to its rehearsals, so those of etcd are not among them. */

@@ -69,8 +69,9 @@ export function createStage(seed: number, random: SeededRandom, only: readonly s
   const [nodeIds, replicationFactor] = [has.balancing ? SIZES['fourNodes']![1] : choose(SIZES), choose(REPLICAS)]
   // Without `init`, nodes get the key as text, like the brokers of instances. That does not seal a queue's schedules.
   const isInit = usesInit(seed, only) || (has.queues && has.encryption)
-  const key = needsMasterKey(has) || random.chance(0.3) || isInit ? MASTER_KEY : null
+  const wantsKey = needsMasterKey(has) || random.chance(0.3) || isInit
   const isBackup = has.backups && (!isDisaster || choose(MODES) || has.queues)
+  const key = wantsKey || isBackup ? MASTER_KEY : null
   const common = {
     ...propertiesOf(has, key, random),
     ...modeProperties(seed, only),

@@ -34,6 +34,7 @@ const BACKUPS = {
   'remote.log.manager.task.interval.ms': String(BACKUP_INTERVAL_MS),
   'milena.remote.url': 'https://store/bucket',
   'milena.backup.enable': 'true',
+  'milena.encryption.key': Buffer.alloc(32, 1).toString('base64'),
   'milena.auto.balance.max.moves': '100',
 }
 /** Each frequent job runs at least once in this time. */

@@ -1,5 +1,5 @@
-// Authorizes a Fetch: Read on each topic for a consumer, and ClusterAction for a follower. The catalog holds secrets, so
-// its followers also have to prove that they are brokers. Every request checks the partitions that it visits, and a
+// Authorizes a Fetch: Read on each topic for a consumer, and ClusterAction for a follower. The catalog holds secrets,
+// so its followers also have to prove that they are brokers. Every request checks the partitions that it visits, and a
 // change of the ACLs makes it visit all, so a session outlives no permission.
 
 import { CATALOG_TOPIC } from '../../../../protocol/internal-topics.ts'
