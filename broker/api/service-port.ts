@@ -123,6 +123,7 @@ export interface ServicePort {
     readonly backups: {
       status(): Promise<BackupStatus>
       pointsOfInstance(id: string): Promise<readonly PointSummary[]>
+      takeInstancePoints: (() => Promise<unknown>) | null
     } | null
   } | null
 
