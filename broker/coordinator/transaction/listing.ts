@@ -24,8 +24,14 @@ export function listTransactions(machine: TransactionMachine, filter: ListFilter
   const listed: ListedTransaction[] = []
   for (const transaction of machine.transactions.values()) {
     if (!isWanted(transaction, filter, now)) continue
-    const { transactionalId, producerId, state } = transaction
-    listed.push({ transactionalId, producerId, transactionState: state })
+    listed.push({
+      // A long id is decoded at each use, so the list never has all of them in the heap.
+      get transactionalId() {
+        return transaction.transactionalId
+      },
+      producerId: transaction.producerId,
+      transactionState: transaction.state,
+    })
   }
   return listed
 }

@@ -24,6 +24,17 @@ import { noteReplayed } from './transaction-rules.ts'
 /** A key is a second copy of its id after a load, so a long id has a digest for a key. */
 const MAX_KEY_LENGTH = 256
 
+/** Keeps the text of a long id outside the heap, so that a broker can load more of them than its heap would hold. */
+function packed({ transactionalId, ...rest }: Transaction): Transaction {
+  const bytes = new TextEncoder().encode(transactionalId)
+  return {
+    ...rest,
+    get transactionalId() {
+      return Buffer.from(bytes.buffer).toString()
+    },
+  }
+}
+
 const sizeOf = (one: Transaction | null | undefined): number =>
   one ? idSize(one.transactionalId) + partitionsSize(one.partitions) + partitionsSize(one.reserved) : 0
 
@@ -83,7 +94,9 @@ export class TransactionStateMachine implements TransactionMachine, StateMachine
     const key = textKey(transactionalId, MAX_KEY_LENGTH)
     this.heapSize += sizeOf(transaction) - sizeOf(this.transactions.get(key))
     if (transaction === null) this.transactions.delete(key)
-    else this.transactions.set(key, transaction)
+    // While markers are written, the object must stay the one that was decided.
+    else
+      this.transactions.set(key, key === transactionalId || isDeciding(transaction) ? transaction : packed(transaction))
   }
 
   get(transactionalId: string): Transaction | undefined {
