@@ -24,6 +24,8 @@ interface Creator {
   count: number
 }
 
+const addressOf = (clientHost: string): string => clientHost.replace(/^\//, '')
+
 export class Creators {
   readonly #clock: Clock
   readonly #creators = new Map<string, Creator>()
@@ -42,7 +44,7 @@ export class Creators {
       softwareName: null,
       softwareVersion: null,
       user: truncated(principal),
-      address: clientHost.replace(/^\//, ''),
+      address: addressOf(clientHost),
       listener,
     }
     const key = `${client.address} ${client.user}`
@@ -53,6 +55,11 @@ export class Creators {
     creator.votes += creator.client.clientId === client.clientId ? amount : -amount
     if (creator.votes < 0) Object.assign(creator, { client, votes: -creator.votes })
     creator.count += amount
+  }
+
+  isLeading({ principal, clientHost }: CreatingClient): boolean {
+    const [user, address] = [truncated(principal), addressOf(clientHost)]
+    return this.leading().some((client) => client.address === address && client.user === user)
   }
 
   /** Those that have created at least a tenth as much as the first, in descending order. */

@@ -78,14 +78,18 @@ export class LimitedState {
 
   /** Returns why the client may not create this much state of this kind, or null. */
   admit(addedSize: number, client?: CreatingClient): string | null {
-    if (client !== undefined) this.creators.add(client, addedSize)
-    return this.#size() + addedSize <= this.#room(1, GUARANTEED_PART) ? null : this.refuse()
+    return this.#decide(this.#size() + addedSize <= this.#room(1, GUARANTEED_PART), addedSize, client)
   }
 
   /** As `admit`, for an addition to state that exists. */
   admitGrowth(addedSize: number, client?: CreatingClient): string | null {
-    if (client !== undefined) this.creators.add(client, addedSize)
-    return this.exceedsCeiling(addedSize) ? this.refuse() : null
+    return this.#decide(!this.exceedsCeiling(addedSize), addedSize, client)
+  }
+
+  /** A refusal keeps a creator on the list but adds none, because a client that comes after a flood is not at fault. */
+  #decide(fits: boolean, addedSize: number, client: CreatingClient | undefined): string | null {
+    if (client !== undefined && (fits || this.creators.isLeading(client))) this.creators.add(client, addedSize)
+    return fits ? null : this.refuse()
   }
 
   /** What the other kinds leave of `total`, and at least `least`. Both are in limits. */

@@ -167,6 +167,7 @@ t.test('a broker that starts far over its limit serves what it has, and refuses 
   t.same([await again.commit('request-16'), await again.initialize('old')], ['NONE', 'NONE'])
   const refused = [await again.commit('request-16', 'wide'), await again.commit('new'), await again.initialize('new')]
   t.same(refused, Array(3).fill('POLICY_VIOLATION'))
+  t.notMatch(await listed(cluster), 'created by', 'a client that is only refused is not blamed')
 })
 
 t.test('a transactional id for each request is refused until ids expire', async (t) => {
@@ -210,6 +211,11 @@ t.test('long ids use up the limit by their bytes', async (t) => {
   const long = (id: string) => id.padEnd(10_000, 'x')
   t.same(await untilRefused((id) => web.commit(long(id))), [8, 'POLICY_VIOLATION'])
   t.same(await untilRefused((id) => web.initialize(long(id))), [1, 'POLICY_VIOLATION'])
+  const { transactionStates } = await web.client.request('ListTransactions', 0, {
+    stateFilters: [],
+    producerIdFilters: [],
+  })
+  t.equal(transactionStates[0]!.transactionalId, long('request-0'))
   t.same(
     [await web.consumer('new', long('member')), await web.initialize(long('request-0'))],
     ['POLICY_VIOLATION', 'NONE'],

@@ -8,6 +8,7 @@ import type { InFlightRun } from '../../../../broker/delivery/share/in-flight/in
 import { AgeOrder } from '../../../../broker/delivery/share/order/age-order.ts'
 import { FairOrder } from '../../../../broker/delivery/share/order/fair-order.ts'
 import { ReadBatches } from '../../../../broker/delivery/share/read-batches.ts'
+import { MemoryPool } from '../../../../host/memory/memory-pool.ts'
 import { SeededRandom } from '../../../../host/simulated/random.ts'
 import { viewOf } from '../../../../protocol/records/batch.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
@@ -18,11 +19,17 @@ const SETTINGS = { maxDeliveryCount: 100, maxRecordLocks: 1000, lockDurationMs: 
 const LOCK = { memberId: 'm', nowMs: 0 }
 
 class Group {
-  readonly records = new InFlightRecords(0, [], () => SETTINGS, { clock: { now: () => 1 } })
-  readonly byAge = new AgeOrder(this.records, () => {})
-  readonly order = new FairOrder(this.records, this.byAge, () => {})
+  readonly records: InFlightRecords
+  readonly byAge: AgeOrder
+  readonly order: FairOrder
   readonly keys: string[] = []
   readonly #batches: Uint8Array[] = []
+
+  constructor(pool?: MemoryPool) {
+    this.records = new InFlightRecords(0, [], () => SETTINGS, { clock: { now: () => 1 } }, pool)
+    this.byAge = new AgeOrder(this.records, () => {})
+    this.order = new FairOrder(this.records, this.byAge, () => {})
+  }
 
   append(keys: readonly string[]): void {
     const records = keys.map((key) => ({
@@ -34,7 +41,11 @@ class Group {
     setInt64(viewOf(batch), 0, this.keys.length)
     this.#batches.push(batch)
     this.keys.push(...keys)
-    while (this.order.unindexedOffset() < this.keys.length) this.order.learn(this.#read())
+    this.readAhead()
+  }
+
+  readAhead(): void {
+    while (this.order.unindexedOffset() < this.keys.length && !this.order.isFull) this.order.learn(this.#read())
   }
 
   #read() {
@@ -151,5 +162,26 @@ t.test('in any order of events, no record is forgotten and the counts by key are
     records.expire(1000, [])
     while (withKind('available').length > 0) for (const offset of receive(5)) group.end(offset)
     t.strictSame([records.startOffset, [...order.keys()], order.indexedCount, order.isIdle], [keys.length, [], 0, true])
+  }
+})
+
+t.test('groups that share a small pool read ahead and lock within it, and still deliver everything', async (t) => {
+  const pool = new MemoryPool(200_000)
+  const groups = range(5, () => new Group(pool))
+  for (const group of groups) group.append(range(1000, String))
+  const locked = groups.map((group) => group.receive(1000))
+  for (const group of groups) group.records.freeLocks()
+  t.ok(pool.used < 1.25 * pool.limit, `${pool.used} bytes`)
+  t.ok(locked.every(({ length }) => length >= 10 && length < 1000))
+  for (const [index, group] of groups.entries()) {
+    const delivered = new Set<number>()
+    for (let offsets = locked[index]!; offsets.length > 0; offsets = group.receive(1000)) {
+      for (const offset of offsets) {
+        delivered.add(offset)
+        group.end(offset)
+      }
+      group.readAhead()
+    }
+    t.equal(delivered.size, 1000)
   }
 })
