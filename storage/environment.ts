@@ -17,7 +17,6 @@ import { ProducerLimit } from './limits/producer-limit.ts'
 import type { LogCiphers } from './log-cipher.ts'
 import { ReadPolicy } from './read/read-policy.ts'
 import { TailCache } from './read/tail-cache.ts'
-import type { Truncation } from './set-aside/description.ts'
 
 export interface StorageOptions {
   /** The most bytes of recently appended batches kept for consumers at the end of a log. */
@@ -36,8 +35,8 @@ export interface StorageOptions {
   producerIdExpirationMs: number
   /** milena.max.producer.ids; null for no limit. */
   readonly maxProducerIds: number | null
-  /** How long records that were set aside stay; -1 for no limit. It is replaced once the metadata is known. */
-  setAsideRetentionMs: (truncation: Truncation) => number
+  /** How long a topic's set-aside records stay; -1 for no limit. It is replaced once the metadata is known. */
+  setAsideRetentionMs: (topicId: string) => number
   /** milena.erasure.delay.ms, which may change too. */
   erasureDelayMs: number
   /** milena.journal.size, in bytes per log directory. 0 disables the journal. */

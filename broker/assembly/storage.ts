@@ -122,7 +122,7 @@ export async function expireSetAside(
   { metadata, seen }: ControlPlane,
 ): Promise<void> {
   const { confirmation } = config
-  environment.options.setAsideRetentionMs = (truncation) => setAsideRetentionMs(config, metadata.image, truncation)
+  environment.options.setAsideRetentionMs = (topicId) => setAsideRetentionMs(config, metadata.image, topicId)
   metadata.subscribe((_image, { deletedTopics }) => {
     if (deletedTopics.length === 0 || !confirmation.mayDelete('stray logs')) return
     const deleted = new Set(deletedTopics.map(({ id }) => id))

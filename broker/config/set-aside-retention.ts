@@ -3,14 +3,13 @@
 
 import { isInternalTopic } from '../../protocol/internal-topics.ts'
 import { keptMs } from '../../storage/log/removal/retention.ts'
-import type { Truncation } from '../../storage/set-aside/description.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { BrokerConfig } from './broker-config.ts'
 
 export const SET_ASIDE_RETENTION = 'milena.set.aside.retention.ms'
 
 /** -1 for no limit. */
-export function setAsideRetentionMs(config: BrokerConfig, { topics }: MetadataImage, { topicId }: Truncation): number {
+export function setAsideRetentionMs(config: BrokerConfig, { topics }: MetadataImage, topicId: string): number {
   if (!config.confirmation.mayDelete('set-aside records')) return -1
   const leastMs = config.get(SET_ASIDE_RETENTION)
   const name = topics.byId(topicId)?.name

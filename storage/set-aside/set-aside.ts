@@ -144,7 +144,7 @@ export class SetAside {
   #recordsOf({ id, log, description: ofTruncation }: Folder): SetAsideRecords {
     const description = log?.description ?? ofTruncation
     const { topic, topicId, partition, fromOffset, endOffset, highWatermark, reason, createdAtMs, files } = description
-    const retentionMs = log === null ? this.#environment.options.setAsideRetentionMs(description) : -1
+    const retentionMs = log === null ? this.#environment.options.setAsideRetentionMs(topicId) : -1
     const expiresAtMs =
       retentionMs >= 0 && Number.isSafeInteger(createdAtMs + retentionMs) ? createdAtMs + retentionMs : -1
     const size = files.reduce((sum, file) => sum + file.size, 0)

@@ -54,8 +54,8 @@ t.test('finds open listeners, missing ACLs and keys, and certificates that expir
     'warning no-fsync: fsync',
     'problem no-acls: ACLs',
     'problem no-master-key: master key',
-    'warning no-audit: audit log',
-    'warning no-metrics: metrics',
+    'note no-audit: audit log',
+    'note no-metrics: metrics',
     'warning open-listener: listener PLAIN',
     'warning open-listener: listener ANYBODY',
     'warning certificate-expiring: certificate of listener ANYBODY',
@@ -69,10 +69,18 @@ t.test('finds a single controller, and weak defaults', async (t) => {
   await using cluster = await Cluster.start({ nodes: 3, properties })
   const faults = faultsOf(await review(parseBootstrap(cluster.bootstrap)![0], examiner))
   t.strictSame(faults.slice(0, 3), [
-    'warning few-zones: zones',
+    'note few-zones: zones',
     'problem single-controller: metadata',
     'problem min-isr: new topics',
   ])
+})
+
+t.test('a default cluster lacks only what its operator has to supply', async (t) => {
+  await using cluster = await Cluster.start({ nodes: 3 })
+  const faults = faultsOf(await review(parseBootstrap(cluster.bootstrap)![0], examiner))
+  // The nodes of this library have one controller. Voters need a program that npm test does without.
+  const others = faults.filter((one) => !/^note |single-controller|no-acls|open-listener|no-master-key/.test(one))
+  t.strictSame(others, [])
 })
 
 t.test('what the user may not see, or the broker does not tell, is unknown', async (t) => {
@@ -109,7 +117,7 @@ t.test('a port that is open to the network is a problem, and one that cannot be 
 t.test('only the first core of a node has to serve metrics', async (t) => {
   const metricsOf = (id: number) =>
     reviewSettings({ ...configured({ 'milena.http.listeners': '' }), id }, 1).find((one) => one.subject === 'metrics')
-  t.equal(metricsOf(1)?.status, 'warning')
+  t.equal(metricsOf(1)?.status, 'note')
   t.equal(metricsOf(brokerIdOf(1, 1))?.status, 'ok')
 })
 

@@ -118,7 +118,7 @@ export class LeaderRecovery {
     // Kafka's controllers call the election of the last known leader unclean too, which has always restarted.
     const isUnclean = leaderRecoveryState === RECOVERING && !(isControllerKafka() && this.#unverified.has(partition))
     let unverified = this.#unverified.get(partition)
-    // An unclean election empties both ELRs, unless it has chosen a replica that was eligible (absent-replicas.ts).
+    // An unclean election empties both ELRs, unless it has chosen the last known leader again (partition-change.ts).
     const wasEligible = unverified !== undefined && state.eligibleLeaderReplicas.length + state.lastKnownElr.length > 0
     if (isElected && isUnclean && !wasEligible) {
       unverified = { lossReason: 'lost', state, knownEndOffset: 0 }

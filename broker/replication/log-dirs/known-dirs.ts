@@ -6,11 +6,9 @@
 // server, without their file systems, so none of them may be empty. An operator deletes a line to accept a new disk.
 
 import { basename, dirname, join } from 'node:path'
-import { isDeepStrictEqual } from 'node:util'
-import { crc32 } from 'node:zlib'
 import { asDiskError, type Disk, DiskError, type Mount } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
-import { readTextFile, replaceFile } from '../../../storage/checkpoint.ts'
+import { checksumOf, readTextFile, replaceFile } from '../../../storage/checkpoint.ts'
 import { readMetaProperties } from '../../../storage/directory/meta-properties.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -30,6 +28,9 @@ interface Known {
   readonly mount: Mount | null
 }
 
+const isSame = (left: Mount | undefined, right: Mount | null): boolean =>
+  right !== null && left?.point === right.point && left.createdMs === right.createdMs
+
 type Machine = Pick<Host, 'disk' | 'stateDirectory' | 'logger'>
 
 /** null if the directory is not remembered. A node answers for the brokers that it starts. */
@@ -40,7 +41,7 @@ function fileOf({ disk, stateDirectory }: Machine, config: BrokerConfig, path: s
   if (stateDirectory === undefined || disk.mountOf === undefined || isFurtherCore || isInstanceBroker) return null
   // A file inside a log directory would vanish with it, and Kafka would take its folder for a partition.
   if (pathsOf(config).some((one) => stateDirectory.startsWith(`${one}/`))) return null
-  return join(stateDirectory, FOLDER, String(crc32(path)))
+  return join(stateDirectory, FOLDER, checksumOf(path))
 }
 
 const pathsOf = (config: BrokerConfig): string[] =>
@@ -96,7 +97,7 @@ function problemOf(disk: Disk, path: string, { directoryId, mount }: Known, know
   try {
     const current = disk.mountOf?.(path)
     if (mount !== null && current !== undefined) {
-      if (isDeepStrictEqual(current, mount)) return null
+      if (isSame(current, mount)) return null
       // An old copy of the directory may lie under the mount point, and has the right id.
       const isUnmounted = current.point !== mount.point && disk.mountOf?.(mount.point).point === current.point
       if (isUnmounted) return `was on the file system at ${mount.point}, where nothing is mounted now`
@@ -127,7 +128,7 @@ export function rememberDirs(
     const known = readKnown(disk, file, config)
     try {
       const entry = { directoryId, mount: isNamed && directoryId !== NO_ID ? null : (disk.mountOf?.(path) ?? null) }
-      if (isDeepStrictEqual(known.get(path), entry)) continue
+      if (known.has(path) && lineOf(path, known.get(path)!) === lineOf(path, entry)) continue
       const lines = Array.from(known.set(path, entry), ([one, value]) => lineOf(one, value))
       disk.makeDirectory(dirname(file))
       replaceFile(disk, dirname(file), basename(file), `${HEADER}\n${lines.join('')}`)
@@ -146,8 +147,8 @@ export function rememberDirs(
 /** Removes the files of temporary directories, which would stop no start. */
 function forgetDeleted(disk: Disk, folder: string, config: BrokerConfig): void {
   const isDeleted = ([path, { directoryId, mount }]: [string, Known]) =>
-    directoryId !== NO_ID && !disk.exists(path) && isDeepStrictEqual(disk.mountOf?.(path), mount)
-  for (const { name } of disk.list(folder).filter(({ name }) => /^\d+$/.test(name))) {
+    directoryId !== NO_ID && !disk.exists(path) && isSame(disk.mountOf?.(path), mount)
+  for (const { name } of disk.list(folder).filter(({ name }) => /^[0-9a-f]{8}$/.test(name))) {
     const file = join(folder, name)
     try {
       const known = [...readKnown(disk, file, config)]

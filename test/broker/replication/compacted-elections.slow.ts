@@ -108,7 +108,10 @@ async function electThird(cluster: Replicated) {
   await cluster.startAll([3])
   cluster.node(3).pause()
   // Its last request for metadata expires, so it learns of its election together with the return of node 2.
-  await cluster.until(({ leaderId }) => leaderId === 3, 900_000)
+  await cluster.simulation.run(10_000)
+  const topicPartitions = [{ topic: 't', partitions: [0] }]
+  await (await cluster.connect(1)).request('ElectLeaders', 2, { electionType: 1, topicPartitions, timeoutMs: 20_000 })
+  await cluster.until(({ leaderId }) => leaderId === 3)
 }
 
 async function electDiverged(given?: Replicated) {

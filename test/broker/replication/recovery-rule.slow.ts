@@ -66,6 +66,7 @@ for (const [place, minInsyncReplicas] of Object.entries({ 'the controller': 2, '
   await t.test(`an operator ends the wait of ${place}, and the late records are set aside`, async (t) => {
     const cluster = await withLeaderFromSnapshot(minInsyncReplicas)
     await cluster.endWait()
+    await cluster.simulation.run(2000)
     await stop(cluster, 2)
     await cluster.startAll([2])
     await cluster.simulation.run(500)

@@ -143,12 +143,17 @@ await t.test('a leader that is alone and idle responds to a read that needs a co
   t.equal(errorCode, ErrorCode.OFFSET_OUT_OF_RANGE)
 })
 
-await t.test('without fsyncs, an idle leader does not wait for a follower that has died earlier', async (t) => {
-  const cluster = await twoReplicas({ configs: { 'milena.flush.on.acks.all': 'false' } })
-  await loseNode(cluster, 3)
-  await powerFailure(cluster)
-  t.equal(await servingAfterStart(cluster, [2]), 2)
-})
+await t.test(
+  'without fsyncs, a crashed leader waits for a follower that has died earlier, or an operator',
+  async (t) => {
+    const cluster = await twoReplicas({ configs: { 'milena.flush.on.acks.all': 'false' } })
+    await loseNode(cluster, 3)
+    await powerFailure(cluster)
+    t.equal(await servingAfterStart(cluster, [2]), null)
+    await cluster.endWait()
+    t.equal(await servingAfterStart(cluster, [2]), 2)
+  },
+)
 
 for (const replicas of [
   [CONTROLLER_ID, 2],

@@ -80,8 +80,8 @@ for (const nodeCount of ['1', '3']) {
 t.test('one node takes writes and says so, and after the confirmation new nodes stop no writes', async (t) => {
   const cluster = await restoredOn([1])
   const { topics, shortage } = await ask(cluster, 'progress')
-  // The others are the catalog, and a topic without min.insync.replicas.
-  t.strictSame([topics, shortage], [[], { nodeCount: 1, topicCount: 3, belowMinIsrCount: 2 }])
+  // The others are the catalog, and a topic that has the cluster's default.
+  t.strictSame([topics, shortage], [[], { nodeCount: 1, topicCount: 3, belowMinIsrCount: 3 }])
   t.equal(await write(cluster), ErrorCode.NONE)
   await ask(cluster, 'confirm')
   await cluster.restart(2, BACKUP)

@@ -54,8 +54,8 @@ export const RECOVERY_MUTATIONS = {
   },
   'a restarted replica waits for an eligible replica that is still starting': {
     file: 'broker/replication/elections/log-comparison.ts',
-    original: "sources.has(id))) return 'likely'",
-    broken: 'sources.has(id))) return null',
+    original: "? 'certain' : 'possible'",
+    broken: "? 'certain' : null",
     ...IN_COMPARISON_TEST,
   },
   'records that may be committed are set aside before a truncation': {

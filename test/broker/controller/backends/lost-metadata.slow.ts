@@ -31,6 +31,8 @@ async function startCluster(properties = {}): Promise<SimulatedCluster> {
   const cluster = new SimulatedCluster({
     'milena.http.listeners': 'http://0.0.0.0:9644',
     'milena.journal.size': '0',
+    // The controller then writes nothing by itself, so the offsets of a backup are the same in every run.
+    'min.insync.replicas': '1',
     ...properties,
   })
   for (const id of [1, 2, 3]) await cluster.start(id)

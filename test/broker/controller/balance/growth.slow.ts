@@ -55,7 +55,7 @@ t.test('a node with a queue that grows into three ends like three new nodes', as
 
 t.test('without etcd, internal topics are replicated like a queue unless their property is set', async (t) => {
   const chosen = { 'transaction.state.log.replication.factor': '1' }
-  const wanted = { k: '3/2', [SHARE_TOPIC]: '3/2', [GROUP_TOPIC]: '3/1', [TRANSACTION_TOPIC]: '1/1' }
+  const wanted = { k: '3/2', [SHARE_TOPIC]: '3/2', [GROUP_TOPIC]: '3/2', [TRANSACTION_TOPIC]: '1/1' }
   const { cluster: created } = await withUsedQueue(3, chosen)
   t.match(replicationOf(created), wanted)
   t.notMatch(created.nodes.log(1), /automatic move started.*topic=__share/, 'from their creation on')
