@@ -36,8 +36,6 @@ import { MIN_COUNTED_SIZE, WaitingRequests } from './waiting-requests.ts'
 const RESPONSE_MEMORY_SIZE = 16 * 1024
 /** How often a paused connection asks whether it may go on. */
 const PAUSE_MS = 5
-/** A paused connection holds the requests that it has read, so pauses end when this share of the memory is used. */
-const MAX_PAUSED_SHARE = 0.75
 /** A smaller request starts however many others wait, so that heartbeats and an operator's questions get through. */
 const MIN_PAUSED_FRAME_SIZE = 1024
 /** They wait for as long as other clients like, and count among the members of their groups. */
@@ -52,9 +50,7 @@ interface Route<Parts> extends CountedApi {
   readonly work: { readonly small: Work; readonly large: Work }
 }
 
-export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'shares' | 'requestMemory'>>>
-  implements RequestDispatcher
-{
+export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'shares'>>> implements RequestDispatcher {
   readonly #services: Parts
   readonly #logger: Logger
   readonly #routes: (Route<Parts> | undefined)[] = []
@@ -98,14 +94,7 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
 
   pauseMs(peer: Peer, frame: Uint8Array): number {
     if (this.#waiting.isFull && this.#addsToWaiting(frame)) return PAUSE_MS
-    const { quotas, requestMemory } = this.#services
-    const session = this.#sessions.get(peer.connectionId)
-    if (session?.isPaused) {
-      const hasRoom = requestMemory !== undefined && requestMemory.used < requestMemory.limit * MAX_PAUSED_SHARE
-      if (session.inFlight > 0 && hasRoom) return PAUSE_MS
-      session.isPaused = false
-    }
-    return quotas.cpuPauseMs(peer.listener)
+    return this.#services.quotas.cpuPauseMs(peer.listener)
   }
 
   /** The waiting requests may need a follower's fetch, or another request between nodes, in order to end. */
@@ -270,7 +259,6 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
         onDisconnect: null,
         longPoll: null,
         inFlight: 0,
-        isPaused: false,
         isFollower: false,
         isClosed: false,
       }

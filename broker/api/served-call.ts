@@ -58,8 +58,6 @@ export interface ConnectionSession {
   longPoll: LongPoll | null
   /** Requests without a response. On a closed connection they may never get one. */
   inFlight: number
-  /** The next request waits until `inFlight` is 0. */
-  isPaused: boolean
   /** A Fetch of this connection has been accepted as that of another node. */
   isFollower: boolean
   isClosed: boolean
@@ -169,7 +167,7 @@ export class ServedCall implements RequestContext {
   }
 
   pauseConnection(): void {
-    this.#session.isPaused = true
+    this.#slot.pauseReading?.()
   }
 
   onDisconnect(run: () => void, longPoll?: LongPoll): void {

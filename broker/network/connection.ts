@@ -89,6 +89,8 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   #flushScheduled = false
   #isDraining = false
   #awaitingRoom = false
+  /** Nothing is read until this request has its response. */
+  #pausing: Slot | null = null
   #paused = false
   #closed = false
   /** A handler has asked to close the connection. The responses before that one are still sent. */
@@ -163,7 +165,7 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
    * or for earlier records to be committed, does not count.
    */
   get blockedSize(): number {
-    const isPartialBlocked = this.#paused && !this.#awaitingRoom && (this.#isBlocked || !this.#queue.isOverlapFull)
+    const isPartialBlocked = this.#paused && !this.#awaitingRoom && (this.#isBlocked || !this.#awaitsProduce)
     return this.#queue.waitingSize + (isPartialBlocked ? this.#assembler.partialSize : 0)
   }
 
@@ -291,12 +293,18 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
 
   /** Called by Slot. */
   onResponse(slot: Slot): void {
+    if (slot === this.#pausing) this.#pausing = null
     if (this.#closed) slot.dropResponse()
     else if (!this.#isCollecting && !this.#flushScheduled) {
       // Responses that one callback produces, such as that of an fsync, leave in one write.
       this.#flushScheduled = true
       this.#options.flushes.add(this)
     }
+  }
+
+  /** Called by Slot. */
+  pauseUntil(slot: Slot): void {
+    this.#pausing = slot
   }
 
   /** Called by Slot. Of two overlapping mutes, the one that ends later applies. */
@@ -397,8 +405,14 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
     this.#resume()
   }
 
+  get #awaitsProduce(): boolean {
+    return this.#queue.isOverlapFull || this.#pausing !== null
+  }
+
   get #isFull(): boolean {
-    return this.#queue.isFull || (this.#isPosted && this.#queue.waitingSize >= MAX_POSTED_SIZE)
+    return (
+      this.#queue.isFull || this.#pausing !== null || (this.#isPosted && this.#queue.waitingSize >= MAX_POSTED_SIZE)
+    )
   }
 
   #adjustReading(): void {
@@ -438,8 +452,16 @@ export class ClientConnection implements ConnectionEvents, FrameSink, SlotOwner 
   // Closing
 
   onEnd(): void {
-    if (!this.#queue.isEmpty) this.#halfClosed = this.#options.after(HALF_CLOSED_MS, () => this.close(null))
+    if (!this.#queue.isEmpty) this.#closeLater()
     this.#endIfResponded()
+  }
+
+  /** A producer with acks=0 closes after its last request, which must start however long it has to wait. */
+  #closeLater(): void {
+    this.#halfClosed = this.#options.after(HALF_CLOSED_MS, () => {
+      if (this.#queue.nextWaiting?.overlaps) this.#closeLater()
+      else this.close(null)
+    })
   }
 
   #endIfResponded(): void {

@@ -44,6 +44,8 @@ export interface ResponseSlot {
   reply(response: Reply): void
   /** Calls `waiter` once, now or later. Only a request that overlaps others has to wait. */
   whenHead(waiter: HeadWaiter): void
+  /** The connection is not read from until this request has its response. Requests that were read still start. */
+  pauseReading?(): void
   /** The connection starts no other request for this long. Responses are still sent. */
   mute(ms: number): void
   /** On a SASL listener: lifts the bounds on a connection that has not logged in, or imposes them again. */

@@ -13,6 +13,7 @@ export interface SlotOwner {
   /** While a frame is being delivered, the time of its read. */
   readonly lastActive: number
   onResponse(slot: Slot): void
+  pauseUntil(slot: Slot): void
   mute(ms: number): void
   setAuthenticated(isAuthenticated: boolean): void
   flushPending(): void
@@ -84,6 +85,10 @@ export class Slot implements ResponseSlot {
     this.#isHead = true
     this.#headWaiter = null
     waiter?.onHead()
+  }
+
+  pauseReading(): void {
+    this.connection.pauseUntil(this)
   }
 
   mute(ms: number): void {

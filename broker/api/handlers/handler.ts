@@ -72,7 +72,7 @@ export interface Call<Name extends ApiName> extends RequestContext {
   whenHead(waiter: { onHead(): void }): void
   /** Stops reading from the connection. For requests without a response, or whose response has no throttle time. */
   mute(ms: number): void
-  /** The connection starts no further request until those in flight have ended. Absent for a caller in this process. */
+  /** The connection is not read from until this request has ended. Absent for a caller in this process. */
   pauseConnection?(): void
   /** Nothing is sent: Produce with acks=0. */
   respondWithNothing(): void

@@ -92,7 +92,7 @@ export abstract class Produce extends DelayedProduce {
   /** Is told of each batch that schema validation has refused. */
   protected onSchemaRefusal(_topic: string, _reason: SchemaReason): void {}
 
-  /** A batch waits in a long backlog, so the sender's next requests should wait until this one is done. */
+  /** A batch waits in a long backlog, so no more should be read from the sender until this request is done. */
   protected onCrowded(): void {}
 
   /** A producer with acks=0 would not learn of a timeout, so its batches wait for as long as their checks take. */

@@ -83,10 +83,12 @@ class HeldDispatcher implements RequestDispatcher {
     return this.work
   }
   onDispatch = () => {}
+  pausesReading = false
   dispatch(frame: Uint8Array, _peer: unknown, slot: ResponseSlot): void {
     this.held.push({ frame: frame.slice(), reply: (response) => slot.reply(response) })
     this.onDispatch()
     const index = this.held.length - 1
+    if (this.pausesReading) slot.pauseReading()
     slot.whenHead({ onHead: () => this.heads.push(index) })
     if (this.responsesAtOnce >= 0) slot.reply([new Uint8Array(this.responsesAtOnce)])
   }
@@ -99,6 +101,10 @@ function open(budget = new MemoryBudget(1000), responses = new MemoryBudget(1000
   const closed: (string | null)[] = []
   const slabs = new SlabPool({ poisons: true })
   const time = { now: 0 }
+  const timers = new Set<() => void>()
+  const fireTimers = (): void => {
+    for (const run of [...timers]) if (timers.delete(run)) run()
+  }
   const loop = new ManualLoop()
   const client = new ClientConnection(
     connection,
@@ -123,7 +129,10 @@ function open(budget = new MemoryBudget(1000), responses = new MemoryBudget(1000
       }),
       maxFrameSize,
       now: () => time.now,
-      after: () => ({ cancel() {} }),
+      after: (_ms, run) => {
+        timers.add(run)
+        return { cancel: () => timers.delete(run) }
+      },
       onClose: (_client, reason) => closed.push(reason),
     },
     login,
@@ -131,7 +140,7 @@ function open(budget = new MemoryBudget(1000), responses = new MemoryBudget(1000
   client.start()
   const receive = (bytes: Uint8Array): void => connection.events?.onBytes(bytes)
   const settle = (): Promise<void> => Promise.resolve()
-  return { connection, dispatcher, closed, client, receive, settle, budget, responses, slabs, time, loop }
+  return { connection, dispatcher, closed, client, receive, settle, budget, responses, slabs, time, loop, fireTimers }
 }
 
 t.test('frames come out whole however the bytes are cut', async (t) => {
@@ -545,6 +554,27 @@ t.test('a peer that has half-closed gets the responses of requests that wait for
   t.notOk(connection.ended)
   await loop.turns(4)
   t.same([concat(...connection.writes).length, closed], [8, [null]])
+})
+
+t.test('a request can pause the reading until its response, and those already read still start', async (t) => {
+  const { connection, dispatcher, receive, settle } = open()
+  dispatcher.pausesReading = true
+  receive(concat(frame(0, 1), frame(0, 2)))
+  t.same([dispatcher.held.length, connection.paused], [2, true])
+  for (const { reply } of dispatcher.held) reply(null)
+  await settle()
+  t.notOk(connection.paused)
+})
+
+t.test('a producer that has half-closed keeps its requests for as long as they are delayed', async (t) => {
+  const { client, dispatcher, receive, time, fireTimers } = open()
+  dispatcher.pauseMs = () => 1000
+  receive(concat(frame(0, 1), frame(0, 2)))
+  client.onEnd()
+  for (time.now = 5000; time.now <= 15_000; time.now += 5000) fireTimers()
+  dispatcher.pauseMs = () => 0
+  fireTimers()
+  t.equal(dispatcher.held.length, 2)
 })
 
 t.test('requests that wait for their turn stop the reading, and are dropped if the broker closes', async (t) => {
