@@ -4,6 +4,7 @@ import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { FIRST_REGISTRY_PRODUCER_ID, PROTECTION } from '../../../protocol/registry-topic.ts'
 import { createReplicated, Nodes, setConfig } from '../../harness/nodes.ts'
+import { RestClient, SERVICE } from '../rest-client.ts'
 import { foreignBatch, foreignVersion, REGISTRY, RegistryClient, record, topicRecords } from './client.ts'
 
 const { NONE, TOPIC_AUTHORIZATION_FAILED: DENIED, INVALID_CONFIG } = ErrorCode
@@ -135,4 +136,20 @@ t.test('the name cannot be taken by a view, by dead letters, or by a topic that 
   }
   await t.rejects(createReplicated(client, '.schemas', [1]), { message: `: ${DENIED} ` })
   t.equal(await setConfig(client, 'orders', PROTECTION, 'full'), INVALID_CONFIG)
+})
+
+t.test('the REST API, which has the registry too, can only read the topic', async (t) => {
+  const nodes = await Nodes.start(1, SERVICE)
+  const admin = await RestClient.logIn(nodes)
+  const topic = `/milena/v1/topics/${name}`
+  await admin.expect(200, 'POST', '/milena/v1/registry/subjects/a/versions', record('A'))
+  for (const [method, path, body] of [
+    ['DELETE', topic],
+    ['POST', `${topic}/partitions`, { partition_count: 2 }],
+    ['POST', `${topic}/messages`, { value: { encoding: 'utf8', data: 'x' } }],
+    ['PATCH', `${topic}/configs`, { configs: [{ name: 'cleanup.policy', value: 'delete' }] }],
+  ]) {
+    t.match((await admin.expect(403, method, path, body)).body.error_msg, PROTECTION, `${method} ${path}`)
+  }
+  await admin.expect(200, 'GET', `${topic}/messages/0/0`)
 })
