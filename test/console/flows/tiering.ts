@@ -62,9 +62,10 @@ export const flow: Flow = async ({ visit, step }) => {
       await admin.open('/backups')
       await page.getByRole('button', { name: 'Take a point' }).click()
       const taken = page.getByRole('row', { name: /Taken by hand/ })
-      await taken.getByText('Complete').waitFor()
+      await taken.getByText('Partial').waitFor()
       await admin.inspect('points')
       await taken.getByRole('link').click()
+      await page.getByText(/^The point lacks .*the records of 1 of the topics/).waitFor()
       await page.getByRole('row', { name: /plain/ }).getByText('0 of 1').waitFor()
       await page
         .getByRole('row', { name: /events/ })
