@@ -93,7 +93,7 @@ await t.test('the wait of an elected replica is shown, and ends only without the
 })
 
 await t.test('no election is held if a replica has failed since the losses were shown', async (t) => {
-  await cluster.create('u', [[2, 3, 4]])
+  await cluster.create('u', [[2, 3, 4]], { 'min.insync.replicas': '1' })
   for (const id of [2, 3, 4]) {
     await cluster.fill('u')
     await stop(id)
