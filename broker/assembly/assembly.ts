@@ -187,7 +187,7 @@ async function startParts(
     else ownership.owesPause = true
     return null
   }
-  holdWhileAlone(node, control, replication.calls)
+  const awaitVotes = holdWhileAlone(node, control, replication.calls)
   await register(storage, control, replication)
   if (controller !== null && !(await ownership.standAlone(node, control, controller))) return null
   if (restoresState(node, control)) {
@@ -213,6 +213,7 @@ async function startParts(
   const health = watchHealth(node, storage, control, services)
   await control.unfence()
   handOverAtStop(node, control, services, health)
+  await awaitVotes()
   if (isRestoring) {
     await restoreGroups(node, storage, control, { services, localClient }, ownership.restored)
     serve(node, ports, control, services)

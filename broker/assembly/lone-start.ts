@@ -9,6 +9,7 @@
 // confirmed, and a majority is not enough.
 
 import { every } from '../../host/scheduling/every.ts'
+import { sleep } from '../../host/scheduling/sleep.ts'
 import { nodeOf } from '../../protocol/broker-ids.ts'
 import { bool, int8, versions } from '../../protocol/schema.ts'
 import type { StartState } from '../config/confirmation.ts'
@@ -18,6 +19,7 @@ import { directCall, type PrivateCalls, UNKNOWN_CALL } from '../network/peers/pr
 import type { NodeSetup } from './setup.ts'
 
 const CHECK_INTERVAL_MS = 500
+const START_INTERVAL_MS = 10
 /** An incomplete cluster may wait for days, and all of its brokers ask each other. */
 const REPEAT_INTERVAL_MS = 5000
 const CALL_TIMEOUT_MS = 2000
@@ -36,8 +38,11 @@ const AwaitsNodes = directCall(
   { awaitsNodes: bool(), vote: int8({ since: 1, default: VOTE.unknown }) },
 )
 
-/** To be called once the metadata is loaded, and before the broker registers. */
-export function holdWhileAlone(node: NodeSetup, control: ControlPlane, calls: PrivateCalls): void {
+/**
+ * To be called once the metadata is loaded, and before the broker registers. The returned function gives the running
+ * brokers a moment to vote, so that a node which restarts in a running cluster admits clients when its start has ended.
+ */
+export function holdWhileAlone(node: NodeSetup, control: ControlPlane, calls: PrivateCalls): () => Promise<void> {
   const { host, config, nodeId, shutdownHooks } = node
   const { metadata, channel, seen } = control
   const { confirmation } = config
@@ -100,9 +105,18 @@ export function holdWhileAlone(node: NodeSetup, control: ControlPlane, calls: Pr
   confirmation.setStartState(currentState(), (name) => startTopics.byName(name) !== undefined)
   if (!confirmation.awaitsNodes) {
     seen.confirm()
-    return
+    return async () => {}
   }
   const timer = every(host.timers, CHECK_INTERVAL_MS, review)
   metadata.subscribe(review)
   shutdownHooks.push(() => timer.cancel())
+  return async () => {
+    const endMs = host.clock.monotonic() + CALL_TIMEOUT_MS
+    const mayBeAnswered = () =>
+      [...metadata.image.brokers.values()].some(({ id, fenced }) => !fenced && nodeOf(id) !== nodeOf(nodeId))
+    while (confirmation.startState === 'alone' && mayBeAnswered() && host.clock.monotonic() < endMs) {
+      review()
+      await sleep(host.timers, START_INTERVAL_MS)
+    }
+  }
 }

@@ -209,8 +209,7 @@ t.test('a node that restarts in a running cluster does not wait for one that is 
   await cluster.simulation.run(1500)
   await cluster.stop(3)
   await restartFirst(cluster)
-  await cluster.simulation.run(1500)
-  t.equal(awaitsNodes(cluster), false)
+  t.equal(awaitsNodes(cluster), false, 'from the end of its start on')
 })
 
 t.test('running nodes confirm a controller that has restarted, unless they have newer metadata', async (t) => {
