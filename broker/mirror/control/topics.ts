@@ -10,6 +10,7 @@ import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import type { MirrorFinding } from '../../../protocol/mirrors.ts'
 import { ZERO_UUID } from '../../../protocol/wire.ts'
 import { ENCRYPTION } from '../../config/describe.ts'
+import { defaultFactor } from '../../controller/topics/default-replication.ts'
 import { LINK_FORMAT, linkConfigs, type MirrorLink, mirrorLinks, mirrorOf } from '../../metadata/mirrored-topics.ts'
 import type { MirrorContext } from '../context.ts'
 import { type Definition, PROMOTIONS, promotionKey } from '../entries.ts'
@@ -108,7 +109,7 @@ export function replicationFactorOf(
 ) {
   const nodeCount = [...metadata.image.brokers.values()].filter(({ id }) => !isFurtherCore(id)).length
   const fitting = partitions.reduce((least, { replicaNodes }) => Math.min(least, replicaNodes.length), nodeCount)
-  return settings.replicationFactor ?? Math.max(config.get('default.replication.factor'), fitting)
+  return settings.replicationFactor ?? Math.max(defaultFactor(config, metadata.image), fitting)
 }
 
 /** Resolves to the refusals of the controller. */
