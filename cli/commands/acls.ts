@@ -74,7 +74,10 @@ export function register(acls: Command, context: Context): void {
   )
     .description('Allow or deny operations on resources')
     .option('--dry-run', 'Show the entries, and create none')
-    .option('--force', 'Also create entries that seem to match nobody, such as those for a plug-in')
+    .option(
+      '--force',
+      'Also create entries that seem to match nobody, such as those for a plug-in; Milena takes no such denial',
+    )
     .action((options: AclOptions) => create(context, options))
 
   examples(

@@ -1,5 +1,5 @@
-// The principal of a REST user. It is `RestUser:NAME`, unless an administrator has linked the user to the Kafka login of
-// the same name. Both are then `User:NAME`, so the user has the login's ACLs, and the login has the user's queues.
+// The principal of a REST user. It is `RestUser:NAME`, unless an administrator has linked the user to the Kafka login
+// of the same name. Both are then `User:NAME`, so the user has the login's ACLs, and the login has the user's queues.
 
 import { awaitsUpgrade, type ServicePort } from '../../broker/api/service-port.ts'
 import { REST_USER_PREFIX, USER_PREFIX } from '../../protocol/acl.ts'

@@ -1,6 +1,6 @@
 // Users, projects and access keys as the catalog holds them, and look-ups in this node's view of it.
 
-import { type Catalog, USER_NAMES } from '../../broker/api/service-port.ts'
+import type { Catalog } from '../../broker/api/service-port.ts'
 import { catalogKind, type Entry } from '../../broker/coordinator/catalog/entries.ts'
 import type { Random } from '../../host/host.ts'
 import { type Groups, NO_GROUPS, UNKNOWN_GROUPS } from '../../protocol/acl.ts'
@@ -67,7 +67,7 @@ export const PROJECTS = catalogKind<Project>('project')
 export const ACCESS_KEYS = catalogKind<AccessKey>('access-key')
 /** From a name to its id. A conditional write of this entry keeps names unique. */
 export const PROJECT_NAMES = catalogKind<string>('project-name')
-export { USER_NAMES }
+export const USER_NAMES = catalogKind<string>('user-name')
 
 export const newId = (random: Random): string => Buffer.from(random.fill(new Uint8Array(16))).toString('hex')
 

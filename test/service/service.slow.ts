@@ -198,7 +198,7 @@ t.test('roles and projects decide, and denials, failed logins and changes are au
   )
   t.strictSame(
     having('denial').map(({ principal }) => principal),
-    ['User:reader', ...Array(4).fill('User:other')],
+    ['RestUser:reader', ...Array(4).fill('RestUser:other')],
   )
   t.strictSame(
     having('login-failure').map(({ user }) => user),

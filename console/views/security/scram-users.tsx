@@ -59,7 +59,7 @@ export function ScramUsers() {
   return (
     <Page
       title="SCRAM users"
-      description="The logins of Kafka clients on SASL listeners. A console user of the same name is separate, unless you link it."
+      description="The logins of Kafka clients on SASL listeners. Console users are separate unless you link them."
       actions={
         canCreateCredentials() ? (
           <Button kind="primary" icon="plus" onClick={() => setEdited('new')}>

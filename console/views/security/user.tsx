@@ -111,7 +111,7 @@ function ChangeLink({ user: { id, name, kafka_link: isLinked }, isSelf, onSaved,
       <p>
         {isLinked
           ? `Kafka clients that log in as ${name} lose this user's queues, and the user loses the ACLs of User:${name}.`
-          : `Whoever logs in to Kafka as ${name} can use this user's queues, and the user has the ACLs of User:${name}.`}
+          : `Kafka clients that log in as ${name} get this user's queues, and the user has the ACLs of User:${name}.`}
       </p>
     </FormDialog>
   )

@@ -46,7 +46,7 @@ export function Users() {
   return (
     <Page
       title="Users"
-      description="Who can use the console and the REST API. They share no rights with Kafka logins, unless you link them."
+      description="Who can use the console and the REST API. Kafka logins are separate unless you link them."
       actions={
         <Button kind="primary" icon="plus" onClick={() => setCreating(true)}>
           Create user

@@ -1,6 +1,6 @@
-// The ACLs that give each user's principal the rights which a queue's project and policies give over REST. A Kafka login
-// has them only if it is linked to that user. The reconciler owns the prefixed patterns whose prefix is the whole name
-// of one of the queue's resources; it leaves all others alone.
+// The ACLs that give each user's principal the rights which a queue's project and policies give over REST. A Kafka
+// login has them only if it is linked to that user. The reconciler owns the prefixed patterns whose prefix is the whole
+// name of one of the queue's resources; it leaves all others alone.
 //
 // Their number is that of the users times that of the groups, so a queue has a limit. A queue beyond it is closed: each
 // right is denied to `User:*`, and nodes derive a user's ACLs when they need them (closed-queues.ts). A broker that

@@ -105,14 +105,12 @@ t.test("ACLs: a denial stays while the source has it, also where the allowance i
 t.test(
   'ACLs: an allowance is not copied if a denial for a role limits it, because nobody has roles here',
   async (t) => {
-    const { world, source, target } = await withOrders(BOTH)
+    const sourceProperties = { ...SECURED, 'milena.acl.groups.claim.name': 'groups' }
+    const { world, source, target } = await withOrders({ ...BOTH, sourceProperties })
     await add(source, 'allow * read topic *')
-    await source.run(createAcls, [{ ...aclOf('deny * read topic bi*'), principal: 'RedpandaRole:guests' }])
+    await source.run(createAcls, [{ ...aclOf('deny * read topic bi*'), principal: 'Group:guests' }])
     await copyAcls(world)
-    t.match(
-      messagesOf(await world.promote()),
-      /error ACLs: .*only the denials of users.*: RedpandaRole:guests on topic bi\*/,
-    )
+    t.match(messagesOf(await world.promote()), /error ACLs: .*only the denials of users.*: Group:guests on topic bi\*/)
     t.same(await linesOf(target), ['allow * read topic orders'])
   },
 )

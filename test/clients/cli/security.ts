@@ -30,7 +30,7 @@ export const suite: CliSuite = async (cli, report) => {
 
   await report.check('an ACL or a quota that matches nobody needs --force, and can be deleted', async () => {
     const refused = async (words: string) => (await cli.run(words, { exitCode: 2 })).stderr
-    const entry = '--principal system:sec:eve --deny --operation write --topic sec-none --host 10.0.0.1 --host 10.0.0.2'
+    const entry = '--principal system:sec:eve --operation write --topic sec-none --host 10.0.0.1 --host 10.0.0.2'
     assert.match(await refused(`acls create ${entry}`), /write User:system:sec:eve\n.*--force/)
     assert.match(await refused('acls create --principal sec-eve -o write --group g'), /operation write on a group/)
     assert.match((await cli.run(`acls create ${entry} --force`)).stderr, /warning: the principal.*\nCreated 2 ACLs/)

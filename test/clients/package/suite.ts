@@ -71,7 +71,8 @@ async function order(properties) {
   const login = await fetch(broker.serviceUrls[0] + '/v3/auth/tokens', { method: 'POST', body })
   const url = broker.serviceUrls[0] + '/v2/' + (await login.json()).token.project.id + '/instances'
   const headers = { 'X-Auth-Token': login.headers.get('x-subject-token') }
-  const created = await (await fetch(url, { method: 'POST', headers, body: '{"name":"packaged","ssl_enable":false}' })).json()
+  const ordered = '{"name":"packaged","ssl_enable":false}'
+  const created = await (await fetch(url, { method: 'POST', headers, body: ordered })).json()
   let status = created.error_msg ?? 'CREATING'
   while (status === 'CREATING') {
     await new Promise((resolve) => setTimeout(resolve, 50))
