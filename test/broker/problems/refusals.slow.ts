@@ -158,9 +158,9 @@ t.test('REST, SQS and registry calls are listed, also the entries of a batch', a
   })
   const all = await listed(await nodes.connect(1))
   t.match(all, [
-    /GET \/milena\/v1\/problems: status 403.* of User:ada .*needs the role/,
+    /GET \/milena\/v1\/problems: status 403.* of RestUser:ada .*needs the role/,
     /POST \/subjects\/\{subject\}\/versions: status 422, code 42201 \| .*subjects\/s\/versions/,
-    /SQS GetQueueUrl: QueueDoesNotExist \| .* of User:admin .*: typo: /,
+    /SQS GetQueueUrl: QueueDoesNotExist \| .* of RestUser:admin .*: typo: /,
     /SQS ListQueues: (InvalidClientTokenId|IncompleteSignature)/,
     /SQS SendMessageBatch: InvalidMessageContents \| .*\/jobs: /,
   ])

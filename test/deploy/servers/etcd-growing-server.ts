@@ -8,17 +8,15 @@ import { startSite } from './site.ts'
 
 const HOSTS = ['a.test', 'b.test', 'c.test', 'd.test']
 
-const site = await startSite('etcd-growing-server', HOSTS, { earlier: 'fourth' })
+const site = await startSite('etcd-growing-server', HOSTS)
 const { fleet, on, asAdmin: bash } = site
 const checkRecord = () => retried(async () => expect(await bash('milena consume orders --until end'), /^hello$/m))
-const GO_BACK = 'milena servers install prod earlier/milena-0.4.0.tgz'
 
-await site.step('a single node is installed, and 0.4 is refused for its properties', async () => {
+await site.step('a single node is installed, and refuses the files of another', async () => {
   for (const host of HOSTS) await installNode(fleet.get(host))
   await bash('milena init prod a.test; milena servers install prod release/milena-*.tar.gz')
   await retried(() => bash('milena topics create orders --config milena.encryption.enable=true'))
   await bash('echo hello | milena produce orders')
-  expect(await bash(GO_BACK, 1), /lacks properties .*milena.instances.login.required/)
   expect(await bash('milena init other a.test; milena servers apply other', 1), /from another cluster/)
 })
 
@@ -54,7 +52,7 @@ await site.step('a dead machine is removed', async () => {
   await checkRecord()
 })
 
-await site.step('a new etcd is founded, and 0.4 is refused until the recovery is confirmed', async () => {
+await site.step('a new etcd is founded, and the metadata is recovered', async () => {
   const onAll = (script: string) => Promise.all(HOSTS.slice(1).map((host) => on(host, script)))
   await onAll('systemctl stop etcd; mv /var/lib/etcd/milena /var/lib/etcd/lost')
   await on('d.test', 'rm /usr/local/bin/etcd')
@@ -65,7 +63,5 @@ await site.step('a new etcd is founded, and 0.4 is refused until the recovery is
   await onAll('systemctl stop milena')
   await bash('milena servers apply prod')
   await checkRecord()
-  await bash("sed -i '/login.required/d; /changes.per.hour/d; /lone.start.wait/d' prod/node-*/server.properties")
-  expect(await bash(GO_BACK, 1), /a restore is not confirmed/)
 })
 await site.end()

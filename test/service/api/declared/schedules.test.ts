@@ -34,7 +34,7 @@ await t.test('a declared schedule sends, is in backups, and is set again only if
   const { text } = await get(`/${id}/groups/${group.id}/messages?time_wait=5`)
   t.match(text, '"body":{"n":12345678901234567890},"attributes":{"source":"file","schedule":"tick"')
   const { metadata, catalog } = nodes.services(1)
-  const saved = stateOf(metadata.image, catalog, false).entries.map(([kind]) => kind)
+  const saved = stateOf(metadata.image, catalog, false, { topics: 0, instances: 0 }).entries.map(([kind]) => kind)
   t.strictSame(
     saved.filter((kind) => kind.includes('schedule')),
     ['queue-schedule', 'queue-schedule-progress'],
