@@ -115,6 +115,18 @@ t.test('a directory is not forgotten while its disk is away', async (t) => {
   t.match(await machine.start({ 'log.dirs': join(point, 'data') }), 'nothing is mounted')
 })
 
+t.test('nodes on two machines may share their home directory', async (t) => {
+  const machine = new Machine(newRoot(t))
+  const point = machine.mount('disk')
+  const properties = { 'log.dirs': join(point, 'data') }
+  await machine.start(properties)
+  machine.unmount(point)
+  machine.mount('disk', 2)
+  t.equal(await machine.start({ ...properties, 'node.id': '0' }), 'started')
+  machine.remount(point)
+  t.equal(await machine.start(properties), 'started')
+})
+
 t.test('a node that cannot write its state directory starts, and says what it cannot notice', async (t) => {
   const machine = new Machine(newRoot(t))
   writeFileSync(machine.stateDirectory, '')

@@ -41,7 +41,8 @@ function fileOf({ disk, stateDirectory }: Machine, config: BrokerConfig, path: s
   if (stateDirectory === undefined || disk.mountOf === undefined || isFurtherCore || isInstanceBroker) return null
   // A file inside a log directory would vanish with it, and Kafka would take its folder for a partition.
   if (pathsOf(config).some((one) => stateDirectory.startsWith(`${one}/`))) return null
-  return join(stateDirectory, FOLDER, checksumOf(path))
+  // The machines of a cluster may share their home directory, and have different disks at the same path.
+  return join(stateDirectory, FOLDER, checksumOf(`${config.nodeId} ${path}`))
 }
 
 const pathsOf = (config: BrokerConfig): string[] =>
