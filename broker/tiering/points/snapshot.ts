@@ -2,7 +2,7 @@
 // where the bucket has each partition's records.
 
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
-import { CONTROLLER_ANNOTATIONS } from '../../../protocol/controller-annotations.ts'
+import { annotationsText, CONTROLLER_ANNOTATIONS } from '../../../protocol/controller-annotations.ts'
 import { CANCELLATIONS_ID } from '../../../protocol/share-record-state.ts'
 import { type BackupCopy, copyPrefixOf } from '../../../storage/remote/backup-copy.ts'
 import { type Manifest, prefixOf } from '../../../storage/remote/manifest.ts'
@@ -13,7 +13,7 @@ import type { Catalog } from '../../coordinator/catalog/catalog.ts'
 import type { ProgressTable } from '../../coordinator/moves/progress.ts'
 import type { ShareKey } from '../../coordinator/share/share-machine.ts'
 import type { ShareProgress } from '../../coordinator/share/share-state.ts'
-import { topicAnnotations } from '../../metadata/controller-annotations.ts'
+import { annotationsIn, topicAnnotations } from '../../metadata/controller-annotations.ts'
 import { isHistory } from '../../metadata/history.ts'
 import { type ConfigResource, type MetadataImage, type PartitionImage, RESOURCE } from '../../metadata/image.ts'
 import { topicsToSave, UNCONFIRMED } from '../../metadata/restore-progress.ts'
@@ -197,6 +197,10 @@ export function stateOf(image: MetadataImage, catalog: Catalog, isSealed: boolea
       const isClear = (brokerConfigRow(key)?.type ?? 'PASSWORD') !== 'PASSWORD'
       return keeps(OMITTED.configs, name === '' && (isSealed || isClear))
     })
+    // Only these annotations outlast the cluster. They tell a user's min.insync.replicas from a default.
+    const { hasChosenMinIsr, hasDefaultMinIsr } = annotationsIn(all)
+    const origin = annotationsText({ hasChosenMinIsr, hasDefaultMinIsr })
+    if (origin !== null) values.push([CONTROLLER_ANNOTATIONS, origin])
     return values.length === 0 ? [] : { type, name, values }
   })
   const records = [...image.keyedRecords]
@@ -210,6 +214,11 @@ export function stateOf(image: MetadataImage, catalog: Catalog, isSealed: boolea
       .flatMap(({ key, value }) => (keeps(kind.name, isKept) ? [[kind.name, key, value] as const] : []))
   })
   return { topics, configs, records, nextProducerId: String(image.nextProducerId), entries, omitted }
+}
+
+/** The configs of a topic or of the cluster. */
+export function savedConfigsOf({ configs }: Snapshot, type: number, name: string): ReadonlyMap<string, string> {
+  return new Map(configs.find((one) => one.type === type && one.name === name)?.values)
 }
 
 /** A topic that has not regained its replicas since an earlier restore is still owed them. */

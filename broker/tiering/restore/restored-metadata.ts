@@ -1,12 +1,13 @@
 // The metadata records that bring a snapshot's topics, configs, ACLs, users and quotas back, on one broker.
 
-import { annotationsText, CONTROLLER_ANNOTATIONS } from '../../../protocol/controller-annotations.ts'
+import { type Annotations, annotationsText, CONTROLLER_ANNOTATIONS } from '../../../protocol/controller-annotations.ts'
 import { AUDIT_TOPIC, isInternalTopic } from '../../../protocol/internal-topics.ts'
 import { partitionKey } from '../../../storage/remote/manifest.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { recordMaker } from '../../controller/decision.ts'
 import { newPartition } from '../../controller/partitions/placement.ts'
 import { restoreLevel } from '../../controller/topics/downloaded-topics.ts'
+import { annotationsIn } from '../../metadata/controller-annotations.ts'
 import { RESTORE_FEATURE } from '../../metadata/features.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import { isMirrorConfig } from '../../metadata/mirrored-topics.ts'
@@ -37,15 +38,19 @@ export function* restoredRecords(
   for (const { name, id } of topics) {
     if (image.topics.byId(id) === undefined) yield make('TopicRecord', { name, topicId: id })
   }
+  const savedAnnotations = new Map<string, Annotations>()
   for (const { type: resourceType, name: resourceName, values } of snapshot.configs) {
     if (resourceType === RESOURCE.topic && !names.has(resourceName)) continue
+    if (resourceType === RESOURCE.topic) savedAnnotations.set(resourceName, annotationsIn(new Map(values)))
     // The saved schemas get other offsets than at a mirror's source, so their topic becomes an ordinary one.
     const isUnlinked = resourceType === RESOURCE.topic && resourceName === snapshot.schemas?.topic
     for (const [name, value] of values) {
       if (!(isUnlinked && isMirrorConfig(name))) yield make('ConfigRecord', { resourceType, resourceName, name, value })
     }
   }
-  for (const topic of topics) yield* partitionRecords(topic, image, nodeId, downloads.get(topic.id))
+  for (const topic of topics) {
+    yield* partitionRecords(topic, image, nodeId, { ...savedAnnotations.get(topic.name), ...downloads.get(topic.id) })
+  }
   for (const [key, bytes] of snapshot.records) {
     if (image.keyedRecords.get(key) === undefined) yield decodeRecord(Buffer.from(bytes, 'base64'))
   }
@@ -73,15 +78,10 @@ export function* keptTiers({ partitions }: Snapshot, image: MetadataImage, confi
   }
 }
 
-function* partitionRecords(
-  topic: SavedTopic,
-  image: MetadataImage,
-  nodeId: number,
-  downloads: DownloadAnnotations | undefined,
-) {
+function* partitionRecords(topic: SavedTopic, image: MetadataImage, nodeId: number, annotations: Annotations) {
   const { name, id, replicationFactor, partitionCount, leaderEpoch } = topic
   const restoredReplicas = replicationFactor > 1 ? replicationFactor : undefined
-  const value = annotationsText({ isRestored: true, restoredReplicas, ...downloads })
+  const value = annotationsText({ isRestored: true, restoredReplicas, ...annotations })
   yield recordMaker(image)('ConfigRecord', {
     resourceType: RESOURCE.topic,
     resourceName: name,

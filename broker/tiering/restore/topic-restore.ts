@@ -9,14 +9,15 @@ import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import { sum } from '../../../protocol/sum.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { topicConfigRow } from '../../config/log-configs.ts'
+import { MIN_ISR } from '../../controller/log/bootstrap.ts'
 import { isFixedConfig } from '../../controller/topics/derived-topics.ts'
-import { topicAnnotations } from '../../metadata/controller-annotations.ts'
+import { annotationsIn, topicAnnotations } from '../../metadata/controller-annotations.ts'
 import { isQueueTopic } from '../../metadata/derived-topics.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import { CHANGE_DOWNLOAD, EPOCH_GAP, isUnfinished, type NewDownload } from '../../metadata/restore-progress.ts'
 import type { TieringContext } from '../context.ts'
 import { savedPartitionsOf, summaryOf } from '../operations/point-browser.ts'
-import type { SavedTopic, Snapshot } from '../points/snapshot.ts'
+import { type SavedTopic, type Snapshot, savedConfigsOf } from '../points/snapshot.ts'
 import type { KeyWrapper, SnapshotStore } from '../points/snapshot-store.ts'
 import { differingDefaults } from '../points/topic-defaults.ts'
 import { savedKeysOf, unwrapSavedKeys } from './renewed-batches.ts'
@@ -99,10 +100,17 @@ async function findTopic(snapshots: SnapshotStore, { topic: name, point: pointNa
 /** The links of an inlet, a view or a mirror are left out, so those come back as plain topics. */
 function configsOf(snapshot: Snapshot, { id, name }: SavedTopic, config: BrokerConfig): Record<string, string> {
   const defaults = snapshot.defaults.find(({ topicIds }) => topicIds.includes(id))?.values ?? {}
-  const own = snapshot.configs.find((one) => one.type === RESOURCE.topic && one.name === name)?.values ?? []
-  return {
-    ...Object.fromEntries(differingDefaults(defaults, config)),
-    ...Object.fromEntries(own.filter(([key]) => topicConfigRow(key) !== undefined && !isFixedConfig(key))),
-    ...(savedKeysOf(snapshot, id) && { 'milena.encryption.enable': 'true' }),
-  }
+  const own = savedConfigsOf(snapshot, RESOURCE.topic, name)
+  const configs = new Map([
+    ...differingDefaults(defaults, config),
+    ...[...own].filter(([key]) => topicConfigRow(key) !== undefined && !isFixedConfig(key)),
+  ])
+  // A minimum that nobody has chosen is left to the controller. A cluster stores a 1 at its first start.
+  const { hasChosenMinIsr, hasDefaultMinIsr } = annotationsIn(savedConfigsOf(snapshot, RESOURCE.broker, ''))
+  const isDefault = own.has(MIN_ISR)
+    ? annotationsIn(own).hasDefaultMinIsr
+    : hasDefaultMinIsr || (defaults[MIN_ISR] === '1' && !hasChosenMinIsr)
+  if (isDefault) configs.delete(MIN_ISR)
+  if (savedKeysOf(snapshot, id)) configs.set('milena.encryption.enable', 'true')
+  return Object.fromEntries(configs)
 }
