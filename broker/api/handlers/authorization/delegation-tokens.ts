@@ -17,17 +17,19 @@ export const createDelegationToken: Guard<'CreateDelegationToken'> = (access, re
     : uncreatedToken(ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED, request, client.principal)
 }
 
-/** A description includes the token's password. */
+/** A description includes the token's password, which a caller does not get only because nothing forbids it. */
 export const describeDelegationToken: Guard<'DescribeDelegationToken'> = async (access, request, next, client) => {
   const response = await next(request)
-  const tokens = response.tokens.filter((token) => {
+  const tokens = response.tokens.flatMap((token) => {
     const owner = textOf(token)
     const requester = `${token.tokenRequesterPrincipalType}:${token.tokenRequesterPrincipalName}`
-    return (
-      [owner, requester, ...token.renewers.map(textOf)].includes(client.principal) ||
-      access.allows('describe', 'delegationToken', token.tokenId) ||
-      access.allows('describeTokens', 'user', owner)
-    )
+    if ([owner, requester, ...token.renewers.map(textOf)].includes(client.principal)) return token
+    const rights = [
+      access.decide('describe', 'delegationToken', token.tokenId),
+      access.decide('describeTokens', 'user', owner),
+    ].filter(({ isAllowed }) => isAllowed)
+    if (rights.some(({ reason }) => reason === 'ACL' || reason === 'super user')) return token
+    return rights.length > 0 ? { ...token, hmac: new Uint8Array(0) } : []
   })
   return { ...response, tokens }
 }

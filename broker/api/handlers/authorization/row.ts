@@ -17,8 +17,8 @@ import { type Guard, onCluster } from './guard.ts'
  */
 export type Authorization<Name extends ApiName> = Guard<Name> | 'anyone' | 'in handler'
 
-/** These APIs could change a reserved topic, so their guards run for super users and without an authorizer too. */
-const CHANGE_TOPICS: ReadonlySet<ApiName> = new Set<ApiName>([
+/** These could change a reserved topic or show a password, so their guards also run for unrestricted callers. */
+const ALWAYS_GUARDED: ReadonlySet<ApiName> = new Set<ApiName>([
   'CreateTopics',
   'DeleteTopics',
   'CreatePartitions',
@@ -27,6 +27,7 @@ const CHANGE_TOPICS: ReadonlySet<ApiName> = new Set<ApiName>([
   'IncrementalAlterConfigs',
   'AddPartitionsToTxn',
   'WriteTxnMarkers',
+  'DescribeDelegationToken',
 ])
 
 export function authorized<Name extends ApiName, Parts extends ControlServices>(
@@ -62,9 +63,9 @@ function guarded<Name extends ApiName, Parts extends ControlServices>(
   guard: Guard<Name>,
   handle: Handle<Name, Parts>,
 ): Handle<Name, Parts> {
-  const changesTopics = CHANGE_TOPICS.has(name)
+  const runsAlways = ALWAYS_GUARDED.has(name)
   return (services, request, context) => {
-    if (!changesTopics && !services.authorizer.restricts(context.principal)) return handle(services, request, context)
+    if (!runsAlways && !services.authorizer.restricts(context.principal)) return handle(services, request, context)
     const next = async (allowed: RequestOf<Name>) => handle(services, allowed, context)
     return guard(new Access(services, context, name), request, next, context)
   }

@@ -17,6 +17,11 @@ const PROPERTIES = {
   'delegation.token.expiry.check.interval.ms': '40000',
 }
 
+const OPEN_BY_DEFAULT = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'allow.everyone.if.no.acl.found': 'true',
+}
+
 const user = (principalName: string) => ({ principalType: 'User', principalName })
 const create = (client: Client, fields: object = {}) =>
   client.request('CreateDelegationToken', 3, { renewers: [user('bob')], maxLifetimeMs: -1n, ...fields })
@@ -83,6 +88,22 @@ t.test('tokens survive a restart of the cluster, are described by party, and can
   t.equal((await create(alice, { renewers })).errorCode, ErrorCode.INVALID_PRINCIPAL_TYPE)
   t.equal((await create(alice, { renewers: [user('x'.repeat(5000))] })).errorCode, ErrorCode.INVALID_REQUEST)
 })
+
+for (const [setting, properties] of Object.entries({ 'without an authorizer': {}, 'without ACLs': OPEN_BY_DEFAULT })) {
+  t.test(`${setting}, only the parties of a token can read its password`, async (t) => {
+    const { as } = await start(properties)
+    const { hmac } = await create(await as('alice'))
+    const passwordsFor = async (name: string) => {
+      const { tokens } = await (await as(name)).request('DescribeDelegationToken', 3, { owners: null })
+      return tokens.map((token) => Buffer.from(token.hmac).toString('hex'))
+    }
+    const password = Buffer.from(hmac).toString('hex')
+    t.strictSame(
+      [await passwordsFor('alice'), await passwordsFor('bob'), await passwordsFor('eve')],
+      [[password], [password], ['']],
+    )
+  })
+}
 
 t.test('under an authorizer, the tokens of others need CreateTokens and DescribeTokens', async (t) => {
   const { as } = await start({
