@@ -113,8 +113,6 @@ export class Sasl {
   problemWith(own: Values, defaults: Values): string | null {
     const { host } = this.#options
     const dynamic = dynamicSaslValues(own, defaults)
-    const guarded = this.#changedControllerKey(dynamic)
-    if (guarded !== undefined) return `without an authorizer, ${guarded} can be set only in the node's properties`
     try {
       for (const listener of this.#servers.keys()) {
         for (const settings of mechanismsOf(this.#settingsOf(listener, dynamic)!)) {
@@ -128,16 +126,6 @@ export class Sasl {
       if (!(error instanceof ListenerError)) throw error
       return error.message
     }
-  }
-
-  /** Without an authorizer, any client could give itself a login at the controller, and register as a broker there. */
-  #changedControllerKey(dynamic: Values): string | undefined {
-    const { config, listeners } = this.#options
-    if (config.get('authorizer.class.name')) return undefined
-    const names = [...listeners.controllers.map(({ listen }) => listen.name), listeners.toControllers ?? []].flat()
-    const before = dynamicSaslValues(config.dynamicValues(), config.dynamicDefaults())
-    const isOfController = (key: string) => names.some((name) => key.startsWith(`listener.name.${name.toLowerCase()}.`))
-    return [...dynamic.keys()].find((key) => isOfController(key) && dynamic.get(key) !== before.get(key))
   }
 
   #warnOfIgnoredSettings(): void {

@@ -17,6 +17,7 @@ import { RESOURCE } from '../../../metadata/image.ts'
 import type { ControlServices } from '../../services.ts'
 import type { RequestContext } from '../handler.ts'
 import { TIMED_OUT } from '../topics/controller-request.ts'
+import { fileOnlyProblem } from './file-only-settings.ts'
 import { retryWithoutRemovedConfigs } from './removed-configs.ts'
 
 export interface AlteredResource {
@@ -90,9 +91,10 @@ function valuesFault({ configs }: AlteredResource): ApiError | null {
 
 export async function kindProblem(
   resource: AlteredResource,
-  { config, nodeId, tls, httpsTls, sasl, metadata, controllerListeners }: ControlServices,
+  services: ControlServices,
   { isForwarded, listener }: RequestContext,
 ): Promise<ApiError | null> {
+  const { config, nodeId, tls, httpsTls, sasl, metadata, controllerListeners } = services
   const { resourceType, resourceName } = resource
   const isAtController = controllerListeners.some(({ name }) => name === listener)
   switch (resourceType) {
@@ -109,11 +111,15 @@ export async function kindProblem(
       // The controller also changes another node, which may be stopped. It cannot see that one's files or properties.
       if (isAtController && /^\d+$/.test(resourceName) && Number(resourceName) !== nodeId) {
         const own = metadata.image.configs.of(resourceType, resourceName)
-        return brokerValuesFault(resource, own) ?? connectionsFault(resource)
+        return brokerValuesFault(services, resource, own) ?? connectionsFault(resource)
       }
       return (
         (resourceName === '' ? null : nodeFault(resourceName, nodeId)) ??
-        brokerValuesFault(resource, resourceName === '' ? config.dynamicDefaults() : config.dynamicValues()) ??
+        brokerValuesFault(
+          services,
+          resource,
+          resourceName === '' ? config.dynamicDefaults() : config.dynamicValues(),
+        ) ??
         connectionsFault(resource) ??
         perIpLockoutFault(resource, config) ??
         threadsFault(resource, config) ??
@@ -228,6 +234,7 @@ const isTlsOfListener = (name: string): boolean => baseOfListener(name)?.startsW
 
 /** `own` are the resource's present values. */
 function brokerValuesFault(
+  services: ControlServices,
   { resourceName, configs }: AlteredResource,
   own: ReadonlyMap<string, string>,
 ): ApiError | null {
@@ -246,7 +253,8 @@ function brokerValuesFault(
     }
     values.set(name, changedList(own.get(name) ?? row.default ?? '', value, isAdded))
   }
-  return changedValuesFault(resourceName, values)
+  const problem = fileOnlyProblem(services, own, values)
+  return changedValuesFault(resourceName, values) ?? (problem === null ? null : invalidRequest(problem))
 }
 
 function changedValuesFault(resourceName: string, values: ReadonlyMap<string, string>): ApiError | null {

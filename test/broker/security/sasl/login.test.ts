@@ -199,7 +199,7 @@ t.test('SCRAM users are those of the first start, as changed since', async (t) =
 })
 
 t.test('dynamic SASL settings replace the properties at the next start, or refuse every login', async (t) => {
-  const world = await SimulatedBroker.start(t, SECURED)
+  const world = await SimulatedBroker.start(t, { ...SECURED, 'sasl.oauthbearer.jwks.endpoint.url': 'file:///k' })
   const name = 'listener.name.plaintext.plain.sasl.jaas.config'
   const admin = await logIn(await world.connect(), 'alice')
   for (const [key, value] of [
@@ -217,7 +217,6 @@ t.test('dynamic SASL settings replace the properties at the next start, or refus
   const dan = await logIn(await world.connect(), 'dan')
 
   // The issuer and the audience are missing, which shows only at the start.
-  await setConfig(dan, RESOURCE.broker, '1', 'listener.name.plaintext.sasl.oauthbearer.jwks.endpoint.url', 'file:///k')
   t.equal(await setConfig(dan, RESOURCE.broker, '1', 'sasl.enabled.mechanisms', 'PLAIN,OAUTHBEARER'), ErrorCode.NONE)
   await world.stop()
   await world.restart()

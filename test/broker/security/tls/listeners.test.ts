@@ -10,6 +10,7 @@ import '../../../service/registry/client.ts'
 import { BROKER } from '../../../../broker/api/local-client/local-client.ts'
 import { Broker } from '../../../../broker/assembly/broker.ts'
 import { ConfigError } from '../../../../broker/assembly/options.ts'
+import { STANDARD_AUTHORIZER } from '../../../../broker/config/authorizer-settings.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
 import { RENEWAL_CHECK_MS } from '../../../../broker/security/tls/node-tls.ts'
 import { alterConfigs } from '../../../../client/admin/configs.ts'
@@ -221,7 +222,7 @@ const EVERY_KIND = {
 const NO_TRUST_STORE = /ssl.client.auth=\w+ needs a trust store/
 
 t.test('no listener asks for certificates without a trust store, at the start or later', async (t) => {
-  const nodes = await Nodes.start(1, EVERY_KIND)
+  const nodes = await Nodes.start(1, { ...EVERY_KIND, 'authorizer.class.name': STANDARD_AUTHORIZER })
   const alter = (changes: Record<string, string | null>) =>
     nodes.simulation.complete(alterConfigs(nodes.localClient(1).as(BROKER), { type: 'broker', name: '1' }, changes))
   for (const name of ['ssl', 'sasl_ssl', 'controller', 'service', 'registry']) {
