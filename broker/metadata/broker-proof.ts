@@ -61,10 +61,12 @@ export class BrokerProofs {
     const match = proof === null ? null : PROOF.exec(proof)
     if (proof === null || match === null) return false
     const [, senderId, publicKey = '', signature = '', unsignedId] = match
-    const sender = this.#metadata.image.brokers.get(Number(senderId))
+    const { brokers } = this.#metadata.image
+    const sender = brokers.get(Number(senderId))
     if (sender === undefined) return false
     const { id, incarnationId } = sender
-    if (unsignedId !== undefined) return this.awaitsUpgrade && isSameSecret(incarnationId, unsignedId)
+    if (unsignedId !== undefined)
+      return awaitsUpgrade(brokers, 'signedProofs') && isSameSecret(incarnationId, unsignedId)
     const known = this.#accepted.get(id)
     if (known?.incarnationId === incarnationId) return isSameSecret(known.proof, proof)
     if (incarnationIdOf(publicKey) !== incarnationId) return false
@@ -73,11 +75,6 @@ export class BrokerProofs {
     if (!verify(null, signedText(this.incarnationId), key, Buffer.from(signature, 'base64url'))) return false
     this.#accepted.set(id, { incarnationId, proof })
     return true
-  }
-
-  /** A broker of release 0.8 is registered, which cannot sign. Until it is upgraded, its weaker rules hold. */
-  get awaitsUpgrade(): boolean {
-    return awaitsUpgrade(this.#metadata.image.brokers, 'signedProofs')
   }
 }
 

@@ -140,6 +140,14 @@ export function awaitsUpgrade(brokers: { values(): Iterable<Registration> }, cap
   return [...brokers.values()].some((broker) => predates(broker, capability))
 }
 
+/** As `awaitsUpgrade`, for a protection: a broker that is gone for good, but still registered, must not keep it off. */
+export function runsWithout(
+  brokers: { values(): Iterable<Registration & { fenced: boolean }> },
+  capability: Capability,
+) {
+  return [...brokers.values()].some((broker) => !broker.fenced && predates(broker, capability))
+}
+
 /** Fenced brokers count too. */
 export function isListedByAny(brokers: Iterable<Registration>, feature: Feature): boolean {
   return [...brokers].some((broker) => lists(broker, feature))

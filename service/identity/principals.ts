@@ -1,7 +1,7 @@
 // The principal of a REST user. It is `RestUser:NAME`, unless an administrator has linked the user to the Kafka login
 // of the same name. Both are then `User:NAME`, so the user has the login's ACLs, and the login has the user's queues.
 
-import { awaitsUpgrade, type ServicePort } from '../../broker/api/service-port.ts'
+import { runsWithout, type ServicePort } from '../../broker/api/service-port.ts'
 import { REST_USER_PREFIX, USER_PREFIX } from '../../protocol/acl.ts'
 import type { User } from './user-store.ts'
 
@@ -17,7 +17,7 @@ export const hasLink = (services: PrincipalServices, { name, isLinked }: Linkabl
 
 /** Nodes of release 0.8 take every user to be linked, and all nodes must derive the same ACLs. */
 export const linksEverybody = ({ metadata }: PrincipalServices): boolean =>
-  awaitsUpgrade(metadata.image.brokers, 'userLinks')
+  runsWithout(metadata.image.brokers, 'userLinks')
 
 export const principalOf = (services: PrincipalServices, user: Linkable): string =>
   (hasLink(services, user) || linksEverybody(services) ? USER_PREFIX : REST_USER_PREFIX) + user.name

@@ -94,14 +94,15 @@ for (const maxAcls of ['10000', '1']) {
   })
 }
 
-t.test('admin is linked by super.users, and everybody while a node of 0.8 is registered', async (t) => {
-  const servicesOf = (level: number, superUser: string) => ({
+t.test('admin is linked by super.users, and everybody while a node of 0.8 runs', async (t) => {
+  const servicesOf = (level: number, superUser: string, fenced = false) => ({
     authorizer: { isEnabled: true, restricts: (principal: string) => principal !== superUser },
-    metadata: { image: { brokers: [{ features: [{ name: 'milena.version', maxSupportedVersion: level }] }] } },
+    metadata: { image: { brokers: [{ fenced, features: [{ name: 'milena.version', maxSupportedVersion: level }] }] } },
   })
   t.equal(principalOf(servicesOf(6, 'User:admin'), { name: 'admin' }), 'User:admin')
   t.equal(principalOf(servicesOf(6, 'User:admin'), { name: 'admin', isLinked: false }), 'RestUser:admin')
   t.equal(principalOf(servicesOf(6, 'User:ada'), { name: 'ada' }), 'RestUser:ada')
   t.equal(principalOf(servicesOf(5, ''), { name: 'ada' }), 'User:ada')
+  t.equal(principalOf(servicesOf(5, '', true), { name: 'ada' }), 'RestUser:ada')
   t.notOk(hasLink(servicesOf(5, ''), { name: 'ada' }))
 })

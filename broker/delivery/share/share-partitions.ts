@@ -3,6 +3,7 @@
 
 import { MemoryPool, PoolHolder } from '../../../host/memory/memory-pool.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { MAX_SUBSCRIBER_NAME_LENGTH, owningGroup, subscriberId } from '../../../protocol/subscribers.ts'
 import { heapLimit } from '../../config/state-limits.ts'
 import type { Partition } from '../../replication/partition.ts'
@@ -139,6 +140,8 @@ export class SharePartitions {
 
   /** Loads a share partition for as long as it has dead letters or expired records to write. */
   resume(groupId: string, partition: Partition): void {
+    // A client can store any share state, and would get the catalog's secrets as dead letters.
+    if (partition.topic === CATALOG_TOPIC) return
     if (this.find(groupId, partition.topicId, partition.index) !== undefined) return
     const share = this.get(groupId, partition)
     share.isUnattended = true

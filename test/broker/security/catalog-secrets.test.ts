@@ -6,12 +6,15 @@ import { ANY_REVISION, catalogKind, put } from '../../../broker/coordinator/cata
 import { produceToLeader } from '../../../broker/data/produce/produce-to-leader.ts'
 import { BrokerProofs } from '../../../broker/metadata/broker-proof.ts'
 import { FEATURES, MILENA_FEATURE } from '../../../broker/metadata/features.ts'
+import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { requestOf } from '../../../broker/network/peers/private-calls.ts'
 import { REPAIRING_REPLICA, readReplica } from '../../../broker/replication/repair/read-replica.ts'
 import { apis } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
+import { CATALOG_TOPIC, SHARE_TOPIC } from '../../../protocol/internal-topics.ts'
+import { ARCHIVING } from '../../../protocol/share-record-state.ts'
 import { createReplicated, Nodes } from '../../harness/nodes.ts'
+import { setConfig } from './secured.ts'
 
 const SECRETS = catalogKind<string>('test-secret')
 const SECRET = 'the-secret-of-an-access-key'
@@ -143,6 +146,18 @@ t.test('a broker of release 0.8 is believed, and only until it is upgraded', asy
   )
 })
 
+t.test('nobody can fetch the catalog in the name of a broker of release 0.8 that is gone', async (t) => {
+  const { nodes, simulation, image, leader, fetches } = await start()
+  const { max } = MILENA_FEATURE
+  MILENA_FEATURE.max = 5
+  await nodes.start(4, {}).finally(() => (MILENA_FEATURE.max = max))
+  t.ok(await fetches(leader, REPAIRING_REPLICA), 'while it runs')
+  await nodes.stop(4)
+  await simulation.run(1000)
+  t.ok(image().brokers.get(4)?.fenced)
+  t.notOk(await fetches(leader, REPAIRING_REPLICA))
+})
+
 t.test('a client cannot move the catalog to a Kafka broker, or fetch in its name', async (t) => {
   const { nodes, leader, partition, fetches } = await start()
   const { clusterId } = nodes.services(1)
@@ -181,4 +196,27 @@ t.test('a view cannot have the catalog as its source', async (t) => {
   const { nodes } = await start()
   const view = createReplicated(await nodes.connect(1), 'copy', [1], { 'milena.view.source': CATALOG_TOPIC })
   await t.rejects(view, /cannot be internal topics/)
+})
+
+t.test('share state that a client has written makes no dead letters of the catalog', async (t) => {
+  const { nodes, simulation, image, topicId, leader } = await start()
+  const client = await nodes.connect(leader)
+  await createReplicated(client, 'dlq.copy', [leader], { 'errors.deadletterqueue.group.enable': 'true' })
+  await setConfig(client, RESOURCE.group, 'g', 'errors.deadletterqueue.topic.name', 'dlq.copy')
+  await setConfig(client, RESOURCE.group, 'g', 'errors.deadletterqueue.copy.record.enable', 'true')
+  await simulation.complete(nodes.services(1).coordinators.createTopic(SHARE_TOPIC))
+  await simulation.run(2000)
+  const coordinator = await nodes.connect(image().topics.partition(SHARE_TOPIC, 0)!.leader)
+  const lastOffset = BigInt(nodes.services(leader).replicas.partition(CATALOG_TOPIC, 0)!.highWatermark - 1)
+  const stateBatches = [{ firstOffset: 0n, lastOffset, deliveryState: ARCHIVING, deliveryCount: 1 }]
+  const state = { partition: 0, stateEpoch: 1, leaderEpoch: 0, startOffset: 0n, stateBatches }
+  const request = { groupId: 'g', topics: [{ topicId, partitions: [state] }] }
+  await coordinator.request('InitializeShareGroupState', 0, request)
+  const { results } = await coordinator.request('WriteShareGroupState', 0, request)
+  t.equal(results[0]!.partitions[0]!.errorCode, ErrorCode.NONE)
+  await simulation.run(30_000)
+  const partitions = [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 1 << 20 }]
+  const fetch = { replicaId: -1, maxWaitMs: 0, minBytes: 0, topics: [{ topic: 'dlq.copy', partitions }] }
+  const [fetched] = (await client.request('Fetch', 4, fetch)).responses[0]!.partitions
+  t.strictSame([fetched!.errorCode, Buffer.from(fetched!.records!).includes(SECRET)], [ErrorCode.NONE, false])
 })

@@ -6,7 +6,7 @@ import { CATALOG_TOPIC } from '../../../../protocol/internal-topics.ts'
 import { ZERO_UUID } from '../../../../protocol/wire.ts'
 import type { FetchTarget } from '../../../data/fetch/fetch-target.ts'
 import { dropRecords } from '../../../data/fetch/fetch-target.ts'
-import { isKafka } from '../../../metadata/features.ts'
+import { isKafka, runsWithout } from '../../../metadata/features.ts'
 import { Access } from '../../../security/acl/access.ts'
 import type { Services } from '../../services.ts'
 import type { RequestContext } from '../handler.ts'
@@ -36,11 +36,11 @@ export function fetchAccess(services: Services, context: RequestContext, claim: 
 }
 
 /**
- * Kafka's brokers cannot prove anything. One that holds the catalog already serves it to every client, so refusing it
- * would only cost a replica.
+ * The fetches of release 0.8 and of Kafka have no proof. A Kafka broker that holds the catalog already serves it to
+ * every client, so refusing it would only cost a replica.
  */
 function mayCopyCatalog({ router: { proofs }, metadata: { image } }: Services, { replicaId, proof }: BrokerClaim) {
-  if (proofs.accepts(proof) || proofs.awaitsUpgrade) return true
+  if (proofs.accepts(proof) || runsWithout(image.brokers, 'signedProofs')) return true
   const { replicas = [], addingReplicas = [] } = image.topics.partition(CATALOG_TOPIC, 0) ?? {}
   return isKafka(image.brokers.get(replicaId)) && replicas.includes(replicaId) && !addingReplicas.includes(replicaId)
 }
