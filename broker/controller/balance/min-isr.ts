@@ -8,6 +8,7 @@ import { countNodesOf } from '../../../protocol/broker-ids.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { brokerAnnotations, topicAnnotations } from '../../metadata/controller-annotations.ts'
 import { delayTargetOf, hasInlet, inletName } from '../../metadata/derived-topics.ts'
+import { awaitsUpgrade } from '../../metadata/features.ts'
 import { type MetadataImage, type PartitionImage, RESOURCE, type TopicImage } from '../../metadata/image.ts'
 import { ALTER, incrementalAlterConfigs } from '../configs.ts'
 import type { ControllerState, Decision } from '../decision.ts'
@@ -87,6 +88,8 @@ function dueOfCluster(state: ClusterState): MinIsrChange | null {
   const { image, config } = state
   const { hasChosenMinIsr, hasDefaultMinIsr } = brokerAnnotations(image.configs, '')
   const isDefault = isMinIsrUnset(state)
+  // A controller of release 0.8 would let a new topic with two replicas inherit the 2, and then need both for a write.
+  if (isDefault && awaitsUpgrade(image.brokers, 'defaultMinIsr')) return null
   const minIsr = isDefault ? SAFE.minIsr : Number(config.staticValues.get(MIN_ISR) ?? 1)
   const stored = config.dynamicDefaults().get(MIN_ISR) ?? (isDefault ? '1' : undefined)
   const isDue = hasDefaultMinIsr ? !isDefault : stored === '1' && minIsr > 1 && hasChosenMinIsr !== true

@@ -1,6 +1,7 @@
 // The replicas and the min.insync.replicas of topics for which nobody has set any.
 
 import t from 'tap'
+import { MILENA_FEATURE } from '../../../../broker/metadata/features.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
 import { describeConfigs } from '../../../../client/admin/configs.ts'
 import { createTopic } from '../../../../client/admin/topics.ts'
@@ -130,4 +131,18 @@ await t.test('an existing topic gets the minimum of 2 only when its replicas are
   t.strictSame(await shapesOf(cluster, 'old', 'new'), ['3/1', '3/2'])
   await cluster.startAll([3])
   await cluster.reaches(() => shapesOf(cluster, 'old', 'new'), ['3/2', '3/2'])
+})
+
+await t.test("the cluster's minimum rises only once no broker of release 0.8 is left", async (t) => {
+  const cluster = await Balanced.with(2, {})
+  const { max } = MILENA_FEATURE
+  MILENA_FEATURE.max = 5
+  await cluster.startAll([3]).finally(() => (MILENA_FEATURE.max = max))
+  const minimum = async () => (await configsOf(cluster, 'broker', '1'))[MIN_ISR].value
+  await create(cluster, 'new')
+  await cluster.simulation.run(2000)
+  t.strictSame([await minimum(), await shapeOf(cluster, 'new')], ['1', '3/2'])
+  await stop(cluster, 3)
+  await cluster.startAll([3])
+  await cluster.reaches(minimum, '2')
 })
