@@ -104,7 +104,7 @@ t.test('without a master key, secrets stay out of the bucket, and the restore sa
   await cluster.restart(1, { ...WITHOUT_KEY, ...RESTORE })
   await cluster.until(() => cluster.partition?.isLeader === true)
   t.strictSame(await cluster.consume(), lost.written.slice(0, 3))
-  t.match(cluster.nodes.log(1), /the snapshot has left these out access-key=1/)
+  t.match(cluster.nodes.log(1), /the snapshot has left these out topic-records=1 access-key=1/)
 })
 
 t.test("the registry's topic comes back, and skips the ids that may have been issued since", async (t) => {
