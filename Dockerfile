@@ -35,7 +35,7 @@ RUN echo 'milena:x:1000:1000::/var/lib/milena:/bin/sh' >>/etc/passwd \
   && echo 'milena:x:1000:' >>/etc/group \
   && install -d -o 1000 -g 0 -m 770 /var/lib/milena /var/lib/milena/data /var/lib/milena/data-instances \
     /var/lib/kafka /var/lib/kafka/data /bitnami /bitnami/kafka /bitnami/kafka/data \
-    /tmp/kraft-combined-logs /tmp/kafka-logs /kafka /data
+    /tmp/kraft-combined-logs /tmp/kafka-logs /kafka /data /var/local/state
 # The programs that health checks call in Kafka's images, at the paths of Confluent's, Apache's and Bitnami's.
 # Testcontainers for Rust writes its start script into /opt/kafka. The sticky bit keeps `bin` from being replaced.
 RUN mkdir -p /opt/kafka/bin /opt/bitnami/kafka/bin && chmod 1777 /opt/kafka \
@@ -64,7 +64,8 @@ COPY --from=etcd /etcd/etcd.license /usr/local/share/doc/etcd/LICENSE
 COPY --from=build /image/bin /usr/local/bin
 COPY --from=build /image/lib /usr/lib
 COPY --from=build /image/milena /opt/milena
-ENV HOME=/var/lib/milena
+# The node remembers its volumes in the container itself, and so notices a host's disk that is not mounted.
+ENV HOME=/var/lib/milena XDG_STATE_HOME=/var/local/state
 WORKDIR /var/lib/milena
 VOLUME /var/lib/milena
 USER 1000:1000

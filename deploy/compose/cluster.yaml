@@ -29,6 +29,8 @@ x-node-environment: &node-environment
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
   KAFKA_MIN_INSYNC_REPLICAS: 2
   KAFKA_MILENA_SERVICE_ADMIN_PASSWORD:
+  # The root is read-only, and Docker does not start a container without its named volume.
+  XDG_STATE_HOME: /var/lib/milena/.state
 
 services:
   milena1:

@@ -19,6 +19,8 @@ services:
       KAFKA_INTER_BROKER_LISTENER_NAME: DOCKER
       # Each dedicated instance takes two of these ports.
       KAFKA_MILENA_INSTANCES_PORTS: 9400-9409
+      # The root is read-only, and Docker does not start a container without its named volume.
+      XDG_STATE_HOME: /var/lib/milena/.state
     ports:
       - 127.0.0.1:9092:9092
       - 127.0.0.1:9292:9292

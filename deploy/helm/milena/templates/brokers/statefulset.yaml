@@ -159,6 +159,8 @@ spec:
             {{- end }}
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            {{- /* The root is read-only, and a pod does not start without its volume. */}}
+            - { name: XDG_STATE_HOME, value: /var/lib/milena/.state }
             - name: POD_INDEX
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } }
             {{- if eq .Values.rack.source "pod" }}
