@@ -69,7 +69,7 @@ await step("clients produce and consume with the guide's Secret, and nobody gets
   await checkDenial(access)
   const stranger = ['env', '-u', 'MILENA_CERT', '-u', 'MILENA_KEY', 'MILENA_CA=/etc/milena/tls/ca.crt']
   const list = [`MILENA_BOOTSTRAP=milena.${DOMAIN}:9092`, 'milena', 'topics', 'list']
-  expect((await release.exec('milena-0', [...stranger, ...list])).stderr, /log ?in|SASL/)
+  expect((await release.exec('milena-0', [...stranger, ...list])).stderr, /the peer closed the connection/)
 })
 
 await step('an upgrade replaces every pod, one at a time', async () => {
