@@ -23,6 +23,8 @@ const PARTS_OF_HEAP = {
   fetchSessions: 1 / 8,
   shareSessions: 1 / 16,
   deliveries: 1 / 4,
+  // The indexes and keys of delayed records.
+  delays: 1 / 8,
   telemetry: 1 / 16,
   // ACLs, users, quotas, tokens and configs, unless milena.limit.metadata.bytes is set.
   metadata: 1 / 8,

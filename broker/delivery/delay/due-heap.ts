@@ -28,6 +28,15 @@ export class DueHeap {
     return this.count === 0 ? null : { due: values[0]!, offset: values[1]!, size: values[2]! }
   }
 
+  /** In bytes. A push doubles it if the heap is at its capacity. */
+  get size(): number {
+    return this.#values.byteLength
+  }
+
+  get isAtCapacity(): boolean {
+    return this.count * FIELDS === this.#values.length
+  }
+
   /** Infinity if the heap is empty. */
   get lowestOffset(): number {
     let lowest = Infinity
@@ -36,7 +45,7 @@ export class DueHeap {
   }
 
   push(due: number, offset: number, size: number): void {
-    if (this.count * FIELDS === this.#values.length) {
+    if (this.isAtCapacity) {
       const larger = new Float64Array(2 * this.#values.length)
       larger.set(this.#values)
       this.#values = larger
@@ -61,6 +70,12 @@ export class DueHeap {
       index = child
     }
     this.#move(last, index)
+  }
+
+  /** Gives back the memory of a heap that is mostly empty. */
+  shrink(): void {
+    const length = Math.max(2 * this.count, INITIAL_SIZES.dueHeapEntries) * FIELDS
+    if (2 * length <= this.#values.length) this.#values = this.#values.slice(0, length)
   }
 
   #precedes(index: number, due: number, offset: number): boolean {

@@ -4,20 +4,30 @@
 //                                #heapStart  end of what was added
 //
 // The runs lie in the partition's directory, so they are deleted with it. Kafka ignores files with their suffix.
+//
+// All inlets of a broker share a pool of memory. An index that has no room there writes its heap early, and joins it
+// with the last run, so that it gets no more runs than one that has room.
 
 import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
+import type { PoolHolder } from '../../../host/memory/memory-pool.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { join } from '../../../storage/file-names.ts'
 import type { Cursor } from '../../coordinator/moves/progress.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { CancelledRecords } from '../cancel/cancelled-records.ts'
 import { type DueEntry, DueHeap, isBefore } from './due-heap.ts'
-import { DamagedRun, RunReader, writeRun } from './run-file.ts'
+import { DamagedRun, READER_SIZE, RunReader, writeRun } from './run-file.ts'
 
 export const MINUTE_MS = 60_000
 /** 768 KiB of heap, which is sorted and written in under 10 ms. */
 export const RUN_ENTRIES = 32_768
+/** So many entries, 12 KiB, fit into the heap however little memory there is. */
+const MIN_HEAP_ENTRIES = 512
+/** What an entry of `countsByMinute` takes in memory, in bytes. */
+const MINUTE_SIZE = 56
+/** Without room for its minute, a record counts in the first one of its period of this length. */
+const COARSE_MINUTES = 180
 const RUN_NAME = /^due-(\d+)\.run$/
 
 export class DueIndex {
@@ -28,14 +38,18 @@ export class DueIndex {
   readonly #host: Host
   readonly #partition: Partition
   readonly #cancelled: CancelledRecords
+  readonly #memory: PoolHolder
   readonly #heap = new DueHeap()
+  /** Only `add` changes it, so a run always ends beyond the cursor that was stored before its last entry was added. */
+  #maxHeapCount = RUN_ENTRIES
   #runs: RunReader[] = []
   #heapStart = 0
 
-  constructor(host: Host, partition: Partition, cancelled: CancelledRecords) {
+  constructor(host: Host, partition: Partition, cancelled: CancelledRecords, memory: PoolHolder) {
     this.#host = host
     this.#partition = partition
     this.#cancelled = cancelled
+    this.#memory = memory
   }
 
   /** Keeps the sound runs that cover the offsets from the cursor's floor on, and resolves to where they end. */
@@ -55,7 +69,7 @@ export class DueIndex {
   }
 
   get isFull(): boolean {
-    return this.#heap.count >= RUN_ENTRIES
+    return this.#heap.count >= this.#maxHeapCount
   }
 
   get isEmpty(): boolean {
@@ -67,7 +81,10 @@ export class DueIndex {
   }
 
   add(due: number, offset: number, size: number): void {
-    this.#heap.push(due, offset, size)
+    const heap = this.#heap
+    heap.push(due, offset, size)
+    const lacksRoom = heap.isAtCapacity && heap.count >= MIN_HEAP_ENTRIES && this.#room() < heap.size
+    this.#maxHeapCount = lacksRoom ? heap.count : RUN_ENTRIES
     if (!this.#cancelled.has(offset)) this.#tally(due, 1)
   }
 
@@ -94,14 +111,35 @@ export class DueIndex {
 
   /** Writes the heap as a run. Every record below `endOffset` that is not in the index must be released durably. */
   spill(endOffset: number): void {
-    const path = this.#pathOf(this.#heapStart)
+    const last = this.#runs.at(-1)
+    const joinsLast = last !== undefined && last.maxCount + this.#heap.count <= RUN_ENTRIES
+    const path = joinsLast ? last.path : this.#pathOf(this.#heapStart)
+    if (joinsLast) {
+      for (; last.first !== null; last.removeFirst())
+        this.#heap.push(last.first.due, last.first.offset, last.first.size)
+      this.#runs.pop()
+    }
     writeRun(this.#host.disk, path, this.#heap, endOffset, this.#partition.log.epochForOffset(endOffset - 1))
     this.#runs.push(new RunReader(this.#host.disk, path))
     this.#heapStart = endOffset
+    this.#releaseMemory()
   }
 
   dropRunsBelow(floor: number): void {
     while (this.#runs.length > 0 && this.#runs[0]!.endOffset <= floor) this.#host.disk.remove(this.#runs.shift()!.path)
+    this.#releaseMemory()
+  }
+
+  #releaseMemory(): void {
+    this.#heap.shrink()
+    this.#room()
+  }
+
+  /** Tells the pool what the index takes, and returns by how many bytes it may grow. */
+  #room(): number {
+    return this.#memory.roomAt(
+      this.#heap.size + this.#runs.length * READER_SIZE + this.countsByMinute.size * MINUTE_SIZE,
+    )
   }
 
   /** Reads the whole run, to check it and to count what still waits. */
@@ -133,7 +171,9 @@ export class DueIndex {
   }
 
   #tally(due: number, change: 1 | -1): void {
-    const minute = Math.floor(due / MINUTE_MS)
+    let minute = Math.floor(due / MINUTE_MS)
+    if (!this.countsByMinute.has(minute) && (change < 0 || this.#room() < MINUTE_SIZE))
+      minute -= minute % COARSE_MINUTES
     const count = (this.countsByMinute.get(minute) ?? 0) + change
     if (count === 0) this.countsByMinute.delete(minute)
     else this.countsByMinute.set(minute, count)

@@ -10,6 +10,7 @@
 import { earliestTime } from '../../../host/earliest-time.ts'
 import type { Timer } from '../../../host/host.ts'
 import { LogRateLimiter } from '../../../host/logging/log-rate-limiter.ts'
+import { type MemoryPool, PoolHolder } from '../../../host/memory/memory-pool.ts'
 import { randomUuid } from '../../../host/random/random-uuid.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
@@ -66,7 +67,7 @@ const MAX_SEQUENCE = 2 ** 30
 export interface Move {
   readonly source: Partition
   readonly target: { readonly name: string; readonly id: string; readonly index: number }
-  readonly newSelector: () => Selector
+  readonly newSelector: (memory: PoolHolder) => Selector
   readonly onMoved: (step: Step) => void
 }
 
@@ -93,6 +94,7 @@ export class Forwarder implements PartitionWatcher {
   readonly #key: string
   readonly #warnings: LogRateLimiter
   readonly #keys: WaitingKeys
+  readonly #indexMemory: PoolHolder
   readonly #cancelled: CancelledRecords
   #progress = NO_PROGRESS
   /** The latest progress that is known to be committed. */
@@ -107,16 +109,17 @@ export class Forwarder implements PartitionWatcher {
   /** The records below `agedEnd` have left the de-duplication window. Those below `end` were there at `atMs`. */
   #ages = { agedEnd: 0, end: 0, atMs: Number.NEGATIVE_INFINITY }
 
-  constructor(parts: DelayParts, move: Move) {
+  constructor(parts: DelayParts, move: Move, pool: MemoryPool) {
     const { source, target } = move
     this.#parts = parts
     this.move = move
     this.leaderEpoch = source.leaderEpoch
-    this.selector = move.newSelector()
+    this.#indexMemory = new PoolHolder(pool)
+    this.selector = move.newSelector(this.#indexMemory)
     this.#key = moveKey(source.topicId, source.index, target.id)
     this.#warnings = new LogRateLimiter(parts.host.clock)
     this.#cancelled = parts.shares.cancelledIn(source)
-    this.#keys = new WaitingKeys(parts, source, this.#cancelled)
+    this.#keys = new WaitingKeys(parts, source, this.#cancelled, new PoolHolder(pool))
     source.watch(this)
     void this.#run()
   }
@@ -124,6 +127,8 @@ export class Forwarder implements PartitionWatcher {
   stop(): void {
     this.#isStopped = true
     this.move.source.unwatch(this)
+    this.#indexMemory.close()
+    this.#keys.memory.close()
     this.#wake?.()
   }
 
@@ -180,7 +185,7 @@ export class Forwarder implements PartitionWatcher {
       } catch (error) {
         if (this.#isStopped) return
         this.#onFailure(error instanceof Error ? error.message : String(error), backoff.delayMs)
-        this.selector = this.move.newSelector()
+        this.selector = this.move.newSelector(this.#indexMemory)
         await sleep(this.#parts.host.timers, backoff.next())
       }
     }
@@ -238,7 +243,7 @@ export class Forwarder implements PartitionWatcher {
       this.#hasNews = false
       this.#awaitSync()
       if (this.#discardEnd > this.#committed.cursor.floor) await this.#discard()
-      this.#keys.moved = this.selector.cursor
+      this.#keys.onMoved(this.selector.cursor)
       const { maxMessageBytes } = config.logConfigFor(this.move.target.name)
       const step = new Step(Math.min(MAX_BATCH_SIZE, maxMessageBytes) - RECORDS)
       await this.selector.select(step)
@@ -265,7 +270,7 @@ export class Forwarder implements PartitionWatcher {
   async #discard(): Promise<void> {
     const { cursor } = this.selector
     const floor = Math.max(cursor.floor, this.#discardEnd)
-    this.selector = this.move.newSelector()
+    this.selector = this.move.newSelector(this.#indexMemory)
     await this.selector.open({ ...cursor, floor, seen: Math.max(cursor.seen, floor) }, () => this.#isStopped)
     this.#checkRunning()
     await this.#checkpoint()

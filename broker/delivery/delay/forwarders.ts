@@ -1,10 +1,12 @@
 // Runs a forwarder for each inlet partition that this node leads, and for each view of each source partition that it
 // leads.
 
+import { MemoryPool } from '../../../host/memory/memory-pool.ts'
 import { Latencies } from '../../../host/metrics/latencies.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { heapLimit } from '../../config/state-limits.ts'
 import { moveKey } from '../../coordinator/moves/progress.ts'
 import { DELAY_TARGET_ID, VIEW_SOURCE_ID } from '../../metadata/derived-topics.ts'
 import { RESOURCE, type TopicImage } from '../../metadata/image.ts'
@@ -40,6 +42,8 @@ export interface DelayReport {
 
 export class Forwarders implements DelayReport {
   readonly lateness = new Latencies()
+  /** For the indexes and the waiting keys of all inlets. */
+  readonly memory: MemoryPool
   readonly #parts: DelayParts
   /** By the name of the inlet or the view, and then by `moveKey`. */
   readonly #forwarders = new Map<string, Map<string, Forwarder>>()
@@ -52,6 +56,7 @@ export class Forwarders implements DelayReport {
   constructor(parts: DelayParts) {
     const { replicas, metadata, calls } = parts
     this.#parts = parts
+    this.memory = new MemoryPool(heapLimit(parts.host, 'delays'))
     calls.serve(CountWaiting, ({ inletId, partitions, bucketMinutes }) =>
       this.#count(inletId, partitions, bucketMinutes),
     )
@@ -121,7 +126,7 @@ export class Forwarders implements DelayReport {
       forwarders.delete(key)
     }
     for (const [key, move] of wanted) {
-      if (!forwarders.has(key)) forwarders.set(key, new Forwarder(this.#parts, move))
+      if (!forwarders.has(key)) forwarders.set(key, new Forwarder(this.#parts, move, this.memory))
     }
     if (forwarders.size > 0) this.#forwarders.set(name, forwarders)
     else this.#forwarders.delete(name)
@@ -155,7 +160,7 @@ export class Forwarders implements DelayReport {
     return {
       source,
       target: { name, id, index: source.index },
-      newSelector: () => new InletSelector(host, source, this.#parts.shares.cancelledIn(source)),
+      newSelector: (memory) => new InletSelector(host, source, this.#parts.shares.cancelledIn(source), memory),
       onMoved: ({ dueTimes }) => {
         const [now, monotonic] = [host.clock.now(), host.clock.monotonic()]
         for (const due of dueTimes) this.lateness.record(Math.max(0, now - due), monotonic)

@@ -3,6 +3,7 @@
 
 import { earliestTime } from '../../../host/earliest-time.ts'
 import type { Host } from '../../../host/host.ts'
+import type { PoolHolder } from '../../../host/memory/memory-pool.ts'
 import type { RecordInput } from '../../../protocol/records/builder.ts'
 import { storedDueTime, withoutDelayHeaders } from '../../../protocol/records/delay-headers.ts'
 import { editHeaders } from '../../../protocol/records/headers.ts'
@@ -33,12 +34,12 @@ export class InletSelector implements Selector {
   /** Below the cursor's `seen` while the index is being built again. -1 before `open`. */
   #indexedEnd = -1
 
-  constructor(host: Host, partition: Partition, cancelled: CancelledRecords) {
+  constructor(host: Host, partition: Partition, cancelled: CancelledRecords, memory: PoolHolder) {
     this.#host = host
     this.#partition = partition
     this.#cancelled = cancelled
     this.#addsIds = isQueueInlet(partition.topic)
-    this.index = new DueIndex(host, partition, cancelled)
+    this.index = new DueIndex(host, partition, cancelled, memory)
   }
 
   get hasIndexedAll(): boolean {

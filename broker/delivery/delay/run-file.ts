@@ -17,6 +17,9 @@ const AT = { crc: 0, format: 4, count: 6, epoch: 8, pages: 12, endOffset: 16, la
 const ENTRY_SIZE = 20
 const PAGE_ENTRIES = Math.floor((PAGE_SIZE - AT.entries) / ENTRY_SIZE)
 
+/** What a RunReader takes in memory, in bytes. */
+export const READER_SIZE = PAGE_SIZE + 512
+
 export class DamagedRun extends Error {}
 
 /** Empties the heap into a new file. `epoch` is the leader epoch of the last offset that the run covers. */
@@ -81,6 +84,11 @@ export class RunReader {
 
   get epoch(): number {
     return this.#view.getInt32(AT.epoch)
+  }
+
+  /** At most so many entries are left. */
+  get maxCount(): number {
+    return (this.#view.getUint32(AT.pages) - this.#pageIndex) * PAGE_ENTRIES - this.#entryIndex
   }
 
   /** The lowest offset among the entries that are left; Infinity if there is none. */

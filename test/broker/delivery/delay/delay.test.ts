@@ -200,6 +200,43 @@ await t.test('runs on disk are reused after a restart, and a damaged one is buil
   t.strictSame(runs(), [])
 })
 
+await t.test('inlets without room keep little in memory, and release each record once and in order', async (t) => {
+  const { nodes, client, now, send, run } = await start()
+  const topics = ['jobs', 'b', 'c']
+  for (const topic of topics.slice(1)) await client.createTopic(topic, 1, DELAYED)
+  await run(1000)
+  const limit = 100_000
+  const pool = () => Object.assign(nodes.services(1).delay.forwarders!.memory, { limit })
+  pool()
+  const all = Array.from({ length: 6000 }, (_, index) => index)
+  const base = now()
+  const dueOf = (index: number) => base + 60_000 * (1 + ((index * 7919) % 2000))
+  const passMinutes = async (minutes: number) => {
+    nodes.node(1).clockSkewMs += minutes * 60_000
+    await run(5000)
+  }
+  const records = all.map((index) => record(String(index), ['dms.deliver.at', dueOf(index)]))
+  for (const topic of topics) await send(`${topic}.delayed`, records)
+  await run(2000)
+  t.ok(pool().used < 1.5 * limit, `${pool().used} bytes, where each inlet would take 300 KB`)
+  const runs = nodes.node(1).host.disk.list(`/data/${INLET}-0`)
+  t.equal(runs.filter(({ name }) => name.endsWith('.run')).length, 1)
+  await passMinutes(500)
+  const { count, buckets } = await nodes.simulation.complete(nodes.services(1).delay.countWaiting('c', 1))
+  t.strictSame([count, buckets.reduce((sum, one) => sum + one.count, 0)], [4500, 4500])
+  t.ok(buckets.every((one) => one.count > 0))
+  await nodes.start(1, {})
+  pool()
+  await passMinutes(2000)
+  const expected = all.toSorted((a, b) => dueOf(a) - dueOf(b)).join()
+  const again = await nodes.connect(1)
+  for (const topic of topics) t.ok((await valuesOf(again, topic)).join() === expected, topic)
+  t.ok(pool().used < 2000, 'the memory is given back')
+  await again.request('DeleteTopics', 5, { topicNames: topics, timeoutMs: 1000 })
+  await run(1000)
+  t.equal(pool().used, 0)
+})
+
 await t.test('a clock that was ahead and has come back releases nothing early', async (t) => {
   const { nodes, client, send, run } = await start()
   await send(INLET, [after('first', 600_000), after('last', MAX_DELAY_MS)])
