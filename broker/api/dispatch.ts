@@ -190,15 +190,17 @@ export class Dispatch<Parts extends ControlServices & Partial<Pick<Services, 'sh
   #countWaiting(call: ServedCall, session: ConnectionSession, decodedSize: number): void {
     const { onDisconnect: cancel, longPoll } = session
     const size = Math.max(decodedSize, (longPoll?.partitionCount ?? 0) * ELEMENT_SIZE)
-    if (size < MIN_COUNTED_SIZE || COUNTED_BY_COORDINATOR.includes(call.api.name)) return
-    // The callbacks would keep the whole request until the connection sends its next one.
+    const isCounted = size >= MIN_COUNTED_SIZE && !COUNTED_BY_COORDINATOR.includes(call.api.name)
+    if (!isCounted && cancel === null) return
+    // The callbacks would keep the whole request, and its fetch session, until the connection sends its next one.
     const forgetPoll = () => {
       session.onDisconnect = null
       session.longPoll = null
     }
     if (call.hasEnded) forgetPoll()
     else if (cancel === null) call.onEnd = this.#waiting.add(size)
-    if (call.hasEnded || cancel === null) return
+    else if (!isCounted) call.onEnd = forgetPoll
+    if (call.hasEnded || cancel === null || !isCounted) return
     const remove = this.#waiting.addPoll(call.clientHost, size, () => {
       if (longPoll !== null) return longPoll.respondEarly()
       cancel()

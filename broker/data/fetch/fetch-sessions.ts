@@ -8,7 +8,7 @@
 //   id n, epoch  k   the k-th incremental fetch of session n; closes n where it leaves no partition
 //
 // One fetch uses a session's targets at a time. If a second fetch starts before the first has ended (after an unnoticed
-// connection loss, for example), the second works on copies.
+// connection loss, for example), the second works on copies, and the first responds early.
 //
 // A follower that finds no room takes that of consumers, and a consumer can neither use nor close a follower's session.
 
@@ -140,8 +140,7 @@ export class FetchSessions {
   #forget(id: number): void {
     const session = this.#sessions.get(id)
     if (session === undefined) return
-    // The partitions must not keep the targets, and a fetch that still waits has to watch them itself.
-    session.targets.wakeAll()
+    session.targets.abandon()
     this.#size -= session.targets.size
     this.#sessions.delete(id)
   }
@@ -191,8 +190,7 @@ export class FetchSessions {
   /** Evicts sessions, the least recently used first, until so many further sessions and bytes fit in. */
   #makeRoom(sessionCount: number, size: number, isFollower: boolean): boolean {
     if (size > this.#maxSize) return false
-    const hasRoom = () =>
-      this.#sessions.size + sessionCount <= this.#maxSessions && this.#size + size <= this.#maxSize
+    const hasRoom = () => this.#sessions.size + sessionCount <= this.#maxSessions && this.#size + size <= this.#maxSize
     for (const [id, session] of this.#sessions) {
       if (hasRoom()) return true
       const isStale = this.#clock.monotonic() - session.lastUsed >= EVICTION_MS

@@ -7,8 +7,9 @@
 // An idle target is as if every request had checked it. So it joins a fetch that is under way without another check,
 // and each request of a follower counts as a fetch from the end of its log (isr.ts).
 
-import { textKey } from '../../../host/memory/text-key.ts'
 import { textSize } from '../../../host/memory/heap-size.ts'
+import { textKey } from '../../../host/memory/text-key.ts'
+import { queueMicrotask } from '../../../host/scheduling/microtask.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { LiveSession } from '../../replication/leader/isr.ts'
 import type { DelayedFetch } from './delayed-fetch.ts'
@@ -86,9 +87,19 @@ export class SessionTargets implements LiveSession {
     if (gone.size > 0) this.active = this.active.filter((target) => !gone.has(target))
   }
 
-  /** The originals are left to the fetch that is using them. */
-  copy(): SessionTargets {
+  /**
+   * Leaves the targets to the fetch that is using them, if any. No limit counts them any more, so the partitions must
+   * not keep them, and that fetch stops waiting.
+   */
+  abandon(): void {
     this.wakeAll()
+    const fetch = this.#fetch
+    if (fetch !== null) queueMicrotask(() => fetch.respondEarly())
+  }
+
+  /** Abandons the originals. */
+  copy(): SessionTargets {
+    this.abandon()
     const copy = new SessionTargets(this.usesTopicIds)
     for (const target of sortByRank([...this.active])) copy.#add(target.copy())
     return copy

@@ -4,6 +4,7 @@ import t from 'tap'
 import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
 import { errorName } from '../../../protocol/error-codes.ts'
 import { SimulatedCluster } from '../../harness/cluster.ts'
+import { createReplicated } from '../../harness/nodes.ts'
 import { problemsAt, textOf } from '../../harness/problems.ts'
 
 await loadOperatorCalls()
@@ -48,6 +49,28 @@ t.test('the oldest of the fetches that wait ends early when they take too much',
   }
   t.same(ended, [0, 1])
 })
+
+for (const [kind, replicaId] of [
+  ['consumer', -1],
+  ['follower', 2],
+] as const) {
+  t.test(`a ${kind}'s fetch stops waiting when another connection uses or closes its session`, async (t) => {
+    const { cluster, client } = await start()
+    await cluster.start(2)
+    await createReplicated(client, 'b', [1, 2])
+    await cluster.simulation.run(1000)
+    const { sessionId } = await client.request('Fetch', 11, fetchOf('b', 1, { replicaId, sessionEpoch: 0 }))
+    const ended: number[] = []
+    const endedAfter: string[] = []
+    for (const sessionEpoch of [1, 2, 3, -1]) {
+      const fetch = fetchOf('b', 1, { replicaId, sessionId, sessionEpoch, maxWaitMs: 600_000 })
+      void (await cluster.connect(1, 'web')).send('Fetch', 11, fetch).then(() => ended.push(sessionEpoch))
+      await cluster.simulation.run(100)
+      endedAfter.push(ended.join())
+    }
+    t.same(endedAfter, ['', '1', '1,2', '1,2,3'])
+  })
+}
 
 t.test('a request that would take too much of the heap once decoded closes its connection', async (t) => {
   const { cluster, client } = await start()
@@ -107,6 +130,22 @@ t.test('a broker without room for connections lets the command line in, and name
   t.equal(spares.filter(({ isClosed }) => !isClosed).length, 16)
   await cluster.simulation.run(60_000)
   t.equal(spares.filter(({ isClosed }) => !isClosed).length, 0)
+})
+
+t.test('the client whose unfinished requests fill the memory for requests is named', async (t) => {
+  const cluster = await SimulatedCluster.start(1, { 'queued.max.request.bytes': '1000000' })
+  await (await cluster.connect(1, 'neighbour')).request('ApiVersions', 0, {})
+  const client = await cluster.connect(1, 'slow')
+  await client.request('ApiVersions', 0, {})
+  const frame = Buffer.alloc(960_000)
+  frame.writeInt32BE(980_000)
+  client.write(frame)
+  for (let seconds = 0; seconds < 660; seconds += 10) {
+    client.write(new Uint8Array(1))
+    await cluster.simulation.run(10_000)
+  }
+  const listed = textOf(await cluster.simulation.complete(problemsAt(cluster, 1, 'milena')))
+  t.match(listed, /memory_exhausted 1 requests client "slow" at \S+ on PLAINTEXT holds 0\.9 MiB$/m)
 })
 
 t.test('an address that may have no connection gets no spare one', async (t) => {
