@@ -187,9 +187,10 @@ function chosenLetters({ services }: QueueContext, letters: Subscription, offset
   const left = [...new Set(offsets)].sort((a, b) => a - b)
   return async (maxRecords) => {
     if (left.length === 0) return null
-    const step = left.splice(0, Math.min(maxRecords, MAX_CHOSEN_PER_STEP))
-    const { errorCode, records } = await services.sessionless.claim(letters, 0, step, LOCK_DURATION_MS)
+    const step = left.slice(0, Math.min(maxRecords, MAX_CHOSEN_PER_STEP))
+    const { errorCode, records, unreadCount } = await services.sessionless.claim(letters, 0, step, LOCK_DURATION_MS)
     if (errorCode !== ErrorCode.NONE) throw kafkaFailure('The dead letters cannot be read', errorCode)
+    left.splice(0, step.length - unreadCount)
     return records
   }
 }

@@ -95,6 +95,28 @@ await t.test('a resend leaves a letter that is too large for the queue, names it
   }
 })
 
+await t.test('dead letters that are chosen by offset are locked a few at a time, and all are resent', async (t) => {
+  const { group, topic } = await cluster.createQueue(FIFO)
+  const offsets = [0, 1, 2, 3, 4]
+  for (const offset of offsets) {
+    await store(topic, [recordOf(`${offset}`.padEnd(300_000, 'x'))])
+    await fail(group)
+  }
+  const { metadata } = cluster.nodes.services(1)
+  const { name, id } = [...metadata.image.topics.values()].find((one) => one.name.endsWith(group.split('/').at(-1)!))!
+  for (const node of [1, 2]) {
+    const { sessionless } = cluster.nodes.services(node)
+    const letters = { groupId: name, topicId: id }
+    const { records, unreadCount } = await cluster.complete(sessionless.claim(letters, 0, [...offsets, 99], 60_000))
+    t.strictSame([records.map(({ offset }) => offset), unreadCount], [[0, 1], 4])
+    await cluster.complete(sessionless.giveBack(letters, records))
+  }
+  t.match(await cluster.ok('POST', `${group}/deadletters/resend`, { offsets }), { resent: 5, complete: true })
+  const resent: string[] = []
+  for (const _ of offsets) resent.push(String((await fail(group)).message.body)[0]!)
+  t.strictSame(resent, offsets.map(String))
+})
+
 await t.test('a node of the old release gets no dead letter whose headers it would drop', async (t) => {
   const { group, topic } = await cluster.createQueue(FIFO)
   await store(topic, [{ ...recordOf('1'), encodedHeaders: emptyHeaders(2000) }])
@@ -104,7 +126,10 @@ await t.test('a node of the old release gets no dead letter whose headers it wou
   const { name, id } = [...metadata.image.topics.values()].find((one) => one.name.endsWith(groupId))!
   const request = { groupId: name, topicId: id, partition: 0, offsets: [0], lockDurationMs: 60_000 }
   const claimed = privateCalls.toLeader(name, 0, ClaimRecords, { ...request, readsEncodedHeaders: false })
-  t.strictSame({ ...(await cluster.complete(claimed)) }, { errorCode: ErrorCode.UNSUPPORTED_VERSION, records: [] })
+  t.strictSame(
+    { ...(await cluster.complete(claimed)) },
+    { errorCode: ErrorCode.UNSUPPORTED_VERSION, records: [], unreadCount: 0 },
+  )
   t.equal((await cluster.ok('POST', `${group}/deadletters/resend`, {})).resent, 1)
 })
 

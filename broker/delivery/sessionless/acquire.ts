@@ -3,14 +3,22 @@
 import { releaseAll } from '../../../host/memory/slab.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import type { Headers } from '../../../protocol/records/headers.ts'
+import { type Headers, memorySizeOf } from '../../../protocol/records/headers.ts'
 import type { LogRecord } from '../../../protocol/records/log-record.ts'
 import { copyRecord } from '../../../protocol/records/record.ts'
 import { SourceRecords, walkReadable } from '../share/dead-letters/source-records.ts'
 import { ReadBatches } from '../share/read-batches.ts'
 import { ShareFetch, ShareFetchTarget } from '../share/share-fetch.ts'
 import type { SharePartition } from '../share/share-partition.ts'
-import type { Acquired, AcquireRequest, ClaimRequest, ConfirmRequest, LockedRecord, Subscription } from './calls.ts'
+import type {
+  Acquired,
+  AcquireRequest,
+  Claimed,
+  ClaimRequest,
+  ConfirmRequest,
+  LockedRecord,
+  Subscription,
+} from './calls.ts'
 import { newMemberId } from './holders.ts'
 import type { LeaderContext } from './leader-context.ts'
 import { saveDeliveries } from './save-deliveries.ts'
@@ -81,21 +89,29 @@ export async function acquire(context: LeaderContext, request: AcquireRequest, g
 }
 
 /** Acquires the given records, whatever their labels and order. Those that are not available are left out. */
-export async function claim(context: LeaderContext, request: ClaimRequest): Promise<Acquired> {
-  const { lockDurationMs } = request
+export async function claim(context: LeaderContext, request: ClaimRequest): Promise<Claimed> {
+  const { lockDurationMs, maxSize } = request
   const share = await context.partitions.open(request, request.partition, lockDurationMs)
-  if (typeof share === 'number') return { errorCode: share, records: [] }
+  if (typeof share === 'number') return { errorCode: share, records: [], unreadCount: 0 }
   const offsets = [...new Set(request.offsets)].filter((offset) => offset < share.readableEnd).sort((a, b) => a - b)
   const ranges = offsets.map((offset) => ({ firstOffset: offset, lastOffset: offset }))
   const source = new SourceRecords(share.partition, ranges)
   const found: (LogRecord & Headers)[] = []
+  let size = 0
+  let unreadCount = 0
   for (const offset of offsets) {
+    if (maxSize > 0 && size >= maxSize) {
+      unreadCount = request.offsets.filter((asked) => asked >= offset).length
+      break
+    }
     if (!source.has(offset)) await source.read(offset)
     const record = source.get(offset)
-    if (record !== undefined) found.push(record)
+    if (record === undefined) continue
+    found.push(record)
+    size += memorySizeOf(record)
   }
   const { records } = share
-  if (records === null) return { errorCode: share.errorCode, records: [] }
+  if (records === null) return { errorCode: share.errorCode, records: [], unreadCount: 0 }
   const lock = newLock(context, lockDurationMs, '')
   const ask = { memberId: lock.memberId, nowMs: context.host.clock.monotonic(), lockDurationMs }
   share.followLogStart()
@@ -105,7 +121,7 @@ export async function claim(context: LeaderContext, request: ClaimRequest): Prom
     return deliveryCount === 0 ? [] : locked(share, record, lock, deliveryCount)
   })
   share.watchLocks()
-  return { errorCode: ErrorCode.NONE, records: claimed }
+  return { errorCode: ErrorCode.NONE, records: claimed, unreadCount }
 }
 
 /** The write fences an earlier leader, which may have older metadata, and waits for the end of its lease. */

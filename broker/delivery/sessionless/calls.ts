@@ -73,9 +73,14 @@ const claimRequest = {
   offsets: array(float64()),
   lockDurationMs: int32(),
   ...caller,
+  /** The leader stops after the record that reaches this many bytes. Release 0.8 sends 0, which is no limit. */
+  maxSize: int32({ tag: 1 }),
 }
+/** `unreadCount`: the leader has not looked at so many of the highest offsets. */
+const claimed = { ...acquired, unreadCount: int32({ tag: 0 }) }
 export type ClaimRequest = Body<typeof claimRequest>
-export const ClaimRecords = privateCall('ClaimRecords', V0, claimRequest, acquired)
+export type Claimed = Body<typeof claimed>
+export const ClaimRecords = privateCall('ClaimRecords', V0, claimRequest, claimed)
 
 /**
  * What became of an entry of SettleRecords. After UNAVAILABLE, the entry may or may not have been applied. EXPIRED

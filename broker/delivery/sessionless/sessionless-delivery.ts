@@ -51,6 +51,8 @@ const DRAIN_CHECK_MS = 5
 const URGENT_DRAIN_MS = 2000
 const MAX_ROTATIONS = 10_000
 const NO_LEADER = -1
+/** A claim ends with the record that reaches this many bytes, counted after decompression. */
+const MAX_CLAIMED_SIZE = 512 * 1024
 const UNAVAILABLE: Acquired = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, records: [] }
 const UNKNOWN_TOPIC: Acquired = { errorCode: ErrorCode.UNKNOWN_TOPIC_ID, records: [] }
 /** Errors that waiting does not resolve. */
@@ -120,11 +122,11 @@ export class SessionlessDelivery {
    * A node that sees only some headers of a dead letter would resend it without the others, so it gets an error. The
    * group that reads a queue's dead letters has the name of their topic.
    */
-  async #forCaller(request: call.AcquireRequest | call.ClaimRequest, acquired: Acquired): Promise<Acquired> {
+  async #forCaller<Result extends Acquired>(request: call.AcquireRequest | call.ClaimRequest, acquired: Result) {
     if (request.readsEncodedHeaders || this.#topic(request)?.name !== request.groupId) return acquired
     if (acquired.records.every(({ encodedHeaders }) => encodedHeaders === null)) return acquired
     await this.giveBack({ groupId: request.groupId, topicId: request.topicId }, acquired.records)
-    return { errorCode: ErrorCode.UNSUPPORTED_VERSION, records: [] }
+    return { ...acquired, errorCode: ErrorCode.UNSUPPORTED_VERSION, records: [] }
   }
 
   /** Resolves as soon as there are records, or without any after `waitMs`; then an error code says if that is why. */
@@ -202,9 +204,18 @@ export class SessionlessDelivery {
 
   /** Locks the given records of one partition. Those that are completed, locked or deleted are left out. */
   async claim(of: Subscription, partition: number, offsets: readonly number[], lockDurationMs: number) {
-    const request = { ...of, partition, offsets: [...offsets], lockDurationMs, readsEncodedHeaders: true }
+    const request = {
+      ...of,
+      partition,
+      offsets: [...offsets],
+      lockDurationMs,
+      readsEncodedHeaders: true,
+      maxSize: MAX_CLAIMED_SIZE,
+    }
     const leaderId = this.#leaderOf(of, partition)
-    return (await this.#options.calls.toBroker(leaderId, call.ClaimRecords, request)) ?? UNAVAILABLE
+    return (
+      (await this.#options.calls.toBroker(leaderId, call.ClaimRecords, request)) ?? { ...UNAVAILABLE, unreadCount: 0 }
+    )
   }
 
   /**

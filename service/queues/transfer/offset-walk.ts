@@ -31,10 +31,14 @@ export class OffsetWalk {
     const range = this.#ranges.shift()!
     this.#ranges.push(range)
     const { partition, offset: first, end } = range
-    const length = Math.min(maxRecords, MAX_CHOSEN_PER_STEP, end - first)
-    const offsets = Array.from({ length }, (_, at) => first + at)
-    const { errorCode, records } = await sessionless.claim(from, partition, offsets, LOCK_DURATION_MS)
+    const offsets = Array.from(
+      { length: Math.min(maxRecords, MAX_CHOSEN_PER_STEP, end - first) },
+      (_, at) => first + at,
+    )
+    const { errorCode, records, unreadCount } = await sessionless.claim(from, partition, offsets, LOCK_DURATION_MS)
     if (errorCode !== ErrorCode.NONE) throw kafkaFailure('The messages cannot be read', errorCode)
+    offsets.length -= unreadCount
+    const { length } = offsets
     let next = first + length
     if (records.length < length) {
       const state = await shareState(this.#node, from, partition).catch(async (error: unknown) => {

@@ -22,7 +22,7 @@ import { signedHeaders } from './signature.ts'
 import { sentAtMsOf, sourceOf } from './source.ts'
 
 export const MAX_RECORDS_PER_STEP = 500
-/** Records that are chosen by offset are locked whatever their sizes, so few are taken at a time. */
+/** A leader of release 0.8 locks the records that are chosen by offset whatever their sizes. */
 export const MAX_CHOSEN_PER_STEP = 10
 /** Records of this size together fit into one batch of any queue. */
 const MAX_STEP_SIZE = 512 * 1024
