@@ -269,6 +269,26 @@ t.test('a full registry takes nothing new, and can be emptied', async (t) => {
   t.equal(await registry.register('C', record('C')), 3)
 })
 
+t.test('a registry takes an eighth of the heap, unless its limit is set', async (t) => {
+  for (const [properties, expected] of [
+    [{}, /The registry is full at 3000 bytes/],
+    [{ 'milena.registry.max.bytes': '5000' }, /The registry is full at 5000 bytes/],
+  ] as const) {
+    const small = new Nodes()
+    const heap = { maxSize: () => 2 ** 30, oldSize: () => 0, collect: () => {} }
+    Object.assign(small.node(1).host, { heap })
+    await small.start(1, { ...REGISTRY, ...properties })
+    const client = new RegistryClient(small)
+    await client.register('A', record('A'))
+    // A quarter of so small a heap is there for the limits.
+    heap.maxSize = () => 96_000
+    const registerAll = async () => {
+      for (const name of 'BCDEFGH') await client.register(name, record(name))
+    }
+    await t.rejects(registerAll(), expected)
+  }
+})
+
 t.test('only a registration that changes something counts for the limit of changes', async (t) => {
   const limited = await Nodes.start(1, { ...REGISTRY, 'milena.service.max.changes.per.hour': '1' })
   const codes = []
