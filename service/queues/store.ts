@@ -8,6 +8,7 @@ import { changeCatalog } from '../catalog-changes.ts'
 import { CommonError, projectDeleted } from '../errors.ts'
 import { PROJECTS } from '../identity/user-store.ts'
 import { QUEUE_STATUSES, QUEUES, type Queue, type QueueStatus } from './definition.ts'
+import { checkRoom } from './definition-memory.ts'
 import { QueueError, unknownQueue } from './errors.ts'
 import { QueueIndex } from './queue-index.ts'
 
@@ -85,6 +86,7 @@ export class QueueStore {
       if (deletedIds.size >= Math.max(quota, MAX_DELETED_QUEUES)) {
         throw new CommonError('quota-exceeded', 'Too many deleted queues of the project still have Kafka consumers.')
       }
+      checkRoom(this.#services, projectId, queue)
       // Rewriting the project serializes this with other creations, and with the deletion of the project.
       return { changes: [put(PROJECTS, projectId, project.value, project.revision), put(QUEUES, id, queue, ABSENT)] }
     }
@@ -101,6 +103,7 @@ export class QueueStore {
       const entry = catalog.get(QUEUES, id)
       if (entry === undefined || entry.value.isDeleted) throw unknownQueue(id)
       const changed = change({ ...entry.value, version: entry.value.version + 1 })
+      if (changed?.isDeleted === false) checkRoom(this.#services, changed.projectId, changed, entry.value)
       return { queue: changed ?? entry.value, changes: changed && [put(QUEUES, id, changed, entry.revision)] }
     }
     const problem = 'the queue is being changed by too many requests at once'

@@ -9,6 +9,7 @@ import { CommonError, invalid, projectDeleted, unavailable } from '../../errors.
 import { PROJECTS } from '../../identity/user-store.ts'
 import type { QueueNode } from '../context.ts'
 import { type Queue, topicOf } from '../definition.ts'
+import { checkRoom } from '../definition-memory.ts'
 import { QueueError } from '../errors.ts'
 import { ACTIONS, type Action } from '../policies.ts'
 import { cronMistake, dueTimes, isFrequent, timeZoneMistake } from './due-times.ts'
@@ -73,6 +74,7 @@ export class Schedules {
       const sinceMs = this.#sinceMs(key, old?.value, timing)
       const given = { name, projectId, ...timing, message: stored, owner, sinceMs }
       const schedule: Schedule = { ...given, ...pauseOf(old?.value.isPaused === true) }
+      checkRoom(services, projectId, schedule, old?.value)
       // Rewriting the project serializes the checks of its quota.
       const changes = [
         put(PROJECTS, projectId, project.value, project.revision),

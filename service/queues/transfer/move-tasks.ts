@@ -1,7 +1,7 @@
 // Starts, lists and cancels move tasks. A task moves the messages that one group of a queue has yet to acknowledge,
 // either back to where they became dead letters or to another queue. The catalog's leader runs it (move-run.ts).
 
-import { ABSENT, catalogKind, put } from '../../../broker/coordinator/catalog/entries.ts'
+import { ABSENT, put } from '../../../broker/coordinator/catalog/entries.ts'
 import type { ProjectCaller } from '../../caller.ts'
 import { changeCatalog } from '../../catalog-changes.ts'
 import { invalid } from '../../errors.ts'
@@ -9,42 +9,17 @@ import { newUuid } from '../../uuid.ts'
 import { type QueueContext, type QueueNode, topicImage } from '../context.ts'
 import { groupLags } from '../counters.ts'
 import { labelRuleOf, topicOf } from '../definition.ts'
+import { checkRoom } from '../definition-memory.ts'
 import { QueueError } from '../errors.ts'
 import { useLabelRule } from '../labels.ts'
 import { extentOf } from '../offsets.ts'
+import { MOVE_TASKS, type MoveTask } from './entries.ts'
 
 /** Of one queue, the running task included. */
 const MAX_KEPT_TASKS = 10
 /** In messages per second. */
 export const MAX_MOVE_RATE = 100_000
 const CONFLICTS = { maxAttempts: 100, problem: "the queue's move tasks are being changed by too many requests at once" }
-
-export const MOVE_STATUSES = ['running', 'completed', 'cancelled', 'failed'] as const
-
-export interface MoveTask {
-  readonly id: string
-  readonly sourceId: string
-  readonly groupId: string
-  /** null: each message goes back to the group whose dead letter it is. */
-  readonly targetId: string | null
-  /** The target as the starter knew it, for the time after its deletion. Release 0.4 does not store it. */
-  readonly target?: { readonly projectId: string; readonly name: string }
-  /** In messages per second. null: as fast as possible. */
-  readonly rate: number | null
-  /** The task has this user's rights, as they are at each step. */
-  readonly starter: { readonly userId: string; readonly projectId: string; readonly host: string }
-  /** By partition. Later messages stay, or one that fails again would go round for ever. */
-  readonly endOffsets: readonly number[]
-  readonly startedAtMs: number
-  readonly status: (typeof MOVE_STATUSES)[number]
-  /** Stored about once a second, so a crash can leave it too low. */
-  readonly movedCount: number
-  readonly totalCount: number
-  readonly failure: string | null
-}
-
-/** By the id of the source queue. The newest task is the first, and only it can be running. */
-export const MOVE_TASKS = catalogKind<{ readonly tasks: readonly MoveTask[] }>('queue-move-tasks')
 
 export interface MoveRequest extends Pick<MoveTask, 'targetId' | 'rate'> {
   /** A queue with one group does not need it. */
@@ -91,7 +66,9 @@ export async function startMoveTask(
   await changeMoveTasks(context, sourceId, (tasks) => {
     caller.confirm()
     if (tasks[0]?.status === 'running') throw new QueueError('move-task-running')
-    return [task, ...tasks].slice(0, MAX_KEPT_TASKS)
+    const kept = [task, ...tasks].slice(0, MAX_KEPT_TASKS)
+    checkRoom(services, source.queue.projectId, kept, tasks)
+    return kept
   })
   return task
 }

@@ -2,6 +2,7 @@
 
 import type { Properties } from '../../../broker/config/properties.ts'
 import { loadForwarders } from '../../../broker/delivery/delay/delay.ts'
+import type { Heap } from '../../../host/host.ts'
 import { Nodes } from '../../harness/nodes.ts'
 import { RestClient, type RestResponse, SERVICE } from '../rest-client.ts'
 
@@ -33,9 +34,11 @@ export class QueueCluster {
     this.#properties = properties
   }
 
-  static async start(count: number, properties: Properties = {}): Promise<QueueCluster> {
+  /** Node 1 is told of `heap`. */
+  static async start(count: number, properties: Properties = {}, heap?: Heap): Promise<QueueCluster> {
     await loadForwarders()
     const cluster = new QueueCluster(properties)
+    if (heap !== undefined) Object.assign(cluster.nodes.node(1).host, { heap })
     for (let id = 1; id <= count; id++) await cluster.startNode(id)
     await cluster.logIn()
     return cluster

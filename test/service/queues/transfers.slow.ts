@@ -3,7 +3,7 @@
 import t from 'tap'
 import { BROKER } from '../../../broker/api/service-port.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
-import { MOVE_TASKS } from '../../../service/queues/transfer/move-tasks.ts'
+import { MOVE_TASKS } from '../../../service/queues/transfer/entries.ts'
 import { bodies, type CallOptions, failure, QueueCluster } from './queue-cluster.ts'
 
 const numbers = (count: number) => Array.from({ length: count }, (_, at) => at)

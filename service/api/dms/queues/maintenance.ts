@@ -7,14 +7,8 @@ import { type Route, route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { deadLetterSources } from '../../../queues/dead-letter-queues.ts'
 import { purgeQueue } from '../../../queues/purge.ts'
-import {
-  cancelMoveTask,
-  listMoveTasks,
-  MAX_MOVE_RATE,
-  MOVE_STATUSES,
-  type MoveTask,
-  startMoveTask,
-} from '../../../queues/transfer/move-tasks.ts'
+import { MOVE_STATUSES, type MoveTask } from '../../../queues/transfer/entries.ts'
+import { cancelMoveTask, listMoveTasks, MAX_MOVE_RATE, startMoveTask } from '../../../queues/transfer/move-tasks.ts'
 import { auditedQueue, GroupParams, ownPaths, QUEUE, QueueParams } from './schemas.ts'
 
 const MoveRequest = Type.Object({
