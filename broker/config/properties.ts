@@ -21,10 +21,11 @@ import { DIRECTORY_PROPERTIES, pathMistake, valueMistake } from './value-mistake
 /** A file of another format has an error on every line; the first ones show the cause. */
 const MAX_ERRORS = 20
 
-/** Java classes on which a user relies, and what follows from their absence. */
+/** Java classes that refuse requests. To start without one would let clients do what it forbids. */
+const POLICIES = ['create.topic.policy.class.name', 'alter.config.policy.class.name']
+
+/** Other Java classes on which a user relies, and what follows from their absence. */
 const PLUG_INS: ReadonlyMap<string, string> = new Map([
-  ['create.topic.policy.class.name', 'The policy is NOT enforced; use ACLs to limit who may create topics'],
-  ['alter.config.policy.class.name', 'The policy is NOT enforced; use ACLs to limit who may alter configs'],
   ['client.quota.callback.class', 'Its quotas are NOT enforced; set them with milena quotas'],
   ['metric.reporters', 'For metrics in Prometheus format, set milena.http.listeners'],
   ['kafka.metrics.reporters', 'For metrics in Prometheus format, set milena.http.listeners'],
@@ -95,6 +96,8 @@ function* keysAndValues(properties: Properties): Iterable<Finding> {
     }
     const fault = valueFault(name, row, value)
     if (fault !== null) yield error(fault)
+    else if (POLICIES.includes(name) && value.trim() !== '')
+      yield error(`${name} cannot be enforced, because Milena runs no Java plug-ins: replace it with ACLs`)
     else if (!hasEffect(name, row, value.trim()) && value.trim() !== (row.default ?? '')) withoutEffect.push(name)
   }
   for (const name of withoutEffect.filter((one) => PLUG_INS.has(one) && properties[one]!.trim() !== '')) {

@@ -18,7 +18,7 @@ const FACTORS = [
   'transaction.state.log.replication.factor',
   'share.coordinator.state.topic.replication.factor',
 ]
-const POLICIES = ['create.topic.policy.class.name', 'alter.config.policy.class.name', 'client.quota.callback.class']
+const QUOTA_CALLBACK = 'client.quota.callback.class'
 const MASTER_KEYS = ['milena.encryption.key.file', 'milena.encryption.transit.url']
 
 export interface ConfiguredBroker extends BrokerDescription {
@@ -40,13 +40,11 @@ function hasMetricsAmongInstances(broker: ConfiguredBroker): boolean {
   })
 }
 
-/** Apache Kafka, which lacks Milena's properties, does run these classes. */
-function reviewPolicies(broker: ConfiguredBroker): Finding[] {
-  if (!broker.configs.has('milena.flush.on.acks.all')) return []
-  return POLICIES.filter((name) => textOf(broker, name) !== '').map((name) => {
-    const message = `${name} is not enforced, because Milena cannot run Java plug-ins`
-    return warning('plug-ins', 'ignored-plug-in', message, 'Replace it with ACLs or quotas, and remove the property.')
-  })
+/** Apache Kafka, which lacks Milena's properties, does run that class. */
+function reviewQuotaCallback(broker: ConfiguredBroker): Finding[] {
+  if (!broker.configs.has('milena.flush.on.acks.all') || textOf(broker, QUOTA_CALLBACK) === '') return []
+  const message = `${QUOTA_CALLBACK} is not enforced, because Milena cannot run Java plug-ins`
+  return [warning('plug-ins', 'ignored-plug-in', message, 'Replace it with quotas, and remove the property.')]
 }
 
 /** `brokerCount` includes those that are down. */
@@ -123,7 +121,7 @@ export function reviewSettings(broker: ConfiguredBroker, brokerCount: number): F
       const remedy = 'Set milena.http.listeners=http://HOST:9644, on a private network.'
       return note(subject, 'no-metrics', 'neither metrics nor health checks are served', remedy)
     }),
-    ...reviewPolicies(broker),
+    ...reviewQuotaCallback(broker),
   ]
   // Replicas can be rebuilt only on a broker that does not have them yet.
   if (brokerCount <= SAFE_REPLICAS) return findings

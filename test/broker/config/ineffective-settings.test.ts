@@ -1,6 +1,7 @@
 // A setting takes effect, or the start says that it does not.
 
 import t from 'tap'
+import { checkProperties } from '../../../broker/config/properties.ts'
 import { ALTER } from '../../../broker/controller/configs.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { SimulatedBroker } from '../../harness/broker.ts'
@@ -48,13 +49,29 @@ t.test("a listener's stored secret is reported without its value", async (t) => 
   t.notMatch(world.logLines(), /-secret/)
 })
 
+t.test('a policy that cannot be enforced stops the start', async (t) => {
+  for (const name of ['create.topic.policy.class.name', 'alter.config.policy.class.name']) {
+    t.match(checkProperties({ [name]: 'a.Policy' }).errors, [`${name} cannot be enforced`])
+    t.strictSame(checkProperties({ [name]: '' }).errors, [])
+  }
+})
+
+t.test('the safeguards in a file of release 0.8 give a warning, and do not stop the start', async (t) => {
+  const { errors, warnings } = checkProperties({
+    'milena.instances.login.required': 'true',
+    'milena.lone.start.wait': 'true',
+    'milena.replica.recovery.wait.ms': '-1',
+  })
+  t.strictSame([errors, warnings.filter((line) => line.includes('always takes the safe choice')).length], [[], 3])
+})
+
 t.test('a property that lacks its feature, names a plug-in or yields to another name is reported', async (t) => {
   for (const [properties, warning] of [
     [{ 'super.users': 'User:a' }, /ACLs restrict nobody.*: super\.users/],
     [{ 'ssl.client.auth': 'required' }, /no listener uses TLS/],
     [{ 'sasl.enabled.mechanisms': 'PLAIN' }, /no listener uses SASL/],
     [{ 'milena.remote.url': 'file:///bucket' }, /milena\.backup\.enable/],
-    [{ 'create.topic.policy.class.name': 'a.Policy' }, /policy is NOT enforced.*ACLs/],
+    [{ 'client.quota.callback.class': 'a.Quotas' }, /quotas are NOT enforced/],
     [{ 'log.retention.hours': '9', 'log.retention.minutes': '5' }, /hours=9 .* log\.retention\.minutes=5 wins/],
   ]) {
     t.match(warningsIn((await SimulatedBroker.start(t, properties)).logLines()), [warning])
