@@ -262,7 +262,7 @@ await t.test('the routes are refused beside a node of release 0.7, and to those 
   t.strictSame(await statuses(), [200, 200, 403, 200])
   t.match(await status(queue, id), { state: 'unknown', last_error: undefined })
   await deny('DMS:ConsumeMessages')
-  t.strictSame(await statuses(), [403, 403, 200, 200])
+  t.strictSame(await statuses(), [403, 403, 403, 200], 'dead letters are copies of the messages')
   await deny('DMS:AckMessages')
   t.strictSame(await statuses(), [200, 200, 200, 403])
 })
