@@ -96,18 +96,17 @@ export function quorumCount(partition: PartitionImage, ids: readonly number[]): 
 /**
  * How many nodes with a replica must run before one that has crashed leads. A majority also notices a disk that has
  * silently lost records. With two replicas, min.insync.replicas=1 asks that either serves alone, so one is enough.
- * One of two is also enough while a reassignment replaces one of them: the rebuild of a dead node's replica would
- * otherwise have no leader to copy from (balance/plans.ts).
+ * One of two is also enough while a reassignment adds a replica. If the other node is dead, the new replica would
+ * otherwise never have a leader to copy from (balance/plans.ts).
  */
 export function quorumSize(
   image: MetadataImage,
   partition: PartitionImage,
   { minInsyncReplicas }: Pick<LogConfig, 'minInsyncReplicas'>,
 ): number {
-  const { replicas, removingReplicas } = partition
-  const nodeCount = quorumCount(partition, replicas)
-  const isBeingReplaced = removingReplicas.length > 0 && countNodes(replicas) > nodeCount
-  const mayServeAlone = isBeingReplaced || (minInsyncReplicas === 1 && isElrEnabled(image))
+  const nodeCount = quorumCount(partition, partition.replicas)
+  const isBeingCopied = countNodes(partition.replicas) > nodeCount
+  const mayServeAlone = isBeingCopied || (minInsyncReplicas === 1 && isElrEnabled(image))
   return nodeCount === 2 && mayServeAlone ? 1 : Math.floor(nodeCount / 2) + 1
 }
 

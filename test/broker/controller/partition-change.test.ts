@@ -224,16 +224,19 @@ t.test('replicas that are being added count in a quorum only while they are elig
   t.equal(model.partition.leader, first, 'two old replicas are one')
 })
 
-t.test(
-  'one of two replicas is a quorum while a reassignment replaces one, but not while it only adds one',
-  async (t) => {
-    for (const [target, size] of [
-      [[1, 3], 1],
-      [[1, 2, 3], 2],
-    ]) {
-      const model = new ControllerModel({ replicas: [1, 2] })
-      model.reassign(target)
-      t.equal(quorumSize(model.image, model.partition, { minInsyncReplicas: 2 }), size)
-    }
-  },
-)
+for (const target of [
+  [1, 3],
+  [1, 2, 3],
+]) {
+  t.test(`one of two replicas is elected after a power failure while they are reassigned to ${target}`, async (t) => {
+    const model = new ControllerModel({ replicas: [1, 2], areBrokersMilena: true })
+    model.reassign(target)
+    for (const id of [3, 2, 1]) model.register(id)
+    const survivor = model.partition.lastKnownElr.at(-1)
+    t.equal(model.partition.lastKnownElr.length, 2)
+    model.heartbeat(3)
+    t.equal(model.partition.leader, -1, 'the new replica is not elected')
+    model.heartbeat(survivor)
+    t.equal(model.partition.leader, survivor)
+  })
+}
