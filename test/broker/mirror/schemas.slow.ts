@@ -1,4 +1,5 @@
 import t from 'tap'
+import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
 import { foreignVersion, REGISTRY, RegistryClient, record } from '../../service/registry/client.ts'
 import { messagesOf } from './consumers.ts'
 import { Mirrored, SOURCE } from './mirrored.ts'
@@ -54,6 +55,7 @@ t.test('schemas: a check lists those that will not be served as they were', asyn
       { alias: 'first', validateFields: true },
     ],
   ]
+  await world.source.run(alterConfigs, topicResource('_schemas'), { 'milena.registry.protection': 'off' })
   await world.source.produce(
     '_schemas',
     written.map((pair) => pair.map((one) => one && JSON.stringify(one))),

@@ -122,7 +122,7 @@ t.test('a late download leaves the log of a replica that has become a follower',
   const moves = wideOf(cluster).partitions.flatMap(({ leader }, at) =>
     leader === 3 ? { topic: WIDE, partition: at, from: [3], to: [3, 1] } : [],
   )
-  const unclean = { 'unclean.leader.election.enable': 'true' }
+  const unclean = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' }
   await nodes.simulation.complete(alterConfigs(admin, topicResource(WIDE), unclean))
   await nodes.simulation.complete(startReassignments(admin, moves))
   nodes.node(3).pause()

@@ -22,11 +22,13 @@ export const suite: CliSuite = async (cli, report) => {
   await report.check('bad orders and a dry run create nothing', async () => {
     expect(await refusal(`create shop --user root --password ${PASSWORD}`, 2), /other users can see a password/)
     expect(await refusal('create shop --no-tls', 2), /need --user/)
+    expect(await refusal('create shop', 2), /give --user NAME .* or --open/)
     expect(await refusal('create ../shop', 2), /4 to 64 letters/)
     expect(await refusal('create shop --user root', 1, 'onlylowercase'), /A password needs three of these/)
     expect(await refusal('describe shop', 5), /no instance named 'shop'/)
-    assert.deepEqual(await json('create shop --storage 2GiB --dry-run'), {
+    assert.deepEqual(await json('create shop --open --storage 2GiB --dry-run'), {
       name: 'shop',
+      ssl_enable: false,
       storage_space: 2,
       dry_run: true,
     })
@@ -36,9 +38,10 @@ export const suite: CliSuite = async (cli, report) => {
       headers: { 'X-Auth-Token': api.token },
       body: JSON.stringify({ key_alias: 'cli-disks' }),
     })
-    expect(await refusal('create shop --key other', 5), /no key 'other'/, /cli-disks/)
-    assert.deepEqual(await json('create shop --key cli-disks --dry-run'), {
+    expect(await refusal('create shop --open --key other', 5), /no key 'other'/, /cli-disks/)
+    assert.deepEqual(await json('create shop --open --key cli-disks --dry-run'), {
       name: 'shop',
+      ssl_enable: false,
       disk_encrypted_enable: true,
       disk_encrypted_key: (await created.json()).key_info.key_id,
       dry_run: true,
@@ -48,7 +51,7 @@ export const suite: CliSuite = async (cli, report) => {
 
   await report.check('a failed creation gives its reason', async () => {
     writeFileSync(instancesPath, 'a file in place of the directory')
-    expect(await refusal('create broken', 1), /broken is CREATEFAILED: \S+/, /milena instances delete broken/)
+    expect(await refusal('create broken --open', 1), /broken is CREATEFAILED: \S+/, /milena instances delete broken/)
     rmSync(instancesPath)
     await instances('delete broken')
   })
@@ -66,8 +69,8 @@ export const suite: CliSuite = async (cli, report) => {
   })
 
   await report.check('neither an instance nor a profile is replaced', async () => {
-    expect(await refusal('create shop', 1), /the instance shop exists/)
-    expect(await refusal('create other --save-profile shop', 1), /the profile shop exists/)
+    expect(await refusal('create shop --open', 1), /the instance shop exists/)
+    expect(await refusal('create other --open --save-profile shop', 1), /the profile shop exists/)
     expect((await instances('list')).stdout, /^NAME .*\nshop +RUNNING +1 +5\.0 MiB\/s +2 GiB +SASL_SSL +\S+\n$/)
   })
 

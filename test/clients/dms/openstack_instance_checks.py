@@ -24,7 +24,7 @@ def listed():
 zones = command("az list -f json", run=shell.run)
 # `openstack dms instance create` fails inside the client, so its SDK creates the instance.
 order = {"name": "from-cli", "engine_name": "kafka", "storage": 600, "availability_zones": [zones[0]["ID"]]}
-instance = shell.client_manager.dms.create_instance(**order)
+instance = shell.client_manager.dms.create_instance(**order, is_ssl=False)
 
 
 @check("dms instance list and show")

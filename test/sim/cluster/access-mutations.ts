@@ -17,8 +17,8 @@ export const ACCESS_MUTATIONS = {
   },
   'access: only a broker fetches as a follower': {
     file: 'broker/api/handlers/data/fetch-access.ts',
-    original: "access.checkCluster('clusterAction') ? null : () => false",
-    broken: 'null',
+    original: "!access.checkCluster('clusterAction')",
+    broken: 'false',
     ...rows,
   },
 }

@@ -90,8 +90,8 @@ export const RECOVERY_MUTATIONS = {
   },
   'nobody waits once every replica has responded': {
     file: 'broker/controller/partitions/survivor-elections.ts',
-    original: 'return hasEnough',
-    broken: 'return false',
+    original: 'return replicas.every(canBeAsked) &&',
+    broken: 'return false &&',
     ...IN_RECOVERY_CAMPAIGN,
   },
   'two replicas are put together only if no deleted key can return': {
