@@ -59,7 +59,8 @@ export function isMovable(
   const { image } = state
   const partition = image.topics.partition(topic, index)
   if (partition === undefined) return false
-  if (reason === 'rebuild' ? !canBeRebuilt(state, topic, partition) : partition.leader === NO_LEADER) return false
+  const addsNode = reason === 'rebuild' || reason === 'growth'
+  if (addsNode ? !canBeCopied(state, topic, partition) : partition.leader === NO_LEADER) return false
   if (downloadOf(image.configs, topic, index) !== undefined) return false
   if (restoreProgress(image) !== null) return false
   const isStateCopy = reason === 'growth' && topicAnnotations(image.configs, topic).refill?.isState
@@ -70,10 +71,10 @@ export function isMovable(
 }
 
 /**
- * Whether a rebuild will have a leader to copy from. One of two replicas that has crashed is no quorum, even if it has
- * fsynced every committed record. It becomes one when a rebuild begins to replace the other, and is then elected.
+ * Whether a new replica will have a leader to copy from. One of two replicas that has crashed is no quorum, even if it
+ * has fsynced every committed record. It becomes one when a move begins to add a replica, and is then elected.
  */
-function canBeRebuilt({ image, config }: ClusterState, topic: string, partition: PartitionImage): boolean {
+function canBeCopied({ image, config }: ClusterState, topic: string, partition: PartitionImage): boolean {
   const { leader, replicas, lastKnownElr } = partition
   if (leader !== NO_LEADER) return true
   const hasSurvivor = countNodes(replicas) === 2 && lastKnownElr.some((id) => canLead(image.brokers.get(id), partition))
@@ -252,7 +253,7 @@ export function* layoutOf(
     yield
     const replicas = finalReplicas(partition)
     const parent = parentOf(image, topic.name, index)
-    const canFollow = parent !== undefined && canBeRebuilt(state, topic.name, parent) && !isReassigning(parent)
+    const canFollow = parent !== undefined && canBeCopied(state, topic.name, parent) && !isReassigning(parent)
     if (canFollow && sameMembers(parent.replicas, replicas) && !movesAlone(partition, parent)) continue
     partitions.push({ topic: topic.name, partition: index, replicas, isr: partition.isr })
   }

@@ -11,7 +11,7 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC, GROUP_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC } from '../../../../protocol/internal-topics.ts'
 import { setConfig } from '../../../harness/nodes.ts'
 import { bodies, QueueCluster } from '../../../service/queues/queue-cluster.ts'
-import { Balanced, DELAY_MS } from './balanced.ts'
+import { Balanced, DELAY_MS, RATE } from './balanced.ts'
 
 const MIN_ISR = 'min.insync.replicas'
 const QUICK = { 'milena.auto.balance.delay.ms': '500', 'milena.queues.partitions': '1' }
@@ -145,4 +145,22 @@ t.test('on etcd, the offsets topic needs two replicas in sync only once it has t
   await cluster.startAll([3])
   await cluster.reassign(GROUP_TOPIC, [[1, 2, 3]])
   await t.resolves(cluster.reaches(minimum, '2'))
+})
+
+await t.test('pairs whose growth is still queued outlive a power failure and the loss of a node', async (t) => {
+  const partitions = 14
+  const cluster = await Balanced.with(2, { [RATE]: 1024 })
+  await cluster.runUntilSettled(createTopic(cluster.client, { name: 't', partitions, configs: { [MIN_ISR]: '2' } }))
+  await cluster.simulation.run(500)
+  for (let index = 0; index < partitions; index++) await cluster.fill('t', index)
+  await cluster.startAll([3])
+  await cluster.simulation.run(10_000)
+  const sizes = (await cluster.replicas('t')).map(({ length }) => length)
+  t.strictSame(new Set(sizes), new Set([2, 3]), 'some moves have begun, and others are queued')
+  cluster.cutPower()
+  await cluster.startAll([1, 3])
+  await cluster.configure('', { [RATE]: '50000000' })
+  const isrs = async () => (await cluster.describe('t')).map(({ isr }) => isr.toSorted())
+  await cluster.reaches(isrs, Array(partitions).fill([1, 3]), 120_000)
+  t.equal(cluster.countLogged('unclean leader election'), 0)
 })
