@@ -6,14 +6,7 @@ import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { addNodes, upgrade } from '../init/changes.ts'
 import { DAY_MS, DEFAULT_DAYS, InitDirectory } from '../init/directory.ts'
-import {
-  afterAdding,
-  afterCreating,
-  afterRefreshing,
-  afterRenewing,
-  afterUpgrading,
-  votersAdvice,
-} from '../init/next-steps.ts'
+import { afterAdding, afterCreating, afterRefreshing, afterRenewing, afterUpgrading } from '../init/next-steps.ts'
 import {
   checkPath,
   DEFAULT_DATA,
@@ -31,7 +24,6 @@ import { countOf } from '../output/units.ts'
 interface Options {
   readonly data?: string
   readonly local?: boolean
-  readonly metadata?: 'voters' | 'etcd'
   readonly add?: boolean
   readonly renew?: boolean
   readonly refresh?: boolean
@@ -43,29 +35,18 @@ const CHANGES = ['add', 'renew', 'refresh', 'upgrade'] as const
 const MAX_DAYS = 3650
 
 const changeOption = (name: (typeof CHANGES)[number], summary: string): Option =>
-  new Option(`--${name}`, summary).conflicts([
-    'data',
-    'local',
-    'metadata',
-    ...CHANGES.filter((other) => other !== name),
-  ])
+  new Option(`--${name}`, summary).conflicts(['data', 'local', ...CHANGES.filter((other) => other !== name)])
 
 export function register(command: Command, context: Context): void {
   examples(
     command,
-    'milena init prod --metadata voters a.example.com=zone-a b.example.com=zone-b c.example.com=zone-c',
+    'milena init prod a.example.com=zone-a b.example.com=zone-b c.example.com=zone-c',
     'milena init prod --add d.example.com=zone-a',
     'milena init prod --renew',
-    'milena init demo --metadata voters --local',
+    'milena init demo --local',
   )
     .argument('<directory>', 'Where the files are written')
     .argument('[nodes...]', 'One, or three and more, each as HOST or HOST=ZONE')
-    .addOption(
-      new Option('--metadata <place>', 'Who keeps the metadata; voters are recommended (default: etcd)').choices([
-        'voters',
-        'etcd',
-      ]),
-    )
     .option('--data <directory>', `Where each machine stores its records (default: ${DEFAULT_DATA})`)
     .addOption(
       new Option('--local', 'Run from the directory itself, by default one node on 127.0.0.1').conflicts('data'),
@@ -122,11 +103,10 @@ async function init(root: string, nodes: readonly string[], options: Options, co
   else if (change === 'upgrade') await finish(`Upgraded ${root}.`, afterUpgrading, await upgrade(directory))
   else if (change === 'add') await finish(`Added ${count} to ${root}.`, afterAdding, await addNodes(directory, places))
   else await finish(`Wrote ${count} to ${root}.`, afterCreating)
-  if (change === undefined && options.metadata === undefined) context.output.note(votersAdvice(root, directory.plan))
 }
 
-function emptyPlan(root: string, { local, metadata, data = DEFAULT_DATA }: Options): Plan {
+function emptyPlan(root: string, { local, data = DEFAULT_DATA }: Options): Plan {
   if (!posix.isAbsolute(data)) throw new UsageError('--data takes an absolute path')
   checkPath(local ? resolve(root) : data)
-  return { data: local ? null : data, ...(metadata === 'voters' && { metadata }), nodes: [] }
+  return { data: local ? null : data, metadata: 'voters', nodes: [] }
 }

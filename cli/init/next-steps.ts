@@ -28,16 +28,6 @@ export interface Outcome {
 
 export const UPGRADE_GUIDE = '"Upgrading the files of milena init" in docs/guides/upgrade-older.md'
 
-/** For a new directory whose operator has not chosen. The default stays, because scripts rely on it. */
-export function votersAdvice(root: string, { nodes }: Plan): string {
-  const kind =
-    nodes.length === 1 ? 'will get a separate etcd if it grows' : 'has a separate etcd, which you operate too'
-  return (
-    `This cluster ${kind}. Voters are recommended, because they need only the nodes. To choose them, delete ${root} ` +
-    'before you use it, and run this command with --metadata voters.'
-  )
-}
-
 export function afterCreating(root: string, outcome: Outcome): Step[] {
   const { plan } = outcome
   const { clients, service } = portsOf(plan, plan.nodes[0]!)

@@ -1,5 +1,5 @@
 // The cluster of the deployment guide without systemd: an unpacked archive runs three voters from the files of
-// `milena init --metadata voters`, with backups in a directory.
+// `milena init`, with backups in a directory.
 
 import assert from 'node:assert/strict'
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -17,7 +17,7 @@ export async function initCluster(site: Site, releaseFolder: string): Promise<Po
   await run('tar', ['-xzf', archive, '-C', home, '--strip-components=1'])
   const milena = join(home, 'bin/milena')
   const places = machines.map(({ address }, index) => `${address}=zone-${index + 1}`)
-  await run(milena, ['init', prod, '--local', '--metadata', 'voters', ...places])
+  await run(milena, ['init', prod, '--local', ...places])
 
   const nodes = machines.map((machine, index) => {
     const id = index + 1

@@ -12,7 +12,7 @@ const { fleet, on, refused, step, asAdmin: bash } = site
 const checkRecord = () => retried(async () => expect(await bash('milena consume orders --until end'), /^hello$/m))
 
 await step('a single node is installed', async () => {
-  await bash('milena init prod --metadata voters a.test; milena servers install prod release/milena-*.tar.gz')
+  await bash('milena init prod a.test; milena servers install prod release/milena-*.tar.gz')
   await retried(() => bash('milena topics create orders --config milena.encryption.enable=true'))
   await bash('echo hello | milena produce orders')
 })
