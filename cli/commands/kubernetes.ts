@@ -6,7 +6,6 @@ import type { Command } from 'commander'
 import type { Context } from '../context.ts'
 import { CommandFailure } from '../failure.ts'
 import { patchObject, readObject } from '../kubernetes/api.ts'
-import { etcdConfig } from '../kubernetes/etcd-config.ts'
 import { findPlacement, type PlacementOptions } from '../kubernetes/placement.ts'
 import { drainLeaving, type Scale, unregisterLeft } from '../kubernetes/scale-down.ts'
 import { fillSecrets, type WantedSecrets } from '../kubernetes/secrets.ts'
@@ -31,19 +30,6 @@ export function register(kubernetes: Command, context: Context): void {
       context.output.result(placement, () => context.output.fields(Object.entries(placement)))
     })
 
-  kubernetes
-    .command('etcd-member')
-    .description("Write an etcd member's configuration; with an empty volume, first add the member to its cluster")
-    .argument('<file>', 'The file to write')
-    .requiredOption('--settings <file>', "The part of etcd's configuration that all members share, as JSON")
-    .requiredOption('--hosts <hosts>', 'The DNS names of all members, separated by commas')
-    .requiredOption('--name <name>', "The first label of this member's DNS name")
-    .action(async (file: string, { settings, hosts, name }: Record<'settings' | 'hosts' | 'name', string>) => {
-      const config = await etcdConfig(settings, hosts.split(','), name, (attempt) => persist(context, attempt))
-      write(file, JSON.stringify(config, null, 2))
-      context.output.result(config, `${name} starts with initial-cluster-state ${config['initial-cluster-state']}.`)
-    })
-
   const list = (text: string) => text.split(',')
   kubernetes
     .command('secrets')
@@ -60,7 +46,7 @@ export function register(kubernetes: Command, context: Context): void {
 
   withScale(kubernetes.command('drain'))
     .description('Before a StatefulSet shrinks, move all replicas off the brokers that will stop')
-    .option('--voters', 'The new pods keep the metadata with voters; the command fails if the running pods differ')
+    .option('--voters', 'The new pods are voters; the command fails if the release keeps its metadata in etcd')
     .option('--unchosen <values>', 'tls or sasl, if on only by default; the command fails if the pods lack it', list)
     .action((scale: Scale) => drainLeaving(context, scale))
 

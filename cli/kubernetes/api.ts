@@ -15,11 +15,7 @@ export interface Objects {
     readonly status?: { readonly addresses?: readonly { readonly type: string; readonly address: string }[] }
   }
   readonly secrets: {
-    readonly metadata: {
-      readonly resourceVersion: string
-      readonly annotations?: Readonly<Record<string, string>>
-      readonly managedFields?: readonly { readonly operation: string; readonly fieldsV1?: object }[]
-    }
+    readonly metadata: { readonly resourceVersion: string }
     /** In base64. */
     readonly data?: Readonly<Record<string, string>>
   }
@@ -32,10 +28,7 @@ export interface Objects {
       readonly loadBalancer?: { readonly ingress?: readonly { readonly hostname?: string; readonly ip?: string }[] }
     }
   }
-  readonly statefulsets: {
-    readonly metadata: { readonly annotations?: Readonly<Record<string, string>> }
-    readonly spec: { readonly replicas: number }
-  }
+  readonly statefulsets: { readonly spec: { readonly replicas: number } }
 }
 
 /** Resolves to null if there is no such object. Rejects with CommandFailure. */

@@ -33,26 +33,29 @@ const REACH_LIMIT_MS = 30_000
 
 /** Unless brokers are leaving, this does not connect to them, so that an upgrade can repair a cluster that is down. */
 export async function drainLeaving(context: Context, scale: Scale): Promise<void> {
-  const installed = await readObject('statefulsets', scale.statefulSet)
-  const current = installed?.spec.replicas ?? 0
-  const hasVoters = installed?.metadata.annotations?.['milena/metadata'] === 'voters'
-  if (current > 0 && hasVoters !== (scale.voters === true)) {
-    const problem = `this release keeps its metadata ${hasVoters ? 'with voters' : 'in a separate etcd'}`
-    const hint = hasVoters ? 'Set metadata=voters.' : 'Remove metadata=voters, or move it as docs/guides/etcd.md says.'
-    throw new CommandFailure(problem, ExitCode.FAILED, hint)
-  }
-  await refuseLockout(scale)
+  const properties = (await readObject('configmaps', scale.statefulSet))?.data?.['server.properties'] ?? ''
+  if (scale.voters) refuseSeparateEtcd(properties)
+  refuseLockout(properties, scale)
+  const current = (await readObject('statefulsets', scale.statefulSet))?.spec.replicas ?? 0
   if (current <= scale.replicas) return context.output.note('No broker is leaving.')
   const client = await context.kafka()
   const ids = await leavingIds(client, scale)
-  if (hasVoters) await refuseVoters(client, scale, ids)
+  await refuseVoters(client, scale, ids)
   await drainAll(context, scale, ids)
 }
 
+/** The upgrade would remove the chart's etcd, and the brokers would wait for metadata that they cannot reach. */
+function refuseSeparateEtcd(properties: string): void {
+  if (!/^milena\.etcd\.endpoints=/m.test(properties)) return
+  throw new CommandFailure(
+    'this release keeps its metadata in a separate etcd',
+    ExitCode.FAILED,
+    'First move it to voters with the chart of 0.8; see Moving from a separate etcd in docs/guides/kubernetes.md.',
+  )
+}
+
 /** The clients' port has one protocol, so a client that lacks TLS or a login fails as soon as the pods restart. */
-async function refuseLockout({ statefulSet, unchosen = [] }: Scale): Promise<void> {
-  if (unchosen.length === 0) return
-  const properties = (await readObject('configmaps', statefulSet))?.data?.['server.properties'] ?? ''
+function refuseLockout(properties: string, { unchosen = [] }: Scale): void {
   const protocol = /protocol\.map=CLIENT:(\w+)/.exec(properties)?.[1]
   if (protocol === undefined) return
   const lacking = unchosen.filter((value) => !protocol.includes(value === 'tls' ? 'SSL' : 'SASL'))

@@ -13,7 +13,7 @@ import {
   newServerCertificate,
 } from '../../service/instances/certificates.ts'
 import { CommandFailure } from '../failure.ts'
-import type { Objects, PatchObject, ReadObject } from './api.ts'
+import type { PatchObject, ReadObject } from './api.ts'
 
 export interface WantedSecrets {
   readonly credentials?: boolean
@@ -32,7 +32,6 @@ type Data = Readonly<Record<string, string>>
 
 /** The internal certificate cannot be renewed, and its expiry would only stop the cluster. */
 const INTERNAL_LIFETIME_MS = 36_500 * 86_400_000
-const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration'
 
 /** The Secrets' names begin with `prefix`. Rejects with CommandFailure, and can then be repeated. */
 export async function fillSecrets(around: SecretSurroundings, prefix: string, wanted: WantedSecrets): Promise<void> {
@@ -80,24 +79,13 @@ async function fill(
   const found = recode(secret.data ?? {}, 'base64', 'utf8')
   const isKept = Object.keys(found).length > 0 && (isValid?.(found) ?? true)
   const data = isKept ? found : await generate(found)
-  const contents = isKept ? {} : { data: recode(data, 'utf8', 'base64'), immutable: isValid === undefined }
-  // Applying a manifest removes what the previous manifest had and this one lacks, unless that record is erased.
-  const erasure = wasAppliedWithData(secret) ? { annotations: { [LAST_APPLIED]: null }, managedFields: [{}] } : null
-  if (!isKept || erasure !== null) {
+  if (!isKept) {
     // With the version, the patch fails if another Job has filled the Secret since it was read.
-    const metadata = { resourceVersion: secret.metadata.resourceVersion, ...erasure }
-    await patch('secrets', name, { metadata, ...contents })
+    const metadata = { resourceVersion: secret.metadata.resourceVersion }
+    await patch('secrets', name, { metadata, data: recode(data, 'utf8', 'base64'), immutable: isValid === undefined })
   }
   note(`${isKept ? 'Kept' : 'Generated'} the Secret ${name}.`)
   return data
-}
-
-/** Earlier charts rendered the data. An apply is recorded in an annotation, or on the server in the managed fields. */
-function wasAppliedWithData({ metadata: { annotations, managedFields = [] } }: Objects['secrets']): boolean {
-  return (
-    annotations?.[LAST_APPLIED]?.includes('"data":') ||
-    managedFields.some(({ operation, fieldsV1 = {} }) => operation === 'Apply' && 'f:data' in fieldsV1)
-  )
 }
 
 /** The host names and IP addresses of a certificate from `authority`, and none of any other. */

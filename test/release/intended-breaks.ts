@@ -4,7 +4,7 @@ import { ALWAYS_ON } from '../../broker/config/tables/removed.ts'
 
 const CHANGED_DEFAULTS = ['broker `milena.service.max.changes.per.hour` is `0` by default']
 const REMOVED_FLAGS = /^milena users (create|add) (-y|--yes)$/
-const OF_SEPARATE_ETCD = /^milena init --metadata /
+const OF_SEPARATE_ETCD = /^milena (init --metadata |kubernetes etcd-member)/
 
 /** `fact` is a line of declared-surface.ts, or the name of a config. */
 export function isIntendedBreak(fact: string): boolean {

@@ -18,13 +18,8 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Where the cluster keeps its metadata. Choose voters for a new cluster, and pass that value to every upgrade.
-# voters: the first three brokers keep it, and the chart needs no other image.
-# etcd: a separate etcd keeps it, as the values under `etcd` and docs/guides/etcd.md describe.
-metadata: etcd
-
-# The number of brokers, which with voters cannot be 2. An upgrade that lowers it first moves the replicas off the
-# brokers that leave.
+# The number of brokers, which cannot be 2. The first three are the voters, which keep the metadata. An upgrade that
+# lowers the number first moves the replicas off the brokers that leave.
 replicas: 3
 
 # The cores that each pod uses, with one broker on each. Give the pod that many CPUs, and 512Mi or more for each.
@@ -53,7 +48,7 @@ rack:
   source: node
   label: topology.kubernetes.io/zone
 
-# Brokers, and etcd's members, are spread over zones and machines. If that is required, a pod waits for room in its zone.
+# Brokers are spread over zones and machines. If that is required, a pod waits for room in its zone.
 spread:
   required: false
 
@@ -101,12 +96,12 @@ credentials:
   # A Secret with the keys admin-password and master-key. By default the chart generates one.
   existingSecret: ""
 
-# Brokers and the bundled etcd always use TLS among themselves, and accept only certificates for their own host names.
+# Brokers always use TLS among themselves, and accept only certificates for their own host names.
 internalTls:
   # A Secret with the keys ca.crt, tls.crt and tls.key. By default the chart generates one. Whoever can get a
   # certificate for those names from its CA controls the cluster.
   existingSecret: ""
-  # True if that CA signs nothing else. No names are checked then, and etcd also serves gRPC (etcdctl) on port 2379.
+  # True if that CA signs nothing else. No names are checked then.
   dedicatedCa: false
 
 # TLS for clients, the console and the registry. The certificate comes from one of the two sources, or else from a
@@ -154,34 +149,6 @@ monitoring:
   rules: ""
   # --set-file monitoring.dashboard=deploy/monitoring/dashboard.json creates a ConfigMap for Grafana's sidecar.
   dashboard: ""
-
-# Only for metadata: etcd.
-etcd:
-  # 3, or 1 for trying the chart out.
-  replicas: 3
-  image:
-    repository: gcr.io/etcd-development/etcd
-    tag: v3.6.18
-    pullPolicy: IfNotPresent
-  resources:
-    requests: { cpu: 100m, memory: 512Mi }
-    limits: { memory: 1Gi }
-  storage:
-    size: 4Gi
-    className: ""
-  podAnnotations: {}
-  podLabels: {}
-  # With endpoints, the chart runs no etcd of its own.
-  external:
-    endpoints: []
-    # Tells the clusters apart that share an etcd. By default it is NAMESPACE-NAME.
-    clusterName: ""
-    # A Secret with the key ca.crt.
-    caSecret: ""
-    # A Secret with the keys tls.crt and tls.key.
-    certificateSecret: ""
-    # A Secret with the keys username and password.
-    loginSecret: ""
 
 # For the pods of the chart's Jobs, for example to keep a sidecar out of them.
 jobs:

@@ -122,9 +122,11 @@ await variant(
   },
 )
 
+const earlierChart = await chartOf(RELEASES.latest, root)
+
 await report.check("an upgrade of the latest release's chart locks no client out unless it is told to", async () => {
   await plane.createNamespace('open')
-  await plane.helm('open', ['install', 'milena', await chartOf(RELEASES.latest, root)])
+  await plane.helm('open', ['install', 'milena', earlierChart, '--set=metadata=voters'])
   const protocol = async () =>
     /CLIENT:(\w+)/.exec((await checkedProperties('open'))['listener.security.protocol.map'])[1]
   const choose = (tls: unknown, sasl: unknown) => ({ tls: { enabled: tls }, sasl: { enabled: sasl } })
@@ -154,15 +156,13 @@ await variant('the brokers get the declared resources as a file', { declare: DEC
   assert.ok(args.includes('milena.resources.file=/etc/milena/config/resources.yaml'))
 })
 
-await variant('the defaults give three brokers and three etcd members', {}, async (namespace, properties) => {
-  const sets = (await plane.get(namespace, 'statefulsets')).items
-  assert.deepEqual(
-    sets.map(({ metadata, spec }) => `${metadata.name} ${spec.replicas}`),
-    ['milena 3', 'milena-etcd 3'],
-  )
+await variant('the defaults give three brokers, and no other pods', {}, async (namespace, properties) => {
+  assert.deepEqual(await namesOf(namespace, 'statefulsets'), ['milena'])
+  const { replicas, template } = (await brokerSet(namespace)).spec
+  assert.equal(replicas, 3)
   assert.equal(properties['min.insync.replicas'], '2')
   assert.equal(properties['milena.auto.balance.enable'], 'true')
-  const { spec, metadata } = sets[0].spec.template
+  const { spec, metadata } = template
   await assert.rejects(
     admit(namespace, { metadata, spec: { ...spec, hostPID: true } }, [{ metadata: { name: 'data' } }]),
     {
@@ -171,38 +171,43 @@ await variant('the defaults give three brokers and three etcd members', {}, asyn
   )
 })
 
-const VOTERS = { metadata: 'voters' }
-await variant('voters need no other pods, and further brokers restart none', VOTERS, async (namespace, properties) => {
-  assert.deepEqual(await namesOf(namespace, 'statefulsets'), ['milena'])
+await variant('three pods vote, and further brokers restart none', {}, async (namespace, properties) => {
   const servers = [0, 1, 2].map((index) => `milena-${index}.milena-brokers.${namespace}.svc.cluster.local:9093`)
   assert.equal(properties['controller.quorum.bootstrap.servers'], servers.join())
   assert.equal(properties['listener.name.controller.ssl.client.auth'], 'required')
   refuse(JSON.stringify(properties), /etcd/)
   const before = await brokerSet(namespace)
-  refuse(await apply(namespace, { ...VOTERS, replicas: 5 }), /etcd|delete pod/)
+  refuse(await apply(namespace, { replicas: 5, metadata: 'voters' }), /etcd|delete pod/)
   assert.deepEqual((await brokerSet(namespace)).spec.template, before.spec.template)
 })
 
-await variant(
-  'a release with voters is neither upgraded nor installed again without them',
-  VOTERS,
-  async (namespace) => {
-    expect(await apply(namespace, {}, [], 1), /set metadata=voters/)
-    await plane.helm(namespace, ['uninstall', 'milena'])
-    expect(await apply(namespace, {}, [], 1), /set metadata=voters/)
-    await apply(namespace, { ...VOTERS, recovery: { id: 20260131 } })
-    const { template, volumeClaimTemplates } = (await brokerSet(namespace)).spec
-    assert.equal(template.spec.initContainers[0].args[1], '/var/lib/milena/quorum-before-20260131')
-    await admit(namespace, template, volumeClaimTemplates)
-  },
-)
+await variant('a recovery sets the quorum aside', { recovery: { id: 20260131 } }, async (namespace) => {
+  const [{ args }] = (await brokerSet(namespace)).spec.template.spec.initContainers
+  assert.equal(args[1], '/var/lib/milena/quorum-before-20260131')
+})
 
-await report.check('a new release on etcd is told of voters, and takes them only while it is stopped', async () => {
-  await plane.createNamespace('switch')
-  expect(await apply('switch'), /metadata=voters is recommended/)
-  expect(await apply('switch', VOTERS, [], 1), /keeps its metadata in a separate etcd/)
-  await plane.kubectl('switch', ['delete', 'statefulset', 'milena'])
-  await apply('switch', VOTERS)
+for (const [kind, values] of Object.entries({ own: '', external: 'etcd.external.endpoints={https://etcd:2379}' })) {
+  await report.check(`a release on its ${kind} etcd is not upgraded, whether it runs or not`, async () => {
+    await plane.createNamespace(kind)
+    await plane.helm(kind, ['install', 'milena', earlierChart, `--set=tls.enabled=true,sasl.enabled=true,${values}`])
+    const objects = () => plane.kubectl(kind, ['get', 'statefulset,configmap,service,secret', '--output=yaml'])
+    const before = await objects()
+    const refusal = /keeps its metadata in a separate etcd. First move it to voters/
+    for (const values of [{}, { metadata: 'voters' }]) expect(await apply(kind, values, [], 1), refusal)
+    expect(await plane.helm(kind, ['upgrade', 'milena', CHART], { exitCode: 1 }), refusal)
+    assert.equal(await objects(), before)
+    await plane.kubectl(kind, ['delete', 'statefulset', 'milena'])
+    expect(await apply(kind, {}, [], 1), refusal)
+  })
+}
+
+await report.check('the volumes that a release on etcd has left are not installed over', async () => {
+  await plane.helm('own', ['uninstall', 'milena'])
+  await plane.call('POST', pathOf('own', 'persistentvolumeclaims'), {
+    metadata: { name: 'data-milena-etcd-0' },
+    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+  })
+  expect(await apply('own', {}, [], 1), /data-milena-etcd-0 is from a release on a separate etcd/)
 })
 
 await report.check('the hooks are valid, and their pods meet `restricted`', async () => {
@@ -265,21 +270,12 @@ await variant('with existing Secrets, each rendering is the same', OWN_SECRETS, 
   assert.equal(await render(), await render())
 })
 
-await variant('with an existing Secret, etcd checks names on both ports', OWN_SECRETS, async (namespace) => {
-  const allowed = async () => {
-    const settings = JSON.parse((await plane.get(namespace, 'configmaps', 'milena-etcd')).data['settings.json'])
-    return ['client', 'peer'].flatMap((side) => settings[`${side}-transport-security`]['allowed-hostname'] ?? [])
-  }
-  const host = `milena-etcd-0.milena-etcd.${namespace}.svc.cluster.local`
-  assert.deepEqual(await allowed(), [host, host])
+await variant('with an existing Secret, the brokers check names', OWN_SECRETS, async (namespace) => {
   const lastArgument = async () => (await brokerSet(namespace)).spec.template.spec.containers[0].args.at(-1)
   const broker = `milena-0.milena-brokers.${namespace}.svc.cluster.local`
   assert.equal(await lastArgument(), `milena.node.certificate.host=${broker}`)
-  // Pods of release 0.3 read this file during an upgrade, and would not start with that property.
-  assert.equal((await checkedProperties(namespace))['milena.node.certificate.host'], undefined)
   await apply(namespace, { ...OWN_SECRETS, internalTls: { existingSecret: 'b', dedicatedCa: true } })
   assert.equal(await lastArgument(), '/etc/milena/config/server.properties')
-  assert.deepEqual(await allowed(), [])
 })
 
 await report.check('an internal certificate from the CA or the issuer of the one for clients is refused', async () => {
@@ -321,22 +317,18 @@ await variant("several cores, each with a port on its pod's load balancer", CORE
 
 const SMALL = {
   replicas: 1,
-  etcd: { replicas: 1 },
   console: { enabled: false },
   rack: { source: 'none' },
   tls: { enabled: false },
   outside: { enabled: true, type: 'NodePort', allowInsecure: true },
 }
-await variant('one broker and one member, behind a node port', SMALL, async (namespace, properties) => {
+await variant('one broker, behind a node port', SMALL, async (namespace, properties) => {
   assert.equal(properties['offsets.topic.replication.factor'], '1')
   assert.ok(!('broker.rack' in properties || 'milena.service.listeners' in properties))
   assert.ok((await plane.get(namespace, 'services', 'milena-0-outside')).spec.ports[0].nodePort > 0)
-  await apply(namespace, TLS)
-  expect(await apply(namespace, SMALL, [], 1), /etcd.replicas cannot be lowered/)
 })
 
-const EXTERNAL = {
-  etcd: { external: { endpoints: ['https://etcd:2379'], caSecret: 'a', certificateSecret: 'b', loginSecret: 'c' } },
+const PLACED = {
   rack: { source: 'pod' },
   spread: { required: true },
   podSecurityContext: { runAsUser: null, runAsGroup: null, fsGroup: null },
@@ -351,9 +343,7 @@ const EXTERNAL = {
   extraVolumeMounts: [{ name: 'own', mountPath: '/own' }],
   storage: { className: 'fast' },
 }
-await variant('an external etcd, with no rights in the whole cluster', EXTERNAL, async (namespace, properties) => {
-  assert.deepEqual(await namesOf(namespace, 'statefulsets'), ['milena'])
-  assert.equal(properties['milena.cluster.name'], `${namespace}-milena`)
+await variant('placed by the operator, with no rights in the whole cluster', PLACED, async (namespace) => {
   const { securityContext, initContainers } = (await brokerSet(namespace)).spec.template.spec
   assert.deepEqual([securityContext.runAsUser, initContainers], [undefined, undefined])
   assert.equal(await plane.call('GET', `/apis/rbac.authorization.k8s.io/v1/clusterroles/milena.${namespace}`), null)
@@ -372,14 +362,14 @@ const podsOf = (objects) => objects.flatMap(({ spec }) => spec?.template ?? [])
 await report.check('common labels reach every object and pod, and each kind of pod has its own too', async () => {
   const own = (kind: string) => ({ podLabels: { kind }, podAnnotations: { kind } })
   const objects = await rendered(CHART, {
-    ...{ ...SECURED, ...own('broker'), etcd: own('etcd'), jobs: own('job'), scaleDown: { guard: true } },
+    ...{ ...SECURED, ...own('broker'), jobs: own('job'), scaleDown: { guard: true } },
     commonLabels: { team: 'shop', kind: 'common' },
     serviceAccount: { annotations: { role: 'bucket' } },
     monitoring: { serviceMonitor: { enabled: true }, labels: { kind: 'monitor' } },
   })
   for (const { metadata } of [...objects, ...podsOf(objects)]) assert.equal(metadata.labels.team, 'shop', metadata.name)
   const kinds = podsOf(objects).map(({ metadata }) => `${metadata.labels.kind} ${metadata.annotations.kind}`)
-  assert.deepEqual(kinds.sort(), ['broker broker', 'etcd etcd', 'job job', 'job job', 'job job'])
+  assert.deepEqual(kinds.sort(), ['broker broker', 'job job', 'job job', 'job job'])
   const find = (kind: string) => objects.find((one) => one.kind === kind && one.metadata.name === 'milena')
   assert.deepEqual(find('ServiceAccount').metadata.annotations, { role: 'bucket' })
   assert.equal(find('ServiceMonitor').metadata.labels.kind, 'monitor')
@@ -395,19 +385,18 @@ await report.check('no pod has an id with a null podSecurityContext, or if a par
   writeFileSync(join(parent, 'values.yaml'), 'milena: { platformAssignsIds: true }\n')
   for (const objects of [await rendered(CHART, { podSecurityContext: null }), await rendered(parent)]) {
     const fields = podsOf(objects).map(({ spec }) => Object.keys(spec.securityContext))
-    assert.deepEqual(fields, Array(5).fill(['fsGroupChangePolicy', 'runAsNonRoot', 'seccompProfile']))
+    assert.deepEqual(fields, Array(4).fill(['fsGroupChangePolicy', 'runAsNonRoot', 'seccompProfile']))
   }
 })
 
 await variant('the guard refuses a kubectl scale that would skip the drain', {}, async (namespace) => {
-  const scale = (name: string, count: number, exitCode = 0, ...more: string[]) =>
-    plane.kubectl(namespace, ['scale', `statefulset/${name}`, `--replicas=${count}`, ...more], { exitCode })
-  await retried(() => scale('milena', 2, 1, '--dry-run=server'))
-  await scale('milena', 0)
-  expect(await scale('milena', 2, 1), /lower the chart's value replicas/)
-  for (const count of [3, 5]) await scale('milena', count)
-  expect(await scale('milena', 4, 1), /lower the chart's value replicas/)
-  await scale('milena-etcd', 2)
+  const scale = (count: number, exitCode = 0, ...more: string[]) =>
+    plane.kubectl(namespace, ['scale', 'statefulset/milena', `--replicas=${count}`, ...more], { exitCode })
+  await retried(() => scale(2, 1, '--dry-run=server'))
+  await scale(0)
+  expect(await scale(2, 1), /lower the chart's value replicas/)
+  for (const count of [3, 5]) await scale(count)
+  expect(await scale(4, 1), /lower the chart's value replicas/)
   // A release without the guard does not get it from an upgrade, nor from its neighbour.
   await apply('variant-1', { scaleDown: { guard: false } })
   await apply('variant-1')
@@ -420,7 +409,7 @@ await variant('the guard refuses a kubectl scale that would skip the drain', {},
 
 const BACKUP = { bucket: { url: 'https://store.test/bucket/a', existingSecret: 'keys' }, backup: { enabled: true } }
 const RESTORE = { ...BACKUP, credentials: { existingSecret: 'a' }, restore: { enabled: true, point: 12345678 } }
-await variant('pod 0 restores a named point, and the other empty pods wait', RESTORE, async (namespace, properties) => {
+await variant('the voters restore a named point, and other empty pods wait', RESTORE, async (namespace, properties) => {
   assert.equal(properties['milena.remote.url'], BACKUP.bucket.url)
   const podOf = async () => (await brokerSet(namespace)).spec.template.spec
   const { containers, initContainers } = await podOf()
@@ -447,8 +436,8 @@ await variant('pod 0 restores a named point, and the other empty pods wait', RES
       join(root, file),
       `http://127.0.0.1:${first.address().port}`,
     ])
-  await wait('milena-0', 'absent')
-  await wait('milena-1', 'values.json')
+  await wait('milena-2', 'absent')
+  await wait('milena-3', 'values.json')
   assert.equal(askedCount, 0)
   expect(await wait('milena-10', 'absent'), /waiting for pod 0.*503/)
   assert.equal(askedCount, 2)
@@ -492,7 +481,6 @@ await report.check('a release with the longest name has valid objects', async ()
 for (const [values, message] of [
   ['replica=3', /additional properties 'replica' not allowed/],
   ['cores=2,outside.enabled=true,outside.domain=a.test,outside.type=NodePort', /use the type LoadBalancer/],
-  ['etcd.replicas=2', /etcd\/replicas/],
   ['config.listeners=PLAINTEXT://:1', /the chart sets listeners/],
   ['outside.enabled=true,sasl.enabled=false', /needs tls.enabled and sasl.enabled/],
   ['outside.enabled=true', /set outside.domain/],
@@ -505,16 +493,14 @@ for (const [values, message] of [
   ['restore.point=2026-01-31T09:00:00Z', /needs restore.enabled/],
   ['restore.point=yesterday', /restore\/point/],
   ['restore.enabled=true,bucket.url=https://store.test/a', /old cluster's master key/],
-  ['etcd.external.caSecret=a', /no endpoints/],
-  ['metadata=kraft', /metadata.*'voters', 'etcd'/],
-  ['metadata=voters,replicas=2', /two voters stop/],
-  ['metadata=voters,etcd.external.endpoints={https://etcd:2379}', /both say where the metadata is/],
-  ['metadata=voters,config.milena\\.etcd\\.endpoints=http://etcd:2379', /contradicts metadata=voters/],
-  ['metadata=voters,config.milena\\.etcd\\.restore\\.offset=7', /restore.offset contradicts metadata=voters/],
-  ['metadata=voters,config.milena\\.cluster\\.name=shop', /cluster.name contradicts metadata=voters/],
-  ['metadata=voters,config.process\\.roles=broker', /the chart sets process.roles/],
-  ['metadata=voters,recovery.id=../a', /recovery\/id/],
-  ['recovery.id=1', /needs metadata=voters/],
+  ['etcd.external.endpoints={https://etcd:2379}', /uses no separate etcd/],
+  ['metadata=etcd', /uses no separate etcd/],
+  ['metadata=kraft', /at '\/metadata'/],
+  ['replicas=2', /two voters stop/],
+  ['config.milena\\.etcd\\.endpoints=http://etcd:2379', /milena.etcd.endpoints contradicts/],
+  ['config.milena\\.cluster\\.name=shop', /milena.cluster.name contradicts/],
+  ['config.process\\.roles=broker', /the chart sets process.roles/],
+  ['recovery.id=../a', /recovery\/id/],
   ['monitoring.rules=alerts.yaml', /use --set-file/],
 ] as const) {
   await report.check(`${values} is refused`, async () => {

@@ -177,11 +177,11 @@ export class ControlPlane {
   }
 
   /** Runs the shell block of docs/guides/kubernetes.md that contains `phrase`. */
-  runFromGuide(phrase: string, edit = (script: string) => script): Promise<string> {
+  runFromGuide(phrase: string): Promise<string> {
     const guide = readFileSync(join(repository, 'docs/guides/kubernetes.md'), 'utf8')
     const script = [...guide.matchAll(/^```sh\n(.*?)^```/gms)].find(([block]) => block.includes(phrase))![1]!
     const variables = [`PATH=${tool('')}:${process.env['PATH']}`, `KUBECONFIG=${join(this.#root, 'kubeconfig')}`]
-    return run('env', [...variables, `HOME=${this.#root}`, 'sh', '-ec', edit(script)], { cwd: this.#root })
+    return run('env', [...variables, `HOME=${this.#root}`, 'sh', '-ec', script], { cwd: this.#root })
   }
 
   async stop(): Promise<void> {

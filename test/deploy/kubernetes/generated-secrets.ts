@@ -7,23 +7,22 @@ import { copyFileSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { sourceCommand } from '../../clients/built.ts'
 import { expect, type Report, run } from '../../clients/harness.ts'
+import { RELEASES } from '../../release/builds.ts'
 import { CHART, type ControlPlane, chartOf, pathOf, repository } from './control-plane.ts'
 
-/** Release 0.3, whose chart rendered the Secrets' data even without a cluster. */
-const EARLIER_COMMIT = 'e62d87cf52d6ae53ee9f6379a37ea26b2521b542'
 const SECRETS = ['milena-ca', 'milena-credentials', 'milena-internal-tls', 'milena-tls']
 const TLS = '--set=tls.enabled=true'
 const NEW_NAME = '--set=tls.extraHosts={kafka.example}'
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount'
 
 export async function checkGeneratedSecrets(report: Report, plane: ControlPlane, root: string): Promise<void> {
-  const earlierChart = await chartOf(EARLIER_COMMIT, root)
+  const earlierChart = await chartOf(RELEASES.latest, root)
 
   const secretsOf = (namespace: string) => Promise.all(SECRETS.map((name) => plane.secret(namespace, name)))
-  const render = (namespace: string, chart: string, ...values: string[]) =>
-    plane.helm(namespace, ['template', 'milena', chart, '--no-hooks', TLS, ...values])
-  const apply = (namespace: string, input: string, flags: readonly string[] = [], exitCode = 0) =>
-    plane.kubectl(namespace, ['apply', '--filename=-', ...flags], { input, exitCode })
+  const render = (namespace: string, ...values: string[]) =>
+    plane.helm(namespace, ['template', 'milena', CHART, '--no-hooks', TLS, ...values])
+  const apply = (namespace: string, input: string, flags: readonly string[] = []) =>
+    plane.kubectl(namespace, ['apply', '--filename=-', ...flags], { input })
 
   async function runJob(namespace: string, manifest: string): Promise<string> {
     const [name] = /milena-secrets-\w{8}/.exec(manifest)!
@@ -54,8 +53,8 @@ export async function checkGeneratedSecrets(report: Report, plane: ControlPlane,
 
   await report.check('without a cluster each rendering is the same, and a Job fills the Secrets once', async () => {
     await plane.createNamespace('rendered')
-    const manifest = await render('rendered', CHART)
-    assert.equal(await render('rendered', CHART), manifest)
+    const manifest = await render('rendered')
+    assert.equal(await render('rendered'), manifest)
     assert.doesNotMatch(await apply('rendered', manifest), /would violate/)
     assert.deepEqual(await secretsOf('rendered'), [{}, {}, {}, {}])
     await runJob('rendered', manifest)
@@ -65,7 +64,7 @@ export async function checkGeneratedSecrets(report: Report, plane: ControlPlane,
     await runJob('rendered', manifest)
     assert.deepEqual(await secretsOf('rendered'), secrets)
 
-    const renamed = await render('rendered', CHART, NEW_NAME)
+    const renamed = await render('rendered', NEW_NAME)
     await apply('rendered', renamed)
     await runJob('rendered', renamed)
     await assertKept('rendered', secrets, 'kafka.example')
@@ -88,43 +87,20 @@ export async function checkGeneratedSecrets(report: Report, plane: ControlPlane,
     await assertKept('rendered', secrets, 'milena')
   })
 
-  await report.check('a release of the earlier chart keeps its Secrets through an upgrade and a rollback', async () => {
+  await report.check('an upgrade of the latest release keeps its Secrets', async () => {
     await plane.createNamespace('upgraded')
-    await plane.helm('upgraded', ['install', 'milena', earlierChart, TLS])
+    await plane.helm('upgraded', ['install', 'milena', earlierChart, TLS, '--set=metadata=voters,sasl.enabled=true'])
     const secrets = await secretsOf('upgraded')
-    await plane.helm('upgraded', ['upgrade', 'milena', CHART, '--no-hooks', '--reuse-values'])
+    await plane.helm('upgraded', ['upgrade', 'milena', CHART, '--no-hooks', '--reset-then-reuse-values'])
     await assertKept('upgraded', secrets, 'milena-brokers.upgraded.svc.cluster.local')
-    await plane.helm('upgraded', ['rollback', 'milena', '--no-hooks'])
-    assert.deepEqual(await secretsOf('upgraded'), secrets)
   })
 
   await report.check('a release that moves from Helm to a rendering without a cluster keeps its Secrets', async () => {
     const secrets = await secretsOf('upgraded')
-    const manifest = await render('upgraded', CHART, NEW_NAME)
+    const manifest = await render('upgraded', NEW_NAME)
     await apply('upgraded', manifest)
     assert.deepEqual(await secretsOf('upgraded'), secrets)
     await runJob('upgraded', manifest)
     await assertKept('upgraded', secrets, 'kafka.example')
   })
-
-  for (const [side, flags] of Object.entries({ client: [], server: ['--server-side'] })) {
-    await report.check(
-      `Secrets that the earlier chart rendered are kept and repaired by a ${side}-side apply`,
-      async () => {
-        await plane.createNamespace(side)
-        await apply(side, await render(side, earlierChart), flags)
-        const secrets = await secretsOf(side)
-        await apply(side, await render(side, earlierChart), flags, 1)
-        const lockedOut = await secretsOf(side)
-        assert.notEqual(lockedOut[3]!['ca.crt'], secrets[0]!['ca.crt'])
-
-        const manifest = await render(side, CHART)
-        expect(await apply(side, manifest, flags, 1), /immutable/)
-        assert.deepEqual(await secretsOf(side), lockedOut)
-        await runJob(side, manifest)
-        await apply(side, manifest, flags)
-        await assertKept(side, secrets, 'milena')
-      },
-    )
-  }
 }

@@ -1,6 +1,6 @@
 // The Helm chart's pods through their life, under load: with the defaults, or with own Secrets and load balancers.
 //
-//   node --conditions=milena-source test/deploy/kubernetes/life-cycle.ts default | outside [--etcd]
+//   node --conditions=milena-source test/deploy/kubernetes/life-cycle.ts default | outside
 
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
@@ -14,41 +14,31 @@ import { BROKERS, DOMAIN } from './release.ts'
 import { startScenario } from './scenario.ts'
 
 const variant = process.argv[2]
-if (variant !== 'default' && variant !== 'outside') throw new Error('usage: life-cycle.ts default | outside [--etcd]')
+if (variant !== 'default' && variant !== 'outside') throw new Error('usage: life-cycle.ts default | outside')
 const isOutside = variant === 'outside'
-const isOnEtcd = process.argv.includes('--etcd')
-const { root, report, release, step, finish } = await startScenario(variant, { isOnEtcd, install: buildClients })
+const { root, report, release, step, finish } = await startScenario(variant, { install: buildClients })
 const { plane, nodes } = release
 
 const REVISION_BEFORE_SCALING = 2
 
 let load: Load
 
-/** These change when a voter or a member of etcd gets a new volume. */
-const memberIds = async () =>
-  isOnEtcd ? (await release.etcdMembers()).map(({ ID }) => ID) : release.untilVoters([0, 1, 2])
-
 await step('the chart installs, with a broker in each zone', async () => {
   if (isOutside) {
-    const names = isOnEtcd ? `DNS:*.milena-etcd.${DOMAIN},DNS:` : 'DNS:'
-    await plane.runFromGuide('create secret generic my-credentials', (script) => script.replace('DNS:', names))
+    await plane.runFromGuide('create secret generic my-credentials')
     release.set('credentials.existingSecret=my-credentials,internalTls.existingSecret=my-internal-tls')
     release.set('outside.enabled=true,outside.domain=kafka.test')
   }
   await release.helm('install')
   const { brokers } = await release.describe()
   assert.deepEqual(brokers.map(({ rack }) => rack).sort(), ['zone-a', 'zone-b', 'zone-c'])
-  assert.equal((await memberIds()).length, 3)
-  const images = new Set(nodes.pods.map(({ object }) => object.spec.containers[0].image))
-  assert.equal(images.size, isOnEtcd ? 2 : 1)
+  await release.untilVoters([0, 1, 2])
 })
 
 await step("the ports between the chart's pods refuse a pod without the internal certificate", async () => {
   const ca = (await release.secret('internal-tls'))['ca.crt']
-  const etcd = `milena-etcd-0.milena-etcd.${DOMAIN}`
   const broker = `milena-0.milena-brokers.${DOMAIN}`
-  const ofEtcd = isOnEtcd ? [`${etcd}:2379/version`, `${etcd}:2380/members`] : []
-  for (const url of [...ofEtcd, `${broker}:9091`, `${broker}:9093`]) {
+  for (const url of [`${broker}:9091`, `${broker}:9093`]) {
     await assert.rejects(send(`https://${url}`, { ca }), /certificate required|ECONNRESET|socket hang up|EPIPE/)
   }
 })
@@ -73,13 +63,13 @@ await step("clients produce and consume with the guide's Secret, and nobody gets
 })
 
 await step('an upgrade replaces every pod, one at a time', async () => {
-  const before = release.podNames.map((name) => nodes.pod(name))
+  const before = BROKERS.map((name) => nodes.pod(name))
   release.set('image.tag=next,config.log\\.retention\\.hours=24')
   await release.helm('upgrade')
   await release.untilReady()
   for (const pod of before) {
     assert.notEqual(nodes.pod(pod.name), pod)
-    if (BROKERS.includes(pod.name)) expect(pod.log, /preStop has ended with 0/, /milena has stopped/)
+    expect(pod.log, /preStop has ended with 0/, /milena has stopped/)
   }
   await load.untilAllProgress()
 })
@@ -100,20 +90,17 @@ await step('a broker that is told to stop keeps serving until another one is bac
   await load.untilAllProgress()
 })
 
-await step(
-  'the first broker and the first member of the quorum lose their volumes, and rejoin the same cluster',
-  async () => {
-    const { cluster_id } = await release.describe()
-    const before = await memberIds()
-    await release.loseVolumes('milena-0', ...(isOnEtcd ? ['milena-etcd-0'] : []))
-    await release.untilReady()
-    await release.untilHealthy([0, 1, 2])
-    assert.equal((await release.describe()).cluster_id, cluster_id)
-    const isKept = (await memberIds()).map((id, index) => id === before[index])
-    assert.deepEqual(isKept, [false, true, true])
-    await load.untilAllProgress()
-  },
-)
+await step('the first broker loses its volume, and rejoins the same cluster', async () => {
+  const { cluster_id } = await release.describe()
+  const before = await release.untilVoters([0, 1, 2])
+  await release.loseVolumes('milena-0')
+  await release.untilReady()
+  await release.untilHealthy([0, 1, 2])
+  assert.equal((await release.describe()).cluster_id, cluster_id)
+  const isKept = (await release.untilVoters([0, 1, 2])).map((id, index) => id === before[index])
+  assert.deepEqual(isKept, [false, true, true])
+  await load.untilAllProgress()
+})
 
 await step('a fourth broker gets replicas, and no other restarts', async () => {
   const before = BROKERS.map((name) => nodes.pod(name))
@@ -125,15 +112,13 @@ await step('a fourth broker gets replicas, and no other restarts', async () => {
   await load.untilAllProgress()
 })
 
-if (!isOnEtcd) {
-  await step('the fourth pod observes, and is not scaled away while it has been made a voter', async () => {
-    await release.untilVoters([0, 1, 2])
-    await release.milena(['cluster', 'voters', 'add', '3', '--yes'])
-    expect(await release.refusedUpgrade('replicas=3'), /voters would stop for good: 3/, /voters remove/)
-    await release.milena(['cluster', 'voters', 'remove', '3', '--yes'])
-    await release.untilVoters([0, 1, 2])
-  })
-}
+await step('the fourth pod observes, and is not scaled away while it has been made a voter', async () => {
+  await release.untilVoters([0, 1, 2])
+  await release.milena(['cluster', 'voters', 'add', '3', '--yes'])
+  expect(await release.refusedUpgrade('replicas=3'), /voters would stop for good: 3/, /voters remove/)
+  await release.milena(['cluster', 'voters', 'remove', '3', '--yes'])
+  await release.untilVoters([0, 1, 2])
+})
 
 await step('scaling down drains the broker first, and unregisters it afterwards', async () => {
   release.set('replicas=3')
@@ -145,8 +130,7 @@ await step('scaling down drains the broker first, and unregisters it afterwards'
 })
 
 await step('scaling below three is refused, and stops no broker', async () => {
-  if (isOnEtcd) expect(await release.refusedUpgrade('replicas=2'), /no broker can replace 2/)
-  else expect(await release.refusedUpgrade('replicas=1'), /voters would stop for good: 1, 2/, /at least 3 pods/)
+  expect(await release.refusedUpgrade('replicas=1'), /voters would stop for good: 1, 2/, /at least 3 pods/)
   assert.equal((await plane.get('default', 'statefulsets', 'milena')).spec.replicas, 3)
   await release.untilHealthy([0, 1, 2])
 })

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { jsonOf, send } from '../../../cli/kubernetes/https.ts'
+import { send } from '../../../cli/kubernetes/https.ts'
 import type { PrivateNetwork } from '../../clients/cluster/network.ts'
 import { sameLines } from '../../clients/harness.ts'
 import { eventually, retried, until } from '../../harness/until.ts'
@@ -12,9 +12,8 @@ import { Nodes } from './nodes.ts'
 
 export const DOMAIN = 'default.svc.cluster.local'
 export const BROKERS = ['milena-0', 'milena-1', 'milena-2']
-export const MEMBERS = ['milena-etcd-0', 'milena-etcd-1', 'milena-etcd-2']
 /** The address at which the machines of a private network reach the test. */
-const ROUTER = '10.77.0.254'
+export const ROUTER = '10.77.0.254'
 const SAMPLE = ['a', 'b', 'c', 'd']
 const HELM_OPTIONS = ['--wait', '--timeout=10m']
 const HELM_LIMIT_MS = 1_800_000
@@ -22,8 +21,6 @@ const HELM_LIMIT_MS = 1_800_000
 export class Release {
   readonly plane: ControlPlane
   readonly nodes: Nodes
-  /** The pods that have to be ready. */
-  podNames = [...BROKERS, ...MEMBERS]
   /** The internal topics' 150 partitions would take most of a test's CPU time. */
   readonly #settings = ['offsets.topic', 'transaction.state.log', 'share.coordinator.state.topic'].map(
     (topic) => `--set=config.${`${topic}.num.partitions`.replaceAll('.', '\\.')}=3`,
@@ -51,11 +48,6 @@ export class Release {
   /** Adds values, written as for `--set`, to all later installations and upgrades. */
   set(values: string): void {
     this.#settings.push(`--set=${values}`)
-  }
-
-  useVoters(): void {
-    this.set('metadata=voters')
-    this.podNames = BROKERS
   }
 
   helm(verb: 'install' | 'upgrade', more: readonly string[] = [], exitCode = 0, chart = CHART): Promise<string> {
@@ -146,14 +138,6 @@ export class Release {
     })
   }
 
-  /** By name. */
-  async etcdMembers() {
-    const { 'ca.crt': ca, 'tls.crt': cert, 'tls.key': key } = await this.secret('internal-tls')
-    const url = `https://milena-etcd-1.milena-etcd.${DOMAIN}:2379/v3/cluster/member/list`
-    const list = async () => jsonOf(url, await send(url, { ca, cert, key }, { linearizable: true }))
-    return (await eventually('etcd lists its members', list)).members.sort((a, b) => a.name.localeCompare(b.name))
-  }
-
   async logIn(): Promise<void> {
     const user = { name: 'admin', password: (await this.secret('credentials'))['admin-password'] }
     const body = { auth: { identity: { methods: ['password'], password: { user } } } }
@@ -220,7 +204,7 @@ export class Release {
 
   untilReady(): Promise<unknown> {
     const isReady = (name: string) => this.nodes.pod(name).isReady && !this.nodes.pod(name).isStopping
-    return until('all pods are ready', () => this.podNames.every(isReady))
+    return until('all pods are ready', () => BROKERS.every(isReady))
   }
 
   /** Resolves when the cluster has exactly these brokers, and all replicas are in sync. */

@@ -4,7 +4,6 @@
 
 import assert from 'node:assert/strict'
 import { send } from '../../../cli/kubernetes/https.ts'
-import { expect } from '../../clients/harness.ts'
 import { eventually, until } from '../../harness/until.ts'
 import { BROKERS, DOMAIN } from './release.ts'
 import { startScenario } from './scenario.ts'
@@ -15,7 +14,7 @@ const { nodes } = release
 await step('the pods wait for the Job, and then run on its Secrets', async () => {
   release.set('stopWaitSeconds=1')
   await release.sync()
-  await until('the pods exist', () => release.podNames.every((name) => nodes.pod(name)))
+  await until('the pods exist', () => BROKERS.every((name) => nodes.pod(name)))
   await release.untilReady()
   await release.writeSample()
   await release.logIn()
@@ -34,23 +33,4 @@ await step('a later rendering adds a name, and a client goes on trusting the fir
   await release.logIn()
 })
 
-await step('the hook refuses a rendering that has lost the value metadata', async () => {
-  expect(await release.refusedSync('metadata=etcd'), /keeps its metadata with voters/)
-})
-
-await step('without the hook, one broker refuses the empty etcd, and returns with the value', async () => {
-  const { cluster_id } = await release.describe()
-  const others = BROKERS.slice(0, 2).map((name) => nodes.pod(name))
-  await release.sync('--set=metadata=etcd,etcd.replicas=1')
-  await until('the last broker refuses', () => nodes.pod('milena-2').failureCount > 0)
-  const refusing = nodes.pod('milena-2')
-  expect(refusing.log, new RegExp(`belongs to cluster ${cluster_id}`))
-  assert.ok(others.every((pod) => !pod.isStopping))
-  await release.sync()
-  await until('it is replaced', () => nodes.pod('milena-2') !== refusing)
-  refusing.failureCount = 0
-  await release.untilReady()
-  await release.untilVoters([0, 1, 2])
-  await release.assertSample()
-})
 await finish()

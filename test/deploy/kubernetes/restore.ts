@@ -1,14 +1,13 @@
 // Backs the Helm chart's cluster up, loses all its volumes, and restores it. A shared volume stands in for the bucket.
 //
-//   node --conditions=milena-source test/deploy/kubernetes/restore.ts [--etcd]
+//   node --conditions=milena-source test/deploy/kubernetes/restore.ts
 
 import assert from 'node:assert/strict'
 import { retried } from '../../harness/until.ts'
 import { pathOf } from './control-plane.ts'
 import { startScenario } from './scenario.ts'
 
-const isOnEtcd = process.argv.includes('--etcd')
-const { release, step, finish } = await startScenario('restore', { isOnEtcd })
+const { release, step, finish } = await startScenario('restore')
 const { plane, nodes } = release
 
 await step('the chart installs with backups, and a point is taken', async () => {
@@ -18,7 +17,7 @@ await step('the chart installs with backups, and a point is taken', async () => 
   })
   release.set('extraVolumes[0].name=store,extraVolumes[0].persistentVolumeClaim.claimName=bucket')
   release.set('extraVolumeMounts[0].name=store,extraVolumeMounts[0].mountPath=/etc/milena/store')
-  release.set('backup.enabled=true,bucket.url=file:///etc/milena/store,etcd.replicas=1,stopWaitSeconds=1')
+  release.set('backup.enabled=true,bucket.url=file:///etc/milena/store,stopWaitSeconds=1')
   await release.helm('install')
   await release.writeSample()
   const { id } = JSON.parse(await release.milena(['backups', 'take', '--json']))
@@ -31,7 +30,7 @@ await step('one installation on empty volumes restores that point, and the other
   await release.uninstall()
   await plane.kubectl('default', ['delete', 'pvc', '--selector=app.kubernetes.io/instance=milena'])
   // Voters start together, so only a fourth pod has to wait.
-  const ids = isOnEtcd ? [0, 1, 2] : [0, 1, 2, 3]
+  const ids = [0, 1, 2, 3]
   release.set(`replicas=${ids.length}`)
   await release.helm('install')
   assert.match(nodes.pod(`milena-${ids.at(-1)}`).log, /waiting for pod 0/)

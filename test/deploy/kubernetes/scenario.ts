@@ -13,17 +13,14 @@ import { installTools } from './control-plane.ts'
 import { Release } from './release.ts'
 
 interface Options {
-  /** The chart runs its separate etcd instead of voters. */
-  readonly isOnEtcd?: boolean
-  /** The image with the tag `earlier` is the latest release's. */
+  /** The image with the tag `earlier` is the latest release's, whose chart may also run etcd's. */
   readonly hasEarlierImage?: boolean
   /** Runs first, with the registries. */
   readonly install?: () => Promise<void>
 }
 
 /** Runs the script again in a private network, and resolves only there. */
-export async function startScenario(scenario: string, { isOnEtcd = false, hasEarlierImage, install }: Options = {}) {
-  const name = isOnEtcd ? `${scenario}-etcd` : scenario
+export async function startScenario(name: string, { hasEarlierImage, install }: Options = {}) {
   // The run inside the private network inherits the folder, with the images in it.
   process.env['MILENA_TEST_ROOT'] ??= mkdtempSync(join(tmpdir(), 'milena-kubernetes-'))
   const root = process.env['MILENA_TEST_ROOT']
@@ -44,7 +41,6 @@ export async function startScenario(scenario: string, { isOnEtcd = false, hasEar
   const report = new Report(`kubernetes ${name}`)
   mkdirSync(join(root, 'control-plane'))
   const release = await Release.prepare(await PrivateNetwork.create(), root, images)
-  if (!isOnEtcd) release.useVoters()
 
   async function finish(): Promise<never> {
     await report.check('no container has failed unexpectedly', () => release.assertNoFailures())

@@ -1,6 +1,6 @@
-// Upgrades the pods of the latest release's chart and image, which were installed with their defaults, under load.
+// Upgrades the pods of the latest release's chart and image, which were installed with voters and no other value, under load.
 //
-//   node --conditions=milena-source test/deploy/kubernetes/upgrade.ts [--etcd]
+//   node --conditions=milena-source test/deploy/kubernetes/upgrade.ts
 
 import assert from 'node:assert/strict'
 import { buildClients, Load } from '../../clients/cluster/load.ts'
@@ -10,11 +10,12 @@ import { chartOf } from './control-plane.ts'
 import { BROKERS, DOMAIN } from './release.ts'
 import { startScenario } from './scenario.ts'
 
-const options = { isOnEtcd: process.argv.includes('--etcd'), install: buildClients, hasEarlierImage: true }
+const options = { install: buildClients, hasEarlierImage: true }
 const { root, report, release, step, finish } = await startScenario('upgrade', options)
 let load: Load
 
 await step('the latest release serves clients without TLS or a login', async () => {
+  release.set('metadata=voters')
   await release.helm('install', ['--set=image.tag=earlier'], 0, await chartOf(RELEASES.latest, root))
   await release.writeSample()
   load = await Load.start({ addresses: [`milena.${DOMAIN}:9092`] }, root)

@@ -23,26 +23,6 @@
 {{- end -}}
 {{- end }}
 
-{{/* Not empty if the brokers keep the metadata. An upgrade with --reuse-values may lack the value. */}}
-{{- define "milena.hasVoters" -}}
-{{ if eq (toString .Values.metadata) "voters" }}true{{ end }}
-{{- end }}
-
-{{- define "milena.hasBundledEtcd" -}}
-{{ if not (or (include "milena.hasVoters" .) .Values.etcd.external.endpoints) }}true{{ end }}
-{{- end }}
-
-{{- define "milena.etcdDomain" -}}
-{{ include "milena.name" . }}-etcd.{{ include "milena.domain" . }}
-{{- end }}
-
-{{/* The hosts of the bundled etcd, separated by commas. */}}
-{{- define "milena.etcdHosts" -}}
-{{- range $index := until (int .Values.etcd.replicas) -}}
-{{ if $index }},{{ end }}{{ include "milena.name" $ }}-etcd-{{ $index }}.{{ include "milena.etcdDomain" $ }}
-{{- end -}}
-{{- end }}
-
 {{/* The names in the certificate for clients, separated by commas. Wildcards keep it valid when brokers are added. */}}
 {{- define "milena.clientHosts" -}}
 {{- $hosts := list -}}

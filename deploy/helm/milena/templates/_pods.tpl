@@ -1,4 +1,4 @@
-{{/* What the pods of the brokers, of etcd and of the Jobs share. */}}
+{{/* What the pods of the brokers and of the Jobs share. */}}
 
 {{- define "milena.podSettings" -}}
 # A Service named kafka would otherwise inject KAFKA_* variables, which Milena reads as properties.
@@ -18,17 +18,16 @@ securityContext:
 
 {{/* Takes (list $ COMPONENT). */}}
 {{- define "milena.jobPodMetadata" -}}
-{{- $jobs := (first .).Values.jobs | default dict -}}
+{{- $jobs := (first .).Values.jobs -}}
 labels: {{- include "milena.labels" (append . $jobs.podLabels) | nindent 2 }}
 {{- with $jobs.podAnnotations }}
 annotations: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 
-{{/* Takes the values of an image. */}}
 {{- define "milena.container" -}}
-image: {{ printf "%s:%s" .repository (toJson .tag | trimAll "\"") | quote }}
-imagePullPolicy: {{ .pullPolicy }}
+image: {{ printf "%s:%s" .Values.image.repository (toJson .Values.image.tag | trimAll "\"") | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext:
   allowPrivilegeEscalation: false
@@ -43,51 +42,9 @@ resources:
   limits: { memory: 512Mi }
 {{- end }}
 
-{{/* Takes (list $ COMPONENT). */}}
-{{- define "milena.spread" -}}
-{{- $values := (first .).Values -}}
-topologySpreadConstraints:
-  {{- range $key := list $values.rack.label "kubernetes.io/hostname" | uniq }}
-  - topologyKey: {{ $key }}
-    maxSkew: 1
-    whenUnsatisfiable: {{ $values.spread.required | ternary "DoNotSchedule" "ScheduleAnyway" }}
-    nodeTaintsPolicy: Honor
-    labelSelector:
-      matchLabels: {{- include "milena.selector" $ | nindent 8 }}
-  {{- end }}
-{{- end }}
-
-{{/* Takes the values of a storage. The claims outlive their pods and the release. */}}
-{{- define "milena.claims" -}}
-persistentVolumeClaimRetentionPolicy: { whenDeleted: Retain, whenScaled: Retain }
-volumeClaimTemplates:
-  - apiVersion: v1
-    kind: PersistentVolumeClaim
-    metadata:
-      name: data
-    spec:
-      accessModes: [ReadWriteOnce]
-      {{- with .className }}
-      storageClassName: {{ . | quote }}
-      {{- end }}
-      resources:
-        requests: { storage: {{ .size }} }
-{{- end }}
-
 {{/* Makes the `milena` command connect as a node of the cluster, which ACLs do not restrict. */}}
 {{- define "milena.commandVariables" -}}
 - { name: MILENA_CA, value: /etc/milena/internal/ca.crt }
 - { name: MILENA_CERT, value: /etc/milena/internal/tls.crt }
 - { name: MILENA_KEY, value: /etc/milena/internal/tls.key }
-{{- end }}
-
-{{/* Takes (list $ COMPONENT SUFFIX). */}}
-{{- define "milena.disruptionBudget" -}}
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata: {{- include "milena.metadata" . | nindent 2 }}
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {{- include "milena.selector" (initial .) | nindent 6 }}
 {{- end }}

@@ -39,9 +39,9 @@
 {{- end }}
 {{- end }}
 
-{{- $restore := .Values.restore | default dict }}
-{{- $hasBucket := or (.Values.bucket).url (hasKey .Values.config "milena.remote.url") }}
-{{- if and (or (.Values.backup).enabled $restore.enabled (.Values.bucket).existingSecret) (not $hasBucket) }}
+{{- $restore := .Values.restore }}
+{{- $hasBucket := or .Values.bucket.url (hasKey .Values.config "milena.remote.url") }}
+{{- if and (or .Values.backup.enabled $restore.enabled .Values.bucket.existingSecret) (not $hasBucket) }}
 {{- fail "backup, restore and bucket.existingSecret need bucket.url" }}
 {{- end }}
 {{- if and $restore.point (not $restore.enabled) }}
@@ -61,15 +61,5 @@
 {{- $isSameIssuer := and $issuer (eq (dig "metadata" "annotations" "cert-manager.io/issuer-name" "" $internal) (toString $issuer.name)) }}
 {{- if and $tls.enabled (or (eq . (include "milena.tlsSecret" $)) $isSameAuthority $isSameIssuer) }}
 {{- fail "internalTls.existingSecret shares its CA or issuer with the certificate for clients, which would then control the cluster: give it a CA of its own" }}
-{{- end }}
-{{- end }}
-
-{{- $external := .Values.etcd.external }}
-{{- if and (not $external.endpoints) (omit $external "endpoints" | values | compact) }}
-{{- fail "etcd.external has settings, but no endpoints" }}
-{{- end }}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-etcd" (include "milena.name" .)) }}
-{{- if and (not $external.endpoints) (gt (int .spec.replicas) (int $.Values.etcd.replicas)) }}
-{{- fail "etcd.replicas cannot be lowered, because the remaining member would have no quorum" }}
 {{- end }}
 {{- end }}

@@ -23,11 +23,6 @@ http{{ if .Values.tls.enabled }}s{{ end }}
 {{ first . }}ssl.keystore.certificate.chain: ${dir:{{ last . }}:tls.crt}
 {{- end }}
 
-{{- define "milena.trustStore" -}}
-{{ first . }}ssl.truststore.type: PEM
-{{ first . }}ssl.truststore.certificates: ${dir:{{ last . }}:ca.crt}
-{{- end }}
-
 {{/* As YAML, the properties that `config` may not replace. */}}
 {{- define "milena.fixedProperties" -}}
 {{- $host := printf "${env:POD_NAME}.%s" (include "milena.brokerDomain" .) -}}
@@ -60,7 +55,8 @@ controller.listener.names: CONTROLLER
 milena.http.listeners: http://:9644
 {{- range $prefix := list "listener.name.internal." "listener.name.controller." }}
 {{ include "milena.keyStore" (list $prefix "/etc/milena/internal") }}
-{{ include "milena.trustStore" (list $prefix "/etc/milena/internal") }}
+{{ $prefix }}ssl.truststore.type: PEM
+{{ $prefix }}ssl.truststore.certificates: ${dir:/etc/milena/internal:ca.crt}
 {{ $prefix }}ssl.client.auth: required
 {{ $prefix }}ssl.principal.mapping.rules: RULE:^.*$/milena-node/
 {{- end }}
@@ -77,11 +73,11 @@ milena.registry.listeners: {{ include "milena.scheme" . }}://:8081
 milena.registry.anonymous.enable: {{ not .Values.sasl.enabled | quote }}
 {{- end }}
 
-{{- with (.Values.bucket).url }}
+{{- with .Values.bucket.url }}
 milena.remote.url: {{ quote . }}
 remote.log.storage.system.enable: "true"
 {{- end }}
-{{- if (.Values.bucket).existingSecret }}
+{{- if .Values.bucket.existingSecret }}
 milena.remote.access.key: ${dir:/etc/milena/bucket:access-key}
 milena.remote.secret.key: ${dir:/etc/milena/bucket:secret-key}
 {{- end }}
@@ -95,29 +91,9 @@ authorizer.class.name: org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users: {{ concat (list "User:admin" "User:milena-node") .Values.sasl.superUsers | join ";" | quote }}
 {{- end }}
 
-{{- $external := .Values.etcd.external }}
-{{- if include "milena.hasVoters" . }}
 {{- /* The pods that are named here begin the cluster as its voters, and the others observe. One pod is a single node. */}}
 process.roles: broker,controller
 controller.quorum.bootstrap.servers: {{ include "milena.firstBrokers" (list . 9093) }}
-{{- else if $external.endpoints }}
-milena.etcd.endpoints: {{ join "," $external.endpoints | quote }}
-milena.cluster.name: {{ $external.clusterName | default (print .Release.Namespace "-" (include "milena.name" .)) | quote }}
-{{- if $external.caSecret }}
-{{ include "milena.trustStore" (list "milena.etcd." "/etc/milena/etcd-ca") }}
-{{- end }}
-{{- if $external.certificateSecret }}
-{{ include "milena.keyStore" (list "milena.etcd." "/etc/milena/etcd-certificate") }}
-{{- end }}
-{{- if $external.loginSecret }}
-milena.etcd.user: ${dir:/etc/milena/etcd-login:username}
-milena.etcd.password: ${dir:/etc/milena/etcd-login:password}
-{{- end }}
-{{- else }}
-milena.etcd.endpoints: https://{{ include "milena.etcdHosts" . | replace "," ":2379,https://" }}:2379
-{{ include "milena.keyStore" (list "milena.etcd." "/etc/milena/internal") }}
-{{ include "milena.trustStore" (list "milena.etcd." "/etc/milena/internal") }}
-{{- end }}
 {{- end }}
 
 {{/* As YAML, the properties that `config` may replace. From three brokers on, none depends on their number. */}}

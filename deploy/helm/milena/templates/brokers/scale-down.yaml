@@ -1,7 +1,7 @@
 {{- /*
 Two Jobs around each upgrade and rollback: `drain` empties the brokers that will stop, and `unregister` removes them from
 the metadata afterwards. They find out at run time whether any broker leaves, because neither a rollback nor a GitOps tool
-renders the chart with `lookup`. For the same reason, `drain` refuses a change of the value `metadata`, and a default that
+renders the chart with `lookup`. For the same reason, `drain` refuses a release on a separate etcd, and a default that
 would lock the clients out.
 */}}
 {{- $name := include "milena.name" . }}
@@ -50,7 +50,7 @@ spec:
       serviceAccountName: {{ $name }}{{ if eq $verb "drain" }}-drain{{ end }}
       containers:
         - name: {{ $verb }}
-          {{- include "milena.container" $.Values.image | nindent 10 }}
+          {{- include "milena.container" $ | nindent 10 }}
           {{- include "milena.commandResources" $ | nindent 10 }}
           args:
             - milena
@@ -59,7 +59,7 @@ spec:
             - --stateful-set={{ $name }}
             - --replicas={{ $.Values.replicas }}
             - --throttle={{ $.Values.scaleDown.throttle }}
-            {{- if and (eq $verb "drain") (include "milena.hasVoters" $) }}
+            {{- if eq $verb "drain" }}
             - --voters
             {{- end }}
             {{- if and (eq $verb "drain") (include "milena.unchosenSecurity" $) }}

@@ -1,17 +1,13 @@
 {{- $name := include "milena.name" . }}
+{{- $selector := include "milena.selector" (list . "broker") }}
 {{- $outside := .Values.outside }}
-{{- /* An upgrade with --reuse-values lacks the values that its earlier chart did not have. */}}
-{{- $restore := .Values.restore | default dict }}
-{{- $recoveryId := (.Values.recovery).id }}
-{{- $hasVoters := include "milena.hasVoters" . }}
+{{- $restore := .Values.restore }}
+{{- $recoveryId := .Values.recovery.id }}
 {{- $asksKubernetes := or (eq .Values.rack.source "node") $outside.enabled }}
 {{- /* Each of these Secrets is mounted in the folder of its key under /etc/milena. */}}
 {{- $secrets := dict "credentials" (include "milena.credentialsSecret" .) "internal" (include "milena.internalSecret" .) }}
 {{- if .Values.tls.enabled }}{{ $_ := set $secrets "tls" (include "milena.tlsSecret" .) }}{{ end }}
-{{- with (.Values.bucket).existingSecret }}{{ $_ := set $secrets "bucket" . }}{{ end }}
-{{- range $kind := list "ca" "certificate" "login" }}
-{{- with get $.Values.etcd.external (print $kind "Secret") }}{{ $_ := set $secrets (print "etcd-" $kind) . }}{{ end }}
-{{- end -}}
+{{- with .Values.bucket.existingSecret }}{{ $_ := set $secrets "bucket" . }}{{ end -}}
 apiVersion: v1
 kind: ConfigMap
 metadata: {{- include "milena.metadata" (list . "broker" "") | nindent 2 }}
@@ -27,17 +23,29 @@ data:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {{- include "milena.metadata" (list . "broker" "") | nindent 2 }}
-  {{- if $hasVoters }}
+  # With this, the hook of a revision from before a move to voters refuses a `helm rollback` to that revision.
   annotations: { milena/metadata: voters }
-  {{- end }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-brokers
   # No broker of a new cluster is ready before three have started. Updates still take one pod at a time.
   podManagementPolicy: Parallel
   selector:
-    matchLabels: {{- include "milena.selector" (list . "broker") | nindent 6 }}
-  {{- include "milena.claims" .Values.storage | nindent 2 }}
+    matchLabels: {{- $selector | nindent 6 }}
+  # The claims outlive their pods and the release.
+  persistentVolumeClaimRetentionPolicy: { whenDeleted: Retain, whenScaled: Retain }
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ .Values.storage.size }} }
   template:
     metadata:
       labels: {{- include "milena.labels" (list . "broker" .Values.podLabels) | nindent 8 }}
@@ -53,7 +61,15 @@ spec:
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "milena.podSettings" . | nindent 6 }}
-      {{- include "milena.spread" (list . "broker") | nindent 6 }}
+      topologySpreadConstraints:
+        {{- range $key := list .Values.rack.label "kubernetes.io/hostname" | uniq }}
+        - topologyKey: {{ $key }}
+          maxSkew: 1
+          whenUnsatisfiable: {{ $.Values.spread.required | ternary "DoNotSchedule" "ScheduleAnyway" }}
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels: {{- $selector | nindent 14 }}
+        {{- end }}
       {{- with .Values.affinity }}
       affinity: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -68,7 +84,7 @@ spec:
       {{- with $recoveryId }}
         # The folder that is set aside also notes that this was done, so later starts keep the new quorum.
         - name: set-quorum-aside
-          {{- include "milena.container" $.Values.image | nindent 10 }}
+          {{- include "milena.container" $ | nindent 10 }}
           {{- include "milena.commandResources" $ | nindent 10 }}
           command: [sh, -ec, 'if [ -e "$1" ]; then exit; elif [ -e "$0" ]; then mv "$0" "$1"; else mkdir "$1"; fi']
           args:
@@ -78,11 +94,10 @@ spec:
             - { name: data, mountPath: /var/lib/milena }
       {{- end }}
       {{- if $restore.enabled }}
-        {{- /* Pod 0 needs the other voters for a quorum, and those wait for its restore by themselves. */}}
-        {{- $isFirst := $hasVoters | empty | ternary "pod.endsWith('-0')" "/-[012]$/.test(pod)" }}
-        # A restore begins on one node alone. A pod that has data does not wait, so it can restart while pod 0 is down.
+        # Pod 0 begins a restore, and the other voters wait for it by themselves. Further pods wait here, unless they
+        # have data, so that they can restart while pod 0 is down.
         - name: await-restore
-          {{- include "milena.container" .Values.image | nindent 10 }}
+          {{- include "milena.container" . | nindent 10 }}
           {{- include "milena.commandResources" . | nindent 10 }}
           command:
             - node
@@ -92,7 +107,7 @@ spec:
               import { existsSync } from 'node:fs'
               import { setTimeout } from 'node:timers/promises'
               const [pod, file, url] = process.argv.slice(1)
-              while (!{{ $isFirst }} && !existsSync(file)) {
+              while (!/-[012]$/.test(pod) && !existsSync(file)) {
                 const response = await fetch(url, { method: 'HEAD', signal: AbortSignal.timeout(10000) }).catch((error) => error)
                 if (response.ok) break
                 console.log('waiting for pod 0 to restore the cluster:', response.status ?? response.cause?.code ?? response.name)
@@ -109,7 +124,7 @@ spec:
       {{- end }}
       {{- if $asksKubernetes }}
         - name: placement
-          {{- include "milena.container" .Values.image | nindent 10 }}
+          {{- include "milena.container" . | nindent 10 }}
           {{- include "milena.commandResources" . | nindent 10 }}
           args:
             - milena
@@ -135,7 +150,7 @@ spec:
       {{- end }}
       containers:
         - name: milena
-          {{- include "milena.container" .Values.image | nindent 10 }}
+          {{- include "milena.container" . | nindent 10 }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           args:
             - serve
@@ -144,7 +159,7 @@ spec:
             {{- if .Values.declare }}
             - milena.resources.file=/etc/milena/config/resources.yaml
             {{- end }}
-            {{- if (.Values.backup).enabled }}
+            {{- if .Values.backup.enabled }}
             - milena.backup.enable=true
             {{- end }}
             {{- if $restore.enabled }}
@@ -230,4 +245,10 @@ spec:
         {{- end }}
         {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
 ---
-{{ include "milena.disruptionBudget" (list . "broker" "") }}
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {{- include "milena.metadata" (list . "broker" "") | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- $selector | nindent 6 }}

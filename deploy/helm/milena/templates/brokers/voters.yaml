@@ -1,32 +1,27 @@
 {{- /*
-What keeps the value `metadata` in line with the other values and with the volumes. Where these checks cannot see the
-cluster, the Job `drain` makes them, and a broker never serves its data under the other kind of metadata.
+Refuses values that contradict the voters, and a release on a separate etcd. Renders nothing. Where this cannot see the
+cluster, the Job `drain` refuses that release, and a broker with such a volume never begins a new cluster.
 */}}
 {{- $name := include "milena.name" . }}
-{{- if include "milena.hasVoters" . }}
-{{- if .Values.etcd.external.endpoints }}
-{{- fail "metadata=voters and etcd.external both say where the metadata is: remove one" }}
+{{- $guide := "Moving from a separate etcd in docs/guides/kubernetes.md" }}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace $name | dig "data" "server.properties" "" }}
+{{- if regexMatch "(?m)^milena\\.etcd\\.endpoints=" $installed }}
+{{- fail (printf "this release keeps its metadata in a separate etcd. First move it to voters with the chart of 0.8; see %s" $guide) }}
 {{- end }}
+{{- $claim := printf "data-%s-etcd-0" $name }}
+{{- if and (not $installed) (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $claim) }}
+{{- fail (printf "the volume %s is from a release on a separate etcd. Install the chart of 0.8 again, and see %s. If that release has moved or is not needed, delete the volume" $claim $guide) }}
+{{- end }}
+{{- if or (hasKey .Values "etcd") (eq (toString .Values.metadata) "etcd") }}
+{{- fail (printf "the chart uses no separate etcd: remove the values etcd and metadata. For a release that has one, first see %s" $guide) }}
+{{- end }}
+
 {{- if eq (int .Values.replicas) 2 }}
 {{- fail "two voters stop when either one fails: set replicas to 1, or to 3 or more" }}
 {{- end }}
 {{- $contradictions := list "milena.cluster.name" "controller.quorum.voters" "controller.quorum.auto.join.enable" }}
 {{- range $property, $_ := .Values.config }}
 {{- if or (hasPrefix "milena.etcd." $property) (has $property $contradictions) }}
-{{- fail (printf "config: %s contradicts metadata=voters, with which the first three pods vote: remove it" $property) }}
+{{- fail (printf "config: the first three pods keep the metadata as voters, which %s contradicts: remove it" $property) }}
 {{- end }}
-{{- end }}
-{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
-{{- if and (dig "spec" "replicas" 0 $installed) (not (dig "metadata" "annotations" "milena/metadata" "" $installed)) }}
-{{- fail "this release keeps its metadata in a separate etcd: remove metadata=voters, or move it as docs/guides/etcd.md says" }}
-{{- end -}}
-# Outlives the release, as the volumes do, so that an installation without metadata=voters is refused.
-apiVersion: v1
-kind: ConfigMap
-metadata: {{- include "milena.metadata" (list . "broker" "-voters") | nindent 2 }}
-  annotations: { helm.sh/resource-policy: keep }
-{{- else if lookup "v1" "ConfigMap" .Release.Namespace (print $name "-voters") }}
-{{- fail (printf "this release keeps its metadata with voters: set metadata=voters. If its volumes are gone, delete the ConfigMap %s-voters" $name) }}
-{{- else if (.Values.recovery).id }}
-{{- fail "recovery.id needs metadata=voters" }}
 {{- end }}

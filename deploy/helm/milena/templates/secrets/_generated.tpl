@@ -28,11 +28,6 @@ tls: [ca.crt, tls.crt, tls.key]
 {{- end }}
 {{- end }}
 
-{{/* The names in the internal certificate, separated by commas. */}}
-{{- define "milena.internalHosts" -}}
-*.{{ include "milena.brokerDomain" . }},*.{{ include "milena.etcdDomain" . }}
-{{- end }}
-
 {{/* Takes (list $ SECRET). A pod waits for the keys that its volume names, so it does not start before the Job has run. */}}
 {{- define "milena.secretVolume" -}}
 {{- $root := first . -}}

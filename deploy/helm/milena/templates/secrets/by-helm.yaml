@@ -30,8 +30,7 @@ master-key: {{ randBytes 32 | b64enc }}
 {{- /* The CA's key is discarded, so that no further certificate can be issued. An expiry would only stop the cluster. */}}
 {{- define "milena.newInternalTls" -}}
 {{- $ca := genCAWithKey "Milena internal CA" 36500 (genPrivateKey "ecdsa") -}}
-{{- /* compact also turns the strings into the type of list that genSignedCertWithKey takes. */ -}}
-{{- $hosts := include "milena.internalHosts" . | splitList "," | compact -}}
+{{- $hosts := list (print "*." (include "milena.brokerDomain" .)) -}}
 {{- $own := genSignedCertWithKey "milena-node" nil $hosts 36500 $ca (genPrivateKey "ecdsa") -}}
 ca.crt: {{ b64enc $ca.Cert }}
 tls.crt: {{ b64enc $own.Cert }}

@@ -15,7 +15,7 @@ spec:
   serviceAccountName: {{ $name }}-secrets
   containers:
     - name: secrets
-      {{- include "milena.container" .Values.image | nindent 6 }}
+      {{- include "milena.container" . | nindent 6 }}
       {{- include "milena.commandResources" . | nindent 6 }}
       args:
         - milena
@@ -26,7 +26,7 @@ spec:
         - --credentials
         {{- end }}
         {{- if get $generated "internal-tls" }}
-        - --internal-hosts={{ include "milena.internalHosts" . }}
+        - --internal-hosts=*.{{ include "milena.brokerDomain" . }}
         {{- end }}
         {{- if $generated.tls }}
         - {{ printf "--client-hosts=%s,localhost,127.0.0.1" (include "milena.clientHosts" .) | quote }}
