@@ -223,3 +223,14 @@ await t.test('truncation and retention overtake a slow scrub without a false ala
   t.equal(await world.simulation.complete(pass), true)
   t.strictSame(world.alarms, [])
 })
+
+await t.test('a bad sector is not patched in place', async (t) => {
+  const world = await DamagedLog.filled(SEED)
+  const path = pathOf(world, 2)
+  const sound = world.node.disk.bytes(path)
+  world.node.disk.makeUnreadable(path, 0)
+  await scrub(world)
+  const found = world.log.damage[0]!
+  const batches = sound.subarray(found.damage.position, found.damage.endPosition)
+  t.equal(await world.simulation.complete(world.log.integrity.patch(found, batches)), false)
+})

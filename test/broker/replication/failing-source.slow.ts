@@ -2,6 +2,8 @@
 // Node 1 is the controller. Node 2 is the last leader, and returns with a directory from a backup.
 
 import t from 'tap'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { Log } from '../../../storage/log/log.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
 import {
   countLines,
@@ -239,4 +241,21 @@ await t.test('a late answer about the former log does not undo a resumed copy', 
   await cluster.simulation.run(1000)
   for (const id of [2, 3, 4, 5]) t.strictSame((await read(cluster, id)).live, ['first', 'second'], `node ${id}`)
   t.notOk(hasLogged(cluster, 2, UNCLEAN), 'and no loss is reported')
+})
+
+await t.test('a copy whose reads keep failing is tried again, with pauses', async (t) => {
+  const cluster = await withOldLeader()
+  const readTimesMs: number[] = []
+  const { readStored } = Log.prototype
+  t.teardown(() => {
+    Log.prototype.readStored = readStored
+  })
+  Log.prototype.readStored = function (...args) {
+    if (this.topic !== 't') return readStored.apply(this, args)
+    readTimesMs.push(cluster.simulation.nowMs)
+    args.at(-1)(ErrorCode.KAFKA_STORAGE_ERROR, [])
+  }
+  cluster.beginStart(2)
+  await cluster.runUntil(() => readTimesMs.length === 4)
+  t.ok(readTimesMs.slice(1).every((timeMs, index) => timeMs - readTimesMs[index] >= 500))
 })

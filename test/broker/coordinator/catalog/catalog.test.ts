@@ -146,3 +146,11 @@ t.test('a private call that reaches another broker than the intended one is refu
   t.not(await nodes.simulation.complete(privateCalls.toBroker(1, Ping, {})), null)
   t.equal(await nodes.simulation.complete(privateCalls.toBroker(3, Ping, {})), null)
 })
+
+t.test('a write that cannot be read back ends with an error', async (t) => {
+  const nodes = await Nodes.start(2, {})
+  await nodes.simulation.complete(nodes.services(1).catalog.write([put(COUNTERS, 'n', 0, ABSENT)]))
+  const { catalog } = [1, 2].map((id) => nodes.services(id)).find(({ catalog }) => !catalog.isLeader)!
+  catalog.close()
+  await t.rejects(nodes.simulation.complete(catalog.write([put(COUNTERS, 'm', 1, ABSENT)])), CatalogUnavailable)
+})
