@@ -20,11 +20,10 @@ export interface ServeCommand {
   readonly outdated: readonly string[]
 }
 
-/** Where `milena cluster` keeps the metadata: with voters, in a separate etcd, or with a controller in node 1. */
-export type MetadataKind = 'voters' | 'etcd' | 'controller'
+/** Where `milena cluster` keeps the metadata: with voters, or with a controller in node 1. */
+export type MetadataKind = 'voters' | 'controller'
 
-export const isMetadataKind = (text: unknown): text is MetadataKind =>
-  text === 'voters' || text === 'etcd' || text === 'controller'
+export const isMetadataKind = (text: unknown): text is MetadataKind => text === 'voters' || text === 'controller'
 
 export interface ClusterCommand {
   readonly name: 'cluster'
@@ -83,7 +82,7 @@ function parseCluster({ nodes, metadata, data, ...values }: Values, rest: readon
     throw new UsageError(`--nodes ${nodes}: write a number from 1 to ${MAX_NODE_COUNT}`)
   }
   if (metadata !== undefined && !isMetadataKind(metadata)) {
-    throw new UsageError(`--metadata ${metadata}: write voters, etcd or controller`)
+    throw new UsageError(`--metadata ${metadata}: write voters or controller`)
   }
   return {
     name: 'cluster',

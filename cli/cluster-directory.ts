@@ -1,13 +1,16 @@
 // The directory of `milena cluster`. It remembers where the metadata is kept, because the nodes' data is useless with
 // any other metadata.
 //
-//   cluster.properties    metadata=voters, metadata=etcd or metadata=controller; after release 0.6 also version=2
-//   etcd/                 the data of a separate etcd
+//   cluster.properties    metadata=voters, metadata=controller or metadata=etcd; after release 0.6 also version=2
+//   etcd/                 the data of the separate etcd of releases up to 0.8, which moves to the voters
 //   voters-login          the JAAS entry with which the running nodes log in at the controller
 //   node1/, node2/, …     each node's log directory
 
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { BrokerConfig } from '../broker/config/broker-config.ts'
+import { readRecord } from '../broker/controller/backends/voters/directory.ts'
+import { idsIn } from '../broker/controller/backends/voters/list/list.ts'
 import type { Disk, DiskLock } from '../host/disk.ts'
 import type { Host } from '../host/host.ts'
 import { replaceFile } from '../storage/checkpoint.ts'
@@ -15,6 +18,8 @@ import { makePrivate } from '../storage/directory/private-directory.ts'
 import { isMetadataKind, type MetadataKind, UsageError } from './arguments.ts'
 
 const FILE = 'cluster.properties'
+
+export type StoredKind = MetadataKind | 'etcd'
 
 export class ClusterDirectory {
   readonly path: string
@@ -43,18 +48,28 @@ export class ClusterDirectory {
     return join(this.path, `node${nodeId}`)
   }
 
-  /** The highest id of a node that has data here; 0 in a new cluster. */
-  get nodeCount(): number {
+  /** The nodes that have data here, in ascending order; none in a new cluster. */
+  get nodeIds(): number[] {
     const ids = readdirSync(this.path).map((name) => Number(/^node([1-9]\d*)$/.exec(name)?.[1] ?? 0))
-    return Math.max(0, ...ids.filter((id) => existsSync(join(this.nodePath(id), 'meta.properties'))))
+    return ids.filter((id) => existsSync(join(this.nodePath(id), 'meta.properties'))).sort((a, b) => a - b)
+  }
+
+  /** From the newest list of voters that a node has saved; none without voters. Throws StorageFault. */
+  readVoterIds(): number[] {
+    const lists = this.nodeIds.flatMap((id) => {
+      const config = new BrokerConfig({ 'node.id': String(id), 'log.dirs': this.nodePath(id) })
+      return readRecord(this.#disk, config, [])?.quorum?.list ?? []
+    })
+    const [newest] = lists.sort((left, right) => right.epoch - left.epoch)
+    return newest === undefined ? [] : idsIn(newest)
   }
 
   /** Where the metadata is kept; null in a new cluster. Throws UsageError if that is not known, or it is gone. */
-  readMetadataKind(): MetadataKind | null {
-    if (this.nodeCount === 0) return null
+  readMetadataKind(): StoredKind | null {
+    if (this.nodeIds.length === 0) return null
     const file = join(this.path, FILE)
     const kind = existsSync(file) ? /^metadata=(\w+)\s*$/m.exec(readFileSync(file, 'utf8'))?.[1] : undefined
-    if (!isMetadataKind(kind)) {
+    if (kind !== 'etcd' && !isMetadataKind(kind)) {
       throw new UsageError(
         `${file} is missing or damaged: it needs the line metadata=voters, metadata=etcd or metadata=controller`,
       )

@@ -3,19 +3,20 @@
 // A node that dies is reported and stays down, so that a failover can be watched.
 
 import { controllerListenerOf, defaultControllerLogin, loginPropertyOf } from '../broker/assembly/controller-login.ts'
+import { splitList } from '../broker/config/config-row.ts'
 import { DEFAULT_NODE_COUNT, replicationDefaults, reservedProperties } from '../broker/config/local-cluster.ts'
 import { type Properties, printable } from '../broker/config/properties.ts'
 import { DiskError } from '../host/disk.ts'
-import { findOnPath, findProgram } from '../host/real/etcd-process.ts'
+import { findProgram } from '../host/real/etcd-process.ts'
 import { realHost } from '../host/real/host.ts'
 import { realRandom } from '../host/real/random.ts'
+import { StorageFault } from '../storage/storage-fault.ts'
 import { type ClusterCommand, type MetadataKind, UsageError } from './arguments.ts'
-import { ClusterDirectory } from './cluster-directory.ts'
+import { ClusterDirectory, type StoredKind } from './cluster-directory.ts'
 import { addressProperties, checkPorts, freePorts } from './cluster-nodes.ts'
 import { describeServices, freeServices } from './cluster-service.ts'
-import { obstacleToVoters, VOTER_COUNT, withVoters } from './cluster-voters.ts'
+import { describeVoters, firstVoterIds, withVoters } from './cluster-voters.ts'
 import { isUnconfigured, loadConfiguration } from './configuration.ts'
-import { LocalEtcd } from './local-etcd.ts'
 import { shellWord } from './output/escape.ts'
 import { hideSecretArguments, splitSecrets } from './secret-arguments.ts'
 import { onStopSignals } from './signals.ts'
@@ -26,7 +27,8 @@ const READY_LINE = /^milena \S+ serves ([^ ,]+) .*, cluster (\S+), ready in /
 
 interface MetadataChoice {
   readonly kind: MetadataKind
-  readonly description: string
+  /** To be called once the nodes serve. */
+  describe(): string
   /** Resolves to each node's addresses together with the properties that say where the metadata is. */
   prepare(addresses: readonly Properties[]): Promise<Properties[]>
 }
@@ -45,12 +47,17 @@ export async function cluster(command: ClusterCommand): Promise<number> {
   if (reserved.length > 0) {
     throw new UsageError(`milena cluster sets ${reserved.join(', ')} for each node: leave it out, or use milena serve`)
   }
+  const name = controllerListenerOf(properties)
+  if (splitList(properties['listeners'] ?? '').some((url) => url.toUpperCase().startsWith(`${name}:`))) {
+    throw new UsageError(`milena cluster adds the listener ${name} to each node: leave it out, or use milena serve`)
+  }
   try {
     const directory = new ClusterDirectory(realHost(), command.directory)
     const local = new LocalCluster(command, properties, directory, isUnconfigured(command.serve, configuration))
     return await local.run().finally(() => directory.release())
   } catch (error) {
-    throw error instanceof DiskError ? new UsageError(printable(error.message)) : error
+    const isCorrectable = error instanceof DiskError || error instanceof StorageFault
+    throw isCorrectable ? new UsageError(printable(error.message)) : error
   }
 }
 
@@ -61,7 +68,6 @@ class LocalCluster {
   /** As for a single node, the console and the registry are on by default only if nothing at all is configured. */
   readonly #isUnconfigured: boolean
   readonly #nodes: Supervised[] = []
-  #etcd: LocalEtcd | null = null
   #hasVoters = false
   #isStopping = false
 
@@ -75,7 +81,7 @@ class LocalCluster {
   async run(): Promise<number> {
     const stopAsked = new Promise<null>((resolve) => {
       const quit = (exitCode: number) => {
-        for (const child of [...this.#nodes, this.#etcd?.process]) child?.kill()
+        for (const node of this.#nodes) node.kill()
         process.exit(exitCode)
       }
       const now = () => performance.now()
@@ -97,7 +103,7 @@ class LocalCluster {
 
   async #start(): Promise<void> {
     const recorded = this.#directory.readMetadataKind()
-    const nodeCount = this.#nodeCount(recorded)
+    const nodeCount = this.#nodeCount()
     const listeners = { ...this.#properties, ...(this.#isUnconfigured && (await freeServices(nodeCount))) }
     const addresses = Array.from({ length: nodeCount }, (_, index) => addressProperties(listeners, index))
     const choice = await this.#chooseMetadata(recorded, nodeCount)
@@ -109,67 +115,78 @@ class LocalCluster {
     const login = roles[0]![loginPropertyOf(this.#properties)]
     if (login !== undefined) this.#directory.writeLogin(login)
     const defaults = Object.entries(replicationDefaults(nodeCount)).filter(([name]) => !(name in this.#properties))
-    const started = await Promise.all(
-      roles.map((role, index) => this.#startNode(index + 1, { ...Object.fromEntries(defaults), ...role })),
-    )
+    const settings = roles.map((role, index) => ({
+      'node.id': String(index + 1),
+      'log.dirs': this.#directory.nodePath(index + 1),
+      ...Object.fromEntries(defaults),
+      ...role,
+    }))
+    const starting = Promise.all(settings.map((own, index) => this.#startNode(index + 1, own)))
+    if (recorded === 'etcd') await this.#moveFromEtcd(settings[this.#directory.nodeIds[0]! - 1]!, starting)
+    const started = await starting
     const nodes = `${started.map(({ address }) => address).join(',')} (${nodeCount} node${nodeCount > 1 ? 's' : ''})`
     const where = `data in ${this.#directory.path}, cluster ${started[0]!.clusterId}`
-    const etcd = this.#etcd === null ? '' : ` at ${this.#etcd.url} (pid ${this.#etcd.process.pid})`
-    print(`metadata: ${choice.description}${etcd}`)
+    print(`metadata: ${choice.describe()}`)
     for (const line of await describeServices(addresses, this.#directory, this.#isUnconfigured)) print(line)
     if (this.#isStopping) return
     print(`milena ${version()} serves ${nodes}, ${where}, ready in ${Math.round(performance.now())} ms`)
   }
 
-  #nodeCount(recorded: MetadataKind | null): number {
-    const { nodeCount, path } = this.#directory
-    const existing = Math.max(nodeCount, recorded === 'voters' ? VOTER_COUNT : 0)
+  #nodeCount(): number {
+    const { nodeIds, path } = this.#directory
+    // A voter counts even if its directory is lost.
+    const existing = Math.max(0, ...nodeIds, ...this.#directory.readVoterIds())
     const wanted = this.#command.nodeCount ?? (existing || DEFAULT_NODE_COUNT)
     if (wanted >= existing) return wanted
     const advice = `write --nodes ${existing}, or choose another directory with --data DIR`
     throw new UsageError(`${path} holds a cluster of ${existing} nodes: ${advice}`)
   }
 
-  async #chooseMetadata(recorded: MetadataKind | null, nodeCount: number): Promise<MetadataChoice> {
-    const { path } = this.#directory
+  async #chooseMetadata(stored: StoredKind | null, nodeCount: number): Promise<MetadataChoice> {
+    const { path, nodeIds } = this.#directory
+    const recorded = stored === 'etcd' ? 'voters' : stored
     const wanted = this.#command.metadata ?? recorded
     if (recorded !== null && wanted !== recorded) {
-      throw new UsageError(`${path} was created with --metadata ${recorded}: leave --metadata out`)
+      throw new UsageError(`${path} was created with --metadata ${stored}: leave --metadata out`)
     }
-    const controller = (reason: string): MetadataChoice => {
-      const description = `one controller, in node 1 (${reason}); nothing fails over while node 1 is down`
-      return { kind: 'controller', description, prepare: (addresses) => this.#withController(addresses) }
-    }
+    const controller = (reason: string): MetadataChoice => ({
+      kind: 'controller',
+      describe: () => `one controller, in node 1 (${reason}); nothing fails over while node 1 is down`,
+      prepare: (addresses) => this.#withController(addresses),
+    })
     if (wanted === 'controller') return controller(recorded === null ? 'as asked' : 'as this directory was created')
-    // etcd cannot skip a minor version, so data that the etcd on the PATH has written stays with that one.
-    const etcd = await (recorded === 'etcd' && this.#directory.predatesBundledEtcd() ? findOnPath() : findProgram())
-    const place = wanted === 'voters' ? 'with voters' : 'in etcd'
-    const need = recorded === null ? `--metadata ${wanted} was given` : `${path} keeps its metadata ${place}`
+    const isWindows = process.platform === 'win32'
+    const etcd = isWindows ? { problem: 'voters need Unix sockets, which Windows lacks' } : await findProgram()
     if ('problem' in etcd) {
       if (wanted === null) return controller(etcd.problem)
-      throw new UsageError(`${need}, but ${etcd.problem}: install it (on Debian, etcd-server), or add it to the PATH`)
+      const need = recorded === null ? '--metadata voters was given' : `${path} needs voters`
+      const advice = isWindows ? 'run this in WSL' : 'install it (on Debian, etcd-server), or add it to the PATH'
+      throw new UsageError(`${need}, but ${etcd.problem}: ${advice}`)
     }
-    const obstacle = obstacleToVoters(this.#properties, nodeCount)
-    if (wanted === 'voters' && obstacle !== null) throw new UsageError(`${need}, but ${obstacle}`)
-    if (wanted === 'etcd' || obstacle !== null) {
-      const description = `etcd ${etcd.version}`
-      return { kind: 'etcd', description, prepare: (addresses) => this.#startEtcd(etcd.path, addresses) }
-    }
-    const description = `nodes 1 to ${VOTER_COUNT} are the voters`
-    return { kind: 'voters', description, prepare: (addresses) => this.#withVoters(addresses) }
-  }
-
-  #withVoters(addresses: readonly Properties[]): Promise<Properties[]> {
     this.#hasVoters = true
-    return withVoters(this.#properties, addresses)
+    const firstIds = stored === 'voters' ? null : firstVoterIds(nodeCount, nodeIds)
+    return {
+      kind: 'voters',
+      describe: () => describeVoters(this.#directory.readVoterIds()),
+      prepare: (addresses) => withVoters(this.#properties, addresses, firstIds),
+    }
   }
 
-  async #startEtcd(program: string, addresses: readonly Properties[]): Promise<Properties[]> {
-    const etcd = await LocalEtcd.spawn(this.#directory.etcdPath, program)
-    this.#etcd = etcd
-    if (this.#isStopping) await etcd.process.stop()
-    await etcd.ready()
-    return addresses.map((own) => ({ ...own, 'milena.etcd.endpoints': etcd.url }))
+  /** The nodes wait for the metadata. If they start without this, an interrupted run has moved it already. */
+  async #moveFromEtcd(node: Properties, starting: Promise<unknown>): Promise<void> {
+    const directory = this.#directory
+    const settled = new AbortController()
+    void Promise.allSettled([starting]).then(() => settled.abort())
+    print(`moving the metadata from ${directory.etcdPath} to the voters`)
+    const { moveToVoters } = await import('./cluster-from-etcd.ts')
+    try {
+      await moveToVoters(realHost(), directory, { ...this.#properties, ...node }, settled.signal)
+    } catch (error) {
+      if (error !== settled.signal.reason) throw error
+    }
+    await starting
+    directory.writeMetadataKind('voters')
+    print(`the metadata has moved, and ${directory.etcdPath} can be deleted`)
   }
 
   async #withController([first, ...others]: readonly Properties[]): Promise<Properties[]> {
@@ -184,9 +201,8 @@ class LocalCluster {
   }
 
   /** Resolves when the node serves. */
-  #startNode(nodeId: number, role: Properties): Promise<{ address: string; clusterId: string }> {
+  #startNode(nodeId: number, own: Properties): Promise<{ address: string; clusterId: string }> {
     const { configFile, properties: given } = this.#command.serve
-    const own = { 'node.id': String(nodeId), 'log.dirs': this.#directory.nodePath(nodeId), ...role }
     const serve = (properties: Properties) => [
       'serve',
       ...(configFile === null ? [] : ['--config', configFile]),
@@ -215,9 +231,9 @@ class LocalCluster {
         // The user's values may be secrets.
         const masked = Object.fromEntries(Object.keys(given).map((name) => [name, '…']))
         const loginProperty = loginPropertyOf(this.#properties)
-        const login = loginProperty in role && {
+        const login = loginProperty in own && {
           [loginProperty]: `"$(cat ${shellWord(this.#directory.loginPath)})"`,
-          ...('super.users' in role && { 'super.users': shellWord(role['super.users']!) }),
+          ...('super.users' in own && { 'super.users': shellWord(own['super.users']!) }),
         }
         const again = serve({ ...masked, ...own, ...login }).join(' ')
         printError(`milena: node ${nodeId} has ended (${describe(status)}); to start it again: milena ${again}`)
@@ -227,19 +243,13 @@ class LocalCluster {
 
   /** Resolves when nothing is left to supervise. */
   async #watch(): Promise<string> {
-    const etcd = this.#etcd
-    void etcd?.process.ended.then((status) => {
-      if (this.#isStopping) return
-      const effect = 'nothing fails over and no topic can change until milena cluster is restarted'
-      printError(`milena: etcd has ended (${describe(status)}); ${effect}${etcd.log}`)
-    })
     await Promise.all(this.#nodes.map(({ ended }) => ended))
     return 'every node has ended'
   }
 
   /**
-   * Whatever keeps the metadata stops last, because a node needs the controller to stop cleanly. The voters stop
-   * together, or the last one would have no quorum. Resolves to whether all have stopped cleanly.
+   * A single controller stops last, because a node needs it to stop cleanly. With voters the nodes stop together, or
+   * the last one would have no quorum. Resolves to whether all have stopped cleanly.
    */
   async #stop(): Promise<boolean> {
     this.#isStopping = true
@@ -252,10 +262,8 @@ class LocalCluster {
       printError(`milena: node ${this.#nodes.indexOf(node) + 1} did not stop cleanly (${describe(status)})`)
       isClean = false
     }
-    const voterCount = this.#hasVoters ? VOTER_COUNT : 0
-    for (const node of this.#nodes.slice(voterCount).reverse()) await stop(node)
-    await Promise.all(this.#nodes.slice(0, voterCount).map(stop))
-    await this.#etcd?.process.stop()
+    if (this.#hasVoters) await Promise.all(this.#nodes.map(stop))
+    else for (const node of this.#nodes.toReversed()) await stop(node)
     return isClean
   }
 }

@@ -43,8 +43,7 @@ milena cluster without a verb starts brokers on this machine, on consecutive por
 --service and --registry have the same defaults as above, and take consecutive ports too:
   --nodes N              Number of brokers. Default: 3, or as many as the directory has
   --data DIR             Holds a directory for each broker. Default: ./cluster-data
-  --metadata KIND        voters (nodes 1 to 3), etcd (a separate one), or controller (one, in node 1).
-                         Default: the first of these that is possible
+  --metadata KIND        voters, or controller (one, in node 1). Default: voters, if etcd is installed
 
 Environment:
   KAFKA_*, KAFKA_CFG_*   Broker properties, as in Kafka's container images:

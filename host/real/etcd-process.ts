@@ -93,7 +93,7 @@ function continueGroup(leaderPid: number): void {
 }
 
 /** The other variables stay behind: ETCD_* could open a port, and a proxy's would divert the members' traffic. */
-export function etcdEnvironment(): NodeJS.ProcessEnv {
+function etcdEnvironment(): NodeJS.ProcessEnv {
   const isKept = ([name]: [string, unknown]) => /^(PATH|TZ|SYSTEMROOT|ETCD_UNSUPPORTED_ARCH)$/i.test(name)
   return Object.fromEntries(Object.entries(process.env).filter(isKept))
 }

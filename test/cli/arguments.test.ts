@@ -101,7 +101,8 @@ t.test('cluster takes its own options, and those of serve for every node', async
   for (const [words, message] of [
     [['cluster', '--nodes', '0'], /from 1 to 32/],
     [['cluster', '--nodes', '1e1'], /from 1 to 32/],
-    [['cluster', '--metadata', 'zookeeper'], /etcd or controller/],
+    [['cluster', '--metadata', 'zookeeper'], /voters or controller/],
+    [['cluster', '--metadata', 'etcd'], /voters or controller/],
     [['cluster', '3'], /unknown command 'cluster 3'/],
     [['serve', '--nodes', '3'], /belongs to milena cluster/],
   ] as const) {

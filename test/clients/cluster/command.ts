@@ -1,9 +1,9 @@
-// `milena cluster` as an operator runs it, with voters, etcd or one controller. Needs etcd on the PATH.
+// `milena cluster` as an operator runs it, with voters or one controller. Needs etcd on the PATH.
 //
 //   node --conditions=milena-source test/clients/cluster/command.ts
 
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -13,6 +13,7 @@ import { PeerClient } from '../../../client/connection/peer-client.ts'
 import { realHost } from '../../../host/real/host.ts'
 import { MilenaProcess } from '../../harness/milena-process.ts'
 import { retried, until } from '../../harness/until.ts'
+import { buildRelease, commandOf } from '../../release/builds.ts'
 import { reservePorts } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
 import { expect, Report, refuse } from '../harness.ts'
@@ -40,6 +41,27 @@ async function start(hasEtcd: boolean, ...words: string[]) {
     assert.deepEqual(pids.filter(isAlive), [])
   }
   return { child, output, pids, stop }
+}
+
+/** Resolves to the output of a client command that succeeds. */
+async function client(...words: string[]): Promise<string> {
+  const child = new MilenaProcess([...words, '-b', `127.0.0.1:${port}`], { command: milena })
+  assert.equal(await child.exited(), 0, child.output)
+  return child.output
+}
+
+/** Leaves the directory as release 0.8 does when it is ended by this signal. It has the topic kept, with a record. */
+async function leftByRelease(signal: NodeJS.Signals, ...words: string[]): Promise<void> {
+  const command = [commandOf(await buildRelease('latest'))]
+  const child = new MilenaProcess(['cluster', ...listen, ...words], { command, cwd: root })
+  await child.ready()
+  await client('topics', 'create', 'kept')
+  writeFileSync(join(root, 'records'), 'first\n')
+  await client('produce', 'kept', join(root, 'records'))
+  const pids = [...child.output.matchAll(/\(pid (\d+)\)/g)].map(([, pid]) => Number(pid))
+  if (signal === 'SIGKILL') for (const pid of pids.toReversed()) process.kill(pid, signal)
+  await child.stop(signal)
+  await until('every process has ended', () => !pids.some(isAlive))
 }
 
 async function refused(hasEtcd: boolean, words: readonly string[], message: RegExp): Promise<void> {
@@ -86,22 +108,52 @@ await report.check('a directory keeps its choice and its topics, and takes a fur
   await cluster.stop()
 })
 
-await report.check('with etcd it outlives a node, and kill -9 leaves no process behind', async () => {
-  const cluster = await start(true, '--data', 'replicated', '--metadata', 'etcd', 'num.partitions=2')
-  expect(cluster.output(), /^metadata: etcd \d/m)
-  assert.equal(cluster.pids.length, 4)
-  assert.deepEqual(await replicaCounts('kept'), [3, 3])
-  process.kill(Number(/^node 1: .*\(pid (\d+)\)/m.exec(cluster.output())![1]), 'SIGKILL')
-  await until('the report', () => /node 1 has ended \(SIGKILL\)/.test(cluster.output()))
-  assert.ok(cluster.child.running)
+await report.check('one node is a voter, takes further ones, and kill -9 leaves no process behind', async () => {
+  const alone = await start(true, '--data', 'growing', '--nodes', '1')
+  expect(alone.output(), /^metadata: node 1 is the only voter/m)
+  await client('topics', 'create', 'kept')
+  await alone.stop()
+  const cluster = await start(true, '--data', 'growing', '--nodes', '3')
+  await client('cluster', 'voters', 'add', '2', '--yes')
+  expect(await client('cluster', 'voters', 'add', '3'), /has 3 voters: 1, 2, 3/)
+  assert.deepEqual(await replicaCounts('kept'), [1])
   cluster.child.kill('SIGKILL')
   await until('every process has ended', () => !cluster.pids.some(isAlive))
 })
 
-await report.check('it starts again on etcd with its topics, also with the file of release 0.6', async () => {
-  writeFileSync(join(root, 'replicated', 'cluster.properties'), 'metadata=etcd\n')
-  const cluster = await start(true, '--data', 'replicated')
-  assert.deepEqual(await replicaCounts('kept'), [3, 3])
+await report.check('node 4 replaces a voter, and the next start knows that', async () => {
+  const before = await start(true, '--data', 'changing', '--nodes', '4')
+  expect(before.output(), /^metadata: nodes 1 to 3 are the voters$/m)
+  await client('cluster', 'voters', 'add', '4')
+  await client('cluster', 'voters', 'remove', '2', '--yes')
+  await before.stop()
+  rmSync(join(root, 'changing', 'node4'), { recursive: true })
+  const after = await start(true, '--data', 'changing')
+  expect(after.output(), /^metadata: nodes 1, 3 and 4 are the voters$/m, /\(4 nodes\)/)
+  expect(await client('cluster', 'voters', 'add', '2'), /has 4 voters/)
+  await after.stop()
+})
+
+await report.check('the separate etcd of release 0.8 moves to voters, also after a crash', async () => {
+  await leftByRelease('SIGKILL', '--data', 'separate', '--nodes', '2')
+  cpSync(join(root, 'separate'), join(root, 'bereft'), { recursive: true, filter: (path) => !path.endsWith('/etcd') })
+  for (const isRecorded of [false, false, true]) {
+    // The second round is that of a command which was killed before it had recorded the move.
+    if (!isRecorded) writeFileSync(join(root, 'separate', 'cluster.properties'), 'version=2\nmetadata=etcd\n')
+    else rmSync(join(root, 'separate', 'etcd'), { recursive: true })
+    const cluster = await start(true, '--data', 'separate')
+    assert.equal(/^the metadata has moved/m.test(cluster.output()), !isRecorded)
+    expect(cluster.output(), /^metadata: node 1 is the only voter/m, /\(2 nodes\)/)
+    expect(await client('consume', 'kept', '--until', 'end'), /^first$/m)
+    await cluster.stop()
+  }
+})
+
+await report.check('the voters of release 0.8 start with their data', async () => {
+  await leftByRelease('SIGINT', '--data', 'released', '--nodes', '4')
+  const cluster = await start(true, '--data', 'released')
+  expect(cluster.output(), /^metadata: nodes 1 to 3 are the voters$/m, /\(4 nodes\)/)
+  expect(await client('consume', 'kept', '--until', 'end'), /^first$/m)
   await cluster.stop()
 })
 
@@ -184,12 +236,10 @@ await report.check('mistakes get one line and exit code 2', async () => {
   writeFileSync(join(root, 'single', 'meta.properties'), '')
   await refused(true, [...listen, '--data', 'single'], /holds the data of a single node/)
   await refused(true, [...listen, '--data', 'plain', '--nodes', '3'], /holds a cluster of 4 nodes/)
-  await refused(true, [...listen, '--data', 'plain', '--metadata', 'etcd'], /created with --metadata controller/)
-  await refused(false, [...listen, '--data', 'replicated'], /keeps its metadata in etcd, but etcd is not installed/)
-  await refused(false, [...listen, '--data', 'voting'], /keeps its metadata with voters, but etcd is not installed/)
-  await refused(true, [...listen, '--metadata', 'voters', '--nodes', '2'], /voters need at least 3 nodes/)
-  rmSync(join(root, 'replicated', 'etcd'), { recursive: true })
-  await refused(true, [...listen, '--data', 'replicated'], /is missing, and with it the cluster's metadata/)
+  await refused(true, [...listen, '--data', 'plain', '--metadata', 'voters'], /created with --metadata controller/)
+  await refused(false, [...listen, '--data', 'voting'], /needs voters, but etcd is not installed/)
+  await refused(true, [...listen, '--data', 'bereft'], /is missing, and with it the cluster's metadata/)
+  await refused(true, ['listeners=PLAINTEXT://:0,CONTROLLER://:0'], /adds the listener CONTROLLER to each node/)
   await refused(true, [...listen, 'node.id=7'], /sets node\.id for each node/)
   await refused(true, [...listen, 'num.partitons=3'], /did you mean num\.partitions/)
   await refused(true, ['--listen', '65535'], /node 2 would need port 65536/)
