@@ -26,6 +26,7 @@ import { serveAsController } from './controller-only.ts'
 import { planCores, prepareCores } from './cores/on-demand.ts'
 import { watchDisks } from './disk-loss.ts'
 import { holdWhileAlone } from './lone-start.ts'
+import { refuseOldBrokers } from './old-brokers.ts'
 import { checkRegistrySettings, createRegistry, openRegistry } from './registry.ts'
 import {
   createCatalog,
@@ -173,6 +174,7 @@ async function startParts(
   const controllerDispatch = () => new Dispatch(controlServices, controllerHandlersOf(node.config.role))
   if (voter === null) ports.controller?.serve(controllerDispatch())
   else voter.serve(node, ports, controllerDispatch(), controlServices)
+  await refuseOldBrokers(node, control)
   refuseIgnoredRestore(node, control)
   if (node.config.role.isControllerOnly) {
     await expireSetAside(node, storage, control)

@@ -32,7 +32,7 @@ export interface ControllerState {
   /** The configuration of the controller's node, with the image's dynamic values. It supplies topic defaults. */
   readonly config: BrokerConfig
   /** The brokers' heaps are taken to be as large as the controller's. */
-  readonly host: Pick<Host, 'heap'>
+  readonly host: Pick<Host, 'heap' | 'logger'>
   readonly sessions: Sessions
   /** The offsets and the voters of the metadata log. */
   readonly quorum: Pick<

@@ -3,7 +3,7 @@
 
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { FEATURES, KRAFT_VERSION, METADATA_CHANGES, METADATA_VERSION, predates } from '../metadata/features.ts'
+import { FEATURES, KRAFT_VERSION, METADATA_CHANGES, METADATA_VERSION } from '../metadata/features.ts'
 import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { type ControllerState, type Decision, recordMaker } from './decision.ts'
@@ -107,11 +107,8 @@ function updateError(
   if (needs !== undefined && level >= needs.from && levelOf(needs.feature) < needs.level) {
     return invalid(`It depends on ${needs.feature} of level ${needs.level} at least.`)
   }
-  if (name === KRAFT_VERSION && level > current && quorum.isExternal) {
-    if (quorum.voterChanges === undefined) return invalid('The metadata is kept in etcd.')
-    const older = [...image.brokers.values()].find((broker) => predates(broker, 'changingVoters'))
-    if (older !== undefined)
-      return invalid(`Broker ${older.id} runs release 0.7, which cannot follow a change of voters.`)
+  if (name === KRAFT_VERSION && level > current && quorum.isExternal && quorum.voterChanges === undefined) {
+    return invalid('The metadata is kept in etcd.')
   }
   if (name === KRAFT_VERSION && level < current) return invalid("Can't downgrade the version of this feature.")
   return name === METADATA_VERSION ? metadataError(current, level, how) : null

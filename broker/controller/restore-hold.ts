@@ -2,7 +2,6 @@
 
 import { BROKER_PRINCIPAL } from '../../protocol/acl.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
-import { isKafka, supports } from '../metadata/features.ts'
 import { type MetadataImage, RESOURCE } from '../metadata/image.ts'
 import type { MetadataRecord } from '../metadata/records.ts'
 import { REHEARSAL, ROLLBACK, rollbackUpTo, UNCONFIRMED, unconfirmedRestore } from '../metadata/restore-progress.ts'
@@ -44,10 +43,8 @@ export function holdForBucket(
 function stateRecords(image: MetadataImage, value: string): MetadataRecord[] {
   const present = unconfirmedRestore(image.configs)
   if (present === REHEARSAL || present === value) return []
-  // A node of an earlier release holds retention, and must be able to start. Kafka holds nothing, so it must not.
-  const isUpgraded = [...image.brokers.values()].every((one) => isKafka(one) || supports(one, 'holdsRollback'))
   return [
     recordMaker(image)('ConfigRecord', { resourceType: RESOURCE.broker, resourceName: '', name: UNCONFIRMED, value }),
-    ...(isUpgraded ? [restoreLevel(image, 1)] : []),
+    restoreLevel(image, 1),
   ]
 }

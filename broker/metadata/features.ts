@@ -55,7 +55,7 @@ export const MILENA_FEATURE: Feature = { name: 'milena.version', min: 0, max: 6 
 /** Listed in the same way by a broker with remote.log.storage.system.enable. */
 export const TIERING_FEATURE: Feature = { name: 'milena.tiering', min: 0, max: 3 }
 
-/** Listed in the same way by every broker that knows mirrored topics. */
+/** Listed in the same way by every broker. Release 0.8 keeps mirrored topics from a broker without it. */
 export const MIRROR_FEATURE: Feature = { name: 'milena.mirrors', min: 0, max: 2 }
 
 /** Listed in the same way by the broker of a core that its node is giving up. The controller empties it. */
@@ -75,8 +75,7 @@ export const REGISTRY_FEATURE: Feature = { name: 'milena.registry', min: 0, max:
 
 /**
  * Is finalized while a topic is being downloaded from a restore point, and until a single topic's restore or a metadata
- * rollback is confirmed. Release 0.4 and Kafka would delete what waits for that, but neither starts with an unknown
- * feature.
+ * rollback is confirmed. Kafka would delete what waits for that, but does not start with an unknown feature.
  */
 export const RESTORE_FEATURE: Feature = { name: 'milena.unfinished.restore', min: 0, max: 1 }
 
@@ -86,32 +85,6 @@ export const RESTORE_FEATURE: Feature = { name: 'milena.unfinished.restore', min
  * a peer that lacks it responds with UNKNOWN_CALL.
  */
 const CAPABILITIES = {
-  severalCores: { release: '0.3', feature: MILENA_FEATURE, level: 2 },
-  singleSignOn: { release: '0.3', feature: MILENA_FEATURE, level: 2 },
-  deadLetterSetters: { release: '0.3', feature: MILENA_FEATURE, level: 2 },
-  manyDeliveryAttempts: { release: '0.3', feature: MILENA_FEATURE, level: 2 },
-  tieredQueues: { release: '0.3', feature: MILENA_FEATURE, level: 2 },
-  tiering: { release: '0.3', feature: TIERING_FEATURE, level: 1 },
-  restorePoints: { release: '0.4', feature: TIERING_FEATURE, level: 2 },
-  packs: { release: '0.5', feature: TIERING_FEATURE, level: 3 },
-  mirrors: { release: '0.4', feature: MIRROR_FEATURE, level: 1 },
-  mirrorExtras: { release: '0.5', feature: MIRROR_FEATURE, level: 2 },
-  dataKeyAnnotations: { release: '0.4', feature: MASTER_KEY_FEATURE, level: 2 },
-  downloads: { release: '0.5', feature: TIERING_FEATURE, level: 3 },
-  reportsMoves: { release: '0.5', feature: TIERING_FEATURE, level: 3 },
-  holdsRollback: { release: '0.5', feature: RESTORE_FEATURE, level: 1 },
-  reportsBeingAlone: { release: '0.6', feature: MILENA_FEATURE, level: 3 },
-  repeatedDownloads: { release: '0.6', feature: MILENA_FEATURE, level: 3 },
-  pipelinedFetches: { release: '0.6', feature: MILENA_FEATURE, level: 3 },
-  fairQueues: { release: '0.6', feature: MILENA_FEATURE, level: 3 },
-  schedules: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
-  sharingHandles: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
-  jobControl: { release: '0.7', feature: MILENA_FEATURE, level: 4 },
-  jobs: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
-  changingVoters: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
-  groupAcls: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
-  waitsForListedReplicas: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
-  schemaValidation: { release: '0.8', feature: MILENA_FEATURE, level: 5 },
   signedProofs: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   validationContexts: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   userLinks: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
@@ -129,6 +102,15 @@ const lists = (broker: Registration, { name }: Feature): boolean => broker.featu
 export function supports(broker: Registration, capability: Capability): boolean {
   const { feature, level } = CAPABILITIES[capability]
   return broker.features.some((one) => one.name === feature.name && one.maxSupportedVersion >= level)
+}
+
+/** The oldest release whose nodes may run beside this one. */
+export const OLDEST_PEER = '0.8'
+const OLDEST_PEER_LEVEL = 5
+
+/** Such a broker may stay registered, but never runs beside this one. False for Kafka. */
+export function isTooOld(broker: Registration): boolean {
+  return broker.features.some((one) => one.name === MILENA_FEATURE.name && one.maxSupportedVersion < OLDEST_PEER_LEVEL)
 }
 
 /** The broker lists the capability's feature at too low a level. False for one that does not list it, such as Kafka. */
@@ -152,6 +134,10 @@ export function runsWithout(
 /** Fenced brokers count too. */
 export function isListedByAny(brokers: Iterable<Registration>, feature: Feature): boolean {
   return [...brokers].some((broker) => lists(broker, feature))
+}
+
+export function hasBucket(broker: Registration): boolean {
+  return lists(broker, TIERING_FEATURE)
 }
 
 export function isLeaving(broker: Registration | undefined): boolean {

@@ -18,7 +18,7 @@ import {
   type MirrorStatus,
 } from '../../protocol/mirrors.ts'
 import { ABSENT, type Change, put, remove } from '../coordinator/catalog/entries.ts'
-import { awaitsUpgrade, supports } from '../metadata/features.ts'
+import { isKafka } from '../metadata/features.ts'
 import { type MirrorLink, mirrorLinks } from '../metadata/mirrored-topics.ts'
 import type { Access } from '../security/acl/access.ts'
 import { storeSecret } from '../security/encryption/stored-secrets.ts'
@@ -96,7 +96,7 @@ export class MirrorOperations {
         throw refused('a promoted mirror copies no further groups: set their offsets with milena groups reset')
       }
       // Whoever chooses the source chooses the quotas.
-      this.#admit(access, { ...(login === undefined ? changes : settings), groups })
+      this.#admit(access, login === undefined ? changes : settings)
       if (login === undefined) {
         check(`${settings.source}` === `${definition.settings.source}`, 'a new source address needs the login too')
         return { settings }
@@ -217,20 +217,16 @@ export class MirrorOperations {
    * A mirror works with the rights of a broker, so the caller needs the right to do the same by hand. For ACLs that is
    * Alter on the cluster, which every change needs.
    */
-  #admit(access: Access, { groups = [], copiesAclPatterns, copiesQuotas }: Partial<MirrorSettings>): void {
+  #admit(access: Access, { copiesQuotas }: Partial<MirrorSettings>): void {
     if (copiesQuotas && !access.checkCluster('alterConfigs')) {
       throw new MirrorError('denied', 'copying quotas needs the right AlterConfigs on the cluster')
-    }
-    const hasExtras = groups.length > 0 || copiesAclPatterns || copiesQuotas
-    if (hasExtras && awaitsUpgrade(this.#context.metadata.image.brokers, 'mirrorExtras')) {
-      throw refused('release 0.4 copies no named groups, patterns of ACLs or quotas: upgrade all nodes first')
     }
   }
 
   async #check(name: string | null, settings: MirrorSettings, login: unknown): Promise<FullCheck> {
     const { brokers } = await currentImage(this.#context)
-    const unable = [...brokers.values()].find((broker) => !supports(broker, 'mirrors'))
-    if (unable !== undefined) throw refused(`broker ${unable.id} cannot hold mirrored topics: upgrade or unregister it`)
+    const unable = [...brokers.values()].find(isKafka)
+    if (unable !== undefined) throw refused(`broker ${unable.id} is Kafka, and cannot hold mirrored topics`)
     if (this.#context.controller.isKafka) throw refused("Apache Kafka's controllers cannot hold mirrored topics")
     return await this.#atSource(settings, login, (client) => checkSource(this.#context, client, name, settings))
   }

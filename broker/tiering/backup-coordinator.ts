@@ -12,7 +12,6 @@ import { sleep } from '../../host/scheduling/sleep.ts'
 import { Task } from '../../host/scheduling/task.ts'
 import { BackupError } from '../../protocol/backups.ts'
 import { LeaderTask } from '../coordinator/catalog/leader-task.ts'
-import { awaitsUpgrade } from '../metadata/features.ts'
 import { backupCoordinatorEpochOf, stateOnOneNode } from '../metadata/restore-progress.ts'
 import { Collector, censusOf } from './collector.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
@@ -280,7 +279,7 @@ export class BackupCoordinator {
     const intervalMs = intervalOf(config, isBackup)
     const dueInMs = () => Math.ceil(this.#barrierAtMs + intervalMs - host.clock.monotonic())
     if (requests !== null || !writer.isSettled || dueInMs() <= 0) {
-      // A controller of 0.4 refuses this, which only keeps more points.
+      // A failure only keeps more points.
       await limitInherited(this.#context, this.#client, writer.points).catch((error) => this.#task.report(error))
       await this.#save(term, isBackup, requests !== null)
       // The deletions below may fail for good, which must not prevent a restore.
@@ -312,13 +311,12 @@ export class BackupCoordinator {
   }
 
   async #save({ writer, packs, lastReports }: Term, isBackup: boolean, isManual: boolean): Promise<void> {
-    const { host, config, catalog, metadata } = this.#context
+    const { host, config, catalog } = this.#context
     // A complete barrier needs no earlier point, so an unreadable one, as after a change of keys, does not stop it.
     const unreadable = await writer.loadNewest().catch((error: unknown) => error)
     const budget = pointBudget(host)
     const marker = this.#marker!
     const offered = packs.offer(writer.newest === null ? [] : (await budget.run(gatherPacks(writer.newest))).keys())
-    const usesPacks = !awaitsUpgrade(metadata.image.brokers, 'packs')
     const isForced = isBackup || isManual || unreadable !== undefined || this.#areUploadsLeftOut
     // Records that are uploaded after the barrier may need a data key or a schema that the barrier lacks.
     const tiers = new Map(catalog.list(MANIFESTS).map(({ key, value }) => [key, value]))
@@ -331,7 +329,7 @@ export class BackupCoordinator {
       waitedMs: isForced ? null : this.ageMs,
       limitMs: isManual ? UPLOAD_LIMIT.maxMs : limitMs,
       isSealed: this.#snapshots.isSealed,
-      packing: usesPacks ? { marker, offered, isBackup } : null,
+      packing: { marker, offered, isBackup },
       lastReports,
     }
     const barrier = await runBarrier(this.#context, plan, () => this.#keepAlive())
@@ -350,7 +348,7 @@ export class BackupCoordinator {
       this.#noteLacking(composed, isBackup)
       throw new Error(`${messageOf(unreadable)}; the next restore point needs all partitions`)
     }
-    const point = { snapshot, isComplete, isBackup, isManual, usesPacks, timeMs: barrier.timeMs }
+    const point = { snapshot, isComplete, isBackup, isManual, timeMs: barrier.timeMs }
     const isWritten = await this.#holds.writing((keepsAll) => writer.write(this.#marker!, point, keepsAll))
     if (isWritten) await this.#renewTerm()
     announce(this.#context, snapshot)

@@ -12,7 +12,6 @@ import { findByTimestamp, findMaxTimestamp, type SearchedRange } from '../../sto
 import { prefixOf } from '../../storage/remote/manifest.ts'
 import type { AbortedTransaction } from '../../storage/segment/transaction-index.ts'
 import { CatalogUnavailable } from '../coordinator/catalog/entries.ts'
-import { supports } from '../metadata/features.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { TieringContext } from './context.ts'
 import { Deposed, type ManifestWriter } from './manifest-writer.ts'
@@ -70,9 +69,6 @@ export class PartitionTier implements RemoteTier {
   }
 
   get evictableOffset(): number {
-    // A backup coordinator of release 0.3 announces no restore points.
-    if (![...this.#context.metadata.image.brokers.values()].every((one) => supports(one, 'restorePoints')))
-      return this.endOffset
     return Math.min(this.endOffset, Math.max(this.savedOffset, this.#writer.manifest?.startOffset ?? 0))
   }
 

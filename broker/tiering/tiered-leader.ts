@@ -14,7 +14,7 @@ import type { LogConfig } from '../../storage/log/log-config.ts'
 import type { Manifest } from '../../storage/remote/manifest.ts'
 import type { TopicConfigValues } from '../config/log-configs.ts'
 import { CatalogUnavailable, type Entry } from '../coordinator/catalog/entries.ts'
-import { supports } from '../metadata/features.ts'
+import { hasBucket } from '../metadata/features.ts'
 import type { Partition } from '../replication/partition.ts'
 import { type Alignment, alignmentOf } from './alignment.ts'
 import { messageOf, type TieringContext } from './context.ts'
@@ -325,8 +325,9 @@ export class TieredLeader {
     const { partition } = this
     if (alignmentOf(partition.log, this.manifest) !== 'continues') throw new Error('the log differs from the bucket')
     // Kafka's controller admits such a broker. As a leader it would hide the records that have left the disk.
-    const unable = [...metadata.image.brokers.values()].find((broker) => !supports(broker, 'tiering'))
-    if (unable !== undefined) throw new Error(`broker ${unable.id} cannot read the bucket; upgrade or unregister it`)
+    const unable = [...metadata.image.brokers.values()].find((broker) => !hasBucket(broker))
+    if (unable !== undefined)
+      throw new Error(`broker ${unable.id} cannot read the bucket; give it the bucket's settings, or unregister it`)
     try {
       const upload = () => {
         signal?.throwIfAborted()

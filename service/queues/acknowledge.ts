@@ -7,7 +7,7 @@ import { owningGroup } from '../../protocol/subscribers.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { invalid, unavailable } from '../errors.ts'
 import type { GroupIds, QueueGroup } from './access.ts'
-import { type QueueContext, requireJobControl } from './context.ts'
+import type { QueueContext } from './context.ts'
 import { judgeLateDeletions } from './dead-letter-search.ts'
 import type { Queue } from './definition.ts'
 import { checkDuration, deadLettersOf, messagesOf } from './delivery.ts'
@@ -107,7 +107,6 @@ async function refusedPostponements(context: QueueContext, found: QueueGroup, en
   const asked = entries.flatMap((entry) =>
     entry.status === 'release' && entry.delayMs ? { entry, delayMs: entry.delayMs } : [],
   )
-  if (asked.length > 0) requireJobControl(context, 'A message can be postponed')
   if (asked.length === 0 || found.queue.maxConsumeCount !== null) return []
   const handles = handlesOf(
     context,

@@ -5,7 +5,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { CANCELLATIONS_ID } from '../../protocol/share-record-state.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { invalid } from '../errors.ts'
-import { applied, type QueueContext, type QueueNode, requireJobControl, topicImage } from './context.ts'
+import { applied, type QueueContext, type QueueNode, topicImage } from './context.ts'
 import { isKafkaMode, type Queue, topicOf } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
 import { atEachLeader } from './leaders.ts'
@@ -24,7 +24,6 @@ export async function cancelMessages(
   // Ids can be guessed, so another project that may only send must not remove the messages of other senders.
   if (queue.projectId !== caller.project.id) await access.queue(caller, 'AckMessages', queueId)
   if (isKafkaMode(queue.mode)) throw invalid('Only NORMAL and FIFO queues cancel messages.')
-  requireJobControl(context, 'Messages can be cancelled')
   // This also reads the latest definition, so that a group which another node has just created has a say.
   queue = await store.update(caller, queue.id, (next) =>
     next.hasCancellations ? null : { ...next, hasCancellations: true },

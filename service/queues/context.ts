@@ -1,6 +1,5 @@
 // What the operations on queues work with.
 
-import { awaitsUpgrade } from '../../broker/api/service-port.ts'
 import type { TopicImage } from '../../broker/metadata/image.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { unavailable } from '../errors.ts'
@@ -45,13 +44,4 @@ export async function redefine(
 export async function applied({ store }: QueueContext, { id, version }: Queue): Promise<void> {
   if (await store.whenApplied(id, version, APPLY_TIMEOUT_MS)) return
   throw unavailable(`The change of the queue ${id} is stored, and takes effect as soon as the cluster can apply it.`)
-}
-
-/** Release 0.6 would deliver paused, postponed and cancelled messages. `what` begins the error's message. */
-export const requireJobControl = (node: QueueNode, what: string): void => requireUpgrade(node, 'jobControl', what)
-
-export function requireUpgrade({ services }: QueueNode, capability: 'jobControl' | 'jobs', what: string): void {
-  if (awaitsUpgrade(services.metadata.image.brokers, capability)) {
-    throw unavailable(`${what} once all nodes have been upgraded.`)
-  }
 }

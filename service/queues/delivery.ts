@@ -1,6 +1,6 @@
 // Receives from a share group. A queue's messages and a group's dead letters differ only in their subscription.
 
-import { awaitsUpgrade, messageIdOf } from '../../broker/api/service-port.ts'
+import { messageIdOf } from '../../broker/api/service-port.ts'
 import type { LockedRecord, ReceiveOptions, Subscription } from '../../broker/delivery/sessionless/calls.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { MAX_LOCK_DURATION_MS } from '../../protocol/share-record-state.ts'
@@ -11,7 +11,7 @@ import type { GroupIds, QueueGroup } from './access.ts'
 import { type QueueContext, topicImage } from './context.ts'
 import { type Group, type LabelRule, type Queue, topicOf } from './definition.ts'
 import { kafkaFailure, QueueError } from './errors.ts'
-import { encodeHandle, encodeSharingHandles, HANDLE_KEY } from './handles.ts'
+import { encodeSharingHandles, HANDLE_KEY } from './handles.ts'
 import { useLabelRule } from './labels.ts'
 import { settingsOf } from './settings.ts'
 
@@ -110,10 +110,7 @@ async function lock(
   }
   if (records.length > 0 || errorCode === ErrorCode.NONE) {
     const key = signingKeys.signing(HANDLE_KEY)
-    const handles =
-      records.length > 1 && !awaitsUpgrade(metadata.image.brokers, 'sharingHandles')
-        ? encodeSharingHandles(key, subscription, records, poll.lockDurationMs)
-        : records.map((record) => encodeHandle(key, subscription, record, poll.lockDurationMs))
+    const handles = encodeSharingHandles(key, subscription, records, poll.lockDurationMs)
     const topic = metadata.image.topics.byId(subscription.topicId)?.name ?? ''
     return records.map((record, at) => ({ record, id: messageIdOf(topic, record), handle: handles[at]! }))
   }

@@ -21,7 +21,6 @@ const SUFFIXES = Array.from({ length: MAX_SHARING }, (_, place) => `.${String(pl
 const PLACES = new Map(SUFFIXES.map((suffix, place) => [suffix, place]))
 const SUFFIX_LENGTH = SUFFIXES[0]!.length
 
-/** Release 0.2 neither writes nor reads the optional fields. */
 type Fields = [string, string, number, number, string, number, number, number, (number | undefined)?, number?]
 
 export interface Handle {
@@ -65,7 +64,7 @@ export function encodeHandle(
   return text
 }
 
-/** One handle for each lock. Only a node of release 0.7 or later reads those that share a MAC. */
+/** One handle for each lock. */
 export function encodeSharingHandles(
   key: Uint8Array,
   subscription: Subscription,

@@ -1,6 +1,5 @@
 // Creates, finds, changes and deletes queues. Each operation authorizes its caller, and resolves when it is in effect.
 
-import { awaitsUpgrade } from '../../broker/api/service-port.ts'
 import { earliestTime } from '../../host/earliest-time.ts'
 import {
   ATTEMPTS,
@@ -12,7 +11,7 @@ import {
   sqsDefaults,
 } from '../../protocol/queue-settings.ts'
 import type { ProjectCaller } from '../caller.ts'
-import { invalid, unavailable } from '../errors.ts'
+import { invalid } from '../errors.ts'
 import { newUuid } from '../uuid.ts'
 import { applied, type QueueContext, redefine } from './context.ts'
 import { checkDeadLetterQueue, checkRoomForDeadLetters, withInheritedSources } from './dead-letter-queues.ts'
@@ -29,8 +28,6 @@ import { checkTopicConfigs } from './topic-check.ts'
 /** AWS has no limit on queues, and its users give most of theirs a dead letter queue. */
 const SQS_QUOTA = 1000
 const SQS_GROUP: NewGroup = { name: FIRST_GROUP.sqs, isBroadcast: false, labelRule: labelRuleOf([], 'or') }
-/** Release 0.2 ignores a higher limit, and then writes dead letters without their content. */
-const MAX_EARLIER_ATTEMPTS = 100
 
 type Optional<Members> = { readonly [Name in keyof Members]?: Members[Name] | undefined }
 
@@ -153,14 +150,7 @@ function changed(context: QueueContext, caller: ProjectCaller, queue: Queue, cha
   const { description = queue.description, hasDeadLetters: _, maxConsumeCount: __, ...asked } = change
   const given = Object.fromEntries(Object.entries(asked).filter(([, value]) => value !== undefined))
   const maxConsumeCount = attemptsAfter(queue, change)
-  const { brokers } = context.services.metadata.image
-  if ((change.maxConsumeCount ?? 0) > MAX_EARLIER_ATTEMPTS && awaitsUpgrade(brokers, 'manyDeliveryAttempts')) {
-    throw unavailable(`More than ${MAX_EARLIER_ATTEMPTS} attempts are possible once all nodes have been upgraded.`)
-  }
   if (change.isFair && queue.mode === 'FIFO') throw invalid('A FIFO queue cannot be fair: it serves its keys by age.')
-  if (change.isFair && awaitsUpgrade(brokers, 'fairQueues')) {
-    throw unavailable('A queue can be fair once all nodes have been upgraded.')
-  }
   // A group keeps its dead letter topic for good, so that no change of the settings loses a dead letter.
   const withDeadLetters = (group: Group): Group => {
     if (maxConsumeCount === null || group.deadLetters !== null) return group

@@ -5,7 +5,7 @@ import type { ProjectCaller } from '../caller.ts'
 import { invalid } from '../errors.ts'
 import type { GroupIds } from './access.ts'
 import { committedOffsets } from './consumer-groups.ts'
-import { applied, type QueueContext, requireJobControl } from './context.ts'
+import { applied, type QueueContext } from './context.ts'
 import { topicOf } from './definition.ts'
 import { isUnused } from './inspect/delivery-state.ts'
 import { atEachLeader } from './leaders.ts'
@@ -13,7 +13,6 @@ import { atEachLeader } from './leaders.ts'
 /** A pause resolves once no leader delivers to the group any more. */
 export async function setPaused(context: QueueContext, caller: ProjectCaller, ids: GroupIds, isPaused: boolean) {
   const { queue, group } = await context.access.readyGroup(caller, 'ResetOffsets', ids)
-  if (isPaused) requireJobControl(context, 'A group can be paused')
   if (isPaused && (await committedOffsets(context, { queue, group })) !== null) {
     throw invalid('An ordinary consumer group cannot be paused, because its fetches do not name the group.')
   }

@@ -8,7 +8,6 @@ import { decodeJwt, generateKeyPair } from 'jose'
 import t from 'tap'
 import { BrokerConfig } from '../../broker/config/broker-config.ts'
 import { checkProperties } from '../../broker/config/properties.ts'
-import { MILENA_FEATURE } from '../../broker/metadata/features.ts'
 import { NetworkError } from '../../host/network.ts'
 import { realHost } from '../../host/real/host.ts'
 import { chosenProvider } from '../../service/identity/oidc/chosen-provider.ts'
@@ -201,20 +200,6 @@ t.test("a stranger's failures do not lock out the users who share its address", 
     t.match(refusalOf(await finish({ ticket, callback }, '10.2.0.1')), /^401 .*\(invalid_grant\)/)
   }
   t.equal((await finish(await authorize('id-eve'), '10.2.0.1')).status, 201)
-})
-
-t.test('no login begins or ends while a node of release 0.2 is registered', async (t) => {
-  const login = await authorize('id-eve')
-  const features = [1, 2].map((id) =>
-    nodes
-      .services(id)
-      .metadata.image.brokers.get(1)
-      .features.find(({ name }) => name === MILENA_FEATURE.name),
-  )
-  for (const feature of features) feature.maxSupportedVersion = 1
-  for (const response of [await begin(), await finish(login)]) t.match(refusalOf(response), /^503 .*been upgraded/)
-  for (const feature of features) feature.maxSupportedVersion = MILENA_FEATURE.max
-  t.equal((await finish(login)).status, 201)
 })
 
 t.test('groups may be in a nested claim, and an address must not be marked as unverified', async (t) => {

@@ -9,19 +9,16 @@
 // Requests use the highest version that this node serves. Each has a connection of its own, so fetch and share sessions
 // do not outlive it. Nothing is retried: null means that no response arrived, and the request may have taken effect.
 
-import { ClientError } from '../../../client/errors.ts'
 import type { KafkaClient, RequestOptions } from '../../../client/kafka-client.ts'
 import { DiskError } from '../../../host/disk.ts'
 import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
 import { type Api, type ApiName, apis, type RequestInputOf, type ResponseOf } from '../../../protocol/apis.ts'
-import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
 import { RequestHeader, ResponseHeader } from '../../../protocol/messages/headers.ts'
 import { Reader } from '../../../protocol/reader.ts'
 import { array, bytes, int32, string, versions } from '../../../protocol/schema.ts'
 import { Writer } from '../../../protocol/writer.ts'
 import { decodeEnvelopedHeader } from '../../metadata/envelope.ts'
-import { predates } from '../../metadata/features.ts'
 import { SenderFence } from '../../metadata/sender-fence.ts'
 import { type Body, privateCall } from '../../network/peers/private-calls.ts'
 import type { Requester } from '../../security/audit/audit.ts'
@@ -82,7 +79,6 @@ export class LocalClient {
       coordinatorOf: (groupId) => this.#coordinatorOf(groupId),
       toBroker: (brokerId, name, request, options) => {
         caller.confirm?.()
-        this.#checkKnowsGroups(caller, brokerId)
         const sender = NAMES_ENDPOINTS.has(name) ? this.#onKafkaListener(caller) : caller
         return this.toBroker(sender, brokerId, name, request, options)
       },
@@ -147,15 +143,6 @@ export class LocalClient {
     const reader = new Reader(reply.frame)
     ResponseHeader.decode(reader, api.responseHeaderVersion(version))
     return api.response.decode(reader, version) as ResponseOf<Name>
-  }
-
-  /** Such a broker would refuse the request, which would look as if it had not responded. */
-  #checkKnowsGroups(caller: Requester, brokerId: number): void {
-    const { authorizer, metadata } = this.#services
-    const broker = metadata.image.brokers.get(brokerId)
-    if (broker === undefined || !authorizer.needsGroups(caller) || !predates(broker, 'groupAcls')) return
-    const message = `broker ${brokerId} cannot apply the ACLs of groups until it is upgraded`
-    throw new ClientError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, message)
   }
 
   /** No broker advertises the listener of a REST caller, who would see neither brokers nor leaders on it. */

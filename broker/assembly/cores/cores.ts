@@ -18,7 +18,6 @@ import type { Services } from '../../api/services.ts'
 import type { ControlPlane } from '../../controller/backends/control-plane.ts'
 import { exists } from '../../controller/backends/marker.ts'
 import { partitionsOf } from '../../controller/partitions/partition-change.ts'
-import { predates } from '../../metadata/features.ts'
 import { CoreReports } from '../../metrics/endpoints/core-reports.ts'
 import { SPOOL_FILE, Spool } from '../../security/audit/spool.ts'
 import { ConfigError } from '../options.ts'
@@ -89,23 +88,16 @@ export class Cores {
   }
 
   async #admit(child: CoreProcess): Promise<void> {
-    const { node, layout } = this.#options
+    const { node, layout, control } = this.#options
     const { core } = child
     const isKnown = this.#isRegistered(core) || layout.directoriesOf(core).some((path) => exists(node.host.disk, path))
-    for (let polls = 0; !isKnown && this.#obstacle !== null; polls++) {
-      node.host.failures?.repeated(`starting core ${core}`, this.#obstacle, POLL_MS)
-      if (polls === 0) node.host.logger.warn('a new core is not started', { core, reason: this.#obstacle })
+    const reason = "Kafka's controllers would put several replicas of a partition on this node"
+    for (let polls = 0; !isKnown && control.channel.isKafka === true; polls++) {
+      node.host.failures?.repeated(`starting core ${core}`, reason, POLL_MS)
+      if (polls === 0) node.host.logger.warn('a new core is not started', { core, reason })
       if (!(await this.#pause())) return
     }
     child.start()
-  }
-
-  /** Any registered Milena may be the controller, or become it. */
-  get #obstacle(): string | null {
-    const { channel, metadata } = this.#options.control
-    if (channel.isKafka === true) return "Kafka's controllers would put several replicas of a partition on this node"
-    const earlier = [...metadata.image.brokers.values()].flatMap((one) => (predates(one, 'severalCores') ? one.id : []))
-    return earlier.length === 0 ? null : `it waits for the upgrade of these nodes: ${earlier.join(', ')}`
   }
 
   async #retire(child: CoreProcess): Promise<void> {

@@ -13,7 +13,7 @@
 import { countNodes } from '../../../protocol/broker-ids.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { brokerAnnotations, topicAnnotations } from '../../metadata/controller-annotations.ts'
-import { isMilena, supports } from '../../metadata/features.ts'
+import { isMilena } from '../../metadata/features.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts'
 import {
   isBeingRestored,
@@ -76,7 +76,7 @@ export function awaitsReplicas(state: ClusterState, topic: string, replicas: rea
 export function canRepeatDownload(state: ClusterState, topic: string): boolean {
   const { brokers, configs } = state.image
   if (topicAnnotations(configs, topic).refill === undefined || restoredFactor(state, topic) < 2) return false
-  return [...brokers.values()].every((broker) => supports(broker, 'repeatedDownloads'))
+  return [...brokers.values()].every(isMilena)
 }
 
 /** An operator's reassignment that adds several replicas may have let the partition commit before it has ended. */

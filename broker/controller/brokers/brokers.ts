@@ -12,7 +12,7 @@ import { nodeOf } from '../../../protocol/broker-ids.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { isKafkaInternalTopic } from '../../../protocol/internal-topics.ts'
 import { reportedBits, reportedLostPeers } from '../../metadata/broker-health.ts'
-import { supports } from '../../metadata/features.ts'
+import { hasBucket, isMilena, isTooOld, OLDEST_PEER } from '../../metadata/features.ts'
 import type { BrokerImage, EndPoint, MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts'
 import { mirrorLinks } from '../../metadata/mirrored-topics.ts'
 import { type PartitionRef, partitionsLedBy, partitionsWhere } from '../../metadata/partition-search.ts'
@@ -31,7 +31,6 @@ import {
   URGENT_HAND_OVER_LIMIT_MS,
 } from '../decision.ts'
 import { changePartition, type Loss, NO_LEADER, nextState, recordsFor } from '../partitions/partition-change.ts'
-import { voidKeyAnnotations } from '../security/data-key-annotation.ts'
 import { annotateFormerDirectories, annotateRival } from './former-directories.ts'
 import { recordFaults } from './unhealthy-brokers.ts'
 
@@ -49,6 +48,10 @@ export function registerBroker(state: ControllerState, request: RequestOf<'Broke
     response: { throttleTimeMs: 0, errorCode, brokerEpoch: -1n },
   })
   if (request.clusterId !== state.clusterId) return refuse(ErrorCode.INCONSISTENT_CLUSTER_ID)
+  if (isTooOld(request)) {
+    state.host.logger.warn(`a broker is refused: it runs a release before ${OLDEST_PEER}; upgrade it`, { brokerId })
+    return refuse(ErrorCode.UNSUPPORTED_VERSION)
+  }
   const existing = image.brokers.get(brokerId)
   if (existing !== undefined && existing.incarnationId !== incarnationId) {
     if (isReplacedMachine(image, request)) return refuse(ErrorCode.DUPLICATE_BROKER_REGISTRATION)
@@ -69,11 +72,7 @@ export function registerBroker(state: ControllerState, request: RequestOf<'Broke
   // The registration comes last: a broker that has replayed it holds no role of its previous incarnation.
   const changes = amended
     ? []
-    : [
-        ...voidKeyAnnotations(image, request),
-        ...annotateFormerDirectories(state, request),
-        ...endIncarnation(state, existing, request),
-      ]
+    : [...annotateFormerDirectories(state, request), ...endIncarnation(state, existing, request)]
   const brokerEpoch = amended ? existing.epoch : BigInt(state.nextOffset + changes.length)
   const record = recordMaker(image)('RegisterBrokerRecord', {
     brokerId,
@@ -120,9 +119,9 @@ function staysWithSingleNode(image: MetadataImage, partition: PartitionImage): b
 function supportsFeatures(image: MetadataImage, request: RequestOf<'BrokerRegistration'>): boolean {
   // Such a broker would lead a tiered partition without the records in the bucket. It may have checked that itself
   // before the topic was tiered.
-  if (!supports(request, 'tiering') && firstTieredTopic(image.configs) !== null) return false
-  // Such a broker would let producers write to a mirrored topic.
-  const links = supports(request, 'mirrors') ? [] : [...mirrorLinks(image.configs).values()]
+  if (!hasBucket(request) && firstTieredTopic(image.configs) !== null) return false
+  // Kafka would let producers write to a mirrored topic.
+  const links = isMilena(request) ? [] : [...mirrorLinks(image.configs).values()]
   if (links.some(({ state }) => state !== 'promoted')) return false
   const ranges = new Map(request.features.map((feature) => [feature.name, feature]))
   for (const [name, level] of image.features) {
@@ -158,8 +157,8 @@ export function brokerHeartbeat(state: ControllerState, request: RequestOf<'Brok
   const lost = loseDirectories(state, broker, request.offlineLogDirs)
   if (lost.length > 0) return beat(lost, { isCaughtUp, isFenced: broker.fenced })
   const cordoned = isOvertaken ? [] : cordonDirectories(image, broker, request.cordonedLogDirs)
-  // A heartbeat that arrives after the shutdown must not unfence the broker.
-  if (broker.fenced && isCaughtUp && !broker.inControlledShutdown) {
+  // A heartbeat that arrives after the shutdown must not unfence the broker, nor one of a broker that could not register.
+  if (broker.fenced && isCaughtUp && !broker.inControlledShutdown && !isTooOld(broker)) {
     return beat([...cordoned, ...unfence(state, broker)], { isCaughtUp, isFenced: false })
   }
   const response = beat(cordoned, { isCaughtUp, isFenced: broker.fenced })

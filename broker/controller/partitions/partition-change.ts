@@ -22,7 +22,7 @@
 import { countCopies, countNodes } from '../../../protocol/broker-ids.ts'
 import type { LogConfig } from '../../../storage/log/log-config.ts'
 import { hasFault } from '../../metadata/broker-health.ts'
-import { type Capability, DIRECTORIES_METADATA_VERSION, isKafka, isMilena, supports } from '../../metadata/features.ts'
+import { DIRECTORIES_METADATA_VERSION, isKafka, isMilena } from '../../metadata/features.ts'
 import type { BrokerImage, MetadataImage, PartitionImage } from '../../metadata/image.ts'
 import type { PartitionRef } from '../../metadata/partition-search.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
@@ -151,11 +151,12 @@ function awaitsReport(image: MetadataImage, next: PartitionImage, change: Change
   if (change.isProposed || isr.length > 1) return false
   const cannotReport = change.stopsController === true && isr.length === 1
   if (replicas.length < 3 && (cannotReport || !isFsyncEvidence(image, next, config))) return false
-  return allSupport(image, replicas, 'reportsBeingAlone')
+  return areAllMilena(image, replicas)
 }
 
-const allSupport = (image: MetadataImage, replicas: readonly number[], capability: Capability): boolean =>
-  replicas.every((id) => supports(image.brokers.get(id) ?? { features: [] }, capability))
+/** Kafka neither reports that it is alone, nor waits for listed replicas. */
+const areAllMilena = (image: MetadataImage, replicas: readonly number[]): boolean =>
+  replicas.every((id) => isMilena(image.brokers.get(id) ?? { features: [] }))
 
 /**
  * Whether a partition whose leader is alone can list other replicas as complete whatever min.insync.replicas is, and so
@@ -169,7 +170,7 @@ export function mayListOthers(
 ): boolean {
   const { replicas, isr } = partition
   if (isr.length !== 1 || replicas.length < 3 || !isElrEnabled(image)) return false
-  return isFsyncEvidence(image, partition, config) && allSupport(image, replicas, 'waitsForListedReplicas')
+  return isFsyncEvidence(image, partition, config) && areAllMilena(image, replicas)
 }
 
 /** Whether the new leader lacks acknowledged records. A change that can be made later is then not made now. */

@@ -1,13 +1,11 @@
 // Annotates a topic that has a data key, at a broker's request (security/encryption/key-annotations.ts). The same
-// request for the catalog's topic says that no key lacks its annotation. That holds until a broker of an earlier
-// release takes part.
+// request for the catalog's topic says that no key lacks its annotation.
 
 import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ANNOTATE_DATA_KEY } from '../../../protocol/controller-annotations.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
-import { awaitsUpgrade } from '../../metadata/features.ts'
-import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
+import { RESOURCE } from '../../metadata/image.ts'
 import { AnnotationsEdit } from '../balance/annotations-edit.ts'
 import { type ControllerState, type Decision, NO_ERROR } from '../decision.ts'
 
@@ -25,19 +23,8 @@ export function annotateDataKey(
   if (!isDataKeyAnnotation(principal, request) || validateOnly) return null
   const annotations = new AnnotationsEdit(image)
   const topic = image.topics.byId(resources.flatMap(({ configs }) => configs)[0]!.value ?? '')
-  if (topic?.name === CATALOG_TOPIC) {
-    if (!awaitsUpgrade(image.brokers, 'dataKeyAnnotations'))
-      annotations.set(RESOURCE.topic, topic.name, { areKeysNoted: true })
-  } else if (topic !== undefined) annotations.set(RESOURCE.topic, topic.name, { hasDataKey: true })
+  if (topic?.name === CATALOG_TOPIC) annotations.set(RESOURCE.topic, topic.name, { areKeysNoted: true })
+  else if (topic !== undefined) annotations.set(RESOURCE.topic, topic.name, { hasDataKey: true })
   const responses = resources.map(({ resourceType, resourceName }) => ({ resourceType, resourceName, ...NO_ERROR }))
   return { records: annotations.records(), response: { throttleTimeMs: 0, responses } }
-}
-
-/** The present registrations count too, because a controller of an earlier release may have accepted them. */
-export function voidKeyAnnotations(image: MetadataImage, request: RequestOf<'BrokerRegistration'>) {
-  const annotations = new AnnotationsEdit(image)
-  if (awaitsUpgrade([...image.brokers.values(), request], 'dataKeyAnnotations')) {
-    annotations.set(RESOURCE.topic, CATALOG_TOPIC, { areKeysNoted: undefined })
-  }
-  return annotations.records()
 }

@@ -11,7 +11,6 @@ import {
 import { parseSuperUsers } from '../../config/authorizer-settings.ts'
 import { copiesDeadLetters, DEAD_LETTER_TOPIC, groupText } from '../../config/group-configs.ts'
 import { annotationsIn } from '../../metadata/controller-annotations.ts'
-import { awaitsUpgrade } from '../../metadata/features.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
 import { type ControllerState, recordMaker } from '../decision.ts'
@@ -54,9 +53,7 @@ const hasSetter = (annotations: Annotations): boolean =>
   (annotations.deadLetterTopicBy ?? annotations.deadLetterCopiesBy) !== undefined
 
 /** undefined for a caller that is not recorded. */
-function callerOf({ config, image, principal, clientHost }: ControllerState): Caller | 'super user' | undefined {
+function callerOf({ config, principal, clientHost }: ControllerState): Caller | 'super user' | undefined {
   if (config.get('authorizer.class.name') === '' || principal === '' || principal === BROKER_PRINCIPAL) return undefined
-  // As the controller, an earlier release would refuse every change of a group that has annotations.
-  if (awaitsUpgrade(image.brokers, 'deadLetterSetters')) return undefined
   return parseSuperUsers(config.get('super.users')).includes(principal) ? 'super user' : { principal, clientHost }
 }

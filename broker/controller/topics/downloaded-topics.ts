@@ -12,7 +12,7 @@ import {
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { topicAnnotations } from '../../metadata/controller-annotations.ts'
-import { RESTORE_FEATURE, supports } from '../../metadata/features.ts'
+import { hasBucket, RESTORE_FEATURE } from '../../metadata/features.ts'
 import { type MetadataImage, RESOURCE, type TopicImage } from '../../metadata/image.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
 import {
@@ -58,8 +58,8 @@ export function createDownloadedTopic(
     response: { throttleTimeMs: 0, topics: [refusal(topic.name, apiError(ErrorCode.POLICY_VIOLATION, reason))] },
   })
   // Such a broker would lead an empty partition, or let the restore point expire.
-  const unable = [...image.brokers.values()].find((broker) => !supports(broker, 'downloads'))
-  if (unable !== undefined) return refuse(`Broker ${unable.id} runs an earlier release, or has no bucket.`)
+  const unable = [...image.brokers.values()].find((broker) => !hasBucket(broker))
+  if (unable !== undefined) return refuse(`Broker ${unable.id} has no bucket.`)
   const requested: NewDownload = JSON.parse(order.value)
   const { fill: download, replicationFactor, leaderEpoch, keeper: backupCoordinator } = requested
   if (backupCoordinator && backupCoordinatorEpochOf(image, backupCoordinator.nodeId) !== backupCoordinator.epoch) {

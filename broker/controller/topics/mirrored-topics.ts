@@ -5,7 +5,7 @@ import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
 import { type ApiError, apiError } from '../../../protocol/api-error.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/apis.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { supports } from '../../metadata/features.ts'
+import { isKafka } from '../../metadata/features.ts'
 import { type MetadataImage, RESOURCE } from '../../metadata/image.ts'
 import {
   DISTANT_PRODUCER_IDS,
@@ -32,7 +32,7 @@ export function takeLink(
   const link = principal === BROKER_PRINCIPAL ? linkIn(configs) : null
   if (link === null) return null
   configs.delete(MIRROR_LINK)
-  const unable = [...image.brokers.values()].find((broker) => !supports(broker, 'mirrors'))
+  const unable = [...image.brokers.values()].find(isKafka)
   return unable ? apiError(ErrorCode.POLICY_VIOLATION, `Broker ${unable.id} cannot hold mirrored topics.`) : link
 }
 

@@ -4,7 +4,7 @@
 import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import type { TopicConfigValues } from '../../config/log-configs.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
-import { supports } from '../../metadata/features.ts'
+import { hasBucket } from '../../metadata/features.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { ControllerState } from '../decision.ts'
 
@@ -23,7 +23,7 @@ export function tieringFault({ image, config }: ControllerState, topic: string, 
       '`remote.storage.enable=false,remote.log.delete.on.disable=true`.'
     )
   }
-  const without = [...image.brokers.values()].filter((broker) => !supports(broker, 'tiering')).map(({ id }) => id)
+  const without = [...image.brokers.values()].filter((broker) => !hasBucket(broker)).map(({ id }) => id)
   if (!wasTiered && without.length > 0) {
     const disabled =
       'Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.'

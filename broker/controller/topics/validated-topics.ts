@@ -14,7 +14,7 @@ import {
   strategyOf,
 } from '../../config/schema-configs.ts'
 import { DELAY_ENABLE, VIEW_SOURCE } from '../../metadata/derived-topics.ts'
-import { isListedByAny, REGISTRY_FEATURE, supports } from '../../metadata/features.ts'
+import { isKafka, isListedByAny, REGISTRY_FEATURE, supports } from '../../metadata/features.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { ControllerState } from '../decision.ts'
 
@@ -77,9 +77,9 @@ function enablingFault({ image, config }: ControllerState, topic: string, before
     return `${name} cannot be set on a view, an internal topic, the topic of a queue, or that of the schema registry.`
   }
   // A fenced broker counts too, because it can come back and lead.
-  const unable = [...image.brokers.values()].find((broker) => !supports(broker, 'schemaValidation'))
+  const unable = [...image.brokers.values()].find(isKafka)
   if (unable !== undefined) {
-    return `${name} cannot be set: broker ${unable.id} runs Kafka or a release before 0.8, and would not validate.`
+    return `${name} cannot be set: broker ${unable.id} runs Kafka, and would not validate.`
   }
   if (isListedByAny(image.brokers.values(), REGISTRY_FEATURE) || image.topics.byName(registryTopic)) return null
   return `${name} needs the schema registry: set milena.registry.listeners on at least one broker.`

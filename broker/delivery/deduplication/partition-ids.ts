@@ -10,7 +10,6 @@ import { editHeaders } from '../../../protocol/records/headers.ts'
 import { ID_HEADER, SIGNED_ID_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { Appended } from '../../data/produce/produce-to-leader.ts'
 import { hasInlet, inletName } from '../../metadata/derived-topics.ts'
-import { awaitsUpgrade } from '../../metadata/features.ts'
 import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
 import {
@@ -57,7 +56,7 @@ export class PartitionIds {
   #appendedEnd = 0
   /** The appends to the inlet that are in flight, by the fingerprints in them. */
   readonly #inFlight = new Map<string, Promise<unknown>>()
-  /** The messages that were sent until this time have ids of version 4, as release 0.7 makes them. */
+  /** The messages that were sent until this time have ids of version 4, as releases up to 0.7 have stored them. */
   #untimedUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(parts: DeduplicationParts, partition: Partition, target: Target) {
@@ -186,8 +185,6 @@ export class PartitionIds {
   /** The batch of new messages, and what to do when it has been appended. */
   #sign(messages: readonly UniqueMessage[]) {
     const sentAtMs = Math.floor(this.#parts.host.clock.now())
-    // The next leader has to give a duplicate the same id.
-    if (awaitsUpgrade(this.#parts.metadata.image.brokers, 'jobs')) this.#noteUntimedId(sentAtMs)
     const idVersion = this.#idVersionAt(sentAtMs)
     const signed = messages.map(({ fingerprint }) => sign(this.target, { fingerprint, sentAtMs }, idVersion))
     const records = messages.map(({ key, value, encodedHeaders }, at) => {
@@ -214,10 +211,6 @@ export class PartitionIds {
 
   #idVersionAt(sentAtMs: number): 4 | 7 {
     return sentAtMs > this.#untimedUntilMs ? 7 : 4
-  }
-
-  #noteUntimedId(sentAtMs: number): void {
-    this.#untimedUntilMs = Math.max(this.#untimedUntilMs, sentAtMs)
   }
 
   /** The inlet is read first: it deletes a record only after the record has been committed in the partition. */
@@ -263,7 +256,7 @@ export class PartitionIds {
     for (const { text, offset, hasTimedId } of signedIds) {
       const signedId = verify(this.target, text)
       if (signedId === null || signedId.sentAtMs <= expiredUntilMs) continue
-      if (!hasTimedId) this.#noteUntimedId(signedId.sentAtMs)
+      if (!hasTimedId) this.#untimedUntilMs = Math.max(this.#untimedUntilMs, signedId.sentAtMs)
       if (signedId.sentAtMs > (this.index.find(signedId.fingerprint)?.sentAtMs ?? 0)) this.index.add(signedId, offset)
     }
   }

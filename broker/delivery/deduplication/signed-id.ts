@@ -37,7 +37,7 @@ const digestOf = (secret: string, text: string): string => sha256(`${secret} ${t
 export const fingerprintOf = ({ secret, topicId }: Signer, parts: readonly string[]): string =>
   digestOf(secret, `fingerprint ${topicId} ${JSON.stringify(parts)}`).slice(0, FINGERPRINT_LENGTH)
 
-/** The value of the header, and the id of the message as a UUID. Release 0.7 makes those of version 4. */
+/** The value of the header, and the id of the message as a UUID. Releases up to 0.7 have stored version 4. */
 export function sign({ secret, topicId }: Signer, { fingerprint, sentAtMs }: SignedId, idVersion: 4 | 7 = 7) {
   const time = sentAtMs.toString(16).padStart(TIME_LENGTH, '0')
   const signed = VERSION + fingerprint + time

@@ -2,7 +2,7 @@
 
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { downloadedTopics, partitionsAwaitingReplicas } from '../../controller/balance/restored-replicas.ts'
-import { supports } from '../../metadata/features.ts'
+import { hasBucket } from '../../metadata/features.ts'
 import { isUnconfirmed, topicsToDownload } from '../../metadata/restore-progress.ts'
 import { CLUSTER, type Condition, check, type Finding, nodeSubject, topicSubject } from '../condition.ts'
 import { anyBucket, itsBucket, itsDisks, itsNetwork, readsOf, SERVICES, theBackup, writesTo } from '../resources.ts'
@@ -127,8 +127,7 @@ async function* ofRestorePoints({ tiering, metadata: { image }, nodeId }: Proble
   const { backups, bucketProblem, snapshotAgeMs: ageMs } = tiering
   const backupCoordinator = image.brokers.get(image.topics.partition(CATALOG_TOPIC, 0)?.leader ?? -1)
   const isKept =
-    backupCoordinator !== undefined &&
-    (backupCoordinator.id === nodeId ? ageMs !== null : supports(backupCoordinator, 'tiering'))
+    backupCoordinator !== undefined && (backupCoordinator.id === nodeId ? ageMs !== null : hasBucket(backupCoordinator))
   if (!isKept && backups.expectedAgeMs !== null) yield { name: 'backups_stopped', subject: CLUSTER }
   const forMs = backups.overdueMs
   if (forMs > 0) yield { name: 'backup_old', subject: CLUSTER, forMs }

@@ -1,7 +1,7 @@
 // ACLs that deny a group while some broker ignores them. Nothing else shows this, since their members are served.
 
 import type { AclsImage } from '../../metadata/acls-image.ts'
-import { supports } from '../../metadata/features.ts'
+import { isKafka } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { groupDenialsIn } from '../../security/acl/group-acls.ts'
 import { CLUSTER, check } from '../condition.ts'
@@ -14,7 +14,7 @@ export const groupDenials = check({
       title: 'ACLs that deny groups are ignored',
       meaning: 'The members of these groups can do whatever their other ACLs allow.',
       remedy:
-        'Upgrade every broker. Or find the denials with `milena acls list`, and replace them with denials of users.',
+        'Run Milena on every broker. Or find the denials with `milena acls list`, and replace them with denials of users.',
       manual: 'guides/security.md#acls-for-groups',
       unit: 'ACL',
       isSeenByAll: true,
@@ -36,8 +36,8 @@ export const groupDenials = check({
 })
 
 function whyIgnored({ brokers }: MetadataImage): string | null {
-  const broker = [...brokers.values()].find((one) => !supports(one, 'groupAcls'))
-  return broker === undefined ? null : `broker ${broker.id} is Kafka or an earlier release`
+  const broker = [...brokers.values()].find(isKafka)
+  return broker === undefined ? null : `broker ${broker.id} is Kafka`
 }
 
 function countGroupDenials(acls: AclsImage): number {

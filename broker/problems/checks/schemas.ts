@@ -3,7 +3,7 @@
 import { printable } from '../../../host/logging/log-line.ts'
 import { schemaRuleOf } from '../../config/schema-configs.ts'
 import { SCHEMA_REASONS } from '../../data/produce/schema-refusals.ts'
-import { supports } from '../../metadata/features.ts'
+import { isKafka } from '../../metadata/features.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import { check, topicSubject } from '../condition.ts'
 import { clientText, MAX_LISTED } from './refusals.ts'
@@ -26,8 +26,8 @@ export const schemas = check({
     schemas_unchecked: {
       severity: 'warning',
       title: 'A broker cannot validate schemas',
-      meaning: 'It runs Kafka or a release before 0.8. While it leads a partition of the topic, any record is stored.',
-      remedy: "Upgrade the broker, or move the topic's replicas away from it.",
+      meaning: 'It runs Kafka. While it leads a partition of the topic, any record is stored.',
+      remedy: "Run Milena on the broker, or move the topic's replicas away from it.",
       manual,
       isSeenByAll: true,
       hasPlainDetail: true,
@@ -48,7 +48,7 @@ export const schemas = check({
         }
       }
       const { brokers, configs, topics } = metadata.image
-      const unable = [...brokers.values()].filter((broker) => !supports(broker, 'schemaValidation'))
+      const unable = [...brokers.values()].filter(isKafka)
       if (unable.length === 0) return
       let listedCount = 0
       for (const [{ type, name }, own] of configs) {

@@ -42,7 +42,7 @@ export interface DurableReportsOptions {
   readonly calls: Pick<PrivateCalls, 'toBroker'>
   readonly leaderId: number
   readonly sender: () => { readonly brokerId: number; readonly brokerEpoch: bigint }
-  /** False for Kafka, and for releases up to 0.5. */
+  /** False for Kafka. */
   readonly leaderTakesReports: () => boolean
 }
 

@@ -4,7 +4,7 @@
 import type { Host } from '../../../host/host.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { supports } from '../../metadata/features.ts'
+import { isMilena } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import type { PeerRouter } from '../../network/peers/router.ts'
 import { ReplicationThrottle } from '../../network/quotas/replication-throttle.ts'
@@ -87,7 +87,7 @@ export class ReplicaFetchers {
       sender,
       leaderTakesReports: () => {
         const leader = metadata.image.brokers.get(leaderId)
-        return leader !== undefined && supports(leader, 'pipelinedFetches')
+        return leader !== undefined && isMilena(leader)
       },
       throttle: this.throttle,
       truncations: this.#truncations,

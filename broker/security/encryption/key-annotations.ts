@@ -1,9 +1,9 @@
 // Has the controller annotate the topics that have a data key. Every leader has the metadata, so it can tell
 // a plain topic from an encrypted one without the catalog, even if it was down when the key was made.
 //
-// Earlier releases, and brokers under Kafka's controllers, make keys without annotations. So the lack of an annotation
-// proves nothing until key maintenance has annotated all topics with keys and recorded that. From then on no key is
-// made before its annotation.
+// Keys that were made under Kafka's controllers, or by releases up to 0.3, have no annotations. So the lack of one proves
+// nothing until key maintenance has annotated all topics with keys and recorded that. From then on no key is made before
+// its annotation.
 
 import type { Host } from '../../../host/host.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
@@ -14,7 +14,6 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { topicAnnotations } from '../../metadata/controller-annotations.ts'
 import { type ControllerChannel, NotCommitted } from '../../metadata/controller-channel.ts'
-import { awaitsUpgrade } from '../../metadata/features.ts'
 import { type MetadataImage, RESOURCE, type TopicImage } from '../../metadata/image.ts'
 
 /** Well below the time for which the first produce request of a topic waits for its key. */
@@ -31,8 +30,6 @@ export interface KeyAnnotationsOptions {
 
 export class KeyAnnotations {
   readonly #options: KeyAnnotationsOptions
-  /** The brokers when a controller of an earlier release last refused an annotation. Its upgrade changes them. */
-  #refusedWith: MetadataImage['brokers'] | null = null
 
   constructor(options: KeyAnnotationsOptions) {
     this.#options = options
@@ -40,8 +37,7 @@ export class KeyAnnotations {
 
   /** Whether new keys get annotations. Apache Kafka's controllers store none. */
   get areKept(): boolean {
-    const { controller, metadata } = this.#options
-    return controller.isKafka !== true && !awaitsUpgrade(metadata.image.brokers, 'dataKeyAnnotations')
+    return this.#options.controller.isKafka !== true
   }
 
   /** Whether a topic without an annotation has no key. */
@@ -62,9 +58,9 @@ export class KeyAnnotations {
   }
 
   async add(topic: TopicImage): Promise<Outcome> {
-    const { host, metadata } = this.#options
+    const { host } = this.#options
     if (this.has(topic.name)) return 'annotated'
-    if (!this.areKept || this.#refusedWith === metadata.image.brokers) return 'unsupported'
+    if (!this.areKept) return 'unsupported'
     // The channel's own timeout does not apply to a controller in this process.
     try {
       return await within(host.timers, TIMEOUT_MS, this.#send(topic), 'failed')
@@ -75,8 +71,7 @@ export class KeyAnnotations {
   }
 
   async #send({ name, id }: TopicImage): Promise<Outcome> {
-    const { controller, metadata } = this.#options
-    const { brokers } = metadata.image
+    const { controller } = this.#options
     const apiVersion = apis.IncrementalAlterConfigs.maxVersion
     const client = {
       apiVersion,
@@ -90,9 +85,6 @@ export class KeyAnnotations {
     const resourceName = name === CATALOG_TOPIC ? id : name
     const request = { resources: [{ resourceType: RESOURCE.topic, resourceName, configs }], validateOnly: false }
     const { responses } = await controller.send('IncrementalAlterConfigs', request, { client, timeoutMs: TIMEOUT_MS })
-    const errorCode = responses[0]?.errorCode
-    if (errorCode !== ErrorCode.INVALID_CONFIG) return errorCode === ErrorCode.NONE ? 'annotated' : 'failed'
-    this.#refusedWith = brokers
-    return 'unsupported'
+    return responses[0]?.errorCode === ErrorCode.NONE ? 'annotated' : 'failed'
   }
 }

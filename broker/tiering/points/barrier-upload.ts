@@ -49,9 +49,9 @@ export class BarrierUpload {
       for (const barrier of barriers) this.#fail(barrier, error)
       return
     }
-    const packer = plan.packing && (await this.#packerFor(plan.packing))
-    const large = packer === undefined ? barriers : await this.#pack(packer, barriers)
-    await Promise.all([packer?.finish(), this.#saveEach(large)])
+    const packer = await this.#packerFor(plan.packing)
+    const large = await this.#pack(packer, barriers)
+    await Promise.all([packer.finish(), this.#saveEach(large)])
   }
 
   async #packerFor({ marker, offered }: Packing): Promise<Packer> {

@@ -16,7 +16,7 @@ import type { Partition } from '../../replication/partition.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
 import { messageOf, type TieringContext } from '../context.ts'
 import type { Tails } from '../packs/tails.ts'
-import { type ReportEncoder, reportAsJson } from '../state/reports.ts'
+import type { ReportEncoder } from '../state/reports.ts'
 import { pointBudget } from '../state/tables.ts'
 import type { TieredLeader } from '../tiered-leader.ts'
 import type { BackupUploader } from './backup-uploader.ts'
@@ -156,7 +156,6 @@ export class BrokerBarrier {
   *#encode(report: BarrierReport): Coroutine<Uint8Array> {
     const { context, tails, reports } = this.#parts
     const { packing } = this.#plan
-    if (packing === undefined) return reportAsJson(report)
     const packs = Array.from((yield* tails.usedSizes()).keys(), packKey).sort()
     return yield* reports.encode(this.#id, { ...report, packs }, packing.knownIds[context.config.nodeId])
   }

@@ -20,11 +20,7 @@ export interface BarrierPlan {
   readonly isSealed: boolean
   /** How long the uploads may take. */
   readonly limitMs: number
-  /**
-   * Absent while a broker of release 0.4 is registered, which could not read or collect packs as the backup
-   * coordinator.
-   */
-  readonly packing?: Packing
+  readonly packing: Packing
 }
 
 export interface Packing {

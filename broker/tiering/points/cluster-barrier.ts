@@ -5,7 +5,7 @@ import { randomUuid } from '../../../host/random/random-uuid.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
 import { isInternalTopic } from '../../../protocol/internal-topics.ts'
 import { partitionKey } from '../../../storage/remote/manifest.ts'
-import { supports } from '../../metadata/features.ts'
+import { hasBucket } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { COPIES, MANIFESTS, type TieringContext } from '../context.ts'
 import { instancesWithoutPoint } from '../instance-prefixes.ts'
@@ -43,7 +43,7 @@ export interface ClusterBarrier {
 }
 
 export interface BarrierOptions extends Omit<BarrierPlan, 'copied' | 'tiered' | 'packing'> {
-  readonly packing: Omit<Packing, 'knownIds'> | null
+  readonly packing: Omit<Packing, 'knownIds'>
   /** By broker. The barrier replaces them with its own. */
   readonly lastReports: Map<number, KnownReport>
 }
@@ -64,13 +64,13 @@ export async function runBarrier(
   const knownIds = Object.fromEntries(Array.from(earlier, ([brokerId, { barrierId }]) => [brokerId, barrierId]))
   const plan: BarrierPlan = {
     ...options,
-    ...(packing && { packing: { ...packing, knownIds } }),
+    packing: { ...packing, knownIds },
     copied: copied.map(({ id }) => id),
     tiered: tiered.map(({ id }) => id),
   }
   const id = randomUuid(host.random)
   const running = [...metadata.image.brokers.values()].filter(({ fenced }) => !fenced)
-  let brokerIds = running.filter((one) => supports(one, 'restorePoints')).map((broker) => broker.id)
+  let brokerIds = running.filter(hasBucket).map((broker) => broker.id)
   const askAll = async (ask: (brokerId: number) => Promise<{ isValid: boolean } | null>): Promise<void> => {
     const responses = await Promise.all(brokerIds.map(ask))
     brokerIds = brokerIds.filter((_, at) => responses[at]?.isValid)
@@ -90,8 +90,9 @@ export async function runBarrier(
   const reading = Promise.all(brokerIds.map((from) => readReport(context, from, id, earlier.get(from))))
   while ((await within(host.timers, POLL_MS, reading, undefined)) === undefined) await keepAlive()
   for (const [at, read] of (await reading).entries()) {
-    if (read !== null) reports.set(brokerIds[at]!, read.report)
-    if (read?.tables !== undefined) lastReports.set(brokerIds[at]!, { barrierId: id, tables: read.tables })
+    if (read === null) continue
+    reports.set(brokerIds[at]!, read.report)
+    lastReports.set(brokerIds[at]!, { barrierId: id, tables: read.tables })
   }
   // The image must show every election that came before the barrier. Without a controller, the brokers vouch for that.
   const agreeing = [...reports.values()].filter(({ metadataOffset }) => metadataOffset <= image.offset)

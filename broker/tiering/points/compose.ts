@@ -14,7 +14,7 @@ import { isKafkaInternalTopic, MOVES_TOPIC } from '../../../protocol/internal-to
 import { type Manifest, partitionKey } from '../../../storage/remote/manifest.ts'
 import { targetKeyOf } from '../../coordinator/moves/progress.ts'
 import { delayTargetOf, hasInlet, inletName, viewSourceOf } from '../../metadata/derived-topics.ts'
-import { supports } from '../../metadata/features.ts'
+import { hasBucket } from '../../metadata/features.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts'
 import { downloadOf } from '../../metadata/restore-progress.ts'
 import type { ClusterBarrier } from './cluster-barrier.ts'
@@ -99,7 +99,7 @@ function partOf(barrier: ClusterBarrier, { id, name: topic }: TopicImage, index:
   if (downloadOf(barrier.image.configs, topic, index) !== undefined) return unserved(BEING_RESTORED)
   const broker = barrier.image.brokers.get(state.leader)
   if (broker === undefined) return unserved('it has no leader')
-  if (!supports(broker, 'restorePoints')) return failed(`broker ${broker.id} runs an earlier release, or has no bucket`)
+  if (!hasBucket(broker)) return failed(`broker ${broker.id} has no bucket`)
   const report = barrier.reports.get(broker.id)?.partitions.get(key)
   if (report?.leaderEpoch !== state.leaderEpoch) return unserved(`broker ${broker.id} has not responded for it`)
   const { saved, revisions, problem } = report
@@ -115,7 +115,7 @@ function* withMoves({ image: { topics, configs, brokers }, reports }: ClusterBar
   const store = topics.byName(MOVES_TOPIC)
   const state = store?.partitions[0]
   const leader = brokers.get(state?.leader ?? -1)
-  if (store === undefined || state === undefined || (leader && !supports(leader, 'reportsMoves'))) return logs
+  if (store === undefined || state === undefined || (leader && !hasBucket(leader))) return logs
   const reported = reports.get(state.leader)?.positions.moves
   const byTarget = Map.groupBy(Object.entries(reported?.table ?? {}), ([key]) => targetKeyOf(topics, key))
   const parts: Part[] = []
@@ -153,8 +153,6 @@ function* complete({ reports }: ClusterBarrier, logs: readonly Part[]): Coroutin
 
 function* partial({ image, reports }: ClusterBarrier, logs: readonly Part[], known: Known): Coroutine<Saved> {
   const { previous, tierOf } = known
-  // While a broker of an earlier release is registered, records leave the disk as soon as they are uploaded.
-  const takesAllUploads = ![...image.brokers.values()].every((one) => supports(one, 'restorePoints'))
   const partitions: Record<string, SavedPartition> = {}
   let hasAllRecords = true
   // An inlet drops the records that have moved on, so its start is a position too.
@@ -168,7 +166,7 @@ function* partial({ image, reports }: ClusterBarrier, logs: readonly Part[], kno
       ...[newer?.tier, newer?.copy, newer?.tail].map((one) => one?.transactionalEnd ?? 0),
     )
     const hasTransactions = before?.hasOpenTransaction || transactionalEnd > (before?.endOffset ?? 0)
-    const isNewer = newer !== undefined && (!hasTransactions || (takesAllUploads && tier !== undefined))
+    const isNewer = newer !== undefined && !hasTransactions
     hasAllRecords &&= isNewer && !part.isMissing
     candidates.push({ part, before, next: isNewer ? newer : before })
     yield
@@ -178,7 +176,7 @@ function* partial({ image, reports }: ClusterBarrier, logs: readonly Part[], kno
     const isView = viewSourceOf(image.configs, part.topic) !== null
     const lacksProgress = next?.moves === undefined && hasSavedDelays(image, previous, part)
     const needsPositions = isView || lacksProgress || (before !== undefined && dropsUnread(part, before, next!))
-    const isAhead = isPosition(part) || (!takesAllUploads && needsPositions)
+    const isAhead = isPosition(part) || needsPositions
     const chosen = hasAllRecords || !isAhead ? next : before
     // The earlier progress belongs to the inlet that stays.
     const moves = hasAllRecords || chosen?.moves ? undefined : before?.moves

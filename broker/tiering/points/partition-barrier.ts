@@ -77,7 +77,7 @@ export class PartitionBarrier {
    */
   async draft(packer: Packer, late: Promise<void>): Promise<(Saved & { draft: Draft }) | null> {
     const { uploader, plan, isCopied } = this.#parts
-    if (!isCopied && !(plan.packing?.isBackup && this.#tier?.isPostponed === false)) return null
+    if (!isCopied && !(plan.packing.isBackup && this.#tier?.isPostponed === false)) return null
     await this.#whenCommitted(late)
     const tier = this.#tier?.manifest()
     const request = this.#requestAfter(tier)

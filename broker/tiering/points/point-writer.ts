@@ -21,8 +21,6 @@ export interface NewPoint extends Pick<RestorePoint, 'timeMs' | 'isBackup'> {
   readonly snapshot: Snapshot
   readonly isComplete: boolean
   readonly isManual: boolean
-  /** Every registered broker can read packs. */
-  readonly usesPacks: boolean
 }
 
 export class PointWriter {
@@ -110,10 +108,8 @@ export class PointWriter {
     const isNeeded = points.at(-1) !== last || points.length < this.points.length || keyVersion !== this.#keyVersion
     if (isNeeded) {
       await budget.run(assertRestorable(snapshot))
-      // Release 0.4 would overlook a tail, which a partial point may have from before a rollback.
-      const isLayered = point.usesPacks || Object.values(snapshot.partitions).some(({ tail }) => tail !== undefined)
       const earlier = keyVersion === this.#keyVersion ? this.#layers : null
-      this.#layers = isLayered ? (earlier ?? new LayerWriter(host, store)) : null
+      this.#layers = earlier ?? new LayerWriter(host, store)
       this.#keyVersion = keyVersion
       this.#written = null
       this.#keys.push(keyOf(marker))

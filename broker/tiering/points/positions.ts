@@ -27,7 +27,7 @@ export interface BarrierPositions extends Positions {
   /** The offsets that replace those in `groups` if their transaction commits, in the order of their records. */
   readonly pending: readonly (SavedGroup & { readonly producerId: string })[]
   readonly commits: readonly (readonly [producerId: string, topic: string, index: number])[]
-  /** Release 0.4 does not report it. */
+  /** Only the leader of the forwarders' topic has it. */
   readonly moves?: ReturnType<MovesStore['readAll']>
 }
 

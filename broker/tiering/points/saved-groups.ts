@@ -27,8 +27,3 @@ export function asTexts(offsets: readonly SavedOffset[]): string[] {
 
 export const offsetsIn = ({ offsets }: SavedGroup): SavedOffset[] =>
   offsets.flatMap((one): SavedOffset[] => (typeof one === 'string' ? JSON.parse(one) : [one]))
-
-/** For release 0.4, which knows no texts. */
-export function withoutTexts<Holder extends { readonly groups: readonly SavedGroup[] }>(holder: Holder): Holder {
-  return { ...holder, groups: holder.groups.map((group) => ({ ...group, offsets: offsetsIn(group) })) }
-}

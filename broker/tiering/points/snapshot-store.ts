@@ -2,17 +2,15 @@
 // proved that it owned the bucket, so the newest sorts last whenever it arrives. An object is a line of JSON, which
 // lists all kept points, and a body (state/layers.ts), which is encrypted if the cluster has a master key.
 //
-// The line is that of release 0.4, whose body is gzipped JSON. So a backup coordinator of that release goes on with the
-// list of points, and since it cannot read a newer body, it deletes no records while such a point is kept.
+// Releases up to 0.3 have written format 1. In format 2, the body of release 0.4 is gzipped JSON.
 
-import { gunzipSync, gzipSync } from 'node:zlib'
+import { gunzipSync } from 'node:zlib'
 import { decrypt, decryptBytes, encryptBytes, KEY_SIZE } from '../../../host/aes-gcm.ts'
 import type { Host } from '../../../host/host.ts'
 import { type ObjectStore, type StoredObject, StoreError } from '../../../host/object-store.ts'
 import { crc32c } from '../../../protocol/records/crc32c.ts'
 import { newestObjects } from '../newest-objects.ts'
 import { type LayerSizes, LayerWriter, readBody } from '../state/layers.ts'
-import { withoutTexts } from './saved-groups.ts'
 import { type Figures, fromFormat1, type Snapshot } from './snapshot.ts'
 
 const PREFIX = 'v1/snapshots/'
@@ -120,16 +118,16 @@ export class SnapshotStore {
     return []
   }
 
-  /** Writes the last of `points`. Resolves to them with that one's key and size. null writes for release 0.4. */
+  /** Writes the last of `points`. Resolves to them with that one's key and size. */
   async write(
     marker: string,
     points: readonly RestorePoint[],
     snapshot: Snapshot,
-    layers: LayerWriter | null = new LayerWriter(this.#host, this.#store),
+    layers = new LayerWriter(this.#host, this.#store),
   ): Promise<RestorePoint[]> {
     const { random, clock } = this.#host
     const key = keyOf(marker)
-    const packed = layers === null ? gzipped(snapshot) : await layers.bodyOf(marker, snapshot, this.isSealed)
+    const packed = await layers.bodyOf(marker, snapshot, this.isSealed)
     const secret = this.isSealed ? random.fill(new Uint8Array(KEY_SIZE)) : null
     const body = secret === null ? packed : encryptBytes(secret, [packed], key, random)
     const wrapped = secret && (await this.#master.wrap(secret, KEY_NAME))
@@ -183,12 +181,6 @@ export class SnapshotStore {
 }
 
 const damaged = (key: string) => new StoreError('damaged', `${key} is damaged`)
-
-function gzipped(snapshot: Snapshot): Buffer {
-  const json = Buffer.from(JSON.stringify(withoutTexts(snapshot)))
-  if (json.length > MAX_SIZE) throw new StoreError('failed', `the cluster's snapshot exceeds ${MAX_SIZE} bytes`)
-  return gzipSync(json, { level: 1 })
-}
 
 function headerOf(line: Buffer): Header | null {
   try {

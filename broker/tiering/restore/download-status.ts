@@ -6,7 +6,7 @@ import { countNodes } from '../../../protocol/broker-ids.ts'
 import type { DownloadSpec } from '../../../protocol/controller-annotations.ts'
 import { sum } from '../../../protocol/sum.ts'
 import { eligibleBrokers } from '../../controller/balance/assignments.ts'
-import { supports } from '../../metadata/features.ts'
+import { hasBucket } from '../../metadata/features.ts'
 import type { BrokerImage, MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts'
 import { epochSumOf, isInDownload, settledReplicas, topicsToDownload } from '../../metadata/restore-progress.ts'
 import { messageOf, type TieringContext } from '../context.ts'
@@ -74,7 +74,7 @@ async function askBrokers({ calls }: TieringContext, brokers: readonly BrokerIma
     const known = { ...report, leftSize: 0, topics: new Map(report.topics.map((one) => [one.topicId, one])) }
     return [[id, known] as const]
   }
-  const able = brokers.filter((broker) => !broker.fenced && supports(broker, 'downloads'))
+  const able = brokers.filter((broker) => !broker.fenced && hasBucket(broker))
   return new Map((await Promise.all(able.map(ask))).flat())
 }
 

@@ -1,14 +1,13 @@
 // A broker's report of a snapshot barrier on its way to the backup coordinator. If that still has the broker's last
-// report, only the changes travel. The first byte says which it is; a backup coordinator or a broker of release 0.4
-// uses plain JSON.
+// report, only the changes travel. The first byte says which it is.
 
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import type { BarrierReport, PartitionReport } from '../points/calls.ts'
-import { type SavedGroup, withoutTexts } from '../points/saved-groups.ts'
+import type { SavedGroup } from '../points/saved-groups.ts'
 import { type SavedShare, shareKeyOf } from '../points/snapshot.ts'
 import { Tables } from './tables.ts'
 
-const FIRST_BYTE = { whole: 0, changes: 1, json: 0x7b }
+const FIRST_BYTE = { whole: 0, changes: 1 }
 
 type ReportTables = Tables<{
   groups: SavedGroup
@@ -44,20 +43,11 @@ export class ReportEncoder {
   }
 }
 
-export function reportAsJson({ positions, partitions, ...rest }: BarrierReport): Uint8Array {
-  const report = { ...rest, positions: withoutTexts(positions), partitions: Object.fromEntries(partitions) }
-  return Buffer.from(JSON.stringify(report))
-}
-
 /** It modifies the tables of `known`, and with them the partitions of that earlier report. */
 export function* decodeReport(
   bytes: Buffer,
   known: KnownReport | undefined,
-): Coroutine<{ report: BarrierReport; tables?: ReportTables }> {
-  if (bytes[0] === FIRST_BYTE.json) {
-    const report = JSON.parse(bytes.toString())
-    return { report: { ...report, packs: [], partitions: new Map(Object.entries(report.partitions)) } }
-  }
+): Coroutine<{ report: BarrierReport; tables: ReportTables }> {
   const tables: ReportTables = bytes[0] === FIRST_BYTE.changes ? known!.tables : new Tables()
   yield* tables.apply(bytes.subarray(1))
   const rest = tables.rows('rest').get('')!

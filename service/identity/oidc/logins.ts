@@ -14,12 +14,12 @@
 // the tab that has begun a login can finish it.
 
 import { createHmac } from 'node:crypto'
-import { awaitsUpgrade, type IdentityProvider, type Outcome } from '../../../broker/api/service-port.ts'
+import type { IdentityProvider, Outcome } from '../../../broker/api/service-port.ts'
 import type { Entry } from '../../../broker/coordinator/catalog/entries.ts'
 import { isSameSecret } from '../../../client/connection/sasl/scram-keys.ts'
 import type { HttpRequest } from '../../../host/http.ts'
 import { LISTENER_NAME } from '../../caller.ts'
-import { CommonError, unavailable } from '../../errors.ts'
+import { CommonError } from '../../errors.ts'
 import type { Identity } from '../identity.ts'
 import { auditFailedLogin } from '../password-checks.ts'
 import { principalOf } from '../principals.ts'
@@ -53,7 +53,7 @@ export class ProviderLogins {
 
   /** Rejects with CommonError. */
   async begin(): Promise<{ ticket: string; url: string }> {
-    await this.#ready()
+    await this.#identity.ready()
     const { clock, random } = this.#identity.services.host
     const key = this.#identity.keys.signing(PURPOSE)
     const text = `${newId(random)}.${Math.floor(clock.now()) + TICKET_LIFETIME_MS}`
@@ -63,7 +63,7 @@ export class ProviderLogins {
 
   /** Resolves to the user and the end of the session. Rejects with CommonError, and audits that. */
   async finish(request: HttpRequest, ticket: string, callback: URLSearchParams) {
-    await this.#ready()
+    await this.#identity.ready()
     await this.#identity.sync()
     const { config, host } = this.#identity.services
     let account: ProviderAccount | null = null
@@ -82,15 +82,6 @@ export class ProviderLogins {
         auditFailedLogin(this.#identity.services, request, 'openid', account?.name ?? null, error)
       }
       throw error
-    }
-  }
-
-  async #ready(): Promise<void> {
-    await this.#identity.ready()
-    const { authorizer, metadata } = this.#identity.services
-    // Such a node would accept the token, and ignore its user's groups or let the user create credentials.
-    if (awaitsUpgrade(metadata.image.brokers, authorizer.usesGroups ? 'groupAcls' : 'singleSignOn')) {
-      throw unavailable('Single sign-on is available once all nodes have been upgraded.')
     }
   }
 

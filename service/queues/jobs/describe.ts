@@ -6,7 +6,7 @@ import type { ConsumedRecord } from '../../../client/records/record.ts'
 import type { ProjectCaller } from '../../caller.ts'
 import { unavailable } from '../../errors.ts'
 import type { QueueGroup } from '../access.ts'
-import { type QueueContext, requireUpgrade } from '../context.ts'
+import type { QueueContext } from '../context.ts'
 import { type Group, topicOf } from '../definition.ts'
 import { QueueError } from '../errors.ts'
 import { skipReason } from '../inspect/delivery-state.ts'
@@ -30,7 +30,6 @@ interface InGroup {
 export async function describeJob(context: QueueContext, caller: ProjectCaller, queueId: string, id: string) {
   const { access } = context
   const queue = await access.readyQueue(caller, 'ConsumeMessages', queueId)
-  requireUpgrade(context, 'jobs', "A job's state can be read")
   const groups = queue.groups.filter((group) => access.allows(caller, 'GetGroups', queue, group))
   for (const group of groups) await access.whenReady(queue, group)
   const lookup = { context, caller, id }

@@ -7,7 +7,7 @@ import type { ProjectCaller } from '../../caller.ts'
 import { invalid } from '../../errors.ts'
 import { scan } from '../../messages/scan.ts'
 import type { GroupIds, QueueGroup } from '../access.ts'
-import { type QueueContext, requireUpgrade, topicImage } from '../context.ts'
+import { type QueueContext, topicImage } from '../context.ts'
 import { topicOf } from '../definition.ts'
 import { groupState } from '../inspect/delivery-state.ts'
 import { holderNames } from '../inspect/locks.ts'
@@ -39,7 +39,6 @@ export async function listJobs(context: QueueContext, caller: ProjectCaller, ids
     state === 'dead' ? 'ConsumeDeadLetters' : 'ConsumeMessages',
     ids,
   )
-  requireUpgrade(context, 'jobs', 'Jobs can be listed')
   return await (state === 'dead' ? listDead(context, target, request) : listOpen(context, target, state, request))
 }
 

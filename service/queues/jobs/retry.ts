@@ -3,7 +3,7 @@
 import type { ProjectCaller } from '../../caller.ts'
 import { invalid } from '../../errors.ts'
 import type { GroupIds } from '../access.ts'
-import { type QueueContext, requireUpgrade } from '../context.ts'
+import type { QueueContext } from '../context.ts'
 import { topicOf } from '../definition.ts'
 import { barePosition } from '../inspect/delivery-state.ts'
 import { atEachLeader } from '../leaders.ts'
@@ -13,7 +13,6 @@ export const RETRY_RESULTS = ['retried', 'not_waiting'] as const
 /** Without `jobIds`, all such jobs. After a failure some waits may have ended, and the call can be repeated. */
 export async function retryJobs(context: QueueContext, caller: ProjectCaller, ids: GroupIds, jobIds: string[]) {
   const target = await context.access.readyGroup(caller, 'AckMessages', ids)
-  requireUpgrade(context, 'jobs', 'Jobs can be retried')
   if ((await barePosition(context, target, 0)) !== null) {
     throw invalid('Only a shared group that workers receive from has jobs that wait for a retry.')
   }

@@ -1,7 +1,7 @@
 // Brings the resources of one queue into line with its definition. Every step is idempotent, so after a crash or a
 // failure the whole is simply repeated. ACLs are created first and deleted last: no resource exists without them.
 
-import { awaitsUpgrade, type ServicePort } from '../../../broker/api/service-port.ts'
+import type { ServicePort } from '../../../broker/api/service-port.ts'
 import { ABSENT, check, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
 import { type Group, isKafkaMode, QUEUE_STATUSES, QUEUES, type Queue, topicOf } from '../definition.ts'
 import { keepReferences } from '../references.ts'
@@ -59,10 +59,8 @@ export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Pr
  * old ones and adds to `refusals`, so that it does not hold up every later change of the queue.
  */
 async function createResources({ services, admin, started }: ApplyContext, queue: Queue, refusals: AdminRefusal[]) {
-  const { brokers } = services.metadata.image
-  const canBeTiered = !awaitsUpgrade(brokers, 'tieredQueues') && services.config.get('remote.log.storage.system.enable')
-  const canBeFair = !awaitsUpgrade(brokers, 'fairQueues')
-  const topics = wantedTopics(queue, canBeTiered, canBeFair, mayEndStandstill(services.metadata.image, topicOf(queue)))
+  const canBeTiered = services.config.get('remote.log.storage.system.enable')
+  const topics = wantedTopics(queue, canBeTiered, mayEndStandstill(services.metadata.image, topicOf(queue)))
   for (const topic of topics) {
     await admin.ensureTopic(topic).catch((error: unknown) => {
       if (!(error instanceof AdminRefusal && services.metadata.image.topics.byName(topic.name))) throw error

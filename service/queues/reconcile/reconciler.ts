@@ -21,7 +21,7 @@ const METADATA_DELAY_MS = 5000
 /** With thousands of queues, the checks would otherwise keep the node busy for as long as the metadata changes. */
 const METADATA_DELAY_PER_THOUSAND_MS = 20_000
 const MAX_CONCURRENT = 8
-/** Some configs are set only once all brokers have been upgraded. */
+/** One config depends on which brokers are running (standstill.ts). */
 const WATCHED_METADATA = ['topics', 'configs', 'acls', 'brokers'] as const
 
 export class Reconciler {

@@ -39,22 +39,17 @@ function topicConfigs(retentionMs: number, maxBatchSize: number, isFsynced: bool
 }
 
 /**
- * `canBeTiered`: the cluster has tiered storage, so messages may leave the disk before they expire. `canBeFair`: no
- * node runs a release that would refuse the config. `mayEndStandstill`: see standstill.ts.
+ * `canBeTiered`: the cluster has tiered storage, so messages may leave the disk before they expire.
+ * `mayEndStandstill`: see standstill.ts.
  */
-export function wantedTopics(
-  queue: Queue,
-  canBeTiered = false,
-  canBeFair = true,
-  mayEndStandstill = false,
-): WantedTopic[] {
-  const isFair = canBeFair ? wantsFairness(queue) : null
+export function wantedTopics(queue: Queue, canBeTiered = false, mayEndStandstill = false): WantedTopic[] {
+  const isFair = wantsFairness(queue)
   const maxBatchSize = hasLargeBatches(queue) ? MAX_LARGE_BATCH_SIZE : MAX_BATCH_SIZE
   const { retentionMs, deduplicationWindowMs } = settingsOf(queue)
   const configs = {
     ...topicConfigs(retentionMs, maxBatchSize, queue.mode !== 'KAFKA_HT'),
     ...(queue.mode === 'KAFKA_HT' && mayEndStandstill && { 'unclean.leader.election.enable': 'true' }),
-    // A new leader reads the de-duplication ids from its disk. An earlier release would refuse the name.
+    // A new leader reads the de-duplication ids from its disk.
     'milena.retention.min.ms':
       canBeTiered || queue.hasCancellations || deduplicationWindowMs > retentionMs
         ? String(deduplicationWindowMs)
@@ -111,7 +106,6 @@ export function shareGroupsOf(queue: Queue, group: Group): WantedShareGroup[] {
   return deadLetters === null ? [own] : [own, { groupId: deadLetters, topic: deadLetters, configs: common }]
 }
 
-/** A queue without a back-off sets none of them, because an earlier release would refuse their names. */
 function retryConfigs(queue: Queue): Configs {
   const { backoff } = settingsOf(queue)
   return {

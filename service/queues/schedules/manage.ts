@@ -1,6 +1,6 @@
 // Sets, describes and deletes schedules, at any node.
 
-import { awaitsUpgrade, isSealed } from '../../../broker/api/service-port.ts'
+import { isSealed } from '../../../broker/api/service-port.ts'
 import { ABSENT, ANY_REVISION, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
 import { includesRole, type ProjectCaller } from '../../caller.ts'
@@ -50,15 +50,12 @@ export class Schedules {
   /** Creates or replaces a schedule. The caller becomes its owner, so nobody sends with another user's rights. */
   async set(caller: ProjectCaller, queueId: string, name: string, timing: Timing, message: ScheduledMessage) {
     const { services } = this.#node
-    const { catalog, host, metadata, encryption } = services
+    const { catalog, host, encryption } = services
     const queue = await this.#queue(caller, 'ProduceMessages', queueId)
     const mistake = timeZoneMistake(timing.timeZone) ?? cronMistake(timing, host.clock.now())
     if (mistake !== null) throw invalid(`The schedule is not valid: ${mistake}.`)
     const tooLarge = sizeRefusal(queue, recordOf(message, name, 0, null))
     if (tooLarge !== null) throw tooLarge
-    if (awaitsUpgrade(metadata.image.brokers, 'schedules')) {
-      throw unavailable('Schedules can be set once all nodes have been upgraded.')
-    }
     const key = scheduleKey(queue.id, name)
     const stored = await storeMessage(services, key, message)
     if (!isSealed(stored) && encryption.isEncrypted(topicOf(queue))) {

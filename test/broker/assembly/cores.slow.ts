@@ -135,30 +135,6 @@ t.test('core 0 takes over the records that a removed core has set aside', async 
   t.notOk(disk.exists(`/data/${name}`), 'they expire there')
 })
 
-t.test('a new core waits until no node of an earlier release could be the controller', async (t) => {
-  const machine = new Machine()
-  const { nodes } = machine
-  await machine.start({ 'milena.cores': '1' })
-  const { controller, clusterId, metadata } = nodes.services(1)
-  const features = metadata.image.brokers
-    .get(1)!
-    .features.map((one) => (one.name === 'milena.version' ? { ...one, maxSupportedVersion: 1 } : one))
-  const [incarnationId, directoryId] = ['Id0000000000000000001A', 'Id0000000000000000002A']
-  const old = { brokerId: 2, clusterId, incarnationId, features, listeners: [], rack: null, logDirs: [directoryId] }
-  await nodes.simulation.complete(controller.send('BrokerRegistration', { ...old, previousBrokerEpoch: -1n }))
-  await nodes.stop(1)
-  const node = nodes.node(1)
-  const restart = node.restart.bind(node)
-  node.restart = () => Object.assign(restart(), { startBroker: machine.host.startBroker })
-  await machine.start({})
-  await machine.run(3)
-  t.equal(machine.started.length, 0)
-  t.match(nodes.log(1), /waits for the upgrade of these nodes: 2/)
-  await nodes.start(2, {})
-  await machine.run(2)
-  t.equal(machine.started.length, 1)
-})
-
 t.test('a listener for clients takes requests to the controller only from the cores of its node', async (t) => {
   const { started, nodes } = await new Machine().start({ listeners: 'PLAINTEXT://node1:9092' })
   const { properties } = started[0]!

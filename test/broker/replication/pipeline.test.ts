@@ -2,7 +2,6 @@
 
 import t from 'tap'
 import { FetchTarget } from '../../../broker/data/fetch/fetch-target.ts'
-import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
 import { PrivateCalls } from '../../../broker/network/peers/private-calls.ts'
 import { Follower } from '../../../broker/replication/follower/follower.ts'
 import { Leader } from '../../../broker/replication/leader/leader.ts'
@@ -134,10 +133,10 @@ t.test('a follower whose disk hangs does not return to the ISR while it fetches'
   cluster.check()
 })
 
-t.test('a leader of an earlier release gets neither a report nor a fetch ahead of an fsync', async (t) => {
-  const { max } = MILENA_FEATURE
-  MILENA_FEATURE.max = 2
-  const { simulation, write, load, setFsyncMs } = await start().finally(() => (MILENA_FEATURE.max = max))
+t.test('a leader that runs Kafka gets neither a report nor a fetch ahead of an fsync', async (t) => {
+  const { cluster, simulation, write, load, setFsyncMs } = await start()
+  for (const id of [2, 3]) cluster.brokers.get(id).services.metadata.image.brokers.get(1).features.length = 0
+  await simulation.run(1000)
   const [fetches, reports] = [watch(t, FetchTarget.prototype, 'ask'), watch(t, Leader.prototype, 'onFollowerReport')]
   setFsyncMs(10)
   const others = await load()

@@ -62,7 +62,7 @@ t.test('on a node that has started alone, the confirmation of a topic shows what
   t.has(await ask(cluster, 'pending'), { awaitsNodes: true, topics: [{ name: TOPIC, expiredCount: 3 }] })
 })
 
-t.test('earlier releases are kept out until the last restored topic is confirmed or deleted', async (t) => {
+t.test('Kafka is kept out until the last restored topic is confirmed or deleted', async (t) => {
   const cluster = await backedUp()
   const level = () => imageOf(cluster).features.get('milena.unfinished.restore')
   for (const name of ['first', 'second']) await beginRestore(cluster, name)

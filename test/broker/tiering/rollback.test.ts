@@ -5,7 +5,7 @@ import { confirmRestore, pendingDeletions } from '../../../broker/api/handlers/o
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { AnnotationsEdit } from '../../../broker/controller/balance/annotations-edit.ts'
 import { holdDeletions } from '../../../broker/controller/restore-hold.ts'
-import { MILENA_FEATURE, RESTORE_FEATURE } from '../../../broker/metadata/features.ts'
+import { RESTORE_FEATURE } from '../../../broker/metadata/features.ts'
 import { RESOURCE } from '../../../broker/metadata/image.ts'
 import { ROLLBACK, stateOnOneNode, UNCONFIRMED, unconfirmedRestore } from '../../../broker/metadata/restore-progress.ts'
 import { recoveryFamilies } from '../../../broker/metrics/recovery-families.ts'
@@ -244,15 +244,9 @@ t.test('metadata that goes back to the time of a restore lets no node begin that
   t.equal(stateOnOneNode(controller.image), null)
 })
 
-t.test('earlier releases are kept out until the confirmation, unless the cluster still has one', async (t) => {
+t.test('Kafka is kept out until the confirmation', async (t) => {
   const cluster = await withoutBucket()
   const { metadata } = cluster.nodes.services(1)
-  const locksOut = (features: object[]) => {
-    const mixed = Object.create(metadata.image, { brokers: { value: new Map([[2, { features }]]) } })
-    return holdDeletions(mixed).some(({ type }) => type === 'FeatureLevelRecord')
-  }
-  t.notOk(locksOut([{ name: MILENA_FEATURE.name, maxSupportedVersion: 2 }]))
-  t.ok(locksOut([]), 'Kafka is kept out even if it is registered')
   await hold(cluster)
   await admin(cluster, deleteTopic, TOPIC)
   await configureCluster(cluster, { 'log.retention.ms': '1000' })

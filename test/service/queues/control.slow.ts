@@ -279,7 +279,7 @@ await t.test('the age is that of the oldest message that waits for a worker', as
   t.equal(await minutes(), 0)
 })
 
-await t.test('the tools are refused beside a node of release 0.6, and to those whom a policy denies', async (t) => {
+await t.test('the tools are refused to those whom a policy denies', async (t) => {
   const { queue, group } = await cluster.createQueue({})
   const ids = await send(queue, { body: 1 })
   const [job] = await receive(group)
@@ -289,14 +289,6 @@ await t.test('the tools are refused beside a node of release 0.6, and to those w
     (await answer(group, job, 'release', 1000)).status,
     (await cluster.call('POST', `${group}/resume`)).status,
   ]
-  const own = nodes
-    .services(1)
-    .metadata.image.brokers.get(1)
-    .features.find(({ name }) => name === 'milena.version')
-  const level = own.maxSupportedVersion
-  own.maxSupportedVersion = 3
-  t.strictSame(await statuses(), [503, 503, 503, 204])
-  own.maxSupportedVersion = level
   const actions = ['DMS:ResetOffsets', 'DMS:ProduceMessages']
   await cluster.ok('PUT', `${queue}/policies`, { policies: [{ effect: 'Deny', users: ['admin'], actions }] })
   t.strictSame(await statuses(), [403, 403, 200, 403])

@@ -1,7 +1,15 @@
 // A job's id and its state, retrying at once, the lists of jobs, and jobs that are cancelled or expire after a wait.
 
 import t from 'tap'
+import { produceToLeader } from '../../../broker/data/produce/produce-to-leader.ts'
+import { failed, type Target, type UniqueMessage } from '../../../broker/delivery/deduplication/calls.ts'
+import { PartitionIds } from '../../../broker/delivery/deduplication/partition-ids.ts'
+import { sign } from '../../../broker/delivery/deduplication/signed-id.ts'
 import { timeOfId } from '../../../broker/delivery/jobs/message-id.ts'
+import { inletName } from '../../../broker/metadata/derived-topics.ts'
+import { buildBatch } from '../../../protocol/records/builder.ts'
+import { editHeaders } from '../../../protocol/records/headers.ts'
+import { ID_HEADER, SIGNED_ID_HEADER } from '../../../protocol/records/queue-headers.ts'
 import { SqsClient } from '../api/sqs/sqs-client.ts'
 import { HOUR_MS, jobClient, jobPath, LETTERS, SHORT } from './job-client.ts'
 import { bodies, failure, QueueCluster } from './queue-cluster.ts'
@@ -14,13 +22,29 @@ const { wait, receive, status, states, reset, redrive, send, cancel, answer, dra
   jobClient(cluster)
 const nowMs = () => nodes.node(1).wallClockMs()
 
-/** Makes the node look as if it ran release 0.7. */
+/** Stores the messages with ids of version 4, as the leaders of release 0.7 did. */
 async function asEarlierRelease<Result>(work: () => Promise<Result>): Promise<Result> {
-  const { features } = nodes.services(1).metadata.image.brokers.get(1)
-  const own = features.find(({ name }) => name === 'milena.version')
-  const level = own.maxSupportedVersion
-  own.maxSupportedVersion = 4
-  return await work().finally(() => Object.assign(own, { maxSupportedVersion: level }))
+  const { append } = PartitionIds.prototype
+  const services = nodes.services(1)
+  async function store(target: Target, { fingerprint, isDelayed, key, value, encodedHeaders }: UniqueMessage) {
+    const timestamp = Math.floor(nowMs())
+    const { text, messageId } = sign(target, { fingerprint, sentAtMs: timestamp }, 4)
+    const added = [
+      { key: ID_HEADER, value: Buffer.from(messageId) },
+      { key: SIGNED_ID_HEADER, value: Buffer.from(text) },
+    ]
+    const records = [{ key, value, encodedHeaders: editHeaders(encodedHeaders, [], added) }]
+    const { name } = services.metadata.image.topics.byId(target.topicId)
+    const batch = buildBatch({ records, timestamp })
+    return {
+      ...failed(await produceToLeader(services, isDelayed ? inletName(name) : name, target.index, batch)),
+      messageId,
+    }
+  }
+  PartitionIds.prototype.append = function (messages) {
+    return Promise.all(messages.map((message) => store(this.target, message)))
+  }
+  return await work().finally(() => Object.assign(PartitionIds.prototype, { append }))
 }
 
 for (const [kind, definition] of Object.entries(KINDS)) {
@@ -162,7 +186,7 @@ await t.test('a duplicate gets the id that its first message got before the upgr
   const messages = (prefix: string) =>
     [0, HOUR_MS].map((delay_time) => ({ body: 1, delay_time, deduplication_id: prefix + delay_time }))
   const old = await asEarlierRelease(() => send(queue, ...messages('old')))
-  await wait(10)
+  await restart()
   const recent = await send(queue, ...messages('new'))
   t.strictSame(
     [...old, ...recent].map((id) => id[14]),
@@ -245,7 +269,7 @@ await t.test('the lists have each running, retrying and dead job once, in pages'
   }
 })
 
-await t.test('the routes are refused beside a node of release 0.7, and to those whom a policy denies', async (t) => {
+await t.test('the routes are refused to those whom a policy denies', async (t) => {
   const { queue, group } = await cluster.createQueue(LETTERS)
   const [id] = await send(queue, { body: 1 })
   await answer(group, (await receive(group))[0], 'reject', { reason: 'secret' })
@@ -257,7 +281,6 @@ await t.test('the routes are refused beside a node of release 0.7, and to those 
   ]
   const deny = (action: string) =>
     cluster.ok('PUT', `${queue}/policies`, { policies: [{ effect: 'Deny', users: ['admin'], actions: [action] }] })
-  t.strictSame(await asEarlierRelease(statuses), [503, 503, 503, 503])
   await deny('DMS:ConsumeDeadLetters')
   t.strictSame(await statuses(), [200, 200, 403, 200])
   t.match(await status(queue, id), { state: 'unknown', last_error: undefined })

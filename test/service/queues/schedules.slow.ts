@@ -3,7 +3,6 @@
 import t from 'tap'
 import { BROKER } from '../../../broker/api/service-port.ts'
 import { ABSENT, put } from '../../../broker/coordinator/catalog/entries.ts'
-import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { PROGRESS, SCHEDULES } from '../../../service/queues/schedules/entries.ts'
 import { MAX_FREQUENT_SCHEDULES, MAX_SCHEDULES } from '../../../service/queues/schedules/manage.ts'
@@ -166,7 +165,7 @@ await t.test('a paused schedule sends nothing, also after a change and a restart
   const as = await cluster.admin.addUser('bystander', 'user')
   t.equal((await cluster.call('POST', `${path}/pause`, undefined, { as })).status, 403)
   t.has(await cluster.ok('POST', `${path}/pause`), { status: 'paused', next_due: undefined })
-  t.has(nodes.services(1).catalog.list(SCHEDULES), [{ value: { format: 2 } }], 'release 0.7 skips this format')
+  t.has(nodes.services(1).catalog.list(SCHEDULES), [{ value: { format: 2 } }])
   await passMinute()
   t.has(await cluster.ok('PUT', path, { ...MINUTELY, cron: '*/1 * * * *' }), { status: 'paused' })
   await restartAt(nextMultiple(HOUR_MS) + 1000)
@@ -206,7 +205,7 @@ await t.test('other users need rights to change a schedule or to see its message
   }
 })
 
-await t.test('bad input is refused, and so is any schedule beside a node of an earlier release', async (t) => {
+await t.test('bad input is refused', async (t) => {
   const { queue } = await cluster.createQueue({})
   const refusal = async (change: object) =>
     (await cluster.call('PUT', `${queue}/schedules/a`, { ...MINUTELY, ...change })).text
@@ -217,11 +216,6 @@ await t.test('bad input is refused, and so is any schedule beside a node of an e
   t.match(await refusal({ message: { body: 1, delay_ms: 5 } }), /only the fields/)
   t.match(await refusal({ message: { body: 1, attributes: { schedule: 1 } } }), /different names/)
   t.match(await refusal({ message: { body: 'x'.repeat(8192) } }), /limit for this schedule is 8192/)
-  const { features } = nodes.services(1).metadata.image.brokers.get(1)!
-  const level = features.find(({ name }) => name === MILENA_FEATURE.name)!
-  Reflect.set(level, 'maxSupportedVersion', 3)
-  t.match(await refusal({}), /once all nodes have been upgraded/)
-  Reflect.set(level, 'maxSupportedVersion', MILENA_FEATURE.max)
   t.strictSame(await cluster.ok('GET', `${queue}/schedules`), { schedules: [] })
   const frequent = Array.from({ length: MAX_FREQUENT_SCHEDULES + 2 }, (_, at) =>
     cluster.begin('PUT', `${queue}/schedules/s${at}`, { ...MINUTELY, cron: '0,30 * * * * *' }),

@@ -63,18 +63,6 @@ await t.test('entries that release 0.2 has written or changed mean what they mea
   t.has(await cluster.ok('GET', queue), { retention_hours: 5, ack_wait: 30, max_msg_size_byte: MIB / 2 })
 })
 
-await t.test('more than 100 attempts wait until no node of release 0.2 is registered', async (t) => {
-  const { queue } = await cluster.createQueue(REDRIVE)
-  const { features } = cluster.nodes.services(1).metadata.image.brokers.get(1)
-  const own = features.find(({ name }) => name === 'milena.version')
-  const level = own.maxSupportedVersion
-  const raise = async (max_attempts: number) => (await cluster.call('PATCH', queue, { max_attempts })).status
-  own.maxSupportedVersion = 1
-  t.strictSame([await raise(100), await raise(101)], [200, 503])
-  own.maxSupportedVersion = level
-  t.equal(await raise(101), 200)
-})
-
 await t.test('the routes of DMS show a name and tags that only another API can give', async (t) => {
   const { id, queue } = await cluster.createQueue({})
   const name = `${'n'.repeat(75)}.fifo`

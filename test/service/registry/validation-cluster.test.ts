@@ -1,4 +1,4 @@
-// Schema validation in a simulated cluster: other nodes, outages, floods, earlier releases and the list of problems.
+// Schema validation in a simulated cluster: other nodes, outages, floods, Kafka and the list of problems.
 
 import t from 'tap'
 import { CONTEXT, schemaRuleOf } from '../../../broker/config/schema-configs.ts'
@@ -54,7 +54,7 @@ t.test('while the registry cannot be read, a write is to be retried, and nothing
   t.equal((await client.fetch('orders', 0)).read.length, 3)
 })
 
-t.test('validation cannot be turned on without a registry, or beside an earlier release', async (t) => {
+t.test('validation cannot be turned on without a registry, or beside Kafka', async (t) => {
   const nodes = await Nodes.start(2, {})
   const client = await nodes.connect(1)
   await t.rejects(client.createTopic('orders', 1, IDS), /needs the schema registry/)
@@ -64,8 +64,8 @@ t.test('validation cannot be turned on without a registry, or beside an earlier 
   await nodes.start(2, REGISTRY)
   await client.createTopic('first', 1, IDS)
   const { features } = nodes.services(1).activeController().image.brokers.get(2)
-  features.find(({ name }) => name === 'milena.version').maxSupportedVersion = 4
-  await t.rejects(client.createTopic('second', 1, IDS), /broker 2 runs Kafka or a release before 0.8/)
+  features.splice(0, features.length, ...features.filter(({ name }) => !name.startsWith('milena.')))
+  await t.rejects(client.createTopic('second', 1, IDS), /broker 2 runs Kafka/)
   t.equal(await setConfig(client, 'first', CONTEXT, '.west'), INVALID_CONFIG)
   t.equal(await setConfig(client, 'first', CONTEXT, 'default'), NONE)
   t.equal(await setConfig(client, 'first', 'retention.ms', '1000'), NONE)

@@ -16,7 +16,7 @@ import { type ApiError, apiError, invalidRequest } from '../../../../protocol/ap
 import type { RequestOf } from '../../../../protocol/apis.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { INVALID_FILTER } from '../../../controller/security/acls.ts'
-import { supports } from '../../../metadata/features.ts'
+import { isKafka } from '../../../metadata/features.ts'
 import type { ControlServices } from '../../services.ts'
 import { controlHandler } from '../handler.ts'
 import { askController } from '../topics/controller-request.ts'
@@ -59,9 +59,9 @@ function denialError(services: ControlServices, { creations }: RequestOf<'Create
 
 function groupDenialError({ authorizer, metadata }: ControlServices): ApiError | null {
   if (!authorizer.readsGroups) return invalidRequest(`A group cannot be denied until the brokers have ${GROUPS_CLAIM}.`)
-  const broker = [...metadata.image.brokers.values()].find((one) => !supports(one, 'groupAcls'))
+  const broker = [...metadata.image.brokers.values()].find(isKafka)
   if (broker === undefined) return null
-  const message = `Broker ${broker.id} would ignore the denial of a group, because it is Kafka or an earlier release.`
+  const message = `Broker ${broker.id} would ignore the denial of a group, because it is Kafka.`
   return apiError(ErrorCode.UNSUPPORTED_VERSION, message)
 }
 

@@ -2,7 +2,7 @@ import t, { type Test } from 'tap'
 import type { Properties } from '../../../../broker/config/properties.ts'
 import { ABSENT, catalogKind, put as putEntry, remove } from '../../../../broker/coordinator/catalog/entries.ts'
 import { topicAnnotations } from '../../../../broker/metadata/controller-annotations.ts'
-import { MASTER_KEY_FEATURE, MILENA_FEATURE } from '../../../../broker/metadata/features.ts'
+import { MILENA_FEATURE } from '../../../../broker/metadata/features.ts'
 import { refusal as callRefusal, PrivateCalls } from '../../../../broker/network/peers/private-calls.ts'
 import { KeyAnnotations } from '../../../../broker/security/encryption/key-annotations.ts'
 import { DATA_KEYS } from '../../../../broker/security/encryption/key-store.ts'
@@ -528,7 +528,7 @@ t.test(
   },
 )
 
-t.test('the annotations are not trusted if the controller has refused them, as that of 0.3 does', async (t) => {
+t.test('the annotations are not trusted if the keys were made without them', async (t) => {
   const { add } = KeyAnnotations.prototype
   KeyAnnotations.prototype.add = async () => 'unsupported'
   const { nodes, produce } = await withoutCatalog().finally(() => Object.assign(KeyAnnotations.prototype, { add }))
@@ -536,29 +536,10 @@ t.test('the annotations are not trusted if the controller has refused them, as t
   t.match(await produce(1, 'secret', 1), UNKNOWN)
 })
 
-/** The annotations are complete, and then node 2 registers as release 0.3 does. */
-async function downgrade(nodes: Nodes) {
-  await nodes.simulation.complete(nodes.services(1).catalog.write([putEntry(catalogKind('thing'), 'a', 1, ABSENT)]))
-  await nodes.simulation.run(1000)
-  const { max } = MASTER_KEY_FEATURE
-  Object.assign(MASTER_KEY_FEATURE, { max: 1 })
-  await restartSecond(nodes).finally(() => Object.assign(MASTER_KEY_FEATURE, { max }))
-}
-
 async function restartSecond(nodes: Nodes) {
   await nodes.stop(2)
   await nodes.start(2, { ...WITH_KEY, ...ENCRYPTED })
 }
-
-t.test('after a broker of 0.3, the annotations count only once they have been compared with the catalog', async (t) => {
-  const early = await withoutCatalog(downgrade)
-  await early.nodes.start(1)
-  t.match(await early.produce(1, 'secret', 1), UNKNOWN)
-  const { nodes, produce } = await withoutCatalog(downgrade, restartSecond)
-  await nodes.start(1)
-  t.equal((await produce(1, 'open')).errorCode, NONE)
-  t.match(await produce(1, 'secret', 1), NO_KEYS)
-})
 
 t.test('a catalog without keys completes the annotations, also if the controller is on another node', async (t) => {
   const nodes = await Nodes.start(2)
