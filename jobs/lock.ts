@@ -39,8 +39,7 @@ export function acknowledgements(connection: Connection, groupPath: string, lock
   const timeoutMs = Math.min(connection.timeoutMs, Math.max(MIN_TIMEOUT_MS, Math.floor(lockMs / 5)))
   const flush = async (entries: string[]) => {
     const request = { path: `${groupPath}/ack`, body: `{"independent":true,"message":[${entries.join()}]}`, timeoutMs }
-    const { results } = await connection.request<{ results?: (Result | 'unavailable')[] }>(request)
-    if (results === undefined) throw new ServiceError('A node runs release 0.7 or an earlier one', { status: 200 })
+    const { results } = await connection.request<{ results: (Result | 'unavailable')[] }>(request)
     return results.map((result) =>
       result === 'unavailable' ? new ServiceError('The acknowledgement may not be stored', { status: 503 }) : result,
     )

@@ -46,7 +46,7 @@ export interface BackupStatus {
   /** The bucket is not the one that the cluster has used, or has been emptied. */
   readonly isMarkerLost?: boolean | undefined
   /**
-   * When the cluster last finished checking its backup. Absent before that, and at a backup coordinator of release 0.4.
+   * When the cluster last finished checking its backup. Absent before that.
    */
   readonly checkedMs?: number | undefined
   /** The bytes that a restore of the newest point downloads; absent if that is unknown. */
@@ -203,8 +203,8 @@ export interface BackupResults {
   describe: PointSummary & {
     readonly topics: readonly PointTopic[]
     readonly groupCount: number
-    /** Otherwise the cluster only tiers, and drops the point within minutes unless it is pinned. Absent at 0.5. */
-    readonly isBackup?: boolean
+    /** Otherwise the cluster only tiers, and drops the point within minutes unless it is pinned. */
+    readonly isBackup: boolean
   }
   /** The newest point; null without a bucket or a point. */
   saved: BackupResults['describe'] | null

@@ -1,5 +1,5 @@
 // What an operator tells a broker about a mirror, and what the broker reports. All of it is plain JSON. The optional
-// members of settings and results are those that release 0.4 neither stores nor sends.
+// members of settings are those that release 0.4 did not store.
 
 /** Stands for a name that the caller may not describe. */
 export const HIDDEN_NAME = '(hidden)'

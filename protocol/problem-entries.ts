@@ -16,7 +16,6 @@ const BROKER_FAULTS = new Map<string, (part: string) => string>([
 
 interface Kind {
   readonly name: string
-  /** Release 0.5 sends no `cause`. */
   readonly findings: readonly { readonly cause?: string }[]
 }
 

@@ -219,7 +219,7 @@ export function sqsDefaults(mode: string): Partial<Stored<typeof NUMBERS>> & { i
   }
 }
 
-/** Clients send these beside the field `defaults`, which release 0.6 ignores. */
+/** What the field `defaults` stands for. */
 export const defaultFields = (defaults: DefaultSet | undefined, mode: string) =>
   toFields({ ...NUMBERS, ...SWITCHES }, defaults === 'sqs' ? sqsDefaults(mode) : {})
 
@@ -286,7 +286,7 @@ export function changedBackoff(current: Partial<Backoff> | null, change: Partial
 
 type BackoffFields = Partial<Fields<typeof BACKOFF>>
 
-/** The same for clients. They send all parts, because release 0.6 replaces a back-off as a whole. */
+/** The same for the fields of the REST API. */
 export function changedBackoffFields(
   current: BackoffFields | undefined,
   change: BackoffFields,

@@ -1,7 +1,7 @@
 // Milena's own part of a share partition's state: the records that have left the group without an acknowledgement and
 // without a dead letter. The state batches forget how a record has ended, once the start offset has passed it.
 //
-// It travels in a tagged field, which Kafka and earlier releases skip:
+// It travels in a tagged field, which Kafka skips:
 //
 //   version, 1 byte │ the fields of RemovalsValue
 

@@ -7,7 +7,7 @@
 //
 // Kafka's format has no checksum, and one changed digit in a log start offset would delete records on every replica.
 // So an offset checkpoint ends with a line for a partition that does not exist, whose name holds a version and the
-// CRC-32 of the lines above. Kafka and earlier releases ignore that line, and drop it when they write the file.
+// CRC-32 of the lines above. Kafka ignores that line, and drops it when it writes the file.
 //
 //   __milena_crc_0_5f2c91e0 0 0
 //

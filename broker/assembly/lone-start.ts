@@ -15,7 +15,7 @@ import { bool, int8, versions } from '../../protocol/schema.ts'
 import type { StartState } from '../config/confirmation.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
 import { isKafka } from '../metadata/features.ts'
-import { directCall, type PrivateCalls, UNKNOWN_CALL } from '../network/peers/private-calls.ts'
+import { directCall, type PrivateCalls } from '../network/peers/private-calls.ts'
 import type { NodeSetup } from './setup.ts'
 
 const CHECK_INTERVAL_MS = 500
@@ -25,17 +25,17 @@ const REPEAT_INTERVAL_MS = 5000
 const CALL_TIMEOUT_MS = 2000
 
 /**
- * A node of 0.5, or a controller that is no broker, does not say whether it has a copy. It lets clients in as a second
- * node, but is no part of a majority.
+ * A controller that is no broker does not say whether it has a copy. It lets clients in as a second node, but is no part
+ * of a majority.
  */
 const VOTE = { none: 0, unknown: 1, given: 2 } as const
 
 /** A broker responds only if its metadata has the caller's registration, so any response shows that it runs on it. */
 const AwaitsNodes = directCall(
   'AwaitsNodes',
-  versions(0, 1, { flexible: 0 }),
+  versions(1, 1, { flexible: 1 }),
   {},
-  { awaitsNodes: bool(), vote: int8({ since: 1, default: VOTE.unknown }) },
+  { awaitsNodes: bool(), vote: int8() },
 )
 
 /**
@@ -79,12 +79,11 @@ export function holdWhileAlone(node: NodeSetup, control: ControlPlane, calls: Pr
   const ask = async (brokerId: number, epoch: bigint): Promise<void> => {
     if (host.clock.monotonic() < (nextCallMs.get(epoch) ?? Number.NEGATIVE_INFINITY)) return
     nextCallMs.set(epoch, Number.POSITIVE_INFINITY)
-    const response = await calls.attempt(brokerId, AwaitsNodes, {}, CALL_TIMEOUT_MS)
+    const response = await calls.toBroker(brokerId, AwaitsNodes, {}, CALL_TIMEOUT_MS)
     nextCallMs.set(epoch, host.clock.monotonic() + (response === null ? 0 : REPEAT_INTERVAL_MS))
     if (response === null) return
-    // This is also how the operator's confirmation spreads from the one broker that it reaches. A node of 0.4 lacks the
-    // call, and never waits.
-    if (response === UNKNOWN_CALL || !response.awaitsNodes) confirmation.setStartState('confirmed')
+    // This is also how the operator's confirmation spreads from the one broker that it reaches.
+    if (!response.awaitsNodes) confirmation.setStartState('confirmed')
     else note(brokerId, response.vote)
     review()
   }

@@ -74,11 +74,6 @@ export class BrokerConfig {
     // As in Kafka, a node that is only a controller has no use for another directory than that of its metadata.
     const metadataDir = values.get('metadata.log.dir')?.trim()
     if (metadataDir && this.#role.isControllerOnly) values.set('log.dirs', metadataDir)
-    const responseBytes = values.get('milena.queued.max.response.bytes') ?? values.get('milena.queued.max.answer.bytes')
-    if (responseBytes !== undefined) {
-      values.set('milena.queued.max.response.bytes', responseBytes)
-      values.set('milena.queued.max.answer.bytes', responseBytes)
-    }
     const hasService = splitList(values.get('milena.service.listeners') ?? '').length > 0
     if (hasService && !values.has('milena.audit.enable')) values.set('milena.audit.enable', 'true')
     if (usesBucket(properties)) values.set('remote.log.storage.system.enable', 'true')

@@ -42,7 +42,7 @@ export function derivedLogConfig(
     ...config,
     checkRecord,
     isInlet: true,
-    // The stored policy stays `delete`, because Kafka and release 0.4 would compact by key.
+    // The stored policy stays `delete`, because Kafka would compact by key.
     cleanupPolicy: ['delete', 'compact'],
     deleteRetentionMs: 0,
     minCompactionLagMs: 0,

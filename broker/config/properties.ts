@@ -160,7 +160,7 @@ function* nodeId(properties: Properties): Iterable<Finding> {
   if (node >= 0 && broker >= 0 && node !== broker) yield warning(`broker.id=${broker} is ignored: node.id is ${node}`)
 }
 
-/** Only a warning, because Kafka and release 0.2 take any id. */
+/** Only a warning, because Kafka takes any id, and a node cannot change its own. */
 function* reservedId(properties: Properties): Iterable<Finding> {
   const fault = roleOf(properties).isFurtherCore ? null : reservedIdFault(nodeIdOf(properties))
   if (fault !== null) yield warning(`${fault}, so it gets no replica of the catalog and no instance: prefer another id`)

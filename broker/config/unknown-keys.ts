@@ -26,7 +26,6 @@ const OLD_ADDRESSES: ReadonlyMap<string, readonly string[]> = new Map([
 const ALIASES: readonly (readonly string[])[] = [
   ['log.dirs', 'log.dir'],
   ['node.id', 'broker.id'],
-  ['milena.queued.max.response.bytes', 'milena.queued.max.answer.bytes'],
 ]
 
 /** `name` and the other properties that configure the same thing, such as log.retention.ms and .hours. */
@@ -114,6 +113,7 @@ export function unknownKeyFinding(name: string, properties: Readonly<Record<stri
   }
   if (isIgnoredProperty(name)) return warning('Kafka 4 has removed it')
   if (ALWAYS_ON.includes(name)) return warning('Milena now always takes the safe choice, so remove it')
+  if (name === 'milena.queued.max.answer.bytes') return error('rename it to milena.queued.max.response.bytes')
 
   const same = sameProperty(name)
   if (same !== undefined) {

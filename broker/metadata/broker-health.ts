@@ -3,7 +3,7 @@
 //   broker ── heartbeat with a tagged field ──▶ controller ── amended registration ──▶ the image of every node
 //
 // The registration holds the faults as bits in the upper bound of the feature `milena.health`, which is never
-// finalized. Kafka and earlier releases keep that feature without reading it, and it ends with the broker's process.
+// finalized. Kafka keeps that feature without reading it, and it ends with the broker's process.
 
 import type { RequestOf } from '../../protocol/apis.ts'
 import type { BrokerImage, FeatureRange, MetadataImage } from './image.ts'

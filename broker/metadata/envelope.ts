@@ -17,7 +17,7 @@ import type { ForwardedClient } from './controller-channel.ts'
 
 const PRINCIPAL_VERSION = 0
 /**
- * Marks the same layout if the groups matter. Kafka and earlier releases skip an unknown tagged field, but refuse an
+ * Marks the same layout if the groups matter. Kafka skips an unknown tagged field, but refuses an
  * unknown version.
  */
 const VERSION_WITH_GROUPS = 10_000

@@ -4,8 +4,8 @@
 //   ── term a ──┬──────── term b ────▶      the log that was lost
 //               └─ term c ─────────────▶    its backup, in which term a ends earlier
 //
-// Each term is a config of a broker that cannot exist. Kafka and earlier releases keep such configs and do not show
-// them. Their controllers begin no term, and so continue the last one.
+// Each term is a config of a broker that cannot exist. Kafka keeps such configs and does not show
+// them. Its controllers begin no term, and so continue the last one.
 
 import { tryJson } from '../../protocol/json.ts'
 import type { LogPosition } from './controller-channel.ts'

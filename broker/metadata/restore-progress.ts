@@ -17,8 +17,8 @@ export const RESTORING = 'milena.remote.restoring'
 export const UNCONFIRMED = UNCONFIRMED_CONFIG
 export const REHEARSAL = 'rehearsal'
 /**
- * The metadata is older than the disks, the catalog or the bucket. The word sorts after every marker, so a node of 0.4
- * takes all restore points for inherited.
+ * The metadata is older than the disks, the catalog or the bucket. The word sorts after every marker, so all restore
+ * points count as inherited.
  */
 export const ROLLBACK = 'set-back'
 

@@ -15,7 +15,7 @@ import {
 import { lag } from './position.ts'
 
 /** Groups with longer ids are counted, and not listed. */
-export const MAX_LISTED_ID_LENGTH = 256
+const MAX_LISTED_ID_LENGTH = 256
 export const UNKNOWN_LAG = -1
 
 /** The first groups by id that this broker coordinates. */

@@ -65,7 +65,7 @@ export const COPIED_GROUPS = catalogKind<GroupRef>('mirror-group')
 /** The keys of these kinds begin with a mirror's name and a slash. Their entries are removed with the mirror. */
 export const OWNED_KINDS = [PROMOTIONS, PARTITION_NOTES, COPIED_ACLS, COPIED_QUOTAS, COPIED_GROUPS]
 
-/** For quotas and groups. Release 0.4 leaves those behind when it deletes a mirror, whose name may be used again. */
+/** For quotas and groups. Release 0.4 has left those behind when it deleted a mirror, whose name may be used again. */
 export const ownPrefix = ({ name, createdAtMs }: Definition): string => `${name}/${createdAtMs}/`
 
 export const promotionKey = (mirror: string, topic: string): string => `${mirror}/${topic}`

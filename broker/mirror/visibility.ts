@@ -12,7 +12,7 @@ import {
 } from '../../protocol/mirrors.ts'
 import type { Access } from '../security/acl/access.ts'
 
-/** The groups that a result's texts may name. A supervisor of release 0.4 does not list them. */
+/** The groups that a result's texts may name. Without the list, a restricted caller gets none of those texts. */
 interface Mentions {
   readonly mentionedGroups?: readonly string[]
 }

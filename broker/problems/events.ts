@@ -3,7 +3,7 @@
 //
 //   {"version":1,"events":[{"name":…,"subject":{"type":…,"id":…},"topic":…,"count":…,"firstMs":…,"lastMs":…}]}
 //
-// Kafka and earlier releases ignore the file. A node works without it, so no failure of the file stops anything.
+// Kafka ignores the file. A node works without it, so no failure of the file stops anything.
 
 import type { Host } from '../../host/host.ts'
 import { keyPart } from '../../host/memory/text-key.ts'

@@ -42,7 +42,7 @@ export interface Report {
   readonly brokerId: number
   readonly problems: readonly Problem[]
   readonly contacts: readonly Contact[]
-  /** Empty if the broker is fenced, or runs a release before 0.7. */
+  /** Empty if the broker is fenced. */
   readonly defaults: readonly Default[]
 }
 

@@ -12,7 +12,7 @@ const FILE_NAME = 'milena-running'
 /** Returns whether the previous process has crashed. */
 export function markRunning(host: Host, { path, wasCleanShutdown }: LogDirectory): boolean {
   const file = `${path}/${FILE_NAME}`
-  // Kafka or an earlier release may have run here since, and leaves the file as it is.
+  // Kafka may have run here since, and leaves the file as it is.
   if (host.disk.exists(file)) return !wasCleanShutdown
   attempt(host, 'the start cannot be marked, so a crash would not be listed', () => writeFile(host.disk, file, ''))
   return false

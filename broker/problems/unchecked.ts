@@ -58,8 +58,8 @@ export const UNASKED = {
   broker_not_checked: {
     ...COMMON,
     title: 'Brokers cannot report their problems',
-    meaning: 'They run Apache Kafka or an old Milena, so their disks and groups are not checked.',
-    remedy: 'Finish the upgrade or the migration, and watch their metrics until then.',
+    meaning: 'They run Apache Kafka or are still starting, so their disks and groups are not checked.',
+    remedy: 'Finish the migration, and watch their metrics until then.',
   },
 } satisfies Record<string, Condition>
 

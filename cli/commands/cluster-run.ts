@@ -117,7 +117,7 @@ export async function follow(context: Context, moves: readonly SizedMove[], sign
   }
 }
 
-/** Kafka and releases before 0.5 give no reasons. */
+/** Kafka gives no reasons. */
 async function waitsOf(client: KafkaClient, running: readonly ReassignmentProgress[]): Promise<Set<string>> {
   const topics = new Set(running.map(({ topic }) => topic))
   const brokerIds = [...new Set(running.flatMap(({ from, to }) => [...from, ...to]))]

@@ -59,7 +59,7 @@ export async function examineProblems(
   })
 }
 
-/** Outside a review, the doctor also passes a connection to Apache Kafka or to an earlier release. */
+/** Outside a review, the doctor also passes a connection to Apache Kafka. */
 function withoutList(error: ClientError, isReview: boolean): Finding {
   if (error.kind !== 'unsupported') return unanswered(SUBJECT, error)
   const message = `only its metadata is checked: ${error.message}`

@@ -10,7 +10,7 @@ export interface AutomaticMove extends Move {
   readonly reason: MoveReason
 }
 
-/** By partitionKey. A move is listed for a moment after it has ended. Kafka and earlier releases report none. */
+/** By partitionKey. A move is listed for a moment after it has ended. Kafka reports none. */
 export async function describeAutomaticMoves(client: KafkaClient, topics: readonly string[]) {
   const found = new Map<string, AutomaticMove>()
   for (const [topic, entries] of await describeTopicConfigs(client, [...new Set(topics)], {

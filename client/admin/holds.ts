@@ -17,7 +17,7 @@ export interface ReplicaHold {
   readonly fromOffset: number
 }
 
-/** Kafka and releases before 0.5 list none. Nor does a caller get any without DescribeConfigs on the cluster. */
+/** Kafka lists none. Nor does a caller get any without DescribeConfigs on the cluster. */
 export async function topicHolds(client: KafkaClient, topic: string, brokerIds: readonly number[]) {
   const { results, failures } = await askBrokers(client, topic, brokerIds)
   const holds = results.flatMap(({ brokerId, holds }) =>

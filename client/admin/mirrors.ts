@@ -20,8 +20,7 @@ export async function callMirrors<Kind extends keyof MirrorResults>(
 }
 
 /**
- * Begins a promotion that also copies the groups with the ids in `moreGroups`. Those go into a call of their own, which
- * a broker of release 0.4 refuses; it would ignore them as part of the promotion.
+ * Begins a promotion that also copies the groups with the ids in `moreGroups`.
  */
 export async function promoteMirror(
   client: KafkaClient,

@@ -20,7 +20,7 @@ const RECONNECT_MS = 200
 /**
  * Asks the brokers in the order in which they respond, because without a controller a dead one stays in the metadata.
  * The list of a broker that reaches no other node counts only if no other broker responds.
- * Rejects with a ClientError of the kind `unsupported` if all of them are Apache Kafka or a release before 0.5.
+ * Rejects with a ClientError of the kind `unsupported` if all of them are Apache Kafka.
  */
 export async function listProblems(client: KafkaClient, brokerIds: readonly number[], timeoutMs = 0) {
   const calls = new Semaphore(1)

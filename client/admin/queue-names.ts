@@ -13,7 +13,7 @@ import { ClientError } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { liveBrokerIds } from './cluster.ts'
 
-/** A cluster can have brokers of Apache Kafka or of an earlier release, which do not know the call. */
+/** A cluster can have brokers of Apache Kafka, which do not know the call. */
 const MAX_ASKED_BROKERS = 3
 const TIMEOUT_MS = 3000
 

@@ -84,7 +84,7 @@ export async function blockingTransactions(
   }).sort((a, b) => (a.startTime ?? 0) - (b.startTime ?? 0))
 }
 
-/** Apache Kafka and earlier releases list none. Kafka logs Milena's call as an error, so OffsetFetch comes first. */
+/** Apache Kafka lists none. It logs Milena's call as an error, so OffsetFetch comes first. */
 async function pendingOffsets(client: KafkaClient, group: GroupRef, lags: readonly PartitionLag[]): Promise<Wait[]> {
   if (group.type === 'share' || lags.length === 0 || !(await hasPendingOffsets(client, group.id, lags))) return []
   const { results } = await fromBrokers(await liveBrokerIds(client), async (id) => {

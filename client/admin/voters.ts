@@ -43,7 +43,7 @@ export interface VoterFault {
 
 /**
  * Has a broker test each voter now, which needs no controller. null if none of the brokers can: they are down, run
- * Kafka or release 0.7, or deny the call.
+ * Kafka, or deny the call.
  */
 export async function checkVoters(client: KafkaClient, brokerIds: readonly number[]) {
   const ask = async (brokerId: number) => {

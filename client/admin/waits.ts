@@ -179,7 +179,7 @@ const notServed = (key: string, why: string) =>
 
 const keyAt = (brokerId: number | null, partition: TopicPartition): string => `${brokerId}:${partitionKey(partition)}`
 
-/** Asks the leaders for offsets, which Apache Kafka and earlier releases also give only once they serve. */
+/** Asks the leaders for offsets, which Apache Kafka also gives only once it serves. */
 async function servedOf(client: KafkaClient, partitions: readonly PartitionDescription[]): Promise<EndedWait[]> {
   const led = partitions.flatMap(({ topic, partition, leader }) =>
     leader === null ? [] : { topic, partition, leader },

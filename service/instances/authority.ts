@@ -19,7 +19,7 @@ import {
   reencodedAuthority,
 } from './certificates.ts'
 
-/** Each `key` is as stored-secrets.ts encodes it. The first release reads only `certificate` and `key`. */
+/** Each `key` is as stored-secrets.ts encodes it. */
 export interface Authorities extends Issued {
   readonly format?: 2
   /** Takes over at `fromMs`. */

@@ -10,7 +10,7 @@ import { catalogKind } from '../../broker/coordinator/catalog/entries.ts'
 
 /** To be raised with any change that an older release would misread. A node does not act on a higher format. */
 export const INSTANCE_FORMAT = 1
-/** The highest format. An instance has it only during a restore, where release 0.4 would start its brokers empty. */
+/** The highest format. An instance has it only during a restore. */
 export const RESTORING_FORMAT = 2
 
 export const RETENTION_POLICIES = ['produce_reject', 'time_base'] as const

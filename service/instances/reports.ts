@@ -1,22 +1,18 @@
-// Asks the brokers of an instance for their reports (metrics/instance-report.ts). During an upgrade a broker may lack
-// these calls. It is then asked for whole lists, which bounded-client.ts refuses if they are large.
+// Asks the brokers of an instance for their reports (metrics/instance-report.ts).
 
 import {
   type Body,
-  DescribeNode,
   FirstGroups,
-  MAX_LISTED_ID_LENGTH,
   MeasureNode,
   type NodeMeasurement,
   type PrivateCall,
 } from '../../broker/api/service-port.ts'
 import { fromBrokers, liveBrokerIds } from '../../client/admin/cluster.ts'
-import { type GroupListing, listGroups } from '../../client/admin/groups.ts'
-import { checked, hasCode } from '../../client/errors.ts'
+import type { GroupListing } from '../../client/admin/groups.ts'
+import { checked } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { compareText } from '../../client/partitions.ts'
 import { COORDINATOR_ERRORS, COORDINATOR_LOAD_MS, Retries } from '../../client/retries.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Fields } from '../../protocol/field.ts'
 import { GROUP_TYPES } from '../../protocol/group-types.ts'
 
@@ -36,17 +32,8 @@ async function call<Request extends Fields, Response extends Fields>(
   return response.decode(checked(received, `the report of broker ${brokerId}`).body, 0) as Body<Response>
 }
 
-/** An earlier release takes a call that it does not know for one that only brokers may make. */
-const isUnknownCall = (error: unknown): boolean => hasCode(error, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
-
-export async function measureBroker(client: KafkaClient, brokerId: number): Promise<NodeMeasurement> {
-  try {
-    return await call(client, brokerId, MeasureNode, {})
-  } catch (error) {
-    if (!isUnknownCall(error)) throw error
-    const { startedAtMs, topics, groups } = await call(client, brokerId, DescribeNode, {})
-    return { startedAtMs, topics, lag: groups.reduce((sum, { lag }) => sum + lag, 0) }
-  }
+export function measureBroker(client: KafkaClient, brokerId: number): Promise<NodeMeasurement> {
+  return call(client, brokerId, MeasureNode, {})
 }
 
 export interface SomeGroups {
@@ -67,11 +54,6 @@ export async function firstGroups(client: KafkaClient, count: number, containing
     while (COORDINATOR_ERRORS.includes(response.errorCode) && (await retries.wait())) response = await ask()
     return [{ ...checked(response, `the groups of broker ${coordinator}`), coordinator }]
   })
-  if (failures.some(({ error }) => isUnknownCall(error))) {
-    const { groups } = await listGroups(client)
-    const matching = groups.filter(({ id }) => id.length <= MAX_LISTED_ID_LENGTH && id.includes(containing))
-    return { groups: matching.slice(0, count), matchCount: matching.length, totalCount: groups.length }
-  }
   if (failures.length > 0 && results.length === 0) throw failures[0]!.error
   const listed = results.flatMap(({ groups, coordinator }) =>
     groups.map(({ id, type, state }) => {

@@ -39,10 +39,8 @@ export type Acknowledgement = {
  * `not-in-flight`: the message was acknowledged or received again, or the group was reset. `invalid-handle`: the group
  * has not issued the handle. After `unavailable`, the entry may or may not have been applied. With `followsMessage`,
  * `not-in-flight` means that the message is gone, and `expired` that it is in the queue or may be a dead letter.
- * `unsupported`: the leader runs a release that cannot reject, and the message is still locked.
  */
-export type AcknowledgementOutcome =
-  'done' | 'not-in-flight' | 'expired' | 'invalid-handle' | 'unavailable' | 'unsupported'
+export type AcknowledgementOutcome = 'done' | 'not-in-flight' | 'expired' | 'invalid-handle' | 'unavailable'
 
 export interface Acknowledged {
   readonly confirmedCount: number
@@ -124,8 +122,7 @@ function refusalOf(outcomes: readonly AcknowledgementOutcome[]): Error {
   if (outcomes.includes('unavailable')) {
     return unavailable('The acknowledgement may not be stored. If it is not, the messages are delivered again.')
   }
-  if (!outcomes.includes('unsupported')) return new QueueError('invalid-handle')
-  return unavailable("A message cannot be rejected until its partition's leader runs release 0.6. Fail it instead.")
+  return new QueueError('invalid-handle')
 }
 
 /** Resolves to an OUTCOME for each entry. */
@@ -267,7 +264,6 @@ function cutReason(reason: string): string {
 
 function outcomeOf(outcome: number): AcknowledgementOutcome {
   if (outcome === OUTCOME.UNAVAILABLE) return 'unavailable'
-  if (outcome === OUTCOME.UNSUPPORTED) return 'unsupported'
   if (outcome === OUTCOME.EXPIRED) return 'expired'
   return outcome === OUTCOME.INVALID ? 'not-in-flight' : 'done'
 }

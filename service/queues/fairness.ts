@@ -1,5 +1,4 @@
-// Which queues are fair. The broker goes by the config of the queue's topic. That is a topic config, and not one of the
-// groups, because release 0.5 refuses every change of a group that has a config which it does not know.
+// Which queues are fair. The broker goes by the config of the queue's topic.
 
 import { FIRST_GROUP } from '../../protocol/queue-settings.ts'
 import type { QueueNode } from './context.ts'

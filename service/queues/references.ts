@@ -2,7 +2,7 @@
 // whichever queue has that name.
 //
 //   ID        the queue exists
-//   ID/NAME   it has been deleted; an earlier release takes this for the id of a missing queue
+//   ID/NAME   it has been deleted
 //   /NAME     it did not exist when it was named
 
 import type { ServicePort } from '../../broker/api/service-port.ts'

@@ -4,7 +4,7 @@ import { fingerprintOf, type UniqueOutcome } from '../../broker/api/service-port
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { encodeHeaders } from '../../protocol/records/headers.ts'
 import { ID_HEADER } from '../../protocol/records/queue-headers.ts'
-import { throttled, unavailable } from '../errors.ts'
+import { throttled } from '../errors.ts'
 import { newUuid } from '../uuid.ts'
 import type { QueueContext } from './context.ts'
 import { isKafkaMode, type Queue } from './definition.ts'
@@ -51,9 +51,6 @@ export async function sendUnique(
 }
 
 function failureOf({ errorCode, errorMessage }: UniqueOutcome) {
-  if (errorCode === ErrorCode.UNSUPPORTED_VERSION) {
-    return unavailable('The messages cannot be stored at present: a node that cannot de-duplicate leads the queue.')
-  }
   if (errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED && errorMessage !== null) {
     return throttled(`The messages cannot be stored: ${errorMessage}.`)
   }

@@ -49,7 +49,7 @@ export const DEFAULT_SETTINGS: QueueSettings = {
 
 /** The members of a queue's definition that hold its settings. */
 export interface StoredSettings {
-  /** The retention, rounded up. Nodes of an earlier release know no other. */
+  /** The retention, rounded up. The entries of release 0.2 have no other. */
   readonly retentionHours: number
   /** Those that were set; `settingsOf` adds the defaults. Entries of an earlier release lack the member. */
   readonly settings?: Partial<QueueSettings>
@@ -59,7 +59,7 @@ export const wholeHours = (durationMs: number): number => Math.ceil(durationMs /
 
 export function settingsOf({ settings, retentionHours }: StoredSettings): QueueSettings {
   const exactMs = settings?.retentionMs
-  // A node of an earlier release changes only `retentionHours`, which then overrides the exact retention.
+  // Release 0.2 has changed only `retentionHours`, which then overrides the exact retention.
   const isExact = exactMs !== undefined && wholeHours(exactMs) === retentionHours
   return { ...DEFAULT_SETTINGS, ...settings, retentionMs: isExact ? exactMs : retentionHours * HOUR_MS }
 }

@@ -1,5 +1,5 @@
 // Gives Kafka's share consumers the lock duration of their queue. Each node takes it from the catalog, because a group
-// config cannot carry it: Kafka's has narrower bounds, and release 0.6 refuses to change a group with an unknown one.
+// config cannot carry it: Kafka's has narrower bounds.
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { QUEUES, type Queue } from './definition.ts'

@@ -7,8 +7,8 @@ import type { Group, Queue } from './definition.ts'
 const sharedAmong = (groups: readonly Group[]): Group[] => groups.filter(({ isBroadcast }) => !isBroadcast)
 
 /**
- * Release 0.6 takes the only shared group, or else the one named `sqs`. The setting decides only where that finds
- * none, because nodes that chose different groups would deliver every message twice.
+ * The only shared group, or else the one named `sqs`. The setting decides only where that finds none, because a
+ * change of the group would deliver every message twice.
  */
 export function sqsGroupOf({ groups, settings }: Queue): Group | undefined {
   const shared = sharedAmong(groups)

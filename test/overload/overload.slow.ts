@@ -78,7 +78,7 @@ t.test('a consumer that does not take its responses is cut off, whatever else it
 t.test(
   'answers that are not taken keep others waiting until they are cut off, and no response grows beyond',
   async (t) => {
-    const world = await SimulatedBroker.start(t, { 'milena.queued.max.answer.bytes': `${4 * MIB}` })
+    const world = await SimulatedBroker.start(t, { 'milena.queued.max.response.bytes': `${4 * MIB}` })
     const honest = await world.connect()
     await honest.createTopic('topic', 1, { 'max.message.bytes': `${8 * MIB}` })
     await honest.produce('topic', batchOf(['x'.repeat(2 * MIB)]))

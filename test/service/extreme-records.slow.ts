@@ -2,7 +2,6 @@
 
 import { randomBytes } from 'node:crypto'
 import t from 'tap'
-import { ClaimRecords } from '../../broker/delivery/sessionless/calls.ts'
 import { applyFormat, parseFormat } from '../../cli/records/format-string.ts'
 import type { AuditEvent } from '../../client/audit/events.ts'
 import { type Scan, scanAudit } from '../../client/audit/trail.ts'
@@ -115,22 +114,6 @@ await t.test('dead letters that are chosen by offset are locked a few at a time,
   const resent: string[] = []
   for (const _ of offsets) resent.push(String((await fail(group)).message.body)[0]!)
   t.strictSame(resent, offsets.map(String))
-})
-
-await t.test('a node of the old release gets no dead letter whose headers it would drop', async (t) => {
-  const { group, topic } = await cluster.createQueue(FIFO)
-  await store(topic, [{ ...recordOf('1'), encodedHeaders: emptyHeaders(2000) }])
-  await fail(group)
-  const { privateCalls, metadata } = cluster.nodes.services(1)
-  const groupId = group.split('/').at(-1)!
-  const { name, id } = [...metadata.image.topics.values()].find((one) => one.name.endsWith(groupId))!
-  const request = { groupId: name, topicId: id, partition: 0, offsets: [0], lockDurationMs: 60_000 }
-  const claimed = privateCalls.toLeader(name, 0, ClaimRecords, { ...request, readsEncodedHeaders: false })
-  t.strictSame(
-    { ...(await cluster.complete(claimed)) },
-    { errorCode: ErrorCode.UNSUPPORTED_VERSION, records: [], unreadCount: 0 },
-  )
-  t.equal((await cluster.ok('POST', `${group}/deadletters/resend`, {})).resent, 1)
 })
 
 await t.test('an export names the record that it cannot write whole', async (t) => {

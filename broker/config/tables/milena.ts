@@ -43,10 +43,6 @@ export const milenaConfigs = {
   'milena.validate.records': boolean(true, {
     doc: 'Whether every produced record is validated, as in Kafka; false trusts the header of a batch, to save CPU.',
   }),
-  'milena.queued.max.answer.bytes': long(268435456, {
-    min: 1048576,
-    doc: 'Older name of milena.queued.max.response.bytes, which wins if both are set.',
-  }),
   'milena.direct.io.enable': boolean(false, {
     doc: 'Whether the journal and busy logs with acks=all are written past the page cache, where Linux allows that.',
   }),

@@ -104,7 +104,7 @@ export function imageOf({ mark, snapshot }: StoredCopy): MetadataImage {
   return replay.publish().image
 }
 
-/** The producer ids skip ahead in the copy itself, because release 0.4 restores a copy as it is. */
+/** The producer ids skip ahead in the copy itself, so that it can be restored as it is. */
 export async function copyOf(host: Host, image: MetadataImage, mark: Partial<CopyMark>): Promise<StoredCopy> {
   const skipped = new MetadataImage({ ...image, producerIds: skippedProducerIds(image, SKIPPED_PRODUCER_IDS) })
   return { mark: { ...mark, ...positionOf(image) }, snapshot: Buffer.concat(await encodeSnapshot(host, skipped, null)) }

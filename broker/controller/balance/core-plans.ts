@@ -34,7 +34,7 @@ export function* planCores(state: ClusterState, targets: readonly number[]): Ste
   return draft.moves().map((move) => ({ reason: 'cores', ...move }))
 }
 
-/** Only a controller that does not know cores, such as that of an earlier release, puts two replicas on one node. */
+/** Only a controller that does not know cores, such as Kafka's, puts two replicas on one node. */
 function replaceMisplaced(image: MetadataImage, draft: Draft, slot: Slot): void {
   for (const [place, id] of slot.from.entries()) {
     const isSecond = secondOnNode(slot.to.slice(0, place + 1)) === id

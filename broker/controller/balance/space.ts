@@ -1,5 +1,5 @@
 // Whether a node has the disk space for one more replica. The controller asks the brokers only while it has moves to
-// plan or to start. A broker that has never responded, such as one of an earlier release, counts as having space.
+// plan or to start. A broker that has never responded, such as Kafka, counts as having space.
 
 import { partitionKey, type TopicPartition } from '../../../client/partitions.ts'
 import type { Host } from '../../../host/host.ts'

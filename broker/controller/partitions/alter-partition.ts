@@ -110,7 +110,7 @@ function validate(
   return ErrorCode.NONE
 }
 
-/** Leaders of Kafka and of earlier releases do not know that a follower is unhealthy. */
+/** Kafka's leaders do not know that a follower is unhealthy. */
 function addsNeedlessUnhealthy({ image, config }: ClusterState, { topic, partition }: PartitionRef, isr: number[]) {
   if (!isr.some((id) => !partition.isr.includes(id) && hasFault(image.brokers.get(id)))) return false
   return hasEnoughHealthy(image, partition.isr, config.logConfigFor(topic.name).minInsyncReplicas)

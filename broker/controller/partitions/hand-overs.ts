@@ -12,7 +12,7 @@ import { sleep } from '../../../host/scheduling/sleep.ts'
 import { array, int32, uuid, versions } from '../../../protocol/schema.ts'
 import { FAULTS, recordedBits } from '../../metadata/broker-health.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import { type PrivateCalls, privateCall, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
+import { type PrivateCalls, privateCall } from '../../network/peers/private-calls.ts'
 import { type Decision, HAND_OVER_LIMIT_MS, type IsBehind } from '../decision.ts'
 
 /** The response comes when no successor is behind, or after `maxWaitMs`. `behind` has indexes into `moves`. */
@@ -73,10 +73,10 @@ export class HandOverWait {
 
   async #ask(leaderId: number, moves: Move[], leftMs: number): Promise<void> {
     const request = { maxWaitMs: Math.min(ROUND_MS, leftMs), moves }
-    const response = await this.#calls!.attempt(leaderId, PrepareHandOver, request, leftMs)
+    const response = await this.#calls!.toBroker(leaderId, PrepareHandOver, request, leftMs)
     if (response === null) await sleep(this.#host.timers, RETRY_MS)
     else {
-      const behind = new Set(response === UNKNOWN_CALL ? [] : response.behind)
+      const behind = new Set(response.behind)
       for (const [at, move] of moves.entries()) this.#states.set(keyOf(move), behind.has(at) ? 'behind' : 'confirmed')
     }
     this.#elapsedMs = this.#host.clock.monotonic() - this.#sinceMs

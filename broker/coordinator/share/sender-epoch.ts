@@ -7,7 +7,7 @@ import { GROUP_TOPIC } from '../../../protocol/internal-topics.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { coordinatorPartition } from '../runtime/coordinator-runtime.ts'
 
-/** Far above the tags that Kafka assigns. Kafka and earlier releases skip it. */
+/** Far above the tags that Kafka assigns. Kafka skips it. */
 const TAG = 10_000
 const SIZE = 4
 

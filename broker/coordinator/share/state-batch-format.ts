@@ -1,9 +1,9 @@
-// State batches in requests and in `__share_group_state`. A batch's Attempt travels in a tagged field, which Kafka and
-// earlier releases skip:
+// State batches in requests and in `__share_group_state`. A batch's Attempt travels in a tagged field, which Kafka
+// skips:
 //
 //   version, 1 byte │ the fields of AttemptValue
 //
-// A field of another version is ignored, as those brokers ignore it.
+// A field of another version is ignored, as Kafka ignores it.
 
 import { MalformedRequest } from '../../../protocol/errors.ts'
 import type { UnknownTaggedField } from '../../../protocol/field.ts'

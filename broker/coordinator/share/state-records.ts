@@ -3,7 +3,7 @@
 //   snapshot, with the first batches │ update │ … │ update, with the last batches
 //   tag 10001: the end offset                       tag 10001, empty
 //
-// Kafka and earlier releases skip the tags, and arrive at the same state after the last part.
+// Kafka skips the tags, and arrives at the same state after the last part.
 
 import type { ShareSnapshotKey } from '../../../protocol/messages/share-state/share-partitions.ts'
 import type { ShareRecordInput } from '../../../protocol/messages/share-state/share-records.ts'

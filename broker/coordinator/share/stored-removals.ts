@@ -20,7 +20,7 @@ export function afterReset(state: ShareState | undefined, startOffset: number, e
   return { ...withRanges(kept, openRanges(before, startOffset), 'reset'), exemptOffset }
 }
 
-/** `written` is undefined if the leader runs Kafka or an earlier release. */
+/** `written` is undefined if the leader runs Kafka. */
 export function afterWrite(stored: Removals | undefined, written: Removals | undefined, startOffset: number) {
   if (stored === undefined) return written
   if (written === undefined) return unknownBelow(stored, startOffset)

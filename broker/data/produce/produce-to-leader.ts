@@ -52,7 +52,7 @@ function proofFor({ router }: ProduceRoute, topic: string, peerId: number): stri
   return isReservedTopic(topic) ? router.proofs.proofFor(peerId) : null
 }
 
-export class LocalProduce extends Produce {
+class LocalProduce extends Produce {
   readonly #context: ProduceContext
   readonly #done: (result: Appended) => void
 

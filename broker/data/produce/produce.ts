@@ -79,11 +79,6 @@ export abstract class Produce extends DelayedProduce {
 
   protected abstract mayWriteInternal(topic: string): boolean
 
-  /** The config by which a batch is validated, if it is not the log's own. */
-  protected rulesOf(_partition: Partition): LogConfig | null {
-    return null
-  }
-
   /** Converts messages of formats 0 and 1, which only clients send. */
   protected upConvert(_messages: Uint8Array, _config: LogConfig): Promise<Acceptance> {
     throw new Error('assertion: the broker has produced messages of an old format')
@@ -150,7 +145,7 @@ export abstract class Produce extends DelayedProduce {
     if (!this.#admit(partition, batch, produced)) return
     const pause = this.#pauseOf(partition)
     const mayWait = pause !== null || this.#context.validations.mayConcern(partition)
-    const isValidatedFirst = mayWait || isCompressed(batch) || this.rulesOf(partition) !== null
+    const isValidatedFirst = mayWait || isCompressed(batch)
     // A mirrored log has to refuse the batch now, because its transaction has not been verified.
     if (isValidatedFirst && !isMirrored(partition.log.config)) {
       this.#validateAndAppend(partition, batch, pause, produced)
@@ -217,7 +212,7 @@ export abstract class Produce extends DelayedProduce {
       if (isSentAgain) partition.log.producers.refused(batch)
     }
     const isOverdue = isCompressed(batch) && this.#isOverdue()
-    const config = this.rulesOf(partition) ?? partition.log.config
+    const { config } = partition.log
     const appendLater = (later: Acceptance): void => {
       const isAwaited = this.resume(produced, () =>
         append(later, this.#transactionError(partition) ?? transactionEndedError()),

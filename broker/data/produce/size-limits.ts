@@ -1,5 +1,5 @@
 // Raises a topic's size limits for a batch that the broker must store itself. Only the topic's configs can make Kafka
-// and release 0.2 accept such a batch, as leaders or as followers. The limits are not lowered again, because a
+// accept such a batch, as a leader or as a follower. The limits are not lowered again, because a
 // replica may copy the batch at any later time.
 
 import type { Logger } from '../../../host/host.ts'

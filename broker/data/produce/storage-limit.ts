@@ -1,7 +1,7 @@
 // milena.limit.storage.bytes: the limit for all logs of a broker together. At the limit producers are refused. With the
 // policy `delete` the oldest segments go first. A follower asks its leader to delete them, and then follows as usual,
-// so that all replicas start at the same offset. Under a leader of Kafka or of an earlier release, which cannot be
-// asked, it deletes its own copy. overdraft.ts bounds the writes that go on at the limit.
+// so that all replicas start at the same offset. Under a leader that cannot be asked, such as Kafka,
+// it deletes its own copy. overdraft.ts bounds the writes that go on at the limit.
 
 import { DiskError } from '../../../host/disk.ts'
 import type { Host, Timer } from '../../../host/host.ts'

@@ -37,7 +37,6 @@ const RECENT_OFFSETS = 100_000
 const REDRIVEN_HEADERS = [ONLY_GROUP_HEADER, SENT_AT_HEADER].map((name) => Buffer.from(name))
 
 const V0 = versions(0, 0, { flexible: 0 })
-/** Release 0.7 lacks the tagged fields, and cancels no redriven record. */
 const request = { ...place, groupIds: array(string()), ids: array(string()), includesEnded: bool({ tag: 0 }) }
 const result = {
   errorCode: int16(),

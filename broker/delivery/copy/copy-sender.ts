@@ -1,11 +1,10 @@
-// Takes copies to their target's leader. Kafka and release 0.3 issue no idempotency tokens, so where one of them leads,
-// a copy is an ordinary produce, which a crash can repeat.
+// Takes copies to their target's leader. Kafka issues no idempotency tokens, so where it leads, a copy is an ordinary
+// produce, which keeps to the topic's limits, and which a crash can repeat.
 
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Fields } from '../../../protocol/field.ts'
 import { NO_TOKEN } from '../../../protocol/share-record-state.ts'
-import { OversizedBatches } from '../../data/produce/oversized-batches.ts'
 import { appendAtLeader, PRODUCE_TIMEOUT_MS } from '../../data/produce/produce-to-leader.ts'
 import { isMilena } from '../../metadata/features.ts'
 import { type Body, type PrivateCall, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
@@ -25,11 +24,9 @@ export interface Copy {
 
 export class CopySender {
   readonly #parts: CopyParts
-  readonly #oversized: OversizedBatches
 
   constructor(parts: CopyParts) {
     this.#parts = parts
-    this.#oversized = new OversizedBatches(parts, parts.calls)
     new CopyTarget(parts)
   }
 
@@ -43,12 +40,11 @@ export class CopySender {
 
   /** After an error, only `close` can tell whether the batch is stored. */
   async append(token: string, copy: Copy): Promise<CopyResult> {
-    const { topic, index, batch, isOversized } = copy
+    const { topic, batch, isOversized } = copy
     if (token !== NO_TOKEN) {
       const response = await this.#call(this.#placeOf(copy), AppendCopy, { token, batch, isOversized })
       return response === null || response === UNKNOWN_CALL ? copyResult(ErrorCode.NOT_LEADER_OR_FOLLOWER) : response
     }
-    if (isOversized) return copyResult(await this.#oversized.produce(topic, index, batch))
     return await appendAtLeader(this.#parts, { topic, ...this.#placeOf(copy) }, batch, PRODUCE_TIMEOUT_MS)
   }
 

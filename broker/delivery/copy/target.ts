@@ -11,11 +11,11 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { batchBaseSequence, batchProducerId, setProducer } from '../../../protocol/records/batch.ts'
 import { eachBatch } from '../../../protocol/records/cursor.ts'
 import type { Acceptance } from '../../../storage/log/append/append-validator.ts'
+import { UNLIMITED } from '../../../storage/log/log-config.ts'
 import type { ReadDone } from '../../../storage/log/read/log-reader.ts'
 import { readOnce } from '../../../storage/log/read/read-once.ts'
 import { lastSequence } from '../../../storage/producers/producer-entry.ts'
 import type { ProducerIds } from '../../coordinator/transaction/producer-ids.ts'
-import { withoutMessageLimits } from '../../data/produce/oversized-batches.ts'
 import type { ProduceRoute } from '../../data/produce/produce-to-leader.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
@@ -31,6 +31,12 @@ import {
   parseToken,
   SEARCH_ENDED,
 } from './calls.ts'
+
+/**
+ * For a dead letter, whose record the cluster has accepted under the limits of another topic. `segment.bytes` still
+ * applies, because a follower that runs Kafka refuses a larger batch.
+ */
+const NO_MESSAGE_LIMITS = { maxMessageBytes: UNLIMITED, maxDecompressedMessageBytes: UNLIMITED }
 
 export interface CopyParts extends ProduceRoute {
   readonly metadata: Pick<MetadataLoader, 'image' | 'catchUp'>
@@ -116,7 +122,8 @@ export class CopyTarget {
   }
 
   #validate(partition: Partition, batch: Uint8Array, isOversized: boolean): Promise<Acceptance> {
-    const rules = isOversized ? withoutMessageLimits(partition.log.config) : partition.log.config
+    const { config } = partition.log
+    const rules = isOversized ? { ...config, ...NO_MESSAGE_LIMITS } : config
     return new Promise((resolve) => {
       const acceptance = this.#parts.validations.accept(partition, rules, batch, false, null, resolve)
       if (acceptance !== null) resolve(acceptance)

@@ -10,7 +10,6 @@ import { editHeaders } from '../../../protocol/records/headers.ts'
 import { ID_HEADER, SIGNED_ID_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { Appended } from '../../data/produce/produce-to-leader.ts'
 import { hasInlet, inletName } from '../../metadata/derived-topics.ts'
-import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
 import {
   AppendToInlet,
@@ -237,8 +236,7 @@ export class PartitionIds {
     const session = { topicId: inlet.id, index, sessionId }
     const leader = inlet.partitions[index]?.leader ?? -1
     const request = { ...session, targetLeaderEpoch: this.#leaderEpoch, sinceMs }
-    const opened = await calls.attempt(leader, OpenInlet, request, CALL_TIMEOUT_MS)
-    if (opened === UNKNOWN_CALL) return ErrorCode.UNSUPPORTED_VERSION
+    const opened = await calls.toBroker(leader, OpenInlet, request, CALL_TIMEOUT_MS)
     if (opened?.errorCode !== ErrorCode.NONE) return opened?.errorCode ?? NOT_LEADER
     for (let { from, end } = opened; from < end && this.isValid;) {
       const read = await calls.toBroker(leader, ReadInletSignedIds, { ...session, from, end }, CALL_TIMEOUT_MS)

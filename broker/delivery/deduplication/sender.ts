@@ -4,7 +4,6 @@
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { RECORDS } from '../../../protocol/records/layout.ts'
-import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import { AppendUnique, CALL_TIMEOUT_MS, failed, type Outcome, type Target, type UniqueMessage } from './calls.ts'
 import type { DeduplicationParts } from './parts.ts'
 
@@ -45,7 +44,6 @@ export class UniqueSender {
     this.#parts = parts
   }
 
-  /** UNSUPPORTED_VERSION means that the leader of the partition, or of its inlet, cannot de-duplicate. */
   send(target: Target, messages: readonly UniqueMessage[]): Promise<Outcome[]> {
     const { clock, timers } = this.#parts.host
     const size = messages.reduce((sum, message) => sum + sizeOf(message), 0)
@@ -115,8 +113,7 @@ export class UniqueSender {
     const { calls, metadata } = this.#parts
     const partition = metadata.image.topics.byId(target.topicId)?.partitions[target.index]
     if (partition === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-    const response = await calls.attempt(partition.leader, AppendUnique, { ...target, messages }, CALL_TIMEOUT_MS)
-    if (response === UNKNOWN_CALL) return ErrorCode.UNSUPPORTED_VERSION
+    const response = await calls.toBroker(partition.leader, AppendUnique, { ...target, messages }, CALL_TIMEOUT_MS)
     return response?.outcomes ?? ErrorCode.NOT_LEADER_OR_FOLLOWER
   }
 

@@ -12,7 +12,7 @@ import { batchBaseSequence, batchProducerId, viewOf } from '../../../protocol/re
 import type { Partition } from '../../replication/partition.ts'
 import { SEARCH_ENDED } from '../copy/calls.ts'
 import { failedSearch, MAX_SPAN, type Sought, search, searched, whenCommitted } from '../copy/target.ts'
-import { AppendMoved, INTENT_LAPSED, NO_TARGET_OFFSET, ReadTargetEnd } from './calls.ts'
+import { AppendMoved, INTENT_LAPSED, ReadTargetEnd } from './calls.ts'
 import type { DelayParts } from './parts.ts'
 
 const MAX_READS_PER_CALL = 4
@@ -25,7 +25,7 @@ export function serveAppends(parts: DelayParts): void {
 
   calls.serve(ReadTargetEnd, ({ topicId, index }) => {
     const partition = replicas.partitionById(topicId, index)
-    if (!partition?.isLeader) return { errorCode: NOT_LEADER, offset: NO_TARGET_OFFSET }
+    if (!partition?.isLeader) return { errorCode: NOT_LEADER, offset: -1 }
     return { errorCode: ErrorCode.NONE, offset: Math.max(partition.log.earliestOffset, partition.committedOffset) }
   })
 
@@ -47,12 +47,12 @@ async function appendOnce({ host }: DelayParts, partition: Partition, batch: Uin
   const { leaderEpoch } = partition
   const end = partition.log.logEndOffset
   // A failed write takes back what is not committed, and must not do so behind the search.
-  if (sought.offset !== NO_TARGET_OFFSET && from < end && !knows(partition, sought)) {
+  if (from < end && !knows(partition, sought)) {
     partition.requestSync()
     const errorCode = await whenCommitted(host, partition, end)
     if (errorCode !== ErrorCode.NONE) return searched(errorCode)
   }
-  let found = searched(ErrorCode.NONE, false, sought.offset === NO_TARGET_OFFSET ? end : from)
+  let found = searched(ErrorCode.NONE, false, from)
   for (let left = MAX_READS_PER_CALL; left > 0 && found.next !== SEARCH_ENDED; left--) {
     found = await search(partition, sought, found.next, end)
     if (found.errorCode !== ErrorCode.NONE) return found
@@ -75,7 +75,6 @@ const knows = ({ log }: Partition, { producerId }: Sought): boolean =>
 function isLapsed(partition: Partition, sought: Sought): boolean {
   const { earliestOffset, logEndOffset } = partition.log
   const { offset } = sought
-  if (offset === NO_TARGET_OFFSET) return false
   if (logEndOffset < offset || logEndOffset >= offset + MAX_SPAN) return true
   return offset < earliestOffset && !knows(partition, sought)
 }

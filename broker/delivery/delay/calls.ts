@@ -3,12 +3,9 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { array, bool, bytes, float64, int16, int32, int64, uuid, versions } from '../../../protocol/schema.ts'
 import { type Body, privateCall } from '../../network/peers/private-calls.ts'
-import { SEARCH_ENDED } from '../copy/calls.ts'
 
 const V0 = versions(0, 0, { flexible: 0 })
 
-/** The other node runs release 0.4, so only the target's producer state tells whether it has a batch. */
-export const NO_TARGET_OFFSET = -1
 /** The batch is not stored, and needs an intent with a new `targetOffset`. */
 export const INTENT_LAPSED = ErrorCode.OFFSET_OUT_OF_RANGE
 
@@ -18,15 +15,9 @@ export const INTENT_LAPSED = ErrorCode.OFFSET_OUT_OF_RANGE
  */
 export const AppendMoved = privateCall(
   'AppendMoved',
-  versions(0, 1, { flexible: 0 }),
-  {
-    topicId: uuid(),
-    index: int32(),
-    batch: bytes(),
-    targetOffset: float64({ since: 1, default: NO_TARGET_OFFSET }),
-    from: float64({ since: 1 }),
-  },
-  { errorCode: int16(), next: float64({ since: 1, default: SEARCH_ENDED }) },
+  versions(1, 1, { flexible: 1 }),
+  { topicId: uuid(), index: int32(), batch: bytes(), targetOffset: float64(), from: float64() },
+  { errorCode: int16(), next: float64() },
 )
 
 /** No later batch comes to lie below the returned offset. */
@@ -76,7 +67,6 @@ export const ReadWaitingKeys = privateCall(
   waitingKeys,
 )
 
-/** Release 0.7 calls it only for partition 0 of an inlet, and ignores `index`. */
 export const ReadLeaderEpoch = privateCall(
   'ReadInletEpoch',
   V0,

@@ -42,7 +42,7 @@ export class Delay {
     this.#parts = parts
     this.moves = parts.moves
     this.order = new SendOrder(parts)
-    // These are served before the forwarders are loaded, because an unknown call stands for an earlier release.
+    // These are served before the forwarders are loaded, because release 0.8 does without a call that is unknown.
     serveAppends(parts)
     calls.serve(
       ReadWaitingKeys,

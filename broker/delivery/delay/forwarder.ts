@@ -29,7 +29,6 @@ import {
   type Progress,
   withinLog,
 } from '../../coordinator/moves/progress.ts'
-import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { PartitionWatcher } from '../../replication/waiting/watchers.ts'
 import type { CancelledRecords } from '../cancel/cancelled-records.ts'
@@ -37,14 +36,7 @@ import { signedIdRetentionMs } from '../cancel/configs.ts'
 import { SEARCH_ENDED } from '../copy/calls.ts'
 import type { Reservation } from '../copy/copy-memory.ts'
 import { MAX_SPAN } from '../copy/target.ts'
-import {
-  AppendMoved,
-  INTENT_LAPSED,
-  NO_TARGET_OFFSET,
-  ReadTargetEnd,
-  type WaitingKeysResult,
-  waitingKeysResult,
-} from './calls.ts'
+import { AppendMoved, INTENT_LAPSED, ReadTargetEnd, type WaitingKeysResult, waitingKeysResult } from './calls.ts'
 import { type DueEntry, isMoved } from './due-heap.ts'
 import { InletSelector } from './inlet-selector.ts'
 import type { DelayParts } from './parts.ts'
@@ -218,18 +210,10 @@ export class Forwarder implements PartitionWatcher {
     await this.selector.open(cursor, () => this.#isStopped)
   }
 
-  async #targetEnd(): Promise<Pick<Intent, 'targetOffset'>> {
-    const { id: topicId, index } = this.move.target
-    const { offset } = await this.#untilDone('appending', async () => {
-      const response = await this.#parts.calls.attempt(this.#targetLeader, ReadTargetEnd, { topicId, index })
-      return response === UNKNOWN_CALL ? { errorCode: ErrorCode.NONE, offset: NO_TARGET_OFFSET } : response
-    })
-    return offset === NO_TARGET_OFFSET ? {} : { targetOffset: offset }
-  }
-
-  get #targetLeader(): number {
-    const { id, index } = this.move.target
-    return this.#parts.metadata.image.topics.byId(id)?.partitions[index]?.leader ?? -1
+  async #targetEnd(): Promise<number> {
+    const { name, id: topicId, index } = this.move.target
+    const read = () => this.#parts.calls.toLeader(name, index, ReadTargetEnd, { topicId, index })
+    return (await this.#untilDone('appending', read)).offset
   }
 
   async #moveRecords(): Promise<void> {
@@ -249,7 +233,7 @@ export class Forwarder implements PartitionWatcher {
       await this.selector.select(step)
       this.isRetrying = false
       if (step.offsets.length > 0) {
-        const intent = { ...producer, offsets: step.offsets, ...(await this.#targetEnd()) }
+        const intent = { ...producer, offsets: step.offsets, targetOffset: await this.#targetEnd() }
         await this.#storeAndAppend(intent, step.size)
         producer.sequence += step.offsets.length
         this.move.onMoved(step)
@@ -349,7 +333,8 @@ export class Forwarder implements PartitionWatcher {
     const { host, calls, encryption, shares } = this.#parts
     const { source, target } = this.move
     await encryption.inherit(source.topic, target.name, target.index)
-    let targetOffset = intent.targetOffset ?? (await this.#recentOffset())
+    // An intent of release 0.4 does not say where its batch may lie, so it is sought among the target's last records.
+    let targetOffset = intent.targetOffset ?? Math.max(0, (await this.#targetEnd()) - MAX_SPAN / 2)
     let from = targetOffset
     const call = async () => {
       const attempt = prepared?.built ? prepared : { built: null, reservation: await shares.copyMemory.reserve(size) }
@@ -368,19 +353,12 @@ export class Forwarder implements PartitionWatcher {
     for (; ; await this.#nextTurn()) {
       const { errorCode, next } = await this.#untilDone('appending', call, INTENT_LAPSED)
       if (errorCode === INTENT_LAPSED) {
-        const renewed = { ...intent, ...(await this.#targetEnd()) }
-        await this.#store(renewed, this.#progress.cursor)
-        targetOffset = renewed.targetOffset ?? NO_TARGET_OFFSET
+        targetOffset = await this.#targetEnd()
+        await this.#store({ ...intent, targetOffset }, this.#progress.cursor)
         from = targetOffset
       } else if (next === SEARCH_ENDED) return
       else from = next
     }
-  }
-
-  /** Release 0.4 does not say where a batch may lie, so it is sought among the target's last records. */
-  async #recentOffset(): Promise<number> {
-    const { targetOffset } = await this.#targetEnd()
-    return targetOffset === undefined ? NO_TARGET_OFFSET : Math.max(0, targetOffset - MAX_SPAN / 2)
   }
 
   async #newProducerId(): Promise<string> {

@@ -123,7 +123,7 @@ export class MovedRecords implements LogMoves {
     return source.isLeader && this.#known.get(source)?.get(key)?.leaderEpoch === source.leaderEpoch
   }
 
-  /** After a failure the logs ask again. Release 0.4 does not serve the call. */
+  /** After a failure the logs ask again. */
   async #readWanted(): Promise<null> {
     const wanted = [...this.#wanted]
     this.#wanted.clear()

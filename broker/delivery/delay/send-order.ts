@@ -10,7 +10,6 @@ import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { inletName } from '../../metadata/derived-topics.ts'
 import { isKafka } from '../../metadata/features.ts'
-import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import { hashOfKey } from '../share/order/key-index.ts'
 import { ReadWaitingKeys, type WaitingKeysResult, waitingKeysResult } from './calls.ts'
 import type { DelayParts } from './parts.ts'
@@ -62,17 +61,15 @@ export class SendOrder {
     this.#isClosed = true
   }
 
-  /** A leader that runs Kafka or release 0.3 keeps no order. */
+  /** A leader that runs Kafka keeps no order. */
   async #ask(topic: string, keyHashes: number[], wantsLease: boolean): Promise<WaitingKeysResult> {
     const { calls, metadata } = this.#parts
     const inlet = metadata.image.topics.byName(inletName(topic))
     if (inlet === undefined) return waitingKeysResult(ErrorCode.NONE)
     const request = { inletId: inlet.id, keyHashes, wantsLease }
     const leaderId = inlet.partitions[0]?.leader ?? -1
-    const result = isKafka(metadata.image.brokers.get(leaderId))
-      ? UNKNOWN_CALL
-      : await calls.attempt(leaderId, ReadWaitingKeys, request, CALL_TIMEOUT_MS)
-    if (result === UNKNOWN_CALL) return { ...waitingKeysResult(ErrorCode.NONE), isLeased: true }
+    if (isKafka(metadata.image.brokers.get(leaderId))) return { ...waitingKeysResult(ErrorCode.NONE), isLeased: true }
+    const result = await calls.toBroker(leaderId, ReadWaitingKeys, request, CALL_TIMEOUT_MS)
     return result ?? waitingKeysResult(ErrorCode.LEADER_NOT_AVAILABLE)
   }
 }

@@ -1,7 +1,6 @@
 // Proves that this broker has not been replaced as a partition's leader, without a write.
 
 import { isKafka } from '../../metadata/features.ts'
-import { UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { ReadLeaderEpoch } from './calls.ts'
 import type { DelayParts } from './parts.ts'
@@ -20,7 +19,7 @@ export async function stillLeads(
   const isr = leader?.isr
   const members = isr?.replicas.filter((id) => isr.isAwaited(id) && !isKafka(metadata.image.brokers.get(id))) ?? []
   const responses = await Promise.all(
-    members.map((id) => calls.attempt(id, ReadLeaderEpoch, { topicId, index }, CALL_TIMEOUT_MS)),
+    members.map((id) => calls.toBroker(id, ReadLeaderEpoch, { topicId, index }, CALL_TIMEOUT_MS)),
   )
-  return responses.every((one) => one === UNKNOWN_CALL || (one !== null && one.leaderEpoch <= leaderEpoch))
+  return responses.every((one) => one !== null && one.leaderEpoch <= leaderEpoch)
 }

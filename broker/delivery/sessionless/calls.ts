@@ -43,7 +43,7 @@ export type LockedRecord = Body<typeof lockedRecord>
 export type Acquired = Body<typeof acquired>
 export type Subscription = Body<typeof subscription>
 
-/** Release 0.2 does not send this field. It takes the `headers` of a record for all of them. */
+/** Always true. Without it, a leader of release 0.8 refuses some dead letters. */
 const caller = { readsEncodedHeaders: bool({ tag: 0 }) }
 
 const acquireRequest = {
@@ -83,22 +83,11 @@ export type Claimed = Body<typeof claimed>
 export const ClaimRecords = privateCall('ClaimRecords', V0, claimRequest, claimed)
 
 /**
- * What became of an entry of SettleRecords. After UNAVAILABLE, the entry may or may not have been applied. EXPIRED
+ * What became of an entry of ChangeLocks. After UNAVAILABLE, the entry may or may not have been applied. EXPIRED
  * takes the place of INVALID for an entry with `followsRecord` whose record is still in the queue, or is becoming a
- * dead letter. UNSUPPORTED is never sent: it stands for a leader whose release lacks the call.
+ * dead letter.
  */
-export const OUTCOME = { CONFIRMED: 0, RELEASED: 1, INVALID: 2, UNAVAILABLE: 3, EXPIRED: 4, UNSUPPORTED: 5 } as const
-
-const settleRequest = {
-  ...subscription,
-  entries: array({ ...lock, isSuccess: bool() }),
-  /** An earlier entry was not confirmed. Successes are then released, and their deliveries are not counted. */
-  isStopped: bool(),
-  /** If the first entry is invalid, no entry is applied. */
-  needsValidFirst: bool(),
-}
-/** The call of release 0.2, which lacks ChangeLocks. */
-export const SettleRecords = privateCall('SettleRecords', V0, settleRequest, { outcomes: array(int8()) })
+export const OUTCOME = { CONFIRMED: 0, RELEASED: 1, INVALID: 2, UNAVAILABLE: 3, EXPIRED: 4 } as const
 
 export const NOT_GIVEN = -1
 
@@ -133,21 +122,25 @@ export function statusOf(entry: LockChange): 'success' | 'fail' | 'renew' {
   return entry.isSuccess ? 'success' : 'fail'
 }
 
-/** Reads an entry of SettleRecords or AcknowledgeRecords, which cannot renew. */
+/** Reads an entry of AcknowledgeRecords, which cannot renew. */
 export function plainSettlement({ isSuccess, ...lock }: MessageLock & { readonly isSuccess: boolean }): Settlement {
   return { ...lock, status: isSuccess ? 'success' : 'fail' }
 }
 
 const changeRequest = {
-  ...settleRequest,
+  ...subscription,
   entries: array(lockChange),
+  /** An earlier entry was not confirmed. Successes are then released, and their deliveries are not counted. */
+  isStopped: bool(),
+  /** If the first entry is invalid, no entry is applied. */
+  needsValidFirst: bool(),
   /** No entry stops the ones after it. */
   isIndependent: bool(),
 }
 export type ChangeRequest = Body<typeof changeRequest>
 /** A renewal that was applied has the outcome CONFIRMED. */
 export const ChangeLocks = privateCall('ChangeLocks', V0, changeRequest, { outcomes: array(int8()) })
-/** As ChangeLocks, but a failure makes a dead letter at once. Release 0.5 lacks the call, and would skip a field. */
+/** As ChangeLocks, but a failure makes a dead letter at once. */
 export const RejectRecords = privateCall('RejectRecords', V0, changeRequest, { outcomes: array(int8()) })
 
 const moveRequest = {
@@ -185,12 +178,12 @@ const inFlight = {
     /** The last reason that a holder gave. Only a response to a query has it. */
     reason: string({ tag: 1 }),
   }),
-  /** As protocol/share-removals.ts encodes them. Release 0.5 does not send them. */
+  /** As protocol/share-removals.ts encodes them. */
   removals: bytes({ tag: 0, nullable: true, default: null }),
 }
 export type InFlight = Body<typeof inFlight>
 
-/** Asks for some runs from `firstOffset` on, instead of all. Release 0.7 ignores it. */
+/** Asks for some runs from `firstOffset` on, instead of all. */
 const runQuery = {
   firstOffset: float64({ tag: 0 }),
   /** 0 without a query. */
@@ -214,7 +207,7 @@ const counts = {
   waiting: float64(),
   /** Some records are becoming dead letters, or are being moved. */
   isCopying: bool({ tag: 0 }),
-  /** Since the group began. NOT_GIVEN from release 0.5. */
+  /** Since the group began. */
   expired: float64({ tag: 1, default: NOT_GIVEN }),
 }
 export type InFlightCounts = Body<typeof counts>

@@ -11,7 +11,7 @@ import { REJECT } from '../../../protocol/share-record-state.ts'
 import { COORDINATOR_CHANGE_MS } from '../../coordinator/share/share-state-client.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import { acrossLeaderChange } from '../../network/peers/leader-change.ts'
-import { type PrivateCalls, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
+import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import { type CopyResult, copyResult } from '../copy/calls.ts'
 import type { SharePartitions } from '../share/share-partitions.ts'
 import { acquire, claim, confirmSettings } from './acquire.ts'
@@ -34,7 +34,7 @@ import { oldestWaiting } from './oldest-waiting.ts'
 import { Receivers } from './receivers.ts'
 import { SessionlessPartitions } from './sessionless-partitions.ts'
 import { settle } from './settle.ts'
-import { changeOf, Settler } from './settler.ts'
+import { Settler } from './settler.ts'
 
 export interface SessionlessDeliveryOptions extends Omit<LeaderContext, 'partitions'> {
   readonly nodeId: number
@@ -87,19 +87,10 @@ export class SessionlessDelivery {
         return change.finally(() => this.#changeCount--)
       })
     const giveBack = this.giveBack.bind(this)
-    serveChange(call.AcquireRecords, async (request) =>
-      this.#forCaller(request, await acquire(context, request, giveBack)),
-    )
-    serveChange(call.ClaimRecords, async (request) => this.#forCaller(request, await claim(context, request)))
+    serveChange(call.AcquireRecords, (request) => acquire(context, request, giveBack))
+    serveChange(call.ClaimRecords, (request) => claim(context, request))
     serveChange(call.ChangeLocks, (request) => settle(context, request))
     serveChange(call.RejectRecords, (request) => settle(context, request, REJECT))
-    serveChange(call.SettleRecords, (request) =>
-      settle(context, {
-        ...request,
-        entries: request.entries.map(call.plainSettlement).map(changeOf),
-        isIndependent: false,
-      }),
-    )
     calls.serve(call.MoveRecords, (request) => move(context, request))
     calls.serve(call.ExemptRecords, async (request) => ({ errorCode: await exempt(context, shares, request) }))
     calls.serve(call.CountInFlight, (request) => countInFlight(context, request, request.partition))
@@ -116,17 +107,6 @@ export class SessionlessDelivery {
       for (const index of partitions) shares.onStateReplaced(groupId, topicId, index)
       return {}
     })
-  }
-
-  /**
-   * A node that sees only some headers of a dead letter would resend it without the others, so it gets an error. The
-   * group that reads a queue's dead letters has the name of their topic.
-   */
-  async #forCaller<Result extends Acquired>(request: call.AcquireRequest | call.ClaimRequest, acquired: Result) {
-    if (request.readsEncodedHeaders || this.#topic(request)?.name !== request.groupId) return acquired
-    if (acquired.records.every(({ encodedHeaders }) => encodedHeaders === null)) return acquired
-    await this.giveBack({ groupId: request.groupId, topicId: request.topicId }, acquired.records)
-    return { ...acquired, errorCode: ErrorCode.UNSUPPORTED_VERSION, records: [] }
   }
 
   /** Resolves as soon as there are records, or without any after `waitMs`; then an error code says if that is why. */
@@ -237,24 +217,23 @@ export class SessionlessDelivery {
     await this.#settler.inOrder(of, entries, true)
   }
 
-  /** Outlasts a change of the target's leader. UNSUPPORTED_VERSION: the records' leader runs an earlier release. */
+  /** Outlasts a change of the target's leader. */
   async move(request: call.MoveRequest): Promise<CopyResult> {
     const { calls, host } = this.#options
     for (const endMs = host.clock.monotonic() + CALL_TIMEOUT_MS; ; await sleep(host.timers, RETRY_MS)) {
       const leaderId = this.#leaderOf(request, request.partition)
-      const response = await calls.attempt(leaderId, call.MoveRecords, request, CALL_TIMEOUT_MS)
-      if (response === UNKNOWN_CALL) return copyResult(ErrorCode.UNSUPPORTED_VERSION)
+      const response = await calls.toBroker(leaderId, call.MoveRecords, request, CALL_TIMEOUT_MS)
       const result = response ?? copyResult(ErrorCode.NOT_LEADER_OR_FOLLOWER)
       const isOver = this.#isClosed || host.clock.monotonic() >= endMs
       if (result.errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER || isOver) return result
     }
   }
 
-  /** Must precede a purge. Resolves to an error code. A leader on release 0.5 counts nothing, and is not told. */
+  /** Must precede a purge. Resolves to an error code. */
   async exempt(request: call.ExemptRequest): Promise<number> {
     const leaderId = this.#leaderOf(request, request.partition)
-    const response = await this.#options.calls.attempt(leaderId, call.ExemptRecords, request, CALL_TIMEOUT_MS)
-    return response === UNKNOWN_CALL ? ErrorCode.NONE : (response?.errorCode ?? ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    const response = await this.#options.calls.toBroker(leaderId, call.ExemptRecords, request, CALL_TIMEOUT_MS)
+    return response?.errorCode ?? ErrorCode.NOT_LEADER_OR_FOLLOWER
   }
 
   count(of: Subscription, partition: number): Promise<InFlightCounts> {

@@ -4,7 +4,7 @@
 import type { Host } from '../../../host/host.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { COORDINATOR_CHANGE_MS } from '../../coordinator/share/share-state-client.ts'
-import { type PrivateCalls, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
+import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import {
   ChangeLocks,
   type ChangeRequest,
@@ -13,7 +13,6 @@ import {
   OUTCOME,
   RejectRecords,
   type Settlement,
-  SettleRecords,
   type Subscription,
 } from './calls.ts'
 
@@ -99,33 +98,15 @@ export class Settler {
     return true
   }
 
-  /** A release is sent as a success after a stop, which a leader of any release gives back uncounted. */
-  async #sendEach(leaderId: number, of: Subscription, kind: CallKind, entries: LockChange[]): Promise<number[]> {
+  /** A release is sent as a success after a stop, which the leader gives back uncounted. */
+  #sendEach(leaderId: number, of: Subscription, kind: CallKind, entries: LockChange[]): Promise<number[]> {
     const request = { ...of, entries, isStopped: kind === 'release', needsValidFirst: false, isIndependent: true }
-    if (kind !== 'reject') return this.#send(leaderId, request)
-    const response = await this.#options.calls.attempt(leaderId, RejectRecords, request, CALL_TIMEOUT_MS)
-    if (response === UNKNOWN_CALL) return entries.map(() => OUTCOME.UNSUPPORTED)
-    return response?.outcomes ?? allUnavailable(request)
+    return this.#send(leaderId, request, kind === 'reject' ? RejectRecords : ChangeLocks)
   }
 
-  async #send(leaderId: number, request: ChangeRequest): Promise<number[]> {
-    const response = await this.#options.calls.attempt(leaderId, ChangeLocks, request, CALL_TIMEOUT_MS)
-    if (response !== UNKNOWN_CALL) return response?.outcomes ?? allUnavailable(request)
-    if (!request.isIndependent) return this.#sendToEarlierRelease(leaderId, request)
-    const sends = request.entries.map((entry) => this.#sendToEarlierRelease(leaderId, { ...request, entries: [entry] }))
-    return (await Promise.all(sends)).flat()
-  }
-
-  /** Release 0.2 would take a renewal for a success, and retry a delayed failure at once. It drops reasons. */
-  async #sendToEarlierRelease(leaderId: number, request: ChangeRequest): Promise<number[]> {
-    if (request.entries.some(({ renewalMs, delayMs }) => renewalMs !== NOT_GIVEN || delayMs > 0)) {
-      return allUnavailable(request)
-    }
-    const response = await this.#options.calls.toBroker(leaderId, SettleRecords, request, CALL_TIMEOUT_MS)
-    // That release says INVALID also of a record that it will deliver again.
-    const judged = (outcome: number, at: number) =>
-      outcome === OUTCOME.INVALID && request.entries[at]!.followsRecord ? OUTCOME.EXPIRED : outcome
-    return response?.outcomes.map(judged) ?? allUnavailable(request)
+  async #send(leaderId: number, request: ChangeRequest, call = ChangeLocks): Promise<number[]> {
+    const response = await this.#options.calls.toBroker(leaderId, call, request, CALL_TIMEOUT_MS)
+    return response?.outcomes ?? request.entries.map(() => OUTCOME.UNAVAILABLE)
   }
 }
 
@@ -150,8 +131,6 @@ export function changeOf(entry: Settlement): LockChange {
     followsRecord,
   }
 }
-
-const allUnavailable = ({ entries }: ChangeRequest): number[] => entries.map(() => OUTCOME.UNAVAILABLE)
 
 /** An earlier attempt may have been applied, and then the lock is invalid for that reason. */
 const afterRetry = (outcome: number): number => (outcome === OUTCOME.INVALID ? OUTCOME.UNAVAILABLE : outcome)

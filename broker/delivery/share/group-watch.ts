@@ -8,7 +8,7 @@ import type { ShareCoordinator } from '../../coordinator/share/share-coordinator
 import { isKafka } from '../../metadata/features.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
-import { type PrivateCalls, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
+import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
 
 export const INTERVAL_MS = 10_000
@@ -58,10 +58,10 @@ export class GroupWatch {
 
   /**
    * `ask` makes the call at a broker, about the partitions of `__share_group_state` that it leads. Resolves to the
-   * responses, and to the partitions that nobody has answered for. Kafka and a release that lacks the call say nothing.
+   * responses, and to the partitions that nobody has answered for. Kafka is not asked.
    */
   async askCoordinators<Response extends { readonly unknown: readonly number[] }>(
-    ask: (brokerId: number, indexes: number[]) => Promise<Response | typeof UNKNOWN_CALL | null>,
+    ask: (brokerId: number, indexes: number[]) => Promise<Response | null>,
   ): Promise<{ responses: Response[]; unknown: Set<number | undefined> }> {
     const { topics, brokers } = this.#parts.metadata.image
     const states = topics.byName(SHARE_TOPIC)?.partitions ?? []
@@ -69,8 +69,8 @@ export class GroupWatch {
     const unknown = new Set<number | undefined>()
     const byLeader = Map.groupBy(states.keys(), (index) => states[index]!.leader)
     const calls = Array.from(byLeader, async ([leaderId, indexes]) => {
-      const response = isKafka(brokers.get(leaderId)) ? UNKNOWN_CALL : await ask(leaderId, indexes)
-      if (response === UNKNOWN_CALL) return
+      if (isKafka(brokers.get(leaderId))) return
+      const response = await ask(leaderId, indexes)
       if (response !== null) responses.push(response)
       for (const index of response?.unknown ?? indexes) unknown.add(index)
     })

@@ -1,12 +1,12 @@
 // Keeps `__share_group_state` able to hold the state of a large queue group in one record. Milena writes a snapshot in
-// parts. Kafka and release 0.2 write it whole, and refuse all further changes of a state whose snapshot exceeds
-// max.message.bytes. Either may coordinate the group later, so the limit is raised whoever does so now.
+// parts. Kafka writes it whole, and refuses all further changes of a state whose snapshot exceeds
+// max.message.bytes. It may coordinate the group later, so the limit is raised whoever does so now.
 
 import type { Host } from '../../../host/host.ts'
 import { SHARE_TOPIC } from '../../../protocol/internal-topics.ts'
 import type { NeededSizes } from '../../data/produce/size-limits.ts'
 
-/** Of a state batch without an attempt, as those brokers store it. */
+/** Of a state batch without an attempt, as Kafka stores it. */
 const BATCH_SIZE = 20
 /** The state goes on growing while the limit is raised. */
 const HEADROOM = 2

@@ -4,7 +4,7 @@
 
 import type { Tagged } from '../../../protocol/share-removals.ts'
 
-/** Far above the tags that Kafka assigns. Kafka and earlier releases skip it. */
+/** Far above the tags that Kafka assigns. Kafka skips it. */
 const TAG = 10_001
 const EPOCH_SIZE = 4
 

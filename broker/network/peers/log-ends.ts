@@ -4,7 +4,7 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { NO_LEADER_EPOCH } from '../../../protocol/records/layout.ts'
 import { array, bool, float64, int16, int32, uuid, versions } from '../../../protocol/schema.ts'
-import { type Body, type PrivateCalls, privateCall, UNKNOWN_CALL } from './private-calls.ts'
+import { type Body, type PrivateCalls, privateCall } from './private-calls.ts'
 
 /** Old messages have NO_LEADER_EPOCH, and precede all epochs. In calls -1 means "none", so this stands for it. */
 const BEFORE_EPOCHS = -2
@@ -49,17 +49,16 @@ export const DescribeLogEnds = privateCall(
   { logs: array(DESCRIBED) },
 )
 
-/** `silent`: the broker does not respond, or cannot read that log. `unsupported`: its release lacks the call. */
-export type Described = (Body<typeof DESCRIBED> & { readonly brokerId: number }) | 'silent' | 'unsupported'
+/** `silent`: the broker does not respond, or cannot read that log. */
+export type Described = (Body<typeof DESCRIBED> & { readonly brokerId: number }) | 'silent'
 
 /** Resolves to one result for each position. */
 export async function describeLogEnds(calls: PrivateCalls, brokerId: number, positions: Body<typeof LOG_POSITION>[]) {
   const results: Described[] = positions.map(() => 'silent')
   for (let first = 0; first < positions.length; first += MAX_LOGS_PER_CALL) {
     const logs = positions.slice(first, first + MAX_LOGS_PER_CALL)
-    const response = await calls.attempt(brokerId, DescribeLogEnds, { logs }, TIMEOUT_MS)
+    const response = await calls.toBroker(brokerId, DescribeLogEnds, { logs }, TIMEOUT_MS)
     if (response === null) break
-    if (response === UNKNOWN_CALL) return results.fill('unsupported')
     for (const [place, log] of response.logs.entries()) {
       if (log.errorCode === ErrorCode.NONE) results[first + place] = { ...log, brokerId }
     }

@@ -66,7 +66,7 @@ export class Election {
    * By broker: its log, or `silent` if a question has failed. Responses describe the other logs in relation to the own
    * one, so each copy replaces this map, and a late response goes to the former one.
    */
-  responses = new Map<number, OtherLog | 'silent' | 'unsupported'>()
+  responses = new Map<number, OtherLog | 'silent'>()
   readonly #context: ElectionContext
   readonly #unverified: UnverifiedLog
   /** The replicas from which a copy has begun and not succeeded. */
@@ -147,12 +147,12 @@ export class Election {
     }
   }
 
-  /** Kafka's brokers and the first releases cannot be asked. A broker that is not registered is gone for good. */
+  /** Kafka's brokers cannot be asked. A broker that is not registered is gone for good. */
   get #others(): number[] {
     const { nodeId, metadata } = this.#context
     return this.#unverified.state.replicas.filter((id) => {
       const broker = metadata.image.brokers.get(id)
-      return id !== nodeId && broker !== undefined && isMilena(broker) && this.responses.get(id) !== 'unsupported'
+      return id !== nodeId && broker !== undefined && isMilena(broker)
     })
   }
 

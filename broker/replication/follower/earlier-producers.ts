@@ -5,7 +5,7 @@ import { DiskError } from '../../../host/disk.ts'
 import { bytes, float64, type Infer, int32, uuid, versions } from '../../../protocol/schema.ts'
 import { isMilena } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import { type PrivateCalls, privateCall, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
+import { type PrivateCalls, privateCall } from '../../network/peers/private-calls.ts'
 
 const TIMEOUT_MS = 5000
 const NO_PRODUCERS = new Uint8Array(0)
@@ -45,7 +45,7 @@ export function connectEarlierProducers(
   return async (brokerId, request) => {
     const broker = metadata.image.brokers.get(brokerId)
     if (broker !== undefined && !isMilena(broker)) return NO_PRODUCERS
-    const response = await calls.attempt(brokerId, GetEarlierProducers, request, TIMEOUT_MS)
-    return response === UNKNOWN_CALL ? NO_PRODUCERS : response && new Uint8Array(response.snapshot)
+    const response = await calls.toBroker(brokerId, GetEarlierProducers, request, TIMEOUT_MS)
+    return response && new Uint8Array(response.snapshot)
   }
 }

@@ -7,7 +7,7 @@ import { int16, int32, int64, uuid, versions } from '../../../protocol/schema.ts
 import { isMilena } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
 import { epochOnWire } from '../../network/peers/log-ends.ts'
-import { directCall, type PrivateCalls, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
+import { directCall, type PrivateCalls } from '../../network/peers/private-calls.ts'
 import { askEpochEnd, type Peers } from '../offsets/epoch-end.ts'
 import { fetchEpochHistory } from '../offsets/epoch-history.ts'
 import type { Partition } from '../partition.ts'
@@ -44,10 +44,12 @@ export async function describeLeader(
   const { topicId, index, leaderId, leaderEpoch } = leadership
   const leader = peers.metadata.image.brokers.get(leaderId)
   const request = { topicId, index, leaderEpoch }
-  const purged =
-    leader && isMilena(leader) ? await peers.calls.attempt(leaderId, GetPurgedOffset, request) : UNKNOWN_CALL
-  if (purged !== UNKNOWN_CALL && purged?.errorCode !== ErrorCode.NONE) return null
-  const purgedOffset = purged === UNKNOWN_CALL ? Number.POSITIVE_INFINITY : Number(purged.purgedOffset)
+  let purgedOffset = Number.POSITIVE_INFINITY
+  if (leader && isMilena(leader)) {
+    const purged = await peers.calls.toBroker(leaderId, GetPurgedOffset, request)
+    if (purged?.errorCode !== ErrorCode.NONE) return null
+    purgedOffset = Number(purged.purgedOffset)
+  }
   const endOf = (epoch: number) => askEpochEnd(peers, leadership, epochOnWire(epoch))
   const mirror = peers.replicas.partition(leadership.topic, index)?.log.config.mirror ?? null
   const epochs = await fetchEpochHistory(mirror, leaderEpoch, endOf, oldestEpoch)

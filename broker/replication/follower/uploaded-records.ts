@@ -11,7 +11,7 @@ import { readOnce } from '../../../storage/log/read/read-once.ts'
 import { LOG_POSITION } from '../../network/peers/log-ends.ts'
 import { type Body, type PrivateCalls, privateCall, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 
-/** `lastCrc` is that of a last batch without a leader epoch. Releases before 0.5 neither send nor read it. */
+/** `lastCrc` is that of a last batch without a leader epoch. */
 const POSITION = { ...LOG_POSITION, lastCrc: float64({ tag: 0 }) }
 
 const CheckUploaded = privateCall('CheckUploaded', versions(0, 0, { flexible: 0 }), POSITION, {

@@ -118,7 +118,7 @@ export class LinkWatch {
 
 /**
  * Decides which end of a link gives way first: the one that has lost several nodes, and else the one with the higher
- * id. The other end follows later, because the first may not have noticed the fault, or may run an earlier release.
+ * id. The other end follows later, because the first may not have noticed the fault.
  */
 function rankOf(brokerId: number, lostIds: readonly number[]): number {
   const isLowest = lostIds.every((id) => nodeOf(id) > nodeOf(brokerId))

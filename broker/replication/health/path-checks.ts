@@ -60,7 +60,7 @@ export class PathChecks {
     if (results.every((isOpen) => isOpen === false)) for (const { id } of asked) this.cutOff.add(id)
   }
 
-  /** Whether a broker responds to this one. The request is one that Kafka and earlier releases serve too. */
+  /** Whether a broker responds to this one. The request is one that Kafka serves too. */
   async probe(brokerId: number): Promise<boolean> {
     return await this.#options.router.toBroker(brokerId, {
       api: 'Metadata',
@@ -85,7 +85,7 @@ export class PathChecks {
   async #check(brokerId: number): Promise<void> {
     const { metadata, router } = this.#options
     const { brokers } = metadata.image
-    // Nobody calls a fenced broker, and Kafka and earlier releases cannot be asked to. One direction has to do then.
+    // Nobody calls a fenced broker, and Kafka cannot be asked to. One direction has to do then.
     const canCallBack = recordedBits(brokers.get(brokerId)) !== undefined && !brokers.get(router.nodeId)?.fenced
     this.#inFlight.add(brokerId)
     const isOpen = await (canCallBack ? this.reaches(brokerId, router.nodeId) : this.#connects(brokerId))

@@ -1,5 +1,5 @@
-// How an unhealthy broker hands over its partitions under a controller that does not read its faults: Kafka's, or one
-// of an earlier release. It asks to be fenced if the others can do without it.
+// How an unhealthy broker hands over its partitions under Kafka's controller, which does not read its faults. It asks
+// to be fenced if the others can do without it.
 //
 //   undecided ── the others can commit without it ──▶ fenced ── a partition needs it ──▶ needed
 //

@@ -112,7 +112,7 @@ export class SlowDisks implements SyncObserver {
     return null
   }
 
-  /** The brokers of one node share its disks. Kafka and earlier releases cannot be asked, and are left out. */
+  /** The brokers of one node share its disks. Kafka and a starting broker cannot be asked, and are left out. */
   async #sampleNodes(): Promise<Map<number, NodeSample>> {
     const { metadata, calls } = this.#options
     const nodes = new Map<number, NodeSample>()

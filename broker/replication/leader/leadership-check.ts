@@ -11,7 +11,7 @@ import { int32, uuid, versions } from '../../../protocol/schema.ts'
 import { isEligible } from '../../controller/partitions/partition-change.ts'
 import { isMilena } from '../../metadata/features.ts'
 import type { MetadataImage } from '../../metadata/image.ts'
-import { type PrivateCalls, privateCall, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
+import { type PrivateCalls, privateCall } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../partition.ts'
 import type { FollowerProgress } from './isr.ts'
 
@@ -81,12 +81,12 @@ export class LeadershipCheck {
     return leader?.isr.isAwaited(brokerId) === true || (state !== undefined && isEligible(state, brokerId))
   }
 
-  /** Undefined: the broker has not responded. Kafka and earlier releases cannot be asked, and count as agreeing. */
+  /** Undefined: the broker has not responded. Kafka cannot be asked, and counts as agreeing. */
   async #agrees(brokerId: number, { topicId, index, leaderEpoch }: Partition): Promise<boolean | undefined> {
     const broker = this.#metadata.image.brokers.get(brokerId)
     if (broker !== undefined && !isMilena(broker)) return true
-    const response = await this.#calls.attempt(brokerId, ReadLeaderEpoch, { topicId, index }, TIMEOUT_MS)
-    return response === null ? undefined : response === UNKNOWN_CALL || response.leaderEpoch <= leaderEpoch
+    const response = await this.#calls.toBroker(brokerId, ReadLeaderEpoch, { topicId, index }, TIMEOUT_MS)
+    return response === null ? undefined : response.leaderEpoch <= leaderEpoch
   }
 
   /**

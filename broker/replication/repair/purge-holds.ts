@@ -47,7 +47,7 @@ export class PurgeHolds {
 
   /**
    * Runs `copy` while the source holds its tombstones. After its last read, `copy` asks whether the hold has lasted.
-   * Resolves to false without copying if the source grants no hold, as Kafka and older releases do not.
+   * Resolves to false without copying if the source grants no hold, as Kafka does not.
    */
   async during(
     sourceId: number,

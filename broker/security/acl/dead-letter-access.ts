@@ -49,7 +49,7 @@ export function deadLetterDenial(services: Services, route: DeadLetterRoute): st
   if (isOfQueue(services.metadata.image, route)) return null
   const principal = possibleBeneficiary(services, route)
   if (principal === null) return null
-  const remedy = 'change one of these permissions, or set the topic again as a super user once all nodes are upgraded'
+  const remedy = 'change one of these permissions, or set the topic again as a super user'
   return `${principal} may configure the group and read ${target}, but may not read ${source}: ${remedy}`
 }
 

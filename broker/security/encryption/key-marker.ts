@@ -10,7 +10,7 @@ import { readTextFile, replaceFile } from '../../../storage/checkpoint.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 
 const FILE = 'milena-encrypted'
-/** Each further line is a topic id. Release 0.2 wrote only the first line, and reads none. */
+/** Each further line is a topic id. Release 0.2 wrote only the header. */
 const HEADER = ['The cluster of this directory has encrypted topics.', 'version 1']
 /** A write blocks the event loop for two fsyncs, so the topics of a burst share one. */
 const MIN_INTERVAL_MS = 1000

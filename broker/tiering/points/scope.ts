@@ -28,7 +28,7 @@ export function scopeOf({ config, metadata: { image }, catalog }: Context): Scop
   const topics = topicsToSave(image)
   const isBackup = config.get(ENABLE) || topics.some(({ name }) => isChosen(name))
   const isCopied = ({ name }: TopicImage): boolean => {
-    // Release 0.4 restores the forwarders' progress from this topic, and reports it in no other way.
+    // A restore keeps this topic's entry for a target that is saved without its forwarder's progress.
     if (name === MOVES_TOPIC) return isBackup
     // Without the schemas a restored cluster could not decode its records, and would give their ids out again.
     if (name === config.get('milena.registry.topic')) return true

@@ -68,7 +68,7 @@ export class RestoreRequests {
       await metadata.catchUp(CATCH_UP_MS)
       return outcome
     } while (await retries.wait())
-    throw new BackupError(`the leader of ${CATALOG_TOPIC} is down, runs an earlier release, or has no bucket`)
+    throw new BackupError(`the leader of ${CATALOG_TOPIC} is down, or has no bucket`)
   }
 
   async #beginHere(request: TopicRestore): Promise<Outcome> {

@@ -24,7 +24,7 @@ export async function noteBackups<Some extends Records>(
 /** For a change that concerns all topics. */
 export const noteBackupOfAll = (context: Context): Promise<void> => note(context, null, (point) => [textOfAll(point)])
 
-/** Says nothing of Apache Kafka and of earlier releases. */
+/** Says nothing of Apache Kafka. */
 async function note(context: Context, topic: string | null, textsOf: (point: Point) => string[]): Promise<void> {
   const { output } = context
   const point = await callBackups(await context.kafka(), 'saved', { topic }).catch(asClientError)

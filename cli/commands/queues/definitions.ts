@@ -5,7 +5,6 @@ import { modeOfName, nameMistake } from '../../../protocol/queue-name.ts'
 import { ATTEMPTS, DEFAULT_SETS, FIRST_GROUP, REFERENCES } from '../../../protocol/queue-settings.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
-import { CommandFailure } from '../../failure.ts'
 import { destructive, examples, repeated } from '../../options.ts'
 import type { Column } from '../../output/table.ts'
 import { countOf } from '../../output/units.ts'
@@ -149,21 +148,7 @@ async function create(context: Context, name: string, options: CreateOptions): P
   const path = `${await rest.projectPath()}/queues`
   const body = { ...queue, ...asked, ...(await settingsBody(context, { ...options, maxAttempts: attempts }, queue)) }
   const created = await rest.call<{ id: string; groups?: Group[] }>('POST', path, { body })
-  let { groups = [] } = created
-  try {
-    // Earlier releases ignore the groups of a new queue.
-    if (groups.length < names.length) {
-      groups = (await rest.call<{ groups: Group[] }>('POST', `${path}/${created.id}/groups`, { body: asked })).groups
-    }
-  } catch (error) {
-    if (!(error instanceof CommandFailure)) throw error
-    const hint = `Add them with: milena queues groups create ${name} NAME`
-    throw new CommandFailure(
-      `the queue ${name} was created, but not its groups: ${error.message}`,
-      error.exitCode,
-      hint,
-    )
-  }
+  const { groups = [] } = created
   const groupsText = names.length === 0 ? 'no group' : `the group${names.length === 1 ? '' : 's'} ${names.join(', ')}`
   const lettersText = attempts === undefined ? 'no dead letters' : `dead letters after ${countOf(attempts, 'attempt')}`
   context.output.result({ ...created, groups }, `Created the queue ${name} with ${groupsText} and ${lettersText}.`)

@@ -31,9 +31,6 @@ interface PeekOptions extends FilterOptions {
   readonly partition?: number
 }
 
-/** A node of release 0.2 sends no retries. */
-type Locks = Omit<GroupLocks, 'retries'> & Partial<GroupLocks>
-
 const BLOCKERS: Readonly<Record<string, string>> = {
   fifo_order: 'a message of a FIFO queue waits until the earlier ones with its key are done',
   lock_limit: 'it has reached the limit of open messages',
@@ -130,7 +127,7 @@ async function locks(context: Context, name: string, only: string | undefined): 
   const groups = await Promise.all(
     targets.map(async ({ rest, path, group }) => ({
       group: group.name,
-      ...(await rest.call<Locks>('GET', `${path}/locks`)),
+      ...(await rest.call<GroupLocks>('GET', `${path}/locks`)),
     })),
   )
   if (output.isJson) return output.json(groups)
@@ -144,7 +141,7 @@ async function locks(context: Context, name: string, only: string | undefined): 
     ['ATTEMPT', (row) => row.delivery_count],
   ]
   const held = groups.flatMap(({ group, locks }) => locks.map((lock) => ({ group, ...lock })))
-  const waiting = groups.flatMap(({ group, retries = [] }) => retries.map((retry) => ({ group, ...retry })))
+  const waiting = groups.flatMap(({ group, retries }) => retries.map((retry) => ({ group, ...retry })))
   output.table(
     held,
     [...range, ['UNTIL', (lock) => timeText(lock.locked_until)], ['HOLDER', (lock) => lock.holder]],

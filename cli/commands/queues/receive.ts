@@ -27,8 +27,6 @@ import {
 /** The limits of one request. */
 const MAX_RECEIVED = 10
 const MAX_WAIT_SECONDS = 60
-/** The locks that DMS's own parameter takes. Earlier releases know only that one. */
-const ACK_WAIT = { min: 15, max: 300 }
 
 type Received = Message & Omit<Consumed, 'message'>
 
@@ -104,7 +102,7 @@ async function receive(context: Context, target: GroupRef, options: ReceiveOptio
     const query = {
       max_msgs: Math.min(MAX_RECEIVED, max - count),
       time_wait: follow ? MAX_WAIT_SECONDS : (options.wait ?? (count === 0 ? undefined : 1)),
-      [lock !== undefined && lock >= ACK_WAIT.min && lock <= ACK_WAIT.max ? 'ack_wait' : 'lock_seconds']: lock,
+      lock_seconds: lock,
       client_id: subscriber,
       tag: group.tags,
       tag_type: group.tag_type,

@@ -6,7 +6,6 @@ import {
   BACKOFF,
   changedBackoffFields,
   type DefaultSet,
-  defaultFields,
   type Fields,
   NUMBERS,
   type NumericSetting,
@@ -24,11 +23,6 @@ import { repeated } from '../../options.ts'
 import { countOf, sizeText } from '../../output/units.ts'
 import { findQueue, listQueues, type Queue, type QueueRef } from './api.ts'
 import { durationText } from './durations.ts'
-
-const HOUR_SECONDS = 3600
-/** The ranges of DMS's own fields. They are used where they suffice, because earlier releases know only them. */
-const DMS_MAX_HOURS = 72
-const DMS_MAX_ATTEMPTS = 100
 
 /** The options of the table's other rows are read by `fieldsOf`. */
 export interface SettingOptions {
@@ -84,21 +78,11 @@ export async function settingsBody(
   queue: Pick<Queue, 'queue_mode' | 'backoff'>,
 ) {
   const { maxAttempts: attempts, deadLetterQueue, allowSource } = options
-  const fields = {
-    ...defaultFields(options.defaults, queue.queue_mode),
-    ...fieldsOf({ ...NUMBERS, ...SWITCHES }, options),
-  }
-  const hours = (fields.retention_seconds ?? Number.NaN) / HOUR_SECONDS
-  const isInHours = queue.queue_mode.startsWith('KAFKA') && Number.isInteger(hours) && hours <= DMS_MAX_HOURS
   const idOf = async (name: string) => (name === '*' ? name : ((await findQueue(context, name)).listed?.id ?? name))
   return {
     description: options.description,
-    ...(attempts !== undefined && {
-      redrive_policy: 'enable',
-      [attempts <= DMS_MAX_ATTEMPTS ? 'max_consume_count' : 'max_attempts']: attempts,
-    }),
-    ...fields,
-    ...(isInHours && { retention_hours: hours, retention_seconds: undefined }),
+    ...(attempts !== undefined && { redrive_policy: 'enable', max_attempts: attempts }),
+    ...fieldsOf({ ...NUMBERS, ...SWITCHES }, options),
     backoff: backoffOf(options, queue.backoff),
     sqs_group: options.sqsGroup,
     dead_letter_queue_id: deadLetterQueue === false ? '' : deadLetterQueue && (await idOf(deadLetterQueue)),

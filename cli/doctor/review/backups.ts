@@ -12,7 +12,7 @@ const ENABLE = 'milena.backup.enable'
 /** The share of a new disk that a restore can count on. */
 const USABLE_SHARE = 0.9
 
-/** Says nothing of Apache Kafka and of earlier releases, which have no backups. */
+/** Says nothing of Apache Kafka, which has no backups. */
 export async function reviewBackups(client: KafkaClient, brokers: readonly ConfiguredBroker[]): Promise<Finding[]> {
   const subject = 'backups'
   if (brokers.every((broker) => textOf(broker, ENABLE) === '')) return []

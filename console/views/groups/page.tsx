@@ -138,8 +138,7 @@ function Content({ group, showsMembers }: { group: GroupDetails; showsMembers: b
   )
 }
 
-/** A node of an earlier release, behind the same load balancer, lists no transactions. */
-function OpenTransactions({ group: { open_transactions: all = [], queue_labels } }: { group: GroupDetails }) {
+function OpenTransactions({ group: { open_transactions: all, queue_labels } }: { group: GroupDetails }) {
   if (all.length === 0) return null
   const placeText = ({ topic, partition, offset, awaits }: (typeof all)[number]['partitions'][number]) =>
     `${labelOf(topic, queue_labels)}-${partition} ${awaits === 'offset' ? 'with the pending' : 'from'} offset ${offset}`

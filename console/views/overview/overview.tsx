@@ -69,8 +69,7 @@ function ClusterHome() {
 
 function Dashboard({ overview }: { overview: ClusterOverview }) {
   const { counts, history } = overview
-  // During an upgrade, the overview can come from a node that does not report backups.
-  const { age_ms: ageMs, risks } = overview.backup ?? { age_ms: null, risks: [] }
+  const { age_ms: ageMs, risks } = overview.backup
   const hasRisk = (cause: string) => risks.some((risk) => risk.cause === cause)
   const downCount = counts.brokers - counts.brokers_up
   const notUp = [

@@ -171,8 +171,7 @@ function Findings({ problem }: { problem: Problem }) {
 }
 
 function FindingItem({ problem: { name, unit }, finding }: { problem: Problem; finding: Finding }) {
-  // During an upgrade, the list can come from a node that names no observers.
-  const { subject, topic, part, count, detail, since, observers = [] } = finding
+  const { subject, topic, part, count, detail, since, observers } = finding
   const facts = [
     topic && `in ${topic}`,
     detail.includes(part) ? '' : part,

@@ -2,7 +2,7 @@
 
 import { useState } from 'preact/hooks'
 import { MAX_QUEUE_NAME_LENGTH, modeOfName, nameMistake } from '../../../protocol/queue-name.ts'
-import { defaultFields, FIRST_GROUP } from '../../../protocol/queue-settings.ts'
+import { FIRST_GROUP } from '../../../protocol/queue-settings.ts'
 import { api, inProject } from '../../core/api.ts'
 import { navigate } from '../../core/location.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
@@ -25,7 +25,7 @@ export function CreateQueueDialog({ onClose }: { onClose(): void }) {
   const mistake = name === '' ? null : nameMistake(name, mode)
 
   const create = async () => {
-    const fields = { ...defaultFields(defaults, mode), ...settingsBody(mode, settings, defaultSettings(defaults)) }
+    const fields = settingsBody(mode, settings, defaultSettings(defaults))
     const body = { name, queue_mode: mode, defaults, ...fields, groups: group === '' ? undefined : [{ name: group }] }
     const queue = await api<{ id: string }>('POST', inProject('/queues'), { body })
     toast(`Created the queue ${name}`)

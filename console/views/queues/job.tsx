@@ -34,7 +34,7 @@ export const ID_COLUMN: Column<QueueMessage> = {
   title: 'Id',
   kind: 'shrinks',
   length: ID_LENGTH,
-  cell: ({ message_id: id }) => id && <JobLink id={id} />,
+  cell: ({ message_id: id }) => <JobLink id={id} />,
 }
 
 export const JobSummary = ({ id, children }: { id: string | undefined; children: ComponentChildren }) => (

@@ -73,8 +73,7 @@ export function QueuePage({ params }: ViewProps) {
     if (!['messages', 'receive', 'keys'].includes(current)) return <EmptyState icon="search" title="No such tab" />
     return <EmptyState icon="lock" title="Reading messages needs the role user" />
   }
-  // Links from earlier releases call the running jobs locks.
-  const current = tab === 'locks' ? 'running' : tab || (canUse ? 'messages' : 'groups')
+  const current = tab || (canUse ? 'messages' : 'groups')
   const actions = queue && canUse && (
     <>
       <JobSearch />

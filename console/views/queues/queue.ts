@@ -31,8 +31,8 @@ export type Queue = ShownQueue & Required<Pick<ShownQueue, AlwaysShown | 'dedupl
 
 export type Group = ShownGroup
 
-/** As a search shows it. A node of release 0.7 sends no id. */
-export type QueueMessage = Message & { readonly message_id?: string }
+/** As a search shows it. */
+export type QueueMessage = Message & { readonly message_id: string }
 
 /** What every tab of a queue's page gets. */
 export interface QueueProps {

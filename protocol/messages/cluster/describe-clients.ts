@@ -27,7 +27,7 @@ export const DescribeClients = call(
       connections: int32(),
       oldVersions: array({ api: string(), version: int16(), ...tally }),
       refusals: array({ kind: string(), reason: string(), ...tally }),
-      /** Over the last 30 to 60 seconds, as the broker sees them. Releases before 0.5 send none of the four. */
+      /** Over the last 30 to 60 seconds, as the broker sees them. */
       bytesInPerSecond: float64({ tag: 0 }),
       bytesOutPerSecond: float64({ tag: 1 }),
       requestsPerSecond: float64({ tag: 2 }),

@@ -28,7 +28,7 @@ export const DescribeHolds = call(
   { topic: string() },
   {
     holds: array({ partition: int32(), reason: string(), fromOffset: float64() }),
-    /** What suspends the topic's settings, or without a topic the cluster's deletions. Release 0.5 never says. */
+    /** What suspends the topic's settings, or without a topic the cluster's deletions. */
     suspendedBy: string({ tag: 0, default: '' }),
   },
 )

@@ -33,6 +33,5 @@ export type AlterShareGroupOffsetsResponse = Infer<typeof AlterShareGroupOffsets
 
 /**
  * Milena's own start offset in AlterShareGroupOffsets: offset 0, but only where the group has no state.
- * Earlier releases take any negative offset to mean that share.auto.offset.reset decides.
  */
 export const START_IF_UNSET = -1000n

@@ -133,7 +133,7 @@ function isHeldUp([list, index]: Path, refusals: readonly Mistake[]): boolean {
 
 /**
  * A node must not serve without a declared ACL. A new single node has no data to serve, and its refusals are mistakes
- * in the file. A topic with `create_only` may come from KAFKA_CREATE_TOPICS, with which release 0.5 always started.
+ * in the file. A topic with `create_only` may come from KAFKA_CREATE_TOPICS, which never stops a start.
  */
 function stopsStart({ path: [list, index] = [], cause }: Mistake, file: ResourceFile, node: StartingNode): boolean {
   if (isTemporary(cause, node)) return false

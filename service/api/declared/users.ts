@@ -4,7 +4,6 @@
 import { userNameMistake } from '../../../client/admin/acl-mistakes.ts'
 import { listScramUsers, SCRAM_MECHANISMS, setScramPassword } from '../../../client/admin/scram.ts'
 import { MIN_ITERATIONS } from '../../../client/connection/sasl/scram-keys.ts'
-import { invalidArgument } from '../../../client/errors.ts'
 import type { Role } from '../../caller.ts'
 import { DOMAIN } from '../../identity/user-store.ts'
 import { KEYS, type KeyView } from '../keystone/access-keys.ts'
@@ -125,11 +124,7 @@ async function planKey(plan: Plan, account: Account, path: Path, key: { access: 
   }
   const make = async () => {
     const credential = { ...key, user_id: account.id, description: 'Declared in a file' }
-    const { access } = (await rest.call<{ credential: KeyView }>('POST', KEYS, { credential })).credential
-    if (access === name) return
-    // An earlier release ignores the chosen key, and creates a random one.
-    await rest.call('DELETE', `${KEYS}/${access}`)
-    throw invalidArgument('a declared access key needs release 0.6 or later')
+    await rest.call('POST', KEYS, { credential })
   }
   plan.changes.push({ path, action: 'create', type: 'access-key', name, differences: initially({ user }), make })
 }

@@ -71,7 +71,6 @@ function failureOf(queue: Queue, { handle, status }: Acknowledgement, outcome: A
     case 'done':
       return null
     case 'unavailable':
-    case 'unsupported':
       return unavailable()
     case 'invalid-handle': {
       const message = `The input receipt handle "${quoted(handle)}" is not a valid receipt handle.`

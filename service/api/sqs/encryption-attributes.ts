@@ -66,9 +66,3 @@ export function checkCanEncrypt({ context }: SqsCall, given: Readonly<Record<str
       'For a queue without encryption, set SqsManagedSseEnabled to false and leave out KmsMasterKeyId.',
   )
 }
-
-/** After a change has been applied. If a node of release 0.3 did that, it has ignored the setting. */
-export function confirmEncryption(call: SqsCall, change: QueueChange, queue: Queue): Queue {
-  if (!change.isEncrypted || isEncrypted(queue, call)) return queue
-  throw new SqsFailure('ServiceUnavailable', 'The queue is not encrypted until all nodes have been upgraded.')
-}

@@ -7,7 +7,6 @@ import { changeQueue, createQueue, deleteQueue, listQueues, type NewQueue } from
 import { ACTIONS } from '../../queues/policies.ts'
 import { purgeQueue } from '../../queues/purge.ts'
 import { auditedUrl, isFifo, queueAt, queueOfUrl, urlOf } from './addresses.ts'
-import { confirmEncryption } from './encryption-attributes.ts'
 import { checkRange, invalidParameter, missingParameter, noIamPolicies, quoted, required } from './errors.ts'
 import { type Input, Integer, operation, type SqsCall, Text, TextMap, Texts } from './operation.ts'
 import { changeOf, checkSameAttributes, readAttributes } from './queue-attributes.ts'
@@ -79,7 +78,7 @@ export const queueOperations = {
       await call.context.services.catalog.sync()
       const queue = await queueOfUrl(call, 'ChangeSettings', QueueUrl)
       const change = changeOf(call, required('Attributes', Attributes), isFifo(queue), queue)
-      confirmEncryption(call, change, await changeQueue(call.context, call.caller, queue.id, change))
+      await changeQueue(call.context, call.caller, queue.id, change)
       return {}
     },
   }),
@@ -126,7 +125,7 @@ async function create(
     ...changeOf(call, Attributes, isFifoQueue, null),
   }
   try {
-    if (known === undefined) return confirmEncryption(call, definition, await createQueue(context, caller, definition))
+    if (known === undefined) return await createQueue(context, caller, definition)
   } catch (error) {
     if (!(error instanceof QueueError && error.reason === 'queue-exists')) throw error
   }

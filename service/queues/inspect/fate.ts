@@ -136,7 +136,7 @@ export async function statusOfRecord(
   if (removals !== undefined) {
     return offset < removals.knownOffset ? unrecorded : { state: 'done', detail: 'A worker has acknowledged it.' }
   }
-  // An ordinary consumer group and a leader on release 0.5 keep no removals.
+  // An ordinary consumer group keeps no removals.
   const mayHaveExpired = ageMs >= settingsOf(queue).retentionMs
   return mayHaveExpired ? unrecorded : { state: 'done', detail: 'Acknowledged, unless a reset has skipped it.' }
 }

@@ -11,7 +11,7 @@ export interface Timing {
 export type ScheduledMessage = Omit<SentMessage, 'id'>
 
 export interface Schedule extends Timing {
-  /** 2 while it is paused. Release 0.7 knows no pause, but sends nothing for a format other than 1. */
+  /** 2 while it is paused. */
   readonly format: 1 | 2
   readonly isPaused?: true | undefined
   readonly name: string

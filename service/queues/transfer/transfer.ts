@@ -17,7 +17,7 @@ import { type QueueNode, topicImage } from '../context.ts'
 import { type Queue, topicOf } from '../definition.ts'
 import { kafkaFailure } from '../errors.ts'
 import { lastValue, originOf, textHeader } from '../message-format.ts'
-import { append, choosePartition } from '../send.ts'
+import { choosePartition } from '../send.ts'
 import { signedHeaders } from './signature.ts'
 import { sentAtMsOf, sourceOf } from './source.ts'
 
@@ -146,13 +146,7 @@ async function moveBatch(node: QueueNode, from: Subscription, to: Destination, r
   const { errorCode, errorMessage } = await sessionless.move(request)
   if (errorCode === ErrorCode.NONE) return true
   if (errorCode === ErrorCode.MESSAGE_TOO_LARGE) return false
-  if (errorCode !== ErrorCode.UNSUPPORTED_VERSION)
-    throw kafkaFailure('The messages cannot be moved', errorCode, errorMessage)
-  // A leader of release 0.3 needs two steps, and a crash between them repeats the records.
-  const failure = await append(node, topic.name, index, copies)
-  if (failure === null) await accept(node, from, records)
-  if (failure !== null && failure.reason !== 'too-large') throw failure
-  return failure === null
+  throw kafkaFailure('The messages cannot be moved', errorCode, errorMessage)
 }
 
 function copyOf(topic: string, record: LockedRecord, { queue, groupId, signingSecret }: Destination) {

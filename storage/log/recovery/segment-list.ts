@@ -23,9 +23,8 @@ import { segmentAfter } from '../../segment/segment-search.ts'
 
 export const SEGMENT_LIST = 'milena-segments'
 const VERSION = 1
-/** Release 0.3 takes this line for that of a segment, and drops it when it compacts the log. */
+/** The lists of release 0.3 lack both lines, and those of 0.4 the second. */
 const PURGED = 'purged below'
-/** Releases before 0.5 drop this line in the same way. */
 const HORIZON = 'horizon at'
 
 export interface ListedLog {

@@ -1,5 +1,4 @@
 import t from 'tap'
-import { BrokerConfig } from '../../../broker/config/broker-config.ts'
 import { brokerConfigs, shippedProperties } from '../../../broker/config/broker-configs.ts'
 import { nearestName } from '../../../broker/config/nearest-name.ts'
 import { checkProperties } from '../../../broker/config/properties.ts'
@@ -74,10 +73,9 @@ t.test('every default passes the checks', async (t) => {
   t.strictSame(checkProperties({ ...Object.fromEntries(defaults), 'node.id': '1' }).errors, [])
 })
 
-t.test('the limit on responses has two names, of which the newer wins', async (t) => {
-  const [newer, older] = ['milena.queued.max.response.bytes', 'milena.queued.max.answer.bytes'] as const
-  t.equal(new BrokerConfig({ [older]: '2000000' }).get(newer), 2_000_000)
-  t.equal(new BrokerConfig({ [older]: '2000000', [newer]: '3000000' }).get(newer), 3_000_000)
+t.test('the former name of the limit on responses stops the start, and names its successor', async (t) => {
+  const { errors } = checkProperties({ 'milena.queued.max.answer.bytes': '2000000' })
+  t.match(errors, [/rename it to milena\.queued\.max\.response\.bytes/])
 })
 
 t.test('what names other nodes keeps the broker from starting: alone it would fork their cluster', async (t) => {

@@ -155,7 +155,7 @@ t.test('no result names a topic or a group that the caller may not describe', as
   await t.rejects(world.operate('promote', { topics: ['o*'] }), /has no topic o\*/)
   const useless = { name: 'other', settings: { source: SOURCE, exclude: ['*-new'] } }
   await t.rejects(world.operate('create', useless), /topics: the details need/)
-  // A supervisor of release 0.4 does not say which groups its texts name.
+  // This status does not say which groups its texts name.
   const { groups, obstacles, ...ofRelease } = full[0]
   const access = { isRestricted: true, allows: (_operation, type) => type === 'topic', allowsCluster: () => true }
   t.notMatch(JSON.stringify(visibleStatus(access, ofRelease)), /\bapp\b/)

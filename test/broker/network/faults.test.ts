@@ -23,7 +23,7 @@ const PROPERTIES = {
   'milena.http.listeners': `http://broker:${HTTP_PORT}`,
   'log.segment.bytes': '1100000',
   'queued.max.request.bytes': '3000000',
-  'milena.queued.max.answer.bytes': '3000000',
+  'milena.queued.max.response.bytes': '3000000',
   'max.incremental.fetch.session.cache.slots': '5',
   'transaction.state.log.num.partitions': '1',
 }

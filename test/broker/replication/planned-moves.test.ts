@@ -260,20 +260,16 @@ await t.test('a shutdown does not wait for followers that no controller can remo
   t.equal(cluster.countLogged('in-sync followers have not caught up for a hand-over; acks=1 records may be lost'), 1)
 })
 
-for (const [name, errorCode, warnings] of [
-  ['does not know the call is replaced without a wait', ErrorCode.UNSUPPORTED_VERSION, 0],
-  ['never confirms is replaced with a warning', ErrorCode.UNKNOWN_SERVER_ERROR, 1],
-] as const) {
-  await t.test(`a leader that ${name}`, async (t) => {
-    const { receiveTrusted } = PrivateCalls.prototype
-    t.capture(PrivateCalls.prototype, 'receiveTrusted', function (this: PrivateCalls, request) {
-      return request.callName === 'PrepareHandOver' ? refusal(errorCode) : receiveTrusted.call(this, request)
-    })
-    const scene = await Scene.with([2, 3])
-    t.equal(await scene.elect([3, 2]), ErrorCode.NONE)
-    t.equal(scene.cluster.countLogged(UNCONFIRMED), warnings)
+await t.test('a leader that never confirms is replaced with a warning', async (t) => {
+  const { receiveTrusted } = PrivateCalls.prototype
+  t.capture(PrivateCalls.prototype, 'receiveTrusted', function (this: PrivateCalls, request) {
+    const isRefused = request.callName === 'PrepareHandOver'
+    return isRefused ? refusal(ErrorCode.UNKNOWN_SERVER_ERROR) : receiveTrusted.call(this, request)
   })
-}
+  const scene = await Scene.with([2, 3])
+  t.equal(await scene.elect([3, 2]), ErrorCode.NONE)
+  t.equal(scene.cluster.countLogged(UNCONFIRMED), 1)
+})
 
 for (const name of ['a controlled shutdown', 'a reassignment that adds a replica']) {
   await t.test(`${name} loses nothing under a controller that behaves like Kafka's`, async (t) => {

@@ -34,7 +34,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
   const dead = await run(2, { status: 'reject', reason: ERROR })
   const failing = await run(FAILING_COUNT, { status: 'fail', reason: ERROR, delay_time: 3_600_000 })
   const [running] = await run(1)
-  const admin = await visit('admin', `/queues/${NAME}/locks`)
+  const admin = await visit('admin', `/queues/${NAME}/running`)
   const { page } = admin
   const dialog = page.getByRole('dialog')
   const click = (name: string, within = page.locator('body')) =>

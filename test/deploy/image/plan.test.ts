@@ -233,9 +233,11 @@ t.test('the memory limit is the least of the cgroup and its ancestors, in either
 })
 
 t.test('budgets shrink below 2 GiB, and what the user has set stays', async (t) => {
-  const small = start({ MILENA_MEMORY_LIMIT: '512m', KAFKA_MILENA_QUEUED_MAX_ANSWER_BYTES: '2000000' })
-  t.match(small.properties, { 'queued.max.request.bytes': `${64 * MIB}`, 'milena.queued.max.answer.bytes': '2000000' })
-  t.equal(small.properties['milena.queued.max.response.bytes'], undefined)
+  const small = start({ MILENA_MEMORY_LIMIT: '512m', KAFKA_MILENA_QUEUED_MAX_RESPONSE_BYTES: '2000000' })
+  t.match(small.properties, {
+    'queued.max.request.bytes': `${64 * MIB}`,
+    'milena.queued.max.response.bytes': '2000000',
+  })
   const half = start({ MILENA_MEMORY_LIMIT: '1Gi' }).properties
   for (const name of [
     'milena.queued.max.response.bytes',

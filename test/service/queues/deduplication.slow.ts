@@ -252,19 +252,6 @@ await t.test('three nodes', async (t) => {
     t.strictSame(await drain(group), ['kept', 'a'])
   })
 
-  await t.test('a leader of an earlier release gives a retriable error', async (t) => {
-    const { queue, group, topic } = await cluster.createQueue(FIFO)
-    const { privateCalls } = nodes.services(leaderOf(topic))
-    const receive = privateCalls.receiveTrusted.bind(privateCalls)
-    privateCalls.receiveTrusted = (request) => receive({ ...request, callName: request.callName.replace('Unique', '') })
-    const options = { node: (leaderOf(topic) % 3) + 1 }
-    const { status, text } = await cluster.complete(begin(queue, [message('a')], options))
-    privateCalls.receiveTrusted = receive
-    t.equal(status, 503)
-    t.match(text, /cannot de-duplicate/)
-    t.strictSame(await drain(group), [])
-  })
-
   await t.test(`each id is stored once through crashes and partitions (seed ${seed})`, async (t) => {
     const { queue, group } = await cluster.createQueue({ deduplication_window: 3600 })
     const { random } = simulation.node('client').host

@@ -14,7 +14,7 @@ import { describeTiers } from './describe-tiers.ts'
 import { nameQueues } from './name-queues.ts'
 
 /** The service measures an instance by these calls (metrics/node-report.ts), without the proof of a broker. */
-const SERVICE_CALLS: ReadonlySet<string> = new Set(['DescribeNode', 'MeasureNode', 'FirstGroups'])
+const SERVICE_CALLS: ReadonlySet<string> = new Set(['MeasureNode', 'FirstGroups'])
 
 const OPERATOR_CALLS = [
   'CheckMirror',

@@ -1,5 +1,5 @@
-// The topic configs that Kafka 4 has removed, under a controller that refuses their names: Kafka 4's, or that of
-// release 0.3. The topics that it has refused are sent again with the configs' successors, or without the configs.
+// The topic configs that Kafka 4 has removed, under Kafka 4's controller, which refuses their names. The topics that
+// it has refused are sent again with the configs' successors, or without the configs.
 
 import type { Logger } from '../../../../host/host.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'

@@ -57,7 +57,7 @@ function timeoutOf(request: object): number {
 
 const IGNORES_GROUPS = apiError(
   ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
-  "The controller cannot apply the ACLs of this client's groups, because it is Kafka's or of an earlier release.",
+  "The controller cannot apply the ACLs of this client's groups, because it is Kafka's.",
 )
 
 /** Other errors concern the forwarding broker, and would mislead its client. */

@@ -1,5 +1,5 @@
 // How a node that cannot use etcd learns of a new controller: it asks the other brokers. Without that it could not
-// send its heartbeats there, and would be fenced although it serves. A broker of an older release does not respond.
+// send its heartbeats there, and would be fenced although it serves.
 
 import type { Timer, Timers } from '../../../../host/host.ts'
 import { every } from '../../../../host/scheduling/every.ts'

@@ -98,9 +98,9 @@ export class RetentionHolds {
     const holds = new Map<Partition, Hold>(
       [...this.#watched].map((one) => [one, { leaderEpoch: one.leaderEpoch, spans: [] }]),
     )
-    // Kafka and release 0.3 cannot be asked. Of their groups, only the loaded ones hold records.
+    // Kafka cannot be asked. Of its groups, only the loaded ones hold records.
     const { responses, unknown } = await this.#watch.askCoordinators((leaderId, indexes) =>
-      calls.attempt(leaderId, ListWaitingLetters, { brokerId, indexes }, CALL_TIMEOUT_MS),
+      calls.toBroker(leaderId, ListWaitingLetters, { brokerId, indexes }, CALL_TIMEOUT_MS),
     )
     if (this.#watch.task.isStopped) return null
     for (const { groupId, topicId, partition: index, ...span } of responses.flatMap(({ letters }) => letters)) {

@@ -128,7 +128,7 @@ export class ExpiryWatch {
     const partitions = [...replicas.partitions()].filter(({ topic }) => hasExpiringRecords(topic))
     const topicIds = [...new Set(partitions.map(({ topicId }) => topicId))]
     const { responses, unknown } = await this.#watch.askCoordinators((leaderId, indexes) =>
-      calls.attempt(leaderId, ListOpenOffsets, { topicIds, indexes }, CALL_TIMEOUT_MS),
+      calls.toBroker(leaderId, ListOpenOffsets, { topicIds, indexes }, CALL_TIMEOUT_MS),
     )
     const { shares } = this
     if (this.#watch.task.isStopped || shares === null) return RETRY_MS

@@ -1,7 +1,7 @@
 // Converts runs to the state batches that the share coordinator keeps. restored-attempts.ts is the way back.
 //
 // No lock is stored as ACQUIRED. A queue group stores a locked or waiting run as AVAILABLE, with the current delivery
-// counted and the rest in an Attempt. Kafka and earlier releases ignore that, and at worst deliver the record early.
+// counted and the rest in an Attempt. Kafka ignores that, and at worst delivers the record early.
 
 import type { Clock } from '../../../../host/host.ts'
 import * as state from '../../../../protocol/share-record-state.ts'

@@ -112,7 +112,6 @@ const RESULTS = {
   expired: 'invalid_handle',
   'invalid-handle': 'invalid_handle',
   unavailable: 'unavailable',
-  unsupported: 'unavailable',
   'no-dead-letters': 'no_dead_letters',
 } as const satisfies Record<RepeatableOutcome, string>
 

@@ -226,16 +226,16 @@ t.test('a dead letter that is too large even compressed is stored whole, and its
 })
 
 const LIMITED = {
-  'exceeds segment.bytes': { configs: { 'segment.bytes': '1048576' }, isOldLeader: false },
+  'exceeds segment.bytes': { configs: { 'segment.bytes': '1048576' }, isLikeKafka: false },
   'is stored in a larger form': { configs: { 'segment.bytes': '1048576', 'compression.type': 'uncompressed' } },
-  'goes to a leader that keeps to max.message.bytes': { configs: {}, isOldLeader: true },
+  'goes to a leader that keeps to max.message.bytes': { configs: {}, isLikeKafka: true },
   'goes to a leader that keeps to max.decompressed.message.bytes': {
     configs: { 'max.decompressed.message.bytes': '100000' },
-    isOldLeader: true,
+    isLikeKafka: true,
   },
 }
 
-for (const [name, { configs, isOldLeader }] of Object.entries(LIMITED)) {
+for (const [name, { configs, isLikeKafka }] of Object.entries(LIMITED)) {
   t.test(`a dead letter that ${name} makes room for itself`, async (t) => {
     const cluster = await Nodes.start(1, {})
     const { simulation } = cluster
@@ -245,11 +245,11 @@ for (const [name, { configs, isOldLeader }] of Object.entries(LIMITED)) {
     await createReplicated(controller, LETTERS, [1], { ...ALLOWS, ...configs })
     await cluster.start(2, {})
     const topicId = await createReplicated(controller, 'q', [2], { 'max.message.bytes': '4000000' })
-    if (isOldLeader) {
+    if (isLikeKafka) {
       const calls = cluster.services(2).privateCalls
       const attempt = calls.attempt.bind(calls)
       calls.attempt = async (id, call, ...rest) =>
-        ['AppendOversized', 'IssueTicket'].includes(call.name) ? UNKNOWN_CALL : attempt(id, call, ...rest)
+        call.name === 'IssueTicket' ? UNKNOWN_CALL : attempt(id, call, ...rest)
     }
     const client = await cluster.connect(2)
     await simulation.run(500)

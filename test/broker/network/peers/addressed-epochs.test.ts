@@ -15,7 +15,7 @@ await t.test('a marker is refused only in the partitions for which it names an e
   }
   t.strictSame(await codesWith(tagAddressedEpochs([-1, 0])), [NOT_LEADER_OR_FOLLOWER, NONE])
   t.strictSame(await codesWith(tagAddressedEpochs([1, -1])), [NONE, NOT_LEADER_OR_FOLLOWER])
-  t.strictSame(await codesWith({}), [NONE, NONE], 'Kafka and earlier releases name no epochs')
+  t.strictSame(await codesWith({}), [NONE, NONE], 'Kafka names no epochs')
   const cutShort = { unknownTaggedFields: [{ tag: 10_001, bytes: Uint8Array.of(255, 255) }] }
   t.strictSame(await codesWith(cutShort), [NONE, NONE], 'a part of an epoch is ignored')
 })

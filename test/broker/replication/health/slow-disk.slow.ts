@@ -133,7 +133,7 @@ await t.test('a starved CPU is no slow disk', async (t) => {
   t.notMatch(cluster.log().join('\n'), /far slower/)
 })
 
-await t.test('a peer of an earlier release, which cannot be asked, is left out of the comparison', async (t) => {
+await t.test('a peer that cannot be asked is left out of the comparison', async (t) => {
   const { serve } = PrivateCalls.prototype
   const cluster = await start([1, 2, 3])
   await cluster.stop(2)

@@ -34,7 +34,7 @@ t.test('a node asks six others every ten seconds, and is not misled by wrong nei
   t.strictSame([errorMs(), watch.isAlarmed], [0, false])
 })
 
-t.test('among nodes of an older release a node uses its clock, but deletes nothing by a jump', async (t) => {
+t.test('among nodes that do not tell their time a node uses its clock, but deletes nothing by a jump', async (t) => {
   const { simulation, node, watch, errorMs } = watching(() => null)
   await simulation.run(600_000)
   t.strictSame([errorMs(), watch.isAlarmed], [0, false])
