@@ -145,9 +145,7 @@ export class EtcdJoin {
         imported ??= await this.#readOwnLog(storage, endpoints, seen)
         this.#markAll(storage)
       }
-      // The snapshot may have a tiered topic. If it has none, the controller's first append removes the mark.
-      const isTiered = imported !== null && config.get('remote.log.storage.system.enable')
-      const origin = { importedFrom: opened.importId ?? undefined, isTiered }
+      const origin = { importedFrom: opened.importId ?? undefined }
       await this.#store.create(clusterId, randomUuid(host.random), imported, null, origin)
       return null
     })

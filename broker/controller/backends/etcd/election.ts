@@ -14,7 +14,6 @@ import { nameOfAll } from '../../../config/etcd.ts'
 import type { LogPosition } from '../../../metadata/controller-channel.ts'
 import type { BrokersImage } from '../../../metadata/image.ts'
 import { OutageLog } from '../../../metadata/outage-log.ts'
-import { firstTieredTopic } from '../../../metadata/unsupported-features.ts'
 import { Probe } from '../../brokers/probes.ts'
 import type { Controller, Tenure } from '../../controller.ts'
 import type { VoterAccess } from '../voters/access.ts'
@@ -288,8 +287,6 @@ export class Election {
         voters,
         bootstrapSnapshot,
         slowdown: () => slowdown.factor,
-        isTiered: () =>
-          leadership.active === null || firstTieredTopic(leadership.active.controller.image.configs) !== null,
         onFailed: (error) => onLost(error.message),
       })
       if (quorum !== null && this.#leadership === leadership) this.#activate(leadership, quorum)

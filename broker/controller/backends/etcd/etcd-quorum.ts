@@ -36,8 +36,6 @@ export interface EtcdQuorumOptions {
   readonly bootstrapSnapshot?: Uint8Array | null
   /** Stretches the limit on a write. */
   readonly slowdown: () => number
-  /** Whether a topic is tiered after all records that have been appended, committed or not. */
-  readonly isTiered: () => boolean
   /** Called once if the log accepts no further writes, unless it was closed first. */
   readonly onFailed: (error: Error) => void
 }
@@ -221,7 +219,7 @@ export class EtcdQuorum implements Quorum {
   async #flush(): Promise<void> {
     this.#isFlushQueued = false
     const head = this.#head
-    const next = { ...head, endOffset: this.logEndOffset, isTiered: this.#options.isTiered() }
+    const next = { ...head, endOffset: this.logEndOffset }
     const parts = partsOf(Buffer.concat(this.#log.read(head.endOffset, next.endOffset)))
     for (const [part, value] of parts.entries()) {
       await this.#persist(() =>

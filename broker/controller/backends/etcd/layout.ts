@@ -25,9 +25,6 @@ const LAYOUT_VERSION = 2
 /** The layout of a cluster that has moved to voters. Every release refuses it, and no real layout will reach it. */
 export const MOVED_LAYOUT = 1000
 
-/** A cluster without a tiered topic keeps layout 1, so that release 0.2 can take part in it. */
-export const layoutOf = ({ isTiered }: Head): number => (isTiered ? 2 : 1)
-
 export interface ClusterRecord {
   readonly layout: number
   readonly clusterId: string
@@ -55,11 +52,7 @@ export function isSameLeader(left: LeaderRecord | null, right: LeaderRecord | nu
 /** The end of the committed log. Every write compares it. */
 export interface Head extends LogPosition {
   readonly writer: string
-  /**
-   * Some topic is tiered. Release 0.2 looks for such a topic only when it starts. As the controller it would
-   * register itself, and as a leader hide the records in the bucket. It cannot parse a head with this mark, and a
-   * take-over parses the head that it replaces, so not even a take-over that has already begun can succeed.
-   */
+  /** Releases up to 0.8 set this mark, and layout 2, while a topic is tiered. It only counts in a comparison. */
   readonly isTiered?: boolean
 }
 

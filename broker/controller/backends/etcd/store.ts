@@ -15,7 +15,6 @@ import {
   headText,
   Keys,
   type LeaderRecord,
-  layoutOf,
   parseCluster,
   parseHead,
   parseLeader,
@@ -50,7 +49,7 @@ export interface StoredLog {
   readonly log: MemoryLog
 }
 
-interface CreateOptions extends Pick<ClusterRecord, 'importedFrom'>, Pick<Head, 'isTiered'> {
+interface CreateOptions extends Pick<ClusterRecord, 'importedFrom'> {
   readonly onlyIf?: Compare
 }
 
@@ -85,14 +84,14 @@ export class LogStore {
     writer: string,
     snapshot: Snapshot | null,
     replacedRevision: string | null,
-    { importedFrom, isTiered = false, onlyIf }: CreateOptions = {},
+    { importedFrom, onlyIf }: CreateOptions = {},
   ): Promise<void> {
     const { keys } = this
     const unchanged = { key: keys.head, modRevision: replacedRevision ?? ABSENT }
     const endOffset = snapshot?.endOffset ?? 0
     const epoch = snapshot?.epoch ?? 0
-    const head = { epoch, endOffset, writer, isTiered }
-    const cluster: ClusterRecord = { layout: layoutOf(head), clusterId, importedFrom }
+    const head = { epoch, endOffset, writer }
+    const cluster: ClusterRecord = { layout: 1, clusterId, importedFrom }
     const operations: Operation[] = [
       { put: keys.cluster, value: JSON.stringify(cluster) },
       { put: keys.head, value: headText(head) },
@@ -163,16 +162,7 @@ export class LogStore {
   async appendPart(head: Head, part: number, value: Uint8Array, next: Head | null): Promise<boolean> {
     const put = { put: this.keys.logPart(head.endOffset, head.epoch, part), value }
     if (next === null) return this.#ifHeadIs(head, [put])
-    const operations = layoutOf(next) === layoutOf(head) ? [put] : [put, await this.#layoutChange(layoutOf(next))]
-    return this.#write([this.#headIs(head)], operations, { put: this.keys.head, value: headText(next) })
-  }
-
-  /** The key `cluster` changes only together with `head`, so the compare of `head` covers this read. */
-  async #layoutChange(layout: number): Promise<Operation> {
-    const { cluster } = this.keys
-    const [entry] = await this.#get(cluster)
-    if (entry === undefined) throw damaged(cluster, 'is missing')
-    return { put: cluster, value: JSON.stringify({ ...parseCluster(entry), layout }) }
+    return this.#write([this.#headIs(head)], [put], { put: this.keys.head, value: headText(next) })
   }
 
   /** Whether nobody has taken over. */

@@ -11,7 +11,6 @@ export interface OfferedLog extends LogPosition {
   readonly voters: readonly Voter[]
   /** The nodes that have to report: the voters, and the brokers that run or hold replicas. */
   readonly nodeIds: readonly number[]
-  readonly isTiered: boolean
   readonly partsId: string
   readonly crc: number
 }

@@ -73,7 +73,7 @@ export class MoveStore {
   }
 
   async importLog(move: MoveRecord, revision: string, log: OfferedLog, writer: string): Promise<void> {
-    const { endOffset, epoch, isTiered } = log
+    const { endOffset, epoch } = log
     const onlyIf = { key: this.keys.move, modRevision: revision }
     const folder = this.keys.snapshotPartsOf(log.partsId)
     const parts = await this.#client.range(folder, endOf(folder), SNAPSHOT_PAGE)
@@ -81,7 +81,7 @@ export class MoveStore {
     if (!(await this.#client.txn([this.#noCluster, onlyIf], [])).succeeded) return
     const bytes = Buffer.concat(parts.map(({ value }) => value))
     if (crc32c(bytes) !== log.crc) throw damaged(folder, 'fails its checksum')
-    const options = { importedFrom: move.id, isTiered, onlyIf }
+    const options = { importedFrom: move.id, onlyIf }
     await this.#store.create(move.clusterId, writer, { endOffset, epoch, bytes }, null, options)
   }
 

@@ -11,7 +11,6 @@ import type { Host } from '../../../../host/host.ts'
 import { randomUuid } from '../../../../host/random/random-uuid.ts'
 import { StorageFault } from '../../../../storage/storage-fault.ts'
 import { MetadataImage } from '../../../metadata/image.ts'
-import { firstTieredTopic } from '../../../metadata/unsupported-features.ts'
 import { encodeSnapshot } from '../../log/snapshot-file.ts'
 import type { StoredMetadata } from '../../log/stored-log.ts'
 import { type LeavingNode, nodeIdsOf } from './leaving-node.ts'
@@ -109,8 +108,7 @@ export class Move {
     const bytes = Buffer.concat(await encodeSnapshot(this.#host, withoutControllers(image), null))
     const parts = await this.#store.upload(nodeId, randomUuid(this.#host.random), bytes)
     const end = { endOffset: image.offset + 1, epoch: image.epoch }
-    const isTiered = firstTieredTopic(image.configs) !== null
-    return { nodeId, directoryId, log: { ...end, ...parts, voters, nodeIds: nodeIdsOf(stored), isTiered } }
+    return { nodeId, directoryId, log: { ...end, ...parts, voters, nodeIds: nodeIdsOf(stored) } }
   }
 
   #hasReported({ move }: MoveState): boolean {

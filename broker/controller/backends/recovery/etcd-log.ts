@@ -8,7 +8,6 @@ import { makeDurably } from '../../../../storage/durability/sync-files.ts'
 import { nameOfAll } from '../../../config/etcd.ts'
 import { MetadataImage } from '../../../metadata/image.ts'
 import { MetadataReplay } from '../../../metadata/replay.ts'
-import { firstTieredTopic } from '../../../metadata/unsupported-features.ts'
 import { encodeSnapshot } from '../../log/snapshot-file.ts'
 import { ABSENT, type EtcdClient } from '../etcd/client.ts'
 import { EtcdError } from '../etcd/etcd-error.ts'
@@ -52,7 +51,6 @@ export async function findEtcdLog(options: EtcdLogOptions): Promise<FoundEtcdLog
       const bytes = Buffer.concat(await encodeSnapshot(host, image, null))
       await store.create(clusterId, writer, { endOffset: image.offset + 1, epoch: image.epoch, bytes }, headRevision, {
         importedFrom: isOther ? undefined : state?.cluster?.importedFrom,
-        isTiered: firstTieredTopic(image.configs) !== null,
       })
       const { found } = await client.txn([], [{ get: keys.snapshot }])
       if (!found.get(keys.snapshot)?.value.includes(writer)) throw changed(store)

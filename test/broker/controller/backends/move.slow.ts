@@ -354,7 +354,7 @@ t.test('a stored log may have a snapshot and a torn tail, but no damage', async 
 t.test("the majority is that of the newest log's voters, each with its own disk", async (t) => {
   const report = (nodeId: number, endOffset: number, nodeIds: number[], directoryId = `disk${nodeId}`) => {
     const voters = nodeIds.map((id) => ({ nodeId: id, directoryId: `disk${id}` }))
-    return { nodeId, directoryId, log: { epoch: 1, endOffset, voters, nodeIds, isTiered: false, partsId: '', crc: 0 } }
+    return { nodeId, directoryId, log: { epoch: 1, endOffset, voters, nodeIds, partsId: '', crc: 0 } }
   }
   const chosen = (...reports: ReturnType<typeof report>[]) =>
     chooseLog({ version: 1, id: '', clusterId: '', reports }, ALL).log?.endOffset

@@ -122,40 +122,6 @@ async function restored(etcd: RealEtcd, nodes: Nodes): Promise<void> {
   assert.equal(await again.produce('newer', ['next']), 1)
 }
 
-/** The layout keeps release 0.2 out for as long as a topic is tiered, also in an etcd that is written back. */
-async function tiered(etcd: RealEtcd, nodes: Nodes): Promise<void> {
-  const tiering = {
-    'remote.log.storage.system.enable': 'true',
-    'milena.remote.url': `file://${mkdtempSync(join(etcd.directory, 'bucket-'))}`,
-    'offsets.topic.replication.factor': '1',
-  }
-  const stored = (key: string) => etcd.ctl('get', `/milena/default/${key}`, '--print-value-only')
-  const hasLayout = async (layout: number) => {
-    assert.equal(JSON.parse(await stored('cluster')).layout, layout)
-    assert.equal((await stored('head')).includes(':tiered'), layout === 2)
-  }
-  const backup = join(etcd.directory, 'backup.db')
-  const client = await nodes.start(1, { ...PATIENT, ...tiering })
-  await hasLayout(1)
-  await etcd.ctl('snapshot', 'save', backup)
-  await client.createTopic('tiered', 1, { 'remote.storage.enable': 'true' })
-  await hasLayout(2)
-  assert.equal(await retried(() => client.produce('tiered', ['first'])), 0)
-  await nodes.stop()
-  await nodes.start(1, tiering)
-  await hasLayout(2)
-  await nodes.stop()
-  await etcd.restore(backup)
-  const refusal = await nodes.start(1, tiering).then(() => 'started', String)
-  const offset = /ends at offset (\d+); to write it back/.exec(refusal)?.[1]
-  assert.ok(offset !== undefined, refusal)
-  const again = await nodes.start(1, { ...PATIENT, ...tiering, 'milena.etcd.restore.offset': offset })
-  await hasLayout(2)
-  assert.equal(await retried(() => again.produce('tiered', ['next'])), 1)
-  await again.send('DeleteTopics', 5, { topicNames: ['tiered'], timeoutMs: 30_000 })
-  await retried(() => hasLayout(1))
-}
-
 async function statusOf(client: EtcdClient): Promise<EtcdStatusPoll> {
   const poll = new EtcdStatusPoll(realHost().clock, client, '/milena/default/objection')
   await poll.refresh()
@@ -354,7 +320,6 @@ await withEtcd({}, async (etcd, nodes) => {
   })
   await report.check('a restored etcd is refused, and the copy brings back what it lacks', () => restored(etcd, nodes))
 })
-await report.check('the layout is 2 while a topic is tiered', () => withEtcd({}, tiered))
 const quota = ['--quota-backend-bytes=4000000']
 await report.check('a full etcd refuses changes until it is compacted', () => withEtcd({ flags: quota }, full))
 await report.check('one of three members may freeze or die', () => withEtcd({ members: 3 }, memberLost))
