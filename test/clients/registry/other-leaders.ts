@@ -1,4 +1,4 @@
-// Two nodes compete for ids while `_schemas` is led by Apache Kafka, by release 0.2, and by one of them.
+// Two nodes compete for ids while `_schemas` is led by Apache Kafka, by the latest release, and by one of them.
 //
 //   node --conditions=milena-source test/clients/registry/other-leaders.ts
 
@@ -14,7 +14,7 @@ import { freePorts } from '../brokers.ts'
 import { Report } from '../harness.ts'
 import { startKafka } from '../java/kafka.ts'
 
-const LEADERS = { 'Apache Kafka': 1, 'release 0.2': 2, 'a node with a registry': 3 }
+const LEADERS = { 'Apache Kafka': 1, 'the latest release': 2, 'a node with a registry': 3 }
 const COUNT = 40
 
 const directory = mkdtempSync(join(tmpdir(), 'milena-registry-'))
@@ -24,7 +24,7 @@ const kafka = await startKafka(join(directory, 'kafka'), port!, controllerPort!,
 const role = { 'process.roles': 'broker', 'controller.quorum.bootstrap.servers': `127.0.0.1:${controllerPort}` }
 const roleWords = Object.entries(role).map((pair) => pair.join('='))
 const released = await serve(
-  await buildRelease('second'),
+  await buildRelease('latest'),
   ['--listen', '127.0.0.1:0', 'node.id=2', ...roleWords],
   directory,
 )

@@ -5,7 +5,6 @@
 import { parseArgs } from 'node:util'
 import { usePinnedEtcd } from '../cluster/servers.ts'
 import { Report } from '../harness.ts'
-import { besideRelease } from './beside-release.ts'
 import { balancer, changes, moves } from './changes.ts'
 import { cleanRestarts } from './clean-restarts.ts'
 import { controllerConfigs } from './controller-configs.ts'
@@ -22,7 +21,7 @@ import { health, repairs } from './repairs.ts'
 import { oneController, secured } from './secured.ts'
 import { securing } from './securing.ts'
 import { Site } from './site.ts'
-import { validation, validationBesideRelease } from './validation.ts'
+import { validation } from './validation.ts'
 import { versions } from './versions.ts'
 import { workers } from './workers.ts'
 
@@ -31,7 +30,6 @@ const SUITES = {
   moves,
   balancer,
   newMachines,
-  besideRelease,
   problems,
   cleanRestarts,
   dynamicRecovery,
@@ -61,7 +59,6 @@ const SUITES = {
   restore,
   restoreDynamic: (site: Site) => restore(site, serversOf(site, [1, 2, 3])),
   validation,
-  validationBesideRelease,
   fullDisk,
   workers,
   workersAtLength: (site: Site) => workers(site, [1, 2, 3], 4),

@@ -1,12 +1,9 @@
-// Schema validation on three voters with further cores, through the commands and the REST API, and beside release 0.7.
+// Schema validation on three voters with further cores, through the commands and the REST API.
 
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { frame } from '../../../schemas/framing.ts'
-import { MilenaProcess } from '../../harness/milena-process.ts'
 import { eventually } from '../../harness/until.ts'
-import { buildRelease } from '../../release/builds.ts'
-import { milenaCommand } from '../built.ts'
 import { expect } from '../harness.ts'
 import { type Site, sparePort, WAIT } from './site.ts'
 
@@ -98,55 +95,6 @@ export const validation = (site: Site) => {
       await site.stop('SIGTERM', 1)
       await checkPartitions()
       await site.stop('SIGTERM', 2, 3)
-    },
-  }
-}
-
-export const validationBesideRelease = (site: Site) => {
-  const startRelease = async (id: number) => {
-    site.launch(id, {}, {}, { command: milenaCommand(await buildRelease('seventh')) })
-    await site.ready(id)
-  }
-  const create = [...at(site), 'topics', 'create', 'orders', '--partitions', '3', '--config', `${CONTENT}=true`]
-  return {
-    'validation is refused until the last node of 0.7 is upgraded': async () => {
-      site.settings = (node) => (node === 1 ? REGISTRY : {})
-      await Promise.all([site.start(1, 2), startRelease(3)])
-      // A controller of 0.7 would refuse the config as unknown.
-      await site.stop('SIGTERM', 3)
-      await site.write('plain')
-      await startRelease(3)
-      const refused = new MilenaProcess(create, { cwd: site.root, env: { HOME: site.root } })
-      assert.notEqual(await refused.exited(), 0)
-      expect(refused.output, /broker 3 runs Kafka or a release before 0\.8/)
-      await site.stop('SIGTERM', 3)
-      await site.start(3)
-      await eventually('the topic', () => site.command(create), WAIT)
-      assert.equal(await isStored(site, 'orders', 0, frame(await register('orders-value'), Buffer.of(2))), true)
-    },
-    'a node that goes back is listed as a problem, and 0.7 opens and changes the topic': async () => {
-      await site.stop('SIGTERM', 3)
-      await startRelease(3)
-      const problems = async () => {
-        const child = new MilenaProcess([...at(site), 'problems', '--json'], {
-          cwd: site.root,
-          env: { HOME: site.root },
-        })
-        await child.exited()
-        return child.output.includes('schemas_unchecked')
-      }
-      await eventually('the problem', problems, WAIT)
-      for (const id of [1, 2]) {
-        await site.stop('SIGTERM', id)
-        await startRelease(id)
-      }
-      assert.equal(await isStored(site, 'orders', 0, Buffer.from('plain')), true)
-      await eventually(
-        'a change',
-        () => site.command([...at(site), 'topics', 'alter', 'orders', '--config', 'retention.ms=86400000']),
-        WAIT,
-      )
-      await site.stop('SIGTERM', 1, 2, 3)
     },
   }
 }

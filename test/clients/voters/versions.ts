@@ -1,4 +1,4 @@
-// A cluster that release 0.7 has begun on Debian's etcd, and its way to this release and to the archives' etcd.
+// A cluster that the latest release has begun on Debian's etcd, and its way to this release and to the archives' etcd.
 
 import assert from 'node:assert/strict'
 import { mkdirSync, renameSync, symlinkSync } from 'node:fs'
@@ -17,7 +17,7 @@ export const versions = (site: Site) => {
   const launch = (id: number, folders: string[], options = {}) =>
     site.launch(id, {}, { PATH: folders.join(':') }, options)
   const launchRelease = async (id: number) =>
-    launch(id, [old], { command: milenaCommand(await buildRelease('seventh')) })
+    launch(id, [old], { command: milenaCommand(await buildRelease('latest')) })
   const versionOf = async (id: number) => {
     await site.memberId(id)
     return (await site.etcd(id, 'maintenance/status')).version
@@ -35,7 +35,7 @@ export const versions = (site: Site) => {
       await site.stop('SIGKILL', 1, 2, 3)
       for (const id of site.voterIds) site.wipe(id)
     },
-    "a voter does not open the data of release 0.7 and Debian's etcd with a much newer etcd": async () => {
+    "a voter does not open the data of the latest release and Debian's etcd with a much newer etcd": async () => {
       for (const id of site.voterIds) await launchRelease(id)
       await site.ready(1, 2, 3)
       await site.write('first')
@@ -45,7 +45,7 @@ export const versions = (site: Site) => {
       await listed(site, TOO_NEW)
       assert.equal(site.memberPid(3), undefined)
     },
-    'an empty voter learns the version from voters of release 0.7, and changes no member': async () => {
+    'an empty voter learns the version from voters of the latest release, and changes no member': async () => {
       const memberIds = async () => (await site.etcd(1, 'cluster/member/list')).members.map(({ ID }) => ID)
       const before = await memberIds()
       await site.stop('SIGTERM', 3)
@@ -62,12 +62,6 @@ export const versions = (site: Site) => {
       expect(node.output, /only for trying Milena out/)
       expect(await versionOf(3), /^3\.4\./)
       await eventually('can-stop', async () => (await milena(site, 'cluster', 'can-stop', '2')).code === 0, WAIT)
-    },
-    'a voter can go back to release 0.7, also after kill -9': async () => {
-      const before = await site.memberId(3)
-      await site.stop('SIGKILL', 3)
-      await (await launchRelease(3)).ready(WAIT.limitMs)
-      assert.equal(await site.memberId(3), before)
     },
     "the manual's steps move the cluster to the archives' etcd": async () => {
       await site.stop('SIGTERM', 1, 2, 3)
