@@ -39,8 +39,8 @@ t.test('series are limited, topics leave room for instances, and a deletion free
 t.test('traffic counts from the previous report, or from the start of a new process', async (t) => {
   const meter = new TrafficMeter(MINUTE_MS)
   const advance = (slot: number, startMinute: number, bytesIn: number) => {
-    const topics = [{ name: 'orders', recordsIn: 0, bytesIn, bytesOut: 0, belowMinIsrCount: 0 }]
-    const traffic = meter.advance(0, slot, { startedAtMs: startMinute * MINUTE_MS, topics, groups: [], logDirs: [] })
+    const topics = [{ name: 'orders', recordsIn: 0, bytesIn, bytesOut: 0 }]
+    const traffic = meter.advance(0, slot, { startedAtMs: startMinute * MINUTE_MS, topics, groups: [] })
     return traffic && [traffic.topics.get('orders')?.bytesIn, traffic.periodCount]
   }
   t.equal(advance(100, 1, 500), null, 'an old process has no recent base')

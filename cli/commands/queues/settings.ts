@@ -81,7 +81,7 @@ export async function settingsBody(
   const idOf = async (name: string) => (name === '*' ? name : ((await findQueue(context, name)).listed?.id ?? name))
   return {
     description: options.description,
-    ...(attempts !== undefined && { redrive_policy: 'enable', max_attempts: attempts }),
+    max_attempts: attempts,
     ...fieldsOf({ ...NUMBERS, ...SWITCHES }, options),
     backoff: backoffOf(options, queue.backoff),
     sqs_group: options.sqsGroup,

@@ -69,8 +69,8 @@ export const BACKUP_MUTATIONS = {
   },
   'backup: a partial point takes no new transactions': {
     file: 'broker/tiering/points/compose.ts',
-    original: '(!hasTransactions ||',
-    broken: '(true ||',
+    original: ' && !hasTransactions',
+    broken: '',
     ...backup(['transactions'], ['refusedTopics']),
   },
   'backup: a partial point keeps the records that its groups have yet to read': {

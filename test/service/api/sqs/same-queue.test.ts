@@ -60,7 +60,7 @@ await t.test('SQS stays with its group when another is added', async (t) => {
   t.strictSame(await mail.counts(), [2, 0, 0])
 
   await cluster.ok('POST', `${queue}/groups`, { groups: [{ name: 'sqs' }] })
-  t.equal((await named('mail')).sqs_group, 'sqs', 'as on a node of release 0.6')
+  t.equal((await named('mail')).sqs_group, 'sqs')
   t.equal(await statusOf('PATCH', queue, { sqs_group: 'a' }), 400)
 })
 
