@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { FetchTarget } from '../../../broker/data/fetch/fetch-target.ts'
+import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
 import { PrivateCalls } from '../../../broker/network/peers/private-calls.ts'
 import { Follower } from '../../../broker/replication/follower/follower.ts'
 import { Leader } from '../../../broker/replication/leader/leader.ts'
@@ -134,8 +135,10 @@ t.test('a follower whose disk hangs does not return to the ISR while it fetches'
 })
 
 t.test('a leader that runs Kafka gets neither a report nor a fetch ahead of an fsync', async (t) => {
-  const { cluster, simulation, write, load, setFsyncMs } = await start()
-  for (const id of [2, 3]) cluster.brokers.get(id).services.metadata.image.brokers.get(1).features.length = 0
+  // The brokers register without the feature by which Milena is known afterwards.
+  const { name } = MILENA_FEATURE
+  MILENA_FEATURE.name = 'other.version'
+  const { simulation, write, load, setFsyncMs } = await start().finally(() => (MILENA_FEATURE.name = name))
   await simulation.run(1000)
   const [fetches, reports] = [watch(t, FetchTarget.prototype, 'ask'), watch(t, Leader.prototype, 'onFollowerReport')]
   setFsyncMs(10)

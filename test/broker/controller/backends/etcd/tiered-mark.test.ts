@@ -11,7 +11,9 @@ t.test('a log that an earlier release has marked as tiered takes further records
   const [record, head] = ['/milena/default/cluster', '/milena/default/head']
   store.set(record, JSON.stringify({ ...JSON.parse(store.get(record)!), layout: 2 }))
   store.set(head, `${store.get(head)}:tiered`)
-  const { services } = await cluster.start(1)
-  await createReplicated(await cluster.connect(1), 'after', [1])
-  t.ok(['before', 'after'].every((name) => services.metadata.image.topics.byName(name)))
+  await cluster.start(1)
+  const client = await cluster.connect(1)
+  await createReplicated(client, 'after', [1])
+  const { topics } = await client.request('Metadata', 12, { topics: null, allowAutoTopicCreation: false })
+  t.strictSame(topics.map(({ name }) => name).sort(), ['after', 'before'])
 })
