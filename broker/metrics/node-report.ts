@@ -36,7 +36,7 @@ const report = {
     unreadableCount: int32({ tag: 0 }),
     uncommittedCount: int32({ tag: 1 }),
   }),
-  unused: array(int32()),
+  unused: array({ path: string(), isOffline: bool(), totalSize: float64(), freeSize: float64() }),
   /** The broker's milena.backup.enable. */
   backsUp: bool({ tag: 2 }),
 }
