@@ -23,7 +23,7 @@ npm run bench -- day [CASE …]        a bystander's latency beside everyday loa
 npm run bench -- compare …           one table beside Kafka: --cases GLOB,GLOB --rounds N --quick --continue --scale X
 npm run bench -- detail …            the detailed cases beside Kafka: --cases GLOB,GLOB --rounds N --quick --continue
 npm run bench -- cluster …           three nodes beside three of Kafka: --cases GLOB,GLOB --rounds N --quick
-npm run bench -- voters …            three voters beside Kafka and beside a separate etcd: --rounds N --seconds N
+npm run bench -- voters …            three voters beside Kafka: --rounds N --seconds N
 npm run bench -- readers …           a producer beside readers and replicas: --cases A,B --rounds N --seconds N
                                      --against DIR: beside another checkout instead of buffered writes
 npm run bench -- starved …           false fencings of both clusters beside busy loops: --minutes N --loops N

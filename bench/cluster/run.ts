@@ -1,4 +1,4 @@
-// Three Milenas on etcd beside three Apache Kafka nodes: npm run bench -- cluster [options]
+// Three Milena voters beside three Apache Kafka nodes: npm run bench -- cluster [options]
 //
 //   --cases GLOB,GLOB   of cases.ts, such as 'kill9/*,produce/*'; all by default
 //   --rounds N          3 by default. A round starts a fresh cluster of each kind; they take turns at being first
@@ -6,7 +6,7 @@
 //   --only KIND         kafka or milena
 //   --seconds N, --partitions N   the length of a throughput run, and the size of the `partitions` case
 //
-// Needs Linux, etcd, JDK 25 and Maven. A full run replaces bench/results/cluster.md; any other goes to
+// Needs Linux, Go, JDK 25 and Maven. A full run replaces bench/results/cluster.md; any other goes to
 // bench/results/partial-cluster.md, which git ignores. The file is saved after every case.
 
 import { writeFileSync } from 'node:fs'

@@ -6,7 +6,7 @@
 //   --from-start    the loops begin before the clusters start. By default they begin suddenly, under a running load
 //   --keep FOLDER   copies the logs of all processes there
 //
-// Nothing fails, so every fencing is a false one. They are counted in the logs. Needs Linux, etcd, JDK 25 and Maven.
+// Nothing fails, so every fencing is a false one. They are counted in the logs. Needs Linux, Go, JDK 25 and Maven.
 
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'

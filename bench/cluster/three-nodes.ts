@@ -1,5 +1,5 @@
-// A cluster that survives the loss of any node, with default properties: three combined Kafka nodes, or three Milenas
-// and three etcd members, which are separate or run by the nodes.
+// A cluster that survives the loss of any node, with default properties: three combined nodes of Kafka or of
+// Milena, from the same files.
 
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
@@ -9,7 +9,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { reservePorts } from '../../test/clients/brokers.ts'
 import { milenaCommand } from '../../test/clients/built.ts'
 import { loopback } from '../../test/clients/cluster/network.ts'
-import { etcdMembers, Server } from '../../test/clients/cluster/servers.ts'
+import { Server, usePinnedEtcd } from '../../test/clients/cluster/servers.ts'
 import { run } from '../../test/clients/harness.ts'
 import { jars, toolJvm } from '../../test/clients/java/kafka.ts'
 import { eventually } from '../../test/harness/until.ts'
@@ -36,8 +36,6 @@ const KAFKA_LOGGING = [
 
 export interface ClusterOptions extends Pick<BrokerOptions, 'settings' | 'checkout' | 'credentials'> {
   readonly logsController?: boolean
-  /** Milena's nodes get the same settings as Kafka's, and so need no separate etcd. */
-  readonly hasVoters?: boolean
   /** For each node, a directory that takes its data. The caller removes that data. */
   readonly volumes?: readonly string[]
 }
@@ -48,7 +46,6 @@ export class ThreeNodes {
   readonly addresses: readonly string[]
   readonly tlsAddresses: readonly string[]
   readonly nodes: Server[] = []
-  readonly #etcd: Server[] = []
   readonly #port: number
   readonly #volumes: readonly string[]
 
@@ -56,11 +53,10 @@ export class ThreeNodes {
   static async create(kind: Kind, options: ClusterOptions = {}): Promise<ThreeNodes> {
     const { logsController = false, checkout = join(import.meta.dirname, '..', '..'), credentials } = options
     const tlsPort = credentials && (await reservePorts(3))
-    const cluster = new ThreeNodes(kind, await reservePorts(9), tlsPort, options.volumes ?? [])
+    const cluster = new ThreeNodes(kind, await reservePorts(6), tlsPort, options.volumes ?? [])
     const settings = [...(credentials ? keyStoreSettings(cluster.root, credentials) : []), ...(options.settings ?? [])]
     if (kind === 'kafka') await cluster.#createKafka(settings, logsController)
-    else if (options.hasVoters) cluster.#createVoters(settings, checkout)
-    else cluster.#createMilena(settings, checkout)
+    else cluster.#createVoters(settings, checkout)
     return cluster
   }
 
@@ -75,12 +71,12 @@ export class ThreeNodes {
 
   /** Of every process that the cluster needs. */
   get pids(): number[] {
-    return [...this.nodes, ...this.#etcd].flatMap(({ pids }) => pids)
+    return this.nodes.flatMap(({ pids }) => pids)
   }
 
   /** Starts or resumes what is not running, and resolves when every node sees all three, and all replicas in sync. */
   async start(): Promise<void> {
-    await Promise.all([...this.#etcd, ...this.nodes].map((server) => server.start()))
+    await Promise.all(this.nodes.map((server) => server.start()))
     for (const id of NODE_IDS) {
       const isWhole = async () => {
         const request = { topics: null, allowAutoTopicCreation: false }
@@ -149,7 +145,7 @@ export class ThreeNodes {
   }
 
   async dispose(): Promise<void> {
-    await Promise.all([...this.nodes, ...this.#etcd].map((server) => server.kill()))
+    await Promise.all(this.nodes.map((server) => server.kill()))
     await rm(this.root, { recursive: true, force: true })
   }
 
@@ -172,22 +168,8 @@ export class ThreeNodes {
     this.nodes[id] = new Server({ name: `node${id}`, root: this.root, machine: loopback, command, readyLine: null })
   }
 
-  #createMilena(settings: readonly string[], checkout: string): void {
-    const places = NODE_IDS.map((id) => ({
-      machine: loopback,
-      clientPort: this.#port + 3 + id,
-      peerPort: this.#port + 6 + id,
-    }))
-    const { members, endpoints } = etcdMembers(this.root, places)
-    this.#etcd.push(...members)
-    const serve = [process.execPath, ...milenaCommand(checkout), 'serve']
-    for (const id of NODE_IDS) {
-      const place = ['--data', this.#dataDirectory(id), `listeners=${this.#listeners(id)}`]
-      this.#addNode(id, [...serve, ...place, `node.id=${id}`, `milena.etcd.endpoints=${endpoints}`, ...settings])
-    }
-  }
-
   #createVoters(settings: readonly string[], checkout: string): void {
+    usePinnedEtcd()
     const serve = [process.execPath, ...milenaCommand(checkout), 'serve']
     for (const id of NODE_IDS) this.#addNode(id, [...serve, this.#writeVoterConfig(id, settings)])
   }

@@ -1,15 +1,14 @@
-// Three Milena voters beside Kafka with the same files and beside Milena on a separate etcd, and changes of voters:
+// Three Milena voters beside Kafka with the same files, and changes of voters:
 // npm run bench -- voters [options]
 //
 //   --rounds N    3 by default. A round starts fresh clusters, which take turns at being first
-//   --seconds N   8 by default: the idle time before the memory is read, and a third of the time under load
+//   --seconds N   8 by default: the idle time before the memory is read
 //
 // Needs Linux, Go, JDK 25 and Maven. A run without options replaces bench/results/voters.md.
 
 import { writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { usePinnedEtcd } from '../../test/clients/cluster/servers.ts'
 import { run } from '../../test/clients/harness.ts'
 import { eventually } from '../../test/harness/until.ts'
 import type { Kind } from '../load/broker.ts'
@@ -24,11 +23,6 @@ import { NODE_IDS, ThreeNodes } from './three-nodes.ts'
 import { type Changes, measureChanges } from './voter-changes.ts'
 
 const POLL = { pollMs: 20 }
-/** The disk's speed drifts, so two clusters take short turns under load. */
-const TURNS = 12
-const WARM_UP_TURNS = 3
-const LOAD_FACTOR = 3
-const MAX_BYTES_PER_TURN = 5e8
 
 /** A figure of the voters, and the same figure of the cluster with which they are compared. */
 type Pair = readonly [voters: number, other: number]
@@ -36,7 +30,6 @@ type Pair = readonly [voters: number, other: number]
 interface Round extends Changes {
   readonly startSeconds: Pair
   readonly idleMegabytes: Pair
-  readonly megabytesPerSecond: Pair
   /** One for each killed node. */
   readonly pauseSeconds: readonly number[]
 }
@@ -51,15 +44,13 @@ export async function voters(args: readonly string[]): Promise<void> {
     const code = 'ERR_PARSE_ARGS_INVALID_OPTION_VALUE'
     throw Object.assign(new Error('--rounds and --seconds need a positive whole number'), { code })
   }
-  usePinnedEtcd()
   const rounds: Round[] = []
   for (let index = 0; index < roundCount; index++) {
     const round = await measureRound(index, seconds)
     rounds.push(round)
     for (const [name, figures] of Object.entries(round)) print(`round ${index + 1}, ${name}: ${listOf(figures)}`)
   }
-  const loadSeconds = LOAD_FACTOR * seconds
-  const head = `${describe(machine())}; Apache Kafka 4.4.0. ${roundCount} round(s), with ${loadSeconds} s of load.`
+  const head = `${describe(machine())}; Apache Kafka 4.4.0. ${roundCount} round(s).`
   const page = `# Voters\n\n${head}\n\n${summaryOf(rounds)}`
   writeFileSync(resultFile('voters.md', { isPartial: args.length > 0 }), page)
   print(`\n${page}`)
@@ -67,17 +58,13 @@ export async function voters(args: readonly string[]): Promise<void> {
 
 async function measureRound(index: number, seconds: number): Promise<Round> {
   const [own, kafka] = await inTurn(index, ['milena', 'kafka'] as const, (kind) =>
-    withCluster(kind, true, (cluster) => startAndIdle(cluster, seconds)),
-  )
-  const megabytesPerSecond = await withCluster('milena', true, (withVoters) =>
-    withCluster('milena', false, (withEtcd) => throughputs(index, [withVoters, withEtcd], seconds)),
+    withCluster(kind, (cluster) => startAndIdle(cluster, seconds)),
   )
   return {
     startSeconds: [own.startSeconds, kafka.startSeconds],
     idleMegabytes: [own.idleMegabytes, kafka.idleMegabytes],
-    megabytesPerSecond,
-    pauseSeconds: await withCluster('milena', true, pauses),
-    ...(await withCluster('milena', true, measureChanges)),
+    pauseSeconds: await withCluster('milena', pauses),
+    ...(await withCluster('milena', measureChanges)),
   }
 }
 
@@ -92,8 +79,8 @@ async function inTurn<Subject, Result>(
   return [await measure(first), ofSecond]
 }
 
-async function withCluster<Result>(kind: Kind, hasVoters: boolean, work: (cluster: ThreeNodes) => Promise<Result>) {
-  const cluster = await ThreeNodes.create(kind, { hasVoters })
+async function withCluster<Result>(kind: Kind, work: (cluster: ThreeNodes) => Promise<Result>) {
+  const cluster = await ThreeNodes.create(kind)
   // The write-back of an earlier cluster's pages would slow this one's fsyncs.
   await run('sync', ['--file-system', cluster.root])
   return work(cluster).finally(() => cluster.dispose())
@@ -114,28 +101,6 @@ async function startAndIdle(cluster: ThreeNodes, idleSeconds: number) {
     startSeconds: (writtenAt - startedAt) / 1000,
     idleMegabytes: sum(cluster.pids.map((pid) => residentSize(pid))) / NODE_IDS.length / 1e6,
   }
-}
-
-async function throughputs(round: number, clusters: readonly [ThreeNodes, ThreeNodes], seconds: number): Promise<Pair> {
-  const options = {
-    ...FULL_LOAD,
-    topic: 'load',
-    seconds: (LOAD_FACTOR * seconds) / TURNS,
-    maxBytes: MAX_BYTES_PER_TURN,
-  }
-  const load = async ({ addresses, root }: ThreeNodes) => {
-    const { figures } = await produce(addresses, options)
-    await run('sync', ['--file-system', root])
-    return figures['MB/s']!
-  }
-  await inTurn(round, clusters, async (cluster) => {
-    await cluster.start()
-    await cluster.createTopic(options.topic, options.partitions)
-    for (let turn = 0; turn < WARM_UP_TURNS; turn++) await load(cluster)
-  })
-  const turns: Pair[] = []
-  for (let turn = 0; turn < TURNS; turn++) turns.push(await inTurn(round + turn, clusters, load))
-  return mediansOf(turns)
 }
 
 /** Each node is killed once, so the victims include the controller and the leader of the members. */
@@ -162,7 +127,6 @@ function summaryOf(rounds: readonly Round[]): string {
   }
   const rows = [
     row('From three empty nodes to the first write, s', 'Kafka', 'startSeconds'),
-    row('Throughput, MB/s', 'separate etcd', 'megabytesPerSecond'),
     row('Idle memory of a node with its member, MB', 'Kafka', 'idleMegabytes'),
   ]
   const columns = ['figure', 'other', 'of the voters', 'of the other', 'voters ÷ other', 'in each round']

@@ -39,7 +39,7 @@ export const PROMPT_DELETION = [
   'log.segment.delete.delay.ms=200',
 ]
 
-type Options = Pick<ClusterOptions, 'settings' | 'checkout' | 'hasVoters' | 'volumes'>
+type Options = Pick<ClusterOptions, 'settings' | 'checkout' | 'volumes'>
 
 export function deploy(kind: Kind, nodes: 1 | 3, options: Options = {}): Promise<Deployment> {
   return nodes === 1 ? oneNode(kind, options) : threeNodes(kind, options)

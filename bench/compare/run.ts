@@ -6,7 +6,7 @@
 //   --continue          keeps the saved results, and runs only what is missing or has failed
 //   --scale X           multiplies every time and size, also of the warm-up; below 1 it only tests the benchmark
 //
-// Needs Linux, JDK 25, Maven, Go, Python 3 and etcd. A run of all cases at scale 1 replaces bench/results/compare.*;
+// Needs Linux, JDK 25, Maven, Go and Python 3. A run of all cases at scale 1 replaces bench/results/compare.*;
 // another goes to bench/results/partial-compare.*, which git ignores. The files are saved after every measurement.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'

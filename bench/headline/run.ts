@@ -8,7 +8,6 @@
 // rounds it goes to bench/results/partial-headline.json, which git ignores.
 
 import { parseArgs } from 'node:util'
-import { usePinnedEtcd } from '../../test/clients/cluster/servers.ts'
 import { cases as clusterCases } from '../cluster/cases.ts'
 import { ThreeNodes } from '../cluster/three-nodes.ts'
 import { cases } from '../compare/cases.ts'
@@ -54,10 +53,9 @@ async function measureOneNode(options: Options): Promise<void> {
 async function measureFailover(options: Options): Promise<void> {
   const names = options.names.filter((name) => Object.hasOwn(clusterCases, name))
   if (names.length === 0) return
-  usePinnedEtcd()
   const clusters = new Map<Kind, ThreeNodes>()
   try {
-    for (const kind of kinds) clusters.set(kind, await ThreeNodes.create(kind, { hasVoters: true }))
+    for (const kind of kinds) clusters.set(kind, await ThreeNodes.create(kind))
     for (const name of names) {
       await measureAndStore(name, options, async (kind) => {
         // A node that is still starting would take CPU time from the other cluster's round.

@@ -7,7 +7,6 @@
 // succeeded, so that the table never mixes two runs. A shorter run goes to a file whose name begins with partial-.
 
 import { parseArgs } from 'node:util'
-import { usePinnedEtcd } from '../../test/clients/cluster/servers.ts'
 import { gap } from '../cluster/cases.ts'
 import { ThreeNodes } from '../cluster/three-nodes.ts'
 import { buildGoProgram } from '../compare/clients.ts'
@@ -38,7 +37,6 @@ export async function summary(args: readonly string[]): Promise<void> {
   const { values } = parseArgs({ args: [...args], options: { rounds: { type: 'string' }, scale: { type: 'string' } } })
   const { rounds, scale } = readRoundsAndScale(values, ROUNDS)
   if (!canUseVolumes('summary')) return
-  usePinnedEtcd()
   const runs: Run[] = []
   const alternate: Alternate = async (name, measure) => {
     for (const { kind, round } of schedule(Object.keys(SUMMARY_CASES).indexOf(name), rounds)) {
@@ -81,7 +79,7 @@ async function measureDetail(name: string, scale: number, { kind, addresses, pid
 
 function measureFailover(alternate: Alternate): Promise<void> {
   return withVolumes(3, async (volumes) => {
-    const options = { hasVoters: true, volumes: volumes.map(({ directory }) => directory) }
+    const options = { volumes: volumes.map(({ directory }) => directory) }
     const clusters = new Map<Kind, ThreeNodes>()
     const kill = (victim: 'broker' | 'controller') => async (kind: Kind) => {
       // A node that is still starting would take CPU time from the other cluster's round.

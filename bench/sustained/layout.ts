@@ -22,7 +22,7 @@ export function withLayout(
   work: (deployments: ReadonlyMap<Kind, Deployment>, volumes: readonly Volume[]) => Promise<void>,
 ): Promise<void> {
   return withVolumes(nodes, async (volumes) => {
-    const options = { settings: PROMPT_DELETION, hasVoters: true, volumes: volumes.map(({ directory }) => directory) }
+    const options = { settings: PROMPT_DELETION, volumes: volumes.map(({ directory }) => directory) }
     const deployments = new Map<Kind, Deployment>()
     try {
       for (const kind of kinds) {

@@ -4,7 +4,7 @@
 //   --nodes N     only the layout with 1 or with 3 nodes
 //   --rounds N    3 by default; the brokers take turns at being first
 //
-// Needs root, xfsprogs, cgroup v1, gcc, Go, JDK 25, Maven and etcd, and 20 GiB of memory for three nodes. A layout
+// Needs root, xfsprogs, cgroup v1, gcc, Go, JDK 25 and Maven, and 20 GiB of memory for three nodes. A layout
 // replaces its cases in bench/results/fsync-1ms-sustained.json once all of its rounds have succeeded. With fewer
 // minutes or rounds it goes to a file whose name begins with partial-, which git ignores.
 

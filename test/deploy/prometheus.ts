@@ -1,4 +1,4 @@
-// A real Prometheus scrapes three nodes on etcd, and fires the shipped alerts for real faults. Only the rules' waiting
+// A real Prometheus scrapes three voters, and fires the shipped alerts for real faults. Only the rules' waiting
 // times are shortened, because they last up to an hour; alerts.ts tests those.
 //
 //   node --conditions=milena-source test/deploy/prometheus.ts
@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { reservePorts } from '../clients/brokers.ts'
 import { milenaCommand } from '../clients/built.ts'
 import { loopback as machine } from '../clients/cluster/network.ts'
-import { etcdMembers, MilenaNode, Server, untilInSync } from '../clients/cluster/servers.ts'
+import { loopbackVoters, MilenaNode, Server, untilInSync } from '../clients/cluster/servers.ts'
 import { logIn, serviceProperties } from '../clients/dms/session.ts'
 import { Report } from '../clients/harness.ts'
 import { eventually, retried } from '../harness/until.ts'
@@ -21,15 +21,13 @@ const IGNORED = /^Milena(Disk|MainThread|IsrUnstable)/
 const WAIT = { pollMs: 1000 }
 
 const root = mkdtempSync(join(tmpdir(), 'milena-prometheus-'))
-const [etcdPort, port] = [await reservePorts(6), await reservePorts(10)]
+const [voters, port] = [await loopbackVoters(), await reservePorts(10)]
 const at = (offset: number) => `127.0.0.1:${port + offset}`
-const places = [0, 1, 2].map((index) => ({ machine, clientPort: etcdPort + index, peerPort: etcdPort + 3 + index }))
-const { members, endpoints } = etcdMembers(root, places)
 const milena = milenaCommand(join(import.meta.dirname, '..', '..'))
 const nodes = [0, 1, 2].map((index) => {
-  const properties = [`milena.etcd.endpoints=${endpoints}`, ...serviceProperties(at(6 + index))]
+  const properties = serviceProperties(at(6 + index))
   const ports = { port: port + index, httpPort: port + 3 + index }
-  return new MilenaNode({ milena, root, id: index + 1, machine, ...ports, properties })
+  return new MilenaNode({ milena, root, id: index + 1, machine, ...ports, voters, properties })
 })
 
 const rules = readFileSync(join(MONITORING, 'alerts.yaml'), 'utf8')
@@ -59,7 +57,7 @@ const isQuiet = () => retried(async () => assert.equal(await alerts(), ''), WAIT
 
 const report = new Report('prometheus')
 try {
-  await Promise.all([...members, ...nodes, prometheus].map((server) => server.start()))
+  await Promise.all([...nodes, prometheus].map((server) => server.start()))
   const admin = await logIn(at(6))
   const queue = await admin.createQueue({ name: 'emails', redrive_policy: 'enable', max_consume_count: 1 })
   const group = `${queue.path}/groups/${await admin.createGroup(queue.path, { name: 'senders' })}`
@@ -70,17 +68,10 @@ try {
     await eventually('all nodes are scraped', isScraped, WAIT)
     await isQuiet()
   })
-  await report.check('a dead member of etcd raises an alert, until it is back', async () => {
-    await members[2]!.kill()
-    await fires('MilenaEtcdMemberDown')
-    await members[2]!.start()
-    await isQuiet()
-  })
   await report.check('a dead broker raises alerts, and only its crash does once it is back', async () => {
     await nodes[2]!.kill()
-    for (const text of [`MilenaNodeDown: ${at(5)}`, 'MilenaBrokerFenced', 'MilenaPartitionsUnderReplicated']) {
-      await fires(text)
-    }
+    await fires(`MilenaNodeDown: ${at(5)}`)
+    for (const name of ['VoterDown', 'BrokerFenced', 'PartitionsUnderReplicated']) await fires(`Milena${name}`)
     await nodes[2]!.start()
     const crash = 'firing MilenaProblem: milena has the problem broker_crashed. Run: milena problems'
     await retried(async () => assert.equal(await alerts(), crash), WAIT)
@@ -91,8 +82,8 @@ try {
     await admin.call('POST', `${group}/ack`, { message: [{ handler, status: 'fail' }] })
     await fires('MilenaDeadLettersWaiting: The queue emails')
   })
-  await report.check('the loss of etcd raises the general alert, and no rule fails', async () => {
-    for (const member of members) await member.kill()
+  await report.check('the loss of the quorum raises the general alert, and no rule fails', async () => {
+    for (const node of nodes.slice(1)) await node.kill()
     await fires('MilenaCriticalProblem: .*no_controller')
     const all = (await get('rules')).groups.flatMap((one) => one.rules)
     assert.deepEqual(
@@ -101,7 +92,7 @@ try {
     )
   })
 } finally {
-  for (const server of [prometheus, ...nodes, ...members]) await server.kill()
+  for (const server of [prometheus, ...nodes]) await server.kill()
   rmSync(root, { recursive: true })
 }
 process.stdout.write(`prometheus: ${report.passed} passed, ${report.failed} failed\n`)

@@ -1,4 +1,4 @@
-// The servers of the soak test: three secured nodes with their etcd and their bucket, and a plain node to mirror.
+// The servers of the soak test: three secured voters with their bucket, and a plain node to mirror.
 
 import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
@@ -14,7 +14,7 @@ import { reservePorts } from '../clients/brokers.ts'
 import { milenaCommand } from '../clients/built.ts'
 import type { Access, Credentials } from '../clients/cluster/access.ts'
 import type { Machine } from '../clients/cluster/network.ts'
-import { etcdMembers, MilenaNode, type Server, untilInSync } from '../clients/cluster/servers.ts'
+import { loopbackVoters, MilenaNode, untilInSync } from '../clients/cluster/servers.ts'
 import { ADMIN_PASSWORD } from '../clients/dms/session.ts'
 import { ADDRESS, KEYS, startSeaweed } from '../clients/tiering/seaweed.ts'
 import { Authority, pemProperties } from '../harness/certificates.ts'
@@ -68,7 +68,6 @@ export const probeFileOf = (directory: string): string => `${directory}.memory`
 export class SoakCluster {
   readonly nodes: readonly MilenaNode[]
   readonly source: MilenaNode
-  readonly etcdUrl: string
   readonly serviceUrls: readonly string[]
   /** The certificate of the authority, in PEM. */
   readonly authority: string
@@ -77,27 +76,22 @@ export class SoakCluster {
   /** Both keep their connections for the whole run. */
   readonly admin: WireClient
   readonly sourceAdmin: WireClient
-  readonly #etcd: Server
 
   static async start(root: string): Promise<SoakCluster> {
-    const cluster = new SoakCluster(root, await reservePorts(10), await reservePorts(3))
-    await Promise.all([startSeaweed(join(root, 'seaweed'), 'soak'), cluster.#etcd.start()])
+    const cluster = new SoakCluster(root, await reservePorts(10), await reservePorts(3), await loopbackVoters())
+    await startSeaweed(join(root, 'seaweed'), 'soak')
     await Promise.all([...cluster.nodes, cluster.source].map((node) => node.start()))
     await untilInSync(cluster.nodes)
     await createTopic(cluster.admin, { name: EMPTY_TOPIC, partitions: 1 })
     return cluster
   }
 
-  private constructor(root: string, port: number, servicePort: number) {
+  private constructor(root: string, port: number, servicePort: number, voters: readonly string[]) {
     const authority = new Authority()
     const admin = { caFile: join(root, 'authority.pem'), username: 'admin', password: ADMIN_PASSWORD }
     writeFileSync(admin.caFile, authority.certificate)
     this.authority = authority.certificate
     this.keyFile = join(root, 'master.key')
-    const compacting = withEnvironment({ ETCD_AUTO_COMPACTION_RETENTION: '30s' })
-    const etcd = etcdMembers(root, [{ machine: compacting, clientPort: port + 8, peerPort: port + 9 }])
-    this.#etcd = etcd.members[0]!
-    this.etcdUrl = etcd.endpoints
     this.serviceUrls = [0, 1, 2].map((index) => `https://127.0.0.1:${servicePort + index}`)
 
     // V8 keeps the pages of its young generation after a collection. By default they are up to 128 MiB.
@@ -111,6 +105,7 @@ export class SoakCluster {
         milena,
         root,
         protocol,
+        voters: id <= voters.length ? voters : undefined,
         properties: wordsOf({ ...SHORT_LIVES, ...properties }),
         ...place,
       })
@@ -119,7 +114,6 @@ export class SoakCluster {
       ...SHORT_LIVES_OF_CLUSTER,
       ...BUCKET,
       ...securityProperties(this.keyFile, authority, admin),
-      'milena.etcd.endpoints': etcd.endpoints,
       'milena.backup.enable': true,
       'remote.log.storage.system.enable': true,
       'auto.create.topics.enable': false,
@@ -157,7 +151,7 @@ export class SoakCluster {
 
   /** Resolves to a line for each server that had ended by itself. */
   async stop(): Promise<string[]> {
-    const servers = [...this.nodes, this.source, this.#etcd]
+    const servers = [...this.nodes, this.source]
     await Promise.all(servers.map((server) => server.kill()))
     return servers.flatMap(({ unexpectedEnds }) => unexpectedEnds)
   }
@@ -173,6 +167,8 @@ function securityProperties(keyFile: string, authority: Authority, { username, p
     'sasl.enabled.mechanisms': MECHANISM,
     'sasl.mechanism.inter.broker.protocol': MECHANISM,
     'listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config': login,
+    'sasl.mechanism.controller.protocol': MECHANISM,
+    'listener.name.controller.scram-sha-256.sasl.jaas.config': login,
     'milena.scram.bootstrap.users': `${MECHANISM}=[name=${username},password=${password}]`,
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': `User:${username}`,

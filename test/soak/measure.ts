@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { SPOOL_FILE } from '../../broker/security/audit/spool.ts'
 import { listTopics } from '../../client/admin/topics.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC, MOVES_TOPIC } from '../../protocol/internal-topics.ts'
+import { callMember } from '../clients/cluster/member.ts'
 import type { MilenaNode } from '../clients/cluster/servers.ts'
 import { retried, until } from '../harness/until.ts'
 import { objectSizes } from './bucket.ts'
@@ -64,7 +65,7 @@ export async function measure(cluster: SoakCluster): Promise<Sample> {
     disks.map((files) => sum(files.filter(({ path }) => kindOf(path) === kind).map(({ size }) => size)))
   // A restore point can be deleted while it is read.
   const objects = await retried(async () => objectSizes(cluster.keyFile, await leftOutTopicIds(cluster)))
-  const { kvs } = await askEtcd(cluster, 'kv/range', { key: btoa('\0'), range_end: btoa('\0') })
+  const { kvs } = await callMember(cluster.nodes[0]!.directory, 'kv/range', { key: btoa('\0'), range_end: btoa('\0') })
   return {
     'heap MiB': memories.map(({ heap }) => heap),
     'code MiB': memories.map(({ code }) => code),
@@ -114,10 +115,4 @@ function filesIn(path: string): { path: string; size: number }[] {
 async function leftOutTopicIds({ admin }: SoakCluster): Promise<string[]> {
   const topics = await listTopics(admin, { includeInternal: true })
   return topics.filter(({ name }) => kindOf(`/${name}-`) !== 'other').map(({ id }) => id)
-}
-
-async function askEtcd({ etcdUrl }: SoakCluster, path: string, request: object) {
-  const response = await fetch(`${etcdUrl}/v3/${path}`, { method: 'POST', body: JSON.stringify(request) })
-  if (!response.ok) throw new Error(`etcd's ${path}: ${response.status} ${await response.text()}`)
-  return await response.json()
 }

@@ -1,4 +1,4 @@
-// The guide "Recovering a partition" with processes of its own: three nodes on etcd behind TLS and SASL, and one node.
+// The guide "Recovering a partition" with processes of its own: three brokers behind TLS and SASL, and one node.
 
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
@@ -11,7 +11,7 @@ import { reservePorts } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
 import { loopback } from '../cluster/network.ts'
 import { filesWith } from '../cluster/secure.ts'
-import { etcdMembers, MilenaNode, untilInSync } from '../cluster/servers.ts'
+import { MilenaNode, untilInSync } from '../cluster/servers.ts'
 import { expect, type Report } from '../harness.ts'
 import { hang } from '../java/transactions.ts'
 import type { Cli, CliSuite } from './cli.ts'
@@ -57,23 +57,27 @@ export const suite: CliSuite = async (cli, report) => {
 }
 
 async function inCluster(cli: Cli, report: Report): Promise<void> {
-  const [etcdPort, first] = [await reservePorts(2), await reservePorts(9)]
-  const { members, endpoints } = etcdMembers(cli.directory, [
-    { machine: loopback, clientPort: etcdPort, peerPort: etcdPort + 1 },
-  ])
+  const [controllerPort, first] = [await reservePorts(2), await reservePorts(9)]
+  const quorum = { 'controller.quorum.voters': `0@127.0.0.1:${controllerPort}`, 'broker.session.timeout.ms': 9000 }
   const authority = new Authority()
   const keyFile = join(cli.directory, 'master.key')
   writeFileSync(keyFile, randomBytes(32).toString('base64'), { mode: 0o600 })
+  // The controller stays up while most brokers are down.
+  const controller = nodeAt(cli, 0, controllerPort, {
+    ...quorum,
+    'process.roles': 'controller',
+    listeners: `CONTROLLER://127.0.0.1:${controllerPort}`,
+    'milena.scram.bootstrap.users': 'SCRAM-SHA-512=[name=ada,password=ada-secret]',
+  })
   const nodes = [first, first + 3, first + 6].map((port, index) =>
     nodeAt(cli, index + 1, port, {
       listeners: `PLAINTEXT://127.0.0.1:${port},SASL_SSL://127.0.0.1:${port + 2}`,
       ...pemProperties(authority.issue('CN=broker')),
       'sasl.enabled.mechanisms': 'SCRAM-SHA-512',
-      'milena.scram.bootstrap.users': 'SCRAM-SHA-512=[name=ada,password=ada-secret]',
-      'milena.etcd.endpoints': endpoints,
+      ...quorum,
+      'process.roles': 'broker',
       'milena.encryption.key.file': keyFile,
       'milena.audit.enable': 'true',
-      'broker.session.timeout.ms': 9000,
     }),
   )
   const env = {
@@ -88,7 +92,7 @@ async function inCluster(cli: Cli, report: Report): Promise<void> {
     (await cli.run(words, { env, input, exitCode })).stdout
   const [one, two, stale] = nodes as [MilenaNode, MilenaNode, MilenaNode]
   try {
-    await Promise.all([...members, ...nodes].map((server) => server.start()))
+    await Promise.all([controller, ...nodes].map((server) => server.start()))
     await untilInSync(nodes)
     await milena(`${CREATE} --config milena.encryption.enable=true`)
     await milena('produce orders', 'kept')
@@ -159,7 +163,7 @@ async function inCluster(cli: Cli, report: Report): Promise<void> {
       )
     })
   } finally {
-    await Promise.all([...nodes, ...members].map((server) => server.kill()))
+    await Promise.all([...nodes, controller].map((server) => server.kill()))
   }
 }
 

@@ -53,7 +53,6 @@ export async function archiveCluster(site: Site, releaseFolder: string): Promise
   const shell = shellOf(site, tools)
   return {
     nodes,
-    members: [],
     credentials: { caFile: caFileOf(site), username: 'admin', password: passwordOf('admin') },
     async format({ id }) {
       const users = ['admin', 'alice'].map((user) => `SCRAM-SHA-256=[name=${user},password=${passwordOf(user)}]`)

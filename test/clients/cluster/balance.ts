@@ -1,4 +1,4 @@
-// Three nodes on etcd with automatic balancing, under a KafkaJS producer. A fourth node joins and is filled; then the
+// Three voters with automatic balancing, under a KafkaJS producer. A fourth node joins and is filled; then the
 // controller's node gets kill -9 and stays down. The run prints how fast its replicas were rebuilt.
 //
 //   node --conditions=milena-source test/clients/cluster/balance.ts [--megabytes 24] [--rate BYTES_PER_SECOND]
@@ -15,7 +15,7 @@ import { reservePorts } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
 import { expect, Report, refuse, run, sleep } from '../harness.ts'
 import { loopback } from './network.ts'
-import { activeController, etcdMembers, MilenaNode, untilInSync } from './servers.ts'
+import { activeController, loopbackVoters, MilenaNode, untilInSync } from './servers.ts'
 
 const TOPIC = 'balanced'
 const PARTITION_COUNT = 8
@@ -28,10 +28,8 @@ const { values } = parseArgs({
 const report = new Report('cluster-balance')
 const root = mkdtempSync(join(tmpdir(), 'milena-balance-'))
 const milena = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
-const [etcdPort, firstPort] = [await reservePorts(2), await reservePorts(8)]
-const { members, endpoints } = etcdMembers(root, [{ machine: loopback, clientPort: etcdPort, peerPort: etcdPort + 1 }])
+const [voters, firstPort] = [await loopbackVoters(), await reservePorts(8)]
 const properties = [
-  `milena.etcd.endpoints=${endpoints}`,
   'milena.auto.balance.enable=true',
   'milena.auto.balance.delay.ms=3000',
   `${RATE}=1024`,
@@ -39,7 +37,7 @@ const properties = [
 ]
 const nodes = [0, 1, 2, 3].map((index) => {
   const ports = { port: firstPort + index, httpPort: firstPort + 4 + index }
-  return new MilenaNode({ milena, root, id: index + 1, machine: loopback, ...ports, properties })
+  return new MilenaNode({ milena, root, id: index + 1, machine: loopback, ...ports, voters, properties })
 })
 let running = nodes.slice(0, 3)
 
@@ -77,7 +75,6 @@ async function partitions() {
 }
 
 const bulkCount = Math.ceil((Number(values.megabytes) * 1e6) / RECORD_SIZE)
-await members[0]!.start()
 await Promise.all(running.map((node) => node.start()))
 await untilInSync(running)
 await cli(`topics create ${TOPIC} --partitions ${PARTITION_COUNT}`)
@@ -134,11 +131,10 @@ await report.check('every acknowledged record is at its offset', async () => {
   }
   assert.ok(acknowledged.length > bulkCount)
 })
-const servers = [...nodes, ...members]
-await Promise.all(servers.map((server) => server.kill()))
+await Promise.all(nodes.map((node) => node.kill()))
 await report.check('no process has ended by itself, and no assertion has failed', () => {
   assert.deepEqual(
-    servers.flatMap(({ unexpectedEnds }) => unexpectedEnds),
+    nodes.flatMap(({ unexpectedEnds }) => unexpectedEnds),
     [],
   )
   refuse(logs(), /assertion|TypeError|RangeError/i)

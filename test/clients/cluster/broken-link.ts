@@ -1,4 +1,4 @@
-// Two of three nodes on etcd cannot reach each other. One has the only replica of a queue. The other has the queue's
+// Two of three voters cannot reach each other. One has the only replica of a queue. The other has the queue's
 // delayed messages and dead letters, and gets all REST requests, so the third node has to relay between them.
 //
 //   node --conditions=milena-source test/clients/cluster/broken-link.ts [--seed N]
@@ -19,25 +19,25 @@ import { serviceProperties } from '../dms/session.ts'
 import { Report, refuse } from '../harness.ts'
 import { isInsidePrivateNetwork, type Machine, PrivateNetwork, rerunInPrivateNetwork } from './network.ts'
 import { QueueLoad } from './queue-load.ts'
-import { activeController, etcdMembers, MilenaNode, untilInSync } from './servers.ts'
+import { activeController, MilenaNode, untilInSync, usePinnedEtcd } from './servers.ts'
 
 const { values } = parseArgs({ options: { seed: { type: 'string', default: '1' } } })
-if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
+if (!isInsidePrivateNetwork()) {
+  usePinnedEtcd()
+  process.exit(await rerunInPrivateNetwork())
+}
 
 const report = new Report('cluster-broken-link')
 const root = mkdtempSync(join(tmpdir(), 'milena-broken-link-'))
 const milena = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
 const network = await PrivateNetwork.create()
 const serviceOf = ({ address }: Machine) => `${address}:8080`
-const etcdPlace = { machine: await network.addMachine(), clientPort: 2379, peerPort: 2380 }
-const { members, endpoints } = etcdMembers(root, [etcdPlace])
-const nodes: MilenaNode[] = []
-for (const id of [1, 2, 3]) {
-  const machine = await network.addMachine()
-  const properties = [`milena.etcd.endpoints=${endpoints}`, ...serviceProperties(serviceOf(machine))]
-  nodes.push(new MilenaNode({ milena, root, id, machine, port: 9092, httpPort: 9644, properties }))
-}
-const servers = [...members, ...nodes]
+const machines = [await network.addMachine(), await network.addMachine(), await network.addMachine()]
+const voters = machines.map(({ address }) => `${address}:9093`)
+const nodes = machines.map((machine, index) => {
+  const properties = serviceProperties(serviceOf(machine))
+  return new MilenaNode({ milena, root, id: index + 1, machine, port: 9092, httpPort: 9644, voters, properties })
+})
 
 async function placeApart(queueNode: MilenaNode, otherNode: MilenaNode): Promise<void> {
   const admin = new Kafka({ brokers: [queueNode.address], logLevel: logLevel.NOTHING }).admin()
@@ -61,7 +61,7 @@ async function placeApart(queueNode: MilenaNode, otherNode: MilenaNode): Promise
 
 process.stdout.write(`seed ${values.seed}, files in ${root}\n`)
 await report.check('messages are sent, delayed, consumed and dead-lettered across a cut link', async () => {
-  await Promise.all(servers.map((server) => server.start()))
+  await Promise.all(nodes.map((node) => node.start()))
   await untilInSync(nodes)
   // The controller would fence a node that it cannot reach.
   const controller = await activeController(nodes)
@@ -73,10 +73,10 @@ await report.check('messages are sent, delayed, consumed and dead-lettered acros
   for (let round = 0; round < 5; round++) await load.untilProgress()
   await load.verify()
 })
-await Promise.all(servers.map((server) => server.kill()))
+await Promise.all(nodes.map((node) => node.kill()))
 await report.check('no process has ended by itself, and no assertion has failed', () => {
   assert.deepEqual(
-    servers.flatMap(({ unexpectedEnds }) => unexpectedEnds),
+    nodes.flatMap(({ unexpectedEnds }) => unexpectedEnds),
     [],
   )
   for (const { logPath } of nodes) refuse(readFileSync(logPath, 'utf8'), /assertion|TypeError|RangeError/i)

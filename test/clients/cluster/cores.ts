@@ -1,7 +1,7 @@
 // One data directory under `milena serve --cores`, with KafkaJS over TLS and SASL: it grows to two cores, loses each
 // process to kill -9 under load, and returns to one core. Linux only.
 //
-//   node --conditions=milena-source test/clients/cluster/cores.ts [--etcd | --controller-listener]
+//   node --conditions=milena-source test/clients/cluster/cores.ts [--controller-listener]
 
 import assert from 'node:assert/strict'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
@@ -9,7 +9,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
-import { LocalEtcd } from '../../../cli/local-etcd.ts'
 import { brokerIdOf } from '../../../protocol/broker-ids.ts'
 import { Authority, pemProperties } from '../../harness/certificates.ts'
 import { MilenaProcess } from '../../harness/milena-process.ts'
@@ -25,14 +24,11 @@ const report = new Report('cores')
 const milena = milenaCommand(join(import.meta.dirname, '../../..'))
 const root = mkdtempSync(join(tmpdir(), 'milena-cores-'))
 const data = join(root, 'data')
-const etcd = process.argv.includes('--etcd') ? await LocalEtcd.spawn(join(root, 'etcd')) : null
-await etcd?.ready()
 const credentials = new Authority().issue('CN=node')
 const login = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="secret"'
 const controller = process.argv.includes('--controller-listener') ? ',CONTROLLER://127.0.0.1:0' : ''
 const properties = {
   ...pemProperties(credentials),
-  ...(etcd && { 'milena.etcd.endpoints': etcd.url }),
   listeners: `SASL_SSL://127.0.0.1:0${controller}`,
   'listener.security.protocol.map': 'SASL_SSL:SASL_SSL,CONTROLLER:SASL_SSL',
   'inter.broker.listener.name': 'SASL_SSL',
@@ -203,6 +199,5 @@ for (const [name, step] of Object.entries(steps)) {
   break
 }
 node!.kill('SIGKILL')
-await etcd?.process.stop()
 rmSync(root, { recursive: true, force: true, maxRetries: 5 })
 process.exit(report.failed === 0 ? 0 : 1)

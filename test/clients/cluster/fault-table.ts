@@ -14,8 +14,6 @@ export interface Scene {
   readonly disks: SmallDisks
   /** The victim, and the two other nodes. */
   readonly nodes: readonly [MilenaNode, MilenaNode, MilenaNode]
-  /** The etcd member in the zone of each of `nodes`; none if node 1 is the only controller. */
-  readonly members: readonly Server[]
 }
 
 export interface Fault {
@@ -33,12 +31,12 @@ function suspendAll(servers: readonly Server[]): void {
   for (const server of servers) server.suspend()
 }
 
-function zoneOf({ nodes, members }: Scene, index: number): Server[] {
-  return [nodes[index]!, ...members.slice(index, index + 1)]
+function signalMembers(voters: readonly Server[], signal: NodeJS.Signals): void {
+  for (const voter of voters) voter.signalMember(signal)
 }
 
-function isolateZone(scene: Scene) {
-  return scene.network.cut(machines(...zoneOf(scene, 0)), machines(...zoneOf(scene, 1), ...zoneOf(scene, 2)))
+function isolateZone({ network, nodes: [node, ...others] }: Scene) {
+  return network.cut(machines(node), machines(...others))
 }
 
 function untilLeading(node: MilenaNode) {
@@ -54,9 +52,9 @@ async function fillDisk({ disks, nodes }: Scene): Promise<void> {
   await eventually(`${node.name} reports its full disk`, async () => !(await node.isReady()))
 }
 
-async function cutFromFollowers({ network, nodes: [node, ...others] }: Scene): Promise<void> {
-  await untilLeading(node)
-  await network.cut(machines(node), machines(...others))
+async function cutFromFollowers(scene: Scene): Promise<void> {
+  await untilLeading(scene.nodes[0])
+  await isolateZone(scene)
 }
 
 /** The producers must retry batches that the next leader already has. */
@@ -72,10 +70,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'kill -9 of the controller': { victim: 'controller', isSurvivable: true, inject: ({ nodes }) => nodes[0].kill() },
   'SIGSTOP of a broker': { victim: 'broker', isSurvivable: true, inject: ({ nodes }) => nodes[0].suspend() },
   "the controller's zone is cut off": { victim: 'controller', isSurvivable: true, inject: isolateZone },
-  'kill -9 of all nodes and all of etcd': {
-    isSurvivable: false,
-    inject: ({ nodes, members }) => killAll(...nodes, ...members),
-  },
+  'kill -9 of all nodes': { isSurvivable: false, inject: ({ nodes }) => killAll(...nodes) },
   'a clean stop': { isSurvivable: true, inject: ({ nodes }) => nodes[0].kill('SIGTERM') },
   "a leader's last responses are lost": { victim: 'broker', isSurvivable: true, inject: loseResponses },
   "a leader's disk is full": { isSurvivable: true, inject: fillDisk },
@@ -83,7 +78,6 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   'kill -9 of a broker': { victim: 'broker', isSurvivable: true, inject: ({ nodes }) => nodes[0].kill() },
   'SIGSTOP of the controller': { victim: 'controller', isSurvivable: true, inject: ({ nodes }) => nodes[0].suspend() },
   "a broker's zone is cut off": { victim: 'broker', isSurvivable: true, inject: isolateZone },
-  'kill -9 of a zone': { isSurvivable: true, inject: (scene) => killAll(...zoneOf(scene, 0)) },
   'a wiped disk': {
     isSurvivable: true,
     inject: async ({ nodes: [node] }) => {
@@ -91,16 +85,18 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
       for (const name of readdirSync(node.directory)) rmSync(join(node.directory, name), { recursive: true })
     },
   },
-  'the controller is cut off from etcd': {
+  "SIGSTOP of the controller's machine": {
     victim: 'controller',
     isSurvivable: true,
-    inject: ({ network, nodes, members }) => network.cut(machines(nodes[0]), machines(...members)),
+    inject: ({ nodes: [node] }) => {
+      node.suspend()
+      node.signalMember('SIGSTOP')
+    },
   },
-  'kill -9 of all of etcd': { isSurvivable: true, inject: ({ members }) => killAll(...members) },
-  'SIGSTOP of an etcd member': { isSurvivable: true, inject: ({ members }) => members[0]!.suspend() },
-  'SIGSTOP of all of etcd': { isSurvivable: true, inject: ({ members }) => suspendAll(members) },
+  'kill -9 of all etcd members': { isSurvivable: true, inject: ({ nodes }) => signalMembers(nodes, 'SIGKILL') },
+  'SIGSTOP of an etcd member': { isSurvivable: true, inject: ({ nodes }) => nodes[0].signalMember('SIGSTOP') },
+  'SIGSTOP of all etcd members': { isSurvivable: true, inject: ({ nodes }) => signalMembers(nodes, 'SIGSTOP') },
   'kill -9 of two nodes': { isSurvivable: false, inject: ({ nodes }) => killAll(nodes[0], nodes[1]) },
-  'kill -9 of all nodes': { isSurvivable: false, inject: ({ nodes }) => killAll(...nodes) },
   'SIGSTOP of all nodes': { isSurvivable: false, inject: ({ nodes }) => suspendAll(nodes) },
   'two nodes are cut off from each other': {
     isSurvivable: true,
@@ -108,14 +104,13 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   },
   "a node's packets are lost, but it receives": {
     isSurvivable: false,
-    inject: ({ network, nodes: [node, ...others], members }) =>
-      network.cutOneWay(machines(node), machines(...others, ...members)),
+    inject: ({ network, nodes: [node, ...others] }) => network.cutOneWay(machines(node), machines(...others)),
   },
   'every zone is cut off': {
     isSurvivable: false,
     inject: async (scene) => {
       await isolateZone(scene)
-      await scene.network.cut(machines(...zoneOf(scene, 1)), machines(...zoneOf(scene, 2)))
+      await scene.network.cut(machines(scene.nodes[1]), machines(scene.nodes[2]))
     },
   },
 }
@@ -144,7 +139,7 @@ const ONE_CONTROLLER_CHANGES: Readonly<Record<string, Partial<Fault>>> = {
   'every zone is cut off': {},
 }
 
-/** The faults of a cluster without etcd. */
+/** The faults of a cluster with one controller. */
 export const ONE_CONTROLLER_FAULTS: Readonly<Record<string, Fault>> = Object.fromEntries(
   Object.entries(ONE_CONTROLLER_CHANGES).map(([name, changes]) => [name, { ...FAULTS[name]!, ...changes }]),
 )

@@ -1,10 +1,10 @@
-// Three nodes and three etcd members in three zones, under four client libraries, through kill -9, SIGSTOP and network
-// partitions. Nothing that was acknowledged may be lost, and every client must make progress after every fault.
+// Three voters in three zones, under four client libraries, through kill -9, SIGSTOP and network partitions.
+// Nothing that was acknowledged may be lost, and every client must make progress after every fault.
 //
 //   node --conditions=milena-source test/clients/cluster/faults.ts --rounds 5     the first faults of fault-table.ts
 //   node --conditions=milena-source test/clients/cluster/faults.ts --minutes 30   all of them, then random ones
 //
-// Also --secure (secure.ts) or --one-controller (node 1, without etcd), --only REGEX for the faults' names, --seed N,
+// Also --secure (secure.ts) or --one-controller (node 1), --only REGEX for the faults' names, --seed N,
 // and key=value for the nodes. Needs root, for network namespaces.
 
 import assert from 'node:assert/strict'
@@ -20,7 +20,7 @@ import { assertNone, MARKER } from './history.ts'
 import { buildClients, Load, untilReplicasAreEqual } from './load.ts'
 import { isInsidePrivateNetwork, type Machine, PrivateNetwork, rerunInPrivateNetwork } from './network.ts'
 import { checkDenial, filesWith, Security } from './secure.ts'
-import { activeController, etcdMembers, MilenaNode, untilInSync } from './servers.ts'
+import { activeController, MilenaNode, untilInSync, usePinnedEtcd } from './servers.ts'
 import { SmallDisks } from './small-disks.ts'
 
 const ZONES = [0, 1, 2]
@@ -38,12 +38,13 @@ const { values, positionals } = parseArgs({
     seed: { type: 'string', default: '1' },
   },
 })
-const hasEtcd = !values['one-controller']
-const faults = hasEtcd ? FAULTS : ONE_CONTROLLER_FAULTS
+const hasVoters = !values['one-controller']
+const faults = hasVoters ? FAULTS : ONE_CONTROLLER_FAULTS
 const names = Object.keys(faults).filter((name) => new RegExp(values.only).test(name))
 assert.ok(names.length > 0, `no fault matches ${values.only}`)
-assert.ok(hasEtcd || !values.secure, '--secure needs etcd')
+assert.ok(hasVoters || !values.secure, '--secure needs voters')
 if (!isInsidePrivateNetwork()) {
+  usePinnedEtcd()
   await buildClients()
   process.exit(await rerunInPrivateNetwork())
 }
@@ -56,12 +57,11 @@ const milena = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
 const security = values.secure ? new Security(root) : null
 const network = await PrivateNetwork.create()
 const machines: Machine[] = []
-for (let count = 0; count < (hasEtcd ? 2 : 1) * ZONES.length; count++) machines.push(await network.addMachine())
-const places = machines.slice(ZONES.length).map((machine) => ({ machine, clientPort: 2379, peerPort: 2380 }))
-const { members, endpoints } = etcdMembers(root, places)
-const nodes = machines.slice(0, ZONES.length).map((machine, zone) => {
+for (const _ of ZONES) machines.push(await network.addMachine())
+const voters = hasVoters ? machines.map(({ address }) => `${address}:9093`) : undefined
+const nodes = machines.map((machine, zone) => {
   const properties = [
-    ...metadataProperties(zone),
+    ...(hasVoters ? [] : oneControllerProperties(zone)),
     `broker.rack=zone${zone}`,
     // Short enough for ISRs to shrink, and leaders to move back, within one round.
     'replica.lag.time.max.ms=5000',
@@ -70,14 +70,13 @@ const nodes = machines.slice(0, ZONES.length).map((machine, zone) => {
     ...positionals,
   ]
   const protocol = security?.protocol ?? 'PLAINTEXT'
-  return new MilenaNode({ milena, root, id: zone + 1, machine, port: 9092, httpPort: 9644, protocol, properties })
+  const place = { id: zone + 1, machine, port: 9092, httpPort: 9644 }
+  return new MilenaNode({ milena, root, ...place, protocol, voters, properties })
 })
 const disks = new SmallDisks()
-const servers = [...nodes, ...members]
 const directories = nodes.map(({ directory }) => directory)
 
-function metadataProperties(zone: number): string[] {
-  if (hasEtcd) return [`milena.etcd.endpoints=${endpoints}`]
+function oneControllerProperties(zone: number): string[] {
   const { address } = machines[0]!
   if (zone === 0) return [`listeners=PLAINTEXT://${address}:9092,CONTROLLER://${address}:9093`]
   return ['process.roles=broker', `controller.quorum.bootstrap.servers=${address}:9093`]
@@ -86,7 +85,8 @@ function metadataProperties(zone: number): string[] {
 async function heal(): Promise<void> {
   await network.heal()
   await disks.heal()
-  await Promise.all(servers.map((server) => server.start()))
+  for (const node of nodes) node.signalMember('SIGCONT')
+  await Promise.all(nodes.map((node) => node.start()))
 }
 
 async function sceneFor(victim: 'controller' | 'broker' | undefined): Promise<Scene> {
@@ -95,8 +95,7 @@ async function sceneFor(victim: 'controller' | 'broker' | undefined): Promise<Sc
     const controller = nodes.indexOf(await activeController(nodes))
     zone = victim === 'controller' ? controller : random.pick(ZONES.filter((other) => other !== controller))
   }
-  const rotated = <T>(all: readonly T[]) => [all[zone]!, all[(zone + 1) % 3]!, all[(zone + 2) % 3]!] as const
-  return { network, disks, nodes: rotated(nodes), members: hasEtcd ? rotated(members) : [] }
+  return { network, disks, nodes: [nodes[zone]!, nodes[(zone + 1) % 3]!, nodes[(zone + 2) % 3]!] }
 }
 
 /** A round may follow at once on one that has not yet been recovered from. */
@@ -139,11 +138,11 @@ await report.check('the run reaches its end', async () => {
   await report.check('the replicas are equal', () => untilReplicasAreEqual(directories))
   if (security !== null) await report.check('the ACLs are still in force', () => checkDenial(access))
 })
-await Promise.all(servers.map((server) => server.kill()))
+await Promise.all(nodes.map((node) => node.kill()))
 await report.check('no process has ended by itself, and no assertion has failed', () => {
   assertNone(
     'ends',
-    servers.flatMap(({ unexpectedEnds }) => unexpectedEnds),
+    nodes.flatMap(({ unexpectedEnds }) => unexpectedEnds),
   )
   for (const { logPath } of nodes) refuse(readFileSync(logPath, 'utf8'), /assertion|TypeError|RangeError/i)
 })

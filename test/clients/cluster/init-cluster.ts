@@ -33,7 +33,6 @@ export async function initCluster(site: Site, releaseFolder: string): Promise<Po
   const password = readFileSync(join(prod, 'admin/password'), 'utf8').trim()
   return {
     nodes,
-    members: [],
     credentials: { caFile: join(prod, 'admin/ca.pem'), username: 'admin', password },
     acceptNewDisk: ({ id }) => rmSync(join(prod, `node-${id}/state/known-dirs`)),
   }

@@ -1,4 +1,4 @@
-// A Kafka cluster on its way to etcd: its nodes, the steps of docs/guides/migrate.md, and the clients of Defaults.java,
+// A Kafka cluster on its way to Milena's voters: its nodes, the steps of docs/guides/migrate.md, and the clients of Defaults.java,
 // which log in with SCRAM and depend on ACLs.
 
 import assert from 'node:assert/strict'
@@ -14,7 +14,7 @@ import { expect, Report, refuse, run } from '../harness.ts'
 import { jars, KafkaTools, toolJvm } from '../java/kafka.ts'
 import { assertNone } from './history.ts'
 import { loopback } from './network.ts'
-import { etcdMembers, Server } from './servers.ts'
+import { Server, usePinnedEtcd } from './servers.ts'
 
 const PARTITIONS = ['plain-0', 'plain-1', 'plain-2', 'transactions-0']
 const SCRAM = 'org.apache.kafka.common.security.scram.ScramLoginModule required'
@@ -24,9 +24,8 @@ const KILL_AFTER_MS = 15_000
 export const root = mkdtempSync(join(tmpdir(), 'milena-kraft-'))
 const milena = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
 const [brokerPort, controllerPort] = [await reservePorts(8), await reservePorts(8)]
-const etcd = etcdMembers(root, [{ machine: loopback, clientPort: controllerPort + 6, peerPort: controllerPort + 7 }])
 const running = new Map<number, Server>()
-const all = [...etcd.members]
+const all: Server[] = []
 
 /** Node ids are 0 to 5. Nodes 1 and 2 are always brokers, and 4 and 5 never. */
 const plainAddress = (id: number) => `127.0.0.1:${brokerPort + id}`
@@ -49,20 +48,17 @@ export const commonProperties = (id: number, replicas: number) => [
   'log.cleaner.dedupe.buffer.size=4000000',
 ]
 
-/** Writes a node's settings for KRaft, and beside them those for etcd. */
 export function configure(id: number, properties: readonly string[]): void {
   const authorizer = 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer'
   const lines = [`node.id=${id}`, 'controller.listener.names=CONTROLLER', authorizer, ...properties]
-  const kept = lines.filter((line) => !/^(process\.roles|controller\.quorum\.)/.test(line))
   writeFileSync(configOf(id), lines.join('\n'))
-  writeFileSync(`${configOf(id)}.etcd`, [...kept, `milena.etcd.endpoints=${etcd.endpoints}`].join('\n'))
 }
 
 export const command = (words: readonly string[], exitCode = 0) =>
   run(process.execPath, [...milena, ...words], { exitCode })
 export const admin = (line: string) => command([...line.split(' '), '-b', [1, 2].map(plainAddress).join()])
 export const move = (id: number, options: readonly string[] = [], exitCode = 0) =>
-  command(['cluster', 'move-to-etcd', `${configOf(id)}.etcd`, ...options], exitCode)
+  command(['cluster', 'move-from-kraft', configOf(id), ...options], exitCode)
 
 async function start(id: number, words: readonly string[], readyLine: RegExp): Promise<void> {
   const server = new Server({ name: `node${id}`, root, machine: loopback, command: words, readyLine })
@@ -71,8 +67,8 @@ async function start(id: number, words: readonly string[], readyLine: RegExp): P
   await server.start()
 }
 
-export const startMilena = (id: number, suffix = '', readyLine = READY_LINE) =>
-  start(id, [process.execPath, ...milena, 'serve', configOf(id) + suffix], readyLine)
+export const startMilena = (id: number, readyLine = READY_LINE) =>
+  start(id, [process.execPath, ...milena, 'serve', configOf(id)], readyLine)
 
 export function kafkaOf(classPath: string) {
   const jvm = [...toolJvm, '-Dlog4j2.level=INFO', '-cp', classPath]
@@ -205,14 +201,10 @@ export class Clients {
 }
 
 /** Runs the steps until one fails, and ends the process. */
-export async function runSteps(
-  name: string,
-  steps: Record<string, () => Promise<void>>,
-  { needsEtcd = true } = {},
-): Promise<never> {
+export async function runSteps(name: string, steps: Record<string, () => Promise<void>>): Promise<never> {
+  usePinnedEtcd()
   const report = new Report(name)
   process.stdout.write(`files in ${root}\n`)
-  if (needsEtcd) await etcd.members[0]!.start()
   for (const [title, step] of Object.entries(steps)) if (!(await report.check(title, step))) break
   await Promise.all(all.map((server) => server.kill()))
   const ends = all.flatMap(({ unexpectedEnds }) => unexpectedEnds)

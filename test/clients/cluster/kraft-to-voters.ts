@@ -15,7 +15,6 @@ import { retried } from '../../harness/until.ts'
 import { expect, run } from '../harness.ts'
 import { jars } from '../java/kafka.ts'
 import * as site from './kraft-site.ts'
-import { usePinnedEtcd } from './servers.ts'
 
 const FLAG = { type: 'boolean' } as const
 const { separate, lost, dynamic } = parseArgs({ options: { separate: FLAG, lost: FLAG, dynamic: FLAG } }).values
@@ -26,7 +25,6 @@ const NODES = [...new Set([...BROKERS, ...VOTERS])]
 const LAST_VOTER = 3
 const OTHERS = NODES.filter((id) => id !== LAST_VOTER)
 
-usePinnedEtcd()
 const kafka = site.kafkaOf(`${await jars('broker')}/*`)
 let clients: site.Clients
 let before: unknown
@@ -34,8 +32,6 @@ let before: unknown
 const onEach = (ids: readonly number[], work: (id: number) => Promise<unknown>) =>
   Promise.all(ids.map((id) => work(id)))
 const directoryOf = (id: number) => join(site.root, `node${id}`)
-const move = (id: number, options: readonly string[], exitCode = 0) =>
-  site.command(['cluster', 'move-from-kraft', site.configOf(id), ...options], exitCode)
 
 const diskOf = (id: number) => `MilenaPeerDirectory0${id}A`
 const entryOf = (id: number) => `${id}@${site.controllerAddress(id)}`
@@ -88,11 +84,11 @@ const firstAttempt = {
     })
   },
   async 'Kafka runs again after an undo, although Milena has started on all nodes but one voter'() {
-    await onEach(NODES, async (id) => expect(await move(id, ['--yes']), /is marked/))
+    await onEach(NODES, async (id) => expect(await site.move(id, ['--yes']), /is marked/))
     await kafka.assertRefusesToStart(LAST_VOTER)
-    await onEach(OTHERS, (id) => site.startMilena(id, '', /waiting (to join|for) the voters/))
+    await onEach(OTHERS, (id) => site.startMilena(id, /waiting (to join|for) the voters/))
     await onEach(OTHERS, site.stop)
-    await onEach(NODES, async (id) => expect(await move(id, ['--undo']), /can start with its old settings/))
+    await onEach(NODES, async (id) => expect(await site.move(id, ['--undo']), /can start with its old settings/))
     await onEach(NODES, kafka.start)
     await checkState()
   },
@@ -104,6 +100,10 @@ const steps = {
     await site.createState()
     before = await site.describeState()
   },
+  async 'a running node is checked, but not moved'() {
+    expect(await site.move(1, ['--dry-run']), /Node 1 is ready/)
+    expect(await site.move(1, ['--yes'], 1), /locked by another process/)
+  },
   ...(!lost && firstAttempt),
   async 'the metadata moves, and no client fails'() {
     clients = await site.Clients.start()
@@ -113,8 +113,8 @@ const steps = {
         rmSync(directoryOf(LAST_VOTER), { recursive: true })
       }
       await stopAll()
-      if (lost) await onEach(OTHERS, (id) => move(id, ['--yes', `--without=${LAST_VOTER}`]))
-      else await onEach(NODES, (id) => move(id, ['--yes']))
+      if (lost) await onEach(OTHERS, (id) => site.move(id, ['--yes', `--without=${LAST_VOTER}`]))
+      else await onEach(NODES, (id) => site.move(id, ['--yes']))
       await onEach(NODES, site.startMilena)
     })
   },
@@ -135,7 +135,7 @@ const steps = {
   async 'a voter cannot return to Kafka, and the others go on without it'() {
     const id = VOTERS[1]!
     await site.stop(id)
-    expect(await move(id, ['--undo'], 1), /cannot go back/)
+    expect(await site.move(id, ['--undo'], 1), /cannot go back/)
     await kafka.assertRefusesToStart(id)
     await site.admin('topics create later --replicas 2')
   },
@@ -146,4 +146,4 @@ const steps = {
   },
 }
 
-await site.runSteps('from kraft to voters', steps, { needsEtcd: false })
+await site.runSteps('from kraft to voters', steps)

@@ -1,11 +1,10 @@
-// The whole way from ZooKeeper to etcd. Kafka 3.9 migrates two brokers to a KRaft controller (KIP-866). While Java
-// clients run, Milena replaces the brokers in place, Kafka takes one back, and the metadata moves to etcd.
+// The whole way from ZooKeeper to voters. Kafka 3.9 migrates two brokers to a KRaft controller (KIP-866). While Java
+// clients run, Milena replaces the brokers in place, Kafka takes one back, and the metadata moves to voters.
 //
 //   node --conditions=milena-source test/clients/cluster/leave-zookeeper.ts
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { MilenaProcess } from '../../harness/milena-process.ts'
 import { until } from '../../harness/until.ts'
 import { expect, run } from '../harness.ts'
 import { OldKafka, oldKafkaJars } from '../java/old-kafka.ts'
@@ -13,6 +12,7 @@ import * as site from './kraft-site.ts'
 
 const CONTROLLER = 0
 const BROKERS = [1, 2]
+const NODES = [CONTROLLER, ...BROKERS]
 const VOTERS = `controller.quorum.voters=${CONTROLLER}@${site.controllerAddress(CONTROLLER)}`
 const MIGRATING = 'zookeeper.metadata.migration.enable=true'
 const kafka = site.kafkaOf(`${await oldKafkaJars('3.9.1')}/*`)
@@ -30,7 +30,9 @@ async function assertRefusedUntouched(advice: RegExp): Promise<void> {
   const files = () => run('find', [join(site.root, 'node1'), '-printf', '%p %m %s %T@\\n'])
   const listed = await files()
   expect(await site.command(['serve', site.configOf(1)], 2), advice)
-  expect(await site.move(1, [], 1), advice)
+  configureVoter(1)
+  expect(await site.move(1, ['--yes'], 1), advice)
+  configureBroker(1)
   assert.equal(await files(), listed)
 }
 
@@ -41,11 +43,36 @@ async function replace(id: number, start: (id: number) => Promise<void>): Promis
   await clients.untilProgress()
 }
 
-async function moveToEtcd(): Promise<void> {
+/** The brokers become voters beside the controller. */
+function configureVoter(id: number): void {
+  const voters = NODES.map((voter) => `${voter}@${site.controllerAddress(voter)}`)
+  const listeners = [
+    ...(id === CONTROLLER ? [] : [site.brokerListeners(id)]),
+    `CONTROLLER://${site.controllerAddress(id)}`,
+  ]
+  site.configure(id, [
+    `process.roles=${id === CONTROLLER ? 'controller' : 'broker,controller'}`,
+    `controller.quorum.voters=${voters}`,
+    `listeners=${listeners}`,
+    ...site.commonProperties(id, 2),
+  ])
+}
+
+async function moveToVoters(): Promise<void> {
   await Promise.all(BROKERS.map((id) => site.stop(id)))
   await site.stop(CONTROLLER)
-  await Promise.all([CONTROLLER, ...BROKERS].map((id) => site.move(id)))
-  await Promise.all(BROKERS.map((id) => site.startMilena(id, '.etcd')))
+  for (const id of NODES) configureVoter(id)
+  await Promise.all(NODES.map((id) => site.move(id, ['--yes'])))
+  await Promise.all(NODES.map((id) => site.startMilena(id)))
+}
+
+function configureBroker(id: number): void {
+  site.configure(id, [
+    'process.roles=broker',
+    VOTERS,
+    'log.message.downconversion.enable=true',
+    ...brokerProperties(id),
+  ])
 }
 
 await site.runSteps('leaving ZooKeeper', {
@@ -58,12 +85,7 @@ await site.runSteps('leaving ZooKeeper', {
     before = await site.describeState()
     for (const id of BROKERS) {
       await old.kill(id, 'SIGTERM')
-      site.configure(id, [
-        'process.roles=broker',
-        VOTERS,
-        'log.message.downconversion.enable=true',
-        ...brokerProperties(id),
-      ])
+      configureBroker(id)
     }
     await assertRefusedUntouched(/migrate the cluster to KRaft with Kafka 3\.9 first/)
   },
@@ -96,15 +118,11 @@ await site.runSteps('leaving ZooKeeper', {
     assert.deepEqual(await site.describeState(), before)
   },
   'Kafka takes back the directory of broker 2': () => replace(2, kafka.start),
-  'the metadata moves, and no client fails': () => clients.measure(moveToEtcd),
-  async 'neither Kafka nor Milena serves with the old settings'() {
-    await kafka.assertRefusesToStart(CONTROLLER)
+  'the metadata moves, and no client fails': () => clients.measure(moveToVoters),
+  async 'Kafka no longer opens a directory that has moved'() {
     await replace(1, async (id) => {
       await kafka.assertRefusesToStart(id)
-      const waiting = new MilenaProcess(['serve', site.configOf(id)])
-      await waiting.printed(/waiting for a controller/)
-      await waiting.stop('SIGTERM')
-      await site.startMilena(id, '.etcd')
+      await site.startMilena(id)
     })
   },
   async "the features rise from 3.9's levels, and a topic with removed configs can be changed"() {

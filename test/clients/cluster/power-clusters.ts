@@ -5,11 +5,9 @@ import { milenaCommand } from '../built.ts'
 import type { Report } from '../harness.ts'
 import type { Credentials } from './access.ts'
 import type { Machine } from './network.ts'
-import { etcdMembers, MilenaNode, type MonitoredNode, type Server } from './servers.ts'
+import { MilenaNode, type MonitoredNode, quorumProperties } from './servers.ts'
 
 export const PORTS = { port: 9092, controllerPort: 9093, httpPort: 9644 }
-/** What `milena init` sets beyond the defaults. */
-const INIT_PROPERTIES = ['milena.auto.balance.enable=true']
 
 export interface Site {
   readonly root: string
@@ -23,8 +21,6 @@ export interface Site {
 
 export interface PowerCluster {
   readonly nodes: readonly MonitoredNode[]
-  /** The members of a separate etcd. */
-  readonly members: readonly Server[]
   readonly credentials?: Credentials
   /** Prepares a node's empty disk. */
   format?(node: MonitoredNode): Promise<void>
@@ -35,14 +31,8 @@ export interface PowerCluster {
   checkAfter?(report: Report): Promise<void>
 }
 
-export function etcdCluster(site: Site): PowerCluster {
-  const places = site.machines.map((machine) => ({ machine, clientPort: 2379, peerPort: 2380 }))
-  const { members, endpoints } = etcdMembers(site.root, places)
-  return { members, nodes: nodesOf(site, () => [`milena.etcd.endpoints=${endpoints}`, ...INIT_PROPERTIES]) }
-}
-
 export function voterCluster(site: Site): PowerCluster {
-  return { members: [], nodes: nodesOf(site, (machine) => voterProperties(site, machine, 'PLAINTEXT')) }
+  return { nodes: nodesOf(site, (machine) => voterProperties(site, machine, 'PLAINTEXT')) }
 }
 
 /** The first three nodes begin a dynamic quorum, and any other observes it. */
@@ -52,19 +42,14 @@ export function dynamicCluster(site: Site): PowerCluster {
     voterProperties(site, machine, 'PLAINTEXT').map((line) =>
       line.startsWith('controller.quorum.voters=') ? `controller.quorum.bootstrap.servers=${servers}` : line,
     )
-  return { members: [], nodes: nodesOf(site, propertiesOf) }
+  return { nodes: nodesOf(site, propertiesOf) }
 }
 
 /** Kafka's settings for a node that is both broker and controller. */
 export function voterProperties({ machines }: Site, { address }: Machine, protocol: string): string[] {
-  const voters = machines.map((machine, index) => `${index + 1}@${machine.address}:${PORTS.controllerPort}`)
-  return [
-    'process.roles=broker,controller',
-    `controller.quorum.voters=${voters}`,
-    'controller.listener.names=CONTROLLER',
-    `listeners=${protocol}://${address}:${PORTS.port},CONTROLLER://${address}:${PORTS.controllerPort}`,
-    `listener.security.protocol.map=${protocol}:${protocol},CONTROLLER:${protocol}`,
-  ]
+  const voters = machines.map((machine) => `${machine.address}:${PORTS.controllerPort}`)
+  const id = machines.findIndex((machine) => machine.address === address) + 1
+  return quorumProperties(voters, id, `${address}:${PORTS.port}`, protocol)
 }
 
 /** Where a node remembers its disk. */

@@ -1,14 +1,13 @@
-// Three machines, each with a node and a member of etcd, lose power while KafkaJS writes. One stays dead. The other two
+// Three machines, each with a voter, lose power while KafkaJS writes. One stays dead. The other two
 // must serve every partition by themselves, with every acknowledged record. Each machine is the dead one once.
 // The survivors' fsyncs hang for the last second, so they lose whatever they have acknowledged before its fsync.
 //
 //   node --conditions=milena-source test/clients/cluster/power-failure.ts [--partitions 1000] [--dead 1,2,3]
-//     [--defaults | --replicas 3 --min-isr 2] [--voters | --archives FOLDER [--init]] [--new-disks 1,2,3]
+//     [--defaults | --replicas 3 --min-isr 2] [--archives FOLDER [--init]] [--new-disks 1,2,3]
 //     [--copiers] [--crashed 2,3,1] [--crash-ms 2000] [--changes all | --changes learner:leader,removed:other]
 //
 //   --defaults    the nodes have only their ids and addresses, and the topic only its number of partitions
-//   --voters      the nodes run the members themselves, as controller.quorum.voters
-//   --archives    the same with the secured cluster of archive-cluster.ts; FOLDER is that of `npm run release`
+//   --archives    the secured cluster of archive-cluster.ts; FOLDER is that of `npm run release`
 //   --init        the archives run the cluster of the deployment guide instead (init-cluster.ts)
 //   --new-disks   afterwards each of these nodes in turn loses its disk under load, and starts on an empty one
 //   --copiers     librdkafka programs copy the records in transactions, and must resume; needs kcat, and no --archives
@@ -16,7 +15,7 @@
 //   --changes     in place of --dead: four nodes have a dynamic quorum, and the power fails while a voter is added or
 //                 removed. Each pair names the moment and the node that stays dead (power-changes.ts). No fsync hangs
 //
-// It prints how long after the start of the second node all partitions take writes. Needs root and gcc.
+// It prints how long after the start of the two nodes all partitions take writes. Needs root and gcc.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -36,7 +35,7 @@ import { assertNone } from './history.ts'
 import { initCluster } from './init-cluster.ts'
 import { isInsidePrivateNetwork, type Machine, PrivateNetwork, rerunInPrivateNetwork } from './network.ts'
 import { type Interruption, parseInterruptions, prepareChange } from './power-changes.ts'
-import { dynamicCluster, etcdCluster, stateOf, voterCluster } from './power-clusters.ts'
+import { dynamicCluster, stateOf, voterCluster } from './power-clusters.ts'
 import { hangingEnvironment, PowerDisk } from './power-disk.ts'
 import { type MonitoredNode, type Server, untilInSync, usePinnedEtcd } from './servers.ts'
 
@@ -55,7 +54,6 @@ const { values } = parseArgs({
     replicas: { type: 'string', default: '3' },
     'min-isr': { type: 'string', default: '2' },
     defaults: { type: 'boolean' },
-    voters: { type: 'boolean' },
     archives: { type: 'string' },
     init: { type: 'boolean' },
     'new-disks': { type: 'string' },
@@ -67,7 +65,7 @@ const { values } = parseArgs({
 })
 const interruptions = values.changes === undefined ? undefined : parseInterruptions(values.changes)
 if (!isInsidePrivateNetwork()) {
-  if (values.voters || interruptions) usePinnedEtcd()
+  if (values.archives === undefined) usePinnedEtcd()
   if (values.archives !== undefined && !values.init) await jars('tools')
   if (values.copiers) await python()
   process.exit(await rerunInPrivateNetwork())
@@ -87,13 +85,12 @@ for (const _ of interruptions ? [...IDS, 4] : IDS) machines.push(await network.a
 const properties = values['min-isr'] === values.replicas ? REBUILD_PROPERTIES : []
 const baseProperties = values.defaults ? [] : undefined
 const site = { root, machines, properties, baseProperties, environment: await hangingEnvironment(root) }
-const ofCheckout = interruptions ? dynamicCluster : values.voters ? voterCluster : etcdCluster
+const ofCheckout = interruptions ? dynamicCluster : voterCluster
 const ofArchives = values.init ? initCluster : archiveCluster
 const cluster = values.archives === undefined ? ofCheckout(site) : await ofArchives(site, values.archives)
-const { nodes, members, credentials } = cluster
-const servers = [...nodes, ...members]
-const disks = servers.map(({ directory }) => new PowerDisk(directory))
-const diskOf = (server: Server) => disks[servers.indexOf(server)]!
+const { nodes, credentials } = cluster
+const disks = nodes.map(({ directory }) => new PowerDisk(directory))
+const diskOf = (server: Server) => disks[nodes.indexOf(server)]!
 const copiers = values.copiers ? await Copiers.create(root, nodes, TOPIC) : undefined
 const programs = copiers?.processes ?? []
 const acknowledged = new Set<string>()
@@ -144,7 +141,7 @@ async function underLoad(pauseMs: number, work: () => Promise<void>, partitionLi
 async function cutPower(some: readonly Server[]): Promise<void> {
   const pids = some.flatMap((server) => server.pids)
   const descendants = pids.filter((pid) => !some.some((server) => server.pid === pid))
-  const memberless = members.length > 0 ? [] : some.filter((voter) => voter.pids.length === 1)
+  const memberless = some.filter((voter) => voter.pids.length === 1)
   assert.ok(memberless.length <= (interruptions ? 1 : 0), 'each voter runs its member')
   for (const pid of pids) process.kill(pid, 'SIGSTOP')
   try {
@@ -167,7 +164,7 @@ async function failUnderLoad(deadId: number, crashed: Server | undefined): Promi
     if (crashed !== undefined) await cutPower([crashed]).then(() => sleep(Number(values['crash-ms'])))
     for (const node of nodes) if (node.id !== deadId) diskOf(node).hang()
     await sleep(HANG_MS)
-    await cutPower(servers.filter((server) => server !== crashed))
+    await cutPower(nodes.filter((server) => server !== crashed))
   }
   // A write to all partitions waits for the hung leaders, so it would never get a false acknowledgement.
   await underLoad(copiers ? PAUSE_MS : 0, fail, [...WRITERS, await partitionsLedBy(deadId)])
@@ -185,9 +182,6 @@ async function checkRecords(at: readonly MonitoredNode[]): Promise<void> {
 async function serveWithout(deadId: number): Promise<MonitoredNode[]> {
   for (const disk of disks) await disk.restorePower()
   const survivors = nodes.filter(({ id }) => id !== deadId)
-  await Promise.all(members.filter((_, index) => index + 1 !== deadId).map((member) => member.start()))
-  // A voter has no quorum alone, so it starts together with the second one.
-  if (members.length > 0) await survivors[0]!.start()
   const startMs = performance.now()
   await Promise.all(survivors.map((node) => node.start()))
   const writeToAll = (producer) => writeTo(producer, ALL_PARTITIONS)
@@ -203,7 +197,7 @@ async function serveWithout(deadId: number): Promise<MonitoredNode[]> {
 }
 
 async function startAll(): Promise<void> {
-  await Promise.all(servers.map((server) => server.start()))
+  await Promise.all(nodes.map((node) => node.start()))
   await untilInSync(nodes)
 }
 
@@ -217,7 +211,7 @@ async function surviveChange(interruption: Interruption): Promise<void> {
   const change = await prepareChange(nodes, interruption)
   await underLoad(PAUSE_MS, async () => {
     print(`the power fails: ${await change.interrupt()}`)
-    await cutPower(servers)
+    await cutPower(nodes)
   })
   await change.checkEnded(await serveWithout(change.deadId))
   await startAll()
@@ -264,12 +258,12 @@ try {
   await report.check('all records are there in the end', () => checkRecords(nodes))
   await cluster.checkAfter?.(report)
 } finally {
-  await Promise.all([...programs, ...servers].map((server) => server.kill()))
+  await Promise.all([...programs, ...nodes].map((server) => server.kill()))
   for (const disk of disks) await disk.unmount()
 }
 await report.check('no election was unclean, and no process has ended by itself', () => {
   assert.deepEqual(
-    [...programs, ...servers].flatMap(({ unexpectedEnds }) => unexpectedEnds),
+    [...programs, ...nodes].flatMap(({ unexpectedEnds }) => unexpectedEnds),
     [],
   )
   for (const { logPath } of nodes)

@@ -1,4 +1,4 @@
-// Three nodes on etcd serve a NORMAL queue with delays and a FIFO queue over REST, while one node after the other, and
+// Three voters serve a NORMAL queue with delays and a FIFO queue over REST, while one node after the other, and
 // then all at once, get kill -9.
 //
 //   node --conditions=milena-source test/clients/cluster/queues.ts [--rounds 4] [--seed N]
@@ -15,7 +15,7 @@ import { serviceProperties } from '../dms/session.ts'
 import { Report, refuse } from '../harness.ts'
 import { loopback } from './network.ts'
 import { QueueLoad } from './queue-load.ts'
-import { etcdMembers, MilenaNode, untilInSync } from './servers.ts'
+import { loopbackVoters, MilenaNode, untilInSync } from './servers.ts'
 
 const { values } = parseArgs({
   options: { rounds: { type: 'string', default: '4' }, seed: { type: 'string', default: '1' } },
@@ -24,20 +24,18 @@ const random = new SeededRandom(Number(values.seed))
 const report = new Report('cluster-queues')
 const root = mkdtempSync(join(tmpdir(), 'milena-queues-'))
 const milena = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
-const [etcdPort, firstPort] = [await reservePorts(2), await reservePorts(9)]
-const { members, endpoints } = etcdMembers(root, [{ machine: loopback, clientPort: etcdPort, peerPort: etcdPort + 1 }])
+const [voters, firstPort] = [await loopbackVoters(), await reservePorts(9)]
 const addresses = [0, 1, 2].map((index) => `127.0.0.1:${firstPort + 6 + index}`)
 const nodes = addresses.map((address, index) => {
-  const properties = [`milena.etcd.endpoints=${endpoints}`, ...serviceProperties(address)]
+  const properties = serviceProperties(address)
   const ports = { port: firstPort + index, httpPort: firstPort + 3 + index }
-  return new MilenaNode({ milena, root, id: index + 1, machine: loopback, ...ports, properties })
+  return new MilenaNode({ milena, root, id: index + 1, machine: loopback, ...ports, voters, properties })
 })
-const servers = [...members, ...nodes]
 const down = new Set<string>()
 
 process.stdout.write(`seed ${values.seed}, files in ${root}\n`)
 await report.check('no message is lost, early, out of order, or delivered after its confirmed success', async () => {
-  await Promise.all(servers.map((server) => server.start()))
+  await Promise.all(nodes.map((node) => node.start()))
   await untilInSync(nodes)
   const load = await QueueLoad.start(addresses, down, random)
   for (let round = 0; round < Number(values.rounds); round++) {
@@ -52,10 +50,10 @@ await report.check('no message is lost, early, out of order, or delivered after 
   }
   await load.verify()
 })
-await Promise.all(servers.map((server) => server.kill()))
+await Promise.all(nodes.map((node) => node.kill()))
 await report.check('no process has ended by itself, and no assertion has failed', () => {
   assert.deepEqual(
-    servers.flatMap(({ unexpectedEnds }) => unexpectedEnds),
+    nodes.flatMap(({ unexpectedEnds }) => unexpectedEnds),
     [],
   )
   for (const { logPath } of nodes) refuse(readFileSync(logPath, 'utf8'), /assertion|TypeError|RangeError/i)

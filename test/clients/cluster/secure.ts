@@ -42,6 +42,8 @@ export class Security {
       'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
       'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-256',
       'listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config': login,
+      'sasl.mechanism.controller.protocol': 'SCRAM-SHA-256',
+      'listener.name.controller.scram-sha-256.sasl.jaas.config': login,
       'milena.scram.bootstrap.users': users.join(','),
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       'super.users': 'User:admin',

@@ -1,4 +1,4 @@
-// The processes of a test cluster: Milena nodes and etcd members, each on its machine and through all its restarts.
+// The processes of a test cluster: each on its machine and through all its restarts.
 
 import { appendFileSync, readFileSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
@@ -7,6 +7,7 @@ import { buildEtcd } from '../../../scripts/etcd.ts'
 import { Child } from '../../harness/child.ts'
 import { READY_LINE } from '../../harness/milena-process.ts'
 import { eventually, until } from '../../harness/until.ts'
+import { reservePorts } from '../brokers.ts'
 import type { Machine } from './network.ts'
 
 export interface ServerOptions {
@@ -61,6 +62,15 @@ export class Server {
     this.#child?.kill('SIGSTOP')
   }
 
+  /** Signals a voter's etcd member, which its node may end or replace at any time. */
+  signalMember(signal: NodeJS.Signals): void {
+    try {
+      for (const pid of this.pids.slice(1)) process.kill(pid, signal)
+    } catch (error) {
+      if (!['ESRCH', 'ENOENT'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
+    }
+  }
+
   async kill(signal: 'SIGKILL' | 'SIGTERM' = 'SIGKILL'): Promise<void> {
     const child = this.#child
     this.#child = null
@@ -92,6 +102,25 @@ function processTree(pid: number): number[] {
 /** Later child processes find the etcd of the archives first. Its first build needs the package registries. */
 export function usePinnedEtcd(): void {
   process.env['PATH'] = dirname(buildEtcd().program) + delimiter + process.env['PATH']
+}
+
+/** The controller addresses of nodes 1 to `count` on 127.0.0.1. They run the etcd of the archives. */
+export async function loopbackVoters(count = 3): Promise<string[]> {
+  usePinnedEtcd()
+  const port = await reservePorts(count)
+  return Array.from({ length: count }, (_, index) => `127.0.0.1:${port + index}`)
+}
+
+/** Kafka's settings for a node. `voters` has the controller addresses from node 1 on; later nodes are only brokers. */
+export function quorumProperties(voters: readonly string[], id: number, address: string, protocol = 'PLAINTEXT') {
+  const own = voters[id - 1]
+  return [
+    `process.roles=${own === undefined ? 'broker' : 'broker,controller'}`,
+    `controller.quorum.voters=${voters.map((voter, index) => `${index + 1}@${voter}`)}`,
+    'controller.listener.names=CONTROLLER',
+    `listeners=${protocol}://${address}${own === undefined ? '' : `,CONTROLLER://${own}`}`,
+    `listener.security.protocol.map=${protocol}:${protocol},CONTROLLER:${protocol}`,
+  ]
 }
 
 export interface EtcdPlace {
@@ -132,6 +161,8 @@ export interface NodeOptions {
   readonly port: number
   readonly httpPort: number
   readonly protocol?: string
+  /** As for `quorumProperties`. Without them, `properties` say where the metadata is. */
+  readonly voters?: readonly string[] | undefined
   readonly properties: readonly string[]
   /** In the place of TEST_PROPERTIES. */
   readonly baseProperties?: readonly string[] | undefined
@@ -202,10 +233,13 @@ export class MilenaNode extends MonitoredNode {
       machine,
       port,
       protocol = 'PLAINTEXT',
+      voters,
       properties,
       baseProperties = TEST_PROPERTIES,
     } = options
-    const own = [`node.id=${id}`, `listeners=${protocol}://${machine.address}:${port}`]
+    const address = `${machine.address}:${port}`
+    const role = voters ? quorumProperties(voters, id, address, protocol) : [`listeners=${protocol}://${address}`]
+    const own = [`node.id=${id}`, ...role]
     const serve = ['serve', '--data', join(root, `node${id}`), ...own, ...baseProperties, ...properties]
     super({ ...options, command: [process.execPath, ...milena, ...serve] })
   }

@@ -26,8 +26,10 @@ export class SmallDisks {
   /** Shrinks the file system to what it holds. The node is suspended meanwhile, so that no file grows. */
   async fill(node: Server): Promise<void> {
     node.suspend()
+    node.signalMember('SIGSTOP')
     const { blocks, bfree, bsize } = statfsSync(node.directory)
     await run('mount', ['-o', `remount,size=${(blocks - bfree) * bsize}`, node.directory])
+    node.signalMember('SIGCONT')
     await node.start()
   }
 

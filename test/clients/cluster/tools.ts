@@ -1,4 +1,4 @@
-// Kafka's own cluster tools, unchanged, against Milena nodes on etcd; and Kafka Streams exactly-once through failovers.
+// Kafka's own cluster tools, unchanged, against Milena's voters; and Kafka Streams exactly-once through failovers.
 //
 //   node --conditions=milena-source test/clients/cluster/tools.ts
 
@@ -14,7 +14,7 @@ import { expect, Report, refuse, run } from '../harness.ts'
 import { jars, KafkaTools, toolJvm } from '../java/kafka.ts'
 import { withAdmin } from './access.ts'
 import { loopback } from './network.ts'
-import { activeController, etcdMembers, MilenaNode, untilInSync } from './servers.ts'
+import { activeController, loopbackVoters, MilenaNode, untilInSync } from './servers.ts'
 
 const TOPIC = 'moved'
 
@@ -23,10 +23,10 @@ const root = mkdtempSync(join(tmpdir(), 'milena-tools-'))
 const milena = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
 const kafkaTools = await KafkaTools.resolve()
 const port = await reservePorts(10)
-const { members, endpoints } = etcdMembers(root, [{ machine: loopback, clientPort: port, peerPort: port + 5 }])
+const voters = await loopbackVoters()
 const everyNode = [1, 2, 3, 4].map((id) => {
-  const properties = [`milena.etcd.endpoints=${endpoints}`, 'auto.leader.rebalance.enable=false']
-  return new MilenaNode({ milena, root, id, machine: loopback, port: port + id, httpPort: port + 5 + id, properties })
+  const place = { id, machine: loopback, port: port + id, httpPort: port + 5 + id }
+  return new MilenaNode({ milena, root, ...place, voters, properties: ['auto.leader.rebalance.enable=false'] })
 })
 const nodes = everyNode.slice(0, 3)
 const added = everyNode[3]!
@@ -144,7 +144,7 @@ async function checkTools(): Promise<void> {
 }
 
 await report.check('the run reaches its end', async () => {
-  await Promise.all([...members, ...nodes].map((server) => server.start()))
+  await Promise.all(nodes.map((node) => node.start()))
   await untilInSync(nodes)
   const topics = ['events', 'counts'].map((topic) => ({ topic, numPartitions: 3, replicationFactor: 3 }))
   const moved = { topic: TOPIC, replicaAssignment: [{ partition: 0, replicas: [1, 2, 3] }] }
@@ -152,7 +152,7 @@ await report.check('the run reaches its end', async () => {
   await report.check('Streams counts exactly once while each node in turn is killed', checkStreams)
   await checkTools()
 })
-await Promise.all([...everyNode, ...members].map((server) => server.kill()))
+await Promise.all(everyNode.map((node) => node.kill()))
 if (report.failed === 0) rmSync(root, { recursive: true })
 else process.stdout.write(`files in ${root}\n`)
 process.stdout.write(`cluster-tools: ${report.passed} passed, ${report.failed} failed\n`)

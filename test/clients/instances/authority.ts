@@ -5,7 +5,6 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { connect } from 'node:tls'
 import { promisify } from 'node:util'
-import { RealEtcd } from '../../broker/controller/backends/etcd/real-etcd.ts'
 import { eventually } from '../../harness/until.ts'
 import { milenaCommand } from '../built.ts'
 import type { Report } from '../harness.ts'
@@ -26,14 +25,8 @@ function isTrusted(address: string, ca: string): Promise<boolean> {
 
 export async function authority(report: Report): Promise<void> {
   await using cleanUp = new AsyncDisposableStack()
-  const etcd = await RealEtcd.start()
-  cleanUp.defer(() => etcd.stop())
   const command = milenaCommand(ROOT)
-  const properties = [
-    `milena.etcd.endpoints=${etcd.endpoints}`,
-    'broker.session.timeout.ms=9000',
-    'offsets.topic.replication.factor=2',
-  ]
+  const properties = ['broker.session.timeout.ms=9000', 'offsets.topic.replication.factor=2']
   const service = cleanUp.use(await Service.start({ command, properties, nodes: [['node.id=1'], ['node.id=2']] }))
   const { api, nodes } = service
   const secrets = async (...words: string[]) => {

@@ -8,7 +8,6 @@ import { join } from 'node:path'
 import { callBackups } from '../../../client/admin/backups.ts'
 import { WireClient } from '../../../client/connection/wire-client.ts'
 import { realHost } from '../../../host/real/host.ts'
-import { RealEtcd } from '../../broker/controller/backends/etcd/real-etcd.ts'
 import { eventually } from '../../harness/until.ts'
 import type { Report } from '../harness.ts'
 import { consume, createTopic, kafkaOf, PASSWORD, produce } from './kafka.ts'
@@ -18,14 +17,10 @@ const BACKUPS = '/milena/v1/backups'
 const SECRET = 'a record of the tenant'
 const POLL = { pollMs: 500, limitMs: 180_000 }
 
-export const backups = (report: Report): Promise<void> => disaster(report, null)
+export const backups = (report: Report): Promise<void> => disaster(report, false)
+export const backupsInCluster = (report: Report): Promise<void> => disaster(report, true)
 
-export async function backupsOnEtcd(report: Report): Promise<void> {
-  const etcd = await RealEtcd.start()
-  await disaster(report, etcd).finally(() => etcd.stop())
-}
-
-async function disaster(report: Report, etcd: RealEtcd | null): Promise<void> {
+async function disaster(report: Report, isCluster: boolean): Promise<void> {
   await using cleanUp = new AsyncDisposableStack()
   const directory = mkdtempSync(join(tmpdir(), 'milena-instance-bucket-'))
   cleanUp.defer(() => rmSync(directory, { recursive: true }))
@@ -37,13 +32,13 @@ async function disaster(report: Report, etcd: RealEtcd | null): Promise<void> {
     `milena.remote.url=file://${bucket}`,
     `milena.encryption.key.file=${key}`,
     'remote.log.manager.task.interval.ms=1500',
-    ...(etcd ? [`milena.etcd.endpoints=${etcd.endpoints}`, 'broker.session.timeout.ms=9000'] : []),
+    ...(isCluster ? ['broker.session.timeout.ms=9000'] : []),
   ]
-  const nodes = (etcd ? [1, 2, 3] : [1]).map((id) => [`node.id=${id}`])
+  const nodes = (isCluster ? [1, 2, 3] : [1]).map((id) => [`node.id=${id}`])
   const service = cleanUp.use(await Service.start({ properties, nodes }))
   let { api } = service
   const order = { name: 'saved', broker_num: 2, access_user: 'root', password: PASSWORD }
-  const instance = await api.create({ ...order, disk_encrypted_enable: etcd !== null })
+  const instance = await api.create({ ...order, disk_encrypted_enable: isCluster })
   const id = instance.instance_id
   const ca: string = await api.ok('GET', `/instances/${id}/certificate`)
   const kafka = kafkaOf(instance, {
@@ -87,11 +82,10 @@ async function disaster(report: Report, etcd: RealEtcd | null): Promise<void> {
       for (const node of service.nodes) {
         for (const path of [node.dataPath, node.instancesPath]) rmSync(path, { recursive: true, force: true })
       }
-      await etcd?.ctl('del', '--prefix', '/milena/')
-      for (const node of service.nodes) await node.start(['milena.remote.restore=true'])
+      await Promise.all(service.nodes.map((node) => node.start(['milena.remote.restore=true'])))
       api = await service.apiAt(0)
       await running()
-      assert.equal(service.nodes.flatMap((node) => node.brokerPids(id)).length, etcd ? 2 : 1)
+      assert.equal(service.nodes.flatMap((node) => node.brokerPids(id)).length, isCluster ? 2 : 1)
       assert.deepEqual(await consume(kafka, 'orders'), [SECRET, SECRET], 'with the record just before the point')
     },
   )

@@ -1,12 +1,12 @@
-// Instances on three nodes in three racks, with a real etcd.
+// Instances on three voters in three racks.
 
 import assert from 'node:assert/strict'
-import { renameSync, writeFileSync } from 'node:fs'
+import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { INSTANCE_ERROR } from '../../../service/api/dms/instances/errors.ts'
-import { RealEtcd } from '../../broker/controller/backends/etcd/real-etcd.ts'
 import { eventually, retried } from '../../harness/until.ts'
 import { milenaCommand } from '../built.ts'
+import { callMember } from '../cluster/member.ts'
 import { BRISK_METRICS } from '../dms/session.ts'
 import type { Report } from '../harness.ts'
 import { connected, consume, createTopic, kafkaOf, PASSWORD, produce } from './kafka.ts'
@@ -16,23 +16,20 @@ const RACKS = ['a', 'b', 'c']
 
 export async function cluster(report: Report): Promise<void> {
   await using cleanUp = new AsyncDisposableStack()
-  const etcd = await RealEtcd.start()
-  cleanUp.defer(() => etcd.stop())
   const service = cleanUp.use(
     await Service.start({
       command: milenaCommand(ROOT),
       // A busy machine must not get a node fenced that is only slow.
-      properties: [
-        `milena.etcd.endpoints=${etcd.endpoints}`,
-        'broker.session.timeout.ms=9000',
-        'milena.lone.start.wait.all=true',
-        BRISK_METRICS,
-      ],
+      properties: ['broker.session.timeout.ms=9000', 'milena.lone.start.wait.all=true', BRISK_METRICS],
       nodes: RACKS.map((rack, index) => [`node.id=${index + 1}`, `broker.rack=${rack}`]),
     }),
   )
   const { api, nodes } = service
-  const keysOf = async (id: string) => await etcd.ctl('get', '--prefix', '--keys-only', `/milena/default.${id}/`)
+  const keysOf = async (id: string) => {
+    const range = { key: btoa(`/milena/default.${id}/`), range_end: btoa(`/milena/default.${id}0`), keys_only: true }
+    const { kvs = [] } = await callMember(nodes[0]!.dataPath, 'kv/range', range)
+    return kvs.map(({ key }: Json) => atob(key)).join('\n')
+  }
   const order = { name: 'spread', broker_num: 2, storage_space: 10, access_user: 'root', password: PASSWORD }
   const { instance_id: id } = await api.create({ ...order, disk_encrypted_enable: true })
   const path = `/instances/${id}`
@@ -47,7 +44,7 @@ export async function cluster(report: Report): Promise<void> {
     return topics[0]!.partitions.map(({ isr }) => isr.length)
   }
 
-  await report.check('an instance spreads over the racks, with its own keys in etcd', async () => {
+  await report.check('an instance spreads over the racks, with its own keys at the voters', async () => {
     const { available_zones: zones } = await api.ok('GET', '/v2/available-zones')
     assert.deepEqual(
       zones.map((zone: Json) => zone.id),
@@ -109,20 +106,16 @@ export async function cluster(report: Report): Promise<void> {
     await eventually('replicas in sync', async () => (await replicaCounts())[0] === 2, OFTEN)
   })
 
-  await report.check('no broker starts empty, and the copies of the metadata restore what etcd has lost', async () => {
+  await report.check('no broker starts empty while its directory is away', async () => {
     const directories = nodes.map((node) => join(node.instancesPath, id))
     /** Resolves to the first group of the pattern in each node's output, once all have it. */
     const logged = (pattern: RegExp) =>
       Promise.all(nodes.map((node) => eventually(`${pattern}`, () => pattern.exec(node.output)?.[1], OFTEN)))
     await Promise.all(nodes.map((node) => node.kill('SIGTERM')))
-    await etcd.ctl('del', '--prefix', `/milena/default.${id}/`)
     for (const directory of directories) renameSync(directory, `${directory}.away`)
     await Promise.all(nodes.map((node) => node.start()))
     await logged(/data is (missing); put it back/)
     for (const directory of directories) renameSync(`${directory}.away`, directory)
-    const offsets = (await logged(/copy of the metadata ends at offset (\d+)/)).map(Number)
-    const highest = Math.max(...offsets)
-    writeFileSync(join(directories[offsets.indexOf(highest)]!, 'restore-offset'), `${highest}\n`)
     await api.status(id, 'RUNNING')
     await eventually('replicas in sync', async () => (await replicaCounts())[0] === 2, OFTEN)
     assert.deepEqual(await consume(await kafka(), 'orders'), ['first'])
@@ -130,15 +123,16 @@ export async function cluster(report: Report): Promise<void> {
 
   await report.check('one command recovers the metadata of the cluster and of its instance', async () => {
     await Promise.all(nodes.map((node) => node.kill('SIGTERM')))
-    await etcd.ctl('del', '--prefix', '/milena/')
-    await assert.rejects(nodes[0]!.recoverMetadata(), /no copy was found of node 2, 3/)
-    for (const node of nodes.slice(1)) await assert.rejects(node.start(), /etcd has no cluster at \/milena\/default\//)
-    const { logs } = JSON.parse(await nodes[0]!.recoverMetadata('--dry-run', '--json'))
-    const plans = logs.map((log: Json) => `${log.instance_id} ${log.is_needed} ${log.sources.length}`)
-    assert.deepEqual(plans, ['null true 3', `${id} true 3`])
-    assert.match(await nodes[0]!.recoverMetadata(), /is taken.*Recovered the metadata of cluster.*of instance/s)
-    assert.match(await nodes[1]!.recoverMetadata(), /Nothing needs to be recovered/)
-    await Promise.all(nodes.map((node) => node.start()))
+    for (const { dataPath } of nodes) rmSync(join(dataPath, 'milena-quorum'), { recursive: true })
+    const started = Promise.all(nodes.map((node) => node.start()))
+    await retried(async () => {
+      const { logs } = JSON.parse(await nodes[0]!.recoverMetadata('--dry-run', '--json'))
+      const plans = logs.map((log: Json) => `${log.instance_id} ${log.is_needed} ${log.sources.length}`)
+      assert.deepEqual(plans, ['null true 3', `${id} true 3`])
+    })
+    assert.match(await retried(() => nodes[0]!.recoverMetadata('--yes')), /is taken.*Recovered the metadata of cluster.*of instance/s)
+    await started
+    assert.match(await retried(() => nodes[1]!.recoverMetadata()), /Nothing needs to be recovered/)
     await api.status(id, 'RUNNING')
     await eventually('replicas in sync', async () => (await replicaCounts())[0] === 2, OFTEN)
     assert.deepEqual(await consume(await kafka(), 'orders'), ['first'])
@@ -164,7 +158,7 @@ export async function cluster(report: Report): Promise<void> {
     await eventually('the user', () => describe('other'))
   })
 
-  await report.check('a deletion empties etcd, and the node that was down cleans up when it returns', async () => {
+  await report.check('a deletion removes its keys, and the node that was down cleans up when it returns', async () => {
     await api.remove(id)
     assert.equal((await keysOf(id)).trim(), '')
     assert.deepEqual(

@@ -1,7 +1,6 @@
 // All nodes of a cluster with the waits of `milena init` crash, and one stays dead. An instance serves without it.
 
 import assert from 'node:assert/strict'
-import { RealEtcd } from '../../broker/controller/backends/etcd/real-etcd.ts'
 import { eventually } from '../../harness/until.ts'
 import { milenaCommand } from '../built.ts'
 import type { Report } from '../harness.ts'
@@ -12,13 +11,11 @@ const TOPIC = 'orders'
 
 export async function deadNode(report: Report): Promise<void> {
   await using cleanUp = new AsyncDisposableStack()
-  const etcd = await RealEtcd.start()
-  cleanUp.defer(() => etcd.stop())
   const { api, nodes } = cleanUp.use(
     await Service.start({
       command: milenaCommand(ROOT),
       // A busy machine must not get a node fenced that is only slow.
-      properties: [`milena.etcd.endpoints=${etcd.endpoints}`, 'broker.session.timeout.ms=9000'],
+      properties: ['broker.session.timeout.ms=9000'],
       nodes: [1, 2, 3].map((id) => [`node.id=${id}`]),
     }),
   )

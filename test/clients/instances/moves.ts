@@ -1,4 +1,4 @@
-// Brokers that leave their nodes, and orders while a node is down: four nodes with a real etcd.
+// Brokers that leave their nodes, and orders while a node is down: four nodes.
 
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
@@ -8,7 +8,6 @@ import { unregisterBroker } from '../../../client/admin/cluster.ts'
 import { WireClient } from '../../../client/connection/wire-client.ts'
 import { formatAddress } from '../../../host/network.ts'
 import { realHost } from '../../../host/real/host.ts'
-import { RealEtcd } from '../../broker/controller/backends/etcd/real-etcd.ts'
 import { eventually } from '../../harness/until.ts'
 import { milenaCommand } from '../built.ts'
 import type { Report } from '../harness.ts'
@@ -20,14 +19,11 @@ const POLL_MS = 200
 
 export async function moves(report: Report): Promise<void> {
   await using cleanUp = new AsyncDisposableStack()
-  const etcd = await RealEtcd.start()
-  cleanUp.defer(() => etcd.stop())
   const command = milenaCommand(ROOT)
   const service = cleanUp.use(
     await Service.start({
       command,
       properties: [
-        `milena.etcd.endpoints=${etcd.endpoints}`,
         // A busy machine must not get a node fenced that is only slow.
         'broker.session.timeout.ms=9000',
         `milena.auto.balance.delay.ms=${DELAY_MS}`,

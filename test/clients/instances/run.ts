@@ -4,7 +4,7 @@
 
 import { Report } from '../harness.ts'
 import { authority } from './authority.ts'
-import { backups, backupsOnEtcd } from './backups.ts'
+import { backups, backupsInCluster } from './backups.ts'
 import { cluster } from './cluster.ts'
 import { crashes } from './crashes.ts'
 import { deadNode } from './dead-node.ts'
@@ -29,7 +29,7 @@ const suites: Readonly<Record<string, (report: Report) => Promise<void>>> = {
   moves,
   authority,
   backups,
-  'backups-etcd': backupsOnEtcd,
+  'backups-cluster': backupsInCluster,
 }
 
 const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(suites)

@@ -11,6 +11,7 @@ import { MilenaProcess } from '../../harness/milena-process.ts'
 import { eventually } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
 import { sourceCommand } from '../built.ts'
+import { loopbackVoters, quorumProperties } from '../cluster/servers.ts'
 import { logIn, serviceProperties } from '../dms/session.ts'
 
 export const ROOT = join(import.meta.dirname, '..', '..', '..')
@@ -26,7 +27,7 @@ export type Json = any
 
 export interface ServiceOptions {
   readonly properties?: readonly string[]
-  /** One node for each entry, with these further properties. */
+  /** One node for each entry, with these further properties. Of several nodes, the first three are voters. */
   readonly nodes?: readonly (readonly string[])[]
   /** Node's arguments that run the command; from the source by default. */
   readonly command?: readonly string[]
@@ -46,7 +47,8 @@ export class ServiceNode {
     this.dataPath = dataPath
     this.instancesPath = `${dataPath}-instances`
     this.address = `127.0.0.1:${port + 1}`
-    const own = ['--listen', `127.0.0.1:${port}`, '--data', dataPath, ...serviceProperties(this.address)]
+    const listen = properties.some((one) => one.startsWith('listeners=')) ? [] : ['--listen', `127.0.0.1:${port}`]
+    const own = [...listen, '--data', dataPath, ...serviceProperties(this.address)]
     this.#command = options.command ?? sourceCommand(ROOT)
     this.#words = [...own, 'milena.service.password.cost=4', ...properties]
     this.#env = { ...process.env, ...options.env }
@@ -180,8 +182,12 @@ export class Service implements AsyncDisposable {
     // A range of their own, so that another test cannot take the port of a broker that is restarting.
     const [first, last] = FIRST_PORT === 0 ? [port - PORT_DISTANCE, port - PORT_DISTANCE + 19] : [port + 20, port + 99]
     const shared = [`milena.instances.ports=${first}-${last}`, ...properties]
-    const nodeAt = (own: readonly string[], index: number) =>
-      new ServiceNode(join(directory, `node${index + 1}`), port + 2 * index, [...shared, ...own], options)
+    const voters = nodes.length > 1 ? await loopbackVoters(Math.min(nodes.length, 3)) : null
+    const nodeAt = (own: readonly string[], index: number) => {
+      const [id, ownPort] = [index + 1, port + 2 * index]
+      const role = voters === null ? [] : quorumProperties(voters, id, `127.0.0.1:${ownPort}`)
+      return new ServiceNode(join(directory, `node${id}`), ownPort, [...role, ...shared, ...own], options)
+    }
     const service = new Service(directory, nodes.map(nodeAt))
     await Promise.all(service.nodes.map((node) => node.start()))
     service.api = await service.apiAt(0)

@@ -13,7 +13,7 @@ import { reservePorts } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
 import { assertNone } from '../cluster/history.ts'
 import { loopback } from '../cluster/network.ts'
-import { etcdMembers, MilenaNode } from '../cluster/servers.ts'
+import { loopbackVoters, MilenaNode } from '../cluster/servers.ts'
 import { run } from '../harness.ts'
 import { startKafka, toolJvm } from '../java/kafka.ts'
 import { OldKafka, type OldVersion } from '../java/old-kafka.ts'
@@ -105,10 +105,10 @@ export class Target implements Side {
   readonly port: number
   #crashCount = 0
 
-  /** One node has the properties with which Kafka can open its directory. Three nodes share an etcd. */
+  /** One node has the properties with which Kafka can open its directory. Three nodes are voters. */
   static async start(root: string, nodeCount: 1 | 3 = 1): Promise<Target> {
     const port = await reservePorts(8)
-    const etcd = etcdMembers(root, [{ machine: loopback, clientPort: port + 6, peerPort: port + 7 }])
+    const voters = nodeCount === 1 ? undefined : await loopbackVoters()
     const alone = [
       ...Object.keys(replicationDefaults(3)).map((name) => `${name}=1`),
       'process.roles=broker,controller',
@@ -116,12 +116,11 @@ export class Target implements Side {
       'controller.listener.names=CONTROLLER',
       `controller.quorum.bootstrap.servers=127.0.0.1:${port + 1}`,
     ]
-    const properties = nodeCount === 1 ? alone : [`milena.etcd.endpoints=${etcd.endpoints}`]
+    const properties = nodeCount === 1 ? alone : []
     const nodes = Array.from({ length: nodeCount }, (_, index) => {
       const place = { id: index + 1, machine: loopback, port: port + index, httpPort: port + 3 + index }
-      return new MilenaNode({ milena, root, properties, ...place })
+      return new MilenaNode({ milena, root, voters, properties, ...place })
     })
-    if (nodeCount > 1) await etcd.members[0]!.start()
     await Promise.all(nodes.map((node) => node.start()))
     return new Target(nodes, port)
   }

@@ -9,7 +9,7 @@ import { retried } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
 import { loopback } from '../cluster/network.ts'
-import { etcdMembers, MilenaNode, untilInSync } from '../cluster/servers.ts'
+import { loopbackVoters, MilenaNode, untilInSync } from '../cluster/servers.ts'
 import { logIn, serviceProperties } from '../dms/session.ts'
 import type { Report } from '../harness.ts'
 import { sqsModules } from './install.ts'
@@ -18,23 +18,19 @@ const NOISY_COUNT = 1000
 
 export async function failover(report: Report, root: string): Promise<void> {
   const milena = milenaCommand(join(import.meta.dirname, '..', '..', '..'))
-  const [etcdPort, port] = [await reservePorts(2), await reservePorts(9)]
-  const { members, endpoints } = etcdMembers(root, [
-    { machine: loopback, clientPort: etcdPort, peerPort: etcdPort + 1 },
-  ])
+  const [voters, port] = [await loopbackVoters(), await reservePorts(9)]
   const addresses = [0, 1, 2].map((index) => `127.0.0.1:${port + 6 + index}`)
   const nodes = addresses.map((address, index) => {
-    const properties = [`milena.etcd.endpoints=${endpoints}`, ...serviceProperties(address)]
+    const properties = serviceProperties(address)
     const ports = { port: port + index, httpPort: port + 3 + index }
-    return new MilenaNode({ milena, root, id: index + 1, machine: loopback, ...ports, properties })
+    return new MilenaNode({ milena, root, id: index + 1, machine: loopback, ...ports, voters, properties })
   })
-  const servers = [...members, ...nodes]
   await report.check('a quiet message group passes a noisy one, also after a change of leader', async () => {
-    await Promise.all(servers.map((server) => server.start()))
+    await Promise.all(nodes.map((node) => node.start()))
     await untilInSync(nodes)
     await checkFairness(nodes, addresses)
   })
-  await Promise.all(servers.map((server) => server.kill()))
+  await Promise.all(nodes.map((node) => node.kill()))
 }
 
 async function checkFairness(nodes: readonly MilenaNode[], addresses: readonly string[]): Promise<void> {

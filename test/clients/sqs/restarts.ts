@@ -1,5 +1,5 @@
 // Celery and sqs-consumer work through restarts, with the settings of docs/guides/load-balancer.md. As in run.ts, they
-// run in a network namespace with loopback alone. Needs root, etcd and HAProxy.
+// run in a network namespace with loopback alone. Needs root and HAProxy.
 //
 //   node test/clients/sqs/restarts.ts [--rounds N]
 
@@ -14,7 +14,7 @@ import { Child } from '../../harness/child.ts'
 import { eventually, until } from '../../harness/until.ts'
 import { milenaCommand } from '../built.ts'
 import { isInsidePrivateNetwork, loopback, rerunInPrivateNetwork } from '../cluster/network.ts'
-import { etcdMembers, MilenaNode, untilInSync } from '../cluster/servers.ts'
+import { loopbackVoters, MilenaNode, untilInSync } from '../cluster/servers.ts'
 import { logIn, serviceProperties } from '../dms/session.ts'
 import { Report, refuse, run, sameLines, sleep } from '../harness.ts'
 import { forgetAwsSettings } from './environment.ts'
@@ -31,6 +31,7 @@ if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
 await run('ip', ['link', 'set', 'lo', 'up'])
 forgetAwsSettings()
 
+const voters = await loopbackVoters()
 const root = mkdtempSync(join(tmpdir(), 'milena-restarts-'))
 symlinkSync(modules, join(root, 'node_modules'))
 for (const name of ['restart-jobs.mjs', 'restart_tasks.py']) cpSync(join(import.meta.dirname, name), join(root, name))
@@ -85,10 +86,10 @@ function stop(child: Child): Promise<number> {
 const serviceOf = (id: number) => `127.0.0.1:${9300 + id}`
 const httpPortOf = (id: number) => 9650 + id
 
-function nodeOf(id: number, own: readonly string[]): MilenaNode {
+function nodeOf(id: number, own: readonly string[], voters?: readonly string[]): MilenaNode {
   const properties = [...own, ...serviceProperties(serviceOf(id))]
   const ports = { port: 9100 + id, httpPort: httpPortOf(id) }
-  return new MilenaNode({ milena: milenaCommand(CHECKOUT), root, id, machine: loopback, ...ports, properties })
+  return new MilenaNode({ milena: milenaCommand(CHECKOUT), root, id, machine: loopback, ...ports, voters, properties })
 }
 
 async function pointClientsAt(address: string, celerySettings: string): Promise<void> {
@@ -115,9 +116,8 @@ const report = new Report('restarts')
 
 await report.check('behind HAProxy, a rolling restart fails no call and runs no job twice', async () => {
   await using cleanUp = new AsyncDisposableStack()
-  const { members, endpoints } = etcdMembers(root, [{ machine: loopback, clientPort: 2379, peerPort: 2380 }])
-  const nodes = [1, 2, 3].map((id) => nodeOf(id, [`milena.etcd.endpoints=${endpoints}`]))
-  await Promise.all([...members, ...nodes].map((server) => cleanUp.adopt(server, () => server.kill()).start()))
+  const nodes = [1, 2, 3].map((id) => nodeOf(id, [], voters))
+  await Promise.all(nodes.map((node) => cleanUp.adopt(node, () => node.kill()).start()))
   await untilInSync(nodes)
   const haproxy = cleanUp.adopt(startHaproxy(), stop)
   await pointClientsAt(BALANCER, '')

@@ -1,4 +1,4 @@
-// Three nodes and their etcd are lost while an exactly-once Kafka Streams application counts. The restored cluster must
+// Three voters are lost while an exactly-once Kafka Streams application counts. The restored cluster must
 // lead it to the right counts. Then a deleted topic comes back through a rehearsal and a mirror.
 //
 //   node --conditions=milena-source test/clients/tiering/disaster.ts
@@ -14,7 +14,7 @@ import { eventually } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
 import { milenaCommand } from '../built.ts'
 import { loopback } from '../cluster/network.ts'
-import { etcdMembers, MilenaNode, untilInSync } from '../cluster/servers.ts'
+import { loopbackVoters, MilenaNode, untilInSync } from '../cluster/servers.ts'
 import { run, sleep } from '../harness.ts'
 import { runAndExit } from '../mirror/case.ts'
 import { type Side, sideAt } from '../mirror/clusters.ts'
@@ -26,27 +26,25 @@ const COUNTS = 'counts'
 const milena = milenaCommand(join(import.meta.dirname, '../../..'))
 const command = ({ bootstrap }: Side, ...args: string[]) => run(process.execPath, [...milena, ...args, '-b', bootstrap])
 
-/** Machines that share nothing with others but the bucket and the master key. One node alone has no etcd. */
+/** Machines that share nothing with others but the bucket and the master key. */
 async function site(shared: string, name: string, nodeCount: number, more: readonly string[] = []) {
   const root = join(shared, name)
   mkdirSync(root)
   const port = await reservePorts(8)
-  const { members, endpoints } = etcdMembers(root, [{ machine: loopback, clientPort: port + 6, peerPort: port + 7 }])
+  const voters = nodeCount > 1 ? await loopbackVoters() : undefined
   const properties = [
     'milena.backup.enable=true',
     `milena.remote.url=${pathToFileURL(join(shared, 'bucket'))}`,
     `milena.encryption.key.file=${join(shared, 'key')}`,
     'milena.audit.enable=true',
     'remote.log.manager.task.interval.ms=1000',
-    ...(nodeCount > 1 ? [`milena.etcd.endpoints=${endpoints}`] : []),
     ...more,
   ]
   const nodes = Array.from({ length: nodeCount }, (_, at) => {
     const place = { id: at + 1, machine: loopback, port: port + at, httpPort: port + 3 + at }
-    return new MilenaNode({ milena, root, properties, ...place })
+    return new MilenaNode({ milena, root, voters, properties, ...place })
   })
-  if (nodeCount > 1) await members[0]!.start()
-  return { root, nodes, servers: [...nodes, ...members], ...sideAt(nodes[0]!.address) }
+  return { root, nodes, ...sideAt(nodes[0]!.address) }
 }
 
 await runAndExit('disaster', async ({ root, random, step, note }) => {
@@ -79,19 +77,18 @@ await runAndExit('disaster', async ({ root, random, step, note }) => {
       return Number(/^milena_remote_snapshot_age_seconds (.*)/m.exec(texts.join(''))?.[1]) * 1000 < sinceMs
     })
     for (let round = 0; round < 100 + 50 * random.fraction(); round++) await writeRound(lost).then(() => sleep(30))
-    await Promise.all(lost.servers.map((server) => server.kill()))
+    await Promise.all(lost.nodes.map((node) => node.kill()))
     tally.kill('SIGKILL')
   })
 
   const restored = await site(root, 'restored', 3, ['milena.remote.restore=true'])
-  await step('one node restores the cluster and becomes ready, and the others join', async () => {
-    await restored.nodes[0]!.start()
-    await eventually('the first node is ready', () => restored.nodes[0]!.isReady(), { limitMs: 30_000 })
+  await step('new voters restore the cluster', async () => {
+    await Promise.all(restored.nodes.map((node) => node.start()))
+    await untilInSync(restored.nodes)
+    await command(restored, 'backups', 'progress', '--wait')
     const [words, counts] = [await recordsOf(restored, 'words'), await recordsOf(restored, COUNTS)]
     note(`${words.length} words and ${counts.length} counts are restored`)
     assert.ok(counts.length > 0)
-    await Promise.all(restored.nodes.map((node) => node.start()))
-    await untilInSync(restored.nodes)
   })
 
   await step('the application counts each word from 1 on, and each occurrence once', async () => {

@@ -1,7 +1,7 @@
 // Real nodes on 127.0.0.1, started from the server.properties that Kafka's static quorum uses.
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readlinkSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
@@ -11,7 +11,8 @@ import { tail } from '../../harness/child.ts'
 import { MilenaProcess } from '../../harness/milena-process.ts'
 import { eventually, retried } from '../../harness/until.ts'
 import { reservePorts } from '../brokers.ts'
-import { expect, run } from '../harness.ts'
+import { callMember, memberPidOf } from '../cluster/member.ts'
+import { expect } from '../harness.ts'
 
 export const WAIT = { limitMs: 90_000 }
 export const host = realHost({ logLevel: 'error' })
@@ -108,27 +109,10 @@ export class Site {
     return child.output
   }
 
-  memberPid(id: number): number | undefined {
-    const isMember = (pid: string) => {
-      try {
-        const [program, ...words] = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0')
-        return program!.endsWith('/etcd') && words.some((word) => word.includes(this.path(id, 'milena-quorum')))
-      } catch {
-        return false // The process has ended meanwhile.
-      }
-    }
-    return readdirSync('/proc')
-      .filter((name) => /^\d+$/.test(name) && isMember(name))
-      .map(Number)[0]
-  }
-
+  memberPid = (id: number) => memberPidOf(this.path(id))
   socketDirectory = (id: number) => readlinkSync(`/proc/${this.memberPid(id)}/cwd`)
 
-  /** Calls a voter's member at its socket, as the user of its node can. */
-  async etcd(id: number, path: string, body = {}) {
-    const words = ['-sSf', '-m', '20', '--unix-socket', `/proc/${this.memberPid(id)}/cwd/client:0`, '-d', '@-']
-    return JSON.parse(await run('curl', [...words, `http://localhost/v3/${path}`], { input: JSON.stringify(body) }))
-  }
+  etcd = (id: number, path: string, body = {}) => callMember(this.path(id), path, body)
 
   /** Resolves once the member serves a linearizable read. */
   memberId = (id: number): Promise<string> =>

@@ -1,4 +1,4 @@
-// The move from a KRaft quorum to etcd, on the simulated host. test/clients/cluster/leave-kraft.ts has real Kafka.
+// The move from a KRaft quorum to etcd, on the simulated host. test/clients/cluster/kraft-to-voters.ts has real Kafka.
 
 import assert from 'node:assert/strict'
 import t from 'tap'

@@ -1,9 +1,8 @@
-// The routes inside an instance of three brokers, on three nodes with a real etcd: replicas, reassignments, and HTTP
+// The routes inside an instance of three brokers, on three nodes: replicas, reassignments, and HTTP
 // access through different nodes.
 
 import assert from 'node:assert/strict'
 import { INSTANCE_ERROR } from '../../../../service/api/dms/instances/errors.ts'
-import { RealEtcd } from '../../../broker/controller/backends/etcd/real-etcd.ts'
 import { eventually } from '../../../harness/until.ts'
 import { milenaCommand } from '../../built.ts'
 import type { Report } from '../../harness.ts'
@@ -16,13 +15,11 @@ const THROTTLED_REPLICAS = 'follower.replication.throttled.replicas'
 
 export async function replicas(report: Report): Promise<void> {
   await using cleanUp = new AsyncDisposableStack()
-  const etcd = await RealEtcd.start()
-  cleanUp.defer(() => etcd.stop())
   const service = cleanUp.use(
     await Service.start({
       command: milenaCommand(ROOT),
       // A busy machine must not get a node fenced that is only slow.
-      properties: [`milena.etcd.endpoints=${etcd.endpoints}`, 'broker.session.timeout.ms=30000'],
+      properties: ['broker.session.timeout.ms=30000'],
       nodes: [1, 2, 3].map((id) => [`node.id=${id}`]),
     }),
   )
