@@ -25,8 +25,8 @@ const REPEAT_INTERVAL_MS = 5000
 const CALL_TIMEOUT_MS = 2000
 
 /**
- * A controller that is no broker does not say whether it has a copy. It lets clients in as a second node, but is no part
- * of a majority.
+ * A controller that is no broker does not say whether it has a copy. It lets clients in as a second node, but is no
+ * part of a majority.
  */
 const VOTE = { none: 0, unknown: 1, given: 2 } as const
 

@@ -1,5 +1,5 @@
-// Keeps a node out of a cluster in which a broker of a release before 0.8 is running. The controller keeps such a broker
-// out in turn (controller/brokers/brokers.ts).
+// Keeps a node out of a cluster in which a broker of a release before 0.8 is running. The controller keeps such a
+// broker out in turn (controller/brokers/brokers.ts).
 //
 // After a power failure the metadata still shows the brokers as running. Only one that stays unfenced for longer than a
 // session is sending heartbeats, so a stopped cluster of any release can start.
@@ -15,7 +15,7 @@ import { until } from './until.ts'
 const MAX_SESSIONS = 3
 const CATCH_UP_MS = 3000
 
-/** To be called once this node's controller, if any, hears the heartbeats of other brokers. @throws {RegistrationError} */
+/** This node's controller, if any, must hear the other brokers' heartbeats by now. @throws {RegistrationError} */
 export async function refuseOldBrokers(node: NodeSetup, { metadata }: ControlPlane): Promise<void> {
   const { clock } = node.host
   const runningIds = () =>

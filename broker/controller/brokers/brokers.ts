@@ -157,7 +157,7 @@ export function brokerHeartbeat(state: ControllerState, request: RequestOf<'Brok
   const lost = loseDirectories(state, broker, request.offlineLogDirs)
   if (lost.length > 0) return beat(lost, { isCaughtUp, isFenced: broker.fenced })
   const cordoned = isOvertaken ? [] : cordonDirectories(image, broker, request.cordonedLogDirs)
-  // A heartbeat that arrives after the shutdown must not unfence the broker, nor one of a broker that could not register.
+  // A heartbeat that arrives after the shutdown must not unfence the broker. Nor may one of an old release.
   if (broker.fenced && isCaughtUp && !broker.inControlledShutdown && !isTooOld(broker)) {
     return beat([...cordoned, ...unfence(state, broker)], { isCaughtUp, isFenced: false })
   }

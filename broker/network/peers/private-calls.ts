@@ -78,7 +78,7 @@ interface Served {
 
 export type Reply = Pick<MilenaCallResponse, 'errorCode' | 'maxCallVersion' | 'body'>
 
-/** The broker's release or settings lack the call, it is still starting, or it shares no version of it with this one. */
+/** The broker's release or settings lack the call, it is still starting, or no version of the call suits both. */
 export const UNKNOWN_CALL = 'unknown call'
 
 const NO_BODY = new Uint8Array(0)

@@ -13,8 +13,7 @@ export const groupDenials = check({
       severity: 'warning',
       title: 'ACLs that deny groups are ignored',
       meaning: 'The members of these groups can do whatever their other ACLs allow.',
-      remedy:
-        'Run Milena on every broker. Or find the denials with `milena acls list`, and replace them with denials of users.',
+      remedy: 'Run Milena on every broker, or replace them with denials of users. `milena acls list` shows them.',
       manual: 'guides/security.md#acls-for-groups',
       unit: 'ACL',
       isSeenByAll: true,

@@ -1,9 +1,9 @@
 // Has the controller annotate the topics that have a data key. Every leader has the metadata, so it can tell
 // a plain topic from an encrypted one without the catalog, even if it was down when the key was made.
 //
-// Keys that were made under Kafka's controllers, or by releases up to 0.3, have no annotations. So the lack of one proves
-// nothing until key maintenance has annotated all topics with keys and recorded that. From then on no key is made before
-// its annotation.
+// Keys that were made under Kafka's controllers, or by releases up to 0.3, have no annotations. So the lack of one
+// proves nothing until key maintenance has annotated all topics with keys and recorded that. From then on no key is
+// made before its annotation.
 
 import type { Host } from '../../../host/host.ts'
 import { within } from '../../../host/scheduling/sleep.ts'

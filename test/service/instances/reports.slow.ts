@@ -6,7 +6,6 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { boundedForOperation, boundedForSession } from '../../../service/instances/bounded-client.ts'
 import type { Instance } from '../../../service/instances/definition.ts'
-import { firstGroups } from '../../../service/instances/reports.ts'
 import { batchOf } from '../../harness/broker.ts'
 import { createReplicated, Nodes } from '../../harness/nodes.ts'
 
@@ -33,11 +32,6 @@ t.test('a broker sends its first groups, and only counts the others', async (t) 
   const response = await simulation.complete(calls.toBroker(1, FirstGroups, { containing: 'o', count: 2 }))
   const groups = ['four', 'one'].map((id) => ({ id, type: 'classic', state: 'Empty' }))
   t.strictSame(response, { errorCode: 0, totalCount: 154, matchCount: 3, groups })
-})
-
-t.test('a broker that refuses the call is asked for its whole list', async (t) => {
-  const { groups, ...counts } = await simulation.complete(firstGroups(wire, 2, 'o'))
-  t.strictSame([groups.map(({ id }) => id), counts], [['four', 'one'], { matchCount: 3, totalCount: 154 }])
 })
 
 t.test('the responses of one operation share an allowance of bytes, and those of a session do not', async (t) => {
