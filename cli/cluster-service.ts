@@ -9,6 +9,7 @@ import { PROOF_PATH } from '../host/connection-proof.ts'
 import { UsageError } from './arguments.ts'
 import type { ClusterDirectory } from './cluster-directory.ts'
 import { addressProperties, checkPorts } from './cluster-nodes.ts'
+import { optionalListener } from './configuration.ts'
 import { DEFAULT_REGISTRY, DEFAULT_SERVICE } from './option-table.ts'
 
 const PASSWORD_FILE = 'milena-admin-password'
@@ -21,33 +22,38 @@ const SERVICES = [
   { name: 'schema registry', property: 'milena.registry.listeners', url: DEFAULT_REGISTRY, option: '--registry' },
 ] as const
 
-/** The default listeners whose ports are free on all nodes. A start must not fail for a port that nobody asked for. */
-export async function freeServices(nodeCount: number): Promise<Properties> {
-  const free: Record<string, string> = {}
+/** Each node's addresses, with the default listeners that are not configured and whose ports are free on all nodes. */
+export async function withDefaultServices(
+  properties: Properties,
+  addresses: readonly Properties[],
+): Promise<readonly Properties[]> {
+  let nodes = addresses
   for (const { property, url } of SERVICES) {
-    const nodes = Array.from({ length: nodeCount }, (_, index) => ({
-      [property]: addressProperties({ [property]: url }, index)[property]!,
+    if (property in properties) continue
+    const tried = nodes.map((own, index) => ({
+      ...own,
+      ...optionalListener(property, addressProperties({ [property]: url }, index)[property]!),
     }))
     try {
-      await checkPorts(nodes)
-      free[property] = url
+      await checkPorts(tried)
+      nodes = tried
     } catch (error) {
       if (!(error instanceof UsageError)) throw error
     }
   }
-  return free
+  return nodes
 }
 
-/** To be called when all nodes serve. `wantsDefaults`: a service that is off would be on if its ports were free. */
+/** To be called when all nodes serve. */
 export async function describeServices(
   nodes: readonly Properties[],
   directory: ClusterDirectory,
-  wantsDefaults: boolean,
+  properties: Properties,
 ): Promise<string[]> {
   const urlsOf = (property: string) => nodes.flatMap((own) => splitList(own[property] ?? '')[0] || [])
   const lines = SERVICES.map(({ name, property, url, option }) => {
     if (urlsOf(property).length > 0) return `${name}: ${urlsOf(property).join(', ')}`
-    if (!wantsDefaults) return `${name}: off; if needed, add ${option} ${new URL(url).host}`
+    if (property in properties) return `${name}: off, because ${property} is empty`
     return `${name}: off, because a port from ${new URL(url).port} on is in use; choose others with ${option}`
   })
   await Promise.all(urlsOf(SERVICE).map(awaitSetup))

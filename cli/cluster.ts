@@ -14,9 +14,9 @@ import { StorageFault } from '../storage/storage-fault.ts'
 import { type ClusterCommand, type MetadataKind, UsageError } from './arguments.ts'
 import { ClusterDirectory, type StoredKind } from './cluster-directory.ts'
 import { addressProperties, checkPorts, freePorts } from './cluster-nodes.ts'
-import { describeServices, freeServices } from './cluster-service.ts'
+import { describeServices, withDefaultServices } from './cluster-service.ts'
 import { describeVoters, firstVoterIds, withVoters } from './cluster-voters.ts'
-import { isUnconfigured, loadConfiguration } from './configuration.ts'
+import { loadConfiguration } from './configuration.ts'
 import { shellWord } from './output/escape.ts'
 import { hideSecretArguments, splitSecrets } from './secret-arguments.ts'
 import { onStopSignals } from './signals.ts'
@@ -41,8 +41,7 @@ export async function cluster(command: ClusterCommand): Promise<number> {
   hideSecretArguments()
   // The reader of the output, such as tee, may exit on the same Ctrl-C.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
-  const configuration = loadConfiguration(command.serve, process.env)
-  const { properties } = configuration
+  const { properties } = loadConfiguration(command.serve, process.env)
   const reserved = reservedProperties(properties)
   if (reserved.length > 0) {
     throw new UsageError(`milena cluster sets ${reserved.join(', ')} for each node: leave it out, or use milena serve`)
@@ -53,7 +52,7 @@ export async function cluster(command: ClusterCommand): Promise<number> {
   }
   try {
     const directory = new ClusterDirectory(realHost(), command.directory)
-    const local = new LocalCluster(command, properties, directory, isUnconfigured(command.serve, configuration))
+    const local = new LocalCluster(command, properties, directory)
     return await local.run().finally(() => directory.release())
   } catch (error) {
     const isCorrectable = error instanceof DiskError || error instanceof StorageFault
@@ -65,17 +64,14 @@ class LocalCluster {
   readonly #command: ClusterCommand
   readonly #properties: Properties
   readonly #directory: ClusterDirectory
-  /** As for a single node, the console and the registry are on by default only if nothing at all is configured. */
-  readonly #isUnconfigured: boolean
   readonly #nodes: Supervised[] = []
   #hasVoters = false
   #isStopping = false
 
-  constructor(command: ClusterCommand, properties: Properties, directory: ClusterDirectory, isUnconfigured: boolean) {
+  constructor(command: ClusterCommand, properties: Properties, directory: ClusterDirectory) {
     this.#command = command
     this.#properties = properties
     this.#directory = directory
-    this.#isUnconfigured = isUnconfigured
   }
 
   async run(): Promise<number> {
@@ -104,10 +100,10 @@ class LocalCluster {
   async #start(): Promise<void> {
     const recorded = this.#directory.readMetadataKind()
     const nodeCount = this.#nodeCount()
-    const listeners = { ...this.#properties, ...(this.#isUnconfigured && (await freeServices(nodeCount))) }
-    const addresses = Array.from({ length: nodeCount }, (_, index) => addressProperties(listeners, index))
+    const given = Array.from({ length: nodeCount }, (_, index) => addressProperties(this.#properties, index))
     const choice = await this.#chooseMetadata(recorded, nodeCount)
-    await checkPorts(addresses)
+    await checkPorts(given)
+    const addresses = await withDefaultServices(this.#properties, given)
     if (this.#isStopping) return
     if (recorded === null) this.#directory.writeMetadataKind(choice.kind)
     const roles = await choice.prepare(addresses)
@@ -127,7 +123,7 @@ class LocalCluster {
     const nodes = `${started.map(({ address }) => address).join(',')} (${nodeCount} node${nodeCount > 1 ? 's' : ''})`
     const where = `data in ${this.#directory.path}, cluster ${started[0]!.clusterId}`
     print(`metadata: ${choice.describe()}`)
-    for (const line of await describeServices(addresses, this.#directory, this.#isUnconfigured)) print(line)
+    for (const line of await describeServices(addresses, this.#directory, this.#properties)) print(line)
     if (this.#isStopping) return
     print(`milena ${version()} serves ${nodes}, ${where}, ready in ${Math.round(performance.now())} ms`)
   }

@@ -3,6 +3,7 @@
 //   --listen, --data  >  --override  >  key=value  >  file  >  KAFKA_CFG_*  >  KAFKA_*  >  defaults
 
 import { existsSync } from 'node:fs'
+import { SERVERS, VOTERS } from '../broker/config/controllers.ts'
 import { checkProperties, type Properties } from '../broker/config/properties.ts'
 import { isBrokerProperty, namesOfSetting } from '../broker/config/unknown-keys.ts'
 import { isWildcard, parseListeners } from '../broker/network/listeners.ts'
@@ -10,19 +11,19 @@ import { type ServeCommand, UsageError } from './arguments.ts'
 import { readConfigFile } from './config-file.ts'
 import { type Environment, readEnvironment, type Variable } from './environment.ts'
 import { ignoredVariables } from './ignored-variables.ts'
+import { DEFAULT_REGISTRY, DEFAULT_SERVICE } from './option-table.ts'
 import { resolvePlaceholders } from './providers.ts'
 
 /** As in the server.properties that Kafka ships: the first member of a group does not wait 3 s for others. */
 const WITHOUT_CONFIG_FILE = { 'group.initial.rebalance.delay.ms': '0' }
 const ADVERTISED = 'advertised.listeners'
 
-/** For a start without any configuration, which must not fail because of a port that nobody asked for. */
-const DEFAULT_SERVICE: Properties = {
-  'milena.service.listeners': 'http://127.0.0.1:9292',
-  'milena.service.listeners.optional': 'true',
-  'milena.registry.listeners': 'http://127.0.0.1:8081',
-  'milena.registry.listeners.optional': 'true',
+const DEFAULT_SERVICES: Properties = {
+  'milena.service.listeners': DEFAULT_SERVICE,
+  'milena.registry.listeners': DEFAULT_REGISTRY,
 }
+/** Whoever sets one of these decides which ports the node has, perhaps beside other nodes on this machine. */
+const PLACING = ['listeners', 'milena.cores', 'process.roles', VOTERS, SERVERS]
 
 export interface Configuration {
   readonly properties: Properties
@@ -65,15 +66,25 @@ export function loadKafkaProperties(path: string, environment: Environment): Pro
   return resolvePlaceholders(readConfigFile(path, () => false).properties, environment).properties
 }
 
-/** The properties of a single broker: with the REST API and the schema registry, if nothing at all is configured. */
-export function withDefaultService(command: ServeCommand, configuration: Configuration): Properties {
-  return { ...configuration.properties, ...(isUnconfigured(command, configuration) && DEFAULT_SERVICE) }
+/**
+ * The properties of a single broker, with the REST API and the schema registry on loopback. A file or Kafka's variables
+ * may have been written for Kafka, which opens no such ports, so they get only the listeners that they name.
+ */
+export function withDefaultService(command: ServeCommand, { properties, variables }: Configuration): Properties {
+  const isLikeKafka = command.configFile !== null || variables.some(({ property }) => isBrokerProperty(property))
+  if (isLikeKafka || PLACING.some((name) => name in properties)) return properties
+  const given = Object.values(properties).join()
+  const defaults = Object.entries(DEFAULT_SERVICES).map(([name, url]) =>
+    name in properties || given.includes(`:${new URL(url).port}`) ? {} : optionalListener(name, url),
+  )
+  return Object.assign({}, properties, ...defaults)
 }
 
-export function isUnconfigured(command: ServeCommand, { variables }: Configuration): boolean {
-  const hasVariable = variables.some(({ property }) => isBrokerProperty(property))
-  return command.configFile === null && Object.keys(command.properties).length === 0 && !hasVariable
-}
+/** A start must not fail because of a port that nobody has asked for. */
+export const optionalListener = (name: string, url: string): Properties => ({
+  [name]: url,
+  [`${name}.optional`]: 'true',
+})
 
 /**
  * --listen also sets the advertised address, which tools read with DescribeConfigs. A wildcard cannot be advertised, so

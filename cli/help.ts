@@ -29,10 +29,9 @@ For example:
 
 milena serve runs a broker:
   --listen HOST:PORT     Address to listen on. Port 0 picks a free port. Default: 127.0.0.1:9092
-  --service HOST:PORT    Address of the REST API, or its https:// URL. Default: 127.0.0.1:9292 if
-                         nothing at all is configured, and otherwise none
+  --service HOST:PORT    Address of the REST API, or its https:// URL. Default: 127.0.0.1:9292
   --registry HOST:PORT   Address of the schema registry, or its https:// URL. Default: 127.0.0.1:8081
-                         if nothing at all is configured, and otherwise none
+                         Neither has a default with --listen, --cores, a file, KAFKA_*, or a role.
   --data DIR             Data directory. Default: ./data
   --cores N              Runs one broker on each of N cores, or of all with auto. Default: 1
   --config FILE          A Kafka server.properties file. Same as FILE.
@@ -40,7 +39,7 @@ milena serve runs a broker:
   --check                Checks the settings as a start would, and exits. Safe beside a running node.
 
 milena cluster without a verb starts brokers on this machine, on consecutive ports from that of --listen.
---service and --registry have the same defaults as above, and take consecutive ports too:
+--service and --registry always have the defaults above, and take consecutive ports too:
   --nodes N              Number of brokers. Default: 3, or as many as the directory has
   --data DIR             Holds a directory for each broker. Default: ./cluster-data
   --metadata KIND        voters, or controller (one, in node 1). Default: voters, if etcd is installed

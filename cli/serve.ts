@@ -80,7 +80,10 @@ export async function check(command: ServeCommand): Promise<number> {
 function configure(command: ServeCommand, parent?: Parent): { host: Host; properties: Properties } {
   const configuration = loadConfiguration(withSecrets(command), process.env)
   const { warnings, variables } = configuration
-  const properties = { ...withDefaultService(command, configuration), ...parent?.properties }
+  // The parent of an instance's broker or of a further core names all its listeners.
+  const properties = parent
+    ? { ...configuration.properties, ...parent.properties }
+    : withDefaultService(command, configuration)
   const logFormat = properties['milena.log.format']?.trim() === 'json' ? 'json' : 'text'
   const machine = { ...realHost({ logFormat }), ownsProcess: true }
   const resolveAgain = parent?.resolveAgain ?? renewedValues(configuration, process.env, machine.logger)
@@ -93,7 +96,7 @@ function configure(command: ServeCommand, parent?: Parent): { host: Host; proper
   return { host, properties }
 }
 
-/** A start without arguments opens these, so a user who adds one argument does not expect them to close. */
+/** A plain start opens these, so a user who adds a file or --listen may not expect them to close. */
 const WEB_LISTENERS = [
   ['milena.service.listeners', 'the console, the REST API and SQS are', '--service 127.0.0.1:9292'],
   ['milena.registry.listeners', 'the schema registry is', '--registry 127.0.0.1:8081'],

@@ -235,14 +235,23 @@ t.test('config providers resolve placeholders, and what they cannot resolve is r
   t.equal(load('sasl.kerberos.service.name=${vault:a:b}').warnings.length, 1, 'a property without effect stops nothing')
 })
 
-t.test('only a start without any configuration opens the REST API by itself', async (t) => {
-  const serviceOf = (words: string[], environment = {}) => {
+t.test('the REST API and the registry are on, unless the settings may be for Kafka or place the node', async (t) => {
+  const portsOf = (words: string[], environment = {}) => {
     const command = parseArguments(['serve', ...words])
     if (command.name !== 'serve') throw new Error(`parsed as ${command.name}`)
-    return withDefaultService(command, loadConfiguration(command, environment))['milena.service.listeners']
+    const properties = withDefaultService(command, loadConfiguration(command, environment))
+    return ['milena.service.listeners', 'milena.registry.listeners']
+      .filter((name) => properties[name])
+      .map((name) => properties[name] + (properties[`${name}.optional`] ? ' if free' : ''))
   }
-  t.strictSame(
-    [serviceOf([]), serviceOf(['--data', 'x']), serviceOf([], { KAFKA_NUM_PARTITIONS: '2' })],
-    ['http://127.0.0.1:9292', undefined, undefined],
-  )
+  const [service, registry] = ['http://127.0.0.1:9292 if free', 'http://127.0.0.1:8081 if free']
+  for (const words of [[], ['--data', 'x'], ['num.partitions=2']]) t.strictSame(portsOf(words), [service, registry])
+  t.strictSame(portsOf(['--service', '7000']), ['http://127.0.0.1:7000', registry])
+  t.strictSame(portsOf(['--service', '8081']), ['http://127.0.0.1:8081'])
+  t.strictSame(portsOf(['milena.registry.listeners=']), [service])
+  const file = join(directory, 'plain.properties')
+  writeFileSync(file, 'num.partitions=2')
+  const broker = ['process.roles=broker', 'controller.quorum.bootstrap.servers=a:9093']
+  for (const words of [[file], ['--listen', '7000'], broker]) t.strictSame(portsOf(words), [])
+  t.strictSame(portsOf([], { KAFKA_NUM_PARTITIONS: '2' }), [])
 })

@@ -85,7 +85,8 @@ async function replicaCounts(topic: string): Promise<number[]> {
   await admin.connect()
   try {
     await admin.createTopics({ topics: [{ topic }], waitForLeaders: false })
-    const { topics } = await admin.fetchTopicMetadata({ topics: [topic] })
+    // The node that is asked may not have heard of the topic yet.
+    const { topics } = await retried(() => admin.fetchTopicMetadata({ topics: [topic] }))
     return topics[0]!.partitions.map(({ replicas }) => replicas.length)
   } finally {
     await admin.disconnect()
@@ -218,18 +219,23 @@ await report.check('voters replace a lost directory, and take a further node and
   await cluster.stop()
 })
 
-await report.check('any property turns the console off, and --service opens it on every node', async () => {
-  const plain = await start(false, '--data', 'plain')
-  expect(plain.output(), /^console and queues: off; if needed, add --service 127.0.0.1:9292$/m)
-  await plain.stop()
-  const first = await reservePorts(3)
-  const cluster = await start(true, '--data', 'served', '--service', `127.0.0.1:${first}`)
-  const [, file] = /^login: admin, with the password in (.*served.node1.*)$/m.exec(cluster.output()) ?? []
-  const env = { MILENA_PASSWORD: readFileSync(file, 'utf8').trim(), HOME: root, XDG_CONFIG_HOME: root }
-  const creating = new MilenaProcess(['queues', 'create', 'jobs', '--service', `127.0.0.1:${first + 2}`], { env })
-  assert.equal(await creating.exited(), 0, creating.output)
-  await cluster.stop()
-})
+await report.check(
+  'a property leaves the console on, an empty listener turns it off, and --service moves it',
+  async () => {
+    const plain = await start(false, '--data', 'plain', 'num.partitions=2', 'milena.registry.listeners=')
+    // Another test may have the default ports.
+    expect(plain.output(), /^console and queues: (http:..127.0.0.1:9292, |off, because a port from 9292 on is in use)/m)
+    expect(plain.output(), /^schema registry: off, because milena.registry.listeners is empty$/m)
+    await plain.stop()
+    const first = await reservePorts(3)
+    const cluster = await start(true, '--data', 'served', '--service', `127.0.0.1:${first}`)
+    const [, file] = /^login: admin, with the password in (.*served.node1.*)$/m.exec(cluster.output()) ?? []
+    const env = { MILENA_PASSWORD: readFileSync(file, 'utf8').trim(), HOME: root, XDG_CONFIG_HOME: root }
+    const creating = new MilenaProcess(['queues', 'create', 'jobs', '--service', `127.0.0.1:${first + 2}`], { env })
+    assert.equal(await creating.exited(), 0, creating.output)
+    await cluster.stop()
+  },
+)
 
 await report.check('mistakes get one line and exit code 2', async () => {
   mkdirSync(join(root, 'single'))
