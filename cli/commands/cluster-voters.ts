@@ -144,7 +144,8 @@ async function remove(context: Context, id: number): Promise<void> {
   const rest = states.filter((voter) => voter.id !== id)
   if (rest.length === 0) throw new CommandFailure(`node ${id} is the only voter; add another first`)
   const downIds = rest.flatMap((voter) => (voter.state === 'down' ? voter.id : []))
-  if (2 * downIds.length >= rest.length) {
+  // The others commit the removal, so they have to be a majority of all voters.
+  if (downIds.length > 0 && 2 * (rest.length - downIds.length) <= voters.length) {
     const hint = `Start or remove the voters that are down first: ${downIds.join(', ')}.`
     throw new CommandFailure(`without voter ${id}, the voters would have no majority`, ExitCode.FAILED, hint)
   }

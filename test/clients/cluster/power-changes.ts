@@ -41,7 +41,7 @@ export interface Change {
   readonly deadId: number
   /** Begins the change, and resolves once all nodes are suspended in its middle. */
   interrupt(): Promise<string>
-  /** Waits until the change has ended. Only an addition may wait for the dead node, if that is the one to be added. */
+  /** Waits until the change has ended. An addition may wait for the changed node, and a removal for any other. */
   checkEnded(running: readonly MonitoredNode[]): Promise<void>
 }
 
@@ -84,7 +84,8 @@ export async function prepareChange(
       return `node ${changed.id} is ${state} and has ${member}, node ${leader.id} has led, node ${deadId} stays dead`
     },
     async checkEnded(running) {
-      if (action === 'add' && !running.includes(changed)) return
+      const neededNodes = action === 'add' ? [changed] : wanted
+      if (!neededNodes.every((node) => running.includes(node))) return
       for (const node of wanted) if (running.includes(node)) await untilVotersAre(node, nodes, wanted)
     },
   }

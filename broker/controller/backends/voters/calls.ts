@@ -42,6 +42,8 @@ const description = {
   /** The two fields of `Intent`. */
   intentSource: string({ tag: 3 }),
   initialVoterIds: array(int32(), { tag: 4 }),
+  /** Its member has a process, whether or not that serves. */
+  hasStartedMember: bool({ tag: 5 }),
 }
 export type Description = Body<typeof description>
 

@@ -13,7 +13,9 @@ import { type Announcement, type Description, stateOf } from './calls.ts'
 import type { VoterDirectory } from './directory.ts'
 import { type Beginning, intentOf } from './intent.ts'
 import { type KnownVoters, type Poll, responsesIn } from './known-voters.ts'
+import { decideByHealth } from './list/health.ts'
 import { idsIn, type ListedVoter, newVoter, staticList, type VoterList, voterIn } from './list/list.ts'
+import { isStoppedToLeave } from './list/next-change.ts'
 import type { Reconciler } from './list/reconciler.ts'
 import type { Supervisor } from './member/supervisor.ts'
 import { type Intent, type KnownQuorum, nextStep, type Step } from './rule.ts'
@@ -50,14 +52,18 @@ export class Place {
   readonly #task: Task
   /** Opens the member's socket for each new voter. */
   readonly #listening: Task
+  /** Stops the member of a leaving voter, and has it start again if the others need it. */
+  readonly #leaving: Task
   readonly #wait: OutageLog
   #isObserving = false
+  #isStoppedToLeave = false
 
   constructor(options: PlaceOptions) {
     const { host, beginning, member } = options
     this.#options = options
     this.intent = intentOf(beginning, [])
     this.#task = new Task(host, () => this.#step())
+    this.#leaving = new Task(host, () => this.#leave())
     this.#listening = new Task(host, () => member.listen().then(() => null), {
       job: "opening the sockets of the voter's etcd",
       retry: { firstMs: POLL_INTERVAL_MS, maxMs: WAIT_LOG_MS },
@@ -74,15 +80,19 @@ export class Place {
     const { known, member } = this.#options
     known.onChange(() => {
       this.#listening.wake()
+      this.#leaving.wake()
       if (this.isObserver) void member.endRun()
       if (this.isObserver || this.#isObserving) this.#task.wake()
     })
+    this.#isStoppedToLeave = this.#listed?.state === 'leaving'
+    this.#leaving.wake()
     this.#listening.wake()
     this.#task.wake()
   }
 
   async stop(): Promise<void> {
     this.#task.stop()
+    this.#leaving.stop()
     this.#listening.stop()
     await this.#options.member.stop()
   }
@@ -102,6 +112,7 @@ export class Place {
   get problem(): string | null {
     const { member, reconciler } = this.#options
     if (this.isObserver) return null
+    if (this.#isStoppedToLeave) return 'it is being removed'
     if (member.isOpen) return member.problem && (reconciler.problem ?? member.problem)
     return [this.refusal ?? this.#wait.problem ?? [], member.problem ?? []].flat().join('; ') || 'it is starting'
   }
@@ -117,6 +128,7 @@ export class Place {
     try {
       if (this.isObserver) return this.#observe()
       this.#isObserving = false
+      if (this.#isStoppedToLeave) return null
       const launch = await this.#plan()
       if (launch === null || this.#task.isStopped) return POLL_INTERVAL_MS
       await this.#run(launch)
@@ -125,6 +137,20 @@ export class Place {
       if (!this.#task.isStopped) this.#wait.failed(error.message)
     }
     return member.restarts.next()
+  }
+
+  async #leave(): Promise<number | null> {
+    const { known, member, describe } = this.#options
+    const listed = this.#listed
+    const wasStopped = this.#isStoppedToLeave
+    const isLeaving = listed?.state === 'leaving'
+    const { list } = known.quorum ?? {}
+    this.#isStoppedToLeave =
+      isLeaving &&
+      (await decideByHealth(known, describe(), (health) => isStoppedToLeave(list!, listed.nodeId, health, wasStopped)))
+    if (this.#isStoppedToLeave) await member.endRun()
+    else if (wasStopped) this.#task.wake()
+    return isLeaving ? POLL_INTERVAL_MS : null
   }
 
   /** A member's id is used for only one stay in the list, so that a late call for it cannot hit a later stay. */
@@ -213,7 +239,7 @@ export class Place {
   async #run(launch: Launch): Promise<void> {
     const { host, directory, known, member, reconciler } = this.#options
     if (launch.as !== 'successor') await member.chooseProgram()
-    if (this.#task.isStopped) return
+    if (this.#task.isStopped || this.#isStoppedToLeave) return
     const quorum = (): KnownQuorum => known.quorum!
     if (this.#listed === undefined) return directory.save(quorum())
     if (launch.as === 'initial voter') directory.prepareBootstrap(quorum())

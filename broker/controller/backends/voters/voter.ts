@@ -163,6 +163,7 @@ export class Voter {
       nonce: this.place.nonce,
       bootstraps: quorum === null ? [] : [quorum.bootstrap],
       isServing: this.#member.isServing,
+      hasStartedMember: this.#member.isStarted,
       beginsRestore: this.beginsRestore,
       etcdVersion: this.#member.etcdVersion,
       processId: this.#processId,

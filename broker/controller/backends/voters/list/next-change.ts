@@ -6,8 +6,11 @@
 //
 //   - A member is added only as a learner, which does not count for the quorum.
 //   - A member is promoted only by its own voter, which therefore runs.
-//   - A member that votes is removed only if the others that serve are a majority without it.
+//   - A member that votes is removed only after it has stopped, while the others are a majority of all members.
 //   - Members are promoted and removed by their ids, which are never used again.
+//
+// A member that learns of its own removal never runs again, while the others count it until they have learnt of the
+// commit too. So it has to stay out of that commit, and can then still give them its vote after a power failure.
 
 import { type VoterList, voterIn, withoutVoter, withVoter } from './list.ts'
 
@@ -22,6 +25,8 @@ export interface Health {
   readonly runningIds: readonly number[]
   /** Those of them whose members serve reads through the quorum. */
   readonly servingIds: readonly number[]
+  /** Those of them whose members have a process. */
+  readonly startedIds: readonly number[]
 }
 
 /** The members were read while the list was as it is here. */
@@ -37,10 +42,25 @@ export type Change =
   | { readonly action: 'write'; readonly list: VoterList }
   | { readonly action: 'wait'; readonly reason: string }
 
-/** Whether those of `voterIds` that serve are a majority once `nodeId` has gone. */
+/** Two members commit nothing without each other, so one of them has to take part in its own removal. */
+const PAIR = 2
+
+/** Whether those of `voterIds` that serve can remove `nodeId`, and are a majority afterwards. */
 export function canSpare(nodeId: number, voterIds: readonly number[], servingIds: readonly number[]): boolean {
-  const rest = voterIds.filter((id) => id !== nodeId)
-  return 2 * rest.filter((id) => servingIds.includes(id)).length > rest.length
+  const count = voterIds.filter((id) => id !== nodeId && servingIds.includes(id)).length
+  return voterIds.length === PAIR ? count === 1 : 2 * count > voterIds.length
+}
+
+/**
+ * Whether the member of a leaving voter is to be stopped. It stops once the others can do without it, and starts again
+ * only when their quorum is lost. By then their leader has stepped down, and cannot commit the removal with its help.
+ */
+export function isStoppedToLeave(list: VoterList, nodeId: number, { servingIds }: Health, isStopped: boolean): boolean {
+  if (isStopped) return servingIds.some((id) => id !== nodeId)
+  const voters = list.voters.filter(({ state }) => state !== 'joining')
+  // Two leaving voters must not both stop because each relies on the other.
+  const staying = voters.filter((voter) => voter.state === 'voting' || voter.nodeId > nodeId)
+  return 2 * staying.filter((voter) => servingIds.includes(voter.nodeId)).length > voters.length
 }
 
 /**
@@ -63,9 +83,9 @@ export function nextToJoin(view: View, nodeId: number, memberId: string | null):
   return runningIds.includes(learner.nodeId) ? wait(`voter ${learner.nodeId} joins first`) : removal(view, learner)
 }
 
-/** The step of the voter whose member leads etcd. null: nothing is left for it to do. */
+/** The step of the voter whose member leads etcd. null: it has nothing to do now. */
 export function nextAsLeader(view: View, nodeId: number): Change | null {
-  const { list, members, servingIds } = view
+  const { list, members, servingIds, startedIds } = view
   for (const voter of list.voters) {
     const member = members.find((one) => one.nodeId === voter.nodeId)
     if (voter.state === 'leaving' && member === undefined) {
@@ -76,7 +96,12 @@ export function nextAsLeader(view: View, nodeId: number): Change | null {
     }
   }
   const isWanted = (member: Member) => (voterIn(list, member.nodeId)?.state ?? 'leaving') !== 'leaving'
-  const removals = members.flatMap((member) => (isWanted(member) ? [] : removal(view, member)))
+  const isPair = members.filter(({ isLearner }) => !isLearner).length === PAIR
+  const hasToStop = (member: Member) => !member.isLearner && !isPair && startedIds.includes(member.nodeId)
+  const removals = members.flatMap((member) => {
+    const change = isWanted(member) ? null : removal(view, member)
+    return change === null || (change.action === 'remove' && hasToStop(member)) ? [] : change
+  })
   const change = removals.find(({ action }) => action === 'remove') ?? removals[0] ?? null
   if (change?.action !== 'remove' || change.member.nodeId !== nodeId) return change
   // Without a leader, the metadata could not change until an election has ended.

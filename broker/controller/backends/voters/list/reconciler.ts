@@ -116,7 +116,7 @@ export class Reconciler {
       this.#using(new EtcdAdmin(host, endpoint), async (admin) => {
         const store = new ListStore(client, known)
         const view = await readView(store, admin)
-        const own = { nodeId, isServing: member.isServing }
+        const own = { nodeId, isServing: member.isServing, hasStartedMember: member.isStarted }
         const change = await decideByHealth(known, own, (health) => decide({ ...view, ...health }))
         if (change !== null) await this.#apply(change, view, admin, store)
         return { change, view }

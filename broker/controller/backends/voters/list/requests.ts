@@ -99,7 +99,7 @@ export class VoterRequests implements VoterChanges {
     const { host, nodeId: ownId, known, store, isServing, obstacle } = this.#options
     const deadlineMs = this.#deadlineIn(MAX_WAIT_MS)
     return asApiError(async () => {
-      const own = { nodeId: ownId, isServing: isServing() }
+      const own = { nodeId: ownId, isServing: isServing(), hasStartedMember: isServing() }
       const edited = await store.change((list) =>
         decideByHealth(known, own, (health) => withRemoved(list, key, health)),
       )

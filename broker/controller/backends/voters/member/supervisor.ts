@@ -88,6 +88,8 @@ export class Supervisor {
   #isSecondCopy = false
   #patience = 1
   #isStopped = false
+  /** The voter has ended the current run on purpose. */
+  #isRunEnded = false
 
   constructor(options: SupervisorOptions) {
     this.#options = options
@@ -97,6 +99,11 @@ export class Supervisor {
   /** The member serves reads through the quorum. */
   get isServing(): boolean {
     return this.#member?.health.isServing === true
+  }
+
+  /** The member has a process. */
+  get isStarted(): boolean {
+    return this.#member !== null
   }
 
   /** The member runs, and has opened its log. */
@@ -174,6 +181,7 @@ export class Supervisor {
     })
     // A damaged member that runs again is compared again, because the others may have come to need it.
     this.#isDamaged = false
+    this.#isRunEnded = false
     this.#allowedIds = run.earlyIds
     const stopWatching = this.#watch(child)
     try {
@@ -183,7 +191,7 @@ export class Supervisor {
         this.#allowedIds = 'all'
       }
       const end = await child.ended
-      if (!run.isLeaving()) this.#onEnd(end, host.clock.monotonic() - startMs)
+      this.#onEnd(end, host.clock.monotonic() - startMs, run.isLeaving())
     } finally {
       this.#allowedIds = []
       stopWatching()
@@ -198,6 +206,7 @@ export class Supervisor {
 
   /** Ends the process of the current run, if there is one. */
   async endRun(): Promise<void> {
+    this.#isRunEnded = true
     await this.#member?.child.stop()
   }
 
@@ -256,11 +265,11 @@ export class Supervisor {
     }
   }
 
-  #onEnd({ reason, isUnusable }: MemberEnd, runMs: number): void {
-    if (this.#isStopped) return
+  #onEnd({ reason, isUnusable }: MemberEnd, runMs: number, isLeaving: boolean): void {
+    if (this.#isStopped || this.#isRunEnded) return
     if (runMs >= STABLE_MS || reason !== this.#lastEnd) {
       // A service manager may send SIGTERM to all processes of the node, and reach this one first.
-      const level = /SIGTERM|exit code 143/.test(reason) ? 'info' : 'error'
+      const level = isLeaving || /SIGTERM|exit code 143/.test(reason) ? 'info' : 'error'
       this.#options.host.logger[level]("the voter's etcd process has stopped, and is started again", { reason })
     }
     if (runMs >= STABLE_MS) this.restarts.reset()

@@ -5,7 +5,11 @@
 import t from 'tap'
 import { isRefusal, withAdded, withRemoved } from '../../../../../broker/controller/backends/voters/list/edits.ts'
 import { staticList, voterIn } from '../../../../../broker/controller/backends/voters/list/list.ts'
-import { nextAsLeader, nextToJoin } from '../../../../../broker/controller/backends/voters/list/next-change.ts'
+import {
+  isStoppedToLeave,
+  nextAsLeader,
+  nextToJoin,
+} from '../../../../../broker/controller/backends/voters/list/next-change.ts'
 
 const RULES = { nextAsLeader, nextToJoin, withRemoved }
 /** More steps than any change needs once nothing goes wrong. */
@@ -21,7 +25,11 @@ function viewOf(state) {
     .map(Number)
     .filter((id) => id !== state.deadId)
   const servingIds = votingIn(state).flatMap((one) => (runs(state, one) ? one.nodeId : []))
-  return { list: state.list, members: state.members, runningIds, servingIds }
+  // A stopped member starts again as soon as the quorum needs it, so it counts as serving here.
+  const isStopped = (id) =>
+    voterIn(state.list, id)?.state === 'leaving' && isStoppedToLeave(state.list, id, { servingIds }, false)
+  const startedIds = servingIds.filter((id) => !isStopped(id))
+  return { list: state.list, members: state.members, runningIds, servingIds, startedIds }
 }
 
 /** The calls that the running nodes would send now. Any member that serves may believe that it leads. */
@@ -101,8 +109,12 @@ function unfinished(start, rules) {
     else if (state.hasFailed && state.list.voters.filter((one) => one.state !== 'leaving').length < 3) return null
     else {
       const { servingIds } = viewOf(state)
+      // Of four voters, three have to commit a removal, and the leaving one is not among them.
+      const awaitsDead = voterIn(state.list, state.deadId) && state.list.voters.length === 4 && servingIds.length === 3
       const isSettled = ({ nodeId, state: stage }) =>
-        nodeId === state.deadId ? stage !== 'leaving' : stage === 'voting' && servingIds.includes(nodeId)
+        nodeId === state.deadId
+          ? stage !== 'leaving'
+          : (stage === 'voting' || (stage === 'leaving' && awaitsDead)) && servingIds.includes(nodeId)
       if (!state.list.voters.every(isSettled)) return 'a change is stuck'
       return state.members.every(({ nodeId }) => voterIn(state.list, nodeId)) ? null : 'a member is left over'
     }
@@ -166,7 +178,7 @@ for (const { voterCount, sizes, ...limits } of CASES) {
   })
 }
 
-const allServe = (view) => ({ ...view, servingIds: [1, 2, 3, 4] })
+const allServe = (view) => ({ ...view, servingIds: [1, 2, 3, 4], startedIds: [] })
 const BROKEN = {
   'a removal that is not checked': [
     'the quorum is lost',
