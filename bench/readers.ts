@@ -1,6 +1,5 @@
 // npm run bench -- readers: what a producer with acks=all achieves while its records are read, and what the disk gets.
-// Writes that bypass the page cache must not cost readers more than they save. The baseline is another checkout, or
-// this one, at its defaults. The disk's counters are the whole machine's, so nothing else may run.
+// The baseline is another checkout, or this one. The disk's counters are the whole machine's, so nothing else may run.
 
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -47,7 +46,6 @@ export async function readers(args: readonly string[]): Promise<void> {
     args: [...args],
     options: {
       against: { type: 'string' },
-      direct: { type: 'string', default: 'true' },
       cases: { type: 'string', default: Object.keys(CASES).join(',') },
       rounds: { type: 'string', default: '3' },
       seconds: { type: 'string', default: '30' },
@@ -62,8 +60,7 @@ export async function readers(args: readonly string[]): Promise<void> {
     if (load === undefined) throw new Error(`--cases ${name}: one of ${Object.keys(CASES).join(', ')}`)
     const run = (variant: Variant) => withBrokers(load.isReplicated, variant, (all) => measure(all, load, seconds))
     const results: Figures[][] = []
-    for (let round = 0; round < rounds; round++)
-      results.push([await run(baseline), await run({ settings: [`milena.direct.io.enable=${values.direct}`] })])
+    for (let round = 0; round < rounds; round++) results.push([await run(baseline), await run({ settings: [] })])
     const rows = Object.keys(results[0]![0]!).map((figure) => {
       const [before = 0, now = 0] = [0, 1].map((side) => median(results.map((pair) => pair[side]![figure]!)))
       return [figure, before, now, now / before]

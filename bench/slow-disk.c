@@ -3,9 +3,7 @@
 
 #define _GNU_SOURCE
 #include <dlfcn.h>
-#include <fcntl.h>
 #include <sys/mman.h>
-#include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -13,10 +11,6 @@
 static void pause_thread(void) {
   struct timespec left = {DELAY_NS / 1000000000, DELAY_NS % 1000000000};
   while (clock_nanosleep(CLOCK_MONOTONIC, 0, &left, &left) != 0) continue;
-}
-
-static int writes_durably(int descriptor) {
-  return (fcntl(descriptor, F_GETFL) & O_DSYNC) != 0;
 }
 
 #define DELAYED(type, name, parameters, arguments, condition) \
@@ -33,9 +27,3 @@ DELAYED(int, fdatasync, (int file), (file), 1)
 
 // Kafka flushes its indexes, which are mapped into memory.
 DELAYED(int, msync, (void *address, size_t size, int flags), (address, size, flags), flags & MS_SYNC)
-
-// With direct I/O, Milena's journal needs no separate fsync.
-DELAYED(ssize_t, pwrite64, (int file, const void *bytes, size_t size, off64_t position), (file, bytes, size, position),
-        writes_durably(file))
-DELAYED(ssize_t, pwritev64, (int file, const struct iovec *chunks, int count, off64_t position),
-        (file, chunks, count, position), writes_durably(file))

@@ -13,8 +13,8 @@ export const PAGE_SIZE = 4096
 export interface Disk {
   /** Why fsynced data may not survive a power failure on this platform; absent where it does. */
   readonly durabilityGap?: string | undefined
-  /** Absent where the platform cannot write past the page cache. */
-  readonly direct?: DirectIo | undefined
+  /** Replaces `PAGE_SIZE` as the unit of write sizes. A simulated disk lowers it, so that small records fill buffers. */
+  readonly blockSize?: number | undefined
   /** One more call would leave a quarter of the thread pool idle. Absent where calls cannot run concurrently. */
   hasSpareThreads?(): boolean
   /** `read`: must exist. `write`: read and write, created when missing. */
@@ -52,22 +52,6 @@ export interface Disk {
    */
   lock(path: string): DiskLock
 }
-
-export interface DirectIo {
-  /** The position of a direct write, and the size and address of each of its chunks, are multiples of this. */
-  readonly blockSize: number
-  /** Zeroed memory that begins at such an address; null if there is none. It is costly, so allocate rarely. */
-  allocate(size: number): Uint8Array | null
-}
-
-/** `plain`: a write needs an fsync, like any other. `durable`: its own bytes are durable when it completes. */
-export type DirectMode = 'plain' | 'durable'
-
-/**
- * Writes past the page cache. The blocks of a write in flight must not be truncated or written through the page cache,
- * and a power failure may leave anything in those that it changes. 'denied' means that the file system has refused.
- */
-export type DirectFile = Pick<DiskFile, 'write' | 'writeSync' | 'close'>
 
 export interface Space {
   /** Bytes free for new data. */
@@ -113,8 +97,6 @@ export interface DiskFile {
   writeSync(chunks: readonly Uint8Array[], position: number): void
   /** Like `writeSync`, in the thread pool. The chunks must not change before `done`. */
   write(chunks: readonly Uint8Array[], position: number, done: DiskCallback): void
-  /** A second handle, whose writes count for `size` and `sync` of this one. null: the file system has no direct I/O. */
-  openDirect?(mode: DirectMode): DirectFile | null
   /** fdatasync: what was written before the call is durable at `done`. */
   sync(done: DiskCallback): void
   syncSync(): void

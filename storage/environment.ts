@@ -1,6 +1,5 @@
 // What all logs of a broker share: the host, the schedulers of writes and fsyncs, and the resource limits.
 
-import type { DirectIo } from '../host/disk.ts'
 import type { Host } from '../host/host.ts'
 import { CoroutineQueue, TimeBudget } from '../host/scheduling/coroutines.ts'
 import { DamageCounts } from './damage-counts.ts'
@@ -45,8 +44,6 @@ export interface StorageOptions {
   readonly journalAfterSyncs: number
   /** When this many bytes wait, a second journal record starts while the first is in flight. */
   readonly journalConcurrentFromSize: number
-  /** milena.direct.io.enable */
-  readonly usesDirectIo: boolean
 }
 
 const defaultStorageOptions: StorageOptions = {
@@ -63,7 +60,6 @@ const defaultStorageOptions: StorageOptions = {
   journalSize: 0,
   journalAfterSyncs: 20,
   journalConcurrentFromSize: 16 * 1024,
-  usesDirectIo: true,
 }
 
 /** An fsync holds up to five open files. This gives all fsyncs together a third of the descriptor limit. */
@@ -92,8 +88,6 @@ export interface StorageEnvironment {
   readonly indexMemory: IndexMemory
   readonly producerLimit: ProducerLimit
   readonly tailCache: TailCache
-  /** null if every write goes through the page cache. */
-  readonly direct: DirectIo | null
   readonly deferralBuffers: DeferralBuffers
   readonly reads: ReadPolicy
   readonly lastPages: LastPageReads
@@ -128,7 +122,6 @@ export function createStorageEnvironment(
   const options = { ...defaultStorageOptions, ...overrides }
   const affordableSyncs = Math.ceil((host.descriptors?.limit ?? Number.POSITIVE_INFINITY) / DESCRIPTORS_PER_SYNC)
   const commits = new GroupCommit(host.timers, Math.min(options.maxConcurrentSyncs, affordableSyncs))
-  const direct = options.usesDirectIo ? (host.disk.direct ?? null) : null
   const lastPages = new LastPageReads(host.disk)
   return {
     host,
@@ -137,8 +130,7 @@ export function createStorageEnvironment(
     producerLimit: new ProducerLimit(host.clock, options.maxProducerIds ?? Number.POSITIVE_INFINITY),
     indexMemory: new IndexMemory(options.indexMemorySize, lastPages),
     tailCache: new TailCache(options.tailCacheSize),
-    direct,
-    deferralBuffers: new DeferralBuffers(direct, host.disk.direct?.blockSize),
+    deferralBuffers: new DeferralBuffers(host.disk.blockSize),
     reads: new ReadPolicy(host),
     lastPages,
     indexLoads: new CoroutineQueue(new TimeBudget(host, 'bulk', 'loading an index')),

@@ -43,7 +43,6 @@ export function openStorage(
     maxProducerIds: stateLimitOf('milena.max.producer.ids', config, hostOf('storage')),
     erasureDelayMs: config.get('milena.erasure.delay.ms'),
     tailCacheSize: config.get('milena.tail.cache.max.bytes'),
-    usesDirectIo: config.get('milena.direct.io.enable'),
     journalSize: config.get('milena.journal.size'),
     journalAfterSyncs: config.get('milena.journal.after.syncs'),
     journalConcurrentFromSize: config.get('milena.journal.beside.size'),

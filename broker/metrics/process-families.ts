@@ -97,7 +97,7 @@ function timingFamilies({ host: { timings } }: Pick<MetricSources, 'host'>): Fam
     family(
       'milena_log_sync_duration_seconds',
       'histogram',
-      'Time until an fsync or a durable direct write has completed, including the wait for a thread.',
+      'Time until an fsync has completed, including the wait for a thread.',
       () => timings.fsync.samples(),
     ),
   ]

@@ -32,8 +32,6 @@ import { constants as system } from 'node:os'
 import { dirname } from 'node:path'
 import { getSystemErrorMap, types } from 'node:util'
 import {
-  type DirectFile,
-  type DirectMode,
   type DirectoryEntry,
   type Disk,
   type DiskCallback,
@@ -49,7 +47,6 @@ import type { Logger } from '../host.ts'
 import { Histogram } from '../metrics/histogram.ts'
 import { windowsDisk } from '../windows-disk.ts'
 import { descriptors } from './descriptors.ts'
-import { directFlags, directIo, hasSmallBlocks } from './direct-io.ts'
 import { FailedCloses } from './failed-closes.ts'
 import { lockFile } from './lock.ts'
 import { mountOf } from './mount.ts'
@@ -134,7 +131,7 @@ function closeDescriptor(path: string, descriptor: number): DiskError | null {
   }
 }
 
-/** Of the fsyncs of files, and of the direct writes that need none. It includes the wait for the thread pool. */
+/** Of the fsyncs of files. It includes the wait for the thread pool. */
 export const fsyncTimes = new Histogram()
 
 /** libuv's default, which an embedded broker has unless its application sets UV_THREADPOOL_SIZE. */
@@ -161,7 +158,6 @@ export class RealDisk implements Disk {
   readonly durabilityGap = ['linux', 'darwin'].includes(process.platform)
     ? undefined
     : `Milena does not know whether an fsync on ${process.platform} empties the cache of the drive`
-  readonly direct = directIo
   readonly #failedCloses: FailedCloses
   readonly #threadCount = threadCount()
 
@@ -177,7 +173,7 @@ export class RealDisk implements Disk {
     // None of Node's flag strings opens for reading and writing, creates, and neither truncates nor appends.
     const flags = mode === 'read' ? constants.O_RDONLY : constants.O_RDWR | constants.O_CREAT
     const descriptor = attemptOpening(path, () => openSync(path, flags, FILE_MODE))
-    return fileOf(path, descriptor, this.#failedCloses, null)
+    return fileOf(path, descriptor, this.#failedCloses)
   }
 
   exists(path: string): boolean {
@@ -311,10 +307,10 @@ function makeWithParents(path: string): void {
   mkdirSync(path, DIRECTORY_MODE)
 }
 
-function fileOf(path: string, descriptor: number, failedCloses: FailedCloses, buffered: RealFile | null): RealFile {
+function fileOf(path: string, descriptor: number, failedCloses: FailedCloses): RealFile {
   descriptors.opened('file')
   try {
-    return new RealFile(path, descriptor, failedCloses, buffered)
+    return new RealFile(path, descriptor, failedCloses)
   } catch (error) {
     failedCloses.report(path, closeDescriptor(path, descriptor))
     descriptors.closed('file')
@@ -340,12 +336,8 @@ class RealFile implements DiskFile {
   #writeCount = 0
   /** `#writeCount` at the start of the last sync that succeeded. */
   #syncedWriteCount = 0
-  /** The handle that keeps the size: this one, or the one that a direct handle was opened from. */
-  readonly #buffered: RealFile
-  #hasDurableWrites = false
 
-  constructor(path: string, descriptor: number, failedCloses: FailedCloses, buffered: RealFile | null) {
-    this.#buffered = buffered ?? this
+  constructor(path: string, descriptor: number, failedCloses: FailedCloses) {
     this.path = path
     this.#descriptor = descriptor
     this.#failedCloses = failedCloses
@@ -422,13 +414,12 @@ class RealFile implements DiskFile {
       this.#wroteUpTo(at)
     } catch (error) {
       this.#measure()
-      throw this.#writeError(error)
+      throw diskError(this.path, error)
     }
   }
 
   write(chunks: readonly Uint8Array[], position: number, done: DiskCallback): void {
     this.#begin()
-    const startMs = realClock.monotonic()
     let at = position
     let index = Math.min(maxChunksPerWrite, chunks.length)
     let rest: readonly Uint8Array[] = chunks.slice(0, index)
@@ -437,7 +428,7 @@ class RealFile implements DiskFile {
         if (error !== null) {
           this.#measure()
           this.#end()
-          return done(this.#writeError(error))
+          return done(diskError(this.path, error))
         }
         at += written
         rest = dropWritten(rest, written)
@@ -446,7 +437,6 @@ class RealFile implements DiskFile {
           index += rest.length
         }
         if (rest.length > 0) return next()
-        if (this.#hasDurableWrites) fsyncTimes.record(realClock.monotonic() - startMs)
         this.#wroteUpTo(at)
         this.#writeCount++
         this.#end()
@@ -457,28 +447,7 @@ class RealFile implements DiskFile {
   }
 
   #wroteUpTo(end: number): void {
-    this.#buffered.#size = Math.max(this.#buffered.#size, end)
-  }
-
-  #writeError(error: unknown): DiskError {
-    const isRefused = this.#buffered !== this && (error as NodeJS.ErrnoException).code === 'EINVAL'
-    return isRefused ? new DiskError('denied', this.path, 'a direct write was refused') : diskError(this.path, error)
-  }
-
-  openDirect(mode: DirectMode): DirectFile | null {
-    this.#checkOpen()
-    // Unlike the path, this link cannot lead to another file.
-    const link = `/proc/self/fd/${this.#descriptor}`
-    try {
-      if (directIo === undefined || !hasSmallBlocks(link)) return null
-      const file = fileOf(this.path, openSync(link, directFlags(mode)), this.#failedCloses, this)
-      file.#hasDurableWrites = mode === 'durable'
-      return file
-    } catch (error) {
-      // EINVAL comes from a file system without O_DIRECT, and the others from a /proc that is missing or restricted.
-      if (['EINVAL', 'ENOENT', 'EACCES', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '')) return null
-      throw diskError(this.path, error)
-    }
+    this.#size = Math.max(this.#size, end)
   }
 
   sync(done: DiskCallback): void {
@@ -552,7 +521,7 @@ class RealFile implements DiskFile {
   /** Reads the size from the file system, because a failed write may have been partial. */
   #measure(): void {
     try {
-      this.#buffered.#size = fstatSync(this.#descriptor).size
+      this.#size = fstatSync(this.#descriptor).size
     } catch {
       // After a failure XFS fails every call. The caller reports the error of the write instead.
     }

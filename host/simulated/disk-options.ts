@@ -30,13 +30,13 @@ export interface DiskOptions {
    * rename onto a directory, and moving or removing a closed file that still has a call in the thread pool.
    */
   hasWindowsRules?: boolean
-  /** The block size of direct writes, a power of two. Without it there are none. A process reads it at its start. */
-  directBlockSize?: number | undefined
+  /** `Disk.blockSize`, a power of two. A process reads it at its start. */
+  blockSize?: number | undefined
   /** The size of the thread pool, 64 by default. It only decides `hasSpareThreads`: no call waits for a thread. */
   threadCount?: number
   /** Of a read in the thread pool. */
   readLatencyMs?: Latency
-  /** Of a write in the thread pool, or a direct one. */
+  /** Of a write in the thread pool. */
   writeLatencyMs?: Latency
   /** Of every fsync, blocking or not. */
   syncLatencyMs?: Latency

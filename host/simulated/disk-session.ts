@@ -1,8 +1,6 @@
 // One simulated process's view of the disk.
 
 import {
-  type DirectIo,
-  type DirectMode,
   type DirectoryEntry,
   type Disk,
   type DiskCallback,
@@ -11,7 +9,6 @@ import {
   type DiskLock,
   type Space,
 } from '../disk.ts'
-import { simulatedDirectIo } from './direct-file.ts'
 import { Directory, type Node } from './directory.ts'
 import {
   attempted,
@@ -33,28 +30,25 @@ import { find, parts } from './paths.ts'
 const INVALID_ON_WINDOWS = /[<>:"|?*]|[. ]$|^(con|prn|aux|nul|com\d|lpt\d)(\.|$)|.{256}/i
 
 /** What a session needs of its disk (disk.ts). */
-type Media = Pick<FileSession, 'mediumOf' | 'directWriteCounts'> & {
+type Media = Pick<FileSession, 'mediumOf'> & {
   readonly options: DiskOptions
   readonly lacksDescriptor: (() => boolean) | null
 }
 
 export class DiskSession implements Disk, FileSession {
-  readonly direct: DirectIo | undefined
-  readonly directWriteCounts: Record<DirectMode, number>
+  readonly blockSize: number | undefined
   readonly #disk: Media
   readonly #root: Directory
   readonly #schedule: Schedule
   readonly #blocker: Blocker | undefined
   readonly #locks = new Set<string>()
   readonly #openCounts = new Map<FileContent, number>()
-  readonly #writesUnderWay = new Set<(hasLostPower: boolean) => void>()
+  readonly #writesUnderWay = new Set<() => void>()
   #hasEnded = false
   #pooledCount = 0
 
   constructor(disk: Media, root: Directory, schedule: Schedule, blocker: Blocker | undefined) {
-    const { directBlockSize } = disk.options
-    this.direct = directBlockSize === undefined ? undefined : simulatedDirectIo(directBlockSize)
-    this.directWriteCounts = disk.directWriteCounts
+    this.blockSize = disk.options.blockSize
     this.#disk = disk
     this.#root = root
     this.#schedule = schedule
@@ -62,8 +56,8 @@ export class DiskSession implements Disk, FileSession {
   }
 
   /** Ends the session. Each write in flight is applied fully, partly or not at all. */
-  end(hasLostPower: boolean): void {
-    for (const interrupt of this.#writesUnderWay) interrupt(hasLostPower)
+  end(): void {
+    for (const interrupt of this.#writesUnderWay) interrupt()
     this.#hasEnded = true
   }
 
@@ -250,7 +244,7 @@ export class DiskSession implements Disk, FileSession {
     return this.#disk.mediumOf(path)
   }
 
-  track(interrupt: (hasLostPower: boolean) => void): () => void {
+  track(interrupt: () => void): () => void {
     this.#writesUnderWay.add(interrupt)
     return () => this.#writesUnderWay.delete(interrupt)
   }

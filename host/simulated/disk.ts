@@ -15,7 +15,6 @@ import { find, parts } from './paths.ts'
 import type { SeededRandom } from './random.ts'
 
 export class SimulatedDisk extends Medium {
-  readonly directWriteCounts = { plain: 0, durable: 0 }
   /** Asked by each call that needs a file descriptor. If it returns true, the call fails and has no effect. */
   lacksDescriptor: (() => boolean) | null = null
   readonly #root: Directory
@@ -62,14 +61,13 @@ export class SimulatedDisk extends Medium {
 
   /** The process ends at once (kill -9); what it wrote stays, synced or not. */
   kill(): void {
-    this.#session?.end(false)
+    this.#session?.end()
     this.#session = null
   }
 
   /** The machine loses power: the process ends, and what was not synced is lost wholly or in part. */
   crash(): void {
-    this.#session?.end(true)
-    this.#session = null
+    this.kill()
     this.#root.crash(this.random)
     this.#recount()
   }

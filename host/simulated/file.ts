@@ -32,14 +32,7 @@ export interface SyncSnapshot {
   readonly pages: Map<number, Page | null>
 }
 
-export interface WriteRange {
-  readonly isDirect: boolean
-  readonly position: number
-  readonly end: number
-}
-
 export class FileContent {
-  readonly writesInFlight = new Set<WriteRange>()
   readonly unreadablePositions: number[] = []
   /** The number of names that the file has. */
   linkCount = 1
@@ -100,28 +93,6 @@ export class FileContent {
       at += size
     }
     if (bytes.length > 0) this.#size = Math.max(this.#size, end)
-  }
-
-  /** Fails the run if a block is changed both directly and through the page cache at the same time. */
-  checkUnmixed(path: string, { isDirect, position, end }: WriteRange): void {
-    for (const other of this.writesInFlight) {
-      if (other.isDirect === isDirect || Math.max(position, other.position) >= Math.min(end, other.end)) continue
-      throw new Error(`${path}: a direct write overlaps a buffered write or a truncation at ${position}`)
-    }
-  }
-
-  /** Makes bytes that have just been written durable, and no others. A sync in flight must not undo that. */
-  persist(bytes: Uint8Array, position: number): void {
-    const end = position + bytes.length
-    for (let index = Math.floor(position / pageSize); index * pageSize < end; index++) {
-      const from = Math.max(position, index * pageSize)
-      const part = bytes.subarray(from - position, (index + 1) * pageSize - position)
-      const durable = this.#durablePages.get(index) ?? { bytes: new Uint8Array(pageSize), isShared: true }
-      this.#durablePages.set(index, durable)
-      overwrite(durable, part, from % pageSize)
-      for (const { pages } of this.#syncing) overwrite(pages.get(index), part, from % pageSize)
-    }
-    this.#durableSize = Math.max(this.#durableSize, end)
   }
 
   truncate(size: number): void {
@@ -269,9 +240,4 @@ export class FileContent {
 
 function isAllZeros(bytes: Uint8Array): boolean {
   return bytes[0] === 0 && Buffer.compare(bytes.subarray(1), bytes.subarray(0, -1)) === 0
-}
-
-function overwrite(page: Page | null | undefined, part: Uint8Array, inPage: number): void {
-  if (page?.bytes === zeroPage) page.bytes = zeroPage.slice()
-  page?.bytes.set(part, inPage)
 }

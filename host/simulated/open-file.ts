@@ -1,9 +1,8 @@
 // An open file of a simulated process.
 
-import type { DirectFile, DirectMode, DiskCallback, DiskError, DiskFile } from '../disk.ts'
-import { SimulatedDirectFile } from './direct-file.ts'
+import type { DiskCallback, DiskError, DiskFile } from '../disk.ts'
 import { attempted, diskError, type PoolCall } from './disk-options.ts'
-import type { FileContent, SyncSnapshot, WriteRange } from './file.ts'
+import type { FileContent, SyncSnapshot } from './file.ts'
 import type { FileSession } from './file-session.ts'
 import type { Medium } from './medium.ts'
 
@@ -70,7 +69,6 @@ export class OpenFile implements DiskFile {
 
   writeSync(chunks: readonly Uint8Array[], position: number): void {
     this.#checkOpen()
-    this.#checkedRange(chunks, position)
     const error = this.#write(concatenate(chunks), position)
     this.#session.block('cache', this.#medium)
     if (error !== null) throw error
@@ -79,36 +77,15 @@ export class OpenFile implements DiskFile {
   write(chunks: readonly Uint8Array[], position: number, done: DiskCallback): void {
     this.#checkOpen()
     const { random } = this.#medium
-    const write = this.#checkedRange(chunks, position)
-    this.#content.writesInFlight.add(write)
     const untrack = this.#session.track(() => {
-      this.#content.writesInFlight.delete(write)
       const bytes = concatenate(chunks)
       const size = random.pick([0, bytes.length, random.below(bytes.length + 1)])
       if (size > 0) this.#write(bytes.subarray(0, size), position)
     })
     this.#later('write', () => {
       untrack()
-      this.#content.writesInFlight.delete(write)
       done(this.#write(concatenate(chunks), position))
     })
-  }
-
-  #checkedRange(chunks: readonly Uint8Array[], position: number): WriteRange {
-    const write = { isDirect: false, position, end: chunks.reduce((end, { length }) => end + length, position) }
-    this.#content.checkUnmixed(this.path, write)
-    return write
-  }
-
-  openDirect(mode: DirectMode): DirectFile | null {
-    this.#checkOpen()
-    const [path, session, medium, content] = [this.path, this.#session, this.#medium, this.#content]
-    if (session.direct === undefined) return null
-    session.check('open', path)
-    const { blockSize } = session.direct
-    const write = (bytes: Uint8Array, position: number) => this.#write(bytes, position)
-    const close = session.opened(content)
-    return new SimulatedDirectFile({ path, session, medium, content, blockSize, write, close }, mode)
   }
 
   sync(done: DiskCallback): void {
@@ -140,7 +117,6 @@ export class OpenFile implements DiskFile {
   truncate(size: number): void {
     this.#checkOpen()
     this.#session.check('truncate', this.path)
-    this.#content.checkUnmixed(this.path, { isDirect: false, position: size, end: Number.POSITIVE_INFINITY })
     const before = this.#content.allocatedSize
     this.#content.truncate(size)
     this.#medium.grow(this.#content.allocatedSize - before)

@@ -40,8 +40,6 @@ import type { LoadedLog } from './recovery/recovery.ts'
 import { SegmentList } from './recovery/segment-list.ts'
 
 const MAX_JITTER_MS = 0xffffffff
-/** A reader that lags behind a busy log fetches far more often than this. */
-const KEEP_CACHED_MS = 2000
 
 /** A segment that has no file yet, and the function that writes the producer snapshot at its base offset. */
 interface PendingSegment {
@@ -91,8 +89,6 @@ export class LocalLog implements SyncedLog {
   #rollJitterMs = 0
   /** No record below this offset is deferred. */
   #deferredFromOffset = 0
-  /** Until this monotonic time the log is written through the page cache, where a lagging reader will look for it. */
-  #keepCachedUntilMs = 0
   #isAbandoned = false
   #segmentList: SegmentList | null = null
   /** The suffix of `segments` that has no files yet, oldest first. */
@@ -306,7 +302,6 @@ export class LocalLog implements SyncedLog {
 
   noteFileRead(): void {
     this.tail.noteMiss()
-    this.#keepCachedUntilMs = Math.floor(this.#environment.host.clock.monotonic()) + KEEP_CACHED_MS
   }
 
   /** So many bytes are on their way to the file that the thread pool is likely to write them, if they are deferred. */
@@ -323,7 +318,7 @@ export class LocalLog implements SyncedLog {
     // The first write creates the files, and a roll needs them complete.
     if (size === 0 || active.writtenSize === 0 || this.#pendingSegments.length > 0) return false
     if (!this.sync.expectsJournal(size) && !this.expectsPool && !this.needsRead(nowMs)) return false
-    if (!active.deferPending(nowMs >= this.#keepCachedUntilMs)) return false
+    if (!active.deferPending()) return false
     this.#deferredFromOffset = undeferredEndOffset
     this.sync.written(active, size)
     this.writtenEndOffset = this.logEndOffset

@@ -12,8 +12,7 @@
 // any of its own is slow. Amid cold data, a quick read only shows that the kernel has read ahead.
 //
 // A fetch of many partitions gets about one read per turn on the event loop; the rest go to the pool, which reads while
-// the loop sends. File parts (segment-part.ts) have no such limit, because they are read as they are sent. Bytes that
-// were written past the page cache are first read by the pool, whatever this policy says.
+// the loop sends. File parts (segment-part.ts) have no such limit, because they are read as they are sent.
 
 import type { Clock, Timers } from '../../host/host.ts'
 

@@ -15,7 +15,7 @@ export class DeferredBytes {
   end: number
   readonly #pool: DeferralBuffers
   readonly #buffers: Uint8Array[] = []
-  /** The position that the first buffer stands for. It is that of a block, so blocks are aligned in memory too. */
+  /** The position that the first buffer stands for. */
   #base: number
   #pins = 0
 
@@ -23,7 +23,7 @@ export class DeferredBytes {
     this.#pool = pool
     this.position = position
     this.end = position
-    this.#base = pool.areAligned ? position - (position % pool.blockSize) : position
+    this.#base = position
   }
 
   get size(): number {

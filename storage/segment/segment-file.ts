@@ -20,7 +20,7 @@ interface NamedSegment {
 }
 
 export class SegmentFile implements FileHolder, ViewedFile {
-  /** Bytes appended through the page cache. Whoever starts an fsync resets it. */
+  /** Bytes appended to the file. Whoever starts an fsync resets it. */
   dirtySize = 0
   readonly #environment: StorageEnvironment
   readonly #segment: NamedSegment
@@ -33,8 +33,8 @@ export class SegmentFile implements FileHolder, ViewedFile {
   /** Until this monotonic time the file's last page counts as cached. */
   #cachedUntilMs = 0
   #deferred: DeferredBytes | null = null
-  /** How the log wants the deferred bytes to be written, once they are many. */
-  #route: 'direct' | 'buffered' | 'event loop' = 'event loop'
+  /** The event loop writes the bytes that are deferred at present, however many they are. */
+  #isKeptOutOfPool = false
   #writer: DeferredWriter | null = null
   /** A write of `append` is in the thread pool. */
   #isAppending = false
@@ -143,7 +143,6 @@ export class SegmentFile implements FileHolder, ViewedFile {
 
   /** Writes the bytes that are deferred below `position`, and then `chunks`, which begin there. Throws DiskError. */
   appendSync(chunks: readonly Uint8Array[], position: number): void {
-    this.#writer?.supersedeDirect()
     const { deferred } = this
     this.#handle(true).writeSync(this.#toPageCache(chunks, position), deferred?.position ?? position)
     deferred?.dropUpTo(position)
@@ -177,10 +176,10 @@ export class SegmentFile implements FileHolder, ViewedFile {
    * Keeps `size` bytes in memory instead of appending them at `position`. Returns false if there is no room. Throws
    * DiskError as `checkIntact` does, because recovery cannot replay the journal behind a hole.
    */
-  defer(chunks: readonly Uint8Array[], size: number, position: number, bypassesCache: boolean): boolean {
+  defer(chunks: readonly Uint8Array[], size: number, position: number): boolean {
     this.checkIntact(position)
     const { deferralBuffers } = this.#environment
-    this.#route = bypassesCache ? 'direct' : 'buffered'
+    this.#isKeptOutOfPool = false
     this.#deferred = this.deferred ?? new DeferredBytes(deferralBuffers, position)
     if (!this.allowsPool && this.#deferred.size + size > deferralBuffers.bufferSize) return false
     return this.#deferred.add(chunks, size)
@@ -197,19 +196,12 @@ export class SegmentFile implements FileHolder, ViewedFile {
     const size = Math.min(upTo, deferred.end) - deferred.position
     const mayWait = this.isBeingRead || this.needsRead(deferred.position, this.#environment.host.clock.monotonic())
     if (size < (mayWait ? 1 : blockCount * blockSize)) return false
-    if (this.#route === 'event loop' || !this.allowsPool || this.#isAppending || this.#writer?.isWriting) return false
+    if (this.#isKeptOutOfPool || !this.allowsPool || this.#isAppending || this.#writer?.isWriting) return false
     this.checkIntact(deferred.end)
     const file = this.#handle(true)
     this.#writer ??= new DeferredWriter(this.#environment.host.logger)
-    // The bytes before the first whole block of a direct write are written on the event loop.
-    const blocksLoop = mayWait && deferred.position % blockSize !== 0
-    if (!blocksLoop && this.#mayWriteDirectly(file, deferred) && this.#writer.openDirect(file)) {
-      this.writeDeferredUpTo(deferred.position)
-      this.#writer.startDirect(deferred, deferred.end - (deferred.end % blockSize))
-    } else {
-      this.dirtySize += deferred.size
-      this.#writer.startBuffered(file, deferred)
-    }
+    this.dirtySize += deferred.size
+    this.#writer.start(file, deferred)
     this.pin()
     this.#writer.afterWrite(() => {
       this.#noteCached()
@@ -218,15 +210,8 @@ export class SegmentFile implements FileHolder, ViewedFile {
     return true
   }
 
-  #mayWriteDirectly(file: DiskFile, deferred: DeferredBytes): boolean {
-    const { areAligned, bufferSize } = this.#environment.deferralBuffers
-    if (this.#route !== 'direct' || !areAligned || this.#writer?.isDirectOff) return false
-    // After a failed write, the file may already have some of the blocks.
-    return deferred.size >= bufferSize && file.size() === deferred.position
-  }
-
   /**
-   * Writes the deferred bytes below `position` through the page cache, with the rest of their last block. Throws
+   * Writes the deferred bytes below `position`, with the rest of their last block. Throws
    * DiskError, and the bytes then stay deferred unless the file is damaged.
    */
   writeDeferredUpTo(position: number): void {
@@ -237,12 +222,6 @@ export class SegmentFile implements FileHolder, ViewedFile {
     if (end <= deferred.position) return
     this.checkIntact(deferred.end)
     this.appendSync([], end)
-  }
-
-  /** As `writeDeferredUpTo`, for all bytes. Only a segment that goes on deferring keeps its second descriptor. */
-  writeDeferred(): void {
-    this.writeDeferredUpTo(Number.POSITIVE_INFINITY)
-    this.#writer?.closeDirect()
   }
 
   #dropDeferred(): void {
@@ -260,7 +239,7 @@ export class SegmentFile implements FileHolder, ViewedFile {
 
   /** The bytes that are deferred at present will be written on the event loop, unless they are in flight. */
   keepOutOfPool(): void {
-    this.#route = 'event loop'
+    this.#isKeptOutOfPool = true
   }
 
   pin(): void {
@@ -284,7 +263,6 @@ export class SegmentFile implements FileHolder, ViewedFile {
 
   /** Closes even a pinned file. Its calls in the thread pool complete, and a `SegmentView` opens it again. */
   closeHandle(): void {
-    this.#writer?.closeDirect()
     this.#file?.close()
     this.#file = null
   }

@@ -56,7 +56,7 @@ export function partFrom(
   // A consumer's fetch has to take the fillers out.
   if (segment.hasFillers) return null
   const end = index.positionAtOrBefore(Math.min(position + maxSize, index.lookup(bound)))
-  if (end - position < MIN_PART_SIZE || segment.isUncached(position, end - position + header.length)) return null
+  if (end - position < MIN_PART_SIZE) return null
   // The index may be damaged, so the position that it gives is verified.
   const startMs = reading.reads.now()
   const readSize = segment.file().readSync(header, end)
@@ -129,7 +129,7 @@ class SegmentPart implements FilePart, SegmentObserver {
   #readNow(): Uint8Array | null {
     const { host, reads } = this.#reading
     const size = this.#nextSize
-    if (!reads.isQuick(this.#segment) || this.#segment.isUncached(this.#position, size)) {
+    if (!reads.isQuick(this.#segment)) {
       this.#readInPool(size, false)
       return null
     }

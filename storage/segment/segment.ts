@@ -223,8 +223,8 @@ export class Segment {
   }
 
   /** Counts the unwritten bytes as written, but keeps them in memory. Returns false if they must be written now. */
-  deferPending(bypassesCache: boolean): boolean {
-    return this.#buffer.defer(this.#file, this.writtenSize, bypassesCache)
+  deferPending(): boolean {
+    return this.#buffer.defer(this.#file, this.writtenSize)
   }
 
   /** The way of the written bytes to the disk. */
@@ -239,7 +239,7 @@ export class Segment {
 
   /** Throws DiskError, and the bytes then stay deferred unless the file is damaged. */
   writeDeferred(): void {
-    this.#file.writeDeferred()
+    this.#file.writeDeferredUpTo(Number.POSITIVE_INFINITY)
   }
 
   /** Starts a write in the thread pool. Unless it is superseded, `keepWritten` or `discardPending` follows `done`. */
@@ -320,16 +320,6 @@ export class Segment {
 
   unpin(): void {
     this.#file.unpin()
-  }
-
-  /** Some of the bytes have bypassed the page cache, so a read of them would wait for the device. */
-  isUncached(position: number, size: number): boolean {
-    return this.#file.writer?.isUncached(position, position + size) === true
-  }
-
-  /** A read has brought the bytes into the page cache. */
-  noteRead(position: number, size: number): void {
-    this.#file.writer?.noteRead(position, Math.min(position + size, this.#file.deferred?.position ?? this.size))
   }
 
   /** A position at or before the batch that holds `offset`. */

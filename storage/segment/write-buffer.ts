@@ -52,9 +52,9 @@ export class WriteBuffer {
   }
 
   /** Hands the pending bytes to the file without a write. Returns false if it has no room. Throws DiskError. */
-  defer(segmentFile: SegmentFile, position: number, bypassesCache: boolean): boolean {
+  defer(segmentFile: SegmentFile, position: number): boolean {
     if (this.isTorn || this.isWriting) return false
-    if (!segmentFile.defer(this.#pending, this.#pendingSize, position, bypassesCache)) return false
+    if (!segmentFile.defer(this.#pending, this.#pendingSize, position)) return false
     this.dropPending()
     return true
   }

@@ -1,9 +1,9 @@
 // One data directory, two brokers in turn, with load on each: Kafka → Milena → Kafka → Milena, stopped cleanly or
 // killed when the load is done: what one serves last, the next one serves first. And Milena → Kafka → Milena → Kafka,
-// killed under load (swap-under-load.ts). Then dump-log looks at every byte. swap-direct.ts swaps with direct I/O.
+// killed under load (swap-under-load.ts). Then dump-log looks at every byte.
 // With clean stops, the metadata is recovered before Milena's second turn, and confirmed after it.
 //
-//   node --conditions=milena-source test/clients/swap.ts [clean] [killed] [loaded] [direct] [--seed N]
+//   node --conditions=milena-source test/clients/swap.ts [clean] [killed] [loaded] [--seed N]
 
 import { strict as assert } from 'node:assert'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -16,7 +16,6 @@ import { freePorts } from './brokers.ts'
 import { Report } from './harness.ts'
 import { assertServed, type Served, served } from './served.ts'
 import { type BrokerName, SwapDirectory } from './swap-brokers.ts'
-import { swapWithDirectIo } from './swap-direct.ts'
 import { SwapLoad } from './swap-load.ts'
 import { SwapUnderLoad } from './swap-under-load.ts'
 
@@ -88,12 +87,11 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
 })
 const report = new Report('swap')
-for (const mode of positionals.length > 0 ? positionals : ['clean', 'killed', 'loaded', 'direct']) {
+for (const mode of positionals.length > 0 ? positionals : ['clean', 'killed', 'loaded']) {
   const dir = mkdtempSync(join(tmpdir(), 'milena-swap-'))
   const failedBefore = report.failed
   const ports = await freePorts(2)
   if (mode === 'loaded') await new SwapUnderLoad(report, dir, ports, Number(values.seed)).run()
-  else if (mode === 'direct') await swapWithDirectIo(report, dir, ports)
   else await new Swap(report, mode === 'clean', dir, ports).run()
   if (report.failed === failedBefore) rmSync(dir, { recursive: true, force: true })
   else process.stdout.write(`the directory is kept: ${dir}; the seed is ${values.seed}\n`)

@@ -42,7 +42,7 @@ export async function fsyncsInARow(
   return ((await medianMs(fsyncMs)) - fastMs) / fsyncMs
 }
 
-/** The fsyncs and durable direct writes that the node completes in the next `durationMs`, per second. */
+/** The fsyncs that the node completes in the next `durationMs`, per second. */
 export async function fsyncsPerSecond(simulation: Simulation, { disk }: SimulatedNode, durationMs: number) {
   const { fault } = disk
   let count = 0

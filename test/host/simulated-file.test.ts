@@ -8,14 +8,10 @@ t.test('pages that were written as zeros take space, and change independently', 
   const file = new FileContent()
   file.write(new Uint8Array(SIZE).fill(9), 0)
   file.write(new Uint8Array(SIZE - 1), 1)
-  const sync = file.beginSync()
-  const writeDurably = (position: number) => {
+  for (const position of [5000, 9000]) {
     file.write(Uint8Array.of(7), position)
-    file.persist(Uint8Array.of(7), position)
+    file.completeSync(file.beginSync())
   }
-  writeDurably(5000)
-  file.completeSync(sync)
-  writeDurably(9000)
   file.crash(new SeededRandom(1))
   const bytes = new Uint8Array(SIZE)
   file.read(bytes, 0)

@@ -5,7 +5,7 @@ import { strict as assert } from 'node:assert'
 import { Broker } from '../../broker/assembly/broker.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
-import { directCounts, diskOfSeed } from './direct-io.ts'
+import { diskOfSeed } from './disks.ts'
 import { RecreatedTopic } from './recreated-topic.ts'
 import { Workload } from './workload.ts'
 
@@ -33,8 +33,6 @@ export interface BrokerCrashReport {
   readonly crashes: number
   readonly records: number
   readonly events: number
-  readonly directWrites: number
-  readonly directRecords: number
 }
 
 /** The files on which writes fail now and then. */
@@ -99,7 +97,7 @@ class BrokerCrashRun {
     await this.#simulation.runUntil(() => this.#workload.isDone, 120_000)
     const { records, givenUp } = await this.#simulation.complete(this.#workload.verify())
     assert.equal(givenUp, 0, 'every idempotent producer is told what became of its batches')
-    return { crashes, records, events: this.#simulation.eventCount, ...directCounts([this.node]) }
+    return { crashes, records, events: this.#simulation.eventCount }
   }
 
   /**
@@ -123,7 +121,6 @@ class BrokerCrashRun {
     // Another one in each life: what is there is read whatever its size.
     const { random } = this.#simulation
     const journal = {
-      'milena.direct.io.enable': 'true',
       'milena.journal.size': random.pick(journalSizes),
       'milena.journal.after.syncs': random.pick(['0', '5']),
       'milena.journal.beside.size': random.pick(['0', '16384']),

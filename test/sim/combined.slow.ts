@@ -5,7 +5,7 @@ import { runCombined } from './combined/campaign.ts'
 
 /** The seeds are fixed, because the cost of a run varies tenfold. */
 const RUNS = [
-  [2, 'oldFormats,compaction,encryption,severalDisks,directIo', 'oldMessages'],
+  [2, 'oldFormats,compaction,encryption,severalDisks', 'oldMessages'],
   [4, 'mirror,shareGroups,replicatedSource,forced,faithful,sourceFault', 'copiedOffsets'],
   [1, 'mirror,restore,standby,singleSource,planned,outage', 'copiedOffsets'],
   [3, 'delay,tiering,etcd,trimmedStream,restoredTiers,uncollected,outage,slowBucket', 'restoredRecords'],

@@ -14,7 +14,7 @@ import { Journal } from '../../storage/durability/journal/journal.ts'
 import { createStorageEnvironment } from '../../storage/environment.ts'
 import { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts'
-import { latencyOfSeed } from './direct-io.ts'
+import { latencyOfSeed } from './disks.ts'
 
 const parent = '/data'
 const directory = `${parent}/topic-0`

@@ -5,10 +5,9 @@ import { Broker } from '../../broker/assembly/broker.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
 import { type ChainReport, ChainWorkload } from './chain-workload.ts'
-import { diskOfSeed } from './direct-io.ts'
+import { diskOfSeed } from './disks.ts'
 
 const PROPERTIES = {
-  'milena.direct.io.enable': 'true',
   listeners: 'PLAINTEXT://broker:9092',
   'log.dirs': '/data',
   'offsets.topic.num.partitions': '1',

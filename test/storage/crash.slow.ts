@@ -20,7 +20,7 @@ import { buildEndTransactionBatch } from '../../protocol/records/control.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts'
-import { latencyOfSeed } from '../sim/direct-io.ts'
+import { latencyOfSeed } from '../sim/disks.ts'
 import { checkRestarted, Model, type ModelBatch, type ModelProducer } from './crash-model.ts'
 import { openDirectory, TOPIC_ID } from './logs.ts'
 

@@ -43,9 +43,6 @@ export const milenaConfigs = {
   'milena.validate.records': boolean(true, {
     doc: 'Whether every produced record is validated, as in Kafka; false trusts the header of a batch, to save CPU.',
   }),
-  'milena.direct.io.enable': boolean(false, {
-    doc: 'Whether the journal and busy logs with acks=all are written past the page cache, where Linux allows that.',
-  }),
   'milena.journal.size': int(67_108_864, {
     min: 0,
     doc: 'Bytes in each log directory for the journal, by which small appends with acks=all share one sync; 0: none.',

@@ -1,16 +1,8 @@
 // One of the journal's two files: its generation, its write position, and the logs that depend on it.
 
-import {
-  type DirectFile,
-  type Disk,
-  type DiskCallback,
-  DiskError,
-  type DiskFile,
-  withFile,
-} from '../../../host/disk.ts'
+import { type Disk, type DiskCallback, type DiskError, type DiskFile, withFile } from '../../../host/disk.ts'
 import { decodeHead, encodeHead, type JournalHead, SECTOR_SIZE } from './journal-layout.ts'
 import { JournalPages } from './journal-pages.ts'
-import type { JournalRecord } from './journal-record.ts'
 
 /** Preallocation writes and fsyncs this much at a time, so that no other fsync waits long behind it. */
 const PART_SIZE = 1024 * 1024
@@ -36,10 +28,6 @@ export class JournalFile<Log> {
   #preallocator: DiskFile | null = null
   /** By slot. Each of the concurrent fsyncs has its own handle, so that all of them see a writeback error. */
   readonly #syncHandles = new Map<number, DiskFile>()
-  /** undefined until it has been opened, and null once the file system has refused. */
-  #direct: DirectFile | null | undefined
-  /** The latest generation whose head has been fsynced. */
-  #durableGeneration = 0
   #size = 0
   #isHeadDue = false
   /** The head marks the file's records as valid. */
@@ -51,7 +39,7 @@ export class JournalFile<Log> {
 
   constructor(disk: Disk, path: string) {
     this.#disk = disk
-    this.#pages = new JournalPages(disk.direct?.blockSize)
+    this.#pages = new JournalPages(disk.blockSize)
     this.path = path
   }
 
@@ -134,42 +122,6 @@ export class JournalFile<Log> {
     this.#isInUse = false
   }
 
-  /**
-   * Makes the record durable with one direct write, in blocks that it shares with no other. Returns false if it needs
-   * `write` and `sync` instead, as the first of a generation does: only an fsync covers the head. Throws DiskError.
-   */
-  writeDirectly(record: JournalRecord, done: DiskCallback): boolean {
-    const { blockSize } = record
-    if (blockSize === 0 || this.#durableGeneration !== this.generation) return false
-    if (this.#direct === undefined) this.#openDirect()
-    const position = Math.ceil(this.position / blockSize) * blockSize
-    const size = record.sizeInBlocks(this.position, position - this.position)
-    if (!this.#direct || size === null) return false
-    this.position = position + size
-    const ended = (error: DiskError | null): void => {
-      if (error?.reason === 'denied') this.#closeDirect()
-      done(error)
-    }
-    this.#direct.write([record.finish(this.generation, this.salt, size)], position, this.#counted(ended))
-    return true
-  }
-
-  /** A lack of descriptors is transient. Any other error is thrown once, and the file then uses the page cache. */
-  #openDirect(): void {
-    try {
-      this.#direct = this.#open().openDirect?.('durable') ?? null
-    } catch (error) {
-      if (error instanceof DiskError && error.reason === 'exhausted') return
-      this.#direct = null
-      throw error
-    }
-  }
-
-  #closeDirect(): void {
-    this.#direct?.close()
-    this.#direct = null
-  }
-
   /** Writes a record, and the head if the generation is new. Does not fsync. Throws DiskError. */
   write(record: Uint8Array): void {
     const { position } = this
@@ -211,13 +163,7 @@ export class JournalFile<Log> {
 
   /** Follows `prepareSync` and the write. */
   sync(slotIndex: number, done: DiskCallback): void {
-    const file = this.#syncHandles.get(slotIndex)!
-    const { generation } = this
-    const ended = (error: DiskError | null): void => {
-      if (error === null) this.#durableGeneration = generation
-      done(error)
-    }
-    file.sync(this.#counted(ended))
+    this.#syncHandles.get(slotIndex)!.sync(this.#counted(done))
   }
 
   #counted(done: DiskCallback): DiskCallback {
@@ -294,7 +240,6 @@ export class JournalFile<Log> {
   close(): void {
     this.#isClosed = true
     this.#closePreallocator()
-    this.#closeDirect()
     for (const handle of this.#syncHandles.values()) handle.close()
     this.#syncHandles.clear()
     this.#file?.close()

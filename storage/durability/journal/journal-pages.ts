@@ -19,7 +19,6 @@ export class JournalPages {
   readonly #last: Uint8Array
   readonly #zeros: Uint8Array
 
-  /** `blockSize` is that of direct writes, which must not share a page with others. */
   constructor(blockSize = PAGE_SIZE) {
     this.pageSize = toSectors(blockSize)
     this.first = new Uint8Array(this.pageSize)

@@ -1,6 +1,5 @@
 // Builds one journal record at a time, in a reused buffer.
 
-import type { DirectIo } from '../../../host/disk.ts'
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { crc32c } from '../../../protocol/records/crc32c.ts'
 import { setInt64 } from '../../../protocol/records/int64.ts'
@@ -16,18 +15,13 @@ import {
 } from './journal-layout.ts'
 
 export class JournalRecord {
-  /** The unit of a direct write of this record; 0 if its memory is not aligned. */
-  readonly blockSize: number
   readonly #bytes: Uint8Array
   readonly #view: DataView
   #size = RECORD_HEADER_SIZE
   #entryAt = 0
 
-  constructor(capacity: number, direct: DirectIo | null = null) {
-    const size = Math.max(SECTOR_SIZE, toSectors(capacity))
-    const aligned = direct?.allocate(size)
-    this.blockSize = direct && aligned ? toSectors(direct.blockSize) : 0
-    this.#bytes = aligned ?? new Uint8Array(size)
+  constructor(capacity: number) {
+    this.#bytes = new Uint8Array(Math.max(SECTOR_SIZE, toSectors(capacity)))
     this.#view = viewOf(this.#bytes)
   }
 
@@ -72,19 +66,9 @@ export class JournalRecord {
     this.#view.setInt32(this.#entryAt + at.ENTRY_SIZE, TRUNCATION)
   }
 
-  /**
-   * The size with which the record, written `gapSize` bytes behind `position`, ends at a block boundary. Returns null
-   * if it has no blocks, or would then take more room than the largest record.
-   */
-  sizeInBlocks(position: number, gapSize: number): number | null {
-    const { blockSize } = this
-    if (blockSize === 0) return null
-    const room = Math.ceil((position + gapSize + this.#size) / blockSize) * blockSize - position
-    return room <= this.#bytes.length ? room - gapSize : null
-  }
-
-  /** Returns the record padded with zeros up to `end`. The bytes are valid until the next `clear`. */
-  finish(generation: number, salt: number, end = toSectors(this.#size)): Uint8Array {
+  /** Returns the record padded with zeros to whole sectors. The bytes are valid until the next `clear`. */
+  finish(generation: number, salt: number): Uint8Array {
+    const end = toSectors(this.#size)
     const view = this.#view
     view.setUint32(at.MAGIC, RECORD_MAGIC)
     view.setUint32(at.SIZE, this.#size)

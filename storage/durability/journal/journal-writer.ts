@@ -55,9 +55,7 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
     this.#preallocation = preallocation
     this.#journal = journal
     this.#pacer = pacer
-    this.#slots = Array.from({ length: MAX_DEPTH }, (_, index) => {
-      return new WriteSlot(index, files.maxRecordSize, environment.direct, this)
-    })
+    this.#slots = Array.from({ length: MAX_DEPTH }, (_, index) => new WriteSlot(index, files.maxRecordSize, this))
   }
 
   /** There is room for a record, and no write has failed recently. */
@@ -149,7 +147,7 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
     slot.occupy(file)
     slot.startMs = this.#environment.host.clock.monotonic()
     try {
-      if (!file.writeDirectly(slot.record, slot.writtenDirectly)) this.#writeBuffered(slot, file)
+      this.#writeRecord(slot, file)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       this.#onWritten(slot, file, error)
@@ -158,7 +156,7 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
     this.schedule()
   }
 
-  #writeBuffered(slot: WriteSlot<JournaledLog>, file: JournalFile<JournaledLog>): void {
+  #writeRecord(slot: WriteSlot<JournaledLog>, file: JournalFile<JournaledLog>): void {
     const { writer, options } = this.#environment
     const { policy } = writer
     file.prepareSync(slot.index)

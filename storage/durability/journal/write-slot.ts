@@ -5,7 +5,7 @@
 // The journal has several slots, so that an append need not wait for an earlier fsync to end. A log may be in several
 // records (entries-in-flight.ts). A slot takes memory and file handles only once it is used.
 
-import type { DirectIo, DiskError } from '../../../host/disk.ts'
+import type { DiskError } from '../../../host/disk.ts'
 import type { Syncable } from '../commit/group-commit.ts'
 import type { SyncCheck } from '../sync-rules.ts'
 import type { JournalFile } from './journal-file.ts'
@@ -35,14 +35,12 @@ export class WriteSlot<Log> implements Syncable {
   startMs = 0
   readonly #owner: WriteSlotOwner<Log>
   readonly #recordSize: number
-  readonly #direct: DirectIo | null
   #record: JournalRecord | null = null
   #ended: ((slot: Syncable) => void) | null = null
   /** The file that receives the record, until the result is handled. */
   #file: JournalFile<Log> | null = null
 
-  constructor(index: number, recordSize: number, direct: DirectIo | null, owner: WriteSlotOwner<Log>) {
-    this.#direct = direct
+  constructor(index: number, recordSize: number, owner: WriteSlotOwner<Log>) {
     this.index = index
     this.#recordSize = recordSize
     this.#owner = owner
@@ -50,7 +48,7 @@ export class WriteSlot<Log> implements Syncable {
 
   /** The record is empty when the owner's `start` is called. */
   get record(): JournalRecord {
-    this.#record ??= new JournalRecord(this.#recordSize, this.#direct)
+    this.#record ??= new JournalRecord(this.#recordSize)
     return this.#record
   }
 
@@ -74,12 +72,6 @@ export class WriteSlot<Log> implements Syncable {
     this.isWritten = error === null
     if (error === null) file.sync(this.index, this.#end)
     else this.#end(error)
-  }
-
-  /** A direct write includes its fsync. An I/O error may come from either, so it counts as the worse of the two. */
-  readonly writtenDirectly = (error: DiskError | null): void => {
-    this.isWritten = error === null || error.reason === 'failed'
-    this.#end(error)
   }
 
   /** The record is durable, or has failed with `error`. */

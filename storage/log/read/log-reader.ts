@@ -287,7 +287,7 @@ function startCold(cold: ColdRead, place: ReadPolicy, onRead: () => void, onErro
     // Truncated, deleted or closed since the last piece was read: the next fetch finds out what became of the offset.
     if (cold.isAtEnd || segment.isReleased) break
     const target = cold.target()
-    if (segment.isUncached(cold.position, target.length) || !place.isLoop(segment, target.length)) {
+    if (!place.isLoop(segment, target.length)) {
       readInPool(cold, target, place, onRead, onError)
       return
     }
@@ -319,7 +319,6 @@ function readInPool(
       onError(error)
       return
     }
-    segment.noteRead(cold.position, readSize)
     let isComplete = false
     try {
       isComplete = cold.absorb(readSize)

@@ -421,7 +421,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions): Coroutine<Loade
   const last = kept.at(-1)!
   const bytesCut = removed.reduce((sum, { size }) => sum + size, last.size - position)
   const epochOf = (offset: number): number => options.epochs.epochForOffset(offset)
-  const endsAtDamage = position < last.size && !(yield* mayBeTorn(last, position, environment.direct))
+  const endsAtDamage = position < last.size && !(yield* mayBeTorn(last, position))
   const journaled = batchesBehind({ offset: next, lastCrc, epochOf }, options.journaled)
   if (endsAtDamage || journaled.gap === 'lost') options.lossNotes?.noteDamage()
   yield* keepUnreplayed(options, journaled.left)

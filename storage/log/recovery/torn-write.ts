@@ -1,10 +1,9 @@
 // Tells the remains of a write that a power failure has interrupted from damage to a batch that was complete. A torn
 // write was never fsynced, so it is no sign that the log has lost an acknowledged record.
 //
-// Such a write ends the file early, or leaves some of its sectors as they were: zero behind the earlier batches. Only a
-// direct write may leave anything in a block. Damage that looks the same passes for a torn write.
+// Such a write ends the file early, or leaves some of its sectors as they were: zero behind the earlier batches. Damage
+// that looks the same passes for a torn write.
 
-import type { DirectIo } from '../../../host/disk.ts'
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { batchSize, viewOf } from '../../../protocol/records/batch.ts'
 import { LEGACY_MIN_SIZE_V0 as MIN_SIZE } from '../../../protocol/records/layout.ts'
@@ -15,15 +14,11 @@ const SECTOR_SIZE = 512
 const READ_SIZE = 128 * SECTOR_SIZE
 
 /** `position` is that of the segment's first batch that is not sound. Throws DiskError. */
-export function* mayBeTorn(segment: Segment, position: number, direct: DirectIo | null): Coroutine<boolean> {
+export function* mayBeTorn(segment: Segment, position: number): Coroutine<boolean> {
   if (position + MIN_SIZE > segment.size) return true
   const header = yield* read(segment, position, position + MIN_SIZE)
   const end = position + Math.max(MIN_SIZE, batchSize(viewOf(header), 0))
   if (end > segment.size) return true
-  if (direct !== null) {
-    const blockStart = roundUp(position, direct.blockSize)
-    if (blockStart < end && blockStart + direct.blockSize <= segment.size) return true
-  }
   return yield* hasBlankSector(segment, position, Math.min(segment.size, roundUp(end, SECTOR_SIZE)))
 }
 

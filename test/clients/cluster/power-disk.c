@@ -3,10 +3,8 @@
 
 #define _GNU_SOURCE
 #include <dlfcn.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #define POLL_MICROSECONDS 10000
@@ -19,19 +17,13 @@ static void wait_while_hung(int file) {
   while (access(flag, F_OK) == 0) usleep(POLL_MICROSECONDS);
 }
 
-#define HANGING(type, name, parameters, arguments, condition) \
-  type name parameters {                                      \
-    static type (*original) parameters;                       \
+#define HANGING(name)                                         \
+  int name(int file) {                                        \
+    static int (*original)(int);                              \
     if (original == NULL) original = dlsym(RTLD_NEXT, #name); \
-    if (condition) wait_while_hung(file);                     \
-    return original arguments;                                \
+    wait_while_hung(file);                                    \
+    return original(file);                                    \
   }
 
-HANGING(int, fsync, (int file), (file), 1)
-HANGING(int, fdatasync, (int file), (file), 1)
-
-// With direct I/O, the journal's writes need no separate fsync.
-HANGING(ssize_t, pwrite64, (int file, const void *bytes, size_t size, off64_t position), (file, bytes, size, position),
-        fcntl(file, F_GETFL) & O_DSYNC)
-HANGING(ssize_t, pwritev64, (int file, const struct iovec *chunks, int count, off64_t position),
-        (file, chunks, count, position), fcntl(file, F_GETFL) & O_DSYNC)
+HANGING(fsync)
+HANGING(fdatasync)

@@ -6,7 +6,7 @@
 import { strict as assert } from 'node:assert'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { WORKLOAD_PROPERTIES } from '../../broker/delivery/share/share-workload.ts'
-import { directCounts, diskOfSeed } from '../direct-io.ts'
+import { diskOfSeed } from '../disks.ts'
 import type { FaultyCluster, PartitionState } from '../faulty-cluster.ts'
 import { CampaignCluster, SET_UPS, usesInit } from '../init/campaign-cluster.ts'
 import { isWithinModel, SIDES, sideOf } from '../model.ts'
@@ -244,7 +244,6 @@ export function runCampaign(seed: number, options: CampaignOptions = {}): Promis
         compactions,
         trims: cluster.countLogged('deleted records erased'),
         newCopies,
-        ...directCounts(cluster.nodeIds.map((id) => cluster.node(id))),
       }
       const verified = { ...workload.verify(logs), ...mixed?.verify(logs), ...cluster.checkAccess() }
       await problems?.checkHealed()
@@ -281,7 +280,6 @@ export function brokerProperties(random: SeededRandom): Record<string, string> {
     'log.roll.ms': random.pick(['1000', '86400000', '86400000']),
     'milena.scrub.period.ms': random.pick(['2000', '8000']),
     'num.replica.fetchers': random.pick(['1', '1', '2']),
-    'milena.direct.io.enable': 'true',
     'milena.erasure.delay.ms': '1000',
     'milena.journal.size': random.pick(['0', '65536']),
     'milena.journal.after.syncs': random.pick(['0', '5']),

@@ -4,7 +4,6 @@ import { LATE_MESSAGE_MUTATIONS } from '../late-messages/mutations.ts'
 import { ACCESS_MUTATIONS } from './access-mutations.ts'
 import { BACKUP_MUTATIONS } from './backup-mutations.ts'
 import { CLOCK_MUTATIONS } from './clock-mutations.ts'
-import { DIRECT_MUTATIONS } from './direct-mutations.ts'
 import { FENCING_MUTATIONS } from './fencing-mutations.ts'
 import { GROUP_MUTATIONS } from './group-mutations.ts'
 import { MIRROR_MUTATIONS } from './mirror-mutations.ts'
@@ -253,7 +252,15 @@ export const MUTATIONS: Readonly<Record<string, Mutation>> = {
     workloads: ['compacted'],
     faults: ['absence'],
   },
-  ...DIRECT_MUTATIONS,
+  // In a cluster the other replicas would hide the loss.
+  'an fsync waits for the write of deferred bytes in flight': {
+    file: 'storage/durability/sync-run.ts',
+    original: 'if (segment.output.writer?.isWriting) {',
+    broken: 'if (false) {',
+    workloads: [],
+    faults: [],
+    test: 'test/storage/durability/journal/journal-crash.slow.ts',
+  },
   ...OVERLAP_MUTATIONS,
   ...FENCING_MUTATIONS,
   ...CLOCK_MUTATIONS,

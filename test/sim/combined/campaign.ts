@@ -27,7 +27,6 @@ import { ProblemAudit, WATCHES } from '../cluster/problem-audit.ts'
 import { MODE_ROWS, withRareModes } from '../cluster/rare-modes.ts'
 import type { ReplicaAudit } from '../cluster/replica-audit.ts'
 import type { Workload } from '../cluster/workload.ts'
-import { directCounts } from '../direct-io.ts'
 import type { PartitionState } from '../faulty-cluster.ts'
 import { INSTANCE_ROWS, runInstanceRestore } from '../instances/restore.ts'
 import { sideOf } from '../model.ts'
@@ -88,7 +87,6 @@ const EVIDENCE: Partial<Record<Feature, string>> = {
   compaction: 'compactions',
   tiering: 'manifests',
   mirror: 'copiedOffsets',
-  directIo: 'directWrites',
   balancing: 'automaticMoves',
 }
 
@@ -123,11 +121,9 @@ async function play(stage: CombinedStage, only: readonly string[]): Promise<Coun
     endSlowBarriers()
     if (has.backups && !has.restore) await run.rehearsals.sample(1, 1)
     const tiers = has.tiering && !has.backups ? await concludeTiers(run, run.tiered) : {}
-    const { directWrites, directRecords } = directCounts(cluster.nodeIds.map((id) => cluster.node(id)))
     const work = {
       compactions: cluster.countLogged('log compacted'),
       trims: cluster.countLogged('deleted records erased'),
-      directWrites: directWrites + directRecords,
       automaticMoves: cluster.countLogged('automatic move started'),
       ...cluster.checkAccess(),
     }

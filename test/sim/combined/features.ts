@@ -22,7 +22,6 @@ export const FEATURES = {
   restore: 0.3,
   mirror: 0.3,
   severalDisks: 0.4,
-  directIo: 0.5,
   /** Of the runs beyond the model of faults, because its topic has two replicas. */
   oldFormats: 0.7,
   etcd: 0.3,
@@ -39,7 +38,6 @@ const IN_DISASTER: Partial<Record<Feature, number>> = {
   transactions: 0.6,
   queues: 0.2,
   encryption: 0.3,
-  directIo: 0.5,
   etcd: 0.5,
 }
 
@@ -75,7 +73,6 @@ export function propertiesOf(has: Features, key: string | null, random: SeededRa
     ...(key !== null && { 'milena.encryption.key': key }),
     ...(has.severalDisks && { 'log.dirs': SEVERAL_DISKS.join() }),
     'milena.encryption.enable': String(has.encryption),
-    'milena.direct.io.enable': String(has.directIo),
     'milena.scrub.period.ms': '15000',
     'unclean.leader.election.interval.ms': '500',
   }

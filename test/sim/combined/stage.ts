@@ -84,7 +84,7 @@ export function createStage(seed: number, random: SeededRandom, only: readonly s
   const cluster = new CampaignCluster(properties, seed, { etcdMembers: has.etcd ? random.pick([1, 3]) : 0, isInit })
   const { simulation } = cluster
   simulation.maxEventCount = MAX_EVENTS
-  cluster.diskOptions = { directBlockSize: random.pick([4, 8, 64]) }
+  cluster.diskOptions = { blockSize: random.pick([4, 8, 64]) }
   simulation.network.latencyMs = [0.05, random.pick([0.3, 0.3, 2, 2, 8, 15])]
   simulation.bucket.maxLatenessMs = random.pick([1000, 5000, 10_000])
   simulation.bucket.pageSize = random.pick([5, 1000, 1000])

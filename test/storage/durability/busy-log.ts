@@ -3,14 +3,14 @@
 import { simulate } from '../../../host/simulated/simulation.ts'
 import { append, losePower, open, valuesOf } from './journal/journaled-logs.ts'
 
-const segmentPath = '/data/topic-0/00000000000000000000.log'
+export const segmentPath = '/data/topic-0/00000000000000000000.log'
 export const LARGE = 300_000
 export const listener = { mayDefer: () => true, onWritten() {}, onDurable() {}, onFailed() {} }
 
 /** A busy log with an open journal. A write in the thread pool takes 5 ms. */
-export async function setUp(options = {}, { seed = 1, directBlockSize = 4096 } = {}) {
+export async function setUp(options = {}, { seed = 1, blockSize = 4096 } = {}) {
   const simulation = simulate(seed)
-  const node = simulation.node('a', { disk: { syncLatencyMs: [1, 1], writeLatencyMs: [5, 5], directBlockSize } })
+  const node = simulation.node('a', { disk: { syncLatencyMs: [1, 1], writeLatencyMs: [5, 5], blockSize } })
   const opened = open(node, { journalSize: 8 << 20, ...options })
   const log = opened.log(0)
   await simulation.complete(opened.directory.whenRecovered())
@@ -37,7 +37,6 @@ export async function setUp(options = {}, { seed = 1, directBlockSize = 4096 } =
     add,
     fileSize,
     recovered,
-    counts: node.disk.directWriteCounts,
   }
 }
 

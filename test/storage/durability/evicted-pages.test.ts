@@ -38,14 +38,13 @@ async function setUp(keptMs: number, options = {}, disk = {}) {
 }
 
 const journalWays = {
-  'on the event loop': [{}, {}],
-  'on the event loop and in the thread pool': [{ poolWriteFromSize: 2000 }, {}],
-  directly: [{}, { directBlockSize: 4096 }],
+  'on the event loop': {},
+  'on the event loop and in the thread pool': { poolWriteFromSize: 2000 },
 }
 
-for (const [way, [options, disk]] of Object.entries(journalWays)) {
+for (const [way, options] of Object.entries(journalWays)) {
   t.test(`a journal that is written ${way} needs no cached page, from its first record to its end`, async (t) => {
-    const { simulation, directory, log, waiting, add } = await setUp(0, { journalSize: 300_000, ...options }, disk)
+    const { simulation, directory, log, waiting, add } = await setUp(0, { journalSize: 300_000, ...options })
     for (let count = 0; count < 200; count++) await add((count * 977) % 9000)
     await simulation.run(500)
     log.truncateTo(200)

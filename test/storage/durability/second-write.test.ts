@@ -6,7 +6,7 @@ import { append, losePower, open, valuesOf } from './journal/journaled-logs.ts'
 
 /** Eight busy logs beside a quiet one, on a disk whose fsyncs take `fsyncMs` under their load, and 1 ms otherwise. */
 async function loaded(fsyncMs: number) {
-  const world = await setUp({ usesDirectIo: false, journalSize: 64 << 20 })
+  const world = await setUp({ journalSize: 64 << 20 })
   const { simulation, node, openLog } = world
   const busy = Array.from({ length: 8 }, (_, index) => Object.assign(openLog(index + 1), { listener }))
   node.disk.options.writeLatencyMs = [0.1, 0.1]

@@ -72,7 +72,7 @@ class Run {
     const [fastestSync, slowestSync] = random.pick(SYNC_LATENCIES_MS)
     const slowestWrite = random.pick([0.1, 5, 100])
     const disk: DiskOptions = { syncLatencyMs: [fastestSync, slowestSync], writeLatencyMs: [0.05, slowestWrite] }
-    disk.directBlockSize = random.pick([8, 8, 64, 1024, 4096])
+    disk.blockSize = random.pick([8, 8, 64, 1024, 4096])
     this.node = this.simulation.node('a', { disk })
     this.models = Array.from({ length: random.between(2, 24) }, () => ({ values: [], durableEndOffset: 0 }))
     this.#opened = this.#open()
@@ -80,9 +80,8 @@ class Run {
 
   #open(): ReturnType<typeof open> {
     const { random } = this
-    this.#waitingWrites = waitingWrites(this.node, 0, toSectors(this.node.disk.options.directBlockSize))
+    this.#waitingWrites = waitingWrites(this.node, 0, toSectors(this.node.disk.options.blockSize))
     const opened = open(this.node, {
-      usesDirectIo: random.chance(0.6),
       journalConcurrentFromSize: random.pick([0, 0, 2000, 16_384]),
       journalSize: random.pick([16_384, 16_384, 32_768, 65_536, 262_144, 262_144, 1 << 20, 1 << 20, 0]),
       tailCacheSize: random.pick([10_000, 1 << 20]),
@@ -263,7 +262,7 @@ class Run {
 
 t.setTimeout(3_600_000)
 t.test(`crashes, seeds ${firstSeed} to ${firstSeed + seedCount - 1}`, async (t) => {
-  const total = { replayed: 0, faults: 0, drains: 0, directWrites: 0, directRecords: 0, deep: 0, overlapping: 0 }
+  const total = { replayed: 0, faults: 0, drains: 0, deep: 0, overlapping: 0 }
   let run: Run
   const limited = Object.getOwnPropertyDescriptor(SyncPacer.prototype, 'isThroughputLimited')!
   Object.defineProperty(SyncPacer.prototype, 'isThroughputLimited', { get: () => run?.isThroughputLimited ?? false })
@@ -280,8 +279,6 @@ t.test(`crashes, seeds ${firstSeed} to ${firstSeed + seedCount - 1}`, async (t) 
     total.drains += run.drains
     total.deep += run.deepRecords
     total.overlapping += run.overlappingSyncs
-    total.directWrites += run.node.disk.directWriteCounts.plain
-    total.directRecords += run.node.disk.directWriteCounts.durable
   }
   t.ok(seedCount < 10 || Object.values(total).every((count) => count > 0), JSON.stringify(total))
 })
