@@ -13,7 +13,7 @@ export const PAGE_SIZE = 4096
 export interface Disk {
   /** Why fsynced data may not survive a power failure on this platform; absent where it does. */
   readonly durabilityGap?: string | undefined
-  /** Replaces `PAGE_SIZE` as the unit of write sizes. A simulated disk lowers it, so that small records fill buffers. */
+  /** Replaces `PAGE_SIZE` as the unit of write sizes. A simulation lowers it, so that small records fill buffers. */
   readonly blockSize?: number | undefined
   /** One more call would leave a quarter of the thread pool idle. Absent where calls cannot run concurrently. */
   hasSpareThreads?(): boolean

@@ -205,7 +205,7 @@ export class BrokerConfig {
   }
 
   #logConfigOf(own: ReadonlyMap<string, string>): LogConfig {
-    const config = toLogConfig(topicConfigValues(this, own), { validatesRecords: this.get('milena.validate.records') })
+    const config = toLogConfig(topicConfigValues(this, own))
     const limit = this.get('milena.limit.storage.bytes')
     return limit === null ? config : limitedLogConfig(config, limit, this.get('log.segment.delete.delay.ms'))
   }

@@ -64,7 +64,7 @@ function localLimit(local: number, total: number): number {
   return local < 0 ? total : total < 0 ? local : Math.min(local, total)
 }
 
-export function toLogConfig(values: TopicConfigValues, server: Pick<LogConfig, 'validatesRecords'>): LogConfig {
+export function toLogConfig(values: TopicConfigValues): LogConfig {
   const compression = values['compression.type']
   const policies = values['cleanup.policy']
   const maxDecompressed = values['max.decompressed.message.bytes']
@@ -114,6 +114,5 @@ export function toLogConfig(values: TopicConfigValues, server: Pick<LogConfig, '
     quota: null,
     encryptedWithTopicId: null,
     mirror: null,
-    ...server,
   }
 }

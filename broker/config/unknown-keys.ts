@@ -5,7 +5,7 @@ import { brokerConfigRow, brokerConfigs, serverSynonymsOf } from './broker-confi
 import { baseOfListener } from './listener-configs.ts'
 import { topicConfigRow } from './log-configs.ts'
 import { correctedName, nearestName } from './nearest-name.ts'
-import { ALWAYS_ON, isIgnoredProperty } from './tables/removed.ts'
+import { ALWAYS_ON, FORMER_KNOBS, isIgnoredProperty } from './tables/removed.ts'
 import { URL_ENCODE } from './tables/sasl.ts'
 
 export interface Finding {
@@ -114,6 +114,7 @@ export function unknownKeyFinding(name: string, properties: Readonly<Record<stri
   if (isIgnoredProperty(name)) return warning('Kafka 4 has removed it')
   if (ALWAYS_ON.includes(name)) return warning('Milena now always takes the safe choice, so remove it')
   if (name === 'milena.queued.max.answer.bytes') return error('rename it to milena.queued.max.response.bytes')
+  if (FORMER_KNOBS.includes(name)) return warning('it can no longer be changed, so remove it')
 
   const same = sameProperty(name)
   if (same !== undefined) {

@@ -37,7 +37,6 @@ const RULES: readonly BrokerConfigName[] = [
   'group.share.max.size',
   'log.cleaner.enable',
   'milena.queues.partitions',
-  'milena.validate.records',
   'num.partitions',
   'offset.metadata.max.bytes',
   'offsets.retention.minutes',

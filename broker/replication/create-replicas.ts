@@ -3,6 +3,7 @@
 import type { Host } from '../../host/host.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
+import { CONSTANTS } from '../config/constants.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import type { PrivateCalls } from '../network/peers/private-calls.ts'
@@ -70,7 +71,7 @@ export function createReplicaManager(options: ReplicasOptions): ReplicaManager {
     ...options,
     nodeId,
     placement,
-    maxBytesPerSecond: () => config.get('milena.repair.max.bytes.per.second'),
+    maxBytesPerSecond: () => CONSTANTS.repairBytesPerSecond,
   })
   const recovery = new LeaderRecovery({
     ...options,

@@ -55,6 +55,7 @@ const PARALLEL_UPLOADS = 4
 const PARALLEL_CLAIMS = 16
 /** Heads and pages are kept in memory, so remote.log.index.file.cache.total.size.bytes counts only up to this. */
 const MAX_HEAD_CACHE_SIZE = 32 * 1024 * 1024
+const MIN_BLOCK_CACHE_SIZE = 8 * 1024 * 1024
 const TRIM_MS = 30_000
 /** The leaderRecoveryState after an unclean election. */
 const RECOVERING = 1
@@ -116,7 +117,8 @@ export class Tiering implements TierGate, TieringStatus {
     const reader = new BucketReader({
       host,
       store,
-      blockCacheSize: () => config.get('milena.remote.cache.bytes'),
+      // The cores of a node share the memory for responses, and so they share this too. It is 64 MiB by default.
+      blockCacheSize: () => Math.max(MIN_BLOCK_CACHE_SIZE, config.get('milena.queued.max.response.bytes') / 4),
       headCacheSize: () => Math.min(MAX_HEAD_CACHE_SIZE, config.get('remote.log.index.file.cache.total.size.bytes')),
       maxBytesPerSecond: () => config.get('remote.log.manager.fetch.max.bytes.per.second'),
     })

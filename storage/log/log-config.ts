@@ -61,8 +61,6 @@ export interface LogConfig {
   readonly segmentJitterMs: number
   readonly segmentMs: number
   readonly uncleanLeaderElectionEnable: boolean
-  /** The broker's milena.validate.records. */
-  readonly validatesRecords: boolean
   /** A further rule for produced records. */
   readonly checkRecord: RecordCheck | null
   /** The broker applies it before a produced batch comes to the log. */
@@ -133,7 +131,6 @@ export const defaultLogConfig: LogConfig = {
   segmentJitterMs: 0,
   segmentMs: 604_800_000,
   uncleanLeaderElectionEnable: false,
-  validatesRecords: true,
   checkRecord: null,
   schemaRule: null,
   isInlet: false,

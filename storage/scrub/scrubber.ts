@@ -20,8 +20,7 @@ import { segmentAfter, segmentIndexFor } from '../segment/segment-search.ts'
 import { StorageFault } from '../storage-fault.ts'
 import { readProgress, type ScrubProgress, writeProgress } from './scrub-progress.ts'
 
-/** The first seconds after a start belong to the clients and to the replicas that catch up. */
-const START_DELAY_MS = 10_000
+const REST_STEP_MS = 10_000
 const REST_FACTOR = 20
 const USUAL_MIN_REST_MS = 60_000
 const MIN_REST_MS = 100
@@ -36,9 +35,10 @@ export interface ScrubbedDirectory {
   logs(): Iterable<Log>
 }
 
-/** Read at each use, because all settings may change while the broker runs. */
+/** Read at each use, because the period and the rate may change while the broker runs. */
 export interface ScrubSettings {
-  readonly isEnabled: boolean
+  /** The rest before the first pass, unless half of the period is shorter. */
+  readonly startDelayMs: number
   readonly periodMs: number
   readonly maxBytesPerSecond: number
 }
@@ -54,13 +54,14 @@ export class Scrubber {
   /** What a pass costs, in bytes, as of the last sizing. */
   #passSize = 0
   #areEndsChecked = false
-  #rest = { wantedMs: START_DELAY_MS, passMs: 0, restedMs: 0 }
+  #rest: { readonly wantedMs: number; readonly passMs: number; restedMs: number }
   readonly #task: Task
 
   constructor(host: Host, directories: readonly ScrubbedDirectory[], settings: () => ScrubSettings) {
     this.#host = host
     this.#directories = directories
     this.#settings = settings
+    this.#rest = { wantedMs: settings().startDelayMs, passMs: 0, restedMs: 0 }
     this.#task = new Task(host, () => this.#step(), 'scrubbing')
   }
 
@@ -71,8 +72,8 @@ export class Scrubber {
 
   /** The rate cannot cover the logs within the period, or the scrub has not done so. */
   get isBehind(): boolean {
-    const { isEnabled, periodMs, maxBytesPerSecond } = this.#settings()
-    return isEnabled && (this.#neededBytesPerSecond > maxBytesPerSecond || this.uncheckedMs > periodMs)
+    const { periodMs, maxBytesPerSecond } = this.#settings()
+    return this.#neededBytesPerSecond > maxBytesPerSecond || this.uncheckedMs > periodMs
   }
 
   /** For the pass under way and the next to end within one period. */
@@ -101,17 +102,17 @@ export class Scrubber {
       const startMs = clock.monotonic()
       const isComplete = await this.pass()
       const passMs = clock.monotonic() - startMs
-      const wantedMs = isComplete ? Math.max(USUAL_MIN_REST_MS, REST_FACTOR * passMs) : START_DELAY_MS
+      const wantedMs = isComplete ? Math.max(USUAL_MIN_REST_MS, REST_FACTOR * passMs) : REST_STEP_MS
       this.#rest = { wantedMs, passMs, restedMs: 0 }
     }
-    const stepMs = Math.min(this.#restLeftMs, START_DELAY_MS)
+    const stepMs = Math.min(this.#restLeftMs, REST_STEP_MS)
     this.#rest.restedMs += stepMs
     return stepMs
   }
 
-  /** Runs a pass, or the rest of an interrupted one. Resolves to false if the scrub is stopped or disabled. */
+  /** Runs a pass, or the rest of an interrupted one. Resolves to false if the scrub is stopped. */
   async pass(): Promise<boolean> {
-    const isAborted = (): boolean => this.#task.isStopped || !this.#settings().isEnabled
+    const isAborted = (): boolean => this.#task.isStopped
     const pace = new Pace(this.#host, () => this.#settings().maxBytesPerSecond, isAborted, this.#task)
     try {
       pace.check()

@@ -1,6 +1,6 @@
 // What the latest release has offered and this checkout no longer does. The changelog has the upgrade step of each.
 
-import { ALWAYS_ON } from '../../broker/config/tables/removed.ts'
+import { ALWAYS_ON, FORMER_KNOBS } from '../../broker/config/tables/removed.ts'
 
 const CHANGED_DEFAULTS = ['broker `milena.service.max.changes.per.hour` is `0` by default']
 const REMOVED_FLAGS = /^milena users (create|add) (-y|--yes)$/
@@ -11,5 +11,8 @@ const OLD_NAME = 'milena.queued.max.answer.bytes'
 export function isIntendedBreak(fact: string): boolean {
   if (fact.includes(OLD_NAME)) return true
   if (REMOVED_FLAGS.test(fact) || OF_SEPARATE_ETCD.test(fact)) return true
-  return CHANGED_DEFAULTS.includes(fact) || fact.split(/[\s`]/).some((word) => ALWAYS_ON.includes(word))
+  return (
+    CHANGED_DEFAULTS.includes(fact) ||
+    fact.split(/[\s`]/).some((word) => ALWAYS_ON.includes(word) || FORMER_KNOBS.includes(word))
+  )
 }

@@ -10,7 +10,7 @@ import { storedBatches } from '../sim/cluster/stored-logs.ts'
 import { DamagedLog, LOG_START_OFFSET, PARTITION, STOPS } from './damaged-log.ts'
 
 const SEED = Number(process.env['SEED'] ?? 1)
-const SETTINGS = { isEnabled: true, periodMs: 3_600_000, maxBytesPerSecond: 1e9 }
+const SETTINGS = { startDelayMs: 10_000, periodMs: 3_600_000, maxBytesPerSecond: 1e9 }
 
 const scrubberOf = (world: DamagedLog, settings: Partial<ScrubSettings> = {}) =>
   new Scrubber(world.node.host, [world.directory], () => ({ ...SETTINGS, ...settings }))

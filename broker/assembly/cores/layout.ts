@@ -21,7 +21,6 @@ const BUDGETS = {
   'queued.max.request.bytes': 8 * MEBIBYTE,
   'milena.queued.max.response.bytes': 8 * MEBIBYTE,
   'log.cleaner.dedupe.buffer.size': 2 * MEBIBYTE,
-  'milena.remote.cache.bytes': 8 * MEBIBYTE,
   'milena.queues.max.deduplication.ids': 100,
 } as const
 const WEB_LISTENERS = ['milena.http.listeners', 'milena.service.listeners', 'milena.registry.listeners']

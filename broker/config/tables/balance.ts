@@ -1,7 +1,7 @@
 // Properties of the moves that the controller makes by itself. The node that is the controller supplies them, except
 // the throttle, which each node applies.
 
-import { boolean, int, long } from '../config-row.ts'
+import { boolean, long } from '../config-row.ts'
 
 export const balanceConfigs = {
   'milena.auto.balance.enable': boolean(false, {
@@ -17,11 +17,5 @@ export const balanceConfigs = {
     min: 1024,
     dynamic: 'cluster',
     doc: "Bytes per second that a node sends, and that it fetches, for the controller's own moves.",
-  }),
-  'milena.auto.balance.max.moves': int(10, {
-    min: 1,
-    max: 100,
-    dynamic: 'cluster',
-    doc: "Replicas that one node copies at a time for the controller's own moves.",
   }),
 }

@@ -40,9 +40,6 @@ export const milenaConfigs = {
     min: 1048576,
     doc: 'Memory limit for responses that are read from disk or wait for slow clients; may be exceeded by 25 %.',
   }),
-  'milena.validate.records': boolean(true, {
-    doc: 'Whether every produced record is validated, as in Kafka; false trusts the header of a batch, to save CPU.',
-  }),
   'milena.journal.size': int(67_108_864, {
     min: 0,
     doc: 'Bytes in each log directory for the journal, by which small appends with acks=all share one sync; 0: none.',
@@ -89,10 +86,6 @@ export const milenaConfigs = {
     dynamic: 'cluster',
     doc: 'How long a deleted record may stay in the journal, or in a segment that has other records too.',
   }),
-  'milena.scrub.enable': boolean(true, {
-    dynamic: 'cluster',
-    doc: 'Whether all logs are read in the background, to find damage before the records are needed.',
-  }),
   'milena.scrub.period.ms': long(604_800_000, {
     min: 1000,
     dynamic: 'cluster',
@@ -102,11 +95,6 @@ export const milenaConfigs = {
     min: 1024,
     dynamic: 'cluster',
     doc: "Limit for the scrub's reads, over all log directories of a broker.",
-  }),
-  'milena.repair.max.bytes.per.second': long(33_554_432, {
-    min: 1024,
-    dynamic: 'cluster',
-    doc: 'Limit for what the repairs of a broker fetch from other replicas, and copy on its disks.',
   }),
   'milena.encryption.enable': boolean(false, {
     dynamic: 'cluster',
@@ -156,11 +144,6 @@ export const milenaConfigs = {
     min: 86_400_000,
     also: -1,
     doc: 'How long this broker keeps the records of the audit topic; -1: for ever.',
-  }),
-  'milena.audit.spool.max.bytes': int(16_777_216, {
-    min: 65_536,
-    max: 268_435_456,
-    doc: 'Limit for the audit records that wait in a local file while the audit topic is unavailable.',
   }),
   'milena.queues.max.per.project': int(30, {
     min: 0,

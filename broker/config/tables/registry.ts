@@ -1,6 +1,6 @@
 // The keys of the schema registry.
 
-import { boolean, int, list, long, splitList, string } from '../config-row.ts'
+import { boolean, list, long, splitList, string } from '../config-row.ts'
 import { parseServiceListener } from './service.ts'
 
 export const registryConfigs = {
@@ -21,10 +21,6 @@ export const registryConfigs = {
   }),
   'milena.registry.anonymous.enable': boolean(false, {
     doc: 'Whether a registry that has logins also serves requests without one, as User:ANONYMOUS.',
-  }),
-  'milena.registry.max.connections': int(4096, {
-    min: 1,
-    doc: "Limit for the connections of each of the registry's listeners.",
   }),
   'milena.registry.max.bytes': long(256 * 1024 * 1024, {
     min: 1,

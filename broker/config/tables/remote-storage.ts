@@ -156,11 +156,6 @@ export const remoteStorageConfigs = {
     dynamic: 'cluster',
     doc: 'How long a restore point of a cluster with backups is kept after the next one has been taken.',
   }),
-  'milena.backup.check.interval.ms': long(3_600_000, {
-    min: -1,
-    dynamic: 'cluster',
-    doc: 'The pause between two checks that the bucket has every object of the newest restore point. -1 means never.',
-  }),
   'milena.backup.check.read.interval.ms': long(604_800_000, {
     min: -1,
     dynamic: 'cluster',
@@ -179,10 +174,5 @@ export const remoteStorageConfigs = {
     min: -1,
     dynamic: 'cluster',
     doc: 'How long uploads wait before they skip damaged records that no replica has. -1 means no limit.',
-  }),
-  'milena.remote.cache.bytes': long(67_108_864, {
-    min: 8_388_608,
-    dynamic: 'cluster',
-    doc: 'Memory for records that are read from the bucket.',
   }),
 }

@@ -48,5 +48,18 @@ export const ALWAYS_ON: readonly string[] = [
   'milena.replica.recovery.wait.ms',
 ]
 
+/** Without this list, a file with one of these would be told to use a property with a similar name. */
+export const FORMER_KNOBS: readonly string[] = [
+  'milena.audit.spool.max.bytes',
+  'milena.auto.balance.max.moves',
+  'milena.backup.check.interval.ms',
+  'milena.direct.io.enable',
+  'milena.registry.max.connections',
+  'milena.remote.cache.bytes',
+  'milena.repair.max.bytes.per.second',
+  'milena.scrub.enable',
+  'milena.validate.records',
+]
+
 export const isIgnoredProperty = (name: string): boolean =>
   IGNORED_PROPERTIES.some((one) => (one.endsWith('*') ? name.startsWith(one.slice(0, -1)) : name === one))

@@ -11,6 +11,7 @@ import { addedReplicas } from '../../../client/planner/layout.ts'
 import { secondOnNode } from '../../../protocol/broker-ids.ts'
 import { annotationsText } from '../../../protocol/controller-annotations.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { CONSTANTS } from '../../config/constants.ts'
 import { automaticMoves, brokerAnnotations, topicAnnotations } from '../../metadata/controller-annotations.ts'
 import { hasInlet, inletName } from '../../metadata/derived-topics.ts'
 import { type MetadataImage, type PartitionImage, RESOURCE } from '../../metadata/image.ts'
@@ -133,9 +134,9 @@ export function startMoves(
   planned: Set<PlannedMove>,
   budget: SpaceBudget,
 ): Decision<readonly MoveEvent[]> {
-  const { image, config } = state
+  const { image } = state
   const changes = new Changes(state)
-  const limit = config.get('milena.auto.balance.max.moves')
+  const limit = CONSTANTS.maxAutomaticMoves
   const all = [...planned]
   const [first] = all
   const receiving = new Map<number, number>()

@@ -75,9 +75,9 @@ export class Snapshotter {
 
   /** `latest` returns the image of all appended records, or null once the controller has stopped. */
   checkIfDue(latest: () => MetadataImage | null): void {
-    const { isEnabled, periodMs } = scrubSettings(this.#config)
+    const { periodMs } = scrubSettings(this.#config)
     const nowMs = this.#host.clock.monotonic()
-    if (!isEnabled || this.#isBusy || nowMs - this.#checkedAtMs < Math.min(periodMs / 2, MAX_CHECK_INTERVAL_MS)) return
+    if (this.#isBusy || nowMs - this.#checkedAtMs < Math.min(periodMs / 2, MAX_CHECK_INTERVAL_MS)) return
     this.#isBusy = true
     const end = (damage: string | null): void => {
       this.#isBusy = false

@@ -10,6 +10,7 @@ import type { Host } from '../../../host/host.ts'
 import { randomUuid } from '../../../host/random/random-uuid.ts'
 import { describeAcl } from '../../../protocol/acl.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { CONSTANTS } from '../../config/constants.ts'
 import type { Audit, AuditedOperation, AuditedResource, Denial, FailedLogin, Outcome, Requester } from './audit.ts'
 import { formatRecord, type Link, toJson } from './record.ts'
 import { Repeats } from './repeats.ts'
@@ -27,7 +28,7 @@ export class AuditLog implements Audit {
   droppedTotal = 0
   readonly #host: Host
   readonly #nodeId: number
-  readonly #maxSpoolSize: number
+  readonly #maxSpoolSize = CONSTANTS.auditSpoolSize
   readonly #spool: Spool
   readonly #repeats: Repeats
   #shipper: Shipper | null = null
@@ -40,7 +41,6 @@ export class AuditLog implements Audit {
     const paths = directories.map((directory) => join(directory, SPOOL_FILE))
     this.#host = host
     this.#nodeId = config.nodeId
-    this.#maxSpoolSize = config.get('milena.audit.spool.max.bytes')
     this.#spool = new Spool(host, paths.find((path) => host.disk.exists(path)) ?? paths[0]!)
     this.#last = this.#spool.lastLink
     // Half of the spool is kept for management operations, which denials must not crowd out.

@@ -5,6 +5,7 @@
 // other.
 
 import type { BackupStatus } from '../../../protocol/backups.ts'
+import { CONSTANTS } from '../../config/constants.ts'
 import { ANY_REVISION, catalogKind, put } from '../../coordinator/catalog/entries.ts'
 import { LeaderTask } from '../../coordinator/catalog/leader-task.ts'
 import type { TieringContext } from '../context.ts'
@@ -15,7 +16,6 @@ import { type CheckedBackupCoordinator, NewestPoint } from './newest-point.ts'
 import { DEPTHS, type Place } from './point-parts.ts'
 import { knownUnreadable } from './unreadable.ts'
 
-const PAUSES = { sizes: 'milena.backup.check.interval.ms', contents: 'milena.backup.check.read.interval.ms' } as const
 const RETRY = { firstMs: 1000, maxMs: 60_000 }
 const RECORD_MS = 60_000
 /** Operators' verifications can report faults faster than they are examined. The scan finds the others. */
@@ -24,7 +24,7 @@ const MAX_SUSPECTS = 100
 /** A verification has found a fault there, or has failed to read from there on. */
 export type Suspect = Place & { readonly hasFailed?: true }
 
-type ScanName = keyof typeof PAUSES
+type ScanName = 'sizes' | 'contents'
 
 interface Progress {
   /** On the wall clock. */
@@ -142,7 +142,8 @@ export class BackupCheck {
   #isDue(name: ScanName): boolean {
     const { host, config } = this.#context
     if (name === 'sizes' && isInDoubt(this.#context)) return true
-    const [pauseMs, firstMs] = [config.get(PAUSES[name]), config.get(PAUSES.sizes)]
+    const firstMs = CONSTANTS.backupCheckIntervalMs
+    const pauseMs = name === 'sizes' ? firstMs : config.get('milena.backup.check.read.interval.ms')
     if (pauseMs < 0 || !this.#newest.backupCoordinator.newest?.point.isBackup) return false
     const { endedMs, running } = progressOf(this.#context, name)
     // A clock that is set back must not put the next scan off.

@@ -15,6 +15,9 @@ import { BoundListeners, HTTP_LIMITS } from '../../http/bound-listeners.ts'
 import { networkOf } from '../../shares/client-network.ts'
 import type { RegistryOptions } from './own-api.ts'
 
+/** Of each listener. */
+const MAX_CONNECTIONS = 4096
+
 type Handler = Pick<HttpService, 'handle'>
 
 export class RegistryListeners implements HttpService {
@@ -34,7 +37,7 @@ export class RegistryListeners implements HttpService {
     // The REST service may take three quarters of the process's descriptors.
     const ofDescriptors = (host.descriptors?.limit ?? Number.POSITIVE_INFINITY) / 8
     const share = Math.ceil(ofDescriptors / (config.get('milena.registry.listeners')?.length || 1))
-    this.limits = { ...HTTP_LIMITS, maxConnections: Math.min(config.get('milena.registry.max.connections'), share) }
+    this.limits = { ...HTTP_LIMITS, maxConnections: Math.min(MAX_CONNECTIONS, share) }
   }
 
   /** Resolves to the URLs that are served. Rejects with NetworkError or TlsConfigError. */

@@ -2,9 +2,6 @@
 // if need be. The header's max timestamp is replaced by that of the records, since retention and searches by time rely
 // on it. Source: LogValidator, UnifiedLog.analyzeAndValidateRecords, ProduceRequest.validateRecords.
 //
-// With milena.validate.records=false the header is trusted, and records are decoded only where a topic's setting needs
-// them or the header's max timestamp is implausible.
-//
 // Each accept function returns the batch to append (under another codec, where the topic wants that), or an error.
 // Records that Milena can decompress, and the Java client or librdkafka cannot, are compressed again with their codec.
 
@@ -22,7 +19,7 @@ import {
   scanInPool,
 } from '../../../protocol/records/compression.ts'
 import { CorruptBatch, OversizeBatch } from '../../../protocol/records/errors.ts'
-import { type Codec, MAX_DECOMPRESSED_SIZE, RECORDS } from '../../../protocol/records/layout.ts'
+import { type Codec, RECORDS } from '../../../protocol/records/layout.ts'
 import { hasLinkedBlocks } from '../../../protocol/records/lz4.ts'
 import { withRecords } from '../../../protocol/records/recompress.ts'
 import { type RecordRules, RecordValidator } from '../../../protocol/records/record-validator.ts'
@@ -65,7 +62,7 @@ export function acceptIfSmall(bytes: Uint8Array, view: DataView, config: LogConf
   const target = targetCodec(view, config)
   if (target !== null && isForPool(target, bytes.length)) return null
   const isLarge = bytes.length >= LARGE_COMPRESSED_SIZE && codecOf(view) !== 'none'
-  if (isLarge && needsRecords(view, config, now)) return null
+  if (isLarge) return null
   try {
     return acceptWithin(bytes, view, config, now, LARGE_DECOMPRESSED_SIZE, LARGE_RECOMPRESSED_SIZE)
   } catch (error) {
@@ -119,7 +116,6 @@ function acceptWithin(
 ): Acceptance {
   const error = headerError(bytes, view, config)
   if (error !== null) return error
-  if (!needsRecords(view, config, now)) return bytes
   const rules = rulesOf(view, config, now)
   let target = targetCodec(view, config)
   if (target === null) {
@@ -153,18 +149,6 @@ function headerError(bytes: Uint8Array, view: DataView, config: LogConfig): Appe
     return errors.timestampTypeError(batch.batchRecordCount(view, 0))
   }
   return null
-}
-
-function needsRecords(view: DataView, config: LogConfig, now: number): boolean {
-  if (config.validatesRecords || config.checkRecord !== null || targetCodec(view, config) !== null) return true
-  if (config.maxDecompressedBatchBytes < MAX_DECOMPRESSED_SIZE && codecOf(view) !== 'none') return true
-  const { keysRequired, maxRecordSize, oldestTimestamp, newestTimestamp } = rulesOf(view, config, now)
-  if (keysRequired || maxRecordSize < UNLIMITED || oldestTimestamp > 0) return true
-  if (config.messageTimestampType === 'LogAppendTime') return false
-  // Sarama before 2025 leaves the max timestamp at -1, whatever its records say.
-  const maxTimestamp = batch.batchMaxTimestamp(view, 0)
-  const isImplausible = maxTimestamp < batch.batchBaseTimestamp(view, 0) || maxTimestamp > newestTimestamp
-  return isImplausible || batch.isLogAppendTime(view, 0)
 }
 
 function rulesOf(view: DataView, config: LogConfig, now: number): RecordRules {

@@ -3,6 +3,7 @@
 import t from 'tap'
 import { readOffsetCheckpoint } from '../../../storage/checkpoint.ts'
 import { CLEANER_OFFSET_CHECKPOINT, leadingOffset } from '../../../storage/file-names.ts'
+import { withConstants } from '../../harness/constants.ts'
 import { move } from '../../harness/log-dirs.ts'
 import { damageOnDisks, storedBatches, storedSegments } from '../../sim/cluster/stored-logs.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
@@ -220,8 +221,9 @@ await t.test('a copy begins again when its leader is repaired from a replica tha
 })
 
 await t.test('the source of a slow repair keeps its tombstones until the repair ends', async (t) => {
+  using _ = withConstants({ repairBytesPerSecond: 200_000 })
   // The repair takes two reads, and pauses for seconds between them.
-  const cluster = await withDistantTombstone({ 'milena.repair.max.bytes.per.second': '200000' }, 70_000)
+  const cluster = await withDistantTombstone({}, 70_000)
   await loseSegment(cluster, 3)
   await cluster.runUntil(() => hasLogged(cluster, 3, 'ERROR'))
   await cluster.simulation.run(1000)

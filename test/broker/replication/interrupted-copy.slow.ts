@@ -4,13 +4,14 @@
 import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
+import { LATE_SCRUB, withConstants } from '../../harness/constants.ts'
 import { StoppedDisk } from '../../sim/stopped-disk.ts'
 import { stagedFolder, stopBoth } from './compacted.ts'
 import { Replicated } from './replicated.ts'
 
 const FOLDER = '/data/t-0'
 const CONFIGS = { 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': '0', 'segment.ms': '1' }
-const PROPERTIES = { 'log.cleaner.backoff.ms': '100', 'milena.scrub.enable': 'false', 'milena.journal.size': '0' }
+const PROPERTIES = { 'log.cleaner.backoff.ms': '100', 'milena.journal.size': '0' }
 
 async function put(cluster: Replicated, keys: readonly string[]): Promise<void> {
   const client = await cluster.connect((await cluster.state()).leaderId)
@@ -54,6 +55,7 @@ async function keysAt(cluster: Replicated, id: number): Promise<string[]> {
 for (const outage of [null, 'crash', 'kill', 'stop'] as const) {
   const name = outage === null ? '' : `, also after a ${outage}`
   await t.test(`an elected replica keeps its log and waits for the source of its copy${name}`, async (t) => {
+    using _ = withConstants(LATE_SCRUB)
     const cluster = await withOldLeader()
     await cluster.startAll([3])
     cluster.beginStart(2)
@@ -77,6 +79,7 @@ for (const outage of [null, 'crash', 'kill', 'stop'] as const) {
 }
 
 await t.test('a replica keeps its log if the source has damage where that log would be replaced', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const cluster = await withOldLeader()
   cluster.expectsErrors = true
   const disk = new StoppedDisk(cluster.node(3))

@@ -4,6 +4,7 @@ import t from 'tap'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { RECORDS } from '../../../protocol/records/layout.ts'
 import { batchOf, SimulatedBroker } from '../../harness/broker.ts'
+import { LATE_SCRUB, withConstants } from '../../harness/constants.ts'
 import { createReplicated, Nodes, WITH_KEY } from '../../harness/nodes.ts'
 import { storedSegments } from '../../sim/cluster/stored-logs.ts'
 import { get, HTTP_PORT } from '../metrics/endpoints/scraper.ts'
@@ -35,8 +36,8 @@ await t.test('an encrypted log is repaired with the batches as they are stored',
 })
 
 await t.test('a coordinator waits for its missing segment instead of forgetting the offsets in it', async (t) => {
-  const properties = { 'milena.scrub.enable': 'false', 'milena.repair.max.bytes.per.second': '1024' }
-  const nodes = await Nodes.start(2, properties)
+  using _ = withConstants({ ...LATE_SCRUB, repairBytesPerSecond: 1024 })
+  const nodes = await Nodes.start(2, {})
   const client = await nodes.connect(1)
   await createReplicated(client, 't', [1])
   await createReplicated(client, OFFSETS, [2, 1], { 'cleanup.policy': 'compact' })
@@ -52,7 +53,7 @@ await t.test('a coordinator waits for its missing segment instead of forgetting 
   const [, path] = pathsOf(nodes, 2, OFFSETS)
   await nodes.stop(2)
   nodes.node(2).disk.unlink(path!)
-  await nodes.start(2, properties)
+  await nodes.start(2, {})
   await nodes.simulation.run(1000)
   const topicPartitions = [{ topic: OFFSETS, partitions: [0] }]
   await client.request('ElectLeaders', 2, { electionType: 0, topicPartitions, timeoutMs: 10_000 })

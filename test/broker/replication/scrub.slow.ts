@@ -5,6 +5,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { BASE_OFFSET, BATCH_LENGTH, LEADER_EPOCH, MAGIC, RECORDS } from '../../../protocol/records/layout.ts'
 import { readRecords } from '../../../protocol/records/record.ts'
 import { batchOf } from '../../harness/broker.ts'
+import { LATE_SCRUB, withConstants } from '../../harness/constants.ts'
 import { damageOnDisks, storedBatches } from '../../sim/cluster/stored-logs.ts'
 import { Replicated } from './replicated.ts'
 
@@ -13,6 +14,7 @@ const PERIOD_MS = 2000
 const START_MS = 1_767_225_600_000
 const VALUES = Array.from({ length: 12 }, (_, index) => `value ${index} ${'x'.repeat(3000)}`)
 const PROPERTIES = { 'milena.scrub.period.ms': String(PERIOD_MS), 'log.flush.offset.checkpoint.interval.ms': '500' }
+const UNSCRUBBED = { 'milena.scrub.period.ms': '604800000' }
 
 /** Segments of three batches, at offsets 0, 3, 6 and 9. `keyOf` gives each record's key. */
 async function filled(replicas = [2, 3], configs = {}, properties = {}, keyOf = (index: number) => `key ${index}`) {
@@ -109,7 +111,8 @@ for (const policy of ['delete', 'compact']) {
   }
 
   await t.test(`until then they are not skipped, and the log start stays: cleanup.policy=${policy}`, async (t) => {
-    const cluster = await filled([2, 3], { 'cleanup.policy': policy }, { 'milena.scrub.enable': 'false' })
+    using _ = withConstants(LATE_SCRUB)
+    const cluster = await filled([2, 3], { 'cleanup.policy': policy }, UNSCRUBBED)
     await whileStopped(cluster, 2, () => {
       for (const offset of [0, 6]) remove(cluster, 2, offset)
       cluster.takeDown(3, 'kill')
@@ -189,7 +192,8 @@ await t.test('a sector that cannot be read is replaced', async (t) => {
 })
 
 await t.test('a new follower copies past a damaged leader epoch that the scrub has not met', async (t) => {
-  const cluster = await filled([2], {}, { 'milena.scrub.enable': 'false' })
+  using _ = withConstants(LATE_SCRUB)
+  const cluster = await filled([2], {}, UNSCRUBBED)
   const sound = storedAt(cluster, 2)
   await whileStopped(cluster, 2, () => flip(cluster, 2, 3, LEADER_EPOCH + 1))
   await cluster.reassign([2, 3])
@@ -198,7 +202,8 @@ await t.test('a new follower copies past a damaged leader epoch that the scrub h
 })
 
 await t.test('a repair reads no faster than its limit', async (t) => {
-  const cluster = await filled([2, 3], {}, { 'milena.repair.max.bytes.per.second': '1024' })
+  using _ = withConstants({ repairBytesPerSecond: 1024 })
+  const cluster = await filled([2, 3])
   remove(cluster, 2, 3)
   await cluster.simulation.run(8000)
   t.match(await damageOnDisks(cluster), /a gap after/)
@@ -242,8 +247,9 @@ await t.test('a replica that has compacted less does not bring a deleted key bac
 })
 
 await t.test('damage that compaction meets is repaired, and compaction goes on', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const configs = { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': '3600000' }
-  const properties = { 'milena.scrub.enable': 'false', 'log.cleaner.backoff.ms': '200' }
+  const properties = { ...UNSCRUBBED, 'log.cleaner.backoff.ms': '200' }
   const cluster = await filled([2, 3], configs, properties, (index) => `key ${index % 3}`)
   flip(cluster, 2, 6, BASE_OFFSET + 7)
   await cluster.simulation.run(12_000)

@@ -12,6 +12,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { batchOf, type Client, SimulatedBroker } from '../../harness/broker.ts'
 import { SimulatedCluster } from '../../harness/cluster.ts'
+import { withConstants } from '../../harness/constants.ts'
 import { logIn } from '../../harness/sasl-client.ts'
 import { get, HTTP_PORT } from '../metrics/endpoints/scraper.ts'
 import { allow, grant, SECURED, setConfig } from './secured.ts'
@@ -212,7 +213,8 @@ t.test('operations go on while the spool file cannot be written, and their recor
 })
 
 t.test('records wait in a bounded file until the topic exists, and every node writes to it', async (t) => {
-  const properties = { ...AUDITED, 'offsets.topic.replication.factor': 2, 'milena.audit.spool.max.bytes': 65_536 }
+  using _ = withConstants({ auditSpoolSize: 65_536 })
+  const properties = { ...AUDITED, 'offsets.topic.replication.factor': 2 }
   const cluster = await SimulatedCluster.start(1, properties)
   const first = await cluster.connect(1)
   for (let count = 0; count < 40; count++) await first.request('DeleteGroups', 2, { groupsNames: ['g'.repeat(900)] })
@@ -268,9 +270,9 @@ t.test('a client that poses as a broker cannot create the catalog with configs t
 })
 
 t.test('a metric counts the records that a full spool drops', async (t) => {
+  using _ = withConstants({ auditSpoolSize: 65_536 })
   const world = await start(t, {
     'offsets.topic.replication.factor': 2,
-    'milena.audit.spool.max.bytes': 65_536,
     'milena.http.listeners': `http://0.0.0.0:${HTTP_PORT}`,
   })
   const client = await world.connect()
@@ -279,7 +281,8 @@ t.test('a metric counts the records that a full spool drops', async (t) => {
 })
 
 t.test('neither padding nor a flood of requests keeps an operation out of the log', async (t) => {
-  const world = await start(t, { 'milena.audit.spool.max.bytes': 65_536 })
+  using _ = withConstants({ auditSpoolSize: 65_536 })
+  const world = await start(t)
   const names = (count: number) => Array.from({ length: count }, (_, index) => `${index}${'x'.repeat(990)}`)
   const client = await world.connect()
   await client.createTopic('orders')

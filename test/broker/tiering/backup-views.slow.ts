@@ -5,11 +5,12 @@ import { backupRisks } from '../../../client/admin/backup-review.ts'
 import { backupText, textOfAll } from '../../../client/admin/saved-records.ts'
 import { createTopic, deleteTopic } from '../../../client/admin/topics.ts'
 import { ObjectArchived, StoreError, StoreUnavailable } from '../../../host/object-store.ts'
+import { withConstants } from '../../harness/constants.ts'
 import { BACKUP, backedUp, RESTORE, restored } from './backup-steps.ts'
 import { TieredCluster, TOPIC } from './harness.ts'
 import { adminOf, ask } from './restore-steps.ts'
 
-const OFTEN = { 'milena.backup.check.interval.ms': '1000' }
+const OFTEN = { backupCheckIntervalMs: 1000 }
 
 async function problemsOf({ nodes }: TieredCluster): Promise<Record<string, string>> {
   const problems = await nodes.simulation.complete(nodes.services(1).problems.ofNode(0))
@@ -34,7 +35,8 @@ function failReads({ bucket }: TieredCluster, pattern: RegExp, error: Error): Se
 }
 
 t.test('archived objects are uploaded again', async (t) => {
-  const live = await withCopy(OFTEN)
+  using _ = withConstants(OFTEN)
+  const live = await withCopy({})
   failReads(live, /copies|packs|snapshots/, new ObjectArchived('403 InvalidObjectState'))
   await live.run(15_000)
   t.strictSame((await ask(live, 'verify')).faults, [])
@@ -44,10 +46,12 @@ t.test('archived objects are uploaded again', async (t) => {
 
 for (const error of [new StoreError('failed', '403 AccessDenied'), new StoreUnavailable('500 InternalError')]) {
   t.test(`every view says that a backup is unreadable after ${error.message}, until it can be read`, async (t) => {
-    const live = await withCopy(OFTEN)
+    using _ = withConstants(OFTEN)
+    const live = await withCopy({})
     const failing = failReads(live, /copies/, error)
     await live.run(40_000)
-    await live.restart(1, { ...BACKUP, 'milena.backup.check.interval.ms': '-1' })
+    using _never = withConstants({ backupCheckIntervalMs: Number.POSITIVE_INFINITY })
+    await live.restart(1, BACKUP)
     await live.run(3000)
     const damage = `the backup cannot be read (${error.message})`
     t.equal((await problemsOf(live))['backup_unreadable'], damage)
@@ -73,7 +77,8 @@ t.test('a verification that cannot read tells the cluster', async (t) => {
 })
 
 t.test('an outage of the bucket is not taken for an unreadable backup', async (t) => {
-  const live = await withCopy(OFTEN)
+  using _ = withConstants(OFTEN)
+  const live = await withCopy({})
   live.bucket.faults.refused = 1
   await live.run(120_000)
   t.notOk('backup_unreadable' in (await problemsOf(live)))

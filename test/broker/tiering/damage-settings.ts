@@ -13,7 +13,6 @@ export const HELD = { 'remote.log.copy.disable': 'true', 'retention.ms': '-1', '
 export const RELEASED = { ...EAGER, 'remote.log.copy.disable': 'false' }
 export const WAIT_MS = MIN_PATIENCE_MS + 30_000
 export const PROPERTIES = {
-  'milena.scrub.enable': 'false',
   'milena.remote.damage.wait.ms': String(WAIT_MS),
   'remote.log.manager.task.retry.backoff.max.ms': '4000',
   'transaction.max.timeout.ms': '1000',

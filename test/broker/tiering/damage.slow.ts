@@ -6,6 +6,7 @@ import { buildAroundDamage, MIN_PATIENCE_MS } from '../../../broker/tiering/dama
 import { electPreferredLeaders, preferLeader } from '../../../client/admin/reassignments.ts'
 import { describeTopic } from '../../../client/admin/topics.ts'
 import { batchOf } from '../../harness/broker.ts'
+import { LATE_SCRUB, withConstants } from '../../harness/constants.ts'
 import { asOperator, dropDamage, fileAt, HELD, PROPERTIES, problemOf, RELEASED, WAIT_MS } from './damage-settings.ts'
 import { TieredCluster, TOPIC } from './harness.ts'
 
@@ -75,11 +76,13 @@ const DAMAGES = [
 ] as const
 for (const [name, replicas, damage, offset, nextOffset] of DAMAGES) {
   t.test(`uploads go on after ${name} in all of ${replicas.length} replicas, which stays an error`, async (t) => {
+    using _ = withConstants(LATE_SCRUB)
     await givesUp(t, await damaged([...replicas], { 1: damage, 2: damage }), offset, nextOffset)
   })
 }
 
 t.test('damaged records are not given up while a replica that may have them is away', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const cluster = await damaged([1, 2], { 1: flip }, { away: [2] })
   await cluster.run(WAIT_MS + 30_000)
   t.equal(cluster.manifest?.endOffset, 4)
@@ -88,6 +91,7 @@ t.test('damaged records are not given up while a replica that may have them is a
 })
 
 t.test('an operator ends the wait for a replica that stays away', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const cluster = await damaged([1, 2], { 1: flip }, { away: [2] })
   await cluster.until(() => /may have them.* milena topics drop-damage events --partition 0$/.test(problemOf(cluster)))
   await t.rejects(elect(cluster, 2), /broker 2 is not an in-sync replica of events-0/)
@@ -100,6 +104,7 @@ for (const [name, damage, lost] of [
   ['the whole segment', unlink, [4, 5]],
 ] as const) {
   t.test(`drop-damage hides no uploaded record when the damage spreads to ${name}`, async (t) => {
+    using _ = withConstants(LATE_SCRUB)
     const cluster = await damaged([1], { 1: flip })
     await cluster.configure({ 'local.retention.ms': '-1' })
     await cluster.until(() => cluster.manifest?.endOffset === 4)
@@ -115,6 +120,7 @@ for (const [name, damage, lost] of [
 }
 
 t.test('uploads do not wait for a broker that is unregistered', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const cluster = await damaged([1, 2], { 1: flip }, { away: [2] })
   await (await cluster.client(1)).request('UnregisterBroker', 0, { brokerId: 2 })
   await cluster.run(WAIT_MS + 30_000)
@@ -123,6 +129,7 @@ t.test('uploads do not wait for a broker that is unregistered', async (t) => {
 
 for (const position of [500, 1500]) {
   t.test(`uploads wait if another replica has all but the batch at position ${position}`, async (t) => {
+    using _ = withConstants(LATE_SCRUB)
     const cluster = await damaged([1, 2], { 1: unlink, 2: (disk) => disk.flipBit(fileAt(3), position, 0) })
     await cluster.run(WAIT_MS + 30_000)
     await t.rejects(dropDamage(cluster), /broker 2 can still read .* elect --leader/)
@@ -138,6 +145,7 @@ const withoutRoom = (disk) => {
 }
 
 t.test('a leader whose disk has no room for the repair hands over to the sound replica', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   await losesNothing(t, await damaged([1, 2], { 1: withoutRoom }))
 })
 
@@ -149,16 +157,19 @@ const spoil =
   }
 
 t.test('an unreadable sector costs only the records near it, without the scrub', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   await givesUp(t, await damaged([1], { 1: spoil(5) }, LARGE), 17, 19)
 })
 
 t.test('two unreadable sectors are repaired from another replica, without the scrub', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const cluster = await damaged([1, 2], { 1: spoil(2, 8) }, LARGE)
   await losesNothing(t, cluster)
   t.equal(cluster.leaderId, 1)
 })
 
 t.test('an operator drops a sector that no replica can read', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const cluster = await damaged([1, 2], { 1: spoil(5), 2: spoil(5) }, LARGE)
   await cluster.run(60_000)
   await cluster.nodes.stop(2)
@@ -167,6 +178,7 @@ t.test('an operator drops a sector that no replica can read', async (t) => {
 })
 
 t.test('a disk that refuses to read a whole segment for some minutes costs no record', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const cluster = await damaged([1], { 1: (disk) => disk.makeUnreadable(fileAt(3), 0) })
   await cluster.run(WAIT_MS - 20_000)
   cluster.nodes.node(1).disk.file(fileAt(3)).unreadablePositions.length = 0
@@ -174,6 +186,7 @@ t.test('a disk that refuses to read a whole segment for some minutes costs no re
 })
 
 t.test('a gap left by compaction before the damage does not stop the uploads', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   let nowMs = 0
   const context = {
     host: { clock: { monotonic: () => nowMs } },
@@ -196,6 +209,7 @@ t.test('a gap left by compaction before the damage does not stop the uploads', a
 })
 
 t.test('a transaction index that cannot be read is rebuilt, without the scrub', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const cluster = await TieredCluster.start(HELD, [1], PROPERTIES)
   await cluster.produce(1)
   await cluster.run(2000)
@@ -210,6 +224,7 @@ t.test('a transaction index that cannot be read is rebuilt, without the scrub', 
 })
 
 t.test('a leader that can neither repair nor hand over keeps the records, and names the way out', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const cluster = await damaged([1, 2], { 1: withoutRoom }, { away: [2] })
   // As under Kafka's controllers.
   t.capture(IncompleteReplicas.prototype, 'withdraw')
@@ -222,6 +237,7 @@ t.test('a leader that can neither repair nor hand over keeps the records, and na
 })
 
 t.test('an unreadable end of an uploaded segment does not keep it on disk, without the scrub', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const cluster = await TieredCluster.start({ ...HELD, ...RELEASED, 'local.retention.ms': '-1' }, [1], PROPERTIES)
   for (let count = 1; count <= 6; count++) {
     await cluster.produce(1, { size: 1000 })
@@ -236,6 +252,7 @@ t.test('an unreadable end of an uploaded segment does not keep it on disk, witho
 })
 
 t.test('damage in records that are not committed raises the alarm, whose advice frees the uploads', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const cluster = await TieredCluster.start({ ...RELEASED, 'min.insync.replicas': '2' }, [1, 2], PROPERTIES)
   await cluster.tier(1)
   await cluster.nodes.stop(2)

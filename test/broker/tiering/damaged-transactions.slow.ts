@@ -3,6 +3,7 @@
 import t from 'tap'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { batchOf } from '../../harness/broker.ts'
+import { LATE_SCRUB, withConstants } from '../../harness/constants.ts'
 import { dropDamage, fileAt, HELD, PROPERTIES, problemOf, RELEASED, WAIT_MS } from './damage-settings.ts'
 import { TieredCluster, TOPIC } from './harness.ts'
 
@@ -59,6 +60,7 @@ async function seen(cluster: TieredCluster, script: string): Promise<string> {
 const LOST_MARKER = 'ptp Ap tC p'
 
 t.test('an aborted record is not uploaded as committed while the segment with its marker is missing', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const { cluster, disk } = await written(LOST_MARKER, [1, 2])
   disk.unlink(fileAt(3))
   await release(cluster)
@@ -71,6 +73,7 @@ t.test('an aborted record is not uploaded as committed while the segment with it
 })
 
 t.test('a read before the damage finds that the marker of its transaction may be lost', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const { cluster, disk } = await written(LOST_MARKER)
   disk.unlink(fileAt(3))
   await cluster.restart(1, PROPERTIES)
@@ -109,6 +112,7 @@ const LOST_OUTCOMES = {
 } as const
 for (const [name, [script, damage, expected]] of Object.entries(LOST_OUTCOMES)) {
   t.test(`a local read does not take an abort for the next commit when ${name}`, async (t) => {
+    using _ = withConstants(LATE_SCRUB)
     const { cluster, disk } = await written(script)
     damage(disk)
     await cluster.restart(1, PROPERTIES)
@@ -126,6 +130,7 @@ for (const [name, [script, damage, expected]] of Object.entries(LOST_OUTCOMES)) 
 }
 
 t.test('a local read before the damage has it repaired, and then learns of the abort', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const { cluster, disk } = await written(LOST_MARKER, [1, 2])
   disk.unlink(fileAt(3))
   await cluster.restart(1, PROPERTIES)
@@ -138,6 +143,7 @@ t.test('a local read before the damage has it repaired, and then learns of the a
 })
 
 t.test('a transaction whose marker no replica has waits for the operator, and costs no other record', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const { cluster, disk } = await written(LOST_MARKER)
   disk.unlink(fileAt(3))
   await release(cluster)
@@ -155,6 +161,7 @@ for (const [isPassing, expected] of [
   t.test(
     `an unreadable sector within a transaction costs ${isPassing ? 'nothing if it passes' : 'its start'}`,
     async (t) => {
+      using _ = withConstants(LATE_SCRUB)
       const script = 'pt pppppptC p'
       const { cluster, disk } = await written(script, [1], 100_000)
       disk.makeUnreadable(fileAt(2), 250_000)
@@ -169,6 +176,7 @@ for (const [isPassing, expected] of [
 }
 
 t.test('a transaction that a lost marker leaves open raises the alarm, whose command frees the uploads', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const script = 'ptCpp'
   const { cluster, disk } = await written(script)
   // Without its index and its snapshot, the segment is replayed at the start.
@@ -192,6 +200,7 @@ const DAMAGES = {
 }
 for (const [name, damage] of Object.entries(DAMAGES)) {
   t.test(`a segment with ${name} and an unreadable transaction index is repaired from a replica`, async (t) => {
+    using _ = withConstants(LATE_SCRUB)
     const script = 'tpAtC p'
     const { cluster, disk } = await written(script, [1, 2])
     damage(disk)
@@ -204,6 +213,7 @@ for (const [name, damage] of Object.entries(DAMAGES)) {
 }
 
 t.test('an unreadable transaction index is rebuilt around damage at which no transaction is open', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const script = 'pptAtC p'
   const { cluster, disk } = await written(script)
   DAMAGES['a damaged batch'](disk)
@@ -217,6 +227,7 @@ t.test('an unreadable transaction index is rebuilt around damage at which no tra
 t.test(
   'an unreadable transaction index that may have the only trace of an abort is left to the operator',
   async (t) => {
+    using _ = withConstants(LATE_SCRUB)
     const script = 'tptAtA p'
     const { cluster, disk } = await written(script)
     DAMAGES['a damaged batch'](disk)
@@ -233,6 +244,7 @@ t.test(
 )
 
 t.test('drop-damage hides no uploaded record that is in no restore point yet', async (t) => {
+  using _ = withConstants(LATE_SCRUB)
   const { cluster, disk } = await written('tC ppp p')
   disk.flipBit(fileAt(2), 1500, 0)
   await cluster.restart(1, PROPERTIES)

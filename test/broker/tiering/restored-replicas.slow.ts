@@ -7,14 +7,15 @@ import { produceRecords } from '../../../client/records/producer.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { batchOf } from '../../harness/broker.ts'
+import { withConstants } from '../../harness/constants.ts'
 import { BACKUP, RESTORE } from './backup-steps.ts'
 import { EAGER, TieredCluster } from './harness.ts'
 import { adminOf, ask, beginRestore, imageOf, recordsOf, untilServed } from './restore-steps.ts'
 
 const SAFE = 'safe'
 const INDEXES = [0, 1, 2, 3, 4, 5]
-/** With these limits, the balancer would need minutes for each partition. */
-const SLOW = { 'milena.auto.balance.bytes.per.second': '1024', 'milena.auto.balance.max.moves': '1' }
+/** With this limit, the balancer would need minutes for each partition. */
+const SLOW = { 'milena.auto.balance.bytes.per.second': '1024' }
 
 const lost = await TieredCluster.start(EAGER, [1, 2, 3], { ...BACKUP, ...SLOW })
 const configs = { 'min.insync.replicas': '2' }
@@ -61,6 +62,7 @@ for (const nodeCount of ['1', '3']) {
   t.test(
     `writes and the confirmation wait for the replicas, after a download by ${nodeCount} of 3 nodes`,
     async (t) => {
+      using _ = withConstants({ maxAutomaticMoves: 1 })
       const cluster = await restoredOn([1, 2, 3], { 'milena.remote.restore.nodes': nodeCount })
       t.equal(await write(cluster), ErrorCode.NOT_ENOUGH_REPLICAS)
       // If the restore expects further nodes, they have copied the catalog when their start ends.

@@ -5,11 +5,13 @@ import { BROKER } from '../../../broker/api/local-client/broker-requester.ts'
 import { backupRisks } from '../../../client/admin/backup-review.ts'
 import { startReassignments } from '../../../client/admin/reassignments.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
+import { withConstants } from '../../harness/constants.ts'
 import { BACKUP, backedUp, backupCoordinatorOf, configureCluster, RESTORE, restored } from './backup-steps.ts'
 import { EAGER, TieredCluster } from './harness.ts'
 
-const OFTEN = { 'milena.backup.check.interval.ms': '1000', 'milena.backup.check.read.interval.ms': '-1' }
-const READING = { 'milena.backup.check.interval.ms': '-1', 'milena.backup.check.read.interval.ms': '1000' }
+const OFTEN = { backupCheckIntervalMs: 1000 }
+const NOT_READING = { 'milena.backup.check.read.interval.ms': '-1' }
+const READING = { 'milena.backup.check.read.interval.ms': '1000' }
 
 const tieringOf = ({ nodes }: TieredCluster) => nodes.services(1).tiering
 const call = (cluster: TieredCluster, use) => cluster.nodes.simulation.complete(use(tieringOf(cluster).backups))
@@ -39,11 +41,12 @@ async function withCopy(properties = {}): Promise<TieredCluster> {
 const isRestorable = async (live: TieredCluster) =>
   String(await (await restored(live, RESTORE)).consume()) === String(live.written)
 
-for (const [how, properties] of [
-  ['missing', OFTEN],
-  ['damaged', READING],
+for (const [how, constants, properties] of [
+  ['missing', OFTEN, NOT_READING],
+  ['damaged', {}, READING],
 ] as const) {
   t.test(`copies, packs and points that are ${how} are uploaded again`, async (t) => {
+    using _ = withConstants(constants)
     const live = await withCopy(properties)
     t.equal(await problemsOf(live), '')
     for (const pattern of [/copies/, /packs/, /snapshots/, /copies|packs|snapshots/]) {
@@ -82,14 +85,16 @@ t.test('the check keeps to its rate, and a failing store is no loss', async (t) 
   await live.run(20_000)
   const size = counts.gotSize - before
   t.ok(size > 1_200_000 && size < 20 * 100_000 + 2 * 1_250_000, `${size} bytes`)
-  await configureCluster(live, OFTEN)
+  using _ = withConstants(OFTEN)
+  await configureCluster(live, NOT_READING)
   live.bucket.faults.refused = 0.5
   await live.run(10_000)
   t.notMatch(live.nodes.log(1), /has lost an object/)
 })
 
 t.test('a backup coordinator that is cut off reports no loss when its successor deletes a point', async (t) => {
-  const properties = { ...BACKUP, ...OFTEN, 'milena.backup.retention.ms': '0' }
+  using _ = withConstants(OFTEN)
+  const properties = { ...BACKUP, ...NOT_READING, 'milena.backup.retention.ms': '0' }
   const live = await TieredCluster.start({ 'remote.storage.enable': 'false' }, [1, 3], properties)
   const { nodes } = live
   const { simulation } = nodes
@@ -113,7 +118,8 @@ t.test('a backup coordinator that is cut off reports no loss when its successor 
 })
 
 t.test('a tiered segment comes back from the disk, and is named once it has left that too', async (t) => {
-  const live = await TieredCluster.start({ ...EAGER, 'local.retention.ms': '-2' }, [1], { ...BACKUP, ...OFTEN })
+  using _ = withConstants(OFTEN)
+  const live = await TieredCluster.start({ ...EAGER, 'local.retention.ms': '-2' }, [1], { ...BACKUP, ...NOT_READING })
   await live.produce(3)
   await live.until(() => live.manifest?.endOffset === 3)
   await live.run(2000)

@@ -18,8 +18,7 @@ await loadConverter()
 await loadForwarders()
 
 const { NONE, INVALID_RECORD } = ErrorCode
-// The records of a validated topic are read even where the broker trusts the headers of batches.
-const nodes = await Nodes.start(1, { ...REGISTRY, 'milena.validate.records': 'false' })
+const nodes = await Nodes.start(1, REGISTRY)
 const registry = new RegistryClient(nodes)
 const client = await nodes.connect(1)
 const foreignId = await registry.register('other-value', record('Other', 'x'))

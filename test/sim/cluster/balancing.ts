@@ -5,6 +5,7 @@ import { strict as assert } from 'node:assert'
 import { listTopics } from '../../../client/admin/topics.ts'
 import { WireClient } from '../../../client/connection/wire-client.ts'
 import type { SeededRandom } from '../../../host/simulated/random.ts'
+import { withConstants } from '../../harness/constants.ts'
 import type { Target } from './faults.ts'
 
 const REBUILD_LIMIT_MS = 60_000
@@ -15,12 +16,12 @@ export function balancerProperties(random: SeededRandom): Record<string, string>
   return {
     'milena.auto.balance.enable': 'true',
     'milena.auto.balance.delay.ms': random.pick(['100', '500']),
-    'milena.auto.balance.max.moves': random.pick(['1', '10']),
   }
 }
 
 /** Needs the liveness checker's topic. The cluster is in sync at the start, and the node runs again at the end. */
 export async function loseNode({ cluster, random, pace }: Target): Promise<void> {
+  using _ = withConstants({ maxAutomaticMoves: random.pick([1, 10]) })
   const { simulation, clientHost, bootstrap, nodeIds } = cluster
   const lost = random.pick(cluster.replaceableNodeIds)
   // A node that a reassignment has left without replicas counts as drained, and gets none.

@@ -7,6 +7,7 @@
 // The row `instance` runs the restore of a dedicated instance instead, whose brokers the service starts.
 
 import { SeededRandom } from '../../../host/simulated/random.ts'
+import { withConstants } from '../../harness/constants.ts'
 import { EXPIRY_MS } from '../backup/archive.ts'
 import {
   awaitCompletePoint,
@@ -97,6 +98,7 @@ export async function runCombined(seed: number, { only = [], onLog, meetings }: 
   if (unknown.length > 0) throw new Error(`the combined campaign has no row named ${unknown}`)
   if (isInstance) return await runInstanceRestore(seed, only, onLog)
   const stage = createStage(seed, new SeededRandom(-seed).fork(), only)
+  using _ = withConstants(only.includes('disaster') ? { backupCheckIntervalMs: 2000 } : {})
   const features = FEATURE_NAMES.filter((name) => stage.has[name])
   const run = () => withFrequentMerges(seed, () => play(stage, only))
   const counts = await withRareModes(stage.cluster, only, onLog, run).catch((cause: Error): Counts => {

@@ -89,7 +89,6 @@ export function disasterProperties(random: SeededRandom, isBackup: boolean): Rec
     'log.cleaner.backoff.ms': random.pick(['100', '500']),
     'milena.erasure.delay.ms': '200',
     // No fault loses an object, so a loss that the check reports fails the run as an unexplained error.
-    'milena.backup.check.interval.ms': '2000',
     'milena.backup.check.read.interval.ms': '5000',
     'milena.backup.enable': String(isBackup),
     ...((!isBackup || random.chance(0.15)) && { 'milena.backup.retention.ms': random.pick(['0', '3000']) }),

@@ -5,6 +5,7 @@ import { strict as assert } from 'node:assert'
 import { every } from '../../../host/scheduling/every.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { LATE_SCRUB, withConstants } from '../../harness/constants.ts'
 import { Ledger, type Topic } from './ledger.ts'
 import { MeteredCluster, type Work } from './metered-cluster.ts'
 
@@ -22,8 +23,6 @@ export interface Setting {
 const PROPERTIES = {
   'min.insync.replicas': '2',
   'leader.imbalance.check.interval.seconds': '1',
-  // The scrub reads idle logs on purpose.
-  'milena.scrub.enable': 'false',
   'log.cleaner.backoff.ms': '1000',
   'log.retention.check.interval.ms': '10000',
   'log.initial.task.delay.ms': '5000',
@@ -35,7 +34,6 @@ const BACKUPS = {
   'milena.remote.url': 'https://store/bucket',
   'milena.backup.enable': 'true',
   'milena.encryption.key': Buffer.alloc(32, 1).toString('base64'),
-  'milena.auto.balance.max.moves': '100',
 }
 /** Each frequent job runs at least once in this time. */
 const IDLE_MS = 10_000
@@ -56,6 +54,8 @@ export class Scenario {
   }
 
   async *events(): AsyncGenerator<[name: string, work: Work]> {
+    // The scrub reads idle logs on purpose.
+    using _ = withConstants({ ...LATE_SCRUB, ...(this.#setting.hasBackups && { maxAutomaticMoves: 100 }) })
     const { cluster } = this
     await cluster.startAll(Array.from({ length: this.#setting.nodes }, (_, index) => index + 1))
     yield ['creation', await cluster.measure(() => this.#create())]

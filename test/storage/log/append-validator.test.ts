@@ -220,20 +220,3 @@ t.test('more than 128 MiB of records, or 16,384 frames, are MESSAGE_TOO_LARGE', 
   t.strictSame(await codes(repeated(record, 129)), both(ErrorCode.MESSAGE_TOO_LARGE))
   t.strictSame(await codes(repeated(new Uint8Array(0), 16_385)), both(ErrorCode.MESSAGE_TOO_LARGE))
 })
-
-t.test('without validation, records are decoded only where a setting or the header calls for it', async (t) => {
-  const content = unusual.MALFORMED_RECORDS['fewer records than counted']!
-  const code = (settings: Partial<LogConfig>, maxTimestamp = BASE_TIME) => {
-    const bytes = compressedBatch('gzip', { ...content, maxTimestamp })
-    return codeOf(
-      acceptProduced(bytes, viewOf(bytes), { ...defaultLogConfig, validatesRecords: false, ...settings }, NOW),
-    )
-  }
-  t.equal(code({}), ErrorCode.NONE)
-  t.equal(code({}, -1), ErrorCode.INVALID_RECORD)
-  t.equal(code({}, 2 * NOW), ErrorCode.INVALID_RECORD)
-  t.equal(code({ cleanupPolicy: ['compact'] }), ErrorCode.INVALID_RECORD)
-  t.equal(code({ compressionType: 'zstd' }), ErrorCode.INVALID_RECORD)
-  t.equal(code({ maxDecompressedMessageBytes: 1000 }), ErrorCode.INVALID_RECORD)
-  t.equal(code({ messageTimestampBeforeMaxMs: 2 ** 35 }), ErrorCode.INVALID_RECORD)
-})

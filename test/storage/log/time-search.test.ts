@@ -48,12 +48,12 @@ t.test('offsets by time: the first record at or after it, in any segment, under 
 
 t.test('a search by time passes over a batch whose records cannot be read', async (t) => {
   const simulation = simulate(10)
-  const log = openLog(simulation.node('a'), { validatesRecords: false })
+  const log = openLog(simulation.node('a'))
   const spoilt = record('a', { timestamp: 500, compression: 'gzip' })
   spoilt.fill(0xff, spoilt.length - 10)
   const view = viewOf(spoilt)
   view.setUint32(17, crc32c(spoilt, 21))
-  t.match(log.append(spoilt, 0, 'client'), { errorCode: ErrorCode.NONE })
+  t.match(log.append(spoilt, 0, 'validated-client'), { errorCode: ErrorCode.NONE })
   log.append(record('b', { timestamp: 500 }), 0, 'client')
   t.match(await simulation.complete(log.offsetForTimestamp(400)), { offset: 1, timestamp: 500 })
   t.match(await simulation.complete(log.offsetOfMaxTimestamp()), { offset: 1 })
@@ -70,11 +70,11 @@ t.test('a search by time finds the first record that is left, however many befor
 
 t.test('a search by time does not go on for ever where headers claim times that no record has', async (t) => {
   const simulation = simulate(10)
-  const log = openLog(simulation.node('a'), { validatesRecords: false })
+  const log = openLog(simulation.node('a'))
   for (let index = 0; index < 20; index++) {
     const bytes = record('a', { timestamp: 100, compression: 'gzip' })
     setMaxTimestamp(bytes, viewOf(bytes), 0, 900)
-    t.match(log.append(bytes, 0, 'client'), { errorCode: ErrorCode.NONE })
+    t.match(log.append(bytes, 0, 'validated-client'), { errorCode: ErrorCode.NONE })
   }
   t.match(await simulation.complete(log.offsetForTimestamp(500)), { offset: 8, timestamp: 900 })
 })

@@ -7,6 +7,7 @@ import { DropDamage } from '../../../../protocol/messages/cluster/recovery-calls
 import { CleaningAborted } from '../../../../storage/cleaner/pace.ts'
 import type { Log } from '../../../../storage/log/log.ts'
 import { endOfBatches } from '../../../../storage/log/repair/segment-patch.ts'
+import { CONSTANTS } from '../../../config/constants.ts'
 import type { FollowerProgress } from '../../../replication/leader/isr.ts'
 import type { Partition } from '../../../replication/partition.ts'
 import { dropDamage, findLosses, NO_SOURCE, type Offsets } from '../../../replication/repair/drop-damage.ts'
@@ -26,7 +27,7 @@ const offsetsOf = ({ offset, nextOffset }: Offsets) => `offsets ${offset} to ${n
 
 export const serveDropDamage = served(DropDamage, async ({ services, access, audited }, request) => {
   const { topic, partition: index, acceptedPlan } = request
-  const { host, config, replicas } = services
+  const { host, replicas } = services
   if (acceptedPlan !== null) requireOnCluster(access, 'alter')
   const operation = acceptedPlan === null || isReservedTopic(topic) ? 'describe' : 'delete'
   if (!access.check(operation, 'topic', topic)) {
@@ -68,7 +69,7 @@ export const serveDropDamage = served(DropDamage, async ({ services, access, aud
 
   const lost = losses.map(offsetsOf).join(', ')
   await audited([{ topic, partition: index, lost }], async () => {
-    const maxBytesPerSecond = () => config.get('milena.repair.max.bytes.per.second')
+    const maxBytesPerSecond = () => CONSTANTS.repairBytesPerSecond
     const read = (id: number, offsets: Offsets) => readFrom(services, log, id, offsets)
     const drop = { partition, log, losses, read, maxBytesPerSecond, isCurrent }
     const isDropped = await dropDamage(host, replicas, drop).catch((error: unknown) => {

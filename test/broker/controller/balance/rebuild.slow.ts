@@ -6,6 +6,7 @@ import { unregisterBroker } from '../../../../client/admin/cluster.ts'
 import { describeLogDirs } from '../../../../client/admin/log-dirs.ts'
 import { cancelReassignments, listUserReassignments } from '../../../../client/admin/reassignments.ts'
 import { CONTROLLER_ANNOTATIONS } from '../../../../protocol/controller-annotations.ts'
+import { withConstants } from '../../../harness/constants.ts'
 import { UNCLEAN } from '../../replication/compacted.ts'
 import { Balanced, DELAY_MS, ENABLED, RATE, RECORD_COUNT, SLOW } from './balanced.ts'
 
@@ -29,7 +30,8 @@ t.test('nothing is rebuilt until balancing is on and the delay is over, and then
 })
 
 t.test('a rebuild is throttled and limited, and the next controller finishes it', async (t) => {
-  const cluster = await Balanced.with(4, { ...SLOW, 'milena.auto.balance.max.moves': 2 }, { etcdMembers: 1 })
+  using _ = withConstants({ maxAutomaticMoves: 2 })
+  const cluster = await Balanced.with(4, SLOW, { etcdMembers: 1 })
   const first = cluster.controllerId!
   const [kept, lost, spare] = cluster.nodeIds.filter((id) => id !== first) as [number, number, number]
   await cluster.create('t', Array(3).fill([kept, first, lost]))

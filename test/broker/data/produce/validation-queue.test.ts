@@ -7,7 +7,7 @@ import { batchCodec, batchSize, viewOf } from '../../../../protocol/records/batc
 import { RECORDS } from '../../../../protocol/records/layout.ts'
 import { batchOf, type Client, SimulatedBroker } from '../../../harness/broker.ts'
 import * as transactional from '../../../harness/transactional-client.ts'
-import { batchAround, compressedBatch } from '../../../protocol/records/unusual-batches.ts'
+import { compressedBatch } from '../../../protocol/records/unusual-batches.ts'
 
 const { TOPIC } = transactional
 const LARGE = 100_000
@@ -162,19 +162,6 @@ t.test('a malformed batch in the pool is refused as a small one is, and the next
     [ErrorCode.INVALID_RECORD, ErrorCode.NONE],
   )
   t.equal(pool.callCount, 1)
-  await world.stop()
-})
-
-t.test('milena.validate.records=false stores batches by their headers, without the pool', async (t) => {
-  const world = await SimulatedBroker.start(t, { 'milena.validate.records': 'false' })
-  const client = await world.connect()
-  await client.createTopic(TOPIC, 1)
-  const pool = slowPool(world)
-  for (const codec of ['none', 'gzip'] as const) {
-    const { errorCode } = await client.produce(TOPIC, batchAround(codec, { records: new Uint8Array(LARGE) }))
-    t.equal(errorCode, ErrorCode.NONE)
-  }
-  t.equal(pool.callCount, 0)
   await world.stop()
 })
 

@@ -3,6 +3,7 @@ import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../../protocol/records/builder.ts'
 import { crc32c } from '../../../../protocol/records/crc32c.ts'
 import { ACCEPT, REJECT, RELEASE, RENEW } from '../../../../protocol/share-record-state.ts'
+import { Log } from '../../../../storage/log/log.ts'
 import { batchOf, type Client, type SimulatedBroker } from '../../../harness/broker.ts'
 import { get, HTTP_PORT } from '../../metrics/endpoints/scraper.ts'
 import { acknowledge, batch, fetch, joined, prepareGroup, shown, startQueue, values } from './harness.ts'
@@ -443,12 +444,19 @@ t.test('what cannot be read is a dead letter too, without its content', async (t
       'errors.deadletterqueue.topic.name': 'dlq.q',
       'errors.deadletterqueue.copy.record.enable': 'true',
     },
-    { 'errors.deadletterqueue.auto.create.topics.enable': 'true', 'milena.validate.records': 'false' },
+    { 'errors.deadletterqueue.auto.create.topics.enable': 'true' },
   )
   const spoilt = buildBatch({ compression: 'gzip', records: [{ key: null, value: new Uint8Array(100) }] })
   spoilt.fill(0xff, spoilt.length - 8)
   new DataView(spoilt.buffer, spoilt.byteOffset).setUint32(17, crc32c(spoilt, 21))
-  t.equal((await client.produce('q', spoilt)).errorCode, ErrorCode.NONE)
+  // Only an earlier release that trusted the headers of batches can have stored it.
+  const { append } = Log.prototype
+  const { restore } = t.capture(Log.prototype, 'append', function (bytes, epoch, origin, ...rest) {
+    const isProduced = origin === 'client' || origin === 'validated-client'
+    return append.call(this, isProduced ? spoilt : bytes, epoch, isProduced ? 'validated-client' : origin, ...rest)
+  })
+  t.equal((await client.produce('q', batchOf(['sound']))).errorCode, ErrorCode.NONE)
+  restore()
   const member = await joined(world, client, 'g', 'a', ['q'])
   await fetch(world, member).catch(() => {})
   t.equal(await acknowledge(world, member, topicId, batch(0, 0, REJECT)), ErrorCode.NONE)

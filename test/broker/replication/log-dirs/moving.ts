@@ -8,6 +8,7 @@ import { Pace } from '../../../../storage/cleaner/pace.ts'
 import { PARTITION_METADATA } from '../../../../storage/file-names.ts'
 import type { Log } from '../../../../storage/log/log.ts'
 import type { Client } from '../../../harness/broker.ts'
+import { LATE_SCRUB, withConstants } from '../../../harness/constants.ts'
 import { move } from '../../../harness/log-dirs.ts'
 import { formatAtVersion } from '../../../harness/metadata-version.ts'
 import { Nodes } from '../../../harness/nodes.ts'
@@ -21,7 +22,6 @@ const PROPERTIES = {
   'log.cleaner.backoff.ms': '100',
   'milena.journal.size': '65536',
   'milena.journal.after.syncs': '0',
-  'milena.scrub.enable': 'false',
 }
 const COMPACTED = { 'cleanup.policy': 'compact,delete', 'min.cleanable.dirty.ratio': '0', 'retention.ms': '-1' }
 
@@ -110,6 +110,7 @@ export class Moving {
   /** Kills the broker if it runs. `absent` is left out of log.dirs. */
   async start(absent?: string): Promise<void> {
     const paths = [SOURCE, TARGET].filter((path) => path !== absent)
+    using _ = withConstants(LATE_SCRUB)
     await this.nodes.start(1, { ...PROPERTIES, 'log.dirs': paths.join() })
     this.client = await this.nodes.connect(1)
   }
