@@ -67,6 +67,9 @@ install_clients() {
   command -v ip >/dev/null ||
     step 'iproute2 package' sh -c 'apt-get -qq update &&
       apt-get -qq install -y --no-install-recommends iproute2 >/dev/null'
+  { command -v faketime && command -v xz; } >/dev/null ||
+    step 'faketime and xz packages' sh -c 'apt-get -qq update &&
+      apt-get -qq install -y --no-install-recommends faketime xz-utils >/dev/null'
   [ -x /usr/bin/aws ] ||
     step 'awscli package' sh -c 'apt-get -qq update &&
       apt-get -qq install -y --no-install-recommends awscli >/dev/null'

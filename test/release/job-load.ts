@@ -1,6 +1,5 @@
-// Load that uses what release 0.2 lacks, on queues from before an upgrade: de-duplication ids in a NORMAL queue,
-// keys in a FIFO queue, and renewals and retry delays in both. Requests go to the upgraded nodes, while partitions and
-// coordinators may still be on the others. A feature may be refused until all are upgraded, but must not misbehave.
+// Load on queues from before an upgrade: de-duplication ids in a NORMAL queue, keys in a FIFO queue, and renewals and
+// retry delays in both. Requests go to the nodes of both releases.
 
 import assert from 'node:assert/strict'
 import type { SeededRandom } from '../../host/simulated/random.ts'
@@ -18,10 +17,8 @@ const STALE_HANDLE = 10542209
 const DRAIN_LIMIT_MS = 300_000
 
 export interface JobCluster {
-  /** The REST addresses of the upgraded nodes that are up. */
-  readonly upgraded: () => string[]
-  /** A coordinator of release 0.2 does not store a retry delay, so the delay may end with its leader. */
-  readonly mayForgetDelays: () => boolean
+  /** The REST addresses of the nodes that are up. */
+  readonly running: () => string[]
   readonly random: SeededRandom
 }
 
@@ -95,7 +92,7 @@ export class JobLoad {
 
   async #repeat(isOn: () => boolean, operation: () => Promise<void>): Promise<void> {
     try {
-      for (; isOn(); await sleep(PAUSE_MS)) if (this.#cluster.upgraded().length > 0) await operation()
+      for (; isOn(); await sleep(PAUSE_MS)) await operation()
     } catch (error) {
       this.#faults.push(String(error instanceof Error ? error.stack : error))
     }
@@ -103,8 +100,7 @@ export class JobLoad {
 
   /** Resolves to the body, or to null after a failure that the upgrade explains. */
   async #call(method: string, path: string, body?: unknown) {
-    const addresses = this.#cluster.upgraded()
-    if (addresses.length === 0) return null
+    const addresses = this.#cluster.running()
     const { projectId, token } = this.#session
     const url = `http://${this.#cluster.random.pick(addresses)}/v2/${projectId}${path}`
     try {
@@ -147,7 +143,7 @@ export class JobLoad {
     }
     if (isFirst && number % 4 === 1 && (await settle({ status: 'renew', lock_seconds: 12 }))) this.#counts.renewals++
     if (isFirst && number % 4 === 2) {
-      const notBeforeMs = this.#cluster.mayForgetDelays() ? 0 : Date.now() + RETRY_DELAY_MS
+      const notBeforeMs = Date.now() + RETRY_DELAY_MS
       if (await settle({ status: 'fail', delay_time: RETRY_DELAY_MS })) {
         job.notBeforeMs = notBeforeMs
         this.#counts.delays++

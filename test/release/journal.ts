@@ -1,5 +1,5 @@
-// The latest release and this checkout take turns on one data directory, and each turn ends with a real power failure
-// under load. So each replays the other's journal. Needs root, Python and loop devices.
+// The latest release and then this checkout run on one data directory, and each turn ends with a real power failure under
+// load. So this checkout replays the release's journal, and its own. Needs root, Python and loop devices.
 //
 //   node --conditions=milena-source test/release/journal.ts
 
@@ -16,6 +16,7 @@ import { Client } from './client.ts'
 const TOPIC = 'orders'
 const PARTITIONS = 8
 const TURNS = 6
+const RELEASED_TURNS = 3
 /** Records that share a sector's page, that cross pages, and that together go to the thread pool. */
 const VALUE_SIZES = [10, 700, 10, 5000, 30_000, 30_000]
 /** The journal's files have 4 MiB each, so a turn overwrites earlier generations. */
@@ -69,9 +70,10 @@ function countJournaledAlone(): number {
 try {
   await disk.create()
   for (let turn = 0; turn <= TURNS; turn++) {
-    const checkout = turn % 2 === 0 ? released : CURRENT
-    const direct = `milena.direct.io.enable=${turn >= TURNS - 2}`
-    const broker = await serve(checkout, ['--listen', '127.0.0.1:0', '--data', data, ...SETTINGS, direct], root)
+    const checkout = turn < RELEASED_TURNS ? released : CURRENT
+    // The release's last turn leaves files that it has written with direct I/O.
+    const direct = turn === RELEASED_TURNS - 1 ? ['milena.direct.io.enable=true'] : []
+    const broker = await serve(checkout, ['--listen', '127.0.0.1:0', '--data', data, ...SETTINGS, ...direct], root)
     try {
       const client = await Client.connect(broker.port)
       if (turn === 0) await client.createTopic(TOPIC, PARTITIONS)

@@ -1,7 +1,7 @@
-// Release 0.2 and Apache Kafka serve the state of a queue group that has long locks, waiting retries, and more
-// batches than one record of the default size holds. They ignore the locks and delays, and must lose nothing.
+// Apache Kafka serves the state of a queue group that has long locks, waiting retries, and more
+// batches than one record of the default size holds. It ignores the locks and delays, and must lose nothing.
 //
-//   node --conditions=milena-source test/release/large-share-state.ts [coordinator] [release] [kafka]
+//   node --conditions=milena-source test/release/large-share-state.ts [coordinator] [directory]
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -15,7 +15,7 @@ import { Report } from '../clients/harness.ts'
 import { startKafka, writeProperties } from '../clients/java/kafka.ts'
 import type { Child } from '../harness/child.ts'
 import { retried } from '../harness/until.ts'
-import { build, buildRelease, CURRENT, serve } from './builds.ts'
+import { build, CURRENT, serve } from './builds.ts'
 import { Client } from './client.ts'
 
 /** Every other one is accepted, so each is a state batch of 20 bytes. */
@@ -33,11 +33,11 @@ const SETTINGS = [
 ]
 
 const report = new Report('large-share-state')
-const [release] = await Promise.all([buildRelease('second'), build(CURRENT)])
+await build(CURRENT)
 const children: Child[] = []
 
-async function start(checkout: string, args: readonly string[], folder: string): Promise<void> {
-  children.push((await serve(checkout, args, folder)).child)
+async function start(args: readonly string[], folder: string): Promise<void> {
+  children.push((await serve(CURRENT, args, folder)).child)
 }
 
 async function stopAll(): Promise<void> {
@@ -120,15 +120,15 @@ async function fill(client: Client, topic: string): Promise<string> {
   return (await client.ask('Metadata', 12, request)).topics[0]!.topicId
 }
 
-/** The current code leads the partition, and the release has the coordinators. */
-async function withOldCoordinator(folder: string): Promise<void> {
+/** The current code leads the partition, and Kafka has the coordinators. */
+async function withKafkasCoordinator(folder: string): Promise<void> {
   const port = await reservePorts(3)
-  await start(release, ['--config', writeProperties(folder, port, port + 1, SETTINGS)], folder)
+  children.push(await startKafka(folder, port, port + 1, SETTINGS))
   const admin = await Client.connect(port)
   await admin.findCoordinator(0)
   await admin.ask('FindCoordinator', 6, { keyType: 2, coordinatorKeys: [`g:${'A'.repeat(22)}:0`] })
   const broker = ['node.id=2', 'process.roles=broker', `controller.quorum.bootstrap.servers=127.0.0.1:${port + 1}`]
-  await start(CURRENT, [...broker, `listeners=PLAINTEXT://127.0.0.1:${port + 2}`, `log.dirs=${folder}/second`], folder)
+  await start([...broker, `listeners=PLAINTEXT://127.0.0.1:${port + 2}`, `log.dirs=${folder}/second`], folder)
   const assignments = [{ partitionIndex: 0, brokerIds: [2] }]
   const topics = [{ name: 'q', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
   await admin.ask('CreateTopics', 7, { topics, timeoutMs: 60_000, validateOnly: false })
@@ -143,12 +143,12 @@ async function withOldCoordinator(folder: string): Promise<void> {
   await consumer.drain()
 }
 
-/** The current code leaves a directory, and another broker serves the rest of its queue. */
-async function handOver(folder: string, successor: 'release' | 'kafka'): Promise<void> {
+/** The current code leaves a directory, and Kafka serves the rest of its queue. */
+async function handOver(folder: string): Promise<void> {
   const port = await reservePorts(3)
   const config = ['--config', writeProperties(folder, port, port + 1, SETTINGS)]
   const address = `127.0.0.1:${port + 2}`
-  await start(CURRENT, [...config, ...serviceProperties(address), 'milena.queues.partitions=1'], folder)
+  await start([...config, ...serviceProperties(address), 'milena.queues.partitions=1'], folder)
   const session = await logIn(address)
   const { path, topic } = await session.createQueue({ name: 'q', backoff: { initial_delay: HOUR_MS } })
   const groupId = await session.createGroup(path, { name: 'workers' })
@@ -165,17 +165,12 @@ async function handOver(folder: string, successor: 'release' | 'kafka'): Promise
   const { partitions } = await session.call('GET', `${path}/groups/${groupId}/locks`, undefined, 'v2')
   assert.deepEqual([partitions[0].locked, partitions[0].waiting], [10, consumer.open.size - 10])
   await stopAll()
-  if (successor === 'release') await start(release, config, folder)
-  else children.push(await startKafka(folder, port, port + 1, SETTINGS))
+  children.push(await startKafka(folder, port, port + 1, SETTINGS))
   await consumer.connect(port)
   await consumer.drain()
 }
 
-const CASES = {
-  coordinator: withOldCoordinator,
-  release: (folder: string) => handOver(folder, 'release'),
-  kafka: (folder: string) => handOver(folder, 'kafka'),
-}
+const CASES = { coordinator: withKafkasCoordinator, directory: handOver }
 for (const [name, run] of Object.entries(CASES)) {
   if (process.argv.length > 2 && !process.argv.includes(name)) continue
   const folder = mkdtempSync(join(tmpdir(), 'milena-share-state-'))

@@ -1,7 +1,5 @@
-// A mirror of a release goes on while its two nodes are upgraded, and after one is rolled back. Release 0.4 neither
-// lists groups nor copies quotas, so those settings then wait for the upgrade.
+// A mirror of the latest release goes on while its two nodes are upgraded.
 
-import assert from 'node:assert/strict'
 import { groupOffsets, setGroupOffsets } from '../../client/admin/group-offsets.ts'
 import { callMirrors, promoteMirror } from '../../client/admin/mirrors.ts'
 import { alterQuotas, listQuotas } from '../../client/admin/quotas.ts'
@@ -16,7 +14,7 @@ const GROUP = { id: 'billing', type: 'classic' } as const
 const QUOTA = { producer_byte_rate: 1_000_000 }
 const FEW = 'offsets.topic.num.partitions=2'
 
-export async function checkMixedMirror(root: string, released: string, isFourth: boolean): Promise<void> {
+export async function checkMixedMirror(root: string, released: string): Promise<void> {
   const port = await reservePorts(4)
   const [first, second, controller, address] = [0, 1, 2, 3].map((index) => `127.0.0.1:${port + index}`)
   const roles = [
@@ -42,27 +40,17 @@ export async function checkMixedMirror(root: string, released: string, isFourth:
     await callMirrors(here, 'update', { name, settings: { throttle: null } })
   }
   const hasGroup = async () => (await callMirrors(here, 'describe', { name })).groups?.length === 1
-  const copyExtras = async (): Promise<void> => {
-    await alterQuotas(there, { user: 'billing' }, QUOTA)
-    await callMirrors(here, 'update', { name, settings: { groups: [GROUP.id], copiesQuotas: true } })
-    await eventually('the group is listed', hasGroup)
-    await eventually('the quota is copied', async () => (await listQuotas(here)).length === 1)
-  }
-  if (!isFourth) {
-    await replace(1, released)
-    await copyExtras()
-  }
+  await replace(1, released)
+  await alterQuotas(there, { user: 'billing' }, QUOTA)
+  await callMirrors(here, 'update', { name, settings: { groups: [GROUP.id], copiesQuotas: true } })
+  await eventually('the group is listed', hasGroup)
+  await eventually('the quota is copied', async () => (await listQuotas(here)).length === 1)
   await replace(0, CURRENT)
-  if (isFourth) {
-    await assert.rejects(promoteMirror(here, { name }, [GROUP.id]), /upgrade all nodes first|the settings of a mirror/)
-  }
   await replace(1, CURRENT)
-  if (isFourth) await copyExtras()
   await eventually('the group is still listed', hasGroup)
   // A mirror removes only a quota that its catalog entries list as copied.
   await alterQuotas(there, { user: 'billing' }, { producer_byte_rate: null })
   await eventually('the quota is removed', async () => (await listQuotas(here)).length === 0)
-  await replace(0, released)
   await promoteMirror(here, { name })
   await eventually('the promotion', async () => (await callMirrors(here, 'describe', { name })).state === 'promoted')
   for (const node of [...nodes.toReversed(), source]) await stop(node)

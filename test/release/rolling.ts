@@ -1,13 +1,9 @@
-// Three nodes of the latest release, on etcd, are replaced by the current code one after the other, as the manual says.
-// Four client libraries and two queues are under load throughout, and the service's data is checked at every step.
-// With --jobs, two more queues use renewals, retry delays, keys and de-duplication ids.
-// With --second, the nodes begin as release 0.2, which lacks those features, with --third as 0.3, and so on.
-// With --voters, the nodes keep the metadata themselves as controller.quorum.voters, which needs 0.7 or later. Their
-// files then say nothing about replication, so the upgrade must also bring the safe defaults.
-// With --back, the nodes then return to that release in the same way, and have backups throughout.
+// Three voters of the latest release are replaced by the current code one after the other, as the manual says. Four client
+// libraries and two queues are under load throughout, and the service's data is checked at every step. The nodes' files
+// say nothing about replication, so the upgrade must also bring the safe defaults.
+// With --jobs, two more queues use renewals, retry delays, keys and de-duplication ids, and the cluster has backups.
 //
-//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs] [--second|…|--sixth] [--voters]
-//     [--back]
+//   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs]
 
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -26,7 +22,6 @@ import { QueueLoad } from '../clients/cluster/queue-load.ts'
 import { filesWith } from '../clients/cluster/secure.ts'
 import {
   activeController,
-  etcdMembers,
   MilenaNode,
   TEST_PROPERTIES,
   untilInSync,
@@ -35,33 +30,21 @@ import {
 import { Report, refuse } from '../clients/harness.ts'
 import { sideAt } from '../clients/mirror/clusters.ts'
 import { eventually } from '../harness/until.ts'
-import { buildRelease, CURRENT, commandOf, flaggedRelease, numberOf, RELEASE_FLAGS } from './builds.ts'
+import { buildRelease, CURRENT, commandOf } from './builds.ts'
 import { JobLoad } from './job-load.ts'
 import { takePoint } from './mixed-backup.ts'
 import { SECRET, ServiceData, serviceDataProperties } from './service-data.ts'
 
-const { values } = parseArgs({
-  options: {
-    seed: { type: 'string', default: '1' },
-    jobs: { type: 'boolean' },
-    voters: { type: 'boolean' },
-    back: { type: 'boolean' },
-    ...RELEASE_FLAGS,
-  },
-})
-const releaseNumber = numberOf(flaggedRelease())
-if (values.voters && releaseNumber < 7) throw new Error('--voters needs release 0.7 or later')
-if (values.voters) usePinnedEtcd()
+const { values } = parseArgs({ options: { seed: { type: 'string', default: '1' }, jobs: { type: 'boolean' } } })
+usePinnedEtcd()
 const report = new Report('rolling-upgrade')
-const [release] = await Promise.all([buildRelease(flaggedRelease()), buildClients()])
+const [release] = await Promise.all([buildRelease('latest'), buildClients()])
 const root = mkdtempSync(join(tmpdir(), 'milena-rolling-'))
 const bucket = join(root, 'bucket')
 mkdirSync(bucket)
 const [metadataPort, firstPort] = [await reservePorts(3), await reservePorts(9)]
-const etcdPlace = { machine: loopback, clientPort: metadataPort, peerPort: metadataPort + 1 }
-const { members, endpoints } = etcdMembers(root, values.voters ? [] : [etcdPlace])
 const addresses = [0, 1, 2].map((index) => `127.0.0.1:${firstPort + 6 + index}`)
-const baseProperties = TEST_PROPERTIES.filter((line) => !values.voters || !/replica|\.isr=/.test(line))
+const baseProperties = TEST_PROPERTIES.filter((line) => !/replica|\.isr=/.test(line))
 const [oldNodes, newNodes] = [nodesOf([commandOf(release)]), nodesOf(milenaCommand(CURRENT))]
 /** The processes that run now. */
 const nodes = [...oldNodes]
@@ -80,23 +63,23 @@ function voterProperties(index: number): string[] {
 function nodesOf(milena: readonly string[]): MilenaNode[] {
   return addresses.map((address, index) => {
     const properties = [
-      ...(values.voters ? voterProperties(index) : [`milena.etcd.endpoints=${endpoints}`]),
+      ...voterProperties(index),
       // A busy machine must not get a node of the release fenced that is only slow.
       'broker.session.timeout.ms=9000',
       ...serviceDataProperties(root, address, firstPort),
-      ...(values.back ? ['milena.backup.enable=true', `milena.remote.url=${pathToFileURL(bucket)}`] : []),
+      ...(values.jobs ? ['milena.backup.enable=true', `milena.remote.url=${pathToFileURL(bucket)}`] : []),
     ]
     const ports = { port: firstPort + index, httpPort: firstPort + 3 + index }
     return new MilenaNode({ milena, root, id: index + 1, machine: loopback, ...ports, properties, baseProperties })
   })
 }
 
-async function replace(index: number, successor: MilenaNode, whileDown: () => Promise<void>): Promise<void> {
+async function upgrade(index: number, whileDown: () => Promise<void>): Promise<void> {
   down.add(addresses[index]!)
   await nodes[index]!.kill('SIGTERM')
   await whileDown()
-  nodes[index] = successor
-  await successor.start()
+  nodes[index] = newNodes[index]!
+  await nodes[index].start()
   await untilInSync(nodes)
   down.clear()
 }
@@ -109,37 +92,30 @@ async function upgradeOrder(): Promise<number[]> {
 
 process.stdout.write(`seed ${values.seed}, files in ${root}\n`)
 await report.check('the run reaches its end', async () => {
-  await Promise.all([...members, ...nodes].map((server) => server.start()))
+  await Promise.all(nodes.map((node) => node.start()))
   await untilInSync(nodes)
   const bootstrap = nodes.map(({ address }) => address)
   const { client } = sideAt(bootstrap.join())
   const data = await ServiceData.write(addresses[0]!, bootstrap.join(), nodes.length)
   const load = await Load.start({ addresses: bootstrap }, root)
-  const queues = await QueueLoad.start(addresses, down, new SeededRandom(Number(values.seed)), {
-    hasEarlierRelease: releaseNumber < 4,
-  })
+  const queues = await QueueLoad.start(addresses, down, new SeededRandom(Number(values.seed)))
   const cluster = {
-    upgraded: () =>
-      addresses.filter((address, index) => (values.back || nodes[index] === newNodes[index]) && !down.has(address)),
-    mayForgetDelays: () => releaseNumber === 2 && (down.size > 0 || nodes.some((node) => oldNodes.includes(node))),
+    running: () => addresses.filter((address) => !down.has(address)),
     random: new SeededRandom(Number(values.seed)),
   }
   const jobs = []
   for (const mode of values.jobs ? ['NORMAL', 'FIFO'] : []) jobs.push(await JobLoad.start(addresses[0]!, mode, cluster))
   const untilProgress = async () => void (await Promise.all([load.untilWritesProgress(), queues.untilProgress()]))
-  const roll = async (verb: string, successors: readonly MilenaNode[]) => {
-    for (const index of await upgradeOrder()) {
-      await report.check(`node ${index + 1} ${verb} under load`, async () => {
-        await replace(index, successors[index]!, untilProgress)
-        await Promise.all([load.untilAllProgress(), queues.untilProgress()])
-      })
-      await report.check("the service's data is whole at that node and at the next", async () => {
-        for (const at of [index, (index + 1) % 3]) await data.check(addresses[at]!, bootstrap[at]!)
-      })
-    }
-    if (values.back) await report.check('the cluster takes a complete restore point', () => takePoint(client))
+  for (const index of await upgradeOrder()) {
+    await report.check(`node ${index + 1} is upgraded under load`, async () => {
+      await upgrade(index, untilProgress)
+      await Promise.all([load.untilAllProgress(), queues.untilProgress()])
+    })
+    await report.check("the service's data is whole at that node and at the next", async () => {
+      for (const at of [index, (index + 1) % 3]) await data.check(addresses[at]!, bootstrap[at]!)
+    })
   }
-  await roll('is upgraded', newNodes)
+  if (values.jobs) await report.check('the cluster takes a complete restore point', () => takePoint(client))
   await report.check('the topics of the release need two replicas, and a new topic gets three', async () => {
     await eventually('each topic needs two replicas', async () => {
       const configs = await describeTopicConfigs(client, LOAD_TOPICS, { keys: ['min.insync.replicas'] })
@@ -147,7 +123,6 @@ await report.check('the run reaches its end', async () => {
     })
     assert.equal((await createTopic(client, { name: 'after-upgrade' })).replicationFactor, 3)
   })
-  if (values.back) await roll('goes back', oldNodes)
   await report.check('no message of a queue is lost, early or out of order', () => queues.verify())
   for (const one of jobs) await report.check('renewals, retry delays, keys and ids work', () => one.verify())
   await load.verify(report)
@@ -158,9 +133,8 @@ await report.check('the run reaches its end', async () => {
 })
 // A node that stops cleanly takes the brokers of its instance along.
 await Promise.all(nodes.map((node) => node.kill('SIGTERM')))
-await Promise.all(members.map((member) => member.kill()))
 await report.check('no process has ended by itself, and no assertion has failed', () => {
-  const ends = [...members, ...oldNodes, ...newNodes].flatMap(({ unexpectedEnds }) => unexpectedEnds)
+  const ends = [...oldNodes, ...newNodes].flatMap(({ unexpectedEnds }) => unexpectedEnds)
   assert.deepEqual(ends, [])
   for (const { logPath } of nodes) refuse(readFileSync(logPath, 'utf8'), /assertion|TypeError|RangeError/i)
 })

@@ -38,41 +38,53 @@ const kafkaAt = (bootstrap: string, config = {}) =>
 
 const bodiesOf = (received: Json[]): string[] => received.map(({ message }) => message.body)
 
-export class ServiceData {
-  /** With the administrator's token from the release. */
-  #api: Api
-  #userId = ''
-  #queue = ''
-  #group = ''
-  #delayedQueue = ''
-  #instance = ''
-  #authority = ''
-  #dataKey: Json
-  #kmsKeyId = ''
+/** What a check has to know. It survives JSON. */
+interface Written {
+  /** The administrator's, from the release. */
+  readonly token: string
+  readonly projectId: string
+  userId: string
+  queue: string
+  group: string
+  delayedQueue: string
+  instance: string
+  authority: string
+  dataKey: Json
+  kmsKeyId: string
   /** By path: what the release has responded to a GET. */
-  readonly #shown = new Map<string, Json>()
+  readonly shown: Record<string, Json>
+}
 
-  private constructor(api: Api) {
-    this.#api = api
+export class ServiceData {
+  readonly written: Written
+  #api!: Api
+
+  constructor(written: Written) {
+    this.written = written
   }
 
   static async write(address: string, bootstrap: string, brokerCount = 1): Promise<ServiceData> {
-    const { url, token, projectId } = await logIn(address)
-    const data = new ServiceData(new Api(url, token, projectId))
+    const { token, projectId } = await logIn(address)
+    const data = new ServiceData({ token, projectId, shown: {} } as Written)
+    data.#turnTo(address)
     await data.#writeIdentity()
     await data.#writeQueues()
     await data.#writeEncrypted(bootstrap)
     await data.#writeInstance(brokerCount)
-    for (const path of data.#paths()) data.#shown.set(path, await data.#api.ok('GET', path))
+    for (const path of data.#paths()) data.written.shown[path] = await data.#api.ok('GET', path)
     return data
+  }
+
+  #turnTo(address: string): void {
+    this.#api = new Api(`http://${address}`, this.written.token, this.written.projectId)
   }
 
   async #writeIdentity(): Promise<void> {
     const api = this.#api
     await api.ok('POST', '/v3/projects', { project: { name: 'billing', description: 'a second project' } })
-    this.#userId = (await api.ok('POST', '/v3/users', { user: { name: 'worker', password: PASSWORD } })).user.id
-    await api.ok('PUT', `/v3/projects/{p}/users/${this.#userId}/roles/user`)
-    await api.ok('POST', '/v3.0/OS-CREDENTIAL/credentials', { credential: { user_id: this.#userId } })
+    this.written.userId = (await api.ok('POST', '/v3/users', { user: { name: 'worker', password: PASSWORD } })).user.id
+    await api.ok('PUT', `/v3/projects/{p}/users/${this.written.userId}/roles/user`)
+    await api.ok('POST', '/v3.0/OS-CREDENTIAL/credentials', { credential: { user_id: this.written.userId } })
   }
 
   /** Of the messages `done`, `dead` and `waiting`, the first is acknowledged and the second is a dead letter. */
@@ -80,26 +92,28 @@ export class ServiceData {
     const api = this.#api
     const definition = { name: 'jobs', queue_mode: 'FIFO', redrive_policy: 'enable', max_consume_count: 1 }
     const { id } = await api.ok('POST', '/queues', definition)
-    this.#queue = `/queues/${id}`
-    const { groups } = await api.ok('POST', `${this.#queue}/groups`, { groups: [{ name: 'workers' }] })
-    this.#group = `${this.#queue}/groups/${groups[0].id}`
+    this.written.queue = `/queues/${id}`
+    const { groups } = await api.ok('POST', `${this.written.queue}/groups`, { groups: [{ name: 'workers' }] })
+    this.written.group = `${this.written.queue}/groups/${groups[0].id}`
     const policies = [{ effect: 'Deny', users: ['worker'], actions: ['DMS:ProduceMessages'] }]
-    await api.ok('PUT', `${this.#queue}/policies`, { policies })
+    await api.ok('PUT', `${this.written.queue}/policies`, { policies })
     await api.ok('POST', `/queue/${id}/tags/action`, { action: 'create', tags: [{ key: 'team', value: 'shop' }] })
     for (const [body, status] of Object.entries({ done: 'success', dead: 'fail' })) {
-      await api.ok('POST', `${this.#queue}/messages`, { messages: [{ body }] })
-      const [{ handler }] = await this.#receive(`${this.#group}/messages`)
-      await api.ok('POST', `${this.#group}/ack`, { message: [{ handler, status }] })
+      await api.ok('POST', `${this.written.queue}/messages`, { messages: [{ body }] })
+      const [{ handler }] = await this.#receive(`${this.written.group}/messages`)
+      await api.ok('POST', `${this.written.group}/ack`, { message: [{ handler, status }] })
     }
-    await api.ok('POST', `${this.#queue}/messages`, { messages: [{ body: 'waiting' }] })
+    await api.ok('POST', `${this.written.queue}/messages`, { messages: [{ body: 'waiting' }] })
     await eventually('the dead letter is stored', async () => {
-      const { groups } = await api.ok('GET', `${this.#queue}/groups?include_deadletter=true`)
+      const { groups } = await api.ok('GET', `${this.written.queue}/groups?include_deadletter=true`)
       return groups[0].available_deadletters === 1
     })
-    this.#delayedQueue = `/queues/${(await api.ok('POST', '/queues', { name: 'later' })).id}`
-    await api.ok('POST', `${this.#delayedQueue}/messages`, { messages: [{ body: 'not due', delay_time: HOUR_MS }] })
+    this.written.delayedQueue = `/queues/${(await api.ok('POST', '/queues', { name: 'later' })).id}`
+    await api.ok('POST', `${this.written.delayedQueue}/messages`, {
+      messages: [{ body: 'not due', delay_time: HOUR_MS }],
+    })
     await eventually('the delayed message is counted', async () => {
-      return (await api.ok('GET', `${this.#delayedQueue}/delayed`)).count === 1
+      return (await api.ok('GET', `${this.written.delayedQueue}/delayed`)).count === 1
     })
   }
 
@@ -108,8 +122,8 @@ export class ServiceData {
     const topics = [{ topic: 'secrets', numPartitions: 1, configEntries }]
     await connected(kafkaAt(bootstrap).admin(), (admin) => admin.createTopics({ topics, waitForLeaders: false }))
     await produce(kafkaAt(bootstrap), 'secrets', [SECRET])
-    this.#kmsKeyId = (await this.#kms('create-key', { key_alias: 'orders' })).key_info.key_id
-    this.#dataKey = await this.#kms('create-datakey', { key_id: this.#kmsKeyId, datakey_length: '256' })
+    this.written.kmsKeyId = (await this.#kms('create-key', { key_alias: 'orders' })).key_info.key_id
+    this.written.dataKey = await this.#kms('create-datakey', { key_id: this.written.kmsKeyId, datakey_length: '256' })
   }
 
   async #writeInstance(brokerCount: number): Promise<void> {
@@ -120,9 +134,9 @@ export class ServiceData {
       access_user: 'root',
       password: PASSWORD,
     }
-    const encryption = { disk_encrypted_enable: true, disk_encrypted_key: this.#kmsKeyId }
-    this.#instance = `/instances/${(await this.#api.create({ ...order, ...encryption })).instance_id}`
-    this.#authority = await this.#api.ok('GET', `${this.#instance}/certificate`)
+    const encryption = { disk_encrypted_enable: true, disk_encrypted_key: this.written.kmsKeyId }
+    this.written.instance = `/instances/${(await this.#api.create({ ...order, ...encryption })).instance_id}`
+    this.written.authority = await this.#api.ok('GET', `${this.written.instance}/certificate`)
     await createTopic(await this.#instanceClient(), 'orders')
     await produce(await this.#instanceClient(), 'orders', [SECRET])
   }
@@ -130,22 +144,21 @@ export class ServiceData {
   #paths(): string[] {
     return [
       ...['/v3/projects', '/v3/users', '/v3/role_assignments'],
-      `/v3.0/OS-CREDENTIAL/credentials?user_id=${this.#userId}`,
-      ...[this.#queue, `${this.#queue}/policies`, `${this.#queue}/groups?include_deadletter=true`, '/queue/tags'],
-      ...[this.#delayedQueue, `${this.#delayedQueue}/delayed`, this.#instance],
+      `/v3.0/OS-CREDENTIAL/credentials?user_id=${this.written.userId}`,
+      ...[
+        this.written.queue,
+        `${this.written.queue}/policies`,
+        `${this.written.queue}/groups?include_deadletter=true`,
+        '/queue/tags',
+      ],
+      ...[this.written.delayedQueue, `${this.written.delayedQueue}/delayed`, this.written.instance],
     ]
-  }
-
-  /** For a check by an earlier release, whose responses lack this field. */
-  forget(field: string): void {
-    const kept = (name: string, value: Json) => (name === field ? undefined : value)
-    for (const [path, shown] of this.#shown) this.#shown.set(path, JSON.parse(JSON.stringify(shown, kept)))
   }
 
   /** Changes nothing, so it can be repeated at each node. */
   async check(address: string, bootstrap: string): Promise<void> {
-    this.#api = new Api(`http://${address}`, this.#api.token, this.#api.projectId)
-    for (const [path, shown] of this.#shown) {
+    this.#turnTo(address)
+    for (const [path, shown] of Object.entries(this.written.shown)) {
       await eventually(
         `GET ${path} shows what the release has shown`,
         async () => {
@@ -156,10 +169,13 @@ export class ServiceData {
       )
     }
     const worker = await this.#logInAsWorker()
-    assert.equal((await worker.call('GET', this.#queue)).status, 200)
-    assert.equal((await worker.call('POST', `${this.#queue}/messages`, { messages: [{ body: 'denied' }] })).status, 403)
-    const { cipher_text, plain_text } = this.#dataKey
-    const request = { key_id: this.#kmsKeyId, cipher_text, datakey_cipher_length: '32' }
+    assert.equal((await worker.call('GET', this.written.queue)).status, 200)
+    assert.equal(
+      (await worker.call('POST', `${this.written.queue}/messages`, { messages: [{ body: 'denied' }] })).status,
+      403,
+    )
+    const { cipher_text, plain_text } = this.written.dataKey
+    const request = { key_id: this.written.kmsKeyId, cipher_text, datakey_cipher_length: '32' }
     assert.equal((await this.#kms('decrypt-datakey', request)).data_key, plain_text)
     sameLines(await consume(kafkaAt(bootstrap), 'secrets'), [SECRET])
     sameLines(await consume(await this.#instanceClient(), 'orders'), [SECRET])
@@ -167,13 +183,15 @@ export class ServiceData {
 
   /** Goes on where the release has stopped. */
   async resume(address: string, bootstrap: string): Promise<void> {
-    this.#api = new Api(`http://${address}`, this.#api.token, this.#api.projectId)
+    this.#turnTo(address)
     const api = this.#api
-    assert.deepEqual(bodiesOf(await this.#receive(`${this.#group}/messages`)), ['waiting'])
-    assert.deepEqual(bodiesOf(await this.#receive(`${this.#group}/deadletters`)), ['dead'])
-    const { groups } = await api.ok('POST', `${this.#delayedQueue}/groups`, { groups: [{ name: 'workers' }] })
-    await api.ok('POST', `${this.#delayedQueue}/messages`, { messages: [{ body: 'due', delay_time: 1 }] })
-    assert.deepEqual(bodiesOf(await this.#receive(`${this.#delayedQueue}/groups/${groups[0].id}/messages`)), ['due'])
+    assert.deepEqual(bodiesOf(await this.#receive(`${this.written.group}/messages`)), ['waiting'])
+    assert.deepEqual(bodiesOf(await this.#receive(`${this.written.group}/deadletters`)), ['dead'])
+    const { groups } = await api.ok('POST', `${this.written.delayedQueue}/groups`, { groups: [{ name: 'workers' }] })
+    await api.ok('POST', `${this.written.delayedQueue}/messages`, { messages: [{ body: 'due', delay_time: 1 }] })
+    assert.deepEqual(bodiesOf(await this.#receive(`${this.written.delayedQueue}/groups/${groups[0].id}/messages`)), [
+      'due',
+    ])
     for (const [kafka, topic] of [
       [kafkaAt(bootstrap), 'secrets'],
       [await this.#instanceClient(), 'orders'],
@@ -200,7 +218,7 @@ export class ServiceData {
 
   async #logInAsWorker(): Promise<Api> {
     const { url, projectId } = this.#api
-    const identity = { methods: ['password'], password: { user: { id: this.#userId, password: PASSWORD } } }
+    const identity = { methods: ['password'], password: { user: { id: this.written.userId, password: PASSWORD } } }
     const body = JSON.stringify({ auth: { identity, scope: { project: { id: projectId } } } })
     const response = await fetch(`${url}/v3/auth/tokens`, { method: 'POST', body })
     assert.equal(response.status, 201, await response.text())
@@ -209,9 +227,9 @@ export class ServiceData {
 
   /** Trusts the CA certificate that the release has given out. */
   async #instanceClient() {
-    const { kafka_private_connect_address: bootstrap } = await this.#api.ok('GET', this.#instance)
+    const { kafka_private_connect_address: bootstrap } = await this.#api.ok('GET', this.written.instance)
     const sasl = { mechanism: 'plain', username: 'root', password: PASSWORD }
-    return kafkaAt(bootstrap, { ssl: { ca: this.#authority }, sasl })
+    return kafkaAt(bootstrap, { ssl: { ca: this.written.authority }, sasl })
   }
 }
 

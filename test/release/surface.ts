@@ -1,8 +1,8 @@
-// Programs written against a release keep working. The first release's flags, exit codes, exports, ready line, log
-// format, routes, metrics and properties are listed in released-surface.ts; the releases must pass these checks too,
-// which shows that the checks describe them. Later releases are asked for their surface (declared-surface.ts).
+// Programs written against the latest release keep working. The release is asked for most of its surface
+// (declared-surface.ts). The rest is spelt out here and in undeclared-surface.ts; the release must pass those checks too,
+// which shows that they describe it.
 //
-//   node --conditions=milena-source test/release/surface.ts [first] [second] … [seventh] [latest]
+//   node --conditions=milena-source test/release/surface.ts
 
 import assert from 'node:assert/strict'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -15,12 +15,12 @@ import { reservePorts } from '../clients/brokers.ts'
 import { logIn, serviceProperties } from '../clients/dms/session.ts'
 import { expect, Report, run } from '../clients/harness.ts'
 import { until } from '../harness/until.ts'
-import { build, buildChosenReleases, CURRENT, commandOf, type Running, serve, stop } from './builds.ts'
+import { build, buildRelease, CURRENT, commandOf, type Running, serve, stop } from './builds.ts'
 import { Client } from './client.ts'
 import { DECLARED } from './declared-surface.ts'
 import { isIntendedBreak } from './intended-breaks.ts'
 import { breakingChanges } from './openapi-changes.ts'
-import * as released from './released-surface.ts'
+import * as released from './undeclared-surface.ts'
 import { read, write } from './workload.ts'
 
 const READY_LINE =
@@ -32,28 +32,25 @@ const WITH_HTTP = 'milena.http.listeners=http://127.0.0.1:0'
 const report = new Report('surface')
 const folder = mkdtempSync(join(tmpdir(), 'milena-surface-'))
 try {
-  const [releases] = await Promise.all([buildChosenReleases(), build(CURRENT)])
-  for (const [name, checkout] of [...releases, ['current', CURRENT] as const]) {
+  const [release] = await Promise.all([buildRelease('latest'), build(CURRENT)])
+  for (const [name, checkout] of Object.entries({ release, current: CURRENT })) {
     await report.check(`${name}: help, version and exit codes`, () => checkCommand(checkout))
     await report.check(`${name}: flags and their precedence, ready line, text log`, () => checkFlags(checkout))
-    await report.check(`${name}: properties, loggers, JSON log`, () => checkProperties(checkout))
+    await report.check(`${name}: loggers, JSON log`, () => checkLogging(checkout))
     await report.check(`${name}: routes and metrics`, () => checkHttp(checkout))
     await report.check(`${name}: package and library`, () => checkLibrary(checkout))
   }
-  for (const [name, release] of releases) {
-    await report.check(`every config name and API version of the ${name} release is still served`, async () => {
-      assertNoneMissing(await listedNames(release), await listedNames(CURRENT))
-    })
-    if (name === 'first') continue
-    for (const [kind, factsOf] of Object.entries(DECLARED)) {
-      await report.check(`the ${name} release's ${kind} are all there`, async () => {
-        assertNoneMissing(await factsOf(release), await factsOf(CURRENT))
-      })
-    }
-    await report.check(`the ${name} release's REST requests are accepted, and get the same fields`, async () => {
-      assert.deepEqual(breakingChanges(await openApiOf(release), await openApiOf(CURRENT)), [])
+  await report.check('every config name and API version of the release is still served', async () => {
+    assertNoneMissing(await listedNames(release), await listedNames(CURRENT))
+  })
+  for (const [kind, factsOf] of Object.entries(DECLARED)) {
+    await report.check(`the release's ${kind} are all there`, async () => {
+      assertNoneMissing(await factsOf(release), await factsOf(CURRENT))
     })
   }
+  await report.check("the release's REST requests are accepted, and get the same fields", async () => {
+    assert.deepEqual(breakingChanges(await openApiOf(release), await openApiOf(CURRENT)), [])
+  })
 } finally {
   rmSync(folder, { recursive: true, force: true })
 }
@@ -122,20 +119,10 @@ async function checkFlags(checkout: string): Promise<void> {
   }
 }
 
-async function checkProperties(checkout: string): Promise<void> {
-  const properties = Object.entries(released.PROPERTIES)
-  await withBroker(checkout, ANY_PORT, async (_broker, client) => {
-    for (const [name, [initial]] of properties)
-      assert.equal(await client.config(RESOURCE.broker, '1', name), initial, name)
-    for (const name of released.LOGGERS) assert.ok(await client.config(RESOURCE.brokerLogger, '1', name), name)
-  })
-  const settings = [
-    ...properties.map(([name, [, other]]) => `${name}=${other}`),
-    ...Object.entries(released.INTERNAL_PROPERTIES).map(([name, value]) => `${name}=${value}`),
-  ]
+async function checkLogging(checkout: string): Promise<void> {
+  const settings = [WITH_HTTP, 'milena.log.format=json', 'milena.log.levels=kafka:WARN']
   await withBroker(checkout, [...ANY_PORT, ...settings], async ({ child }, client) => {
-    for (const [name, [, other]] of properties)
-      assert.equal(await client.config(RESOURCE.broker, '1', name), other, name)
+    for (const name of released.LOGGERS) assert.ok(await client.config(RESOURCE.brokerLogger, '1', name), name)
     const findEvent = () => child.lines.find((line) => line.startsWith('{') && line.includes('"milena.http"'))
     await until('a JSON log line', () => findEvent() !== undefined)
     const { time, level, message, logger } = JSON.parse(findEvent()!)
@@ -161,20 +148,8 @@ async function checkHttp(checkout: string): Promise<void> {
     const response = await fetch(`${origin}/metrics`)
     assert.equal(response.headers.get('content-type'), 'text/plain; version=0.0.4; charset=utf-8')
     const scrape = await response.text()
-    assertNoneMissing(released.METRICS, familiesOf(scrape))
     assertNoneMissing(released.SERIES, scrape.match(/^\w.*(?= \S+$)/gm) ?? [])
   })
-}
-
-/** In the form of released.METRICS. */
-function familiesOf(scrape: string): string[] {
-  return scrape
-    .split('# TYPE ')
-    .slice(1)
-    .map((family) => {
-      const labels = new Set(family.match(/(?<=[{,])\w+(?==")/g))
-      return [family.slice(0, family.indexOf('\n')), ...[...labels].sort()].join(' ')
-    })
 }
 
 async function checkLibrary(checkout: string): Promise<void> {
@@ -183,7 +158,6 @@ async function checkLibrary(checkout: string): Promise<void> {
   const imported = await import(pathToFileURL(join(checkout, exports['.'].default)).href)
   const required = createRequire(join(checkout, 'package.json'))(name)
   for (const library of [imported, required]) {
-    assertNoneMissing(released.EXPORTS, Object.keys(library))
     const { Broker, ConfigError } = library
     await assert.rejects(Broker.start({ properties: { 'num.partitions': 'many' } }), ConfigError)
     const data = emptyFolder()

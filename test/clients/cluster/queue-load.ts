@@ -19,12 +19,7 @@ export class QueueLoad {
    * Resolves when both queues make progress. Requests avoid the addresses in `down`, as a load balancer would: a lost
    * acknowledgement stalls a FIFO queue for 15 s.
    */
-  static async start(
-    addresses: readonly string[],
-    down: ReadonlySet<string>,
-    random: SeededRandom,
-    { hasEarlierRelease = false } = {},
-  ) {
+  static async start(addresses: readonly string[], down: ReadonlySet<string>, random: SeededRandom) {
     const { projectId, token } = (await Promise.all(addresses.map(logIn)))[0]!
     const call = async (method: string, path: string, body?: unknown): Promise<Reply | null> => {
       const serving = addresses.filter((address) => !down.has(address))
@@ -45,7 +40,6 @@ export class QueueLoad {
       now: Date.now,
       random,
       dropChance: 0,
-      hasEarlierRelease,
     }
     const workloads = [
       new QueueWorkload({ ...setting, mode: 'NORMAL', maxDelayMs: 2000 }),

@@ -27,9 +27,7 @@ export interface QueueSetting {
   readonly maxDelayMs: number
   /** How often a worker drops its messages, which then return after 15 s. */
   readonly dropChance: number
-  /** Some nodes run an earlier release, which can write a dead letter twice. */
-  readonly hasEarlierRelease?: boolean
-  /** Adds keys, de-duplication, retry delays, renewals, rejections and releases, which release 0.2 lacks. */
+  /** Adds keys, de-duplication, retry delays, renewals, rejections and releases. */
   readonly jobs?: JobSetting
 }
 
@@ -459,7 +457,7 @@ export class QueueWorkload {
     const path = group === undefined ? `${this.#group}/deadletters` : `${group}/messages`
     const consumed: Consumed[] = (await this.#call('GET', `${path}?time_wait=1&ack_wait=15`)) ?? []
     for (const { message, partition, message_offset } of consumed) {
-      this.history.onDeadLetter(message.body, this.#setting.hasEarlierRelease ? '' : `${partition}:${message_offset}`)
+      this.history.onDeadLetter(message.body, `${partition}:${message_offset}`)
     }
     const message = consumed.map(({ handler }) => ({ handler, status: 'success' }))
     if (message.length > 0) await this.#call('POST', `${group ?? path}/ack`, { message })

@@ -1,4 +1,4 @@
-// test/release/large-share-state.ts shows that release 0.2 and Kafka need this room, and use it.
+// test/release/large-share-state.ts shows that Kafka needs this room, and uses it.
 
 import t from 'tap'
 import { SHARE_TOPIC } from '../../../../protocol/internal-topics.ts'

@@ -1,21 +1,15 @@
-// What is stored since release 0.6. This checkout must serve what the releases have stored. Release 0.5 must serve it
-// too, and keep it for the next upgrade, as "Going back to 0.5" in docs/guides/upgrade-older.md promises.
+// What is stored since release 0.6: declared resources, fair queues, counts of expired messages, and remembered events.
 
 import assert from 'node:assert/strict'
-import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import { RESOURCE } from '../../broker/metadata/image.ts'
-import { authorizationOf, formatTime, sha256Hex } from '../../client/aws/signature-v4.ts'
-import { reservePorts } from '../clients/brokers.ts'
-import { logIn } from '../clients/dms/session.ts'
-import { expect, run } from '../clients/harness.ts'
-import { Api, type Json } from '../clients/instances/service.ts'
-import { eventually } from '../harness/until.ts'
-import { CURRENT, commandOf } from './builds.ts'
-import type { Client } from './client.ts'
-import { serviceDataProperties } from './service-data.ts'
-import { withBroker } from './turns.ts'
+import { existsSync, writeFileSync } from 'node:fs'
+import { authorizationOf, formatTime, sha256Hex } from '../../../client/aws/signature-v4.ts'
+import { logIn } from '../../clients/dms/session.ts'
+import { expect } from '../../clients/harness.ts'
+import { Api, type Json } from '../../clients/instances/service.ts'
+import { eventually } from '../../harness/until.ts'
+import { CURRENT } from '../builds.ts'
+import type { Client } from '../client.ts'
+import { type Case, milena, SERVICE, withBackups, withBroker, withService } from './turns.ts'
 
 const KEY = { access: 'test', secret: 'a chosen secret' }
 const FAIR = 'milena.fair.enable'
@@ -30,7 +24,6 @@ users:
   - { name: shop, role: full, access_keys: [{ access: ${KEY.access}, secret: { file: secret.txt } }] }
 `
 
-const milena = (checkout: string, ...words: string[]) => run(process.execPath, [commandOf(checkout), ...words])
 const bodiesOf = (received: Json[]): string[] => received.map(({ message }) => message.body)
 
 /** A declared queue, and its only group. */
@@ -110,64 +103,30 @@ async function assertKept(address: string): Promise<void> {
   await eventually('the count is still there', async () => (await group()).expired_messages === 1)
 }
 
-async function store(writer: string, root: string) {
-  const port = await reservePorts(1)
-  const address = `127.0.0.1:${port}`
-  const [data, bucket, copy] = [join(root, 'data'), join(root, 'bucket'), join(root, 'copy-of-bucket')]
-  const settingsWith = (folder: string) => [
-    ...serviceDataProperties(root, address, port),
-    'milena.backup.enable=true',
-    `milena.remote.url=${pathToFileURL(folder)}`,
-  ]
-  const settings = settingsWith(bucket)
-  const declared = [...settings, `milena.resources.file=${join(root, 'resources.yaml')}`]
-  mkdirSync(bucket)
-  writeFileSync(join(root, 'resources.yaml'), RESOURCES)
-  writeFileSync(join(root, 'secret.txt'), KEY.secret)
+const settings = () => [...withService(), ...withBackups(), 'milena.resources.file=resources.yaml']
 
-  await withBroker(writer, data, 'SIGKILL', (client) => client.produce('orders', ['teapot']), declared)
-  const use = async (client: Client, bootstrap: string) => {
-    await useQueues(address, client)
-    await milena(writer, 'backups', 'take', '-b', bootstrap)
-    await milena(writer, 'backups', 'restore', 'orders', '--as', 'unconfirmed', '-b', bootstrap)
-    await eventually('the crash is remembered', async () => existsSync(join(data, 'milena-events')))
-  }
-  await withBroker(writer, data, 'SIGKILL', use, declared)
-  assert.ok(existsSync(join(data, 'milena-running')))
-  cpSync(bucket, copy, { recursive: true })
-  return { address, data, settings, declared, restoring: [...settingsWith(copy), 'milena.remote.restore=true'] }
-}
-
-export async function upgradeWithNewerData(release: string, root: string): Promise<void> {
-  const { address, data, declared } = await store(release, root)
-  const resume = async (_: Client, bootstrap: string) => {
-    await assertOrders(bootstrap, 'unconfirmed')
-    expect(await milena(CURRENT, 'backups', 'confirm', '--yes', '-b', bootstrap), /Confirmed/)
-    await resumeQueues(address)
-    await assertKept(address)
-  }
-  await withBroker(CURRENT, data, 'SIGTERM', resume, declared)
-}
-
-export async function goBackWithNewerData(release: string, root: string): Promise<void> {
-  const { address, data, settings, declared, restoring } = await store(CURRENT, root)
-  const fail = async () => assert.fail('the release has started')
-  await assert.rejects(withBroker(release, data, 'SIGKILL', fail, declared), /configuration milena\.resources\.file/)
-  const resume = async (client: Client, bootstrap: string) => {
-    await assertOrders(bootstrap, 'unconfirmed')
-    expect(await milena(release, 'backups', 'confirm', '--yes', '-b', bootstrap), /Confirmed/)
-    await resumeQueues(address)
-    await client.setConfig(RESOURCE.topic, 'orders', 'retention.ms', '-1')
-    await assert.rejects(client.setConfig(RESOURCE.topic, 'orders', FAIR, 'false'), /Unknown topic config name/)
-    await milena(release, 'backups', 'restore', 'orders', '--as', 'restored', '-b', bootstrap)
-    await assertOrders(bootstrap, 'restored')
-  }
-  await withBroker(release, data, 'SIGTERM', resume, settings)
-  await withBroker(CURRENT, data, 'SIGTERM', () => assertKept(address), settings)
-
-  const checkRestored = async (_: Client, bootstrap: string) => {
-    await assertOrders(bootstrap, 'orders')
-    await resumeQueues(address)
-  }
-  await withBroker(release, join(root, 'restored'), 'SIGTERM', checkRestored, restoring)
+export const declared: Case<void> = {
+  since: 6,
+  async write({ checkout }) {
+    writeFileSync('resources.yaml', RESOURCES)
+    writeFileSync('secret.txt', KEY.secret)
+    await withBroker(checkout, 'data', 'SIGKILL', (client) => client.produce('orders', ['teapot']), settings())
+    const use = async (client: Client, bootstrap: string) => {
+      await useQueues(SERVICE, client)
+      await milena(checkout, 'backups', 'take', '-b', bootstrap)
+      await milena(checkout, 'backups', 'restore', 'orders', '--as', 'unconfirmed', '-b', bootstrap)
+      await eventually('the crash is remembered', async () => existsSync('data/milena-events'))
+    }
+    await withBroker(checkout, 'data', 'SIGKILL', use, settings())
+    assert.ok(existsSync('data/milena-running'))
+  },
+  async check() {
+    const resume = async (_: Client, bootstrap: string) => {
+      await assertOrders(bootstrap, 'unconfirmed')
+      expect(await milena(CURRENT, 'backups', 'confirm', '--yes', '-b', bootstrap), /Confirmed/)
+      await resumeQueues(SERVICE)
+      await assertKept(SERVICE)
+    }
+    await withBroker(CURRENT, 'data', 'SIGTERM', resume, settings())
+  },
 }
