@@ -52,10 +52,7 @@ export class Announcer {
     const responses = responsesIn(await known.poll())
     const own = await announcement()
     if (own === null || this.#task.isStopped) return POLL_INTERVAL_MS
-    // Release 0.7 has no process id, and takes addresses only from its settings.
-    const voters = responses.filter(
-      ({ nodeId, processId, nonce }) => processId !== '' && nonce === null && known.otherIds.includes(nodeId),
-    )
+    const voters = responses.filter(({ nodeId, nonce }) => nonce === null && known.otherIds.includes(nodeId))
     const joinsAt = voters.find(({ isServing }) => isServing)
     const told = voters.map((voter) => this.#tell(voter, { ...own, wantsToJoin: own.wantsToJoin && voter === joinsAt }))
     const refusal = (await Promise.all([...told, this.#storeDirectory(own)])).find((one) => one !== null)

@@ -65,7 +65,7 @@ export function isStoppedToLeave(list: VoterList, nodeId: number, { servingIds }
 
 /**
  * The step of a voter that needs a member: one that was added, or has lost its disk. `memberId` is null until it has a
- * new member. The voter takes these steps itself, so that it can join beside voters of release 0.7. null: it votes.
+ * new member. The voter takes these steps itself. null: it votes.
  */
 export function nextToJoin(view: View, nodeId: number, memberId: string | null): Change | null {
   const { list, members, runningIds } = view

@@ -23,7 +23,7 @@ export const snapshotFolder = (dataPath: string): string => `${dataPath}/member/
 export const databasePath = (dataPath: string): string => `${snapshotFolder(dataPath)}/db`
 
 /**
- * A record of our own would be missing for the directories of release 0.7, and outdated after a return to it.
+ * A record of our own would be missing for the directories of release 0.7.
  * null if there is no database, it is damaged, or it has no version yet. Throws DiskError.
  */
 export function storedQuorumVersion(disk: Disk, dataPath: string): string | null {
