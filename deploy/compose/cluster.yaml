@@ -9,8 +9,6 @@
 #
 # To choose the console's password, export KAFKA_MILENA_SERVICE_ADMIN_PASSWORD before the first start. Otherwise one node
 # generates it, logs that it has, and keeps it in its file data/milena-admin-password.
-#
-# The volumes of release 0.6 or earlier need one command: "With the Compose file" in docs/guides/etcd.md.
 name: milena-cluster
 
 x-node: &node

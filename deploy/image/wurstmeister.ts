@@ -1,5 +1,5 @@
-// The variables of the image wurstmeister/kafka, which many older Compose files use. Release 0.5 ignored them, so a
-// value that cannot be used gets a warning, and never stops the start.
+// The variables of the image wurstmeister/kafka, which many older Compose files use. A value that cannot be used
+// gets a warning, and never stops the start.
 
 import { printable } from '../../broker/config/properties.ts'
 import { isWildcard } from '../../broker/network/listeners.ts'

@@ -24,7 +24,7 @@ export interface ProjectOptions {
   readonly variables?: readonly string[]
 }
 
-export const IMAGES = { milena: 'localhost/milena', etcd: 'localhost/etcd' }
+export const IMAGES = { milena: 'localhost/milena', earlier: 'localhost/earlier', etcd: 'localhost/etcd' }
 const LOCKED_DOWN = { read_only: true, cap_drop: ['ALL'], security_opt: ['no-new-privileges:true'] }
 const LIMIT_MS = 600_000
 const prefix = join(cacheDir(), 'docker-compose')
@@ -115,8 +115,8 @@ export class Project {
     const volumes = mounts.filter(({ type }) => type === 'volume').map(({ source }) => [source, {}])
     writeFileSync(added, JSON.stringify({ services: Object.fromEntries(own), volumes: Object.fromEntries(volumes) }))
     const all = { ...services, ...(file && (await readCompose(file, ...variables))) }
-    const lines = Object.entries(all).map(([name, { image }]) => {
-      const ours = image?.includes('etcd') ? IMAGES.etcd : IMAGES.milena
+    const lines = Object.keys(all).map((name) => {
+      const ours = Object.values(IMAGES).find((image) => image === services[name]?.['image']) ?? IMAGES.milena
       return `  ${name}: { image: ${ours}, pull_policy: never, build: !reset null, mem_limit: !reset null }\n`
     })
     writeFileSync(replaced, `services:\n${lines.join('')}`)

@@ -1,16 +1,15 @@
-// The Compose files in deploy/compose/. This machine's etcd stands in for etcd's image.
+// The Compose files in deploy/compose/.
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { expect, refuse } from '../../clients/harness.ts'
 import { retried, until } from '../../harness/until.ts'
 import { buildRelease } from '../../release/builds.ts'
-import { type Project, readCompose, shell } from '../compose.ts'
+import { IMAGES, type Project, readCompose, type Services, shell } from '../compose.ts'
 import { repository } from '../image.ts'
 import { type Context, expectRecords, kcat, logIn, produce } from './suite.ts'
 
 const NODES = ['milena1', 'milena2', 'milena3']
-const MEMBERS = ['etcd1', 'etcd2', 'etcd3']
 const HOST = 'localhost:9092,localhost:9093,localhost:9094'
 const PASSWORD = 'a password for the test'
 const variables = [`KAFKA_MILENA_SERVICE_ADMIN_PASSWORD=${PASSWORD}`]
@@ -109,60 +108,63 @@ export async function cluster({ report, createProject }: Context): Promise<void>
   })
 }
 
+/** This machine's etcd stands in for etcd's image. */
+const etcd1 = {
+  image: IMAGES.etcd,
+  command: ['etcd', '--listen-client-urls=http://0.0.0.0:2379', '--advertise-client-urls=http://etcd1:2379'],
+  networks: ['metadata'],
+  healthcheck: { test: ['CMD', 'etcdctl', 'endpoint', 'health'] },
+}
+const ON_ETCD = {
+  KAFKA_CONTROLLER_QUORUM_VOTERS: null,
+  KAFKA_LISTENERS: 'DOCKER://:19092,HOST://:9092',
+  KAFKA_MILENA_ETCD_ENDPOINTS: 'http://etcd1:2379',
+}
+
 export async function earlierVolumes({ report, createProject }: Context): Promise<void> {
-  /** The release's file, with its broker in today's image. All files have one project name, and so the same volumes. */
-  async function projectOf(name: 'sixth' | 'seventh'): Promise<Project> {
-    const release = await buildRelease(name)
-    const volumes = ['dist/cli', 'dist/chunks'].map((path) => `${join(release, path)}:/opt/milena/${path}:ro`)
-    // For its own listener, today's start would add a property that the release's broker does not know.
-    const environment = { KAFKA_MILENA_HTTP_LISTENERS: 'http://127.0.0.1:9644' }
-    const services = Object.fromEntries(NODES.map((node) => [node, { volumes, environment }]))
-    return await createProject({ file: fileOf('cluster.yaml', release), services, variables })
+  /** The latest release's file and image. All files have one project name, and so the same volumes. */
+  async function earlierProject(environment: object, more: Services): Promise<Project> {
+    const nodes = Object.fromEntries(NODES.map((name) => [name, { image: IMAGES.earlier, environment }]))
+    const file = fileOf('cluster.yaml', await buildRelease('latest'))
+    return await createProject({ file, services: { ...nodes, ...more }, variables })
   }
-  const [onEtcd, onVoters] = [await projectOf('sixth'), await projectOf('seventh')]
+  const [onEtcd, onVoters] = [await earlierProject(ON_ETCD, { etcd1 }), await earlierProject({}, {})]
   const project = await createProject({ file: fileOf('cluster.yaml'), variables })
   const inNode = (one: Project, command: string) => shell(one.container('milena2'), command)
 
   /** Resolves to the address of a dedicated instance. */
-  async function fillOnEtcd(): Promise<string> {
-    await onEtcd.down()
-    await onEtcd.up(...MEMBERS)
-    await onEtcd.up(...NODES)
+  async function fill(earlier: Project): Promise<string> {
+    await earlier.up(...NODES)
     await produce(HOST, 'before')
-    await retried(() => inNode(onEtcd, `echo ${PASSWORD} | milena login`))
-    const created = await inNode(
-      onEtcd,
-      'milena instances create shop --open --storage 3 --brokers 3 --auto-create-topics',
-    )
+    await retried(() => inNode(earlier, `echo ${PASSWORD} | milena login`))
+    const created = await inNode(earlier, 'milena instances create shop --storage 3 --brokers 3 --auto-create-topics')
     const [instance] = /milena\d:\d+/.exec(created) ?? assert.fail(created)
-    await inNode(onEtcd, `echo kept | milena produce letters -b ${instance}`)
+    await inNode(earlier, `echo kept | milena produce letters -b ${instance}`)
     return instance
   }
 
-  async function assertKept(instance: string, ...records: string[]): Promise<void> {
+  async function assertKept(instance: string): Promise<void> {
     for (const name of NODES) await project.healthy(name)
     await project.compose('up', '--wait', '--no-recreate', '--remove-orphans')
     refuse(await onEtcd.compose('ps', '--all', '--services'), /etcd/)
     await produce(HOST, 'after')
-    await expectRecords(HOST, [...records, 'after'])
+    await expectRecords(HOST, ['before', 'after'])
     await retried(async () => assert.equal(await logIn(9293, PASSWORD), 201))
     const consume = `milena consume letters --until end -b ${instance}`
     await retried(async () => expect(await inNode(project, consume), /kept/))
   }
 
-  await report.check('cluster.yaml takes over the volumes of release 0.6, with an instance', async () => {
-    const instance = await fillOnEtcd()
+  await report.check('cluster.yaml takes over the volumes of nodes on a separate etcd, with an instance', async () => {
+    await onEtcd.up('etcd1')
+    const instance = await fill(onEtcd)
     await project.start(...NODES)
     await retried(() => inNode(project, 'milena cluster move-from-etcd --etcd http://etcd1:2379'))
-    await assertKept(instance, 'before')
+    await assertKept(instance)
   })
-  await report.check('it needs no command for the volumes that release 0.7 has taken over', async () => {
-    const instance = await fillOnEtcd()
-    await onEtcd.compose('stop')
-    await onVoters.up(...NODES)
-    await inNode(onVoters, 'milena metadata confirm --yes -b milena2:19092')
-    await produce(HOST, 'with voters')
-    await project.start(...NODES)
-    await assertKept(instance, 'before', 'with voters')
+  await report.check("it replaces the latest release's voters one by one", async () => {
+    await onEtcd.down()
+    const instance = await fill(onVoters)
+    for (const name of NODES) await project.up(name)
+    await assertKept(instance)
   })
 }

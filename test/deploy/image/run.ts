@@ -49,16 +49,18 @@ const isInside = isInsidePrivateNetwork()
 const directory = isInside ? process.env[DIRECTORY]! : mkdtempSync(join(tmpdir(), 'milena-image-'))
 if (!isInside) process.on('exit', () => rmSync(directory, { recursive: true, force: true }))
 const storage = join(directory, 'milena')
-const [image, etcd] = await Promise.all([
+const [image] = await Promise.all([
   (values.assemble ? assembleImage : buildImage)(storage),
-  programImage(join(directory, 'etcd'), ['etcd', 'etcdctl']),
   installCompose(),
   names.includes('kafkaTopics') && jars('tools'),
-  names.includes('earlierVolumes') && Promise.all([buildRelease('sixth'), buildRelease('seventh')]),
 ])
 if (!isInside) {
   if (values.assemble) await storeImage(storage, IMAGES.milena, image)
-  if (names.includes('earlierVolumes')) await storeImage(storage, IMAGES.etcd, etcd)
+  if (names.includes('earlierVolumes')) {
+    const earlier = await assembleImage(join(directory, 'earlier'), await buildRelease('latest'))
+    await storeImage(storage, IMAGES.earlier, earlier)
+    await storeImage(storage, IMAGES.etcd, await programImage(join(directory, 'etcd'), ['etcd', 'etcdctl']))
+  }
   process.env[DIRECTORY] = directory
   process.exit(await rerunInPrivateNetwork({ endsDaemons: true }))
 }

@@ -42,8 +42,8 @@ async function ownEtcd() {
 /** It needs TLS, a client certificate and a login, each of which the chart takes from a Secret. */
 async function externalEtcd() {
   const authority = new Authority()
-  const server = authority.issue('CN=etcd', { hosts: [ROUTER] })
-  // With logins, etcd's gateway refuses a certificate that has a common name.
+  // With logins, etcd would take a certificate's common name for the user.
+  const server = authority.issue('O=etcd', { hosts: [ROUTER] })
   const client = authority.issue('O=milena')
   const write = (name: string, text: string) => {
     writeFileSync(join(root, name), text)
