@@ -138,10 +138,11 @@ export function assembleImage(directory: string, checkout = repository): Promise
     for (const [, from = '', to = ''] of all('COPY').map((words) => words.split(' '))) {
       cpSync(join(directory, from), join(root, to), { recursive: true })
     }
+    const variables = all('ENV').flatMap((words) => words.split(' '))
     return {
       root,
       entrypoint: JSON.parse(all('ENTRYPOINT')[0]!),
-      env: { PATH, ...Object.fromEntries(all('ENV').map((entry) => entry.split('='))) },
+      env: { PATH, ...Object.fromEntries(variables.map((entry) => entry.split('='))) },
       user: all('USER')[0]!,
       workDir: all('WORKDIR')[0]!,
       volumes: all('VOLUME'),

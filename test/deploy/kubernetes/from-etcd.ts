@@ -42,7 +42,6 @@ async function ownEtcd() {
 /** It needs TLS, a client certificate and a login, each of which the chart takes from a Secret. */
 async function externalEtcd() {
   const authority = new Authority()
-  // With logins, etcd would take a certificate's common name for the user.
   const server = authority.issue('O=etcd', { hosts: [ROUTER] })
   const client = authority.issue('O=milena')
   const write = (name: string, text: string) => {
@@ -51,9 +50,10 @@ async function externalEtcd() {
   }
   const [ca, cert, key] = [write('ca', server.authority), write('cert', server.chain), write('key', server.key)]
   const url = `https://${ROUTER}:2379`
+  // With a trusted CA, etcd demands a certificate. --client-cert-auth would also take it in place of the login.
   const etcd = new Child('etcd', [
     ...[`--data-dir=${join(root, 'etcd')}`, `--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
-    ...[`--trusted-ca-file=${ca}`, `--cert-file=${cert}`, `--key-file=${key}`, '--client-cert-auth'],
+    ...[`--trusted-ca-file=${ca}`, `--cert-file=${cert}`, `--key-file=${key}`],
   ])
   const ctl = (...words: string[]) =>
     run('etcdctl', [`--endpoints=${url}`, `--cacert=${ca}`, `--cert=${cert}`, `--key=${key}`, ...words])
