@@ -1,4 +1,4 @@
-// Upgrades the pods of the latest release's chart and image, which were installed with voters and no other value, under load.
+// Upgrades the pods of the latest release's chart and image under load. They have voters, and no TLS or logins.
 //
 //   node --conditions=milena-source test/deploy/kubernetes/upgrade.ts
 
