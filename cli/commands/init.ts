@@ -4,20 +4,11 @@ import { posix, resolve } from 'node:path'
 import { type Command, Option } from 'commander'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
-import { addNodes, upgrade } from '../init/changes.ts'
+import { addNodes } from '../init/added-nodes.ts'
 import { DAY_MS, DEFAULT_DAYS, InitDirectory } from '../init/directory.ts'
-import { afterAdding, afterCreating, afterRefreshing, afterRenewing, afterUpgrading } from '../init/next-steps.ts'
-import {
-  checkPath,
-  DEFAULT_DATA,
-  type Folder,
-  foldersOf,
-  nameOf,
-  type Plan,
-  parsePlace,
-  withNodes,
-} from '../init/plan.ts'
-import { certificatesOf } from '../init/settings.ts'
+import { afterAdding, afterCreating, afterRefreshing, afterRenewing } from '../init/next-steps.ts'
+import { checkPath, DEFAULT_DATA, folderOf, type Plan, type PlannedNode, parsePlace, withNodes } from '../init/plan.ts'
+import { CERTIFICATE } from '../init/settings.ts'
 import { examples, integer } from '../options.ts'
 import { countOf } from '../output/units.ts'
 
@@ -27,11 +18,10 @@ interface Options {
   readonly add?: boolean
   readonly renew?: boolean
   readonly refresh?: boolean
-  readonly upgrade?: boolean
   readonly days?: number
 }
 
-const CHANGES = ['add', 'renew', 'refresh', 'upgrade'] as const
+const CHANGES = ['add', 'renew', 'refresh'] as const
 const MAX_DAYS = 3650
 
 const changeOption = (name: (typeof CHANGES)[number], summary: string): Option =>
@@ -54,7 +44,6 @@ export function register(command: Command, context: Context): void {
     .addOption(changeOption('add', 'Add the nodes to an earlier directory'))
     .addOption(changeOption('renew', 'Issue new certificates in an earlier directory'))
     .addOption(changeOption('refresh', 'Bring the folders up to date with keys/, and write missing files again'))
-    .addOption(changeOption('upgrade', 'Add what the directory of release 0.3 lacks'))
     .option('--days <days>', `How long the certificates are valid (default: ${DEFAULT_DAYS})`, integer(1, MAX_DAYS))
     .action((root: string, nodes: string[], options: Options) => init(root, nodes, options, context))
 }
@@ -75,18 +64,18 @@ async function init(root: string, nodes: readonly string[], options: Options, co
       : InitDirectory.open(host, root)
   directory.lifetimeMs = (options.days ?? DEFAULT_DAYS) * DAY_MS
 
-  const finish = async (done: string, stepsOf: typeof afterCreating, about?: readonly Folder[]): Promise<void> => {
+  const finish = async (done: string, stepsOf: typeof afterCreating, about?: readonly PlannedNode[]): Promise<void> => {
     const { output } = context
     const changed = await directory.save({ renews: change === 'renew' })
     const { plan } = directory
-    const hasChanged = (folder: Folder, name = '') =>
-      changed.some((path) => path.startsWith(`${nameOf(folder)}/${name}`))
-    const folders = about ?? foldersOf(plan).filter((folder) => hasChanged(folder))
-    const hasIssued = folders.some((folder) => certificatesOf(plan, folder).some((name) => hasChanged(folder, name)))
+    const hasChanged = (node: PlannedNode, name = '') =>
+      changed.some((path) => path.startsWith(`${folderOf(node)}/${name}`))
+    const affected = about ?? plan.nodes.filter((node) => hasChanged(node))
+    const hasIssued = affected.some((node) => hasChanged(node, CERTIFICATE))
     const expires = hasIssued ? new Date(Date.now() + directory.lifetimeMs).toISOString().slice(0, 10) : null
-    const listed = folders.map((folder) => ({ name: nameOf(folder), host: folder.node.host }))
+    const listed = affected.map((node) => ({ name: folderOf(node), host: node.host }))
     output.result({ directory: resolve(root), folders: listed, certificates_expire: expires, changed }, () => {
-      const steps = stepsOf(root, { plan, folders, changed })
+      const steps = stepsOf(root, { plan, nodes: affected, changed })
       const expiry = hasIssued ? ` The new certificates expire on ${expires}.` : ''
       output.line(`${done}${expiry}${steps.length > 0 ? ' Next:' : ''}`)
       for (const [index, [sentence, ...lines]] of steps.entries()) {
@@ -100,13 +89,12 @@ async function init(root: string, nodes: readonly string[], options: Options, co
   const count = countOf(places.length, 'node')
   if (change === 'renew') await finish(`Renewed the certificates in ${root}.`, afterRenewing)
   else if (change === 'refresh') await finish(`Refreshed the folders in ${root}.`, afterRefreshing)
-  else if (change === 'upgrade') await finish(`Upgraded ${root}.`, afterUpgrading, await upgrade(directory))
-  else if (change === 'add') await finish(`Added ${count} to ${root}.`, afterAdding, await addNodes(directory, places))
+  else if (change === 'add') await finish(`Added ${count} to ${root}.`, afterAdding, addNodes(directory, places))
   else await finish(`Wrote ${count} to ${root}.`, afterCreating)
 }
 
 function emptyPlan(root: string, { local, data = DEFAULT_DATA }: Options): Plan {
   if (!posix.isAbsolute(data)) throw new UsageError('--data takes an absolute path')
   checkPath(local ? resolve(root) : data)
-  return { data: local ? null : data, metadata: 'voters', nodes: [] }
+  return { data: local ? null : data, nodes: [] }
 }

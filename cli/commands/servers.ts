@@ -1,22 +1,21 @@
 // milena servers VERB: the routine jobs on the servers of a directory of `milena init`, over SSH.
 
 import { join, resolve } from 'node:path'
-import { type Command, Option } from 'commander'
+import type { Command } from 'commander'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { ExitCode } from '../failure.ts'
 import { InitDirectory } from '../init/directory.ts'
 import { RETIRED_KEYS } from '../init/master-keys.ts'
-import { etcdMembers, nameOf, nodeNamed, parsePlace } from '../init/plan.ts'
+import { folderOf, nodeNamed, parsePlace } from '../init/plan.ts'
 import { duration, examples, integer } from '../options.ts'
-import { apply, foundNewEtcd, readServers } from '../servers/apply.ts'
+import { apply, readServers } from '../servers/apply.ts'
 import { Job } from '../servers/job.ts'
 import { moveNode, removeNode, replaceMachine } from '../servers/machines.ts'
-import { isMovingFromEtcd, moveFromEtcd } from '../servers/move-from-etcd.ts'
 import { readRelease } from '../servers/release-file.ts'
 import { areReleasesMixed } from '../servers/releases.ts'
 import { isRestoreUnfinished, restoreCluster } from '../servers/restore.ts'
-import { retireMasterKeys, rotateMasterKey, switchAuthorities, trustNewAuthorities } from '../servers/rotations.ts'
+import { retireMasterKeys, rotateMasterKey, switchAuthority, trustNewAuthority } from '../servers/rotations.ts'
 import { pointName } from './backups.ts'
 import { byteRate } from './byte-rate.ts'
 import { numberList } from './position.ts'
@@ -25,8 +24,6 @@ interface Options {
   readonly sshUser?: string
   readonly wait?: number
   readonly without?: number[]
-  readonly newEtcd?: boolean
-  readonly etcd?: boolean
   readonly finish?: boolean
   readonly throttle?: number
   readonly point?: string
@@ -57,37 +54,30 @@ export function register(servers: Command, context: Context): void {
       if (hasChanged) job.note(`${root} has changed, so back it up again.`)
     })
 
-  verb('status', 'Name the files that are stale, and the programs that are stopped', 'prod')
+  verb('status', 'Name the files that are stale, and the nodes that are stopped', 'prod')
     .option(...WITHOUT)
     .action((root: string, options: Options) => withJob(context, root, options, status))
 
   changing('apply', 'Copy the folders to the servers, and start or restart what needs it', 'prod')
     .option(...WITHOUT)
-    .addOption(
-      new Option('--new-etcd', 'Only found an empty separate etcd, after the loss of the old one').conflicts('without'),
-    )
     .action((root: string, options: Options) =>
       change(root, options, async (job) => {
-        await (options.newEtcd ? foundNewEtcd(job) : apply(job))
-        return options.newEtcd ? 'etcd is empty. Run milena metadata recover on a node.' : `Applied ${root}.`
+        await apply(job)
+        return `Applied ${root}.`
       }),
     )
 
-  changing('restart', 'Restart the nodes, one at a time, with the files of their folders', 'prod', 'prod --etcd')
-    .option('--etcd', 'Restart the members of a separate etcd instead')
+  changing('restart', 'Restart the nodes, one at a time, with the files of their folders', 'prod')
     .option(...WITHOUT)
     .action((root: string, options: Options) =>
       change(root, options, async (job) => {
-        if (options.etcd && etcdMembers(job.directory.plan).length === 0)
-          throw new UsageError(`${root} has no separate etcd`)
-        await apply(job, { restarted: [options.etcd ? 'etcd' : 'node'] })
-        return `Restarted the ${options.etcd ? 'members of etcd' : 'nodes'}.`
+        await apply(job, { restarts: true })
+        return 'Restarted the nodes.'
       }),
     )
 
-  const installs = ['prod milena-*-linux-*.tar.gz', 'prod milena.tgz']
-  changing('install', 'Install a release, one node at a time: the first, a later or an earlier one', ...installs)
-    .argument('<archive...>', "The release's archive for each of the servers' CPUs, or its npm package")
+  changing('install', 'Install the first release or a later one, one node at a time', 'prod milena-*-linux-*.tar.gz')
+    .argument('<archive...>', "The release's archive for each of the servers' CPUs")
     .option(...WITHOUT)
     .action((root: string, paths: string[], options: Options) =>
       change(root, options, async (job) => {
@@ -148,25 +138,15 @@ export function register(servers: Command, context: Context): void {
       }),
     )
 
-  changing('move-from-etcd', 'Move the metadata from a separate etcd to voters, in a short stop', 'prod')
-    .option(...WITHOUT)
-    .option(...YES)
-    .action((root: string, options: Options) =>
-      change(root, options, async (job) => {
-        await moveFromEtcd(job)
-        return "The voters keep the metadata. etcd's old data has the cluster's credentials, so delete it."
-      }),
-    )
-
-  changing('rotate-ca', "Replace the cluster's CA, and that of a separate etcd", 'prod', 'prod --finish')
+  changing('rotate-ca', "Replace the cluster's CA", 'prod', 'prod --finish')
     .option('--finish', 'Once the clients trust the new CA, change to it, and stop trusting the old one')
     .option(...YES)
     .action((root: string, options: Options) =>
       change(root, options, async (job) => {
         if (options.finish) {
-          return (await switchAuthorities(job)) ? 'Only the new CAs are trusted.' : 'No change of the CAs is under way.'
+          return (await switchAuthority(job)) ? 'Only the new CA is trusted.' : 'No change of the CA is under way.'
         }
-        await trustNewAuthorities(job)
+        await trustNewAuthority(job)
         return `Give ${join(root, 'admin/ca.pem')} to all clients, and then run this command with --finish.`
       }),
     )
@@ -206,9 +186,9 @@ async function withJob(context: Context, root: string, options: Options, act: (j
 async function status(job: Job): Promise<void> {
   const { context, directory } = job
   const services = await readServers(job)
-  const isMixed = await areReleasesMixed(services.filter(({ program }) => program === 'node'))
+  const isMixed = await areReleasesMixed(services)
   const rows = services.map((service) => ({
-    folder: nameOf(service),
+    folder: folderOf(service.node),
     host: service.node.host,
     state: service.isRunning ? (service.needsRestart ? 'needs a restart' : 'running') : 'stopped',
     stale: service.staleNames,
@@ -218,7 +198,6 @@ async function status(job: Job): Promise<void> {
     ...(isMixed ? [`milena servers install ${root} ARCHIVE`] : []),
     ...(plan.leaving ? [`milena servers remove ${root} ${plan.leaving.id}`] : []),
     ...(isRestoreUnfinished(directory) ? [`milena servers restore ${root}`] : []),
-    ...(isMovingFromEtcd(directory) ? [`milena servers move-from-etcd ${root}`] : []),
     ...(authority.isChanging ? [`milena servers rotate-ca ${root} --finish`] : []),
     ...(masterKeys.current.length > 1 ? [`milena servers rotate-key ${root} --finish`] : []),
   ]

@@ -1,5 +1,5 @@
-// A certificate authority in keys/, and its replacement by another. The files of two neighbouring states work together,
-// so the servers can go from one to the next in any order.
+// The certificate authority in keys/, and its replacement by another. The files of two neighbouring states work
+// together, so the servers can go from one to the next in any order.
 //
 //   files                      signs    trusted
 //   ca                         old      old
@@ -35,12 +35,10 @@ type Stage = '' | 'next-' | 'previous-'
 export class Authority {
   readonly #host: Host
   readonly #files: PrivateFiles
-  readonly #of: 'cluster' | 'etcd'
 
-  constructor(host: Host, files: PrivateFiles, of: 'cluster' | 'etcd') {
+  constructor(host: Host, files: PrivateFiles) {
     this.#host = host
     this.#files = files
-    this.#of = of
   }
 
   get certificate(): string {
@@ -59,7 +57,7 @@ export class Authority {
   async create(stage: Stage = ''): Promise<void> {
     if (this.#has(stage)) throw new UsageError(`${join(this.#files.root, this.#path(stage, 'pem'))} exists already`)
     // The random name keeps the authorities of two clusters apart in one trust store.
-    const { key, certificate } = await newAuthority(this.#host, `Milena ${this.#of} ${randomBytes(4).toString('hex')}`)
+    const { key, certificate } = await newAuthority(this.#host, `Milena cluster ${randomBytes(4).toString('hex')}`)
     this.#files.write(this.#path(stage, 'key'), key)
     this.#files.write(this.#path(stage, 'pem'), certificate)
   }
@@ -112,6 +110,6 @@ export class Authority {
   }
 
   #path(stage: Stage, kind: 'key' | 'pem'): string {
-    return `keys/${stage}${this.#of === 'etcd' ? 'etcd-' : ''}ca.${kind}`
+    return `keys/${stage}ca.${kind}`
   }
 }

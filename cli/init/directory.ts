@@ -1,21 +1,19 @@
 // The directory of `milena init`. Only its owner has access to any part of it.
 //
 //   cluster.json   the plan
-//   keys/          the CAs and the master keys
+//   keys/          the CA and the master keys
 //   rendered.json  the entries that were last rendered, which tells them from the operator's edits
-//   admin/         ca.pem, password, client.properties, profiles.json; with etcd, etcdctl.env
-//   node-N/        server.properties, node.pem, ca.pem, master.key, state/; with etcd, etcd-client.pem and etcd-ca.pem
-//   etcd-N/        only for a separate etcd: etcd.yaml, etcd.pem, ca.pem
+//   admin/         ca.pem, password, client.properties, profiles.json
+//   node-N/        server.properties, node.pem, ca.pem, master.key, state/
 //   replaced/      every file that was replaced or removed
 //
 // The plan and keys/ describe the cluster. A job changes only those and calls `save`, which renders all folders from
 // them, and merges the difference from the last rendering into the files.
-//
-// etcd has a CA of its own, because the configuration file of etcd 3.4 cannot restrict the names that it admits.
 
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { ALWAYS_ON } from '../../broker/config/tables/removed.ts'
 import type { DiskLock } from '../../host/disk.ts'
 import type { Host } from '../../host/host.ts'
 import { namesHost } from '../../host/server-names.ts'
@@ -24,9 +22,20 @@ import { UsageError } from '../arguments.ts'
 import { Authority, certificateOf, isIssuedBy } from './authority.ts'
 import { changedKeys, type Entries, entriesOf, merge } from './entries.ts'
 import { KEYS, MASTER_KEY, MasterKeys } from './master-keys.ts'
-import { type Folder, folderOf, foldersOf, nameOf, PLAN, type Plan, parsePlan, planText } from './plan.ts'
+import { folderOf, PLAN, type Plan, type PlannedNode, parsePlan, planText } from './plan.ts'
 import { accessing, JOURNAL, PrivateFiles, utf8Bytes } from './private-files.ts'
-import { certificatesOf, NODE_NAME, PASSWORD, PASSWORD_ENTRIES, STATE_NOTE, settingsFiles } from './settings.ts'
+import { separateEtcdFailure, signOfEtcd } from './separate-etcd.ts'
+import {
+  CERTIFICATE,
+  NODE_NAME,
+  PASSWORD,
+  PASSWORD_ENTRIES,
+  SETTINGS,
+  STATE_NOTE,
+  settingsFiles,
+  settingsPath,
+  withoutController,
+} from './settings.ts'
 
 export const DAY_MS = 86_400_000
 /** Some clients refuse a server's certificate that is valid for much longer, even from a private authority. */
@@ -54,7 +63,6 @@ export class InitDirectory {
   readonly authority: Authority
   /** What the operator should know of the renderings so far. */
   readonly warnings = new Set<string>()
-  readonly #ownEtcdAuthority: Authority
   readonly #lock: DiskLock
   readonly #rendered: Rendered
 
@@ -69,21 +77,26 @@ export class InitDirectory {
     directory.files.write('.gitignore', '*\n')
     directory.files.write(PASSWORD, `${randomBytes(16).toString('hex')}\n`)
     directory.masterKeys.rotate()
-    await Promise.all(directory.authorities.map((authority) => authority.create()))
+    await directory.authority.create()
     return directory
   }
 
   static open(host: Host, root: string): InitDirectory {
-    if ([PLAN, JOURNAL].some((name) => existsSync(join(root, name)))) return new InitDirectory(host, root, null)
-    throw new UsageError(`${root} has no ${PLAN}; name a directory of milena init`)
+    if (![PLAN, JOURNAL].some((name) => existsSync(join(root, name)))) {
+      throw new UsageError(`${root} has no ${PLAN}; name a directory of milena init`)
+    }
+    const directory = new InitDirectory(host, root, null)
+    const sign = signOfEtcd(directory.files, directory.plan)
+    if (sign === null) return directory
+    directory.close()
+    throw separateEtcdFailure(root, sign)
   }
 
   private constructor(host: Host, root: string, plan: Plan | null) {
     this.#lock = accessing(root, () => host.disk.lock(join(root, LOCK)))
     this.files = new PrivateFiles(host.disk, root)
     this.masterKeys = new MasterKeys(this.files)
-    this.authority = new Authority(host, this.files, 'cluster')
-    this.#ownEtcdAuthority = new Authority(host, this.files, 'etcd')
+    this.authority = new Authority(host, this.files)
     this.plan = plan ?? parsePlan(join(root, PLAN), Buffer.from(this.files.read(PLAN) ?? '', 'latin1').toString())
     const stored = this.files.read(RENDERED)
     this.#rendered = stored === null ? { format: 1, revisions: [], files: {} } : tryJson(stored)
@@ -91,6 +104,8 @@ export class InitDirectory {
       throw new UsageError(`${join(root, RENDERED)} is damaged, or was written by a later release`)
     }
     if (stored === null && plan === null) this.#adopt()
+    // A node of release 0.8 is not safe without these, so they count as the operator's edits, and stay.
+    for (const { last } of Object.values(this.#rendered.files)) for (const key of ALWAYS_ON) delete last[key]
   }
 
   close(): void {
@@ -99,19 +114,6 @@ export class InitDirectory {
 
   get root(): string {
     return this.files.root
-  }
-
-  get etcdAuthority(): Authority {
-    return this.plan.hasEtcdAuthority ? this.#ownEtcdAuthority : this.authority
-  }
-
-  get authorities(): Authority[] {
-    return [...new Set([this.authority, this.etcdAuthority])]
-  }
-
-  /** The certificates of all of the directory's CAs. */
-  get trusted(): string {
-    return this.authorities.map(({ trusted }) => trusted).join('')
   }
 
   get revisions(): readonly string[] {
@@ -144,15 +146,11 @@ export class InitDirectory {
       else this.#update(path, entriesOf(path, text))
     }
     this.#renderMasterKeys()
-    const certificates = foldersOf(this.plan).flatMap((folder) =>
-      certificatesOf(this.plan, folder).map((name) => this.#renderCertificate(folder, name, renews)),
-    )
-    await Promise.all(certificates)
+    await Promise.all(this.plan.nodes.map((node) => this.#renderCertificate(node, renews)))
   }
 
   #settings(): [path: string, text: string][] {
-    const trusted = { cluster: this.authority.trusted, etcd: this.etcdAuthority.trusted }
-    const files = settingsFiles(this.root, this.plan, trusted, this.#password ?? '')
+    const files = settingsFiles(this.root, this.plan, this.authority.trusted, this.#password ?? '')
     return Object.entries(files).map(([path, text]) => [path, utf8Bytes(text)])
   }
 
@@ -160,11 +158,11 @@ export class InitDirectory {
     return /^[\w.+/@-]{8,256}$/.exec(this.files.read(PASSWORD)?.trim() ?? '')?.[0]
   }
 
-  /** Releases up to 0.4 kept no record, but wrote what their plan still renders. */
+  /** Releases up to 0.4 kept no record, but wrote what their plan still renders, except for the controller. */
   #adopt(): void {
     for (const [path, text] of this.#settings()) {
       const own = entriesOf(path, this.files.read(path) ?? text)
-      const last = entriesOf(path, text)
+      const last = entriesOf(path, own['controller.listener.names'] ? text : withoutController(text))
       // They left added nodes out of the administrator's addresses.
       for (const key of ['bootstrap', 'bootstrap.servers']) {
         if (last[key]?.startsWith(`${own[key]},`)) last[key] = own[key]
@@ -182,7 +180,7 @@ export class InitDirectory {
     }
     this.#rendered.files[path] = { first: this.#rendered.files[path]?.first ?? entries, last: entries }
     const [folder, name] = path.split('/')
-    const isNode = name === 'server.properties'
+    const isNode = name === SETTINGS
     this.files.write(path, isNode ? merge(path, text, entries, { ...entries, ...sharedEdits }).text : text)
     if (isNode) this.files.write(`${folder}/${STATE_NOTE.name}`, STATE_NOTE.text)
   }
@@ -205,21 +203,22 @@ export class InitDirectory {
   /** The properties that the operator has given to every node. A single node's may be meant for it alone. */
   #sharedEdits(): Entries {
     const edits = this.plan.nodes.flatMap((node) => {
-      const path = `${folderOf('node', node)}/server.properties`
+      const path = settingsPath(node)
       const [text, last] = [this.files.read(path), this.#rendered.files[path]?.last]
       if (text === null || last === undefined) return []
       const own = entriesOf(path, text)
       return [new Map(changedKeys(last, own).map((key) => [key, own[key]]))]
     })
-    if (edits.length < 2) return {}
-    return Object.fromEntries(
-      [...edits[0]!].filter(([key, value]) => value !== undefined && edits.every((one) => one.get(key) === value)),
-    )
+    const isShared = ([key, value]: [string, string | undefined]) =>
+      (edits.length > 1 || ALWAYS_ON.includes(key)) &&
+      value !== undefined &&
+      edits.every((one) => one.get(key) === value)
+    return Object.fromEntries([...(edits[0] ?? [])].filter(isShared))
   }
 
   #renderMasterKeys(): void {
     const { masterKeys } = this
-    const paths = this.plan.nodes.map((node) => `${folderOf('node', node)}/${MASTER_KEY}`)
+    const paths = this.plan.nodes.map((node) => `${folderOf(node)}/${MASTER_KEY}`)
     for (const path of paths) {
       const unknown = masterKeys.unknown(masterKeys.read(path))
       if (unknown.length === 0) continue
@@ -230,16 +229,14 @@ export class InitDirectory {
     else for (const path of paths) masterKeys.write(path, masterKeys.current)
   }
 
-  async #renderCertificate(folder: Folder, name: string, renews: boolean): Promise<void> {
-    const { program, node } = folder
-    const path = `${nameOf(folder)}/${name}`
-    const authority = name === 'node.pem' ? this.authority : this.etcdAuthority
+  async #renderCertificate(node: PlannedNode, renews: boolean): Promise<void> {
+    const { authority } = this
+    const path = `${folderOf(node)}/${CERTIFICATE}`
     const present = renews ? null : certificateOf(this.files.read(path))
-    if (present !== null && !isIssuedBy(present, this.trusted)) {
+    if (present !== null && !isIssuedBy(present, authority.trusted)) {
       this.warnings.add(`${join(this.root, path)} may be stale: it is from another CA, so only --renew replaces it`)
     } else if (present === null || !isIssuedBy(present, authority.certificate) || !namesHost(present, node.host)) {
-      const subject = program === 'node' ? NODE_NAME : 'milena-etcd'
-      this.files.write(path, await authority.issue(subject, node.host, this.lifetimeMs))
+      this.files.write(path, await authority.issue(NODE_NAME, node.host, this.lifetimeMs))
     }
   }
 }

@@ -1,7 +1,7 @@
 // Reads the files of `milena init` as named entries, and merges changes into them without losing anybody's edits.
 //
-// An entry is a property, a top-level key of etcd.yaml, a setting of the administrator's profile, or a trusted
-// certificate. Any other file is a single entry.
+// An entry is a property, a setting of the administrator's profile, or a trusted certificate. Any other file is a
+// single entry.
 
 import { createHash } from 'node:crypto'
 import { tryJson } from '../../protocol/json.ts'
@@ -36,20 +36,6 @@ const properties: Syntax = {
       lines.fill('', line - 1, end)
     }
     return lines.with(found[0]!.line - 1, written).join('')
-  },
-}
-
-/** With the indented lines below it, and the comments between those. */
-const YAML_ENTRY = /^([\w-]+): *([^\n]*(?:(?:\n(?:#[^\n]*|\r)?)*\n[ -][^\n]*)*)\n?/gm
-
-const yaml: Syntax = {
-  hasLists: true,
-  read: (text) =>
-    Object.fromEntries(Array.from(text.matchAll(YAML_ENTRY), ([, key, value]) => [key, value!.trimEnd()])),
-  set(text, key, value) {
-    const written = value === undefined ? '' : `${key}: ${value}\n`
-    if (yaml.read(text)[key] === undefined) return appended(text, written)
-    return text.replace(YAML_ENTRY, (entry, name) => (name === key ? written : entry))
   },
 }
 
@@ -91,10 +77,8 @@ const whole: Syntax = {
 const SYNTAXES = new Map([
   ['server.properties', properties],
   ['client.properties', properties],
-  ['etcd.yaml', yaml],
   ['profiles.json', profile],
   ['ca.pem', trustStore],
-  ['etcd-ca.pem', trustStore],
 ])
 const syntaxOf = (path: string): Syntax => SYNTAXES.get(path.split('/').at(-1)!) ?? whole
 

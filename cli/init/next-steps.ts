@@ -2,18 +2,8 @@
 
 import { join, resolve } from 'node:path'
 import { shellWord } from '../output/escape.ts'
-import {
-  etcdMembers,
-  type Folder,
-  foldersOf,
-  INSTANCE_PORTS,
-  nameOf,
-  type Plan,
-  PROGRAMS,
-  pathsOf,
-  portsOf,
-} from './plan.ts'
-import { ADMIN, PASSWORD, PROFILES, serviceUrl } from './settings.ts'
+import { folderOf, INSTANCE_PORTS, type Plan, type PlannedNode, pathsOf, portsOf } from './plan.ts'
+import { ADMIN, PASSWORD, PROFILES, SETTINGS, serviceUrl } from './settings.ts'
 
 /** A sentence, and then the lines that are indented below it. */
 export type Step = readonly string[]
@@ -21,12 +11,10 @@ export type Step = readonly string[]
 export interface Outcome {
   readonly plan: Plan
   /** Those that the job was about. */
-  readonly folders: readonly Folder[]
+  readonly nodes: readonly PlannedNode[]
   /** The paths of all files that were written. */
   readonly changed: readonly string[]
 }
-
-export const UPGRADE_GUIDE = '"Upgrading the files of milena init" in docs/guides/upgrade-older.md'
 
 export function afterCreating(root: string, outcome: Outcome): Step[] {
   const { plan } = outcome
@@ -48,21 +36,17 @@ export function afterCreating(root: string, outcome: Outcome): Step[] {
 }
 
 export function afterAdding(root: string, outcome: Outcome): Step[] {
-  const { plan, folders } = outcome
-  const isGrowing = folders.filter(({ program }) => program === 'node').length === plan.nodes.length - 1
+  const { plan, nodes } = outcome
+  const isGrowing = nodes.length === plan.nodes.length - 1
   const edits = isGrowing
     ? "If you have edited the first node's properties, do the same in the new folders."
     : 'The new nodes have the properties that you have added to every other folder. Add any files that those name.'
-  const order =
-    plan.metadata === 'voters'
-      ? 'By hand, start the new nodes and restart the first one, which waits for them.'
-      : 'By hand, restart the first node once etcd runs, and start the new nodes only when it serves.'
+  const order = 'By hand, start the new nodes and restart the first one, which waits for them.'
   return [
     [edits],
     ...(isGrowing ? [[order]] : []),
     plan.data === null ? starting(root, outcome) : copying(root, outcome),
     ...(isGrowing ? [['Give your topics more replicas:', 'milena cluster replicate --factor 3']] : []),
-    ...upgradeAdvice(root, plan),
   ]
 }
 
@@ -70,44 +54,26 @@ export function afterRenewing(root: string, outcome: Outcome): Step[] {
   return [
     ...(outcome.plan.data === null ? [] : [copying(root, outcome)]),
     ['Running nodes take the certificates within seconds. Check the dates:', 'milena doctor --production'],
-    ...upgradeAdvice(root, outcome.plan),
   ]
 }
 
 export function afterRefreshing(root: string, outcome: Outcome): Step[] {
-  const { plan, folders, changed } = outcome
-  if (folders.length === 0) return []
-  return [
-    plan.data === null ? ['Restart the programs whose settings have changed:', ...changed] : copying(root, outcome),
-  ]
-}
-
-export function afterUpgrading(_root: string, { plan }: Outcome): Step[] {
-  if (plan.data === null) return [['Stop all nodes and members of etcd now, and then start them again.']]
-  return [[`Take the files to the servers in the order of ${UPGRADE_GUIDE}.`]]
-}
-
-function upgradeAdvice(root: string, plan: Plan): Step[] {
-  if (etcdMembers(plan).length === 0 || plan.hasEtcdAuthority) return []
-  return [[`Every certificate from the CA in ${root} controls etcd. To end that, follow ${UPGRADE_GUIDE}.`]]
+  const { plan, nodes, changed } = outcome
+  if (nodes.length === 0) return []
+  return [plan.data === null ? ['Restart the nodes whose settings have changed:', ...changed] : copying(root, outcome)]
 }
 
 function copying(root: string, { plan, changed }: Outcome, verb = `apply ${shellWord(root)}`): Step {
-  const copies = foldersOf(plan).flatMap((folder) => {
-    const name = nameOf(folder)
+  const copies = plan.nodes.flatMap((node) => {
+    const name = folderOf(node)
     const files = changed.filter((path) => path.startsWith(`${name}/`)).map((path) => path.slice(name.length + 1))
-    const { service } = PROGRAMS[folder.program]
-    const target = `/etc/${service} on ${folder.node.host}, owned by the user ${service}`
+    const target = `/etc/milena on ${node.host}, owned by the user milena`
     return files.length === 0 ? [] : `from ${join(root, name)} to ${target}: ${files.join(' ')}`
   })
   return [`Run milena servers ${verb}, or copy these files with your own tools:`, ...copies]
 }
 
-function starting(root: string, { plan, folders }: Outcome): Step {
-  const ordered = folders.toSorted((a, b) => a.program.localeCompare(b.program))
-  const commands = ordered.map(({ program, node }) => {
-    const { command, settings } = PROGRAMS[program]
-    return `${command} ${shellWord(pathsOf(root, plan, program, node).file(settings))}`
-  })
+function starting(root: string, { plan, nodes }: Outcome): Step {
+  const commands = nodes.map((node) => `milena serve --config ${shellWord(pathsOf(root, plan, node).file(SETTINGS))}`)
   return ['Run in a terminal of its own, or in the background:', ...commands]
 }

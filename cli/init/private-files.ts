@@ -91,7 +91,7 @@ export class PrivateFiles {
   #make(changes: Changes): void {
     const folder = `replaced/${new Date().toISOString().replaceAll(':', '')}`
     for (const [name, text] of Object.entries(changes)) {
-      const kept = `${folder}/${name.replace(/\/(node|etcd)\.pem$/, '.pem').replaceAll('/', '-')}`
+      const kept = `${folder}/${name.replace(/\/node\.pem$/, '.pem').replaceAll('/', '-')}`
       if (text === null) this.#move(name, kept)
       else {
         const old = this.#stored(name)

@@ -1,15 +1,12 @@
-// The settings files that `milena init` writes: for a node, for a member of etcd, and for the administrator.
+// The settings files that `milena init` writes: for a node, and for the administrator.
 
 import { resolve } from 'node:path'
 import { SERVERS } from '../../broker/config/controllers.ts'
 import { formatAddress } from '../../host/network.ts'
 import { escapeValue } from '../../storage/java-properties.ts'
 import { profilesText } from '../connection/profile-file.ts'
-import { shellWord } from '../output/escape.ts'
 import {
   boundHost,
-  etcdMembers,
-  type Folder,
   folderOf,
   INSTANCE_PORTS,
   type Plan,
@@ -24,8 +21,8 @@ export const ADMIN = 'admin'
 export const NODE_NAME = 'milena-node'
 /** In a node's folder. The systemd unit lets the node write only to STATE. */
 export const STATE = 'state'
-export const ETCD_CLIENT = 'etcd-client.pem'
-export const ETCD_AUTHORITY = 'etcd-ca.pem'
+export const SETTINGS = 'server.properties'
+export const CERTIFICATE = 'node.pem'
 export const PROFILES = 'admin/profiles.json'
 export const PASSWORD = 'admin/password'
 /** The entries that hold the administrator's password. */
@@ -63,61 +60,48 @@ export const serviceUrl = (plan: Plan): string => `https://${addressOf(plan, pla
 
 const bootstrapOf = (plan: Plan): string => plan.nodes.map((node) => addressOf(plan, node, 'clients')).join()
 
-const etcdEndpoints = (plan: Plan): string =>
-  etcdMembers(plan)
-    .map((member) => `https://${addressOf(plan, member, 'etcdClients')}`)
-    .join()
-
-/** The files of a node's folder with which it connects to etcd. */
-export const etcdStores = ({ hasEtcdAuthority }: Plan) =>
-  hasEtcdAuthority ? { own: ETCD_CLIENT, trusted: ETCD_AUTHORITY } : { own: 'node.pem', trusted: 'ca.pem' }
-
-export const certificatesOf = (plan: Plan, { program }: Folder): string[] =>
-  program === 'node' && plan.hasEtcdAuthority ? ['node.pem', ETCD_CLIENT] : [`${program}.pem`]
+export const settingsPath = (node: PlannedNode): string => `${folderOf(node)}/${SETTINGS}`
 
 /** By path, all files of the folders that hold no key. */
-export function settingsFiles(root: string, plan: Plan, trusted: Record<'cluster' | 'etcd', string>, password: string) {
+export function settingsFiles(root: string, plan: Plan, trusted: string, password: string) {
   const files: Record<string, string> = {
-    'admin/ca.pem': trusted.cluster,
-    'admin/client.properties': clientProperties(plan, trusted.cluster, password),
+    'admin/ca.pem': trusted,
+    'admin/client.properties': clientProperties(plan, trusted, password),
     [PROFILES]: adminProfiles(root, plan, password),
-    ...(etcdMembers(plan).length > 0 && { 'admin/etcdctl.env': etcdctlVariables(root, plan) }),
   }
   for (const node of plan.nodes) {
-    const folder = folderOf('node', node)
-    files[`${folder}/server.properties`] = serverProperties(root, plan, node, password)
-    files[`${folder}/ca.pem`] = trusted.cluster
-    if (plan.hasEtcdAuthority) files[`${folder}/${ETCD_AUTHORITY}`] = trusted.etcd
-  }
-  for (const node of etcdMembers(plan)) {
-    files[`${folderOf('etcd', node)}/etcd.yaml`] = etcdSettings(root, plan, node)
-    files[`${folderOf('etcd', node)}/ca.pem`] = trusted.etcd
+    files[settingsPath(node)] = serverProperties(root, plan, node, password)
+    files[`${folderOf(node)}/ca.pem`] = trusted
   }
   return files
 }
 
 export function serverProperties(root: string, plan: Plan, node: PlannedNode, password: string): string {
-  const { file, data } = pathsOf(root, plan, 'node', node)
+  const { file, data } = pathsOf(root, plan, node)
   const bound = (port: Port) => addressOf(plan, node, port, boundHost(node))
-  const isController = plan.metadata === 'voters'
-  const listeners = LISTENERS.filter(({ port }) => port !== 'controller' || isController)
   return `# Node ${node.id}, on ${node.host}. Written by milena init; it may be edited.
 node.id=${node.id}
 ${node.zone === null ? '' : `broker.rack=${node.zone}\n`}log.dirs=${escapeValue(data)}
-${machineProperties(root, plan, node)}
+
+# The node lists its log directories here, and does not start if one of them is empty.
+milena.known.dirs.file=${escapeValue(file(`${STATE}/known-dirs`))}
+
+# The ports of dedicated instances. The port of the metrics is not among them.
+milena.instances.ports=${INSTANCE_PORTS}
+
 # Clients log in with a password, and nodes with their certificates.
-listeners=${listeners.map(({ name, port }) => `${name}://${bound(port)}`)}
-advertised.listeners=${listeners.map(({ name, port }) => `${name}://${addressOf(plan, node, port)}`)}
-listener.security.protocol.map=${listeners.map(({ name, protocol }) => `${name}:${protocol}`)}
+listeners=${LISTENERS.map(({ name, port }) => `${name}://${bound(port)}`)}
+advertised.listeners=${LISTENERS.map(({ name, port }) => `${name}://${addressOf(plan, node, port)}`)}
+listener.security.protocol.map=${LISTENERS.map(({ name, protocol }) => `${name}:${protocol}`)}
 inter.broker.listener.name=NODES
 sasl.enabled.mechanisms=${MECHANISM}
 listener.name.nodes.ssl.client.auth=required
-${isController ? CONTROLLER_PROPERTIES : ''}
+${CONTROLLER_PROPERTIES}
 # A replaced file is in use within five seconds. A certificate from the CA in ca.pem that has the name ${NODE_NAME}
 # controls the cluster, so never add a shared CA to it. To use another CA for clients, repeat these lines with the
 # prefixes listener.name.clients. and listener.name.service.
 ssl.keystore.type=PEM
-ssl.keystore.location=${escapeValue(file('node.pem'))}
+ssl.keystore.location=${escapeValue(file(CERTIFICATE))}
 ssl.truststore.type=PEM
 ssl.truststore.location=${escapeValue(file('ca.pem'))}
 
@@ -138,33 +122,15 @@ milena.http.listeners=http://${bound('metrics')}
 # The administrator. These two lines may be deleted once the console has accepted a login.
 milena.scram.bootstrap.users=${MECHANISM}=[name=${ADMIN},password=${password}]
 milena.service.admin.password=${password}
-${plan.nodes.length === 1 ? '' : clusterProperties(root, plan, node)}`
-}
-
-export function machineProperties(root: string, plan: Plan, node: PlannedNode): string {
-  const { file } = pathsOf(root, plan, 'node', node)
-  return `
-# The node lists its log directories here, and does not start if one of them is empty.
-milena.known.dirs.file=${escapeValue(file(`${STATE}/known-dirs`))}
-
-# The ports of dedicated instances. The port of the metrics is not among them.
-milena.instances.ports=${INSTANCE_PORTS}
-`
-}
-
-export function etcdStoreProperties(root: string, plan: Plan, node: PlannedNode): string {
-  const { file } = pathsOf(root, plan, 'node', node)
-  return `milena.etcd.ssl.keystore.type=PEM
-milena.etcd.ssl.keystore.location=${escapeValue(file(etcdStores(plan).own))}
-milena.etcd.ssl.truststore.type=PEM
-milena.etcd.ssl.truststore.location=${escapeValue(file(etcdStores(plan).trusted))}
-`
+${plan.nodes.length === 1 ? '' : clusterProperties(plan)}`
 }
 
 /** What a node of a cluster has beyond a single node. */
-export function clusterProperties(root: string, plan: Plan, node: PlannedNode): string {
+function clusterProperties(plan: Plan): string {
   return `
-${plan.metadata === 'voters' ? voterProperties(plan) : etcdProperties(root, plan, node)}
+# The voters keep the metadata. A node asks them at its start, so a change of this list needs no restart.
+${SERVERS}=${plannedVoters(plan).map((voter) => addressOf(plan, voter, 'controller'))}
+
 # The loss of one node loses no acknowledged record, and writes go on.
 default.replication.factor=3
 min.insync.replicas=2
@@ -172,46 +138,12 @@ milena.auto.balance.enable=true
 `
 }
 
-function voterProperties(plan: Plan): string {
-  return `# The voters keep the metadata. A node asks them at its start, so a change of this list needs no restart.
-${SERVERS}=${plannedVoters(plan).map((voter) => addressOf(plan, voter, 'controller'))}
-`
-}
-
-function etcdProperties(root: string, plan: Plan, node: PlannedNode): string {
-  return `# The metadata is in etcd, which accepts only the certificates of this cluster.
-milena.etcd.endpoints=${etcdEndpoints(plan)}
-${etcdStoreProperties(root, plan, node)}`
-}
-
-function etcdSettings(root: string, plan: Plan, node: PlannedNode): string {
-  const { file, data } = pathsOf(root, plan, 'etcd', node)
-  const url = (port: Port, host?: string) => `https://${addressOf(plan, node, port, host)}`
-  const peers = etcdMembers(plan).map((one) => `${folderOf('etcd', one)}=https://${addressOf(plan, one, 'etcdPeers')}`)
-  const security = `
-  cert-file: ${JSON.stringify(file('etcd.pem'))}
-  key-file: ${JSON.stringify(file('etcd.pem'))}
-  trusted-ca-file: ${JSON.stringify(file('ca.pem'))}
-  client-cert-auth: true`
-  return `# The member of etcd on ${node.host}, for etcd --config-file. Written by milena init; it may be edited.
-name: ${folderOf('etcd', node)}
-data-dir: ${JSON.stringify(data)}
-listen-client-urls: ${url('etcdClients', boundHost(node))}
-advertise-client-urls: ${url('etcdClients')}
-listen-peer-urls: ${url('etcdPeers', boundHost(node))}
-initial-advertise-peer-urls: ${url('etcdPeers')}
-initial-cluster: ${plan.etcdPeers ?? peers.join()}
-${plan.etcdPeers === undefined ? '' : 'initial-cluster-state: existing\n'}
-# Milena uses the JSON gateway, and leaves compaction to etcd.
-enable-grpc-gateway: true
-auto-compaction-mode: periodic
-auto-compaction-retention: 1h
-
-# The CA in ca.pem is etcd's own. It signs only the certificates of nodes and members, which have full access.
-client-transport-security:${security}
-peer-transport-security:${security}
-`
-}
+/** The rendered `text` as it was before nodes had a controller listener. */
+export const withoutController = (text: string): string =>
+  text
+    .replace(CONTROLLER_PROPERTIES, '')
+    .replace(/,CONTROLLER:.*/g, '')
+    .replace(new RegExp(`^${SERVERS}=.*`, 'm'), '')
 
 /** The authority's certificate is inside, so that the file works wherever it is copied. */
 function clientProperties(plan: Plan, authority: string, password: string): string {
@@ -230,15 +162,4 @@ function adminProfiles(root: string, plan: Plan, password: string): string {
   const login = { ca: resolve(root, 'admin/ca.pem'), mechanism: MECHANISM, user: ADMIN, password }
   const profile = { bootstrap: bootstrapOf(plan), service: serviceUrl(plan), ...login }
   return profilesText({ current: ADMIN, byName: new Map([[ADMIN, profile]]) })
-}
-
-function etcdctlVariables(root: string, plan: Plan): string {
-  const file = (name: string) => shellWord(resolve(root, folderOf('node', plan.nodes[0]!), name))
-  const { own, trusted } = etcdStores(plan)
-  return `# A shell that has read this file with the command . lets etcdctl reach the cluster's etcd.
-export ETCDCTL_ENDPOINTS=${shellWord(etcdEndpoints(plan))}
-export ETCDCTL_CACERT=${file(trusted)}
-export ETCDCTL_CERT=${file(own)}
-export ETCDCTL_KEY=${file(own)}
-`
 }

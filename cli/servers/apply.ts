@@ -4,26 +4,21 @@
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { certificateOf, isIssuedBy } from '../init/authority.ts'
 import { keysIn, keysText, MASTER_KEY } from '../init/master-keys.ts'
-import { UPGRADE_GUIDE } from '../init/next-steps.ts'
-import { etcdMembers, foldersOf, type Program } from '../init/plan.ts'
-import { ETCD_AUTHORITY, ETCD_CLIENT } from '../init/settings.ts'
-import { Etcd } from './etcd.ts'
-import { stageEtcd } from './etcd-program.ts'
+import { CERTIFICATE } from '../init/settings.ts'
 import type { Job } from './job.ts'
-import { beginRestore, restartNodes, startNodes, usesEtcd } from './nodes.ts'
+import { beginRestore, restartNodes, startNodes } from './nodes.ts'
 import type { ReleaseFile } from './release-file.ts'
 import { chooseReleases, keepRelease, keptPaths, stageReleases } from './releases.ts'
 import { finishRemoval } from './removal.ts'
 import { checkRestart } from './restarts.ts'
 import { Service } from './service.ts'
 import { isUnreachable } from './ssh.ts'
-import { keepRestartingEtcd } from './unit.ts'
 
 export interface ApplyOptions {
   /** The files of the release that every node is to run. */
   readonly release?: readonly ReleaseFile[]
-  /** These programs restart even if nothing has changed. */
-  readonly restarted?: readonly Program[]
+  /** The nodes restart even if nothing has changed. */
+  readonly restarts?: boolean
   /** The node of which the operator has said that its missing data is gone. */
   readonly lostId?: number
   /** The nodes' properties have them restore the cluster. */
@@ -32,35 +27,22 @@ export interface ApplyOptions {
 
 export async function apply(
   job: Job,
-  { release, restarted = [], lostId, isRestore }: ApplyOptions = {},
+  { release, restarts = false, lostId, isRestore }: ApplyOptions = {},
 ): Promise<void> {
-  const services = await readServers(job)
-  const nodes = services.filter(({ program }) => program === 'node')
-  const members = services.filter(({ program }) => program === 'etcd')
-  for (const service of services) service.mustRestart = restarted.includes(service.program)
+  const nodes = await readServers(job)
+  for (const node of nodes) node.mustRestart = restarts
   const choices = await chooseReleases(job, nodes, release)
-  // After the loss of all servers, there is no etcd that the members could join.
-  const isBlank = job.absentIds.length === 0 && !job.directory.plan.leaving && !services.some(({ wasUsed }) => wasUsed)
-  if (isBlank) job.directory.plan = { ...job.directory.plan, etcdPeers: undefined }
   await job.directory.save()
   await copyMasterKeys(job, nodes)
   // This comes before all that needs the cluster, whose certificates may have expired.
-  await copyLiveFiles(services.filter(({ lacksEtcd }) => !lacksEtcd))
+  await copyLiveFiles(nodes)
   await stageReleases(job, choices)
-  await stageEtcd(job, services, { takesFixes: release !== undefined })
-  for (const { connection } of members) await keepRestartingEtcd(connection)
   // A mistake in any folder ends the job before the first stop. The check would refuse an empty disk that is lost.
-  for (const service of services.filter(({ node }) => node.id !== lostId)) {
-    if (service.isRunning ? service.needsRestart : service.hasStagedRelease) await checkRestart(job, service)
+  for (const node of nodes.filter(({ node: { id } }) => id !== lostId)) {
+    if (node.isRunning ? node.needsRestart : node.hasStagedRelease) await checkRestart(job, node)
   }
   // Another release replaces the one for new servers only when the nodes have run it.
   if (release !== undefined && keptPaths(job).length === 0) keepRelease(job, release)
-
-  const holdsMetadata = job.absentIds.length > 0 || nodes.some((node) => node.wasUsed && usesEtcd(node))
-  const etcd = new Etcd(job)
-  const isFounded = holdsMetadata || job.directory.plan.etcdPeers !== undefined || (await etcd.isFounded())
-  if (!isFounded) await etcd.found(members)
-  else if (members.length > 0) await etcd.update(members, lostId)
 
   await nodes.find(({ node }) => node.id === lostId)?.acceptEmptyDisks()
   if (isRestore) await beginRestore(job, nodes)
@@ -69,37 +51,17 @@ export async function apply(
   if (leaving !== undefined) await finishRemoval(job, leaving)
   await restartNodes(job, nodes)
   if (release !== undefined) keepRelease(job, release)
-  // Changes of etcd's members have changed the directory again.
-  await copyLiveFiles(services)
-}
-
-/** Starts an empty etcd in the place of one that has lost its majority. It starts and stops no node. */
-export async function foundNewEtcd(job: Job): Promise<void> {
-  const { directory } = job
-  directory.plan = { ...directory.plan, etcdPeers: undefined }
-  const services = await readServers(job)
-  const members = services.filter(({ program }) => program === 'etcd')
-  if (etcdMembers(directory.plan).length === 0) throw new CommandFailure(`${directory.root} has no separate etcd`)
-  const used = members.find(({ hasData }) => hasData)
-  if (used !== undefined) {
-    const hint = 'If the majority is lost for good, stop that member and move its data directory away.'
-    throw new CommandFailure(`${used} has data, so no new etcd is founded`, ExitCode.FAILED, hint)
-  }
-  await directory.save()
-  if (members.some(({ lacksEtcd }) => lacksEtcd)) {
-    const nodes = services.filter(({ program }) => program === 'node')
-    await stageReleases(job, await chooseReleases(job, nodes))
-    await stageEtcd(job, services, { takesFixes: false })
-  }
-  await new Etcd(job).found(members)
+  // The end of a removal gives the directory a new revision, which the servers have to note.
+  await copyLiveFiles(nodes)
 }
 
 /** Reads all servers, and brings the folders up to date in memory. If it fails, nothing has changed. */
 export async function readServers(job: Job): Promise<Service[]> {
   const { directory, absentIds } = job
   await directory.render()
-  const folders = foldersOf(directory.plan).filter(({ node }) => !absentIds.includes(node.id))
-  const services = folders.map((folder) => new Service(job, folder))
+  const services = directory.plan.nodes
+    .filter(({ id }) => !absentIds.includes(id))
+    .map((node) => new Service(job, node))
   // One at a time, because ssh may ask about a host's key.
   for (const service of services) {
     await service.inspect().catch((error: unknown) => {
@@ -115,28 +77,21 @@ export async function readServers(job: Job): Promise<Service[]> {
   return services
 }
 
-/** While some programs have the old files and others the new ones, each must accept the certificates of all. */
+/** While some nodes have the old files and others the new ones, each must accept the certificates of all. */
 function checkTrust({ directory }: Job, services: readonly Service[]): void {
-  const versionsOf = (names: Partial<Record<Service['program'], string>>) =>
+  const versionsOf = (name: string) =>
     services.flatMap((service) => {
-      const name = names[service.program] ?? ''
       const texts = [service.wanted.get(name), service.isRunning ? service.held.get(name) : undefined]
       return texts.flatMap((text) => (text === undefined ? [] : [[text, `${name} of ${service}`] as const]))
     })
-  const circles = [
-    { shown: { node: 'node.pem' }, trusted: { node: 'ca.pem' } },
-    { shown: { node: ETCD_CLIENT, etcd: 'etcd.pem' }, trusted: { node: ETCD_AUTHORITY, etcd: 'ca.pem' } },
-  ]
-  for (const { shown, trusted } of circles) {
-    const stores = new Map(versionsOf(trusted))
-    for (const [text, owner] of new Map(versionsOf(shown))) {
-      const certificate = certificateOf(text)
-      if (certificate === null || !isIssuedBy(certificate, directory.trusted)) continue
-      const [, store] = [...stores].find(([authorities]) => !isIssuedBy(certificate, authorities)) ?? []
-      if (store === undefined) continue
-      const hint = `Change a CA with milena servers rotate-ca. After milena init --upgrade, follow ${UPGRADE_GUIDE}.`
-      throw new CommandFailure(`${store} would refuse ${owner}`, ExitCode.FAILED, hint)
-    }
+  const stores = new Map(versionsOf('ca.pem'))
+  for (const [text, owner] of new Map(versionsOf(CERTIFICATE))) {
+    const certificate = certificateOf(text)
+    if (certificate === null || !isIssuedBy(certificate, directory.authority.trusted)) continue
+    const [, store] = [...stores].find(([authorities]) => !isIssuedBy(certificate, authorities)) ?? []
+    if (store === undefined) continue
+    const hint = 'Change the CA with milena servers rotate-ca.'
+    throw new CommandFailure(`${store} would refuse ${owner}`, ExitCode.FAILED, hint)
   }
 }
 

@@ -15,7 +15,7 @@ import type { Service } from './service.ts'
 import { SshConnection } from './ssh.ts'
 
 const POLL_MS = 500
-/** How often a wait for a program asks its server whether that has exited. */
+/** How often a wait for a node asks its server whether that has exited. */
 const WATCH_MS = 2000
 
 interface JobOptions {
@@ -57,7 +57,7 @@ export class Job {
   }
 
   /**
-   * Repeats `attempt` while it fails or returns the reason to wait. It ends early if a `watched` program exits.
+   * Repeats `attempt` while it fails or returns the reason to wait. It ends early if a `watched` node exits.
    * Rejects with CommandFailure, or with an AbortError.
    */
   async until(goal: string, attempt: () => Promise<string | null>, watched: readonly Service[] = []): Promise<void> {
@@ -87,7 +87,7 @@ export class Job {
     const { plan, root } = this.directory
     const isLast = (id: number) => Number(id === aboutId || this.absentIds.includes(id))
     const nodes = plan.nodes.toSorted((a, b) => isLast(a.id) - isLast(b.id))
-    const file = (name: string) => join(root, folderOf('node', nodes[0]!), name)
+    const file = (name: string) => join(root, folderOf(nodes[0]!), name)
     const bootstrap = nodes.map((node) => addressOf(plan, node, 'nodes')).join()
     const settings = { bootstrap, ca: file('ca.pem'), cert: file('node.pem'), key: file('node.pem') }
     const host = await context.host()

@@ -34,7 +34,7 @@ export async function logIn(host: string, chosenUser: string | undefined, output
 
 /**
  * The users to try, in order. The `User` of SSH's configuration comes first. Without one, root comes before the local
- * user's name, because scripts of release 0.5 rely on root. undefined leaves the choice to ssh.
+ * user's name, because it needs no sudo. undefined leaves the choice to ssh.
  */
 function usersFor(host: string, { user, log }: SshSettings): (string | undefined)[] {
   if (user === 'root') return ['root']

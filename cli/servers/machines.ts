@@ -4,10 +4,10 @@ import { CommandFailure, ExitCode } from '../failure.ts'
 import { nodeNamed, type Place, withLeaving, withPlace } from '../init/plan.ts'
 import { apply, readServers } from './apply.ts'
 import type { Job } from './job.ts'
-import { drain, servicesOn, warnOfSetAside } from './removal.ts'
+import { drain, serviceOn, warnOfSetAside } from './removal.ts'
 import { Service } from './service.ts'
 
-/** The node and its member of etcd begin empty where their data is missing, and copy it from the others. */
+/** The node begins empty where its data is missing, and copies it from the others. */
 export async function replaceMachine(job: Job, id: number, place?: Place): Promise<void> {
   const { directory, context } = job
   const old = nodeNamed(directory.plan, id)
@@ -17,28 +17,26 @@ export async function replaceMachine(job: Job, id: number, place?: Place): Promi
   }
   const plan = withPlace(directory.plan, id, place ?? old)
   const { host } = nodeNamed(plan, id)
-  const givenUp = host === old.host ? [] : await servicesOn(job, old)
-  if (givenUp[0]?.isRunning) {
+  const givenUp = host === old.host ? undefined : await serviceOn(job, old)
+  if (givenUp?.isRunning) {
     const hint = 'To give up a machine that works, add a node and remove this one, which moves its replicas first.'
-    throw new CommandFailure(`${givenUp[0]} is running`, ExitCode.FAILED, hint)
+    throw new CommandFailure(`${givenUp} is running`, ExitCode.FAILED, hint)
   }
-  for (const service of givenUp) service.takeEdits()
+  givenUp?.takeEdits()
   directory.plan = plan
   const services = await readServers(job)
   if (host !== old.host && services.some(({ node, hasData }) => node.id === id && hasData)) {
     throw new CommandFailure(`${host} has data of node ${id}; for a new address, use milena servers move`)
   }
   await context.confirm(`Is the data of node ${id} that ${host} lacks gone for good?`)
-  await givenUp[0]?.disable()
+  await givenUp?.disable()
   await apply(job, { lostId: id })
-  // The old member may have been part of the quorum until now. Without data, it may be the new one by another name.
-  if (givenUp[1]?.hasData) await givenUp[1].disable()
 }
 
 export async function moveNode(job: Job, id: number, place: Place): Promise<void> {
   const { directory } = job
   directory.plan = withPlace(directory.plan, id, place)
-  const service = await new Service(job, { program: 'node', node: nodeNamed(directory.plan, id) }).inspect()
+  const service = await new Service(job, nodeNamed(directory.plan, id)).inspect()
   if (!service.hasData) {
     const hint = 'Check the address and the disk. For a new machine, use milena servers replace.'
     throw new CommandFailure(`${place.host} does not have the data of node ${id}`, ExitCode.FAILED, hint)
@@ -52,7 +50,7 @@ export async function removeNode(job: Job, id: number, throttle?: number): Promi
   const hasBegun = id <= lastRemovedId && !nodes.some((node) => node.id === id)
   if (!hasBegun) {
     directory.plan = withLeaving(directory.plan, id)
-    await servicesOn(job, directory.plan.leaving!)
+    await serviceOn(job, directory.plan.leaving!)
     await readServers(job)
     await warnOfSetAside(job, id)
     await context.confirm(`Move all replicas off node ${id}, and remove it from the cluster?`)

@@ -15,8 +15,7 @@ const PROBE_TIMEOUT_MS = 5000
 
 /** Starts the stopped ones together, because each may wait for the replicas of the others. */
 export async function startNodes(job: Job, nodes: readonly Service[]): Promise<void> {
-  const used = nodes.filter(({ wasUsed }) => wasUsed)
-  if (used.length === 0 && job.absentIds.length > 0) {
+  if (!nodes.some(({ wasUsed }) => wasUsed) && job.absentIds.length > 0) {
     const hint = 'Run the command again when a server that has data can be reached.'
     throw new CommandFailure('all of these nodes are empty, and could create a second cluster', ExitCode.FAILED, hint)
   }
@@ -26,31 +25,19 @@ export async function startNodes(job: Job, nodes: readonly Service[]): Promise<v
     throw new CommandFailure(`a single node grows only with all its voters; take ${absentVoter.id} out of --without`)
   }
   const isGrowing = (node: Service) => nodes.length > 1 && isSingle(node) && node.needsRestart
-  const start = async (group: readonly Service[]) => {
-    // A node that grows stops last, because it serves until then.
-    const stopped = group.filter(({ isRunning }) => !isRunning)
-    for (const node of new Set([...stopped, ...group.filter(isGrowing)])) await restart(job, node)
-  }
-  // A single node that grows has to put its metadata into etcd before an empty node creates a cluster there. Voters
-  // see to that themselves, and need each other to start.
-  if (used.length === 1 && plan.metadata !== 'voters') {
-    await start(used)
-    if (!used[0]!.needsRestart) await awaitSync(job, used[0]!)
-  }
-  await start(nodes)
+  // A node that grows stops last, because it serves until then.
+  const stopped = nodes.filter(({ isRunning }) => !isRunning)
+  for (const node of new Set([...stopped, ...nodes.filter(isGrowing)])) await restart(job, node)
 }
 
-/** A restore begins on one node, and refuses a cluster that others have joined. Voters see to that among themselves. */
+/** A restore refuses a cluster that other nodes have joined, so the voters or the single node begin it alone. */
 export async function beginRestore(job: Job, nodes: readonly Service[]): Promise<void> {
-  const voters = nodes.filter(({ node }) => node.isVoter)
-  const first = voters.length > 0 ? voters : nodes.slice(0, 1)
+  const first = nodes.filter(({ node }) => node.isVoter || nodes.length === 1)
   for (const node of first.filter(({ isRunning }) => !isRunning)) await restart(job, node)
   await awaitSync(job, first[0]!, first)
 }
 
-const isSingle = (node: Service): boolean => !usesEtcd(node) && !node.settings[SERVERS]
-
-export const usesEtcd = ({ settings }: Service): boolean => Boolean(settings['milena.etcd.endpoints'])
+const isSingle = ({ settings }: Service): boolean => !settings[SERVERS]
 
 /**
  * Nodes that may not be serving go first, so that a restart never takes a second node down. Those are the ones that are
@@ -59,7 +46,7 @@ export const usesEtcd = ({ settings }: Service): boolean => Boolean(settings['mi
 export async function restartNodes(job: Job, nodes: readonly Service[]): Promise<void> {
   const reasons = await Promise.all(nodes.map(whyNotInSync))
   const behind = nodes.filter((_, at) => reasons[at] !== null)
-  const doubtful = [...nodes.filter(({ mayHaveOldAddress }) => mayHaveOldAddress), ...behind]
+  const doubtful = [...nodes.filter(({ hasOldAddress }) => hasOldAddress), ...behind]
   for (const node of new Set([...doubtful.filter(({ needsRestart }) => needsRestart), ...behind, ...nodes])) {
     if (node.needsRestart) {
       if (job.directory.plan.nodes.length > 1) await job.until(`${node} can stop`, () => whyNeeded(job, node))
@@ -80,7 +67,6 @@ async function whyNeeded(job: Job, { node: { id } }: Service): Promise<string | 
   if (typeof needing === 'string')
     return `${needing}. If no node serves, run systemctl stop milena on each server first`
   if (needing.length > 0) return `without it, ${countOf(needing.length, 'partition')} would refuse acks=all`
-  if (job.directory.plan.metadata !== 'voters') return null
   const obstacle = await job.withKafka((client) => quorumObstacle(client, id), id)
   return obstacle && `${obstacle.problem}. ${obstacle.hint}`
 }

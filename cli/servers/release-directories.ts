@@ -15,8 +15,11 @@ export const digestIn = (directory: string): string => `$(cat ${directory}/${DIG
 export const versionIn = (directory: string): string =>
   `$(grep -so '"version": *"[^"]*' ${directory}/package.json | head -n 1 | cut -d'"' -f4)`
 
-/** These releases replace a missing log with an empty one, and cannot take over a restore. */
-export const isBefore05 = (version: string): boolean => /^0\.[1-4]\./.test(version)
+/** The oldest release that can be upgraded. */
+export const OLDEST_VERSION = '0.8'
+
+export const isEarlier = (version: string, than: string): boolean =>
+  version.localeCompare(than, 'en', { numeric: true }) < 0
 
 /** The slow part comes before the node's stop. */
 export interface Swap {
@@ -36,14 +39,12 @@ function swap(from: string, to: string): Swap {
     [ ! -e ${CURRENT} ] || mv -T ${CURRENT} ${to}
     mv -T ${from} ${CURRENT}
     sync /opt; rm ${dropIn}`
-  const isUpgrade = `printf '%s\\n' "${versionIn(CURRENT)}" "${versionIn(from)}" | sort -V -C`
   return {
     beforeStop: `[ -e ${from}/dist ]; [ ! -e ${CURRENT} ] || rm -rf --one-file-system ${to}`,
-    whileStopped: (replaceFiles) => `exchange() { ${exchange}; }
-      replace_files() { ${replaceFiles}; }
-      if ${isUpgrade}; then exchange; replace_files; else replace_files; exchange; fi`,
+    whileStopped: (replaceFiles) => (from === NEXT ? [exchange, replaceFiles] : [replaceFiles, exchange]).join('\n'),
   }
 }
 
 export const TO_NEXT = swap(NEXT, PREVIOUS)
+/** Undoes an upgrade whose node has never served. */
 export const TO_PREVIOUS = swap(PREVIOUS, NEXT)

@@ -1,4 +1,4 @@
-// Reads a file of a release: an archive for one CPU, which has Node inside, or the npm package.
+// Reads the archive of a release, which is for one CPU and has Node inside.
 
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
@@ -22,14 +22,13 @@ export interface ReleaseFile {
   readonly bytes: Buffer
   readonly digest: string
   readonly version: string
-  /** null for the npm package, which runs on the server's own Node. */
-  readonly cpu: Cpu | null
+  readonly cpu: Cpu
 }
 
 /** The content decides, because a file may have been renamed. Rejects with CommandFailure. */
 export async function readReleaseFile(path: string): Promise<ReleaseFile> {
   const bytes = accessing(path, () => readFileSync(path))
-  const hint = 'Name milena-VERSION-linux-CPU.tar.gz, or the npm package.'
+  const hint = 'Name milena-VERSION-linux-CPU.tar.gz.'
   const heads = await headsOf(bytes, ['package.json', 'dist/cli/milena.js', 'node/bin/node']).catch((error: Error) => {
     throw new CommandFailure(`${path} is not a complete gzip file: ${error.message}`, ExitCode.FAILED, hint)
   })
@@ -38,7 +37,9 @@ export async function readReleaseFile(path: string): Promise<ReleaseFile> {
     throw new CommandFailure(`${path} is not a release of Milena`, ExitCode.FAILED, hint)
   }
   const node = heads.get('node/bin/node')
-  const cpu = node === undefined ? null : CPU_NAMES.find((name) => CPUS[name].elf === node[ELF_MACHINE_POSITION])
+  if (node === undefined)
+    throw new CommandFailure(`${path} has no Node, so it cannot run on a server`, ExitCode.FAILED, hint)
+  const cpu = CPU_NAMES.find((name) => CPUS[name].elf === node[ELF_MACHINE_POSITION])
   if (cpu === undefined) throw new CommandFailure(`${path} has a Node for an unknown CPU`)
   return { path, bytes, digest: createHash('sha256').update(bytes).digest('hex'), version, cpu }
 }

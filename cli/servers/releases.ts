@@ -2,16 +2,11 @@
 
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { callBackups } from '../../client/admin/backups.ts'
-import { describeConfigs } from '../../client/admin/configs.ts'
-import { nullIfUnsupported } from '../../client/errors.ts'
-import type { KafkaClient } from '../../client/kafka-client.ts'
-import { UNCONFIRMED_CONFIG } from '../../protocol/backups.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { accessing } from '../init/private-files.ts'
 import { shellWord } from '../output/escape.ts'
 import type { Job } from './job.ts'
-import { CURRENT, DIGEST, digestIn, isBefore05, NEXT, versionIn } from './release-directories.ts'
+import { CURRENT, DIGEST, digestIn, isEarlier, NEXT, OLDEST_VERSION, versionIn } from './release-directories.ts'
 import { CPU_NAMES, CPUS, type Cpu, type ReleaseFile, readReleaseFile } from './release-file.ts'
 import type { Service } from './service.ts'
 import { installUnit, preferOwnNode } from './unit.ts'
@@ -19,19 +14,12 @@ import { installUnit, preferOwnNode } from './unit.ts'
 const IN_RELEASE = /^\/opt\/milena(\.next|\.previous)?(\/|$)/
 const NO_LIBATOMIC = 'Node needs libatomic. Install the package libatomic1, or libatomic on Red Hat.'
 const UPLOAD = '/opt/milena.upload'
-const UNPACK_ARCHIVE = 'tar -xzo --strip-components 1'
-
-/** Installs the npm package on the standard input in the working directory. */
-export const UNPACK = `${UNPACK_ARCHIVE}
-  npm pkg delete devDependencies
-  npm install --no-package-lock --ignore-scripts --loglevel=error`
 
 /** What a node's server has. */
 interface Installation {
   readonly node: Service
   /** As `uname -m` prints it. */
   readonly machine: string
-  readonly hasNpm: boolean
   /** Empty without a release. */
   readonly version: string
   /** Also empty for a release that was installed by hand. */
@@ -49,6 +37,7 @@ export async function chooseReleases(job: Job, nodes: readonly Service[], chosen
   return servers.map((server): Choice => {
     if (chosen === undefined && server.version !== '') return { ...server, file: null }
     const file = fileFor(job, server, files)
+    checkVersion(server, file)
     return { ...server, file: file.digest === server.digest ? null : file }
   })
 }
@@ -56,14 +45,13 @@ export async function chooseReleases(job: Job, nodes: readonly Service[], chosen
 /** It stops no node. */
 export async function stageReleases(job: Job, choices: readonly Choice[]): Promise<void> {
   for (const { node, file, stagedDigest } of choices) {
-    await installUnit(node.connection, 'milena')
+    await installUnit(node.connection)
     if (file === null) continue
     await checkNoFilesInRelease(node)
-    if (isBefore05(file.version) && node.isRunning) await checkNoRestore(job, node)
     job.note(`Unpacking release ${file.version} for ${node}.`)
     if (stagedDigest !== file.digest) await unpack(node, file)
     node.hasStagedRelease = true
-    const otherNode = file.cpu === null ? undefined : await preferOwnNode(node.connection)
+    const otherNode = await preferOwnNode(node.connection)
     if (otherNode === undefined) continue
     job.directory.warnings.add(
       `the unit of ${node} runs ${otherNode}; to use the archive's Node, write only node there`,
@@ -80,7 +68,7 @@ export function keepRelease(job: Job, files: readonly ReleaseFile[]): void {
 }
 
 export const keptPaths = ({ directory }: Job): string[] =>
-  [...CPU_NAMES, null].map((cpu) => join(directory.root, keptName(cpu))).filter((path) => existsSync(path))
+  CPU_NAMES.map((cpu) => join(directory.root, keptName(cpu))).filter((path) => existsSync(path))
 
 /** Whether the nodes have different releases, as after an installation that was interrupted or left a server out. */
 export async function areReleasesMixed(nodes: readonly Service[]): Promise<boolean> {
@@ -90,7 +78,7 @@ export async function areReleasesMixed(nodes: readonly Service[]): Promise<boole
   )
 }
 
-const keptName = (cpu: Cpu | null): string => (cpu === null ? 'milena.tgz' : `milena-linux-${cpu}.tar.gz`)
+const keptName = (cpu: Cpu): string => `milena-linux-${cpu}.tar.gz`
 
 /** The cluster may have changed its release by other means, and a new node must not bring another one. */
 async function keptRelease(job: Job, servers: readonly Installation[]): Promise<ReleaseFile[]> {
@@ -102,49 +90,53 @@ async function keptRelease(job: Job, servers: readonly Installation[]): Promise<
 function fileFor({ directory }: Job, server: Installation, files: readonly ReleaseFile[]): ReleaseFile {
   const { host } = server.node.node
   const cpu = CPU_NAMES.find((name) => CPUS[name].machine === server.machine)
-  const npmPackage = files.find((one) => one.cpu === null)
-  const file = files.find((one) => one.cpu === cpu) ?? (server.hasNpm ? npmPackage : undefined)
+  const file = files.find((one) => one.cpu === cpu)
   if (file !== undefined) return file
   const refusal = (problem: string, hint: string) => new CommandFailure(`${host} ${problem}`, ExitCode.FAILED, hint)
   const install = `milena servers install ${directory.root} ARCHIVE...`
+  if (cpu === undefined)
+    throw new CommandFailure(`${host} has the CPU ${server.machine}, for which there is no archive`)
   if (files.length === 0) {
     throw refusal(`has no ${CURRENT}`, `Run ${install} with the cluster's release, and then this command again.`)
   }
-  if (npmPackage !== undefined) {
-    throw refusal('lacks Node or npm, which the npm package needs', `Install them, or run ${install}`)
-  }
-  const needed = cpu === undefined ? 'the npm package' : `milena-${files[0]!.version}-linux-${cpu}.tar.gz`
+  const needed = `milena-${files[0]!.version}-linux-${cpu}.tar.gz`
   const offered = files.map((one) => one.cpu).join(' and ')
-  const problem = `has the CPU ${cpu ?? server.machine}, but the archive is for ${offered}`
+  const problem = `has the CPU ${cpu}, but the archive is for ${offered}`
   throw refusal(problem, `Run ${install} with the files for all servers, including ${needed}.`)
+}
+
+function checkVersion({ node, version }: Installation, file: ReleaseFile): void {
+  const least = version || OLDEST_VERSION
+  if (!isEarlier(file.version, least)) return
+  const hint = 'Name the archive of a later release. It opens the data and the backups of all earlier ones.'
+  const problem = `${file.path} is release ${file.version}, but ${node.node.host} needs ${least} or later`
+  throw new CommandFailure(problem, ExitCode.FAILED, hint)
 }
 
 async function installationOf(node: Service): Promise<Installation> {
   const printed = await node.run(`echo "machine=$(uname -m)"
-    echo "npm=$(command -v node >/dev/null && command -v npm)"
     [ ! -e ${CURRENT}/dist ] || printf 'version=%s\\ndigest=%s\\n' "${versionIn(CURRENT)}" "${digestIn(CURRENT)}"
     echo "staged=${digestIn(NEXT)}"`)
   const fact = (name: string) => new RegExp(`^${name}=(.*)`, 'm').exec(printed)?.[1] ?? ''
   return {
     node,
     machine: fact('machine'),
-    hasNpm: fact('npm') !== '',
     version: fact('version'),
     digest: fact('digest'),
     stagedDigest: fact('staged'),
   }
 }
 
-async function unpack(node: Service, { bytes, digest, cpu }: ReleaseFile): Promise<void> {
+async function unpack(node: Service, { bytes, digest }: ReleaseFile): Promise<void> {
   await node.connection.upload(bytes, UPLOAD, 'copying the release')
   const script = `trap 'rm -f ${UPLOAD}' EXIT
     echo '${digest}  ${UPLOAD}' | sha256sum --check --quiet
     umask 022; rm -f ${NEXT}/${DIGEST}; rm -rf ${NEXT}; mkdir ${NEXT}; cd ${NEXT}
-    (${cpu === null ? UNPACK : UNPACK_ARCHIVE}) < ${UPLOAD}
+    tar -xzo --strip-components 1 < ${UPLOAD}
     if ldd node/bin/node 2>&1 | grep -q 'libatomic.*not found'; then echo '${NO_LIBATOMIC}' >&2; exit 1; fi
-    PATH=${NEXT}/node/bin:$PATH node dist/cli/milena.js --version
+    node/bin/node dist/cli/milena.js --version
     sync -f .; echo ${digest} > ${DIGEST}; sync ${DIGEST} .`
-  await node.run(script, cpu === null ? "installing the native packages from npm's registry" : 'unpacking the release')
+  await node.run(script, 'unpacking the release')
 }
 
 /** The directory of a release is moved away by the next installation, and deleted by the one after it. */
@@ -158,20 +150,4 @@ async function checkNoFilesInRelease(node: Service): Promise<void> {
   if (inside === undefined) return
   const hint = 'Stop the node, move those files out of /opt/milena, and change its server.properties on the server.'
   throw new CommandFailure(`${node} uses ${inside}, which an installation would replace`, ExitCode.FAILED, hint)
-}
-
-/** Release 0.4 does not start while a topic is being restored, and compacts before a recovery is confirmed. */
-async function checkNoRestore(job: Job, { node }: Service): Promise<void> {
-  if (!(await job.withKafka(isRestoring, node.id))) return
-  const hint = 'Let it finish, and run milena backups confirm.'
-  throw new CommandFailure('a restore is not confirmed, and this release cannot take it over', ExitCode.FAILED, hint)
-}
-
-/** Whether a restore is under way, or not yet confirmed. */
-export async function isRestoring(client: KafkaClient): Promise<boolean> {
-  const configs = await describeConfigs(client, { type: 'broker', name: '' }, { keys: [UNCONFIRMED_CONFIG] })
-  if (configs.some(({ name }) => name === UNCONFIRMED_CONFIG)) return true
-  if ((await callBackups(client, 'status').catch(nullIfUnsupported)) === null) return false
-  const progress = await callBackups(client, 'progress').catch(nullIfUnsupported)
-  return Boolean(progress?.topics.length) || (await callBackups(client, 'pending')) !== null
 }

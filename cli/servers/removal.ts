@@ -13,7 +13,6 @@ import { folderOf, type PlannedNode, portsOf } from '../init/plan.ts'
 import { drainAll } from '../kubernetes/scale-down.ts'
 import { shellWord } from '../output/escape.ts'
 import { countOf } from '../output/units.ts'
-import { Etcd } from './etcd.ts'
 import type { Job } from './job.ts'
 import { Service } from './service.ts'
 import { isUnreachable } from './ssh.ts'
@@ -27,13 +26,10 @@ async function brokersOf(job: Job, id: number) {
   return brokers.filter((broker) => isNamedBy(broker.id, id))
 }
 
-/** The programs on a machine that the cluster gives up, the node first. There are none if the machine is dead. */
-export async function servicesOn(job: Job, node: PlannedNode): Promise<Service[]> {
-  const programs = node.hasEtcd ? (['node', 'etcd'] as const) : (['node'] as const)
+/** The node on a machine that the cluster gives up; undefined if the machine is dead. */
+export async function serviceOn(job: Job, node: PlannedNode): Promise<Service | undefined> {
   try {
-    const services = programs.map((program) => new Service(job, { program, node }))
-    for (const service of services) await service.inspect()
-    return services
+    return await new Service(job, node).inspect()
   } catch (error) {
     if (!isUnreachable(error)) throw error
     // A machine that SSH does not reach is dead only if the node is silent too.
@@ -41,7 +37,7 @@ export async function servicesOn(job: Job, node: PlannedNode): Promise<Service[]
       throw new CommandFailure(`node ${node.id} still runs, but SSH fails: ${error.message}`, ExitCode.UNREACHABLE)
     }
     job.directory.warnings.add(`${node.host} cannot be reached; erase it before it returns to the network`)
-    return []
+    return undefined
   }
 }
 
@@ -74,12 +70,8 @@ export async function drain(job: Job, id: number, throttle?: number): Promise<vo
 export async function finishRemoval(job: Job, leaving: PlannedNode): Promise<void> {
   const { directory } = job
   const { id } = leaving
-  const [node, member] = await servicesOn(job, leaving)
-  if (directory.plan.metadata === 'voters') await handOverVote(job, id)
-  if (leaving.hasEtcd) {
-    await new Etcd(job).remove(leaving, member)
-    await new Etcd(job).notePeers()
-  }
+  const node = await serviceOn(job, leaving)
+  await handOverVote(job, id)
   if (node?.isRunning) await job.until(`the instances have left ${node}`, () => instancesOn(node))
   else if (node !== undefined) await checkNotNeeded(job, node)
   // New topics can get replicas on a node for as long as it is registered.
@@ -92,7 +84,7 @@ export async function finishRemoval(job: Job, leaving: PlannedNode): Promise<voi
   await drain(job, id)
   for (const broker of await brokersOf(job, id)) await job.withKafka((client) => unregisterBroker(client, broker.id))
   directory.plan = { ...directory.plan, leaving: undefined }
-  for (const program of ['node', 'etcd'] as const) directory.files.remove(folderOf(program, leaving))
+  directory.files.remove(folderOf(leaving))
   await directory.save()
 }
 

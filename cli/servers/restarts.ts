@@ -1,21 +1,20 @@
-// The one place that restarts a node or a member of etcd. Nothing is stopped before its start has been checked, and
-// if the start fails all the same, the program gets back the files and the release that it ran with.
+// The one place that restarts a node. Nothing is stopped before its start has been checked, and if the start fails all
+// the same, the node gets back the files and the release that it ran with.
 
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { MASTER_KEY } from '../init/master-keys.ts'
-import { etcdSwap } from './etcd-program.ts'
 import type { Job } from './job.ts'
-import { CURRENT, digestIn, isBefore05, PREVIOUS, TO_NEXT, TO_PREVIOUS, versionIn } from './release-directories.ts'
-import { type Fallback, ProgramExit, type Service } from './service.ts'
+import { CURRENT, digestIn, PREVIOUS, TO_NEXT, TO_PREVIOUS, versionIn } from './release-directories.ts'
+import { type Fallback, NodeExit, type Service } from './service.ts'
 import { checkStart } from './start-check.ts'
 
-/** The files with which each program has passed the check. A job checks all programs before it stops the first. */
+/** The files with which each node has passed the check. A job checks all nodes before it stops the first. */
 const checkedFiles = new WeakMap<Service, string>()
 
 /** The master keys have an order of their own, and stay as they are. */
-export const newFilesOf = ({ wanted }: Service) => new Map([...wanted].filter(([name]) => name !== MASTER_KEY))
+const newFilesOf = ({ wanted }: Service) => new Map([...wanted].filter(([name]) => name !== MASTER_KEY))
 
-/** Rejects with CommandFailure if the program would not start with the folder's files. */
+/** Rejects with CommandFailure if the node would not start with the folder's files. */
 export async function checkRestart(job: Job, service: Service): Promise<void> {
   const files = newFilesOf(service)
   if (checkedFiles.get(service) === JSON.stringify([...files])) return
@@ -25,19 +24,18 @@ export async function checkRestart(job: Job, service: Service): Promise<void> {
   checkedFiles.set(service, JSON.stringify([...files]))
 }
 
-/** Starts the program with the folder's files and the staged release. `awaitStart` has to follow. */
+/** Starts the node with the folder's files and the staged release. `awaitStart` has to follow. */
 export async function restart(job: Job, service: Service): Promise<void> {
   const files = newFilesOf(service)
   if (service.isRunning) await checkRestart(job, service)
   const fallback = await fallbackOf(service, files)
   job.note(`${service.isRunning ? 'Restarting' : 'Starting'} ${service}.`)
-  const newEtcd = service.stagedEtcd === null ? null : etcdSwap(service.stagedEtcd)
-  await service.stopAndStart(files, service.hasStagedRelease ? TO_NEXT : newEtcd, fallback)
+  await service.stopAndStart(files, service.hasStagedRelease ? TO_NEXT : null, fallback)
 }
 
 /**
- * Waits as `Job.until` does for the sign that the program serves, and goes back if its start has failed. It has also
- * failed if one of the programs `needed` exits.
+ * Waits as `Job.until` does for the sign that the node serves, and goes back if its start has failed. It has also
+ * failed if one of the nodes `needed` exits.
  */
 export async function awaitStart(
   job: Job,
@@ -52,7 +50,7 @@ export async function awaitStart(
     if (!(error instanceof CommandFailure) || error.exitCode !== ExitCode.FAILED) throw error
     const restored = await goBack(job, service)
     if (restored === null) throw error
-    const log = error instanceof ProgramExit ? error.hint : restored.log
+    const log = error instanceof NodeExit ? error.hint : restored.log
     const outcome = await job.until(goal, attempt, [service]).then(
       () => `${service} runs again with ${restored.what}.`,
       (again: unknown) => {
@@ -80,17 +78,17 @@ async function fallbackOf(service: Service, files: ReadonlyMap<string, string>):
   }
 }
 
-/** Resolves to what was put back and to the log of the failed start, or to null if the program was left as it is. */
+/** Resolves to what was put back and to the log of the failed start, or to null if the node was left as it is. */
 async function goBack(job: Job, service: Service): Promise<{ what: string; log: string } | null> {
   const { fallback } = service
   // A node that has served may have stored records that need its new settings or release, such as in a new directory.
   if (fallback === undefined || (await service.hasServed())) return null
   const printed = await service.run(`echo "${versionIn(PREVIOUS)}"; echo "${digestIn(PREVIOUS)}"`)
   const [version = '', digest] = printed.split('\n')
-  const takesRelease = digest === fallback.digest && version !== '' && !isBefore05(version)
+  const takesRelease = digest === fallback.digest && version !== ''
   const files = new Map(Object.entries(fallback.files))
   if (fallback.digest !== undefined && !takesRelease) {
-    job.directory.warnings.add(`${service} keeps the new release, because the earlier one might not suit its data`)
+    job.directory.warnings.add(`${service} keeps the new release, because the earlier one is gone`)
   }
   const parts = [...(takesRelease ? [`release ${version}`] : []), ...files.keys()]
   if (parts.length === 0) return null

@@ -1,10 +1,9 @@
-// Replaces the CAs and the master key. Each step begins only when every server has the one before it.
+// Replaces the CA and the master key. Each step begins only when every server has the one before it.
 
 import { labelOf } from '../../broker/security/encryption/key-file.ts'
 import { masterVersionOf } from '../../broker/security/encryption/master-key.ts'
 import { callAnyBroker } from '../../client/admin/any-broker.ts'
 import { callBackups } from '../../client/admin/backups.ts'
-import { nullIfUnsupported } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { DescribeMasterKeys } from '../../protocol/messages/cluster/master-key-calls.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
@@ -15,22 +14,22 @@ import type { Job } from './job.ts'
 /** How far the nodes' clocks may be ahead of this machine's. */
 const CLOCK_MARGIN_MS = 60_000
 
-export async function trustNewAuthorities(job: Job): Promise<void> {
+export async function trustNewAuthority(job: Job): Promise<void> {
   await apply(job)
-  for (const authority of job.directory.authorities) await authority.prepare()
+  await job.directory.authority.prepare()
   await apply(job)
 }
 
-/** Resolves to false if no change of the CAs was under way. */
-export async function switchAuthorities(job: Job): Promise<boolean> {
-  const { authorities, authority, root } = job.directory
+/** Resolves to false if no change of the CA was under way. */
+export async function switchAuthority(job: Job): Promise<boolean> {
+  const { authority, root } = job.directory
   const { isChanging } = authority
   if (isChanging) await job.context.confirm(`Do all clients trust both certificates in ${root}/admin/ca.pem?`)
   await apply(job)
   if (!isChanging) return false
-  for (const one of authorities) one.activate()
+  authority.activate()
   await apply(job)
-  for (const one of authorities) one.dropPrevious()
+  authority.dropPrevious()
   await apply(job)
   return true
 }
@@ -47,8 +46,6 @@ export async function retireMasterKeys(job: Job): Promise<void> {
   await apply(job)
   if (masterKeys.current.length < 2) return
   const rewrappedMs = await awaitRewrapping(job)
-  if (rewrappedMs === null)
-    throw new CommandFailure('nodes of 0.4 cannot tell which keys they need; upgrade them first')
   await job.withKafka((client) => checkRestorePoints(client, rewrappedMs))
   masterKeys.retireOld()
   await apply(job)
@@ -63,20 +60,17 @@ async function checkRestorePoints(client: KafkaClient, rewrappedMs: number): Pro
   throw new CommandFailure(`${countOf(length, 'restore point')} may need an old master key`, ExitCode.FAILED, hint)
 }
 
-/** Resolves to the time since when no data key needs an old master key, or to null if the nodes cannot tell. */
-async function awaitRewrapping(job: Job): Promise<number | null> {
+/** Resolves to the time since when no data key needs an old master key. */
+async function awaitRewrapping(job: Job): Promise<number> {
   const { directory } = job
   const versionOf = (key: string) => masterVersionOf(labelOf(Buffer.from(key, 'base64')))
   const [version = '', ...old] = directory.masterKeys.current.map(versionOf)
-  let isKnown = false
   await job.until('all data keys are wrapped by the new master key', async () => {
     const ask = (client: KafkaClient) => callAnyBroker(client, DescribeMasterKeys, {}, {})
-    const response = await job.withKafka(ask).catch(nullIfUnsupported)
-    isKnown = response !== null
-    const needed = response?.versions.find((one) => old.includes(one))
+    const response = await job.withKafka(ask)
+    const needed = response.versions.find((one) => old.includes(one))
     return needed === undefined ? null : `some still need ${needed}`
   })
-  if (!isKnown) return null
   if (directory.plan.rewrapped?.version !== version) {
     directory.plan = { ...directory.plan, rewrapped: { version, atMs: Date.now() } }
     await directory.save()

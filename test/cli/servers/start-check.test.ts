@@ -31,7 +31,7 @@ SuccessExitStatus=2
 
 t.test("the check's unit takes the staged release and files, and the service's user and secrets", async (t) => {
   const command = 'ExecStart=node /opt/milena/dist/cli/milena.js serve --check'
-  const [copied] = checkUnit('milena', serviceSettings(PRINTED, 'milena'), [command], true).split('\nType=oneshot')
+  const [copied] = checkUnit(serviceSettings(PRINTED), command, true).split('\nType=oneshot')
   t.strictSame(copied.split('\n'), [
     '[Service]',
     'ExecSearchPath=/opt/milena.next/node/bin:/usr/bin',

@@ -5,13 +5,12 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { retried } from '../../harness/until.ts'
 import { expect } from '../harness.ts'
-import type { Machine } from './network.ts'
 import { mq, type Operator } from './operator.ts'
 
 const kcat = (user: string, password: string) =>
   `kcat -b ${mq(2)}:9092 -X security.protocol=SASL_SSL -X ssl.ca.location=prod/admin/ca.pem ` +
   `-X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=${user} -X sasl.password=${password}`
-export const ADMIN_KCAT = kcat('admin', '$(cat prod/admin/password)')
+const ADMIN_KCAT = kcat('admin', '$(cat prod/admin/password)')
 
 /** It needs the user of the guide's sixth step. */
 export async function checkAudit({ cwd, bash }: Operator): Promise<void> {
@@ -28,16 +27,6 @@ export async function checkAudit({ cwd, bash }: Operator): Promise<void> {
   )
   expect(await bash('sed s/payments/other/ audit.jsonl | milena audit verify', 1), /does not match its hash/)
   expect(await bash('milena audit verify absent', 2), /cannot read absent/)
-}
-
-/** Asks from the machine of the first member, because etcd also compares a peer's address with its certificate. */
-export async function checkEtcdAccess({ bash }: Operator, first: Machine): Promise<void> {
-  for (const port of [2379, 2380]) {
-    const curl = `curl -sS --http1.1 --cacert prod/etcd-1/ca.pem https://${mq(2)}:${port}/version`
-    const ask = (file: string) => bash(`${first.prefix.join(' ')} ${curl} --cert ${file} || echo refused`)
-    expect(await ask('prod/etcd-1/etcd.pem'), /etcdserver/)
-    expect(await ask('prod/node-1/node.pem'), /^refused$/m)
-  }
 }
 
 export const NOT_MOUNTED = /is not formatted, though this node has used it before: mount its disk/

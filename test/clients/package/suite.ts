@@ -10,7 +10,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Kafka, logLevel } from 'kafkajs'
-import { UNPACK } from '../../../cli/servers/releases.ts'
 import { until } from '../../harness/until.ts'
 import { expect, type Report, run, type Target } from '../harness.ts'
 import { checkArchive } from './archive.ts'
@@ -153,13 +152,6 @@ export async function suite(_target: Target, report: Report): Promise<void> {
       await run('npm', ['install', '--global', '--prefix', prefix, ...QUIETLY, tarball])
       checkDependencies(join(prefix, 'lib'))
       assert.equal(await run(join(prefix, 'bin', 'milena'), ['--version']), version)
-    })
-    await report.check("the guide's installation on a server has the tested dependencies", async () => {
-      const cwd = join(folder, 'server')
-      mkdirSync(cwd)
-      await run('sh', ['-ec', `(${UNPACK}) < "$0"`, tarball], { cwd })
-      checkDependencies(cwd)
-      assert.equal(await run(node, ['dist/cli/milena.js', '--version'], { cwd }), version)
     })
     await report.check('git URL: is installed', () => install(cloned, `git+${pathToFileURL(root)}`))
     await checkUse(report, 'git URL', cloned)

@@ -10,12 +10,9 @@ const BUILD_LIMIT_MS = 1_200_000
 /** As on a cloud image, this user has sudo without a password, and root cannot log in. */
 export const USER = 'debian'
 
-/** The package of etcd is only downloaded, so that apt can install it on a machine that has no way out. */
 const BUILD = `debootstrap --variant=minbase --include=systemd-sysv,dbus,openssh-server,sudo,curl,libatomic1 bookworm .
 chroot . sh -ec '
   apt-get clean
-  apt-get -qq update
-  apt-get -qq install -y --download-only --no-install-recommends etcd-server
   useradd --create-home --shell /bin/bash ${USER}
   systemctl mask apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer'
 echo '${USER} ALL=(ALL) NOPASSWD: ALL' > etc/sudoers.d/${USER}

@@ -83,7 +83,7 @@ await step('the guide installs three voters with a verified backup, with one log
   await withOneLogin(() => follow('deploy.md', stepTitle(4)))
   for (const number of [5, 6]) await follow('deploy.md', stepTitle(number))
   await site.checkVoters(HOSTS)
-  await site.checkRelease(HOSTS, 'archive')
+  await site.checkRelease(HOSTS, 'release')
   assert.deepEqual(await onAll('for name in node npm xz etcd; do command -v $name || true; done'), ['', '', ''])
   load = await startLoad(site, HOSTS)
 })
@@ -200,7 +200,7 @@ await step('a lost machine is replaced by one of the same name', async () => {
   await fleet.add(mq(2))
   await site.withoutRestarts([mq(1), mq(3)], () => bash('milena servers replace prod 2; milena servers status prod'))
   await site.checkVoters(HOSTS)
-  await site.checkRelease(HOSTS, 'archive')
+  await site.checkRelease(HOSTS, 'release')
   await checkServing()
 })
 

@@ -5,7 +5,7 @@
 //   if (!isInsidePrivateNetwork()) process.exit(await rerunInPrivateNetwork())
 //   const fleet = await Fleet.create(image)
 //   const server = await fleet.add('mq1.example.com')
-//   await run('ssh', ['mq1.example.com', 'sudo apt-get install -y etcd-server'])   // the only package on offer
+//   await run('ssh', ['mq1.example.com', 'sudo systemctl status'])
 //   await server.run('journalctl -u ssh')
 //   await fleet.end()
 //

@@ -15,7 +15,7 @@ const watched = readdirSync(scratch)
   .filter((name) => name.startsWith('server-'))
   .flatMap((id) => [
     join(scratch, id, 'root/etc/milena/master.key'),
-    ...['milena', 'etcd'].map((unit) => join(group, id, `payload/system.slice/${unit}.service/cgroup.procs`)),
+    join(group, id, 'payload/system.slice/milena.service/cgroup.procs'),
   ])
 
 function contentOf(path: string): string {

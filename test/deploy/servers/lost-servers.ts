@@ -28,11 +28,11 @@ export async function loseAllServers(site: Site, load: Load, hosts: readonly str
   await step('every acknowledged record is there, and the group never went back', () => load.verify())
 
   await step('no restore begins while the cluster lives', async () => {
-    const before = await site.invocations('milena', 'etcd')
+    const before = await site.invocations('milena')
     await refused('restore prod', /has data, and a restore overwrites nothing/)
     await refused('restore prod x.test y.test z.test', /node-\d on \S+ is running/)
     await refused('restore prod x.test', /name a host for each of the nodes/, 2)
-    assert.deepEqual(await site.invocations('milena', 'etcd'), before)
+    assert.deepEqual(await site.invocations('milena'), before)
   })
 
   await step('all servers are lost', async () => {

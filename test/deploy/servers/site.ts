@@ -1,7 +1,7 @@
 // The setting of a scenario: an operator who has the guide's downloads, and servers. README.md lists the scenarios.
 
 import assert from 'node:assert/strict'
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isInsidePrivateNetwork, rerunInPrivateNetwork } from '../../clients/cluster/network.ts'
@@ -9,21 +9,18 @@ import { createOperator } from '../../clients/cluster/operator.ts'
 import { expect, Report } from '../../clients/harness.ts'
 import { installSeaweed } from '../../clients/tiering/seaweed.ts'
 import { retried } from '../../harness/until.ts'
-import { buildRelease, CURRENT, commandOf } from '../../release/builds.ts'
+import { buildRelease, commandOf } from '../../release/builds.ts'
 import { debianRoot } from './debian.ts'
 import { download } from './downloads.ts'
 import { Fleet } from './fleet.ts'
 
 /** This variable tells the run in the private network where the downloads are. */
 const DOWNLOADS = 'MILENA_TEST_DOWNLOADS'
-const JOURNAL = 'journalctl --no-pager -o short-precise -n 15 -u milena; journalctl --no-pager -n 3 -u etcd'
-
-const versionIn = (manifest: string): string => JSON.parse(manifest).version
+const JOURNAL = 'journalctl --no-pager -o short-precise -n 15 -u milena'
 
 export interface SiteOptions {
-  /** This release's command becomes `earlier-milena`, and its npm package or archive is in earlier/. */
-  readonly earlier?: Parameters<typeof buildRelease>[0]
-  readonly tools?: Record<string, readonly string[]>
+  /** The latest release's command becomes `earlier-milena`, and its archive is in earlier/. */
+  readonly hasEarlier?: boolean
 }
 
 export type Site = Awaited<ReturnType<typeof startSite>>
@@ -31,7 +28,7 @@ export type Site = Awaited<ReturnType<typeof startSite>>
 /** Runs the calling script again in a private network, and resolves only there. */
 export async function startSite(scenario: string, hosts: readonly string[], options: SiteOptions = {}) {
   const image = await debianRoot()
-  const earlier = options.earlier === undefined ? null : await buildRelease(options.earlier)
+  const earlier = options.hasEarlier ? await buildRelease('latest') : null
   if (!isInsidePrivateNetwork()) {
     const folder = mkdtempSync(join(tmpdir(), 'milena-downloads-'))
     process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
@@ -45,7 +42,6 @@ export async function startSite(scenario: string, hosts: readonly string[], opti
   const operator = createOperator(fleet.scratch, {
     interrupted: [process.execPath, join(import.meta.dirname, 'interrupted.ts'), fleet.scratch, fleet.group],
     ...(earlier && { 'earlier-milena': [process.execPath, commandOf(earlier)] }),
-    ...options.tools,
   })
   cpSync(process.env[DOWNLOADS]!, operator.cwd, { recursive: true })
   for (const host of hosts) await fleet.add(host)
@@ -89,15 +85,12 @@ export async function startSite(scenario: string, hosts: readonly string[], opti
     for (const name of names) assert.equal(await on(name, named), addresses.join())
   }
 
-  /** Asks the running nodes, because the files in /opt/milena could be others than they were started with. */
-  async function checkRelease(names: readonly string[], release: 'archive' | 'earlier'): Promise<void> {
-    const [node, checkout] = release === 'archive' ? ['/opt/milena/node', CURRENT] : ['/usr/local', earlier!]
-    const running = 'readlink /proc/$(systemctl show --value -p MainPID milena)/exe'
-    for (const name of names) {
-      assert.equal(await on(name, running), `${node}/bin/node`)
-      const installed = readFileSync(join(fleet.get(name).root, 'opt/milena/package.json'), 'utf8')
-      assert.equal(versionIn(installed), versionIn(readFileSync(join(checkout, 'package.json'), 'utf8')))
-    }
+  /** Until the next release both archives have the same version, so they are told apart by their checksums. */
+  async function checkRelease(names: readonly string[], folder: 'release' | 'earlier'): Promise<void> {
+    const sum = await operator.bash(`cat ${folder}/milena-*.tar.gz | sha256sum | cut -d' ' -f1`)
+    // The link follows a renamed directory, so it shows a node that still runs the previous release.
+    const running = 'readlink /proc/$(systemctl show --value -p MainPID milena)/exe; cat /opt/milena/.package-sha256'
+    for (const name of names) assert.equal(await on(name, running), `/opt/milena/node/bin/node\n${sum}`)
   }
 
   async function end(): Promise<never> {
@@ -116,7 +109,6 @@ export async function startSite(scenario: string, hosts: readonly string[], opti
 
   return {
     ...operator,
-    earlier,
     fleet,
     report,
     on,

@@ -1,7 +1,7 @@
 // The properties and key files that `milena init` gives a node, for a simulated machine.
 
 import { type Plan, pathsOf, portsOf } from '../../../cli/init/plan.ts'
-import { NODE_NAME, serverProperties } from '../../../cli/init/settings.ts'
+import { NODE_NAME, serverProperties, withoutController } from '../../../cli/init/settings.ts'
 import { parseProperties } from '../../../storage/java-properties.ts'
 import { ADMIN_PASSWORD } from '../../clients/dms/session.ts'
 import { Authority } from '../../harness/certificates.ts'
@@ -16,7 +16,7 @@ const CONTROLLER_PORT = 9094
 
 /** No line of a node's properties that is used here depends on the other nodes, as long as there are some. */
 function planOf(id: number, host: string) {
-  const node = { id, host, zone: null, hasEtcd: true }
+  const node = { id, host, zone: null, isVoter: true }
   const plan: Plan = { data: '/data', nodes: [node, { ...node, id: 0, host: 'other' }] }
   return { plan, node }
 }
@@ -27,9 +27,8 @@ export const PORTS = portsOf(example.plan, example.node)
 /** The model of etcd has no TLS, so the caller says where the metadata is. */
 export function initProperties(id: number, machine: string): Record<string, string> {
   const { plan, node } = planOf(id, machine)
-  const all = Object.entries(parseProperties(serverProperties('/', plan, node, ADMIN_PASSWORD)))
   return {
-    ...Object.fromEntries(all.filter(([name]) => !name.startsWith('milena.etcd.'))),
+    ...parseProperties(withoutController(serverProperties('/', plan, node, ADMIN_PASSWORD))),
     // At the default cost, the administrator's hash takes more CPU time than the rest of a run.
     'milena.service.password.cost': '1',
   }
@@ -55,7 +54,7 @@ export function keyFiles(id: number, machine: string): Record<string, string> {
     certificates.set(machine, key + chain)
   }
   const { plan, node } = planOf(id, machine)
-  const { file } = pathsOf('/', plan, 'node', node)
+  const { file } = pathsOf('/', plan, node)
   return {
     [file('node.pem')]: certificates.get(machine)!,
     [file('ca.pem')]: authority.certificate,
