@@ -8,9 +8,7 @@
 
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { BrokerConfig } from '../broker/config/broker-config.ts'
-import { readRecord } from '../broker/controller/backends/voters/directory.ts'
-import { idsIn } from '../broker/controller/backends/voters/list/list.ts'
+import { savedVoterIds } from '../broker/assembly/saved-voters.ts'
 import type { Disk, DiskLock } from '../host/disk.ts'
 import type { Host } from '../host/host.ts'
 import { replaceFile } from '../storage/checkpoint.ts'
@@ -54,14 +52,10 @@ export class ClusterDirectory {
     return ids.filter((id) => existsSync(join(this.nodePath(id), 'meta.properties'))).sort((a, b) => a - b)
   }
 
-  /** From the newest list of voters that a node has saved; none without voters. Throws StorageFault. */
+  /** None without voters. Throws StorageFault. */
   readVoterIds(): number[] {
-    const lists = this.nodeIds.flatMap((id) => {
-      const config = new BrokerConfig({ 'node.id': String(id), 'log.dirs': this.nodePath(id) })
-      return readRecord(this.#disk, config, [])?.quorum?.list ?? []
-    })
-    const [newest] = lists.sort((left, right) => right.epoch - left.epoch)
-    return newest === undefined ? [] : idsIn(newest)
+    const nodes = this.nodeIds.map((id) => ({ 'node.id': String(id), 'log.dirs': this.nodePath(id) }))
+    return savedVoterIds(this.#disk, nodes)
   }
 
   /** Where the metadata is kept; null in a new cluster. Throws UsageError if that is not known, or it is gone. */

@@ -43,7 +43,6 @@ export async function measureChanges(cluster: ThreeNodes): Promise<Changes> {
   const pauseOf = (action: string, id: number) => longestGap(cluster, [], () => voters(action, id, '--yes'))
   await cluster.start()
   await cluster.createTopic('many', PARTITION_COUNT)
-  await eventually('the quorum is dynamic', () => voters('make-dynamic', '--yes'))
   await (await emptyNode(cluster, ADDED_ID)).start()
   await eventually('it observes', async () => /observer/.test(await voters()))
   await settle(cluster)

@@ -101,7 +101,6 @@ export interface ControlServices {
   readonly controllerListeners: readonly ListenerAddress[]
   /** At their addresses for the first controller listener. Empty unless the cluster has several Milena voters. */
   readonly voters: () => readonly VoterEntry[]
-  readonly canVotersChange: () => boolean
   readonly checkVoters: ElectedBackend['checkVoters']
   /** null on a node that is a broker. */
   readonly pulledCalls: PulledCalls | null

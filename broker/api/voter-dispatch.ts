@@ -17,13 +17,7 @@ import type { MilenaCallRequest } from '../../protocol/messages/cluster/milena-c
 import { RequestHeader } from '../../protocol/messages/headers.ts'
 import { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
-import {
-  AnnounceVoter,
-  DescribeVoter,
-  OpenTunnel,
-  VerifyVoter,
-  VOTER_CLIENT_ID,
-} from '../controller/backends/voters/calls.ts'
+import { AnnounceVoter, DescribeVoter, OpenTunnel, VOTER_CLIENT_ID } from '../controller/backends/voters/calls.ts'
 import type { Voter } from '../controller/backends/voters/voter.ts'
 import { ANONYMOUS } from '../network/clients/client.ts'
 import type { Peer, RequestDispatcher, ResponseSlot } from '../network/dispatcher.ts'
@@ -70,7 +64,6 @@ export class VoterDispatch implements RequestDispatcher {
     this.#warnings = new LogRateLimiter(host.clock)
     this.#calls.serve(DescribeVoter, (told) => voter.describe(told))
     this.#calls.serve(AnnounceVoter, async (announced) => ({ refusal: await voter.onAnnounced(announced) }))
-    this.#calls.serve(VerifyVoter, async ({ nodeId, nonce }) => ({ refusal: await voter.refusalOf(nodeId, nonce) }))
   }
 
   mayOverlap(): boolean {

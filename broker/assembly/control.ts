@@ -131,7 +131,6 @@ export function createControlServices(
     advertised: ports.advertised,
     controllerListeners: advertisedOf(ports.controllerListeners),
     voters: () => control.etcd?.voters ?? [],
-    canVotersChange: () => control.etcd?.voterAccess?.list.isDynamic === true,
     checkVoters: control.etcd?.checkVoters ?? (async () => []),
     pulledCalls: node.config.role.isControllerOnly ? new PulledCalls(node.host, metadata) : null,
     servedApis: servedApis(controllerHandlersOf(node.config.role)),

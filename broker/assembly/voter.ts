@@ -39,9 +39,8 @@ export async function checkVoter(node: NodeSetup) {
     if (identity !== null) refuseOtherNode(path, identity, nodeId)
   }
   const beginning = await readBeginning(node)
-  const voterIds = beginning.staticVoters.map((voter) => voter.nodeId)
-  readRecord(disk, config, voterIds)
-  return { ...(await findEtcd(host)), beginning, voterIds, clusterId }
+  readRecord(disk, config)
+  return { ...(await findEtcd(host)), beginning, clusterId }
 }
 
 /** One for the life of the process. */
@@ -125,7 +124,7 @@ export class VoterRole {
   async #create(node: NodeSetup, checked: Awaited<ReturnType<typeof checkVoter>>, ports: BoundPorts): Promise<Voter> {
     const { config } = node
     const host = node.hostOf('controller')
-    const directory = new VoterDirectory(host, config, checked.voterIds)
+    const directory = new VoterDirectory(host, config)
     this.#shutdownHooks.push(() => directory.close())
     const sockets = await checked.etcd.createSocketDirectory(`${directory.path}/sockets`).catch((error: unknown) => {
       throw error instanceof NetworkError ? new ConfigError(error.message) : error
@@ -156,9 +155,9 @@ function storedStateReader({ host: { disk }, config }: NodeSetup, wantedClusterI
   }
 }
 
-/** A static voter's own entry in controller.quorum.voters is what the others have, whatever it advertises. */
-function ownEndpoints({ nodeId }: NodeSetup, { staticVoters }: Beginning, ports: BoundPorts): ListenerAddress[] {
-  const own = staticVoters.find((voter) => voter.nodeId === nodeId)
+/** A voter's own entry in controller.quorum.voters is what the others have, whatever it advertises. */
+function ownEndpoints({ nodeId }: NodeSetup, { namedVoters }: Beginning, ports: BoundPorts): ListenerAddress[] {
+  const own = namedVoters.find((voter) => voter.nodeId === nodeId)
   return ports.controllerListeners.flatMap(({ advertised }, at) => {
     if (advertised === null) return []
     const { name, host, port } = advertised

@@ -47,9 +47,9 @@ function parse(name: string, entry: string): ControllerEntry | null {
 export function* roleErrors(properties: Texts, nodeId: number): Iterable<string> {
   if (roleOf(properties).isBrokerOnly) return yield* brokerOnlyErrors(properties, nodeId)
   const voters = entriesOf(properties, VOTERS)
-  const ids = voters.map((voter) => Number(voter.split('@')[0]))
-  if (voters.length > 0 && !ids.includes(nodeId)) {
-    const advice = `correct node.id, or set ${ROLES}=broker if this node is to join those controllers`
+  // Beside several voters, a controller that is none of them observes.
+  if (voters.length === 1 && Number(voters[0]!.split('@')[0]) !== nodeId) {
+    const advice = `correct node.id, or set ${ROLES}=broker if this node is to join that controller`
     yield `${VOTERS} names ${voters.join(',')}, but not node ${nodeId}, which is a controller: ${advice}`
   }
   const { length } = entriesOf(properties, SERVERS)

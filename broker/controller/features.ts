@@ -20,7 +20,7 @@ export function updateFeatures(state: ControllerState, request: RequestOf<'Updat
   const records: MetadataRecord[] = []
   // If a feature is named twice, the last update counts.
   const updates = new Map(request.featureUpdates.map((update) => [update.feature, update]))
-  // An upgrade to a release names all features, and must not turn on the one from which there is no way back.
+  // An upgrade to a release names all features, but outside the log the level of this one is fixed.
   if (state.quorum.isExternal && updates.has(METADATA_VERSION)) updates.delete(KRAFT_VERSION)
   /** The level after all updates: `kafka-features upgrade --release-version` sends interdependent ones together. */
   const levelOf = (name: string): number => updates.get(name)?.maxVersionLevel ?? currentLevel(state, name)
@@ -39,18 +39,7 @@ export function updateFeatures(state: ControllerState, request: RequestOf<'Updat
   // Kafka sends the message "NONE" with each result; its tools do not show it.
   const results = request.featureUpdates.map(({ feature }) => ({ feature, errorCode: 0, errorMessage: 'NONE' }))
   const response: Response = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null, results }
-  const { voterChanges } = state.quorum
-  if (!statesVoters || voterChanges === undefined) {
-    return request.validateOnly ? { records: [], response } : { records, response, statesVoters }
-  }
-  // The list of voters is not in the log, so its change cannot be atomic with any other.
-  const invalid = (why: string) => refuse(`Invalid update version 1 for feature ${KRAFT_VERSION}. ${why}`)
-  if (updates.size > 1) return invalid('Upgrade it in a request of its own.')
-  const finish = async () => {
-    const reason = await voterChanges.makeDynamic(request.validateOnly)
-    return reason === null ? response : invalid(reason).response
-  }
-  return { records: [], response, finish }
+  return request.validateOnly ? { records: [], response } : { records, response, statesVoters }
 }
 
 function currentLevel({ image, quorum }: Pick<ControllerState, 'image' | 'quorum'>, name: string): number {
@@ -107,7 +96,7 @@ function updateError(
   if (needs !== undefined && level >= needs.from && levelOf(needs.feature) < needs.level) {
     return invalid(`It depends on ${needs.feature} of level ${needs.level} at least.`)
   }
-  if (name === KRAFT_VERSION && level > current && quorum.isExternal && quorum.voterChanges === undefined) {
+  if (name === KRAFT_VERSION && level > current && quorum.isExternal) {
     return invalid('The metadata is kept in etcd.')
   }
   if (name === KRAFT_VERSION && level < current) return invalid("Can't downgrade the version of this feature.")

@@ -2,13 +2,7 @@
 
 import type { Command } from 'commander'
 import { liveBrokerIds } from '../../client/admin/cluster.ts'
-import {
-  addVoter,
-  type Controllers,
-  describeControllers,
-  makeQuorumDynamic,
-  removeVoter,
-} from '../../client/admin/voter-changes.ts'
+import { addVoter, type Controllers, describeControllers, removeVoter } from '../../client/admin/voter-changes.ts'
 import { checkVoters, describeVoters, withFaults } from '../../client/admin/voters.ts'
 import { hasCode } from '../../client/errors.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
@@ -41,9 +35,6 @@ export function registerVoters(cluster: Command, context: Context): void {
     .description('Remove a voter, whether it runs or not, if the others are a majority without it')
     .argument('<node>', "The voter's id", integer(0))
     .action((id: number) => remove(context, id))
-  examples(destructive(voters.command('make-dynamic')), 'milena cluster voters make-dynamic --dry-run')
-    .description('Let a cluster from controller.quorum.voters add and remove voters; this cannot be undone')
-    .action(() => makeDynamic(context))
 }
 
 function parseAddress(text: string): Address {
@@ -67,14 +58,14 @@ async function statesOf(client: KafkaClient) {
 async function list(context: Context): Promise<void> {
   const { output } = context
   const client = await context.kafka()
-  const [{ isDynamic, voters, observers }, states] = await Promise.all([describeControllers(client), statesOf(client)])
+  const [{ voters, observers }, states] = await Promise.all([describeControllers(client), statesOf(client)])
   const rows = [...voters, ...observers].map(({ id, directoryId, endpoint }) => ({
     id,
     address: endpoint && formatAddress(endpoint),
     state: states.find((voter) => voter.id === id)?.state ?? 'observer',
     directoryId,
   }))
-  output.result(snakeCase({ isDynamic, controllers: rows }), () => {
+  output.result(snakeCase({ controllers: rows }), () => {
     output.table(rows, [
       ['NODE', (row) => row.id],
       ['ADDRESS', (row) => row.address],
@@ -84,22 +75,12 @@ async function list(context: Context): Promise<void> {
   })
 }
 
-async function dynamicControllers(client: KafkaClient): Promise<Controllers> {
-  const controllers = await describeControllers(client)
-  if (controllers.isDynamic) return controllers
-  const hint =
-    controllers.voters.length > 1
-      ? `Run milena cluster voters make-dynamic first; see ${GUIDE}.`
-      : `Only several voters can change. For a single controller or a separate etcd, see ${GUIDE}.`
-  throw new CommandFailure("this cluster's voters cannot change", ExitCode.FAILED, hint)
-}
-
 async function add(context: Context, id: number, address: Address | undefined): Promise<void> {
   const { output, isDryRun } = context
   const client = await context.kafka()
   const { clock } = client.host
   const isIn = (all: Controllers['voters']) => all.find((one) => one.id === id)
-  let found = await dynamicControllers(client)
+  let found = await describeControllers(client)
   for (const untilMs = clock.monotonic() + OBSERVER_WAIT_MS; !isIn([...found.voters, ...found.observers]);) {
     if (clock.monotonic() >= untilMs) {
       const restart = found.voters.length === 1 ? ' A single controller has to restart with its address too.' : ''
@@ -137,7 +118,7 @@ async function addPresentDisk(client: KafkaClient, voter: Parameters<typeof addV
 async function remove(context: Context, id: number): Promise<void> {
   const { output, isDryRun } = context
   const client = await context.kafka()
-  const [{ voters, observers }, states] = await Promise.all([dynamicControllers(client), statesOf(client)])
+  const [{ voters, observers }, states] = await Promise.all([describeControllers(client), statesOf(client)])
   // An observer may be joining, which its removal cancels.
   const named = [...voters, ...observers].find((one) => one.id === id)
   if (named === undefined) throw new CommandFailure(`node ${id} is no voter`, ExitCode.NOT_FOUND)
@@ -177,16 +158,4 @@ async function awaitLateChange(context: Context, error: unknown, id: number, sho
 
 function outcomeText(voterIds: readonly number[], isDryRun: boolean): string {
   return `The cluster ${isDryRun ? 'would have' : 'has'} ${countOf(voterIds.length, 'voter')}: ${voterIds.join(', ')}.`
-}
-
-async function makeDynamic(context: Context): Promise<void> {
-  const { output, isDryRun } = context
-  const client = await context.kafka()
-  const result = { dry_run: isDryRun }
-  if ((await describeControllers(client)).isDynamic) return output.result(result, 'The quorum is dynamic already.')
-  await makeQuorumDynamic(client, true)
-  output.note('Afterwards, no node of this cluster can go back to release 0.7.')
-  await context.confirm('Make the quorum dynamic?')
-  if (!isDryRun) await makeQuorumDynamic(client, false)
-  output.result(result, isDryRun ? 'Would make the quorum dynamic.' : 'The quorum is dynamic.')
 }

@@ -1,13 +1,10 @@
-// Adds voters to a dynamic quorum and removes them, with Kafka's requests (KIP-853).
+// Adds voters and removes them, with Kafka's requests (KIP-853).
 
 import type { Address } from '../../host/network.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
-import { SOFTWARE } from '../connection/peer-client.ts'
 import { checked } from '../errors.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 
-const KRAFT_VERSION = 'kraft.version'
-const UPGRADE = 1
 /** The controller gives up a little earlier, and then says what the change waits for. */
 const CHANGE_TIMEOUT_MS = 30_000
 /** Stands for the directory of a voter that has died before it could store its id. Milena then takes any. */
@@ -15,14 +12,13 @@ const ANY_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAAQ'
 
 export interface Controller {
   readonly id: number
-  /** null in a static quorum. */
+  /** null if the quorum has not recorded it, as a static one of Kafka's never does. */
   readonly directoryId: string | null
   /** null for an observer. */
   readonly endpoint: (Address & { readonly name: string }) | null
 }
 
 export interface Controllers {
-  readonly isDynamic: boolean
   readonly voters: readonly Controller[]
   /** The nodes that could be added, and one that is joining. Kafka lists its brokers here too. */
   readonly observers: readonly Controller[]
@@ -32,14 +28,12 @@ export async function describeControllers(client: KafkaClient): Promise<Controll
   const request = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] }
   const { topics, nodes } = checked(await client.send('DescribeQuorum', request), 'the controllers')
   const { currentVoters, observers } = checked(topics[0]?.partitions[0], 'the controllers')
-  const { finalizedFeatures } = checked(await client.send('ApiVersions', SOFTWARE), 'the features')
   const controllerOf = ({ replicaId: id, replicaDirectoryId }: (typeof observers)[number]): Controller => ({
     id,
     directoryId: replicaDirectoryId === ZERO_UUID ? null : replicaDirectoryId,
     endpoint: nodes.find(({ nodeId }) => nodeId === id)?.listeners[0] ?? null,
   })
   return {
-    isDynamic: finalizedFeatures.some(({ name, maxVersionLevel }) => name === KRAFT_VERSION && maxVersionLevel > 0),
     voters: currentVoters.map(controllerOf),
     observers: observers.map(controllerOf).filter(({ directoryId }) => directoryId !== null),
   }
@@ -58,10 +52,4 @@ export async function addVoter(
 export async function removeVoter(client: KafkaClient, id: number, directoryId: string | null): Promise<void> {
   const request = { clusterId: null, voterId: id, voterDirectoryId: directoryId ?? ANY_DIRECTORY }
   checked(await client.send('RemoveRaftVoter', request, { timeoutMs: CHANGE_TIMEOUT_MS }), `voter ${id}`)
-}
-
-export async function makeQuorumDynamic(client: KafkaClient, validateOnly: boolean): Promise<void> {
-  const featureUpdates = [{ feature: KRAFT_VERSION, maxVersionLevel: 1, upgradeType: UPGRADE }]
-  const request = { timeoutMs: CHANGE_TIMEOUT_MS, featureUpdates, validateOnly }
-  checked(await client.send('UpdateFeatures', request, { timeoutMs: CHANGE_TIMEOUT_MS }), 'the quorum')
 }

@@ -56,6 +56,7 @@ const BROKER_INTERFACES: Readonly<Record<string, readonly string[]>> = {
     'assembly/move-to-etcd.ts',
     'assembly/options.ts',
     'assembly/recover-metadata.ts',
+    'assembly/saved-voters.ts',
     'config',
     // The command and a waiting broker name the missing nodes in the same words.
     'controller/backends/move/move-record.ts',

@@ -51,7 +51,7 @@ export class Cores {
   constructor(options: CoresOptions) {
     const { node, layout, services, controller } = options
     this.#options = options
-    const voters = services.canVotersChange() ? services.voters() : []
+    const voters = services.voters()
     this.#processes = layout.further.map((core) => {
       const properties = layout.propertiesOf(core, services.clusterId, controller, voters)
       return new CoreProcess(node.host, core, layout.directoriesOf(core)[0]!, properties)

@@ -26,10 +26,10 @@ export const clusterConfigs = {
   'controller.performance.sample.period.ms': long(60_000, { min: 100, internal: true }),
   'controller.quorum.append.linger.ms': int(25, { min: 0 }),
   'controller.quorum.auto.join.enable': boolean(false, {
-    doc: 'A controller that is no voter of a dynamic quorum adds itself, unless an operator has removed it.',
+    doc: 'A controller that is no voter adds itself, unless an operator has removed it.',
   }),
   'controller.quorum.bootstrap.servers': list('', {
-    doc: 'The listeners of the controllers that a node asks first, as HOST:PORT. New ones begin a dynamic quorum.',
+    doc: 'The listeners of the controllers that a node asks first, as HOST:PORT. New ones become the first voters.',
   }),
   'controller.quorum.election.backoff.max.ms': int(1000, { min: 0 }),
   'controller.quorum.election.timeout.ms': int(1000, {
@@ -45,7 +45,7 @@ export const clusterConfigs = {
   }),
   'controller.quorum.retry.backoff.ms': int(20, { min: 0 }),
   'controller.quorum.voters': list('', {
-    doc: 'The controllers of a static quorum, as ID@HOST:PORT. Their addresses may change later, but not their ids.',
+    doc: 'The first voters, as ID@HOST:PORT. Once they have begun a cluster, this only says whom a node asks first.',
   }),
   'controller.quota.window.num': int(11, {
     min: 1,

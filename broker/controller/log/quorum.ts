@@ -28,8 +28,6 @@ export interface VoterChanges {
   /** Without `waitsForVote`, it resolves as soon as the change has begun. */
   add(voter: ReplicaKey, timeoutMs: number, waitsForVote: boolean): Promise<ApiError>
   remove(voter: ReplicaKey): Promise<ApiError>
-  /** Raises kraft.version to 1. Resolves to the reason if it cannot. */
-  makeDynamic(isOnlyChecked: boolean): Promise<string | null>
 }
 
 export interface QuorumListener {

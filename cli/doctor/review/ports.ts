@@ -150,9 +150,9 @@ export async function reviewControllers(
   brokers: readonly ConfiguredBroker[],
   examiner: Examiner,
 ): Promise<Finding[]> {
-  // The voters of a dynamic quorum may have changed since the files were written, and bootstrap servers have no ids.
+  // Voters that have recorded their directories may differ from the files, and bootstrap servers have no ids.
   const quorum = await describeControllers(client).catch(asClientError)
-  const voters = quorum instanceof ClientError || !quorum.isDynamic ? [] : quorum.voters
+  const voters = quorum instanceof ClientError ? [] : quorum.voters.filter(({ directoryId }) => directoryId !== null)
   const current = voters.flatMap(({ id, endpoint }) => (endpoint === null ? [] : { ...endpoint, nodeId: id }))
   const controllersFor = (broker: ConfiguredBroker) =>
     current.length > 0

@@ -88,12 +88,12 @@ t.test('what names other nodes keeps the broker from starting: alone it would fo
   t.strictSame(errors({ 'node.id': '1 ', 'controller.quorum.voters': '1@localhost:9093' }), [], 'blanks are trimmed')
 })
 
-t.test('several voters must name this node, and each node once', async (t) => {
+t.test('several voters need not include this node, but name each node once', async (t) => {
   const errors = (voters: string, more = {}) => checkProperties({ 'controller.quorum.voters': voters, ...more }).errors
   t.strictSame(errors('1@a:9093, 2@CONTROLLER://b:9093,3@[::1]:9093'), [])
   t.strictSame(errors('1@a:9093,2@b:9093', { 'process.roles': 'controller' }), [])
   t.strictSame(errors('1@a:9093,2@b:9093', { 'controller.quorum.bootstrap.servers': 'a:9093,b:9093' }), [])
-  t.match(errors('2@a:9093,3@b:9093'), [/but not node 1/])
+  t.strictSame(errors('2@a:9093,3@b:9093'), [])
   t.match(errors('1@a:9093,2@b:9093,2@c:9093'), [/names node 2 twice/])
   t.match(errors('1@a:9093,2@b'), [/'2@b' is not ID@HOST:PORT/])
   t.match(errors(Array.from({ length: 16 }, (_, id) => `${id}@a:${9000 + id}`).join()), [/the limit is 15/])

@@ -150,11 +150,13 @@ await report.check('the separate etcd of release 0.8 moves to voters, also after
   }
 })
 
-await report.check('the voters of release 0.8 start with their data', async () => {
+await report.check('the voters of release 0.8 start with their data, and can change', async () => {
   await leftByRelease('SIGINT', '--data', 'released', '--nodes', '4')
   const cluster = await start(true, '--data', 'released')
   expect(cluster.output(), /^metadata: nodes 1 to 3 are the voters$/m, /\(4 nodes\)/)
   expect(await client('consume', 'kept', '--until', 'end'), /^first$/m)
+  await client('cluster', 'voters', 'add', '4')
+  expect(await client('cluster', 'voters', 'remove', '1', '--yes'), /has 3 voters: 2, 3, 4/)
   await cluster.stop()
 })
 

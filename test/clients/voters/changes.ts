@@ -23,7 +23,7 @@ export const changes = (site: Site) => {
     return site.send(site.clientPort(1), 'AddRaftVoter', request)
   }
   return {
-    'a cluster from bootstrap servers waits for all of them, and begins as a dynamic quorum': async () => {
+    'a cluster from bootstrap servers waits for all of them': async () => {
       for (const node of [site.launch(1), site.launch(2)]) {
         await node.printed(new RegExp(`controller at 127.0.0.1:${site.controllerPort(3)}.*needs all voters`))
       }
@@ -31,7 +31,6 @@ export const changes = (site: Site) => {
       await site.ready(1, 2, 3)
       await site.write('first')
       await voters.are(1, 2, 3)
-      assert.equal((await voters.list()).is_dynamic, true)
     },
     'a controller that the list lacks observes, and runs no member': async () => {
       await site.start(4)
@@ -201,7 +200,7 @@ export const moves = (site: Site) => {
       await isAt(2, sparePort(2))
       assert.equal(await site.memberId(2), before)
     },
-    'all voters can still move at once, and their files still suit release 0.7': async () => {
+    'all voters can still move at once': async () => {
       await site.stop('SIGTERM', 1, 2, 3)
       site.controllerPort = (id) => sparePort(id + 3)
       await site.start(1, 2, 3)
@@ -211,19 +210,11 @@ export const moves = (site: Site) => {
         () => stored(site, 1).list.voters[2].endpoints[0].port === sparePort(6),
         WAIT,
       )
-      for (const id of [1, 2, 3]) assert.equal(stored(site, id).version, 1)
     },
-    'a static quorum refuses changes, and is not made dynamic while a voter is down': async () => {
-      expect(await voters.failure('cluster', 'voters', 'remove', 1), /cannot change.*make-dynamic/s)
-      await site.stop('SIGTERM', 3)
-      expect(await voters.failure('cluster', 'voters', 'make-dynamic'), /Voter 3 has to run/)
-      await site.start(3)
-    },
-    'once it is dynamic, it takes a new voter, and its nodes start with either kind of file': async () => {
+    'a node that their list lacks can be added, and the nodes then start with either kind of file': async () => {
       await voters.are(1, 2, 3)
-      expect(await voters.command('make-dynamic'), /The quorum is dynamic/)
       site.voterIds = [1, 2, 3, 4]
-      await site.launch(4, serversOf(site, [1])).ready()
+      await site.launch(4, { 'controller.quorum.voters': site.voters([1, 2, 3]) }).ready()
       await voters.command('add', 4)
       await site.stop('SIGKILL', 1, 2, 3, 4)
       site.launch(1, { 'controller.quorum.voters': site.voters([1, 2, 3]) })

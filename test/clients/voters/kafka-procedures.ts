@@ -123,20 +123,11 @@ function upgrade(quorum: Quorum) {
   const toOne = ['upgrade', '--feature', 'kraft.version=1']
   quorum.configure({ 'controller.quorum.voters': site.voters(THREE) })
   return {
-    async 'a static quorum has kraft.version 0, and its voters cannot change'() {
+    async 'the upgrade to kraft.version 1, which only Kafka needs, leaves the voters with their directory ids'() {
       for (const id of [...THREE, BROKER]) await quorum.format(id)
       await quorum.start(...THREE, BROKER)
-      for (const via of [BROKER, 1]) {
-        await quorum.shows(via, ['none', 'none', 'none'])
-        await quorum.hasKraftVersion(0, via)
-        expect(await quorum.remove(3, quorum.diskOf(3), via), /UnsupportedVersionException/)
-        expect(await quorum.add(3, via), /UnsupportedVersionException/)
-      }
-    },
-    async 'a dry run changes nothing, and the upgrade gives the voters their directory ids'() {
       // Kafka's leader learns only after some seconds that all voters can be upgraded.
       await retried(() => quorum.read('kafka-features', BROKER, ...toOne, '--dry-run'), WAIT)
-      await quorum.hasKraftVersion(0, 1)
       expect(await quorum.features(BROKER, ...toOne), /^exit 0/)
       for (const via of [BROKER, 1]) await quorum.hasKraftVersion(1, via)
       await quorum.shows(BROKER, FIRST_DISKS)

@@ -116,12 +116,15 @@ export const lifeCycle = (site: Site) => {
       await site.stop('SIGTERM', 4)
       assert.equal(await site.memberId(3), before)
     },
-    'a changed list of voters is refused with the reason': async () => {
+    'a longer list in the settings changes no voter, and a voter never runs alone': async () => {
       const longer = { 'controller.quorum.voters': site.voters([1, 2, 3, 5]) }
       const fifth = { 'process.roles': 'controller', listeners: `CONTROLLER://127.0.0.1:${site.controllerPort(5)}` }
-      await site.refuses(5, { ...longer, ...fifth }, /voters 1, 2, 3, but the settings name 1, 2, 3, 5.*cannot change/)
+      await site.launch(5, { ...longer, ...fifth }).printed(/is no voter yet; milena cluster voters add 5/)
+      await site.stop('SIGKILL', 5)
       await site.stop('SIGTERM', 3)
-      await site.refuses(3, longer, /voters 1, 2, 3, but the settings name 1, 2, 3, 5.*cannot change/)
+      await site.launch(3, longer).ready()
+      assert.equal((await site.etcd(3, 'cluster/member/list')).members.length, 3)
+      await site.stop('SIGTERM', 3)
       await site.refuses(3, { 'controller.quorum.voters': site.voters([3]) }, /cluster with several voters/)
       await site.write('without-3')
     },

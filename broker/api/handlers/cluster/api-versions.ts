@@ -37,7 +37,7 @@ export const apiVersions = controlHandler('ApiVersions', (services, request, con
   const { image } = services.metadata
   const finalized = [...image.features].filter(([name]) => name !== RESTORE_FEATURE.name)
   // Voters keep this level in their list, and not in the log.
-  if (services.canVotersChange()) finalized.push([KRAFT_VERSION, 1])
+  if (services.voters().length > 0) finalized.push([KRAFT_VERSION, 1])
   return {
     errorCode: ErrorCode.NONE,
     apiKeys,

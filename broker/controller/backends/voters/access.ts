@@ -81,21 +81,19 @@ export class VoterAccess {
     return this.#endpoints
   }
 
-  /** As Kafka's tools show them. A static quorum of Kafka's has no directory ids, and a joining node is an observer. */
+  /** As Kafka's tools show them. A joining node is an observer. */
   get quorumVoters(): QuorumVoters {
-    const { isDynamic, voters } = this.list
-    const kraftVersion = isDynamic ? 1 : 0
-    const shown = voters.filter(({ state }) => state !== 'joining')
+    const shown = this.list.voters.filter(({ state }) => state !== 'joining')
     return {
-      kraftVersion,
+      kraftVersion: 1,
       voters: shown.map(({ nodeId, directoryId, endpoints }) => {
         const { host, port } = this.known.entryOf(nodeId)
         const name = this.known.listenerName
         return {
           voterId: nodeId,
-          voterDirectoryId: (isDynamic && directoryId) || ZERO_UUID,
+          voterDirectoryId: directoryId ?? ZERO_UUID,
           endpoints: [{ name, host, port }, ...endpoints.filter((endpoint) => endpoint.name !== name)],
-          kraftVersionFeature: { minSupportedVersion: 0, maxSupportedVersion: kraftVersion },
+          kraftVersionFeature: { minSupportedVersion: 0, maxSupportedVersion: 1 },
         }
       }),
     }

@@ -3,7 +3,7 @@
 import { tryJson } from '../../../../protocol/json.ts'
 import { array, bool, int32, string, versions } from '../../../../protocol/schema.ts'
 import { type Body, privateCall } from '../../../network/peers/private-calls.ts'
-import { listFromJson, listToJson, staticList, type VoterList } from './list/list.ts'
+import { firstList, listFromJson, listToJson, type VoterList } from './list/list.ts'
 import type { VoterState } from './rule.ts'
 
 /** A connection whose first request has this client id is for these calls alone (api/voter-dispatch.ts). */
@@ -71,14 +71,6 @@ export type Announcement = Body<typeof announcement>
 /** A controller tells a voter where it is. A listed voter is refused unless the receiver then reaches its process. */
 export const AnnounceVoter = privateCall('AnnounceVoter', FIRST, announcement, { refusal: optionalText() })
 
-/** Release 0.7 has this instead of AnnounceVoter: does the receiver find this nonce at that voter's address? */
-export const VerifyVoter = privateCall(
-  'VerifyVoter',
-  FIRST,
-  { nodeId: int32(), nonce: string() },
-  { refusal: optionalText() },
-)
-
 /** Unless it is refused, the connection then carries the bytes of a connection to the receiver's etcd member. */
 export const OpenTunnel = privateCall(
   'OpenTunnel',
@@ -95,16 +87,14 @@ export function stateOf(found: Description): VoterState {
   const { nodeId, clusterId, hasMetadata, nonce, isServing, intentSource } = found
   const [bootstrap] = found.bootstraps
   const voterIds = found.voters.map((voter) => voter.nodeId)
-  const isDynamic = intentSource === 'format' || intentSource === 'addresses'
+  const source = intentSource === 'format' || intentSource === 'addresses' ? intentSource : 'voters'
   return {
     nodeId,
-    intent: isDynamic
-      ? { source: intentSource, initialVoterIds: found.initialVoterIds }
-      : { source: 'voters', initialVoterIds: voterIds },
+    intent: { source, initialVoterIds: found.initialVoterIds },
     clusterId,
     hasMetadata,
     nonce,
-    quorum: bootstrap === undefined ? null : { bootstrap, list: listIn(found.list) ?? staticList(voterIds) },
+    quorum: bootstrap === undefined ? null : { bootstrap, list: listIn(found.list) ?? firstList(voterIds) },
     isServing,
   }
 }

@@ -15,15 +15,12 @@ import { LOCK, QUORUM_DIRECTORY } from '../../../../storage/file-names.ts'
 import { StorageFault } from '../../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { findQuorumDirectory } from '../marker.ts'
-import { idsIn, listFromJson, listToJson, staticList } from './list/list.ts'
+import { firstList, idsIn, listFromJson, listToJson } from './list/list.ts'
 import type { BootstrapRecord, KnownQuorum } from './rule.ts'
 
 const FILE = 'voter.json'
-/**
- * Release 0.7 reads only version 1, and ignores its list. It knows no dynamic quorum, and takes every record with both
- * a quorum and a nonce for that of an initial voter.
- */
-const VERSIONS = { static: 1, dynamic: 2 }
+/** Version 1 has the same fields, but may lack the list. */
+const VERSION = 2
 
 interface VoterRecord {
   /** null from before the member first talks to another one. Its log then holds promises. */
@@ -52,7 +49,7 @@ export class VoterDirectory {
   #record: VoterRecord
 
   /** Creates the folder if there is none. @throws {StorageFault} */
-  constructor(host: Host, config: BrokerConfig, voterIds: readonly number[]) {
+  constructor(host: Host, config: BrokerConfig) {
     const { disk } = host
     this.#host = host
     this.#nodeId = config.nodeId
@@ -61,7 +58,7 @@ export class VoterDirectory {
     if (!disk.exists(this.path)) makeDurably(host, this.path)
     this.#lock = disk.lock(`${this.path}/${LOCK}`)
     try {
-      this.#record = readRecord(disk, config, voterIds) ?? { nonce: null, quorum: null }
+      this.#record = readRecord(disk, config) ?? { nonce: null, quorum: null }
       this.renewIfLost()
     } catch (error) {
       this.#lock.release()
@@ -80,7 +77,7 @@ export class VoterDirectory {
 
   /** The quorum was bootstrapped with this directory, whose member has not talked to another yet. */
   get isInitialVoter(): boolean {
-    return isOfInitialVoter(this.#record)
+    return this.nonce !== null && this.quorum?.bootstrap.nonces.includes(this.nonce) === true
   }
 
   /** The test by which etcd itself chooses between a restart and a first start. */
@@ -137,9 +134,8 @@ export class VoterDirectory {
 
   #write(record: VoterRecord): void {
     const { nonce, quorum } = record
-    const isStatic = quorum === null || (!quorum.list.isDynamic && (nonce === null || isOfInitialVoter(record)))
     const stored: Stored = {
-      version: isStatic ? VERSIONS.static : VERSIONS.dynamic,
+      version: VERSION,
       nodeId: this.#nodeId,
       voterIds: quorum === null ? [] : idsIn(quorum.list),
       nonce,
@@ -160,19 +156,13 @@ const fromStored = ({ holderIds, ...rest }: StoredBootstrap): BootstrapRecord =>
   idsWithMetadata: holderIds,
 })
 
-const isOfInitialVoter = ({ nonce, quorum }: VoterRecord) =>
-  nonce !== null && quorum?.bootstrap.nonces.includes(nonce) === true
-
-/**
- * Only reads. null if there is no record. `voterIds` are those of controller.quorum.voters.
- * @throws {StorageFault} if the record does not fit the node, or is that of other static voters.
- */
-export function readRecord(disk: Disk, config: BrokerConfig, voterIds: readonly number[]): VoterRecord | null {
+/** Only reads. null if there is no record. @throws {StorageFault} if the record does not fit the node. */
+export function readRecord(disk: Disk, config: BrokerConfig): VoterRecord | null {
   const path = findQuorumDirectory(disk, config)
   const text = path && readTextFile(disk, `${path}/${FILE}`)
   if (path === null || text === null) return null
   const stored: unknown = tryJson(text)
-  const list = isStored(stored) ? (stored.list ? listFromJson(stored.list) : staticList(stored.voterIds)) : null
+  const list = isStored(stored) ? (stored.list ? listFromJson(stored.list) : firstList(stored.voterIds)) : null
   if (!isStored(stored) || list === null) {
     const advice = 'if the other voters run, delete it, and this voter copies their state'
     throw new StorageFault(`${path}/${FILE}`, `is damaged, or of a later release: ${advice}`)
@@ -182,22 +172,11 @@ export function readRecord(disk: Disk, config: BrokerConfig, voterIds: readonly 
   if (nodeId !== config.nodeId) {
     throw new StorageFault(path, `belongs to voter ${nodeId}, but node.id is ${config.nodeId}`)
   }
-  // The list of a node without a member may predate the change to a dynamic quorum.
-  const isFixed = !list.isDynamic && voterIds.length > 0 && stored.version === VERSIONS.static
-  if (isFixed && idsIn(list).join() !== voterIds.join())
-    throw new StorageFault(path, otherVotersText(idsIn(list), voterIds))
   return { nonce, quorum: { bootstrap: fromStored(bootstrap), list } }
 }
 
-export function otherVotersText(stored: readonly number[], given: readonly number[]): string {
-  const found = `belongs to a cluster with the voters ${stored.join(', ')}, but the settings name ${given.join(', ')}`
-  const reason = 'The settings cannot change the voters, because two lists could each elect a controller'
-  const advice = 'Restore controller.quorum.voters, and add or remove voters as docs/guides/change-voters.md says'
-  return `${found}. ${reason}. ${advice}`
-}
-
 function isStored(value: unknown): value is Stored {
-  if (!isObject(value) || !Object.values(VERSIONS).some((version) => version === value.version)) return false
+  if (!isObject(value) || (value.version !== 1 && value.version !== VERSION)) return false
   const { voterIds, nonce, founding: bootstrap } = value
   return Array.isArray(voterIds) && isText(nonce) && (bootstrap === null || isStoredBootstrap(bootstrap))
 }

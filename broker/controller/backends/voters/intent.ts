@@ -11,7 +11,7 @@ import type { Intent } from './rule.ts'
 
 export interface Beginning {
   /** Those of controller.quorum.voters, if it names several. */
-  readonly staticVoters: readonly VoterEntry[]
+  readonly namedVoters: readonly VoterEntry[]
   /** The first voters, as Kafka's storage tool or the log of a quorum that moves from Kafka names them. */
   readonly formattedIds: readonly number[] | null
   /** Whom the node asks first. */
@@ -27,16 +27,16 @@ export async function readBeginning(node: Node): Promise<Beginning> {
   const listed = votersOf(properties)
   const addresses = controllersOf(properties)
   const mayBeAlone = addresses.length === 1 && (await isThisNode(node, addresses[0]!))
-  if (listed.length > 1) return { staticVoters: listed, formattedIds: null, addresses, mayBeAlone }
+  if (listed.length > 1) return { namedVoters: listed, formattedIds: null, addresses, mayBeAlone }
   const written = await readWrittenVoters(node)
-  if (written === null) return { staticVoters: [], formattedIds: null, addresses, mayBeAlone }
+  if (written === null) return { namedVoters: [], formattedIds: null, addresses, mayBeAlone }
   const [listener] = config.get('controller.listener.names') ?? []
   const formatted = written.voters.map(({ voterId, endpoints }) => {
     const { host, port } = endpoints.find(({ name }) => name === listener?.toUpperCase()) ?? endpoints[0]!
     return { nodeId: voterId, host, port }
   })
   const formattedIds = formatted.map(({ nodeId }) => nodeId).sort((left, right) => left - right)
-  return { staticVoters: [], formattedIds, addresses: [...addresses, ...formatted], mayBeAlone }
+  return { namedVoters: [], formattedIds, addresses: [...addresses, ...formatted], mayBeAlone }
 }
 
 /**
@@ -51,8 +51,8 @@ async function readWrittenVoters({ host: { disk }, config }: Node): Promise<Quor
 }
 
 /** `namedIds` are those of the nodes at all `addresses`, or none while any of these is silent. */
-export function intentOf({ staticVoters, formattedIds }: Beginning, namedIds: readonly number[]): Intent {
-  if (staticVoters.length > 0) return { source: 'voters', initialVoterIds: staticVoters.map(({ nodeId }) => nodeId) }
+export function intentOf({ namedVoters, formattedIds }: Beginning, namedIds: readonly number[]): Intent {
+  if (namedVoters.length > 0) return { source: 'voters', initialVoterIds: namedVoters.map(({ nodeId }) => nodeId) }
   return formattedIds === null
     ? { source: 'addresses', initialVoterIds: namedIds }
     : { source: 'format', initialVoterIds: formattedIds }

@@ -16,7 +16,7 @@ import { type ClientNode, VoterClient } from './voter-client.ts'
 
 export const POLL_INTERVAL_MS = 1000
 const SAVE_RETRY = { firstMs: 1000, maxMs: 30_000 }
-/** For a voter of a static quorum that the settings do not name, until another voter has told its address. */
+/** For a voter whose address neither the list nor the settings have, until another voter has told its address. */
 const UNKNOWN: Address = { host: 'unknown', port: 0 }
 
 export interface Poll {
@@ -144,6 +144,16 @@ export class KnownVoters {
   entryOf(nodeId: number): VoterEntry {
     const { host, port } = this.#inUse.get(nodeId) ?? this.#addressesOf(nodeId)[0] ?? UNKNOWN
     return { nodeId, host, port }
+  }
+
+  /** Once the voters change, the settings need not name them, so the list takes the addresses that it lacks. */
+  withAddresses(list: VoterList): VoterList {
+    const voters = list.voters.map((voter) => {
+      const { host, port } = this.entryOf(voter.nodeId)
+      if (voter.endpoints.length > 0 || port === UNKNOWN.port) return voter
+      return { ...voter, endpoints: [{ name: this.listenerName, host, port }] }
+    })
+    return { ...list, voters }
   }
 
   /** Of several controller listeners, this node uses the one that has the name of its own. */
@@ -277,7 +287,7 @@ export class KnownVoters {
       this.#named.get(nodeId) ?? [],
     ].flat()
     const distinct = all.filter((address, at) => all.findIndex((one) => isSameAddress(one, address)) === at)
-    // The nodes of a static quorum may know each other by addresses that only they can use.
+    // The nodes of controller.quorum.voters may know each other by addresses that only they can use.
     return distinct.length > 0 ? distinct : [this.#told.get(nodeId) ?? []].flat()
   }
 

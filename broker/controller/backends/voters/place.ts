@@ -14,7 +14,7 @@ import type { VoterDirectory } from './directory.ts'
 import { type Beginning, intentOf } from './intent.ts'
 import { type KnownVoters, type Poll, responsesIn } from './known-voters.ts'
 import { decideByHealth } from './list/health.ts'
-import { idsIn, type ListedVoter, newVoter, staticList, type VoterList, voterIn } from './list/list.ts'
+import { firstList, idsIn, type ListedVoter, newVoter, type VoterList, voterIn } from './list/list.ts'
 import { isStoppedToLeave } from './list/next-change.ts'
 import type { Reconciler } from './list/reconciler.ts'
 import type { Supervisor } from './member/supervisor.ts'
@@ -180,7 +180,7 @@ export class Place {
     if (poll.isComplete) this.intent = intentOf(this.#options.beginning, poll.silent.length === 0 ? poll.namedIds : [])
     const step = this.#decide(poll)
     this.refusal = null
-    if (step.action === 'replace') return this.#replace(step, poll)
+    if (step.action === 'replace') return this.#replace(step)
     // A member that seems unusable gives up its log only if the others do not need it.
     if (directory.nonce === null) return this.isObserver ? null : { as: 'member' }
     // A new connection to the same address may lead to another node.
@@ -208,26 +208,21 @@ export class Place {
   /** The list has the addresses at which this node has reached the voters. Each later stores its advertised ones. */
   #firstList(initialVoterIds: readonly number[]): VoterList {
     const { config, known, endpoints } = this.#options
-    if (this.intent.source === 'voters') return staticList(initialVoterIds)
+    if (this.intent.source === 'voters') return firstList(initialVoterIds)
     const voters = initialVoterIds.map((nodeId) => {
       const { host, port } = known.entryOf(nodeId)
       const isUnnamed = nodeId === config.nodeId && port === 0
       return newVoter(nodeId, isUnnamed ? endpoints : [{ name: known.listenerName, host, port }])
     })
-    return { ...staticList(initialVoterIds), epoch: 1, isDynamic: true, voters }
+    return { ...firstList(initialVoterIds), epoch: 1, voters }
   }
 
-  async #replace({ quorum, admittingVoterIds }: Step & { readonly action: 'replace' }, poll: Poll): Promise<Launch> {
-    const { host, config, known, member, reconciler, announcement } = this.#options
+  async #replace({ quorum, admittingVoterIds }: Step & { readonly action: 'replace' }): Promise<Launch> {
+    const { host, known, member, reconciler, announcement } = this.#options
     known.follow(quorum)
     await member.chooseProgram()
-    // Only voters of this release can take a new address.
-    const newerIds = responsesIn(poll).flatMap(({ nodeId, processId }) => (processId === '' ? [] : nodeId))
-    const preferredIds = admittingVoterIds.filter((id) => newerIds.includes(id))
-    const ids = preferredIds.length > 0 ? preferredIds : admittingVoterIds
-    const admittingVoterId = ids[host.random.below(ids.length)]!
-    if (preferredIds.length > 0) await known.clientOf(admittingVoterId).announce(announcement())
-    else await known.clientOf(admittingVoterId).verify(config.nodeId, this.nonce!)
+    const admittingVoterId = admittingVoterIds[host.random.below(admittingVoterIds.length)]!
+    await known.clientOf(admittingVoterId).announce(announcement())
     const memberIds = await reconciler.addOwnMember(admittingVoterId)
     if (this.#listed?.state === 'joining') host.logger.info('this node is being added, and copies the metadata')
     else host.logger.warn('this voter has lost its state, and copies it from the other voters')

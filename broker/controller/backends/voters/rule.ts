@@ -11,7 +11,7 @@
 //   all named nodes respond, and none has a quorum    the first of those that intend a quorum bootstraps one
 //   otherwise                                         wait
 
-import { idsIn, type VoterList, voterIn } from './list/list.ts'
+import { type VoterList, voterIn } from './list/list.ts'
 
 /** What the first voter has decided about a new quorum. Every member of the quorum keeps it. */
 export interface BootstrapRecord {
@@ -33,7 +33,7 @@ export interface KnownQuorum {
 /** With whom a node would begin a cluster. */
 export interface Intent {
   /**
-   * - `voters`: controller.quorum.voters names them, and the quorum is static.
+   * - `voters`: controller.quorum.voters names them.
    * - `format`: Kafka's storage tool or Kafka's log names them. There are none after --no-initial-controllers.
    * - `addresses`: they are the nodes at controller.quorum.bootstrap.servers. There are none until all have responded.
    */
@@ -65,8 +65,8 @@ export type Step =
   | { readonly action: 'follow' | 'observe'; readonly quorum: KnownQuorum }
   | { readonly action: 'replace'; readonly quorum: KnownQuorum; readonly admittingVoterIds: readonly number[] }
   | { readonly action: 'wait'; readonly forIds: readonly number[]; readonly reason: WaitReason }
-  /** That voter's quorum is static and has other voters, or it serves another cluster. */
-  | { readonly action: 'refuse'; readonly other: VoterState; readonly reason: 'other list' | 'other cluster' }
+  /** That voter serves another cluster. */
+  | { readonly action: 'refuse'; readonly other: VoterState }
 
 export type WaitReason =
   | 'no majority'
@@ -96,11 +96,6 @@ export function nextStep(own: Own, responses: readonly VoterState[], areAllHeard
     return stepToBegin(own, responses, areAllHeard)
   }
 
-  const { source, initialVoterIds } = own.intent
-  const isOtherList = ({ list }: KnownQuorum) => !list.isDynamic && idsIn(list).join() !== initialVoterIds.join()
-  const other = responses.find(({ quorum }) => source === 'voters' && quorum !== null && isOtherList(quorum))
-  if (other !== undefined) return { action: 'refuse', other, reason: 'other list' }
-
   const expecting = quorums.find(({ bootstrap }) => bootstrap.nonces.includes(own.nonce))
   if (expecting !== undefined) return { action: 'follow', quorum: expecting }
 
@@ -117,7 +112,7 @@ function stepToJoin(own: Own, responses: readonly VoterState[], quorum: KnownQuo
     (one) => one.isServing && one.quorum?.bootstrap.id === bootstrap.id && votingIds.includes(one.nodeId),
   )
   const other = serving.find(({ clusterId }) => clusterId !== null && clusterId !== (own.clusterId ?? clusterId))
-  if (other !== undefined) return { action: 'refuse', other, reason: 'other cluster' }
+  if (other !== undefined) return { action: 'refuse', other }
   const state = voterIn(list, own.nodeId)?.state
   if (state === undefined && serving.length > 0) return { action: 'observe', quorum }
   const hasMajority = 2 * serving.length > votingIds.length

@@ -17,7 +17,6 @@ import {
   listIn,
   listText,
   OpenTunnel,
-  VerifyVoter,
   VOTER_CLIENT_ID,
 } from './calls.ts'
 import type { KnownQuorum } from './rule.ts'
@@ -66,12 +65,6 @@ export class VoterClient {
     const options = { timeoutMs: 5 * TIMEOUT_MS, lane: 'announcements' }
     const sent = this.#client.send('MilenaCall', requestOf(AnnounceVoter, announcement), options)
     throwIfRefused(bodyOf(AnnounceVoter, await sent.catch(this.#fail)))
-  }
-
-  async verify(nodeId: number, nonce: string): Promise<void> {
-    const request = requestOf(VerifyVoter, { nodeId, nonce })
-    const sent = this.#client.send('MilenaCall', request, { timeoutMs: 3 * TIMEOUT_MS })
-    throwIfRefused(bodyOf(VerifyVoter, await sent.catch(this.#fail)))
   }
 
   openTunnel(toId: number, quorumId: string, isPeer: boolean): Promise<Connection> {

@@ -157,7 +157,7 @@ export class Voter {
     const { source, initialVoterIds } = this.place.intent
     return {
       nodeId: config.nodeId,
-      voters: quorum === null ? [...beginning.staticVoters] : this.#access.voters,
+      voters: quorum === null ? [...beginning.namedVoters] : this.#access.voters,
       clusterId,
       hasMetadata,
       nonce: this.place.nonce,
@@ -178,17 +178,6 @@ export class Voter {
     return this.access === null
       ? `voter ${this.#options.config.nodeId} has yet to join`
       : this.#requests.onAnnounced(announced)
-  }
-
-  /** Serves VerifyVoter, which keeps a second machine with a voter's node.id from displacing that voter's member. */
-  async refusalOf(nodeId: number, nonce: string): Promise<string | null> {
-    const self = `voter ${this.#options.config.nodeId}`
-    if (this.known.quorum?.list.isDynamic) return `the voters of ${self} can change, which needs release 0.8 or later`
-    const found = this.known.otherIds.includes(nodeId)
-      ? await this.known.describe(nodeId)
-      : 'it is none of the other voters'
-    if (typeof found === 'string') return `${self} does not reach this node at the address of voter ${nodeId}: ${found}`
-    return found.nonce === nonce ? null : `${self} finds another process at the address of voter ${nodeId}`
   }
 
   /** Serves OpenTunnel. Rejects with NetworkError, whose message is the refusal. */

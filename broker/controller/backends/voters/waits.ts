@@ -3,9 +3,7 @@
 import { SERVERS, VOTERS } from '../../../config/controllers.ts'
 import { voterName } from './access.ts'
 import { type Description, stateOf } from './calls.ts'
-import { otherVotersText } from './directory.ts'
 import type { KnownVoters, Poll } from './known-voters.ts'
-import { idsIn } from './list/list.ts'
 import type { Intent, Step, VoterState, WaitReason } from './rule.ts'
 import { NO_VOTER } from './voter-client.ts'
 
@@ -26,7 +24,7 @@ const WAITS: Readonly<Record<WaitReason, { readonly text: string; readonly of: (
   'not bootstrapped': { text: 'the first voter has to reach all others', of: () => 'its log says what it waits for' },
   'no initial voter': {
     text:
-      `this node only joins a cluster, because it was formatted for that or is not among its ${SERVERS}; ` +
+      'this node only joins a cluster, because it was formatted for that or its settings name only others; ' +
       'docs/guides/change-voters.md says which nodes begin one',
     of: () => 'it has no cluster yet',
   },
@@ -82,10 +80,7 @@ function silenceText({ source, initialVoterIds }: Intent): string {
   return `a single first voter, as after --standalone, waits for all ${SERVERS}, because one may have the cluster`
 }
 
-export function refusalText({ other, reason }: Step & { readonly action: 'refuse' }, own: VoterState): string {
-  if (reason === 'other list') {
-    return `voter ${other.nodeId} ${otherVotersText(idsIn(other.quorum!.list), own.intent.initialVoterIds)}`
-  }
+export function refusalText({ other }: Step & { readonly action: 'refuse' }, own: VoterState): string {
   const found = `this node's directories or its CLUSTER_ID are of cluster ${own.clusterId}`
   return `${found}, but the voters have ${other.clusterId}: check its disks, and the voters' addresses in its settings`
 }

@@ -19,15 +19,13 @@ export interface ListedVoter {
   readonly directoryId: string | null
   /** That of the disk which the voter had before, if it has been replaced. */
   readonly formerDirectoryId: string | null
-  /** Its controller listeners. In a static list this is empty until the voter moves, and the settings apply. */
+  /** Its controller listeners. Empty while the voter is as controller.quorum.voters names it in the settings. */
   readonly endpoints: readonly ListenerAddress[]
 }
 
 export interface VoterList {
   /** Rises with each change, so that any two nodes can tell whose list is newer. */
   readonly epoch: number
-  /** Voters may be added and removed (kraft.version 1). It never becomes false again. */
-  readonly isDynamic: boolean
   /** In the order of their ids. */
   readonly voters: readonly ListedVoter[]
   /** The nodes that an operator has removed, which must not add themselves again. The latest is last. */
@@ -40,10 +38,10 @@ export function newVoter(nodeId: number, endpoints: readonly ListenerAddress[] =
   return { nodeId, state: 'voting', directoryId: null, formerDirectoryId: null, endpoints }
 }
 
-/** The list of a quorum from controller.quorum.voters that has not stored one, as those of release 0.7 have not. */
-export function staticList(voterIds: readonly number[]): VoterList {
+/** The list with which a quorum begins. Its addresses are those of the settings. */
+export function firstList(voterIds: readonly number[]): VoterList {
   const voters = voterIds.map((nodeId) => newVoter(nodeId))
-  return { epoch: 0, isDynamic: false, voters, removedIds: [], initialVoterIds: voterIds }
+  return { epoch: 0, voters, removedIds: [], initialVoterIds: voterIds }
 }
 
 export const idsIn = ({ voters }: VoterList): number[] => voters.map(({ nodeId }) => nodeId)
@@ -65,23 +63,24 @@ export function withoutVoter(list: VoterList, nodeId: number): VoterList {
 /** The form in which etcd, the nodes' files and the calls between nodes have the list. */
 export function listToJson(list: VoterList): object {
   const { initialVoterIds, ...rest } = list
-  return { version: VERSION, ...rest, founderIds: initialVoterIds, crc: checksumOf(list) }
+  // The flag is a part of this version. Release 0.8 stored false for voters that could not change.
+  return { version: VERSION, ...rest, isDynamic: true, founderIds: initialVoterIds, crc: checksumOf(list, true) }
 }
 
 /** null if the value is damaged, or of a later release. */
 export function listFromJson(value: unknown): VoterList | null {
   if (!isObject(value) || value.version !== VERSION) return null
-  const { epoch, isDynamic, voters, removedIds, founderIds: initialVoterIds } = value
-  if (!isId(epoch) || typeof isDynamic !== 'boolean') return null
+  const { epoch, isDynamic: flag, voters, removedIds, founderIds: initialVoterIds } = value
+  if (!isId(epoch) || typeof flag !== 'boolean') return null
   if (!isListOf(voters, isVoter) || voters.length === 0) return null
   if (!isListOf(removedIds, isId) || !isListOf(initialVoterIds, isId)) return null
-  const list = { epoch, isDynamic, voters, removedIds, initialVoterIds }
-  return value.crc === checksumOf(list) ? list : null
+  const list = { epoch, voters, removedIds, initialVoterIds }
+  return value.crc === checksumOf(list, flag) ? list : null
 }
 
 /** etcd has no checksums, and one wrong bit in one copy would otherwise spread to all nodes, or remove a voter. */
-function checksumOf({ epoch, isDynamic, voters, removedIds, initialVoterIds }: VoterList): number {
-  return crc32c(Buffer.from(JSON.stringify([epoch, isDynamic, voters, removedIds, initialVoterIds])))
+function checksumOf({ epoch, voters, removedIds, initialVoterIds }: VoterList, flag: boolean): number {
+  return crc32c(Buffer.from(JSON.stringify([epoch, flag, voters, removedIds, initialVoterIds])))
 }
 
 const isId = (value: unknown): value is number => Number.isSafeInteger(value)

@@ -81,8 +81,7 @@ export class Reconciler {
     const { list } = known.quorum ?? {}
     const isBusy = member.isOpen && (!member.isServing || list!.voters.some(({ state }) => state !== 'voting'))
     try {
-      // The members of a static quorum change only by their own steps.
-      const change = member.isOpen && (isBusy || list!.isDynamic) ? await this.#stepOfMember() : null
+      const change = member.isOpen ? await this.#stepOfMember() : null
       this.#outage.succeeded()
       if (change !== null) return 0
     } catch (error) {

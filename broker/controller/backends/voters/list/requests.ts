@@ -11,7 +11,7 @@ import type { VoterChanges } from '../../../log/quorum.ts'
 import { type ReplicaKey, voterNotReady } from '../../../log/voter-errors.ts'
 import { EtcdError } from '../../etcd/etcd-error.ts'
 import { type Announcement, OTHER_QUORUM } from '../calls.ts'
-import { type KnownVoters, POLL_INTERVAL_MS } from '../known-voters.ts'
+import type { KnownVoters } from '../known-voters.ts'
 import { refusalOfAddress } from './addresses.ts'
 import { type Edited, isRefusal, withAdded, withRemoved } from './edits.ts'
 import { decideByHealth } from './health.ts'
@@ -96,11 +96,11 @@ export class VoterRequests implements VoterChanges {
   }
 
   remove(key: ReplicaKey): Promise<ApiError> {
-    const { host, nodeId: ownId, known, store, isServing, obstacle } = this.#options
+    const { host, nodeId: ownId, known, isServing, obstacle } = this.#options
     const deadlineMs = this.#deadlineIn(MAX_WAIT_MS)
     return asApiError(async () => {
       const own = { nodeId: ownId, isServing: isServing(), hasStartedMember: isServing() }
-      const edited = await store.change((list) =>
+      const edited = await this.#changeVoters((list) =>
         decideByHealth(known, own, (health) => withRemoved(list, key, health)),
       )
       if (isRefusal(edited)) return edited
@@ -113,36 +113,16 @@ export class VoterRequests implements VoterChanges {
     })
   }
 
-  async makeDynamic(isOnlyChecked: boolean): Promise<string | null> {
-    const { host, nodeId, known, store } = this.#options
-    const { statuses } = await known.poll()
-    for (const id of known.otherIds) {
-      const found = statuses.get(id) ?? 'it has not responded'
-      if (typeof found === 'string') return `Voter ${id} has to run: ${found}.`
-      if (found.processId === '') return `Voter ${id} runs release 0.7, whose voters cannot change.`
-    }
-    if (isOnlyChecked) return null
-    // From here on, the files need not name the voters. Each one then stores the addresses that it advertises.
-    const withAddresses = ({ voters }: VoterList) =>
-      voters.map((voter) => {
-        const { host: name, port } = known.entryOf(voter.nodeId)
-        const endpoints =
-          voter.endpoints.length > 0 ? voter.endpoints : [{ name: known.listenerName, host: name, port }]
-        return { ...voter, endpoints }
-      })
-    const { errorMessage } = await asApiError(async () => {
-      await store.change((list) => (list.isDynamic ? list : { ...list, isDynamic: true, voters: withAddresses(list) }))
-      return NO_ERROR
-    })
-    if (!this.#list.isDynamic) return errorMessage
-    host.logger.info('the voters can be changed from now on', { controllerId: nodeId })
-    // The operator's next request may go to any node, and each learns of the list at its next poll.
-    await sleep(host.timers, 1.5 * POLL_INTERVAL_MS)
-    return null
-  }
-
   get #list(): VoterList {
     return this.#options.known.quorum!.list
+  }
+
+  #changeVoters(edit: (list: VoterList) => Promise<Edited>): Promise<Edited> {
+    const { known, store } = this.#options
+    return store.change(async (list) => {
+      const edited = await edit(list)
+      return edited === list || isRefusal(edited) ? edited : known.withAddresses(edited)
+    })
   }
 
   #observer(nodeId: number): Announcement | undefined {
@@ -155,9 +135,9 @@ export class VoterRequests implements VoterChanges {
    * address is always the one which the node has announced with ClusterAction, and never that of the request.
    */
   #begin(key: ReplicaKey, isWanted: (list: VoterList) => boolean): Promise<Edited> {
-    const { host, store } = this.#options
-    return store.change(async (list) => {
-      if (!list.isDynamic || !isWanted(list)) return list
+    const { host } = this.#options
+    return this.#changeVoters(async (list) => {
+      if (!isWanted(list)) return list
       const observer = this.#observer(key.nodeId)
       const edited = withAdded(list, key, observer?.endpoints ?? [])
       if (edited === list || isRefusal(edited)) return edited

@@ -1,7 +1,7 @@
 // How controllers without a quorum begin one from Kafka's files for a dynamic quorum, and how they join one.
 
 import t from 'tap'
-import { staticList, withVoter } from '../../../../../broker/controller/backends/voters/list/list.ts'
+import { firstList, withVoter } from '../../../../../broker/controller/backends/voters/list/list.ts'
 import { nextStep } from '../../../../../broker/controller/backends/voters/rule.ts'
 
 const IDS = [1, 2, 3]
@@ -153,35 +153,35 @@ t.test('a new quorum knows of every node that has metadata, also of one that doe
 })
 
 const bootstrap = { id: 'q', nonces: [], clusterId: null, idsWithMetadata: [] }
-const dynamicList = (ids, epoch = 1) => ({ ...staticList(ids), isDynamic: true, epoch })
+const listOf = (ids, epoch = 1) => ({ ...firstList(ids), epoch })
 const member = (nodeId, list, more = {}) =>
   stateOf(nodeId, 'unformatted', { nonce: null, quorum: { bootstrap, list }, isServing: true, ...more })
 const actionOf = (own, ...responses) => nextStep(own, responses, true).action
 
 t.test('whatever its format, a node never begins a quorum beside one that exists', async (t) => {
   for (const kind of Object.keys(INTENTS)) {
-    const [own, list] = [stateOf(1, kind), dynamicList(IDS)]
+    const [own, list] = [stateOf(1, kind), listOf(IDS)]
     t.equal(actionOf(own, member(2, list), member(3, list)), 'replace', kind)
     t.equal(actionOf(own, member(2, list, { isServing: false }), stateOf(3, 'unformatted')), 'wait', kind)
-    t.equal(actionOf(own, member(2, dynamicList([2, 3]))), 'observe', kind)
-    const observer = { ...own, quorum: { bootstrap, list: dynamicList([4, 5]) } }
+    t.equal(actionOf(own, member(2, listOf([2, 3]))), 'observe', kind)
+    const observer = { ...own, quorum: { bootstrap, list: listOf([4, 5]) } }
     t.equal(actionOf(observer, stateOf(2, 'unformatted'), stateOf(3, 'unformatted')), 'wait', kind)
   }
 })
 
 t.test('the newest list decides whether a node may get a member', async (t) => {
-  const [own, old] = [stateOf(1, 'unformatted'), dynamicList(IDS)]
-  const stateIn = (state) => withVoter(dynamicList(IDS, 2), { ...old.voters[0], state })
-  t.equal(actionOf(own, member(2, old), member(3, dynamicList([2, 3], 2))), 'observe')
+  const [own, old] = [stateOf(1, 'unformatted'), listOf(IDS)]
+  const stateIn = (state) => withVoter(listOf(IDS, 2), { ...old.voters[0], state })
+  t.equal(actionOf(own, member(2, old), member(3, listOf([2, 3], 2))), 'observe')
   t.equal(actionOf(own, member(2, old), member(3, stateIn('leaving'))), 'wait')
-  t.equal(actionOf(own, member(2, dynamicList([2, 3])), member(3, stateIn('joining'))), 'replace')
+  t.equal(actionOf(own, member(2, listOf([2, 3])), member(3, stateIn('joining'))), 'replace')
 })
 
 t.test("a node with another cluster's directories refuses before it gets a member", async (t) => {
-  const others = [2, 3].map((id) => member(id, dynamicList(IDS), { clusterId: 'A' }))
+  const others = [2, 3].map((id) => member(id, listOf(IDS), { clusterId: 'A' }))
   t.match(nextStep(stateOf(1, 'unformatted', { clusterId: 'B' }), others, true), {
     action: 'refuse',
-    reason: 'other cluster',
+    other: { nodeId: 2 },
   })
   t.equal(actionOf(stateOf(1, 'unformatted', { clusterId: 'A' }), ...others), 'replace')
 })

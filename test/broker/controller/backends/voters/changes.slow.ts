@@ -4,7 +4,7 @@
 
 import t from 'tap'
 import { isRefusal, withAdded, withRemoved } from '../../../../../broker/controller/backends/voters/list/edits.ts'
-import { staticList, voterIn } from '../../../../../broker/controller/backends/voters/list/list.ts'
+import { firstList, voterIn } from '../../../../../broker/controller/backends/voters/list/list.ts'
 import {
   isStoppedToLeave,
   nextAsLeader,
@@ -125,7 +125,7 @@ function unfinished(start, rules) {
 function explore(voterCount, limits, rules = RULES) {
   const voterIds = limits.nodeIds.slice(0, voterCount)
   const first = {
-    list: { ...staticList(voterIds), isDynamic: true },
+    list: firstList(voterIds),
     members: voterIds.map((nodeId) => ({ id: `${nodeId}.0`, nodeId, isLearner: false })),
     own: Object.fromEntries(limits.nodeIds.map((id) => [id, voterIds.includes(id) ? `${id}.0` : null])),
     calls: [],

@@ -1,16 +1,16 @@
 import t from 'tap'
-import { staticList } from '../../../../../broker/controller/backends/voters/list/list.ts'
+import { firstList } from '../../../../../broker/controller/backends/voters/list/list.ts'
 import { nextStep as stepOfRule } from '../../../../../broker/controller/backends/voters/rule.ts'
 
-/** These tests are of a static quorum, in which the settings give both a node's intent and its list. */
-const asStatic = ({ voterIds, bootstrap, ...rest }) => ({
+/** In these tests, controller.quorum.voters gives both a node's intent and its list. */
+const asNamed = ({ voterIds, bootstrap, ...rest }) => ({
   ...rest,
   intent: { source: 'voters', initialVoterIds: voterIds },
-  quorum: bootstrap && { bootstrap, list: staticList(voterIds) },
+  quorum: bootstrap && { bootstrap, list: firstList(voterIds) },
 })
 
 function nextStep(own, responses) {
-  const step = stepOfRule(asStatic(own), responses.map(asStatic), responses.length === own.voterIds.length - 1)
+  const step = stepOfRule(asNamed(own), responses.map(asNamed), responses.length === own.voterIds.length - 1)
   return { bootstrap: step.quorum?.bootstrap, ...step }
 }
 
@@ -25,7 +25,6 @@ const KINDS = {
   withMetadata: { clusterId: 'A', hasMetadata: true },
   withForeignMetadata: { clusterId: 'B', hasMetadata: true },
   otherList: { voterIds: [1, 2, 9] },
-  otherListMember: { voterIds: [1, 2, 9], bootstrap: bootstrap('x'), isServing: true },
   expecting: { bootstrap: bootstrap('new', ['own']) },
   member: { nonce: null, bootstrap: bootstrap('q') },
   serving: { nonce: null, bootstrap: bootstrap('q'), isServing: true },
@@ -40,7 +39,6 @@ function* combinations(count) {
 function expectedAction(nodeId, ownKind, kinds) {
   const count = (...wanted) => [ownKind, ...kinds].filter((kind) => wanted.includes(kind)).length
   const voterCount = kinds.length + 1
-  if (count('otherListMember') > 0) return 'refuse'
   if (count('expecting') > 0) return 'follow'
   if (2 * Math.max(count('serving'), count('servingElsewhere')) > voterCount) return 'replace'
   const areAllNew = [count('empty', 'formatted', 'withMetadata'), count('empty', 'withForeignMetadata')].includes(
@@ -67,7 +65,6 @@ for (const voterCount of [2, 3, 4, 5]) {
             wait: () => step.forIds.length > 0 && step.forIds.every((id) => otherIds.includes(id)),
             replace: () => step.admittingVoterIds.every((id) => kinds[otherIds.indexOf(id)].startsWith('serving')),
             follow: () => step.bootstrap.id === 'new',
-            refuse: () => step.other.quorum.bootstrap.id === 'x',
             bootstrap: () =>
               step.bootstrap.nonces.length === voterCount &&
               step.bootstrap.idsWithMetadata.join() === statesWithMetadata.map((one) => one.nodeId).join() &&
@@ -82,6 +79,13 @@ for (const voterCount of [2, 3, 4, 5]) {
     t.equal(count, voterCount * 2 * Object.keys(KINDS).length ** (voterCount - 1))
   })
 }
+
+t.test('settings that name other voters than the quorum has change nothing', async (t) => {
+  const serving = [1, 2, 3].map((nodeId) => ({ ...EMPTY, ...KINDS.serving, nodeId, voterIds: [1, 2, 3] }))
+  const empty = (nodeId) => ({ ...EMPTY, nodeId, nonce: 'own', voterIds: [1, 2, 3, 4] })
+  t.equal(nextStep(empty(4), serving).action, 'observe')
+  t.equal(nextStep(empty(3), serving.slice(0, 2)).action, 'replace')
+})
 
 /**
  * Explores every order in which three voters ask each other one at a time, decide on those possibly outdated responses,
