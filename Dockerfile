@@ -22,7 +22,7 @@ RUN program=$(PATH=/usr/local/go/bin:$PATH node /source/etcd.ts) && cp -r "${pro
 FROM ${BUILD_BASE} AS build
 WORKDIR /source
 COPY package.json package-lock.json ./
-# Install scripts are skipped: they would add a second Node, and the native packages come prebuilt.
+# Install scripts are skipped: the native packages come prebuilt.
 RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY . .
 RUN node deploy/image/build.mjs /image

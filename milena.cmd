@@ -3,6 +3,5 @@ rem Runs the `milena` command from a clone on Windows, as the shell script besid
 setlocal
 node "%~dp0scripts\ensure-built.mjs" 1>&2
 if errorlevel 1 exit /b 1
-set "PATH=%~dp0node_modules\node\bin;%PATH%"
 node "%~dp0dist\cli\milena.js" %*
 exit /b %errorlevel%

@@ -1,8 +1,6 @@
 // npm run bench: what Milena's parts and Milena as a whole cost on this machine, in minutes.
 
 import { writeFileSync } from 'node:fs'
-import { readCpuInfo } from '../host/real/cpu-info.ts'
-import { enableSse42Crc } from '../protocol/records/crc32c-package.ts'
 import * as codec from './codec.ts'
 import { detail, inShort, runOnce } from './detail.ts'
 import { BrokerProcess } from './load/broker.ts'
@@ -73,7 +71,6 @@ const VOLUME_FSYNC_MS = '1'
 const ON_VOLUMES = ['summary', 'sustained', 'cold-consumers']
 
 // Suites that run in this process measure the CRC-32C that `milena serve` uses.
-enableSse42Crc(readCpuInfo)
 
 type Suite = () => Promise<Table[]> | Table[]
 

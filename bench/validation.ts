@@ -6,7 +6,6 @@ import { join, resolve } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
-import { readCpuInfo } from '../host/real/cpu-info.ts'
 import { viewOf } from '../protocol/records/batch.ts'
 import { CODECS } from '../protocol/records/layout.ts'
 import { readyBatch, recordsPerBatch } from './load/frames.ts'
@@ -24,10 +23,8 @@ type Validate = (batch: Uint8Array) => void
 
 async function validatorOf(checkout: string): Promise<Validate> {
   const load = (path: string) => import(pathToFileURL(join(checkout, path)).href)
-  const { enableSse42Crc } = await load('protocol/records/crc32c-package.ts')
   const { acceptProduced } = await load('storage/log/append/append-validator.ts')
   const { defaultLogConfig } = await load('storage/log/log-config.ts')
-  enableSse42Crc(readCpuInfo)
   const now = Date.now()
   return (batch) => {
     if (acceptProduced(batch, viewOf(batch), defaultLogConfig, now) !== batch) throw new Error('a batch was refused')

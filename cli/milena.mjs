@@ -127,8 +127,9 @@ function collect() {
 }
 
 // As `engines` of package.json says. Named imports of what Node lacks would end in a SyntaxError.
-if (Number.parseInt(process.versions.node, 10) < 26) {
-  process.stderr.write(`milena: Node 26 or later is required, but this is ${process.version}\n`)
+const [major, minor] = process.versions.node.split('.').map(Number)
+if (major < 26 || (major === 26 && minor < 14)) {
+  process.stderr.write(`milena: Node 26.14 or later is required, but this is ${process.version}\n`)
   process.exit(2)
 }
 begin()

@@ -9,10 +9,8 @@ import { SUPERVISED_VARIABLE } from '../host/broker-process.ts'
 import { DiskError, type DiskErrorReason } from '../host/disk.ts'
 import type { Host } from '../host/host.ts'
 import { formatAddress, NetworkError } from '../host/network.ts'
-import { readCpuInfo } from '../host/real/cpu-info.ts'
 import { realHost } from '../host/real/host.ts'
 import { allowV8Flags, type SetV8Flag } from '../host/real/v8-flags.ts'
-import { enableSse42Crc } from '../protocol/records/crc32c-package.ts'
 import { StorageFault } from '../storage/storage-fault.ts'
 import { type ServeCommand, UsageError } from './arguments.ts'
 import { loadConfiguration, withDefaultService } from './configuration.ts'
@@ -29,7 +27,6 @@ const START_GRACE_MS = 3_000
 export async function serve(command: ServeCommand, whenUp: () => void, setV8Flag: SetV8Flag | null): Promise<number> {
   hideSecretArguments()
   ignoreOutputErrors()
-  enableSse42Crc(readCpuInfo)
   allowV8Flags(setV8Flag)
   const parent = process.env[SUPERVISED_VARIABLE] ? await (await import('./parent.ts')).connectParent() : undefined
   if (parent === null) return 0

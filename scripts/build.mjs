@@ -116,7 +116,7 @@ const programBuild = build({
   ...options,
   ...commonJs,
   entryPoints: { 'cli/program': 'cli/program.ts' },
-  alias: { commander: fileURLToPath(import.meta.resolve('commander')) },
+  alias: Object.fromEntries(['commander', 'tar'].map((name) => [name, fileURLToPath(import.meta.resolve(name))])),
 })
 const threadBuild = build({
   ...options,
@@ -138,10 +138,12 @@ const jobsBuilds = [{ format: 'esm' }, commonJs].map((format) =>
 )
 const builds = [programBuild, threadBuild, brokerBuild, ...jobsBuilds]
 const results = await Promise.all(builds).catch(() => process.exit(1)) // said by then
-const licenses = Object.entries({ typebox: '../license', commander: 'LICENSE' }).map(([name, file]) => ({
-  path: join(chunks, `${name}.license`),
-  text: readFileSync(new URL(file, import.meta.resolve(name)), 'utf8'),
-}))
+const licenses = Object.entries({ typebox: '../license', commander: 'LICENSE', tar: '../../LICENSE.md' }).map(
+  ([name, file]) => ({
+    path: join(chunks, `${name}.license`),
+    text: readFileSync(new URL(file, import.meta.resolve(name)), 'utf8'),
+  }),
+)
 const { gzipBase64 } = (await consoleFiles).find(({ name }) => name === 'licenses.txt')
 licenses.push({ path: join(chunks, 'console.license'), text: String(gunzipSync(Buffer.from(gzipBase64, 'base64'))) })
 const outputFiles = [...results.flatMap((result) => result.outputFiles), ...licenses]

@@ -13,24 +13,11 @@ const hash = createHash('sha256')
   .update(readFileSync(join(root, 'package-lock.json')))
   .digest('hex')
 
-/** The platforms for which the `node` package has a build. Those for Linux need glibc. */
-const PINNED_NODE_PLATFORMS = /^(linux|darwin|win32)-(x64|arm64)$/
-
-function hasPinnedNode() {
-  if (!PINNED_NODE_PLATFORMS.test(`${process.platform}-${process.arch}`)) return false
-  return process.platform !== 'linux' || process.report.getReport().header.glibcVersionRuntime !== undefined
-}
-
 if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== hash) {
   process.stderr.write('milena: installing dependencies from package-lock.json …\n')
   // --no-global: under `npm install --global`, that setting is inherited through the environment.
-  const options = ['--include=dev', '--no-global', '--no-audit', '--no-fund', '--loglevel=error']
-  // The install script of `node` would fail, or put a Node that cannot run before the system's. No other is needed.
-  if (!hasPinnedNode()) {
-    process.stderr.write(`milena: npm has no Node for this platform, so the system's is used (${process.version})\n`)
-    options.push('--ignore-scripts')
-  }
-  const result = spawnSync(`npm ci ${options.join(' ')}`, {
+  const options = '--include=dev --no-global --no-audit --no-fund --loglevel=error'
+  const result = spawnSync(`npm ci ${options}`, {
     cwd: root,
     stdio: ['ignore', 'ignore', 'inherit'],
     shell: true, // On Windows, npm is a batch file.

@@ -17,7 +17,9 @@ interface LockedPackage {
 const root = resolve(import.meta.dirname, '..')
 const locked: Record<string, LockedPackage> = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')).packages
 
-export const LOCKED_NODE_VERSION = locked['node_modules/node']!.version
+/** The Node inside the archives. */
+export const ARCHIVE_NODE_VERSION: string = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).config
+  .archiveNode
 const QUERY_TIMEOUT_MS = 30_000
 
 /** Through a shell, because on Windows npm is a batch file. */
@@ -57,7 +59,7 @@ export function fetchNode(directory: string, release: string, names: readonly st
 }
 
 /** Resolves to null only if the registry shows that no Node of the same major version is later than `version`. */
-export async function nodeWarning(version = LOCKED_NODE_VERSION): Promise<string | null> {
+export async function nodeWarning(version = ARCHIVE_NODE_VERSION): Promise<string | null> {
   const line = Number.parseInt(version, 10)
   const contained = `the archives contain Node ${version}`
   // With its usual cache, npm would give an old answer if the registry cannot be reached.
@@ -71,7 +73,8 @@ export async function nodeWarning(version = LOCKED_NODE_VERSION): Promise<string
       .at(-1)
     if (typeof newest !== 'string') throw new Error('the registry lists no version')
     if (newest === version) return null
-    return `${contained}, but ${newest} exists and may have security fixes. Run npm update node, and build them again.`
+    const remedy = `Run npm pkg set config.archiveNode=${newest}, and build them again.`
+    return `${contained}, but ${newest} exists and may have security fixes. ${remedy}`
   } catch (error) {
     const reason = (error as Error).message.split('\n').slice(0, 2).at(-1)
     return `${contained}, and npm could not find out whether Node ${line} has a later version: ${reason}`

@@ -225,11 +225,24 @@ export function throttledReplicas(text: string): string | null {
     : 'Must be the literal *, none or a list of partitionId:brokerId'
 }
 
+const BY_DURATION = 'by_duration:'
+
 /**
  * Checks share.auto.offset.reset (KIP-932): latest, earliest, or by_duration: with a non-negative ISO 8601 duration.
  */
 export function offsetReset(text: string): string | null {
   if (text === 'latest' || text === 'earliest') return null
-  const duration = /^by_duration:P(?=.)(\d+D)?(T(?=.)(\d+H)?(\d+M)?(\d+(\.\d{1,9})?S)?)?$/i
-  return duration.test(text) ? null : 'must be earliest, latest or by_duration:PnDTnHnMn.nS'
+  return resetDurationMs(text) !== null ? null : 'must be earliest, latest or by_duration:PnDTnHnMn.nS'
+}
+
+/** null unless `text` is by_duration: with a duration. Like Java's Duration, it has no weeks, months or years. */
+export function resetDurationMs(text: string): number | null {
+  if (!text.toLowerCase().startsWith(BY_DURATION)) return null
+  try {
+    const duration = Temporal.Duration.from(text.slice(BY_DURATION.length))
+    return duration.sign < 0 ? null : Math.floor(duration.total('milliseconds'))
+  } catch (error) {
+    if (error instanceof RangeError) return null
+    throw error
+  }
 }

@@ -20,8 +20,6 @@ const LIBATOMIC_LICENCE = '/usr/share/doc/libatomic1/copyright'
 const PROTOBUF = 'node_modules/@bufbuild/protobuf'
 /** Of these packages, only the licences and the listed paths are copied. */
 const USED_PATHS = {
-  // The rest is other hash functions, builds for browsers, and tests.
-  'node_modules/hash-wasm': ['package.json', 'dist/xxhash3.umd.min.js'],
   'node_modules/node-forge': ['package.json', 'lib'],
   'node_modules/jks-js': ['package.json', 'lib'],
   'node_modules/jks-js/node_modules/node-forge': ['package.json', 'lib'],

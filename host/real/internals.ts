@@ -1,6 +1,6 @@
-// The private parts of node:net that network.ts uses, and the probe that says whether this Node has them.
+// The private parts of node:net that network.ts uses. test/host/network.test.ts fails on a Node without them.
 
-import { Socket, type SocketConstructorOpts } from 'node:net'
+import type { Socket, SocketConstructorOpts } from 'node:net'
 
 interface SocketInternals {
   readonly writableLength: number
@@ -28,30 +28,4 @@ export function unsentSizeOf(socket: Socket): number {
   if (writableLength === 0 || _handle === null) return writableLength
   const { writelen } = _writableState
   return writableLength - writelen + Math.min(writelen, _handle.writeQueueSize)
-}
-
-let isProbePassed: boolean | undefined
-
-/** Whether the functions above work. */
-export function hasSocketInternals(): boolean {
-  isProbePassed ??= probe()
-  return isProbePassed
-}
-
-function probe(): boolean {
-  // A socket has its handle while it waits for a lookup. This lookup never ends, so no descriptor is opened.
-  const sockets = [new Socket().connect({ host: 'localhost', port: 1, lookup() {} })]
-  try {
-    const handle = takeHandle(sockets[0]!)
-    if (!handle) return false
-    const moved = new Socket(onHandle(handle))
-    sockets.push(moved)
-    const { _handle, _writableState } = internalsOf(moved)
-    const isReading = 'reading' in handle && handle.reading
-    return _handle === handle && !isReading && _handle.writeQueueSize === 0 && _writableState.writelen === 0
-  } catch {
-    return false // This Node rejects one of the steps.
-  } finally {
-    for (const socket of sockets) socket.destroy()
-  }
 }

@@ -3,8 +3,7 @@
 // Bytes are received into one buffer for the whole process (`onread`). That takes a quarter to a half of the CPU per
 // byte of 'data' events, which allocate 64 KiB per read. The rest of a large frame is received into its owner's buffer.
 // A server's sockets do not accept the `onread` option, so the handle of an accepted socket is moved to a new Socket
-// while it is still paused. That needs private parts of Node (internals.ts). On a Node that lacks them, connections are
-// those of stream-connection.ts.
+// while it is still paused. That needs private parts of Node (internals.ts).
 //
 // Small output is copied into one buffer for the whole process. The operating system usually accepts it at once, and
 // only unsent bytes keep their space in the buffer. Large output is written without a copy.
@@ -12,7 +11,6 @@
 import { lookup, lookupService } from 'node:dns/promises'
 import {
   type AddressInfo,
-  connect,
   createServer,
   type ListenOptions,
   type Server,
@@ -37,7 +35,7 @@ import type { TlsClientOptions, TlsOptions, TlsServerOptions } from '../tls.ts'
 import { descriptors } from './descriptors.ts'
 import { FairScheduler, type ScheduledTask } from './fair-scheduler.ts'
 import { setImmediate, setTimeout } from './globals.ts'
-import { hasSocketInternals, onHandle, takeHandle, unsentSizeOf } from './internals.ts'
+import { onHandle, takeHandle, unsentSizeOf } from './internals.ts'
 import { localNames, remoteNames } from './name-cache.ts'
 import { Outbox, type OutboxOwner } from './outbox.ts'
 import { resetIfOpen } from './reset.ts'
@@ -115,10 +113,7 @@ export class RealNetwork implements Network {
     onConnection: (connection: Connection) => void,
     tls?: () => TlsServerOptions,
   ): Promise<Listener> {
-    const acceptor = tls === undefined ? null : new (await loadTls()).TlsAcceptor(tls, sends, this.#logger)
-    if (acceptor === null && !hasSocketInternals()) {
-      this.#logger.warn('connections without TLS are slower on this version of Node', { node: process.version })
-    }
+    const acceptor = tls === undefined ? null : new (await loadTls()).TlsAcceptor(tls, sends)
     const accept = (accepted: Socket): void => {
       const connection = acceptor === null ? adopt(accepted) : acceptor.accept(accepted)
       if (connection !== null) onConnection(connection)
@@ -156,7 +151,6 @@ export class RealNetwork implements Network {
 
   #connect(address: Destination, tls?: TlsClientOptions): Promise<Connection> {
     if (tls !== undefined) return loadTls().then(({ connectTls }) => connectTls(address, tls, sends))
-    if (!hasSocketInternals()) return connectStream(address)
     return new Promise((resolve, reject) => {
       const connection = new RealConnection(null)
       connection.connect(address, (error) => {
@@ -241,10 +235,6 @@ async function lockPort(port: number): Promise<Server | null> {
 
 /** Moves an accepted socket's handle into a RealConnection. Returns null if the peer has already disconnected. */
 function adopt(accepted: Socket): Connection | null {
-  if (!hasSocketInternals()) {
-    descriptors.opened('connection')
-    return overStream(accepted.once('close', () => descriptors.closed('connection')))
-  }
   const handle = takeHandle(accepted)
   if (handle === null) return null
   countAccepted(1)
@@ -256,14 +246,6 @@ export function overStream(socket: Socket): Connection {
   const connection = new StreamConnection(socket, sends, null)
   connection.open(socket, null)
   return connection
-}
-
-/** Rejects with NetworkError. */
-function connectStream({ host, port, lookup }: Destination): Promise<Connection> {
-  return new Promise((resolve, reject) => {
-    const socket = connect({ host, port, lookup, noDelay: true }, () => resolve(overStream(socket)))
-    socket.once('error', (error) => reject(networkError(error)))
-  })
 }
 
 /** node:net calls back with the socket as `this`: ten thousand connections need no closures of their own. */

@@ -1,9 +1,6 @@
-// For modules that every broker loads: node:crypto adds 3.4 MB and 8 ms to start-up, so it is loaded on first use.
+// SHA-256 for modules that may not import node:crypto.
 
-let crypto: typeof import('node:crypto') | null = null
+import { hash } from 'node:crypto'
 
 /** The digest of the text's UTF-8, in hex. */
-export function sha256(text: string): string {
-  crypto ??= process.getBuiltinModule('node:crypto')
-  return crypto.hash('sha256', text)
-}
+export const sha256 = (text: string): string => hash('sha256', text)

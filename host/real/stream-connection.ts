@@ -1,6 +1,5 @@
 // A connection that uses the public stream interface of its socket, so writes never complete synchronously. It serves
-// TLS, and plain TCP on a Node that lacks what internals.ts needs. Bytes arrive as 'data' events, unless the socket has
-// a faster way.
+// TLS and Unix sockets. Bytes arrive as 'data' events, unless the socket has a faster way.
 
 import type { Socket } from 'node:net'
 import { areInMemory, type Chunk, dropChunks } from '../file-part.ts'

@@ -14,12 +14,11 @@
  */
 
 import { LZ4_LAST_LITERALS, LZ4_LAST_MATCH_START, NOT_DECODED } from './block-decoders.ts'
-import { lz4Package } from './codec-packages.ts'
+import { lz4Package, type XxHash32, xxHashPackage } from './codec-packages.ts'
 import { CorruptBatch } from './errors.ts'
 import { freeCopy } from './free-copy.ts'
 import type { OutputLimit } from './output-limit.ts'
 import { MAX_REUSED_SIZE, type ReusedBuffer } from './reused-buffer.ts'
-import { shortXxHash32, XxHash32, xxHash32 } from './xxhash32.ts'
 
 const FRAME_MAGIC = 0x184d2204
 const FLAGS = 4
@@ -52,6 +51,7 @@ interface Blocks {
 }
 
 export function* lz4Chunks(frame: Uint8Array, limit: OutputLimit, target?: ReusedBuffer): Generator<Uint8Array> {
+  const { xxh32, Xxh32 } = xxHashPackage()
   const isChecked = limit.isPortable && (frame[FLAGS]! & CONTENT_CHECKSUM_FLAG) !== 0
   let hashOfParts: XxHash32 | null = null
   let checksum: number | null = null
@@ -64,16 +64,16 @@ export function* lz4Chunks(frame: Uint8Array, limit: OutputLimit, target?: Reuse
     limit.addOutput(plain.length)
     if (!reused) limit.isPortable &&= keepEndConditions(frame, blocks)
     const isOnlyPart = size === 0 && blocks.end + END_MARK_SIZE + CONTENT_CHECKSUM_SIZE === frame.length
-    if (isChecked && isOnlyPart) checksum = xxHash32(plain)
+    if (isChecked && isOnlyPart) checksum = xxh32(plain)
     else if (isChecked) {
-      hashOfParts ??= new XxHash32()
+      hashOfParts ??= new Xxh32()
       hashOfParts.update(plain)
     }
     size += plain.length
     yield plain
   }
   if (isChecked) {
-    checksum ??= (hashOfParts ?? new XxHash32()).digest()
+    checksum ??= (hashOfParts ?? new Xxh32()).digest()
     limit.isPortable &&= checksum === uint32(frame, frame.length - CONTENT_CHECKSUM_SIZE) >>> 0
   }
   if ((frame[FLAGS]! & CONTENT_SIZE_FLAG) !== 0) {
@@ -221,7 +221,7 @@ function headerSizeOf(frame: Uint8Array): number {
 }
 
 function headerChecksum(frame: Uint8Array, headerSize: number): number {
-  return (shortXxHash32(frame, FLAGS, headerSize - 1) >>> 8) & 0xff
+  return (xxHashPackage().xxh32(frame.subarray(FLAGS, headerSize - 1)) >>> 8) & 0xff
 }
 
 function uint32(bytes: Uint8Array, position: number): number {

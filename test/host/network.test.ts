@@ -12,8 +12,6 @@ import {
   type Listener,
   type Network,
 } from '../../host/network.ts'
-import { hasSocketInternals } from '../../host/real/internals.ts'
-import { tlsInternals } from '../../host/real/tls/internals.ts'
 import { simulate } from '../../host/simulated/simulation.ts'
 import { Authority, clientOptions } from '../harness/certificates.ts'
 import { seed, subjects } from './implementations.ts'
@@ -257,7 +255,7 @@ for (const subject of [...plain, secured]) {
       },
     )
 
-    const isStream = subject === secured || (subject === real && !hasSocketInternals())
+    const isStream = subject === secured
     const skip = isStream && 'a stream receives into its own buffers'
     t.test('bytes arrive where their owner wants them', { skip }, async (t) => {
       const { client, server, listener } = await complete(pair(network))
@@ -481,7 +479,7 @@ t.test('TLS connections receive into one buffer', async (t) => {
   await client.until((peer) => peer.receivedSize === 6)
   client.connection.destroy()
   await listener.close()
-  t.equal(memories.size, tlsInternals().hasSharedBuffer ? 1 : 2)
+  t.equal(memories.size, 1)
 })
 
 t.test('simulated network', async (t) => {

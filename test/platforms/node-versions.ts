@@ -33,7 +33,7 @@ const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 const binaryPackage = `node-${process.platform}-${process.arch}`
 
 async function extremeVersions(): Promise<string[]> {
-  const oldest = `${/\d+/.exec(manifest.engines.node)![0]}.0.0`
+  const oldest = `${/\d+\.\d+/.exec(manifest.engines.node)![0]}.0`
   return [oldest, (await run('npm', ['view', 'node', 'version', '--loglevel=error'])).trim()]
 }
 

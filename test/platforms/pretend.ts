@@ -37,7 +37,6 @@ export async function checkPretended(t: Test, platform: 'darwin' | 'win32'): Pro
   const directory = fs.mkdtempSync(join(tmpdir(), 'milena-pretend-'))
   const attempts = pretend(platform)
   const { Broker } = await import('../../broker/index.ts')
-  const { hasNativeCrc32c } = await import('../../protocol/records/crc32c.ts')
   const { Client } = await import('../release/client.ts')
   const { realHost } = await import('../../host/real/host.ts')
   const storage = await import('./storage-checks.ts')
@@ -67,7 +66,6 @@ export async function checkPretended(t: Test, platform: 'darwin' | 'win32'): Pro
   await broker.stop()
   broker = await start()
   await t.resolves(storage.checkAwkwardNamesKept(await connect()), 'has its records after a restart')
-  t.equal(hasNativeCrc32c(), false)
   t.equal(/may not survive a power failure/.test(log), platform === 'win32')
   t.same(attempts, [])
 }

@@ -185,8 +185,8 @@ async function checkAll(): Promise<void> {
   await withClient('leaves a directory that a broker on this machine opens', storage.checkAwkwardNamesKept)
   if (name === 'windows') await report.check('milena.cmd and npm start run the command', checkWindowsLaunchers)
   else {
-    await report.check('the native checksum and hash load', async () => {
-      await start([...emulator.node, '-r', '@node-rs/crc32', '-r', '@node-rs/xxhash', '-e', '0']).ended()
+    await report.check('the native hash loads', async () => {
+      await start([...emulator.node, '-r', '@node-rs/xxhash', '-e', '0']).ended()
     })
     await report.check('the command line reads a topic', async () => {
       const output = await milena('consume', 'Orders', '--until=end', `--bootstrap=127.0.0.1:${port}`).ended()

@@ -1,9 +1,7 @@
 // The XXH3 package fails to load. A file of its own, because a process loads the package only once.
 
 import { createRequire } from 'node:module'
-import { setTimeout } from 'node:timers/promises'
 import t from 'tap'
-import { loadXxhash, xxh3 } from '../../broker/coordinator/group/modern/xxh3.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { SimulatedBroker } from '../harness/broker.ts'
 
@@ -20,7 +18,7 @@ const JOIN = {
   topicPartitions: [],
 }
 
-t.test('groups wait while the process is out of files, and use WebAssembly where no binary is prebuilt', async (t) => {
+t.test('groups wait while the process is out of files, and join once the package has loaded', async (t) => {
   const world = await SimulatedBroker.start(t, {})
   const client = await world.connect()
   await client.createTopic('letters', 2, {})
@@ -49,16 +47,6 @@ t.test('groups wait while the process is out of files, and use WebAssembly where
   t.has(await join(), refusal)
   t.has(await client.request('ShareGroupHeartbeat', 1, { ...JOIN, groupId: 'workers' }), refusal)
 
-  failWith('Cannot find native binding', /@node-rs.xxhash/)
-  t.has(await join(), { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS })
-  for (let attempt = 0; attempt < 3000 && !loadXxhash(); attempt++) await setTimeout(10)
-  t.has(await join(), { errorCode: ErrorCode.NONE, memberEpoch: 2 })
-
   extensions['.js'] = loadScript
-  const native = createRequire(import.meta.url)('@node-rs/xxhash').xxh3
-  // XXH3 has a branch for each of these ranges of length.
-  for (const length of [0, 3, 8, 16, 128, 240, 1024, 100_000]) {
-    const input = Uint8Array.from({ length }, (_, index) => index * 31)
-    t.equal(xxh3(input), native.xxh64(input), `WebAssembly gives the same hash of ${length} bytes`)
-  }
+  t.has(await join(), { errorCode: ErrorCode.NONE, memberEpoch: 2 })
 })

@@ -110,8 +110,8 @@ t.test('/readyz names a replication factor above the number of brokers', async (
 
 t.test('too old a Node is named', async (t) => {
   const { engines } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'))
-  t.equal(engines.node, '>=26')
-  for (const version of ['20.20.2', '24.24.0', '25.9.0'])
+  t.equal(engines.node, '>=26.14')
+  for (const version of ['20.20.2', '24.24.0', '25.9.0', '26.13.1'])
     t.throws(() => checkNodeVersion(version), { message: version })
-  for (const version of ['26.0.0', '27.1.0']) t.doesNotThrow(() => checkNodeVersion(version))
+  for (const version of ['26.14.0', '27.1.0']) t.doesNotThrow(() => checkNodeVersion(version))
 })

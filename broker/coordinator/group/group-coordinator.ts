@@ -118,7 +118,8 @@ export class GroupCoordinator extends CoordinatorRuntime<GroupStateMachine, Grou
   /** Called before an event runs, because an event that throws makes its shard reload all its groups. */
   loadHashPackage(): ApiError | null {
     try {
-      return loadXxhash() ? null : apiError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, 'The group protocol is loading.')
+      loadXxhash()
+      return null
     } catch (error) {
       if (!(error instanceof PackageUnavailable)) throw error
       if (this.#logLimiter.take()) {

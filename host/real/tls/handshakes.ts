@@ -2,7 +2,7 @@
 
 import { connect as connectTcp, type Socket } from 'node:net'
 import { connect, createSecureContext, createServer, type SecureContext, type Server, type TLSSocket } from 'node:tls'
-import type { Logger, Timer } from '../../host.ts'
+import type { Timer } from '../../host.ts'
 import { type Connection, NetworkError } from '../../network.ts'
 import { markedReason } from '../../probe-mark.ts'
 import {
@@ -20,7 +20,7 @@ import { realTimers } from '../time.ts'
 import { contextOptions, nameOptions } from './context.ts'
 import { destroySockets } from './destroy.ts'
 import { HelloQueue, MAX_WAITING_HELLOS, probes, readHello } from './hello-queue.ts'
-import { readIntoSharedBuffer, tlsInternals, transportOf, trustClientsDirectly } from './internals.ts'
+import { readIntoSharedBuffer, transportOf, trustClientsDirectly } from './internals.ts'
 
 /** Per listener. One more closes the oldest, so that peers which never finish cannot keep others out. */
 export const MAX_HANDSHAKES = 2048
@@ -61,16 +61,9 @@ export class TlsAcceptor {
   /** It never listens: it is given sockets, and verifies their clients' certificates. */
   #server: { readonly options: TlsServerOptions; readonly server: Server } | null = null
 
-  constructor(currentOptions: () => TlsServerOptions, sends: FairScheduler, logger: Logger) {
+  constructor(currentOptions: () => TlsServerOptions, sends: FairScheduler) {
     this.#currentOptions = currentOptions
     this.#sends = sends
-    const { hasTransport, hasDirectTrust, hasSharedBuffer } = tlsInternals()
-    const fields = { node: process.version }
-    if (!hasTransport) logger.warn('TLS handshakes are slower on this version of Node', fields)
-    if (!hasSharedBuffer) logger.warn('receiving over TLS is slower on this version of Node', fields)
-    if (!hasDirectTrust) {
-      logger.warn("on this version of Node, a trust store needs a client's authority, not its own certificate", fields)
-    }
   }
 
   /** The handshake begins when the connection is started, so a connection that is refused costs none. */
@@ -96,7 +89,7 @@ export class TlsAcceptor {
         if (!transport.readable) return
         this.#awaitPeer(transport)
         putBack()
-        this.#serverFor(transport).emit('connection', transport)
+        this.#serverFor().emit('connection', transport)
       })
       if (!isQueued) this.#abort(transport, failure(`${MAX_WAITING_HELLOS} other handshakes are waiting`))
     })
@@ -127,23 +120,21 @@ export class TlsAcceptor {
       ?.fail(new NetworkError(error.code, markedReason(error.message, probes.has(transport))))
   }
 
-  #serverFor(transport: Socket): Server {
+  #serverFor(): Server {
     const options = this.#currentOptions()
-    // Without `transportOf`, only a server of its own tells which connection an event concerns.
-    if (!tlsInternals().hasTransport) return this.#createServer(options, () => transport)
-    if (this.#server?.options !== options) this.#server = { options, server: this.#createServer(options, transportOf) }
+    if (this.#server?.options !== options) this.#server = { options, server: this.#createServer(options) }
     return this.#server.server
   }
 
-  #createServer(options: TlsServerOptions, findTransport: (socket: TLSSocket) => Socket): Server {
+  #createServer(options: TlsServerOptions): Server {
     const server = createServer({
       ...contextOptions(options),
       requestCert: options.clientAuth !== 'none',
       rejectUnauthorized: options.clientAuth === 'required',
     })
     trustClientsDirectly(server, options)
-    server.on('secureConnection', (socket) => this.#onSecure(socket, findTransport(socket)))
-    server.on('tlsClientError', (error, socket) => this.#onError(error, socket, findTransport(socket)))
+    server.on('secureConnection', (socket) => this.#onSecure(socket, transportOf(socket)))
+    server.on('tlsClientError', (error, socket) => this.#onError(error, socket, transportOf(socket)))
     return server
   }
 

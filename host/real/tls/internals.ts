@@ -1,31 +1,30 @@
-// The private parts of node:tls that connections use, and the probe that says whether this Node has them.
+// The private parts of node:tls that connections use. test/host/network.test.ts fails on a Node without them.
 
 import { Socket } from 'node:net'
-import { createSecureContext, createServer, type Server, TLSSocket } from 'node:tls'
+import type { Server, TLSSocket } from 'node:tls'
 import type { TlsOptions } from '../../tls.ts'
 
 interface ServerInternals {
-  readonly _sharedCreds?: { readonly context?: { setAllowPartialTrustChain?(): void } }
+  readonly _sharedCreds: { readonly context: { setAllowPartialTrustChain(): void } }
 }
 
 interface SocketInternals {
-  readonly _handle?: { useUserBuffer?(buffer: Uint8Array): number } | null
+  readonly _handle?: { useUserBuffer(buffer: Uint8Array): number } | null
 }
 
 const handleOf = (socket: Socket) => (socket as SocketInternals)._handle
 
-const contextOf = (server: Server) => (server as ServerInternals)._sharedCreds?.context
+const contextOf = (server: Server) => (server as unknown as ServerInternals)._sharedCreds.context
 
 /** The events of tls.Server do not say which TCP socket they concern. */
 export const transportOf = (socket: TLSSocket): Socket => (socket as unknown as { _parent: Socket })._parent
 
 /**
  * Lets a server accept a client whose own certificate is in the trust store, as Java does. tls.Server ignores the
- * option `allowPartialTrustChain`, so it is set on the server's context, each time that is made. Where that is not
- * possible, such a client is refused.
+ * option `allowPartialTrustChain`, so it is set on the server's context, each time that is made.
  */
 export function trustClientsDirectly(server: Server, { trusted }: TlsOptions): void {
-  if (trusted !== null) contextOf(server)?.setAllowPartialTrustChain?.()
+  if (trusted !== null) contextOf(server).setAllowPartialTrustChain()
 }
 
 /** Node gives a TLS socket's owner one record at a time, and a record holds at most this much. */
@@ -33,7 +32,7 @@ const MAX_RECORD_SIZE = 16 * 1024
 let recordBuffer: Uint8Array | undefined
 
 /** The fields in which a socket keeps its option `onread`. */
-let onreadKeys: { readonly buffer: symbol; readonly callback: symbol } | undefined
+const onreadKeys = findOnreadKeys()
 
 /**
  * Lets a socket read into one buffer for the whole process, as the option `onread` would, which node:tls ignores for a
@@ -42,53 +41,26 @@ let onreadKeys: { readonly buffer: symbol; readonly callback: symbol } | undefin
  * A paused socket still decrypts the records that it has received. Those are copied, and come as 'data' events.
  */
 export function readIntoSharedBuffer(socket: Socket, onBytes: (bytes: Uint8Array) => void): void {
-  if (!tlsInternals().hasSharedBuffer) return
   recordBuffer ??= new Uint8Array(MAX_RECORD_SIZE)
   // A closed socket has no handle, or one that returns an error.
-  if (handleOf(socket)?.useUserBuffer?.(recordBuffer) !== 0) return
+  if (handleOf(socket)?.useUserBuffer(recordBuffer) !== 0) return
   const onRead = (size: number, buffer: Uint8Array): boolean => {
     const bytes = size === buffer.length ? buffer : buffer.subarray(0, size)
     if (socket.isPaused() || socket.readableLength > 0) return socket.push(bytes.slice())
     onBytes(bytes)
     return true
   }
-  Object.assign(socket, { [onreadKeys!.buffer]: recordBuffer, [onreadKeys!.callback]: onRead })
+  Object.assign(socket, { [onreadKeys.buffer]: recordBuffer, [onreadKeys.callback]: onRead })
 }
 
 /** Finds the fields by their values in a socket that has the option. */
-function findOnreadKeys(): typeof onreadKeys {
+function findOnreadKeys(): { readonly buffer: symbol; readonly callback: symbol } {
   const onread = { buffer: new Uint8Array(1), callback: () => true }
   const socket = new Socket({ onread })
   const keyOf = (value: unknown) =>
     Object.getOwnPropertySymbols(socket).find((key) => Reflect.get(socket, key) === value)
   const [buffer, callback] = [keyOf(onread.buffer), keyOf(onread.callback)]
   socket.destroy()
-  return buffer && callback && { buffer, callback }
-}
-
-/** Whether each of the functions above works. */
-export interface TlsInternals {
-  readonly hasTransport: boolean
-  readonly hasDirectTrust: boolean
-  readonly hasSharedBuffer: boolean
-}
-
-let found: TlsInternals | undefined
-
-export function tlsInternals(): TlsInternals {
-  found ??= probe()
-  return found
-}
-
-function probe(): TlsInternals {
-  // The empty lists keep Node from loading its default authorities.
-  const transport = new Socket()
-  const socket = new TLSSocket(transport, { secureContext: createSecureContext({ ca: [] }) })
-  const hasTransport = transportOf(socket) === transport
-  onreadKeys = findOnreadKeys()
-  const hasSharedBuffer = onreadKeys !== undefined && handleOf(socket)?.useUserBuffer !== undefined
-  socket.destroy()
-  transport.destroy()
-  const hasDirectTrust = contextOf(createServer({ ca: [] }))?.setAllowPartialTrustChain !== undefined
-  return { hasTransport, hasDirectTrust, hasSharedBuffer }
+  if (!buffer || !callback) throw new Error(`Milena's TLS does not work on Node ${process.version}`)
+  return { buffer, callback }
 }

@@ -40,7 +40,7 @@ export async function alone({ report, image, createProject }: Context): Promise<
     expect(await inside('grep server/v3 /usr/local/share/doc/etcd/LICENSE'), /^go\.etcd\.io/)
   })
   await report.check('the packages that are copied only in part can be loaded', async () => {
-    const names = ['hash-wasm/dist/xxhash3.umd.min.js', 'node-forge', 'jks-js', 'find-my-way']
+    const names = ['node-forge', 'jks-js', 'find-my-way']
     names.push('@bufbuild/protobuf', '@bufbuild/protobuf/wkt', '@bufbuild/protobuf/wire')
     expect(await inside(`cd /opt/milena && node -r ${names.join(' -r ')} -p '"loaded"'`), /^loaded$/m)
   })

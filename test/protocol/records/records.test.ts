@@ -1,14 +1,13 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { constants, gzipSync, zstdCompressSync } from 'node:zlib'
+import independent from 'crc-32/crc32c.js'
 import t from 'tap'
-import { readCpuInfo } from '../../../host/real/cpu-info.ts'
 import * as batch from '../../../protocol/records/batch.ts'
 import { BatchBuilder, buildBatch, type RecordInput } from '../../../protocol/records/builder.ts'
 import { lz4Package } from '../../../protocol/records/codec-packages.ts'
 import { compress, compressInPool, decompress, decompressInPool, scan } from '../../../protocol/records/compression.ts'
 import * as control from '../../../protocol/records/control.ts'
-import { crc32, crc32c, hasNativeCrc32c, portableCrc32c } from '../../../protocol/records/crc32c.ts'
-import { crcPackages, enableSse42Crc } from '../../../protocol/records/crc32c-package.ts'
+import { crc32, crc32c } from '../../../protocol/records/crc32c.ts'
 import { BatchCursor } from '../../../protocol/records/cursor.ts'
 import { CorruptBatch } from '../../../protocol/records/errors.ts'
 import { getInt64, setInt64 } from '../../../protocol/records/int64.ts'
@@ -22,8 +21,6 @@ const bytesOf = (text: string) => new TextEncoder().encode(text)
 const textOf = (bytes: Uint8Array | null) => (bytes === null ? null : Buffer.from(bytes).toString())
 const T = 1_700_000_000_000
 
-enableSse42Crc(readCpuInfo)
-
 function noise(size: number, seed: number): Uint8Array {
   const bytes = new Uint8Array(size)
   for (let index = 0; index < size; index++) {
@@ -33,20 +30,12 @@ function noise(size: number, seed: number): Uint8Array {
   return bytes
 }
 
-t.test('the checksums give their known values, natively and portably', async (t) => {
+t.test('the checksums give their known values, and those of another implementation', async (t) => {
   t.equal(crc32c(bytesOf('123456789')), 0xe3069283)
   t.equal(crc32(bytesOf('123456789')), 0xcbf43926)
-  t.ok(hasNativeCrc32c())
   for (const size of [0, 1, 255, 256, 257, 5000, 100_003]) {
     const bytes = noise(size + 20, size)
-    t.equal(crc32c(bytes, 7, size + 7), portableCrc32c(bytes.slice(7, size + 7)), `${size} bytes`)
-  }
-})
-
-t.test('the build for SSE 4.2 is loaded only on a CPU that is known to have it', async (t) => {
-  t.same(crcPackages('processor\t: 0\nflags\t\t: fpu sse4_1 sse4_2 popcnt\n'), ['crc32c-sse42', '@node-rs/crc32'])
-  for (const cpuInfo of ['', 'flags\t\t: fpu sse sse2 pni sse4a\n', 'Features\t: fp crc32\nmodel name\t: sse4_2\n']) {
-    t.same(crcPackages(cpuInfo), ['@node-rs/crc32'])
+    t.equal(crc32c(bytes, 7, size + 7), independent.buf(bytes.slice(7, size + 7)) >>> 0, `${size} bytes`)
   }
 })
 

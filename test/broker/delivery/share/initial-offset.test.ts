@@ -1,8 +1,8 @@
 import t from 'tap'
-import { durationMs } from '../../../../broker/delivery/share/initial-offset.ts'
+import { resetDurationMs } from '../../../../broker/config/config-row.ts'
 
 t.test('durations are read as Java reads them', async (t) => {
-  t.equal(durationMs('P1DT2H3M4.5S'), 93_784_500)
-  t.equal(durationMs('PT30S'), 30_000)
-  t.equal(durationMs('P2D'), 172_800_000)
+  const read = (text: string) => resetDurationMs(`by_duration:${text}`)
+  t.strictSame(['P1DT2H3M4.5S', 'pt30s', 'P2D', 'PT0S'].map(read), [93_784_500, 30_000, 172_800_000, 0])
+  for (const text of ['', 'P', 'P1DT', '1h', 'P1W', 'P1M', 'P1Y', '-PT1S']) t.equal(read(text), null, text)
 })

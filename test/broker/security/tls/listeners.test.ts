@@ -15,7 +15,6 @@ import { RESOURCE } from '../../../../broker/metadata/image.ts'
 import { RENEWAL_CHECK_MS } from '../../../../broker/security/tls/node-tls.ts'
 import { alterConfigs } from '../../../../client/admin/configs.ts'
 import { realHost } from '../../../../host/real/host.ts'
-import { tlsInternals } from '../../../../host/real/tls/internals.ts'
 import { memoryDisk } from '../../../../host/simulated/memory-disk.ts'
 import { SeededRandom } from '../../../../host/simulated/random.ts'
 import { HANDSHAKE_FAILED, type TlsClientOptions } from '../../../../host/tls.ts'
@@ -96,8 +95,7 @@ t.test('ssl.client.auth decides which certificates are served, and as whom', asy
   const expired = authority.issue('CN=Alice,OU=Users', { validity: EXPIRED })
   const stranger = foreign.issue('CN=Alice,OU=Users')
   const indirect = new Authority('CN=Intermediate', authority).issue('CN=Bob,OU=Users')
-  const { hasDirectTrust } = tlsInternals()
-  const noIssuer = hasDirectTrust ? 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY' : 'UNABLE_TO_VERIFY_LEAF_SIGNATURE'
+  const noIssuer = 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY'
   const cases: [number, Credentials | undefined, boolean, RegExp][] = [
     [0, alice, true, /User:CN=Alice,OU=Users/],
     [0, indirect, true, /User:CN=Bob,OU=Users/],
