@@ -1,7 +1,7 @@
 // Reads the small files that configure the command, in the encodings that editors and shells save them in.
 
 import { closeSync, openSync, readSync } from 'node:fs'
-import { decodeBytes } from '../host/config-file.ts'
+import { decodeBytes, encodingOf } from '../host/config-file.ts'
 import { PropertiesSyntaxError, type PropertyEntry, parseEntries } from '../storage/java-properties.ts'
 import { UsageError } from './arguments.ts'
 
@@ -44,15 +44,15 @@ export async function readSmallInput(): Promise<Buffer> {
 
 /** `encoding` applies unless the file begins with the byte order mark of UTF-16. Throws UsageError. */
 export function decodeText(path: string, bytes: Buffer, encoding: 'latin1' | 'utf8'): string {
-  const text = decodeBytes(bytes, encoding)
-  if (text !== null && !text.includes('\0')) return text
-  const what = 'is binary, UTF-32, UTF-16 without a byte order mark, or a mix of encodings'
-  throw new UsageError(`${path}: the file ${what}; save it as UTF-8`)
+  const text = encoding === 'latin1' && encodingOf(bytes) === 'utf-8' ? bytes.toString('latin1') : decodeBytes(bytes)
+  const line = text.split('\n').findIndex((one) => /[\0\cZ]/.test(one)) + 1
+  if (line === 0) return text
+  throw new UsageError(`${path}, line ${line}: a control character shows that the file is not text; save it as UTF-8`)
 }
 
 /** An empty file is refused too: a failed download leaves one, and it would count as not given. Throws UsageError. */
 export function readPemFile(path: string, content: 'certificate' | 'private key'): string {
-  const text = (decodeBytes(readSmallFile(path), 'utf8') ?? '').replaceAll('\ufeff', '')
+  const text = decodeBytes(readSmallFile(path)).replaceAll('\ufeff', '')
   if (text.includes(`${content.toUpperCase()}-----`)) return text
   const reason =
     text.trim() === '' ? 'the file is empty' : 'it must be PEM text, with a line that begins with -----BEGIN'
@@ -63,8 +63,8 @@ export function readPemFile(path: string, content: 'certificate' | 'private key'
 export function decodeProperties(path: string, bytes: Buffer, encoding: 'latin1' | 'utf8'): PropertyEntry[] {
   const text = decodeText(path, bytes, encoding)
   try {
-    // Concatenated files have byte order marks at the start of later lines too. DOS tools end a file with Ctrl-Z.
-    return parseEntries(text.replace(/^(\ufeff|\u00ef\u00bb\u00bf)+/gm, '').replace(/\cZ$/, ''))
+    // Concatenated files have byte order marks at the start of later lines too.
+    return parseEntries(text.replace(/^(\ufeff|\u00ef\u00bb\u00bf)+/gm, ''))
   } catch (error) {
     throw error instanceof PropertiesSyntaxError ? new UsageError(`${path}, ${error.message}`) : error
   }

@@ -15,10 +15,11 @@ export function readConfigFile({ disk, configDisk = disk }: ConfigFileHost, path
   })
 }
 
-/** `encoding` applies unless the bytes begin with the byte order mark of UTF-16. null: they are cut short. */
-export function decodeBytes(bytes: Buffer, encoding: 'latin1' | 'utf8'): string | null {
-  const mark = bytes.toString('hex', 0, 2)
-  if (mark !== 'fffe' && mark !== 'feff') return bytes.toString(encoding)
-  if (bytes.length % 2 !== 0) return null
-  return (mark === 'fffe' ? bytes : Buffer.from(bytes).swap16()).toString('utf16le')
+/** Text is UTF-8, unless its byte order mark says UTF-16, as PowerShell writes it. */
+export function encodingOf(start: Buffer): 'utf-8' | 'utf-16le' | 'utf-16be' {
+  const mark = start.toString('hex', 0, 2)
+  return mark === 'fffe' ? 'utf-16le' : mark === 'feff' ? 'utf-16be' : 'utf-8'
 }
+
+/** Drops the byte order mark. Bytes that are not of the encoding become U+FFFD. */
+export const decodeBytes = (bytes: Buffer): string => new TextDecoder(encodingOf(bytes)).decode(bytes)

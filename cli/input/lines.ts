@@ -2,8 +2,9 @@
 // was saved: with byte order marks, in UTF-8 or UTF-16, with any line ending and with blank lines.
 
 import { addAbortSignal, type Readable } from 'node:stream'
+import { encodingOf } from '../../host/config-file.ts'
 import { CommandFailure } from '../failure.ts'
-import { checkStart, lineCheck, notLines, type TextRules } from './not-lines.ts'
+import { lineCheck, type TextRules } from './not-lines.ts'
 
 export interface Line {
   /** From 1; blank lines count. */
@@ -19,7 +20,7 @@ export interface LineOptions extends TextRules {
 
 /** Kafka's default limit of a request. */
 export const MAX_LINE_SIZE = 100 * 1024 * 1024
-const [TAB, LF, CR, CTRL_Z, SPACE] = [0x09, 0x0a, 0x0d, 0x1a, 0x20]
+const [TAB, LF, CR, SPACE] = [0x09, 0x0a, 0x0d, 0x20]
 
 /** Yields the lines of each chunk together. Rejects with CommandFailure, or with an AbortError. */
 export async function* readLines(input: Readable, options: LineOptions = {}): AsyncGenerator<Line[]> {
@@ -37,13 +38,11 @@ export async function* readLines(input: Readable, options: LineOptions = {}): As
   /** The pieces of a line whose end has not arrived. */
   let open: Buffer[] = []
   let openSize = 0
-  let startsWithLf = false
-  for await (const chunk of isRaw ? chunks : asUtf8(chunks, () => number + 1, options)) {
+  for await (const chunk of isRaw ? chunks : asUtf8(chunks, () => number + 1)) {
     const pieces = split(chunk, LF)
     const rest = pieces.pop()!
     if (pieces.length > 0) {
       if (openSize > 0) pieces[0] = Buffer.concat([...open, pieces[0]!])
-      if (number === 0) startsWithLf = pieces[0]!.length === 0
       open = []
       openSize = 0
       yield linesOf(pieces)
@@ -54,14 +53,8 @@ export async function* readLines(input: Readable, options: LineOptions = {}): As
   }
   if (openSize === 0) return
   const last = Buffer.concat(open)
-  if (isRaw) return yield linesOf([last])
-  // Text hardly has its only line feed at the start, but in a short binary message that byte is common.
-  if (startsWithLf && number === 1 && !options.isAnyText && !isBlank(last)) {
-    throw notLines('the only line feed of the input is its first byte, so it may be binary')
-  }
-  // DOS tools end a file with Ctrl-Z. A lone CR ends a line only in an input without any line feed.
-  const text = last.at(-1) === CTRL_Z ? last.subarray(0, -1) : last
-  yield linesOf(number === 0 ? split(text, CR) : [text])
+  // A lone CR ends a line only in an input without any line feed.
+  yield linesOf(number === 0 && !isRaw ? split(last, CR) : [last])
 }
 
 const isBlank = (bytes: Uint8Array): boolean => bytes.every((byte) => byte === SPACE || byte === TAB)
@@ -96,21 +89,16 @@ export async function* chunksOf(input: Readable): AsyncGenerator<Buffer> {
   }
 }
 
-/** Converts UTF-16. Any other bytes pass unchanged, valid UTF-8 or not. */
-async function* asUtf8(
-  chunks: AsyncGenerator<Buffer>,
-  lineNumber: () => number,
-  { onWarning }: LineOptions,
-): AsyncGenerator<Buffer> {
+/** Converts UTF-16 with a byte order mark. Any other bytes pass unchanged, valid UTF-8 or not. */
+async function* asUtf8(chunks: AsyncGenerator<Buffer>, lineNumber: () => number): AsyncGenerator<Buffer> {
   let head = Buffer.alloc(0)
-  while (head.length < 4 && !head.includes(LF)) {
+  while (head.length < 2 && !head.includes(LF)) {
     const { done, value } = await chunks.next()
     if (done) break
     head = Buffer.concat([head, value])
   }
-  const encoding = utf16Of(head, onWarning)
-  if (encoding === null) {
-    checkStart(head)
+  const encoding = encodingOf(head)
+  if (encoding === 'utf-8') {
     yield head
     return yield* chunks
   }
@@ -125,19 +113,4 @@ async function* asUtf8(
   yield convert(head)
   for await (const chunk of chunks) yield convert(chunk)
   yield convert()
-}
-
-/** Throws CommandFailure for an input that is no lines of text at all. */
-function utf16Of(head: Buffer, onWarning: LineOptions['onWarning']): 'utf-16le' | 'utf-16be' | null {
-  const start = head.toString('hex', 0, 4)
-  if (start === 'fffe0000' || start === '0000feff') throw new CommandFailure('the input is UTF-32; save it as UTF-8')
-  if (start.startsWith('1f8b08') || start === '504b0304' || start === '28b52ffd') {
-    throw new CommandFailure('the input is compressed; decompress it first, or send it as one message with --whole')
-  }
-  if (start.startsWith('fffe')) return 'utf-16le'
-  if (start.startsWith('feff')) return 'utf-16be'
-  const zeros = [...head.subarray(0, 4)].map((byte) => (byte === 0 ? '0' : 'x')).join('')
-  if (zeros !== 'x0x0' && zeros !== '0x0x') return null
-  onWarning?.('the input looks like UTF-16 without a byte order mark, and is converted to UTF-8')
-  return zeros === 'x0x0' ? 'utf-16le' : 'utf-16be'
 }

@@ -15,7 +15,7 @@ export interface TextRules {
   readonly onWarning?: ((text: string) => void) | undefined
 }
 
-const [TAB, LF, FF, SPACE] = [0x09, 0x0a, 0x0c, 0x20]
+const [TAB, FF, SPACE] = [0x09, 0x0c, 0x20]
 /** The delimiter of FIX and Hive, bell, vertical tab, CR, the escape of colours, and ASCII's separators. */
 const CONTROLS_OF_TEXT = [0x01, 0x07, 0x0b, 0x0d, 0x1b, 0x1c, 0x1d, 0x1e, 0x1f]
 /** Terminal output has backspaces and shifts too. It may be in any encoding, or be cut within a character. */
@@ -23,8 +23,6 @@ const CONTROLS_OF_TERMINALS = [...CONTROLS_OF_TEXT, 0x08, 0x0e, 0x0f]
 const ESCAPE_SEQUENCE = '\x1b['
 /** After this many lines of UTF-8 the input is known to be text, and a stray control character must not end a pipe. */
 const LINES_OF_PROOF = 100
-/** A small map and its first key, in MessagePack or CBOR. */
-const BINARY_MAP = /^([\x81-\x8f][\xa1-\xbf]|[\xa1-\xa9][\x61-\x78])\w/
 /** Each is tried on the first line, and then on the first two. */
 const DOCUMENT_STARTS: readonly (readonly [RegExp, string])[] = [
   [/^[[{][\s[{]*$|^[[\s]*\{\s*".*[[{,]$/, 'a JSON document'],
@@ -33,17 +31,8 @@ const DOCUMENT_STARTS: readonly (readonly [RegExp, string])[] = [
   [/^-----BEGIN [A-Z\d ]+-----$/, 'a PEM block'],
 ]
 
-export const notLines = (problem: string): CommandFailure =>
+const notLines = (problem: string): CommandFailure =>
   new CommandFailure(`${problem}; --whole sends the input as one message, and --raw splits it at line feeds anyway`)
-
-/** Throws CommandFailure if the first bytes of an input are those of a format that can pass for text. */
-export function checkStart(head: Buffer): void {
-  if (BINARY_MAP.test(head.toString('latin1', 0, 3))) throw notLines('the input looks like MessagePack or CBOR')
-  // In Protobuf a line feed is the tag of a string in field 1, and its length follows.
-  let end = 0
-  while (head[end] === LF && (head[end + 1] ?? 0) > 0) end += 2 + head[end + 1]!
-  if (end > 0 && end === head.length && head.at(-1) !== LF) throw notLines('the input looks like Protobuf')
-}
 
 /** Returns a check for the lines of one input that are not blank, in their order. The check throws CommandFailure. */
 export function lineCheck(rules: TextRules): (number: number, line: Buffer) => void {
@@ -60,7 +49,7 @@ export function lineCheck(rules: TextRules): (number: number, line: Buffer) => v
     if (byte !== undefined) {
       const hex = `0x${byte.toString(16).padStart(2, '0')}`
       if (!isUnicode || unicodeCount < LINES_OF_PROOF)
-        throw notLines(`line ${number} is not text: it has the byte ${hex}`)
+        throw notLines(`line ${number} is not text: it has the byte ${hex}. Decompress the input, or save it as UTF-8`)
       if (!hasWarnedOfControl) onWarning?.(`line ${number} has the control character ${hex}, which is kept`)
       hasWarnedOfControl = true
     }

@@ -1,6 +1,7 @@
 // A new password, which is typed, piped in or read from a file. It is never an argument, which other users can see.
 
 import { type Command, Option } from 'commander'
+import { decodeBytes } from '../../host/config-file.ts'
 import { UsageError } from '../arguments.ts'
 import { CommandFailure } from '../failure.ts'
 import { ask } from '../output/prompt.ts'
@@ -32,8 +33,7 @@ export async function readPassword(name: string, { passwordFile = '-' }: Passwor
   }
   const bytes = passwordFile === '-' ? await readInput() : readSmallFile(passwordFile)
   if (bytes.length > MAX_PASSWORD_SIZE) throw new UsageError(`a password has at most ${MAX_PASSWORD_SIZE} bytes`)
-  // The decoder drops a byte order mark, and turns bytes that are not UTF-8 into U+FFFD.
-  const password = new TextDecoder().decode(bytes).replace(/[\r\n]+$/, '')
+  const password = decodeBytes(bytes).replace(/[\r\n]+$/, '')
   if (password === '') throw new UsageError('no password: pipe one in, or give --password-file')
   if (/[\r\n\0\ufffd]/.test(password)) throw new UsageError('a password is one line of UTF-8 text')
   return password

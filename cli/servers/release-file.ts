@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { createGunzip } from 'node:zlib'
+import { entries } from 'tar'
 import { tryJson } from '../../protocol/json.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { accessing } from '../init/private-files.ts'
@@ -13,9 +13,6 @@ export type Cpu = keyof typeof CPUS
 export const CPU_NAMES = Object.keys(CPUS) as Cpu[]
 
 const ELF_MACHINE_POSITION = 18
-const BLOCK_SIZE = 512
-/** Enough for package.json. */
-const HEAD_SIZE = 64 * 1024
 
 export interface ReleaseFile {
   readonly path: string
@@ -29,14 +26,14 @@ export interface ReleaseFile {
 export async function readReleaseFile(path: string): Promise<ReleaseFile> {
   const bytes = accessing(path, () => readFileSync(path))
   const hint = 'Name milena-VERSION-linux-CPU.tar.gz.'
-  const heads = await headsOf(bytes, ['package.json', 'dist/cli/milena.js', 'node/bin/node']).catch((error: Error) => {
-    throw new CommandFailure(`${path} is not a complete gzip file: ${error.message}`, ExitCode.FAILED, hint)
+  const files = await filesOf(bytes, ['package.json', 'dist/cli/milena.js', 'node/bin/node']).catch((error: Error) => {
+    throw new CommandFailure(`${path} is not a complete archive: ${error.message}`, ExitCode.FAILED, hint)
   })
-  const version = tryJson(heads.get('package.json')?.toString() ?? '')?.version
-  if (typeof version !== 'string' || !heads.has('dist/cli/milena.js')) {
+  const version = tryJson(files.get('package.json')?.toString() ?? '')?.version
+  if (typeof version !== 'string' || !files.has('dist/cli/milena.js')) {
     throw new CommandFailure(`${path} is not a release of Milena`, ExitCode.FAILED, hint)
   }
-  const node = heads.get('node/bin/node')
+  const node = files.get('node/bin/node')
   if (node === undefined)
     throw new CommandFailure(`${path} has no Node, so it cannot run on a server`, ExitCode.FAILED, hint)
   const cpu = CPU_NAMES.find((name) => CPUS[name].elf === node[ELF_MACHINE_POSITION])
@@ -59,26 +56,12 @@ export async function readRelease(paths: readonly string[]): Promise<ReleaseFile
   return files
 }
 
-/** The first bytes of the files with these paths below the top folder of a compressed tar archive. */
-async function headsOf(bytes: Buffer, paths: readonly string[]): Promise<Map<string, Buffer>> {
-  const heads = new Map<string, Buffer>()
-  let pending = Buffer.alloc(0)
-  /** Of the next header in `pending`. It may lie beyond the end. */
-  let position = 0
-  const field = (start: number, end: number) =>
-    pending.toString('latin1', position + start, position + end).split('\0')[0]!
-  for await (const chunk of createGunzip({ chunkSize: 4 * HEAD_SIZE }).end(bytes)) {
-    const passed = Math.min(position, pending.length)
-    pending = Buffer.concat([pending.subarray(passed), chunk])
-    position -= passed
-    while (position + BLOCK_SIZE <= pending.length) {
-      const size = Math.max(0, Number.parseInt(field(124, 136), 8) || 0)
-      const end = position + BLOCK_SIZE + Math.min(size, HEAD_SIZE)
-      if (end > pending.length) break
-      const [, ...names] = `${field(345, 500)}/${field(0, 100)}`.split('/').filter((name) => name !== '')
-      if (paths.includes(names.join('/'))) heads.set(names.join('/'), pending.subarray(position + BLOCK_SIZE, end))
-      position += BLOCK_SIZE + Math.ceil(size / BLOCK_SIZE) * BLOCK_SIZE
-    }
+/** The files with these paths below the top folder of a tar archive. */
+async function filesOf(bytes: Buffer, paths: readonly string[]): Promise<Map<string, Buffer>> {
+  const files = new Map<string, Buffer>()
+  for await (const entry of entries(bytes, { strict: true })) {
+    const path = entry.path.slice(entry.path.indexOf('/') + 1)
+    if (paths.includes(path)) files.set(path, Buffer.from(await entry.arrayBuffer()))
   }
-  return heads
+  return files
 }

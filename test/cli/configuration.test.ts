@@ -31,7 +31,7 @@ t.test('byte order marks and line endings make no difference', async (t) => {
     TEXT,
     `\ufeff${TEXT}`,
     `\ufeff# comment\n${TEXT.replace('\n', '\n\ufeff')}`,
-    `${TEXT.replaceAll('\n', '\r\n')}\x1a`,
+    TEXT.replaceAll('\n', '\r\n'),
     TEXT.replaceAll('\n', '\r'),
     utf16(TEXT),
     utf16(TEXT).swap16(),
@@ -41,9 +41,10 @@ t.test('byte order marks and line endings make no difference', async (t) => {
 
 t.test('a file that would give the defaults is refused with the cause', async (t) => {
   const cases: [string | Buffer, RegExp][] = [
-    [Buffer.from(TEXT, 'utf16le'), /UTF-16 without a byte order mark/],
-    [Buffer.from([0xff, 0xfe, 0, 0, 0x61, 0, 0, 0]), /UTF-32/],
-    [Buffer.concat([Buffer.from('num.partitions=3\n'), utf16(TEXT)]), /mix of encodings/],
+    [Buffer.from(TEXT, 'utf16le'), /line 1: .* save it as UTF-8/],
+    ['node.id=1\nlog.dirs=data\x1a', /line 2: a control character/],
+    [Buffer.from([0xff, 0xfe, 0, 0, 0x61, 0, 0, 0]), /save it as UTF-8/],
+    [Buffer.concat([Buffer.from('num.partitions=3\n'), utf16(TEXT)]), /line 2: .* save it as UTF-8/],
     [Buffer.concat([utf16(TEXT), Buffer.from('num.partitions=30\n')]), /check the encoding/],
     ['#'.repeat(1024 * 1024 + 1), /larger than the limit/],
     ['LOG.RETENTION.HOURS=8760', /did you mean log\.retention\.hours\?/],

@@ -126,9 +126,10 @@ t.test('lines read the same however they were saved, and however they arrive', a
     const chunks = Readable.from([...input].map((byte) => Buffer.of(byte)))
     return (await Array.fromAsync(readLines(chunks, { isRaw }))).flat().map(({ bytes }) => String(bytes))
   }
-  const texts = ['a é\n😀\n', '\ufeffa é\r\n\r\n \t\n\ufeff😀', 'a é\r😀\r', 'a é\r\r\n😀\n\x1a']
+  const texts = ['a é\n😀\n', '\ufeffa é\r\n\r\n \t\n\ufeff😀', 'a é\r😀\r', 'a é\r\r\n😀\n']
   for (const text of texts) {
-    for (const input of [Buffer.from(text), Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()]) {
+    const utf16 = () => Buffer.from(`\ufeff${text}`, 'utf16le')
+    for (const input of [Buffer.from(text), utf16(), utf16().swap16()]) {
       t.strictSame(await read(input), ['a é', '😀'], input.toString('hex'))
     }
   }

@@ -2,6 +2,7 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { textOf } from '../../../client/records/record.ts'
+import { encodingOf } from '../../../host/config-file.ts'
 import { tryJson } from '../../../protocol/json.ts'
 import { MAX_DELAY_MS } from '../../../protocol/records/queue-headers.ts'
 import type { SendResult } from '../../../service/api/dms/queues/send.ts'
@@ -116,10 +117,8 @@ async function* inputsOf(context: Context, options: SendOptions): AsyncGenerator
 
 /** A byte order mark names the file's encoding. As part of the text, it would turn a JSON document into a string. */
 function documentOf(bytes: Buffer): string | null {
-  const mark = bytes.toString('hex', 0, 2)
-  const encoding = mark === 'fffe' ? 'utf-16le' : mark === 'feff' ? 'utf-16be' : 'utf-8'
   try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes)
+    return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes)
   } catch (error) {
     if (error instanceof TypeError) return null
     throw error

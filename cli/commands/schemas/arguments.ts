@@ -75,7 +75,8 @@ export async function readDraft(
   { type, reference: references = [] }: DraftOptions,
 ): Promise<SchemaDraft> {
   const bytes = path === '-' ? await readStandardInput() : readSmallFile(path)
-  const schema = decodeText(path, bytes, 'utf8').replace(/^\ufeff/, '')
+  const schema = decodeText(path, bytes, 'utf8')
+  if (schema.includes('\ufffd')) throw new UsageError(`${path} is not valid UTF-8; save it as UTF-8`)
   if (schema.trim() === '') throw new UsageError(`${path === '-' ? 'the standard input' : path} is empty`)
   const ofExtension = /\.avsc$/i.test(path) ? 'AVRO' : /\.proto$/i.test(path) ? 'PROTOBUF' : undefined
   const schemaType = type ?? ofExtension ?? (await subjects.find(subject, 'latest'))?.schemaType

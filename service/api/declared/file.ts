@@ -131,7 +131,7 @@ function readSecret({ environment, readFile, directory, mistakes }: Reading, val
   } catch (error) {
     return refuse((error as Error).message)
   }
-  const text = (decodeBytes(bytes, 'utf8') ?? '').replace(/^\ufeff/, '').replace(/[\r\n]+$/, '')
+  const text = decodeBytes(bytes).replace(/[\r\n]+$/, '')
   return /^[^\p{Cc}\ufffd]+$/u.test(text) ? text : refuse(`${name} must have one line of text`)
 }
 

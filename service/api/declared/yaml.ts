@@ -25,14 +25,12 @@ export interface ParsedYaml {
 /** Throws ResourceFileError. */
 export function parseYaml(fileName: string, bytes: Buffer): ParsedYaml {
   const refusal = (line: number, text: string) => new ResourceFileError(fileName, [{ line, text }])
-  const decoded = decodeBytes(bytes, 'utf8') ?? '\0'
-  const text = decoded
+  const text = decodeBytes(bytes)
     .replace(/\r\n?/g, '\n')
     .replace(/^\ufeff+/gm, '')
-    .replace(/\cZ$/, '')
     // Text that is copied from a web page has no-break spaces where YAML needs plain ones.
     .replace(/^[ \u00a0-]+|:\u00a0/gm, (syntax) => syntax.replaceAll('\u00a0', ' '))
-  const unreadable = text.split('\n').findIndex((line) => line.includes('\0') || line.includes('\ufffd'))
+  const unreadable = text.split('\n').findIndex((line) => /[\0\cZ\ufffd]/.test(line))
   if (unreadable >= 0) throw refusal(unreadable + 1, 'the text is neither UTF-8 nor UTF-16 with a byte order mark')
 
   const asWritten = parse(text)

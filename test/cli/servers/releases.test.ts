@@ -4,9 +4,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import t from 'tap'
+import { create, WriteEntry } from 'tar'
 import { readRelease } from '../../../cli/servers/release-file.ts'
 import { areReleasesMixed, chooseReleases, keepRelease } from '../../../cli/servers/releases.ts'
-import { writeTar } from '../../../scripts/tar.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'milena-releases-'))
 t.teardown(() => rmSync(folder, { recursive: true }))
@@ -21,11 +21,8 @@ async function pack(name: string, version: string, node?: Buffer): Promise<strin
     // The header splits this path, and its name field alone looks like the release's own package.json.
     [`node_modules/${'a'.repeat(90)}/b/package.json`]: '{"version":"9.9.9"}',
   }
-  const entries = Object.entries(files).map(([path, content], at) => {
-    writeFileSync(join(folder, String(at)), content)
-    return { name: `top/${path}`, source: join(folder, String(at)), isProgram: false }
-  })
-  await writeTar(join(folder, name), entries, 1)
+  const entries = Object.entries(files).map(([path, content]) => new WriteEntry({ path: `top/${path}` }, content))
+  await create({ file: join(folder, name), gzip: true }, entries)
   return join(folder, name)
 }
 
@@ -46,8 +43,8 @@ async function choose(job, servers: string[], paths?: string[]) {
 
 t.test('what is not one whole release is refused', async (t) => {
   writeFileSync(join(folder, 'short'), readFileSync(x64).subarray(0, -20))
-  await writeTar(join(folder, 'empty'), [], 1)
-  await t.rejects(readRelease([join(folder, 'short')]), /not a complete gzip file/)
+  await create({ file: join(folder, 'empty'), gzip: true }, [new WriteEntry({ path: 'top/README.md' }, '')])
+  await t.rejects(readRelease([join(folder, 'short')]), /not a complete archive/)
   await t.rejects(readRelease([join(folder, 'empty')]), /not a release of Milena/)
   await t.rejects(readRelease([x64, x64]), /cannot be installed together/)
   await t.rejects(readRelease([arm64, later]), /cannot be installed together/)
