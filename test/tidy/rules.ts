@@ -122,6 +122,7 @@ const modules: Readonly<Record<string, readonly string[]>> = {
     'client/aws',
     'client/connection/login-shape.ts',
     'client/connection/sasl',
+    'broker/delivery/deduplication/signed-id.ts',
     'broker/metadata/broker-proof.ts',
     'broker/metadata/delegation-tokens.ts',
     'broker/controller',

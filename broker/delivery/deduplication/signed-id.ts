@@ -5,7 +5,7 @@
 // "1" is the version. The MAC covers the topic's id, so a signed id counts neither if a Kafka producer has made it up
 // nor in a copy in another queue. The message's id follows from the same digest, so the index need not hold it.
 
-import { sha256 } from '../../../host/real/sha256.ts'
+import { hash } from 'node:crypto'
 import { isNextHeader, readHeaderValue, skipHeader } from '../../../protocol/records/headers.ts'
 import { SIGNED_ID_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { RecordReader } from '../../../protocol/records/varint.ts'
@@ -31,7 +31,7 @@ export interface Signer {
 
 // The secret is a prefix instead of an HMAC key, which is several times faster. No digest is ever shown whole, so
 // none can be extended.
-const digestOf = (secret: string, text: string): string => sha256(`${secret} ${text}`)
+const digestOf = (secret: string, text: string): string => hash('sha256', `${secret} ${text}`)
 
 /** `parts` are the id and whatever it is scoped by. */
 export const fingerprintOf = ({ secret, topicId }: Signer, parts: readonly string[]): string =>
