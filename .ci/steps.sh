@@ -87,8 +87,8 @@ install_clients() {
   command -v systemd-analyze >/dev/null ||
     step 'systemd package' sh -c 'apt-get -qq update &&
       apt-get -qq install -y --no-install-recommends systemd >/dev/null'
-  step 'Kafka jars' node_modules/.bin/node test/clients/java/install.ts
-  step 'etcd of the archives' node_modules/.bin/node scripts/etcd.ts
+  step 'Kafka jars' node test/clients/java/install.ts
+  step 'etcd of the archives' node scripts/etcd.ts
 }
 
 print_times() {
