@@ -45,7 +45,7 @@ await step("release 0.8 installs the node, whose unit gets a credential and the 
   await bash(`earlier-milena init prod ${HOST}; earlier-milena servers install prod earlier/milena-*.tar.gz`)
   await retried(() => bash('milena topics create orders --config milena.encryption.enable=true'))
   await bash('echo hello | milena produce orders')
-  await server.run(`umask 077; echo key=dummy > /srv/bucket; mkdir /etc/systemd/system/milena.service.d
+  await server.run(`umask 077; echo key=dummy > /srv/bucket; mkdir -p /etc/systemd/system/milena.service.d
     printf '%s\\n' '[Service]' LoadCredential=bucket:/srv/bucket ExecStart= \\
       'ExecStart=node --no-warnings /opt/milena/dist/cli/milena.js serve /etc/milena/server.properties' \\
       > /etc/systemd/system/milena.service.d/override.conf`)
@@ -96,7 +96,8 @@ await step('the power fails between the two renames of an upgrade', async () => 
 
 await step('a node that never starts to serve gets its earlier properties back', async () => {
   await bash('cp prod/node-1/server.properties good')
-  await bash(`echo controller.quorum.bootstrap.servers=${HOST}:9094,${JUMP}:9094 >> prod/node-1/server.properties`)
+  const absentVoters = `${HOST}:9094,${JUMP}:9094,${JUMP}:9095`
+  await bash(`echo controller.quorum.bootstrap.servers=${absentVoters} >> prod/node-1/server.properties`)
   await refused('apply prod --wait 15s', /gave up waiting.* runs again with the earlier server\.properties/s)
   await bash('mv good prod/node-1/server.properties')
   await checkServing('release')
