@@ -1,10 +1,9 @@
-// Single HTTPS requests with small bodies, to Kubernetes and to etcd.
+// Single HTTPS requests with small bodies, to the API of Kubernetes.
 
 import { type RequestOptions, request } from 'node:https'
 import { tryJson } from '../../protocol/json.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 
-/** More than the 7 s after which etcd gives up a change of its members. */
 const TIMEOUT_MS = 10_000
 /** Kubernetes stores no object above 1.5 MiB. */
 const MAX_BODY_SIZE = 4 * 1024 * 1024
