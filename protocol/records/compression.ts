@@ -14,7 +14,6 @@ import { gzipChunks, gzipChunksInPool } from './gzip.ts'
 import type { Codec } from './layout.ts'
 import { joinLz4Frames, lz4Chunks } from './lz4.ts'
 import { OutputLimit } from './output-limit.ts'
-import { type ReusedBuffer, reusedBuffer } from './reused-buffer.ts'
 import { compressXerial, snappyChunks } from './snappy.ts'
 import { POOL_CHUNK_SIZE } from './zlib-calls.ts'
 import { zstdChunks, zstdChunksInPool } from './zstd.ts'
@@ -22,18 +21,12 @@ import { zstdChunks, zstdChunksInPool } from './zstd.ts'
 /** Resolves when other work on the event loop has had its turn. */
 export type NextTurn = () => Promise<void>
 
-/** Reads decompressed bytes. It must not keep a chunk or start another scan, because the memory is then reused. */
+/** Reads decompressed bytes. It must not keep a chunk, because its memory is freed. */
 export interface ChunkReader {
   write(chunk: Uint8Array): void
 }
 
-/** A chunk may lie in `target`, where the decoder keeps nothing from one chunk to the next. */
-type Decoder = (
-  bytes: Uint8Array,
-  limit: OutputLimit,
-  target?: ReusedBuffer,
-  chunkSize?: number,
-) => Iterable<Uint8Array>
+type Decoder = (bytes: Uint8Array, limit: OutputLimit, chunkSize?: number) => Iterable<Uint8Array>
 
 const DECODERS: Readonly<Record<Exclude<Codec, 'none'>, Decoder>> = {
   gzip: gzipChunks,
@@ -120,8 +113,8 @@ export function decompress(codec: Codec, bytes: Uint8Array, maxSize: number): Ui
 }
 
 /**
- * As `decompress`, for a reader that keeps nothing. Usual batches are decoded into the reused buffer. Returns whether
- * the bytes are portable, which means that the Java client and librdkafka can both decode them.
+ * As `decompress`, for a reader that keeps nothing. Returns whether the bytes are portable, which means that the
+ * Java client and librdkafka can both decode them.
  */
 export function scan(codec: Codec, bytes: Uint8Array, maxSize: number, reader: ChunkReader): boolean {
   const limit = new OutputLimit(maxSize, true)
@@ -130,7 +123,7 @@ export function scan(codec: Codec, bytes: Uint8Array, maxSize: number, reader: C
   return limit.isPortable
 }
 
-/** As `scan`, without blocking the event loop. The threads of the pool cannot share the reused buffer. */
+/** As `scan`, without blocking the event loop. */
 export async function scanInPool(
   codec: Codec,
   bytes: Uint8Array,
@@ -145,34 +138,20 @@ export async function scanInPool(
       reader.write(chunk)
       freeCopy(chunk)
     }
-  } else await readInTurns(transientChunks(codec, bytes, limit), reader, nextTurn)
+  } else for await (const chunk of inTurns(transientChunks(codec, bytes, limit), nextTurn)) reader.write(chunk)
   return limit.isPortable
 }
 
-/** Other batches use the reused buffer during an `await`, so none lies between decoding a chunk and reading it. */
-async function readInTurns(chunks: Iterable<Uint8Array>, reader: ChunkReader, nextTurn: NextTurn): Promise<void> {
-  await nextTurn()
-  let size = 0
-  for (const chunk of chunks) {
-    size += chunk.length
-    reader.write(chunk)
-    if (size < TURN_SIZE) continue
-    size = 0
-    await nextTurn()
-  }
-}
-
-/** A chunk with memory of its own is freed after its use, so that the next one need not touch fresh pages. */
+/** A chunk is freed after its use, so that the next one need not touch fresh pages. */
 function* transientChunks(codec: Exclude<Codec, 'none'>, bytes: Uint8Array, limit: OutputLimit): Generator<Uint8Array> {
-  const target = reusedBuffer() ?? undefined
   // From Buffer.poolSize on, a chunk has memory of its own. Freeing one from Node's buffer pool would detach the pool.
   const chunkSize = Math.max(Buffer.poolSize, Math.min(TURN_SIZE, EXPECTED_RATIO * bytes.length))
   try {
-    for (const chunk of DECODERS[codec](bytes, limit, target, chunkSize)) {
+    for (const chunk of DECODERS[codec](bytes, limit, chunkSize)) {
       if (chunk.length === 0) continue
       yield chunk
       const { buffer } = chunk
-      if (buffer !== target?.memory && buffer instanceof ArrayBuffer) buffer.transfer(0)
+      if (buffer instanceof ArrayBuffer) buffer.transfer(0)
     }
   } catch (cause) {
     throw decodingError(codec, limit, cause)

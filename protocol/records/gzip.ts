@@ -11,9 +11,7 @@
 import * as zlib from 'node:zlib'
 import { CorruptBatch } from './errors.ts'
 import type { OutputLimit } from './output-limit.ts'
-import type { ReusedBuffer } from './reused-buffer.ts'
-import { decodeKept, streamOptions, syncOptions, transformed } from './zlib-calls.ts'
-import { keptInflater } from './zlib-internals.ts'
+import { streamOptions, syncOptions, transformed } from './zlib-calls.ts'
 
 const FIXED_HEADER_SIZE = 10
 const TRAILER_SIZE = 8
@@ -32,25 +30,15 @@ interface Inflated {
   readonly engine: { readonly bytesWritten: number }
 }
 
-export function* gzipChunks(
-  bytes: Uint8Array,
-  limit: OutputLimit,
-  target?: ReusedBuffer,
-  chunkSize?: number,
-): Generator<Uint8Array> {
+export function* gzipChunks(bytes: Uint8Array, limit: OutputLimit, chunkSize?: number): Generator<Uint8Array> {
   for (let start = firstMember(bytes); start !== NO_MEMBER;) {
     limit.addFrame()
-    const { buffer, engine } = inflate(bytes.subarray(start), limit, target, chunkSize)
+    const options = { ...syncOptions(limit, chunkSize), info: true }
+    const { buffer, engine } = zlib.inflateRawSync(bytes.subarray(start), options) as unknown as Inflated
     limit.addOutput(buffer.length)
     start = nextMember(bytes, start + engine.bytesWritten, zlib.crc32(buffer), buffer.length, limit)
     yield buffer
   }
-}
-
-function inflate(input: Uint8Array, limit: OutputLimit, target?: ReusedBuffer, chunkSize?: number): Inflated {
-  const buffer = target && decodeKept(keptInflater, input, limit, chunkSize, target.output)
-  if (buffer) return { buffer, engine: { bytesWritten: keptInflater.inputSize } }
-  return zlib.inflateRawSync(input, { ...syncOptions(limit, chunkSize), info: true }) as unknown as Inflated
 }
 
 export async function* gzipChunksInPool(bytes: Uint8Array, limit: OutputLimit): AsyncGenerator<Uint8Array> {

@@ -6,19 +6,16 @@
  *
  * Kafka verifies neither the content size nor the content checksum, and ignores what follows the first frame. The
  * package verifies both and has no limit on its output. So it is given the blocks in new frames ("parts") that have
- * neither field and whose output is bounded, unless the frame is such a part already. For validation, a
- * part is decoded into the reused buffer instead, if it fits and has independent blocks without checksums.
+ * neither field and whose output is bounded, unless the frame is such a part already.
  *
  * A frame is portable if both fields are right and nothing follows it, as librdkafka requires, and if its blocks keep
  * the end conditions of the block format, which the package does not check.
  */
 
-import { LZ4_LAST_LITERALS, LZ4_LAST_MATCH_START, NOT_DECODED } from './block-decoders.ts'
 import { lz4Package, type XxHash32, xxHashPackage } from './codec-packages.ts'
 import { CorruptBatch } from './errors.ts'
 import { freeCopy } from './free-copy.ts'
 import type { OutputLimit } from './output-limit.ts'
-import { MAX_REUSED_SIZE, type ReusedBuffer } from './reused-buffer.ts'
 
 const FRAME_MAGIC = 0x184d2204
 const FLAGS = 4
@@ -38,9 +35,12 @@ const BLOCK_SIZE_MASK = 0x7fffffff
 /** No byte of a block can stand for more than this many. */
 const MAX_RATIO = 255
 /** A part ends with the block that may bring its output to this size. */
-const PART_SIZE = MAX_REUSED_SIZE
+const PART_SIZE = 1024 * 1024
 /** The block descriptors for blocks of up to 64 KiB, 256 KiB, 1 MiB and 4 MiB. */
 const DESCRIPTORS = [0x40, 0x50, 0x60, 0x70]
+/** The end conditions of a block: its last match ends, and begins, at least this many bytes before its end. */
+const LAST_LITERALS = 5
+const LAST_MATCH_START = 12
 /** LZ4 rarely compresses records better than this. */
 const EXPECTED_RATIO = 4
 
@@ -50,19 +50,16 @@ interface Blocks {
   readonly end: number
 }
 
-export function* lz4Chunks(frame: Uint8Array, limit: OutputLimit, target?: ReusedBuffer): Generator<Uint8Array> {
+export function* lz4Chunks(frame: Uint8Array, limit: OutputLimit): Generator<Uint8Array> {
   const { xxh32, Xxh32 } = xxHashPackage()
   const isChecked = limit.isPortable && (frame[FLAGS]! & CONTENT_CHECKSUM_FLAG) !== 0
   let hashOfParts: XxHash32 | null = null
   let checksum: number | null = null
   let size = 0
   for (const blocks of blocksOfParts(frame, limit)) {
-    // Without the package, a node must not accept a batch that it could not read later.
-    lz4Package()
-    const reused = target && decodeInto(target, frame, blocks)
-    const plain = reused ?? decode(frame, blocks)
+    const plain = decode(frame, blocks)
     limit.addOutput(plain.length)
-    if (!reused) limit.isPortable &&= keepEndConditions(frame, blocks)
+    limit.isPortable &&= keepEndConditions(frame, blocks)
     const isOnlyPart = size === 0 && blocks.end + END_MARK_SIZE + CONTENT_CHECKSUM_SIZE === frame.length
     if (isChecked && isOnlyPart) checksum = xxh32(plain)
     else if (isChecked) {
@@ -91,28 +88,6 @@ function keepEndConditions(frame: Uint8Array, { start, end }: Blocks): boolean {
     position = blockEnd + checksumSize
   }
   return true
-}
-
-/** Null if the blocks are left to the package. */
-function decodeInto(target: ReusedBuffer, frame: Uint8Array, { start, end }: Blocks): Uint8Array | null {
-  if (hasLinkedBlocks(frame) || (frame[FLAGS]! & BLOCK_CHECKSUM_FLAG) !== 0) return null
-  const blockMaxSize = blockMaxSizeOf(frame[BLOCK_DESCRIPTOR]!)
-  let size = 0
-  for (let position = start; position < end;) {
-    const header = uint32(frame, position)
-    const block = frame.subarray(position + 4, position + 4 + (header & BLOCK_SIZE_MASK))
-    position += 4 + block.length
-    const isRaw = header < 0
-    if (isRaw) {
-      if (size + block.length > MAX_REUSED_SIZE) return null
-      target.output.set(block, size)
-      size += block.length
-    } else {
-      size = target.decodeBlock('lz4', block, size, blockMaxSize)
-      if (size === NOT_DECODED) return null
-    }
-  }
-  return target.output.subarray(0, size)
 }
 
 /**
@@ -254,7 +229,7 @@ function measureBlock(bytes: Uint8Array, position: number, end: number) {
     size += match
     literals = 0
   }
-  const endsEarly = literals < LZ4_LAST_LITERALS || match + literals < LZ4_LAST_MATCH_START
+  const endsEarly = literals < LAST_LITERALS || match + literals < LAST_MATCH_START
   return { size, keepsEndConditions: match === 0 || !endsEarly }
 }
 

@@ -11,7 +11,6 @@
 import { snappyPackage } from './codec-packages.ts'
 import { CorruptBatch } from './errors.ts'
 import type { OutputLimit } from './output-limit.ts'
-import type { ReusedBuffer } from './reused-buffer.ts'
 
 const XERIAL_MAGIC = Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0)
 const XERIAL_HEADER_SIZE = 16
@@ -46,18 +45,9 @@ export function compressXerial(bytes: Uint8Array): Uint8Array {
   return framed
 }
 
-export function* snappyChunks(bytes: Uint8Array, limit: OutputLimit, target?: ReusedBuffer): Generator<Uint8Array> {
+export function* snappyChunks(bytes: Uint8Array, limit: OutputLimit): Generator<Uint8Array> {
   const snappy = snappyPackage()
-  for (const block of blocksOf(bytes, limit)) {
-    yield (target && decodeInto(target, block)) ?? snappy.uncompressSync(block, COPY_BUFFER)
-  }
-}
-
-/** Null if the block is left to the package. */
-function decodeInto(target: ReusedBuffer, block: Uint8Array): Uint8Array | null {
-  const size = statedSize(block)
-  const elements = block.subarray(block.findIndex((byte) => byte < 0x80) + 1)
-  return target.decodeBlock('snappy', elements, 0, size) === size ? target.output.subarray(0, size) : null
+  for (const block of blocksOf(bytes, limit)) yield snappy.uncompressSync(block, COPY_BUFFER)
 }
 
 /** The compressed blocks. Their stated sizes are counted against the limit. */

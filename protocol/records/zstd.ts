@@ -11,9 +11,7 @@
 import * as zlib from 'node:zlib'
 import { CorruptBatch } from './errors.ts'
 import type { OutputLimit } from './output-limit.ts'
-import type { ReusedBuffer } from './reused-buffer.ts'
-import { decodeKept, streamOptions, syncOptions, transformed } from './zlib-calls.ts'
-import { keptZstdDecoder } from './zlib-internals.ts'
+import { streamOptions, syncOptions, transformed } from './zlib-calls.ts'
 
 const FRAME_MAGIC = 0xfd2fb528
 /** The lowest four bits of a skippable frame's magic are free. */
@@ -26,56 +24,20 @@ const DICTIONARY_ID_SIZES = [0, 1, 2, 4]
 const CONTENT_SIZE_SIZES = [0, 2, 4, 8]
 const BLOCK_HEADER_SIZE = 3
 const RUN_LENGTH_BLOCK = 1
-/** The kept decoder holds on to a window of the size that a frame declares. Levels up to 19 declare no more. */
-const MAX_KEPT_WINDOW_SIZE = 8 * 1024 * 1024
 /** zstd refuses a larger window unless the output fits into one step, and Java's steps are smaller than ours. */
 const MAX_PORTABLE_WINDOW_SIZE = 128 * 1024 * 1024
 
-export function* zstdChunks(
-  bytes: Uint8Array,
-  limit: OutputLimit,
-  target?: ReusedBuffer,
-  chunkSize?: number,
-): Generator<Uint8Array> {
+export function* zstdChunks(bytes: Uint8Array, limit: OutputLimit, chunkSize?: number): Generator<Uint8Array> {
   for (const frame of frames(bytes, limit)) {
-    const plain =
-      (target && decodeInto(target, frame, limit, chunkSize)) ??
-      zlib.zstdDecompressSync(frame, syncOptions(limit, chunkSize))
+    const plain = zlib.zstdDecompressSync(frame, syncOptions(limit, chunkSize))
     limit.addOutput(plain.length)
     yield plain
   }
 }
 
-/**
- * Null if the frame is left to a new decoder. The output of the kept one must not outgrow the frame's window: whether
- * zstd then notices a match beyond the window depends on the windows of earlier frames.
- */
-function decodeInto(
-  { output }: ReusedBuffer,
-  frame: Uint8Array,
-  limit: OutputLimit,
-  chunkSize?: number,
-): Uint8Array | null {
-  // The window of a single segment is its content.
-  if ((frame[4]! & SINGLE_SEGMENT_FLAG) !== 0) return decodeKept(keptZstdDecoder, frame, limit, chunkSize, output)
-  const windowSize = statedWindowSize(frame)
-  if (windowSize > MAX_KEPT_WINDOW_SIZE || statedContentSize(frame) > windowSize) return null
-  return decodeKept(keptZstdDecoder, frame, limit, chunkSize, output, Math.min(output.length, windowSize + 1))
-}
-
 /** 0 for a single segment, which states none. */
 function statedWindowSize(frame: Uint8Array): number {
   return (frame[4]! & SINGLE_SEGMENT_FLAG) !== 0 ? 0 : 2 ** (7 + (frame[5]! >> 3)) * (8 + (frame[5]! & 7))
-}
-
-/** Of a frame that has a window byte; 0 if it states none. */
-function statedContentSize(frame: Uint8Array): number {
-  const descriptor = frame[4]!
-  const start = 6 + DICTIONARY_ID_SIZES[descriptor & 3]!
-  const fieldSize = CONTENT_SIZE_SIZES[descriptor >> 6]!
-  let size = fieldSize === 2 ? 256 : 0
-  for (let index = 0; index < fieldSize; index++) size += frame[start + index]! * 256 ** index
-  return size
 }
 
 export async function* zstdChunksInPool(bytes: Uint8Array, limit: OutputLimit): AsyncGenerator<Uint8Array> {

@@ -14,7 +14,6 @@ import { getInt64, setInt64 } from '../../../protocol/records/int64.ts'
 import * as at from '../../../protocol/records/layout.ts'
 import { recompressBatch, recompressInPool } from '../../../protocol/records/recompress.ts'
 import { readBatch, readRecords } from '../../../protocol/records/record.ts'
-import { MAX_REUSED_SIZE, reusedBuffer } from '../../../protocol/records/reused-buffer.ts'
 import * as varint from '../../../protocol/records/varint.ts'
 
 const bytesOf = (text: string) => new TextEncoder().encode(text)
@@ -210,20 +209,19 @@ t.test('scanned chunks are reused or freed, and neither the input nor a buffer t
       scan(codec, packed, plain.length, { write })
       t.ok(Buffer.concat(copies).equals(plain), `${codec}, ${plain.length} bytes`)
       t.same([packed.length, neighbour.toString()], [length, 'shared'])
-      if (codec !== 'none') t.ok(chunks.every(({ buffer }) => buffer.detached || buffer === reusedBuffer().memory))
+      if (codec !== 'none') t.ok(chunks.every(({ buffer }) => buffer.detached))
     }
   }
 })
 
 t.test('of many frames that need memory of their own, only the first gets a large buffer', async (t) => {
   const params = { [constants.ZSTD_c_contentSizeFlag]: 0 }
-  // A window of 16 MiB is more than the kept decoder takes.
   const frames = Array.from({ length: 50 }, (_, index) =>
     zstdCompressSync(noise(1000, index), { params }).with(5, 0x70),
   )
   const neighbour = Buffer.from('shared')
   const sizes = []
-  scan('zstd', Buffer.concat(frames), MAX_REUSED_SIZE, { write: ({ buffer }) => sizes.push(buffer.byteLength) })
+  scan('zstd', Buffer.concat(frames), 1024 * 1024, { write: ({ buffer }) => sizes.push(buffer.byteLength) })
   t.same(sizes.slice(1), Array(49).fill(Buffer.poolSize))
   t.equal(neighbour.toString(), 'shared')
 })
