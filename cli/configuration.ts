@@ -4,6 +4,7 @@
 
 import { existsSync } from 'node:fs'
 import { SERVERS, VOTERS } from '../broker/config/controllers.ts'
+import { separateEtcdRefusal } from '../broker/config/etcd.ts'
 import { checkProperties, type Properties } from '../broker/config/properties.ts'
 import { isBrokerProperty, namesOfSetting } from '../broker/config/unknown-keys.ts'
 import { isWildcard, parseListeners } from '../broker/network/listeners.ts'
@@ -46,6 +47,9 @@ export function loadConfiguration(command: ServeCommand, environment: Environmen
   const used = usedVariables(variables, command, merged)
   for (const { property, value } of used) merged[property] = value
 
+  // The files that the placeholders of a separate etcd's login name may be gone already.
+  const refusal = separateEtcdRefusal(merged)
+  if (refusal !== null) throw new UsageError(withVariable(refusal, used))
   const resolved = resolvePlaceholders(merged, environment)
   const { errors } = checkProperties(resolved.properties, existsSync)
   if (errors.length > 0) throw new UsageError(errors.map((error) => withVariable(error, used)).join('\nmilena: '))

@@ -21,11 +21,9 @@ const fileOf = (page: string): URL => new URL(`../${page}`, import.meta.url)
 /** The up-to-date text of every page that has generated sections, by its path in the repository. */
 export async function generatedPages(): Promise<Map<string, string>> {
   const benchmarks = benchmarkSections()
-  const runbook = runbookSections()
   const pages: Readonly<Record<string, Sections>> = {
     'README.md': benchmarks.readme,
-    'docs/guides/alerts.md': runbook.alerts,
-    'docs/guides/etcd.md': runbook.etcd,
+    'docs/guides/alerts.md': runbookSections(),
     'docs/guides/sizing.md': benchmarks.sizing,
     'docs/reference/limits.md': memorySections(),
     'docs/reference/metrics.md': await metricSections(),

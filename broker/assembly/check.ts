@@ -5,7 +5,6 @@
 import type { Host } from '../../host/host.ts'
 import { randomUuid } from '../../host/random/random-uuid.ts'
 import { refuseOtherNode } from '../../storage/directory/meta-properties.ts'
-import { etcdEndpoints } from '../config/etcd.ts'
 import { logDirPaths } from '../config/log-dir-path.ts'
 import type { Properties } from '../config/properties.ts'
 import { checkStart, settleRole } from '../controller/backends/start/check.ts'
@@ -36,9 +35,6 @@ export async function checkSettings(host: Host, properties: Properties): Promise
     })
     const { config } = node
     for (const url of config.get('milena.http.listeners') ?? []) parseHttpListener(url)
-    if (config.role.home === 'etcd' && etcdEndpoints(config.get('milena.etcd.endpoints')).some(({ isTls }) => isTls)) {
-      await node.openEtcdTls()
-    }
     warnOfIneffectiveSettings(node)
     refuseUnmounted(host, config)
     await checkStart(node)

@@ -4,8 +4,9 @@ import type { Host } from '../../host/host.ts'
 import { randomUuid } from '../../host/random/random-uuid.ts'
 import { realHost } from '../../host/real/host.ts'
 import { memoryDisk } from '../../host/simulated/memory-disk.ts'
+import { separateEtcdRefusal } from '../config/etcd.ts'
 import type { Properties } from '../config/properties.ts'
-import type { CheckedOptions } from './options.ts'
+import { type CheckedOptions, ConfigError } from './options.ts'
 
 const PROPERTIES: Properties = {
   listeners: 'PLAINTEXT://127.0.0.1:0',
@@ -30,6 +31,8 @@ export function embedded({ host, properties, sqs, jobs }: CheckedOptions): {
   isInMemory: boolean
 } {
   if (host !== undefined) return { host, properties, isInMemory: false }
+  const refusal = separateEtcdRefusal(properties)
+  if (refusal !== null) throw new ConfigError(refusal)
   const real = realHost({ logLevel: 'warn' })
   const isOnDisk = properties['log.dirs'] !== undefined || properties['log.dir'] !== undefined
   const isPrivate = properties['listeners'] === undefined

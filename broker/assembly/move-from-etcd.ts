@@ -7,7 +7,7 @@ import { NetworkError } from '../../host/network.ts'
 import { StorageFault } from '../../storage/storage-fault.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
 import { SERVERS } from '../config/controllers.ts'
-import { etcdErrors } from '../config/etcd.ts'
+import { etcdEndpoints, etcdErrors } from '../config/etcd.ts'
 import { roleOf } from '../config/node-role.ts'
 import type { Properties } from '../config/properties.ts'
 import { EtcdError } from '../controller/backends/etcd/etcd-error.ts'
@@ -30,7 +30,7 @@ import { startError } from './refusals.ts'
 import { setUpNode } from './setup.ts'
 import { type ShutdownHook, shutDown } from './shutdown.ts'
 
-const NO_VOTERS = `the settings name no voters: replace milena.etcd.endpoints with several ${SERVERS}`
+const NO_VOTERS = `the settings name no voters: set several ${SERVERS}`
 
 export interface MoveFromEtcdResult {
   readonly clusterId: string
@@ -77,7 +77,7 @@ export async function moveFromEtcd(
       throw new ConfigError(`${found}: check the voters' addresses`)
     }
     const voters = access && {
-      client: (await connectEtcd(node, undefined, access.endpoints)).client,
+      client: connectEtcd(node, { endpoints: access.endpoints }).client,
       name: config.get('milena.cluster.name'),
       quorumId: access.bootstrap.id,
     }
@@ -108,8 +108,9 @@ async function connectSeparate(host: Host, previous: Properties, shutdownHooks: 
   const [error] = roleOf(properties).home === 'etcd' ? etcdErrors(properties) : ['milena.etcd.endpoints is not set']
   if (error !== undefined) throw new ConfigError(`--etcd: ${error}`)
   const config = new BrokerConfig(properties)
-  const context = { host, config, properties, shutdownHooks, hostOf: () => host }
-  const { client } = await connectEtcd({ ...context, openEtcdTls: () => openEtcdTls(context, new Map()) })
+  const usesTls = etcdEndpoints(config.get('milena.etcd.endpoints')).some(({ isTls }) => isTls)
+  const tls = usesTls ? await openEtcdTls(host, properties) : undefined
+  const { client } = connectEtcd({ host, config, shutdownHooks }, { tls })
   return { client, name: config.get('milena.cluster.name') }
 }
 
@@ -130,6 +131,6 @@ async function checkWhole(host: Host, { client, name }: Store, clusterId: string
   await client.txn([], [], [{ put: store.keys.head, value: '' }])
   const log = await findEtcdLog({ host, client, store, clusterId, directory: '' })
   if (log.fault === null && !planRecovery(host, log, states).isNeeded) return
-  const advice = `check --etcd; if it is right, start the nodes with their old settings, and ${RECOVER}`
+  const advice = `check --etcd; if it is right, leave that etcd as it is, and ${RECOVER}`
   throw new RecoveryError(`${log.place} ${log.fault ?? 'lacks metadata that the nodes have seen'}: ${advice}`)
 }

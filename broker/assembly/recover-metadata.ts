@@ -33,7 +33,6 @@ import { settleRole } from '../controller/backends/start/check.ts'
 import { hasOwnMetadata } from '../controller/backends/start/directories.ts'
 import { findVoters } from '../controller/backends/voters/follower.ts'
 import { ListenerError } from '../network/listeners.ts'
-import { openEtcdTls } from '../security/tls/etcd-tls.ts'
 import { ConfigError } from './options.ts'
 import { setUpNode } from './setup.ts'
 import { type ShutdownHook, shutDown } from './shutdown.ts'
@@ -86,15 +85,14 @@ export async function recoverMetadata(host: Host, given: Properties, options: Re
   try {
     const properties = await settleRole(host, given)
     const config = new BrokerConfig(properties)
-    const context = { host, config, properties, shutdownHooks, hostOf: () => host }
-    const etcdOptions = { ...context, openEtcdTls: () => openEtcdTls(context, new Map()) }
+    const context = { host, config, properties, shutdownHooks }
     const { role } = config
     const hasVoters = role.isVoter || (role.isBrokerOnly && findMarker(host.disk, config, ['voters']))
     const voters = hasVoters
       ? await findVoters(await setUpNode(host, properties, shutdownHooks, { isOffline: true }))
       : null
     const isOnEtcd = voters !== null || role.isOnEtcd
-    const client = isOnEtcd ? (await connectEtcd(etcdOptions, undefined, voters?.endpoints)).client : null
+    const client = isOnEtcd ? connectEtcd(context, { endpoints: voters?.endpoints }).client : null
     if (client === null && options.instanceId === undefined) {
       if (role.isBrokerOnly) throw new RecoveryError("this node is only a broker: run this on the controller's")
       refuseMarkedDirectories(host.disk, config)
@@ -196,7 +194,9 @@ function findLocal({ host, shutdownHooks }: Node, known: Known, path: string, no
 async function findInEtcd({ host, config }: Node, client: EtcdClient, known: Known, options: RecoveryOptions) {
   const { instanceId, replacedClusterId } = options
   if (instanceId === undefined && known.clusterId !== null && hasOwnMetadata(host.disk, config)) {
-    throw new RecoveryError('this node has not moved its metadata to etcd: run this without milena.etcd.endpoints')
+    throw new RecoveryError(
+      'this node has not moved its metadata to the voters: run this with the settings that it had alone',
+    )
   }
   const clusterName = config.get('milena.cluster.name')
   const name = instanceId === undefined ? clusterName : instanceClusterName(clusterName, instanceId)
@@ -204,7 +204,7 @@ async function findInEtcd({ host, config }: Node, client: EtcdClient, known: Kno
   const misplaced = known.states.find((state) => !mayOffer(state, client, store.keys))
   if (misplaced !== undefined) {
     const found = `the copy ${misplaced.name} is from ${misplaced.applied.etcdPrefix} in etcd`
-    throw new RecoveryError(`${found}, and not from ${store.keys.prefix}: correct milena.cluster.name`)
+    throw new RecoveryError(`${found}, and not from ${store.keys.prefix}`)
   }
   const offered = await new EtcdCopies(client, name).read(known.clusterId)
   const states = withOwn(offered.states, known.states)
@@ -215,7 +215,7 @@ async function findInEtcd({ host, config }: Node, client: EtcdClient, known: Kno
   const log = await findEtcdLog({ host, client, store, clusterId, directory })
   if (log.otherClusterId !== null && (log.otherClusterId !== replacedClusterId || log.isInUse)) {
     const mistake = `if an empty node has created it by mistake, stop that node and add --replace ${log.otherClusterId}`
-    const advice = `check milena.etcd.endpoints and milena.cluster.name; ${mistake}`
+    const advice = `check the voters' addresses; ${mistake}`
     throw new RecoveryError(`${log.place} ${log.fault}, but the copies are of cluster ${clusterId}: ${advice}`)
   }
   return { log, states, clusterId, instanceIds: offered.instanceIds }

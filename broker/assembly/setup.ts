@@ -73,8 +73,6 @@ export async function setUpNode(
   const tls = await openTls(networkHost, config, listeners)
   shutdownHooks.push(() => tls?.close())
   const certificates: CertificateExpiries = new Map(tls?.expiries())
-  const openEtcdTls = async () =>
-    (await import('../security/tls/etcd-tls.ts')).openEtcdTls({ ...node, startup }, certificates)
   const logins = new ListenerLogins(networkHost)
   shutdownHooks.push(() => logins.close())
   const usesSasl = [...listeners.protocols.values()].some((protocol) => SECURITY_PROTOCOLS[protocol].usesSasl)
@@ -90,7 +88,6 @@ export async function setUpNode(
     startup,
     masterKey,
     tls,
-    openEtcdTls,
     certificates,
     logins,
     sasl,

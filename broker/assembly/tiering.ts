@@ -79,7 +79,7 @@ export function refuseIgnoredRestore(node: NodeSetup, { metadata: { image } }: C
     throw new RestoreError('a restore needs a node that is both a broker and the controller')
   if (image.topics.size === 0) return
   const advice =
-    'to restore, give all nodes new directories and an unused milena.cluster.name, and keep the old directories; ' +
+    'to restore, give all nodes new directories, and keep the old directories; ' +
     'to go on with this cluster, remove milena.remote.restore'
   throw new RestoreError(`this node belongs to a cluster that has topics and was not restored; ${advice}`)
 }

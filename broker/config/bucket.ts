@@ -33,9 +33,6 @@ export function* bucketErrors(properties: Properties): Iterable<string> {
     yield 'milena.backup.enable needs a master key, without which a backup lacks access keys and instances: ' +
       'set milena.encryption.key.file on every node (docs/guides/backups.md)'
   }
-  if (isRehearsal && home === 'etcd') {
-    yield 'milena.remote.read.only is for a node of its own; with etcd it would join the cluster there'
-  }
   if (isRehearsal && home === 'voters') {
     yield 'milena.remote.read.only is for a node of its own; as one of several voters it would join their cluster'
   }

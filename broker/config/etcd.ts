@@ -1,15 +1,18 @@
-// Where a separate etcd is.
+// Where an etcd is that the node does not run: for an instance's broker that of the voters, and for
+// `milena cluster move-from-etcd` the separate one that the cluster leaves.
 //
-//   milena.etcd.endpoints=http://HOST:PORT,https://HOST:PORT,…
+//   milena.etcd.endpoints=unix:///PATH,… or http://HOST:PORT,https://HOST:PORT,…
 
 import { type Connection, formatAddress } from '../../host/network.ts'
 import type { ConfigTable } from './config-row.ts'
-import { entriesOf } from './node-role.ts'
+import { entriesOf, roleOf } from './node-role.ts'
 import { etcdConfigs } from './tables/etcd.ts'
 
 const ENDPOINTS = 'milena.etcd.endpoints'
 const ENDPOINT = /^(https?):\/\/(\[[0-9a-fA-F:.]+\]|[\w.-]+):(\d{1,5})\/?$/
 const MAX_ENDPOINTS = 16
+
+export const MOVE_FROM_ETCD = 'milena cluster move-from-etcd, as docs/guides/move-from-etcd.md says'
 
 type Texts = Readonly<Record<string, string>>
 
@@ -42,18 +45,28 @@ function parse(url: string): EtcdEndpoint | null {
   return { url, host: host.replace(/^\[|\]$/g, ''), port: Number(port), isTls: scheme === 'https' }
 }
 
+/** The properties of tables/etcd.ts that have another value than their default, in the order of that table. */
+function givenNames(properties: Texts): string[] {
+  const rows: ConfigTable = etcdConfigs
+  return Object.keys(rows).filter((name) => !['', rows[name]!.default].includes(properties[name]?.trim() ?? ''))
+}
+
+/** Why a user's node cannot start with these properties; null unless they are those for a separate etcd. */
+export function separateEtcdRefusal(properties: Texts): string | null {
+  const [name] = roleOf(properties).isInstanceBroker ? [] : givenNames(properties)
+  if (name === undefined) return null
+  return (
+    `${name} is set, but Milena no longer keeps its metadata in a separate etcd. Replace milena.etcd.* and ` +
+    `milena.cluster.name with the properties of voters, and move the metadata with ${MOVE_FROM_ETCD}`
+  )
+}
+
 /** One line for each etcd property that is wrong or contradicts another. */
 export function* etcdErrors(properties: Texts): Iterable<string> {
   const isSet = (name: string) => (properties[name] ?? '').trim() !== ''
-  const rows: ConfigTable = etcdConfigs
-  const names = Object.keys(rows).filter(
-    (name) => name !== ENDPOINTS && isSet(name) && properties[name]!.trim() !== rows[name]!.default,
-  )
+  const names = givenNames(properties)
   const urls = entriesOf(properties, ENDPOINTS)
-  if (urls.length === 0) {
-    if (names.length > 0) yield `${names[0]} is set, but ${ENDPOINTS} names no etcd`
-    return
-  }
+  if (urls.length === 0) return
   for (const url of urls) {
     // A URL with an @ may hold a password.
     if (url.includes('@')) yield `${ENDPOINTS} takes no login: set milena.etcd.user and milena.etcd.password`
@@ -65,11 +78,5 @@ export function* etcdErrors(properties: Texts): Iterable<string> {
   if (plain !== undefined && wantsTls) yield `${ENDPOINTS}: TLS is configured for etcd, but ${plain.url} is not https`
   if (isSet('milena.etcd.user') !== isSet('milena.etcd.password')) {
     yield 'milena.etcd.user and milena.etcd.password must be set together'
-  }
-  for (const name of ['controller.quorum.bootstrap.servers', 'controller.quorum.voters']) {
-    if (isSet(name)) yield `${name} and ${ENDPOINTS} both say where the metadata is: keep the one that the cluster uses`
-  }
-  if (isSet('process.roles') && entriesOf(properties, 'process.roles').sort().join() !== 'broker,controller') {
-    yield 'with etcd every node is a broker and may become the controller: remove process.roles'
   }
 }

@@ -9,7 +9,7 @@ type Texts = Readonly<Record<string, string>>
  * - `own log`: on this node's disk. The node is the only controller.
  * - `controllers`: with other nodes, which are Kafka's controllers or one of Milena's.
  * - `voters`: in the etcd that several of the cluster's nodes run.
- * - `etcd`: in a separate etcd.
+ * - `etcd`: in an etcd that other processes run. An instance's broker reaches the voters' etcd in this way.
  */
 export type MetadataHome = 'own log' | 'controllers' | 'voters' | 'etcd'
 
@@ -19,7 +19,7 @@ export interface NodeRole {
   readonly isControllerOnly: boolean
   /** Whether this node is a controller among voters. It runs an etcd member while their list has it. */
   readonly isVoter: boolean
-  /** Whether the metadata is in etcd, be it a separate one or that of the voters. */
+  /** Whether the metadata is in etcd, which the voters run. */
   readonly isOnEtcd: boolean
   /** Whether a node has started this broker for one of its cores. */
   readonly isFurtherCore: boolean

@@ -1,4 +1,4 @@
-// Settings that were written for a cluster, but name neither controllers nor etcd. Each node would become a cluster of
+// Settings that were written for a cluster, but name no controllers. Each node would become a cluster of
 // its own, and clients that know all the addresses would scatter a topic over those clusters without any error.
 
 import { entriesOf, roleOf } from './node-role.ts'
@@ -7,8 +7,7 @@ import type { Finding } from './unknown-keys.ts'
 type Texts = Readonly<Record<string, string>>
 
 export const ZOOKEEPER_CONNECT = 'zookeeper.connect'
-const ETCD_ENDPOINTS = 'milena.etcd.endpoints'
-const METADATA_ADDRESSES = ['controller.quorum.voters', 'controller.quorum.bootstrap.servers', ETCD_ENDPOINTS]
+const METADATA_ADDRESSES = ['controller.quorum.voters', 'controller.quorum.bootstrap.servers', 'milena.etcd.endpoints']
 const REPLICATION_FACTORS = [
   'default.replication.factor',
   'offsets.topic.replication.factor',
@@ -62,9 +61,7 @@ function signOfZooKeeperCluster(properties: Texts, serverCount: number): string 
 }
 
 function forgottenAddress(properties: Texts): string | null {
-  // A template leaves an empty value if its variable is missing.
-  if (properties[ETCD_ENDPOINTS] !== undefined) return `${ETCD_ENDPOINTS} is empty`
   const id = Number(properties['node.id'] ?? properties['broker.id'])
   const isForOthers = id > 1 && properties['listeners'] !== undefined
-  return isForOthers ? `Node ${id} names neither controllers nor ${ETCD_ENDPOINTS}` : null
+  return isForOthers ? `Node ${id} names no controllers` : null
 }

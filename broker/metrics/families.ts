@@ -89,24 +89,20 @@ export async function serviceFamilies(sources: MetricSources): Promise<Family[]>
 export function controllerOnlyFamilies(
   sources: Pick<MetricSources, 'host' | 'metadata' | 'controller' | 'nodeId' | 'certificates' | 'activeController'>,
 ): Family[] {
-  const certificates = certificateFamily({ ...sources, etcdMembers: () => [] })
   return [
     ...processFamilies(sources),
-    certificates,
+    certificateFamily(sources),
     ...controllerFamilies(sources, () => 0),
     ...balanceFamilies(sources),
   ]
 }
 
-function certificateFamily({ certificates, etcdMembers }: Pick<MetricSources, 'certificates' | 'etcdMembers'>): Family {
+function certificateFamily({ certificates }: Pick<MetricSources, 'certificates'>): Family {
   const help = 'When the certificate in use or one of its issuers expires, in seconds since the Unix epoch.'
   return family('milena_certificate_expiry_timestamp_seconds', 'gauge', help, function* () {
     for (const [listener, expiry] of certificates) {
       const atMs = expiry()
       if (atMs !== null) yield { labels: { listener }, value: atMs / 1000 }
-    }
-    for (const { address, expiresAtMs } of etcdMembers()) {
-      if (expiresAtMs !== undefined) yield { labels: { listener: `etcd at ${address}` }, value: expiresAtMs / 1000 }
     }
   })
 }

@@ -56,7 +56,6 @@ export const SUBJECT_TYPES = [
   'node',
   'voter',
   'quorum',
-  'etcd',
   'bucket',
   'mirror',
   'instance',
@@ -71,7 +70,7 @@ export const SUBJECT_TYPES = [
  */
 export interface Subject {
   readonly type: (typeof SUBJECT_TYPES)[number]
-  /** An id, an etcd member's address, or a name. It is empty for the cluster, the quorum, the bucket and etcd. */
+  /** An id or a name. It is empty for the cluster, the quorum and the bucket. */
   readonly id: string
 }
 

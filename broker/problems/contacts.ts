@@ -2,7 +2,7 @@
 // each service. If one has done so since another began to fail, the fault is on the side of the node that fails.
 
 import { type Condition, nodeSubject, type Problem, problemOf } from './condition.ts'
-import { etcdMemberAt, itsNetwork, itsService, SERVICES, voterService } from './resources.ts'
+import { itsNetwork, itsService, SERVICES, voterService } from './resources.ts'
 import type { ProblemSources } from './sources.ts'
 
 /** After a failover the nodes find the new controller at slightly different times. */
@@ -27,17 +27,15 @@ export const OUT_OF_REACH = {
 
 export function contactsOf({ control, tiering }: ProblemSources): Contact[] {
   const { etcd, lifecycle } = control
-  const serviceAt = (url: string) => {
-    const voterId = etcd?.statusPoll.members.find(({ address }) => address === url)?.voterId
-    return voterId === undefined ? etcdMemberAt(url) : voterService(voterId)
-  }
-  const whole = etcd !== undefined && etcd.voters.length > 0 ? SERVICES.voters : SERVICES.etcd
-  const members = Array.from(etcd?.statusPoll.servedAtMs ?? [], ([url, atMs]) => ({ service: serviceAt(url), atMs }))
+  const members = (etcd?.statusPoll.members ?? []).flatMap(({ address, voterId }) => {
+    const atMs = etcd?.statusPoll.servedAtMs.get(address)
+    return voterId === undefined || atMs === undefined ? [] : { service: voterService(voterId), atMs }
+  })
   // A member also serves reads while etcd refuses writes.
   const usesEtcd = etcd?.problem() === null
   return [
     ...members,
-    { service: whole, atMs: Math.max(0, ...members.map(({ atMs }) => (usesEtcd ? atMs : 0))) },
+    { service: SERVICES.voters, atMs: Math.max(0, ...members.map(({ atMs }) => (usesEtcd ? atMs : 0))) },
     { service: SERVICES.controller, atMs: lifecycle.heartbeatAtMs },
     { service: SERVICES.bucket, atMs: tiering?.reachability.respondedAtMs ?? 0 },
   ]

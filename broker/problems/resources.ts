@@ -7,12 +7,10 @@ import type { Problem, Resources } from './condition.ts'
 
 /** The services that all nodes use. Their names are shown, and are sent to other nodes (contacts.ts). */
 export const SERVICES = {
-  etcd: 'etcd',
   voters: 'the voters',
   controller: 'the controller',
   bucket: 'the bucket',
 } as const
-export const etcdMemberAt = (address: string): string => `etcd at ${address}`
 export const voterService = (id: number | string): string => `voter ${id}`
 
 const on = (resource: string, brokerIds: readonly number[]) => brokerIds.map((id) => `${resource} ${nodeOf(id)}`)
@@ -41,9 +39,7 @@ export const itsDirectory: Resources = (problem, topology) => own(`directory ${p
 /** A service is a resource of each node that uses it, because it may work for some nodes only. */
 export const itsController = own(SERVICES.controller)
 export const itsBucket = own(SERVICES.bucket)
-/** Whether it is separate or the voters run it. */
-export const itsEtcd: Resources = (problem, topology) =>
-  [SERVICES.etcd, SERVICES.voters].flatMap((service) => own(service)(problem, topology))
+export const itsEtcd = own(SERVICES.voters)
 
 /** For a problem whose part is a service. */
 export const itsService: Resources = (problem, topology) => own(problem.part)(problem, topology)
@@ -62,14 +58,6 @@ export const namedBrokers: Resources = ({ part, detail }) => {
     'broker',
     lists.flatMap((list) => list.split(', ').map(Number)),
   )
-}
-
-/** The machine of a member of etcd. A host name that several nodes share, such as localhost, identifies none. */
-export const membersMachine: Resources = ({ subject }, { image }) => {
-  const hostname = URL.parse(subject.id)?.hostname.replace(/^\[|\]$/g, '')
-  const isThere = (id: number) => image.brokers.get(id)!.endPoints.some(({ host }) => host.toLowerCase() === hostname)
-  const machines = [...new Set(on('machine', idsOf(image).filter(isThere)))]
-  return machines.length === 1 ? machines : []
 }
 
 /** For a problem whose subject is a voter. */

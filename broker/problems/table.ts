@@ -21,7 +21,6 @@ import { crashes } from './checks/crashes.ts'
 import { damage } from './checks/damage.ts'
 import { disks } from './checks/disks.ts'
 import { erasure } from './checks/erasure.ts'
-import { etcd } from './checks/etcd.ts'
 import { evictions } from './checks/evictions.ts'
 import { fencing } from './checks/fencing.ts'
 import { groupDenials } from './checks/group-denials.ts'
@@ -49,7 +48,6 @@ import type { Check } from './condition.ts'
 export const CHECKS: readonly Check[] = [
   newerMetadata,
   voters,
-  etcd,
   addresses,
   brokers,
   loneStart,

@@ -19,14 +19,11 @@ interface Options {
 export function registerMove(cluster: Command, context: Context): void {
   const undo = new Option('--undo', 'Let this node start with its old settings again, unless the metadata has moved')
   examples(
-    destructive(cluster.command('move-from-kraft').alias('move-to-etcd')),
+    destructive(cluster.command('move-from-kraft')),
     'milena cluster move-from-kraft server.properties && milena serve server.properties',
-    'milena cluster move-from-kraft etcd.properties --dry-run --compare server.properties',
-    'milena cluster move-from-kraft etcd.properties && milena serve etcd.properties',
+    'milena cluster move-from-kraft milena.properties --dry-run --compare server.properties',
   )
-    .description(
-      "Move the metadata from Kafka's controllers to Milena's voters or to etcd; run it on every stopped node",
-    )
+    .description("Move the metadata from Kafka's controllers to Milena's voters; run it on every stopped node")
     .argument('[settings...]', 'The properties file and key=value pairs with which this node will run afterwards')
     .option('--without <node>', 'Do not wait for this node, which is down; may be repeated', repeated(integer(0)))
     .option('--compare <file>', 'With --dry-run: the properties file with which this node has run so far')
@@ -38,51 +35,47 @@ async function move(context: Context, settings: readonly string[], options: Opti
   const { output, isDryRun } = context
   const { undo, compare, without = [] } = options
   if (compare !== undefined && !isDryRun) throw new UsageError('--compare needs --dry-run')
-  const [{ moveToEtcd }, { ConfigError }, { changeText }, { loadConfiguration, loadKafkaProperties }, secrets, host] =
-    await Promise.all([
-      import('../../broker/assembly/move-to-etcd.ts'),
-      import('../../broker/assembly/options.ts'),
-      import('../../broker/config/client-settings.ts'),
-      import('../configuration.ts'),
-      import('../secret-arguments.ts'),
-      context.host(),
-    ])
+  const [
+    { moveFromKraft },
+    { ConfigError },
+    { changeText },
+    { loadConfiguration, loadKafkaProperties },
+    secrets,
+    host,
+  ] = await Promise.all([
+    import('../../broker/assembly/move-from-kraft.ts'),
+    import('../../broker/assembly/options.ts'),
+    import('../../broker/config/client-settings.ts'),
+    import('../configuration.ts'),
+    import('../secret-arguments.ts'),
+    context.host(),
+  ])
   secrets.hideSecretArguments()
   const { properties, warnings } = loadConfiguration(secrets.withSecrets(parseServe({}, settings)), process.env)
   for (const warning of warnings) output.warn(warning)
-  const isToVoters = roleOf(properties).home !== 'etcd'
-  const lastChance = isToVoters ? 'Milena has started on all voters' : 'the command has run on the last node'
-  const wayBack = `You can go back with --undo until ${lastChance}.`
+  const wayBack = 'You can go back with --undo until Milena has started on all voters.'
   if (!undo) await context.confirm(`${wayBack} Take this node away from Kafka's controllers?`)
   const action = undo ? 'undo' : isDryRun ? 'check' : 'run'
   const previous = compare === undefined ? properties : loadKafkaProperties(compare, process.env)
-  const result = await moveToEtcd(host, properties, action, without, previous).catch((error: unknown) => {
+  const result = await moveFromKraft(host, properties, action, without, previous).catch((error: unknown) => {
     throw error instanceof ConfigError ? new CommandFailure(error.message) : error
   })
-  const { nodeId, clusterId, isBroker, state, missingIds } = result
+  const { nodeId, clusterId, state, missingIds } = result
   const missing = missingText(missingIds)
-  const place = isToVoters ? 'the voters' : 'etcd'
   const lines = {
     unchanged: undo
       ? [`Node ${nodeId} can start with its old settings.`]
       : [`Node ${nodeId} is ready. Stop the cluster, and run this without --dry-run on ${missing}.`, wayBack],
-    sealed: isToVoters
-      ? [
-          `Node ${nodeId} is marked for the move. Mark ${missing} too, and then start all nodes with milena serve.`,
-          wayBack,
-        ]
-      : [`Node ${nodeId} is marked for the move, which waits for ${missing}.`, wayBack],
+    sealed: [
+      `Node ${nodeId} is marked for the move. Mark ${missing} too, and then start all nodes with milena serve.`,
+      wayBack,
+    ],
     moved: [
-      `The metadata of cluster ${clusterId} has moved to ${place}. There is no way back to Kafka's controllers.`,
-      isBroker || isToVoters
-        ? 'Start this node with milena serve and the same settings.'
-        : 'This controller is no longer needed.',
+      `The metadata of cluster ${clusterId} has moved to the voters. There is no way back to Kafka's controllers.`,
+      'Start this node with milena serve and the same settings.',
     ],
   }[state]
-  for (const setting of result.endingSettings) {
-    output.warn(`this controller's ${setting} applies after the move only if every broker has it`)
-  }
-  if (isToVoters && !undo && roleOf(properties).isBrokerOnly && properties['authorizer.class.name']?.trim()) {
+  if (!undo && roleOf(properties).isBrokerOnly && properties['authorizer.class.name']?.trim()) {
     output.warn("during the move the voters know no ACLs, so this broker's principal must be in their super.users")
   }
   for (const change of result.changedSettings) output.warn(changeText(change))

@@ -42,7 +42,7 @@ export function register(metadata: Command, context: Context): void {
     .option('--without <node>', 'Go on without the copy of this node; may be repeated', repeated(integer(0)))
     .option('--from <source>', "Take this source: a broker's id, a file of --copy, or log")
     .option('--instance <id>', 'Recover only this dedicated instance')
-    .option('--replace <cluster-id>', 'Replace this other cluster, which an empty node has created in etcd')
+    .option('--replace <cluster-id>', 'Replace this other cluster, which an empty node has created at the voters')
     .action((settings: string[], options: Options) => recover(context, settings, options))
   registerConfirm(metadata, context)
 }

@@ -56,7 +56,6 @@ export const CAUSES = {
   'under-replicated': ExitCode.FAILED,
   'no-rebuilding': ExitCode.FAILED,
   'open-listener': ExitCode.FAILED,
-  'open-etcd': ExitCode.FAILED,
   'no-acls': ExitCode.FAILED,
   'no-master-key': ExitCode.FAILED,
   'no-audit': ExitCode.FAILED,

@@ -19,7 +19,7 @@ export interface VoterDescription {
   readonly state: 'leader' | 'follower' | 'down'
 }
 
-/** A cluster with one controller or with a separate etcd has a single voter. */
+/** A cluster with one controller and a dedicated instance have a single voter. */
 export async function describeVoters(client: KafkaClient, options?: RequestOptions): Promise<VoterDescription[]> {
   const request = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] }
   const { topics } = checked(await client.send('DescribeQuorum', request, options), 'the controllers')

@@ -17,7 +17,7 @@ export function readFirstVoters(settings: Settings, files: ContainerFiles): Firs
   const listed = settings.take(VARIABLE)
   const [clusterId, saved] = files.exists(SAVED) ? files.readText(SAVED).split('\n') : []
   const [source, text] = saved === undefined ? [VARIABLE, listed] : ['kafka-storage format', saved]
-  if (text === undefined || settings.role.isBrokerOnly || settings.role.home === 'etcd') return null
+  if (text === undefined || settings.role.isBrokerOnly) return null
   const entries = text.startsWith('--') ? [] : (text.match(/[^,\s]+/g) ?? [])
   const staticCount = settings.list(VOTERS).length
   // The broker refuses to be the only static voter if its format names other nodes.

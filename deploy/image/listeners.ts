@@ -104,7 +104,7 @@ function listensAsAdvertised(settings: Settings, listener: string): boolean {
 
 /** Other nodes cannot use localhost, and the clients of a Compose file for Bitnami's image expect the host name. */
 function mayAdvertiseLocalhost(settings: Settings): boolean {
-  const isPlanned = [ADVERTISED, PROTOCOL_MAP, 'milena.etcd.endpoints'].some((name) => settings.has(name))
+  const isPlanned = [ADVERTISED, PROTOCOL_MAP].some((name) => settings.has(name))
   const isOtherImage = settings.variablesLike(/^(KAFKA_CFG_|KAFKA_ZOOKEEPER_|ALLOW_PLAINTEXT_LISTENER$)/).length > 0
   return !isPlanned && !isOtherImage && !settings.hasFile && !isInCluster(settings)
 }

@@ -85,24 +85,6 @@ groups:
           summary: "Voter {{ $labels.voter }} is down, or a node cannot reach it."
           runbook_url: docs/guides/alerts.md#voters-are-failing
 
-      - alert: MilenaEtcdMemberDown
-        expr: min by (namespace, job, member) (milena_etcd_member_up{job=~".*milena.*"}) == 0
-        for: 2m
-        labels: { severity: warning }
-        annotations:
-          summary: "The member {{ $labels.member }} of etcd is down, or a node cannot reach it."
-          runbook_url: docs/guides/alerts.md#etcd-is-failing
-
-      - alert: MilenaEtcdAlmostFull
-        expr: |
-          max by (namespace, job, member)
-            (milena_etcd_database_bytes{job=~".*milena.*"} / milena_etcd_quota_bytes{job=~".*milena.*"}) >= 0.8
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "The member {{ $labels.member }} of etcd has used 80 % of its quota."
-          runbook_url: docs/guides/alerts.md#etcd-is-failing
-
       - alert: MilenaPartitionsOffline
         expr: max by (namespace, job) (kafka_controller_kafkacontroller_offlinepartitionscount{job=~".*milena.*"}) > 0
         for: 1m

@@ -1,4 +1,4 @@
-// The sections of docs/guides/alerts.md and the problems of docs/guides/etcd.md, from the table of conditions.
+// The sections of docs/guides/alerts.md, from the table of conditions.
 
 import type { Condition } from '../../broker/problems/condition.ts'
 import { OUT_OF_REACH } from '../../broker/problems/contacts.ts'
@@ -7,27 +7,16 @@ import { UNASKED } from '../../broker/problems/unchecked.ts'
 import { nodeConditions } from '../../broker/problems/verdicts.ts'
 import { code, type Sections } from './markdown.ts'
 
-/** Its entries are in the guide to a separate etcd. Its heading stays in the runbook, where released alerts link. */
-const ETCD_SECTION = 'etcd is failing'
-
-export function runbookSections(): { readonly alerts: Sections; readonly etcd: Sections } {
+export function runbookSections(): Sections {
   const all = [...nodeConditions(), ...Object.entries<Condition>({ ...UNEQUAL, ...OUT_OF_REACH, ...UNASKED })]
   const bySection = Map.groupBy(all, ([, { section, title }]) => section ?? title)
-  const entriesOf = (heading: string) =>
-    bySection
-      .get(heading)!
-      .map((row) => entryOf(heading, ...row))
-      .join('\n')
   const sections = Array.from(bySection, ([heading, rows]) => {
     const alerts = [...new Set(rows.flatMap(([, condition]) => condition.alerts ?? []))]
     const rules = alerts.length === 0 ? [] : [`Alerts: ${alerts.map(code).join(', ')}.`]
-    const entries =
-      heading === ETCD_SECTION
-        ? 'The problems `etcd_*` concern only a separate etcd, and are [in its guide](etcd.md#problems).'
-        : entriesOf(heading)
+    const entries = rows.map((row) => entryOf(heading, ...row)).join('\n')
     return [`## ${heading}`, ...rules, entries].join('\n\n')
   })
-  return { alerts: { runbook: sections.join('\n\n') }, etcd: { problems: entriesOf(ETCD_SECTION) } }
+  return { runbook: sections.join('\n\n') }
 }
 
 function entryOf(heading: string, name: string, condition: Condition): string {

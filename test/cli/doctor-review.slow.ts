@@ -1,13 +1,12 @@
 // `milena doctor --production` on clusters with faults. test/clients/secured-cluster.ts runs it on one without any.
 
 import { once } from 'node:events'
-import { createServer } from 'node:https'
 import { type AddressInfo, createServer as createTcpServer } from 'node:net'
 import t from 'tap'
 import { Broker, Cluster } from '../../broker/index.ts'
 import type { Finding } from '../../cli/doctor/finding.ts'
 import { reviewBrokers, reviewDisk, reviewTopics } from '../../cli/doctor/review/placement.ts'
-import { reviewEtcd, reviewListeners } from '../../cli/doctor/review/ports.ts'
+import { reviewListeners } from '../../cli/doctor/review/ports.ts'
 import { review } from '../../cli/doctor/review/review.ts'
 import { reviewSettings } from '../../cli/doctor/review/settings.ts'
 import { parseBootstrap } from '../../client/connection/bootstrap.ts'
@@ -119,23 +118,6 @@ t.test('only the first core of a node has to serve metrics', async (t) => {
     reviewSettings({ ...configured({ 'milena.http.listeners': '' }), id }, 1).find((one) => one.subject === 'metrics')
   t.equal(metricsOf(1)?.status, 'note')
   t.equal(metricsOf(brokerIdOf(1, 1))?.status, 'ok')
-})
-
-t.test('etcd must refuse a stranger', async (t) => {
-  const { key, chain: cert } = authority.issue('CN=etcd')
-  let status = 200
-  const server = createServer({ key, cert }, (_request, response) => response.writeHead(status).end('{}'))
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  t.teardown(() => void server.close())
-  const where = `127.0.0.1:${(server.address() as AddressInfo).port}`
-  const faultsAt = async (scheme: string) =>
-    faultsOf(await reviewEtcd([configured({ 'milena.etcd.endpoints': `${scheme}://${where}` })], examiner))
-  t.strictSame(await faultsAt('http'), [`warning open-etcd: etcd at ${where}`])
-  t.strictSame(await faultsAt('https'), [`warning open-etcd: etcd at ${where}`])
-  status = 401
-  t.strictSame(await faultsAt('https'), [])
-  status = 404
-  t.strictSame(await faultsAt('https'), [`unknown not-checked: etcd at ${where}`])
 })
 
 t.test('judges topics, zones and disks', async (t) => {

@@ -47,7 +47,7 @@ const PAGES = [
   'docs/guides/configure.md',
   'docs/guides/encryption.md',
   'docs/guides/erase.md',
-  'docs/guides/etcd.md',
+  'docs/guides/move-from-etcd.md',
   'docs/guides/mirrors.md',
   'docs/guides/monitor.md',
   'docs/guides/queues-over-rest.md',

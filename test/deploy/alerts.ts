@@ -65,11 +65,6 @@ const controllers = (second: string) => ({
   [`kafka_controller_kafkacontroller_activecontrollercount{${NODE}}`]: '0x5',
   [`kafka_controller_kafkacontroller_activecontrollercount{${OTHER_NODE}}`]: second,
 })
-const MEMBER = 'member="https://a:2379"'
-const etcdSize = (size: string) => ({
-  [`milena_etcd_database_bytes{${NODE},${MEMBER}}`]: size,
-  [`milena_etcd_quota_bytes{${NODE},${MEMBER}}`]: '100x9',
-})
 const GROUP = 'consumergroup="billing",topic="orders"'
 const lag = one(`kafka_consumergroup_lag_sum{${NODE},${GROUP}}`)
 const heldBack = one(`milena_consumergroup_held_back_partitions{${NODE},${GROUP}}`)
@@ -115,11 +110,6 @@ const CASES: Readonly<Record<string, Case>> = {
     ...lasting('milena_voter_up', 2, { good: 1, bad: 0, labels: ',voter="2"' }),
     labels: `${CLUSTER},voter="2"`,
   },
-  MilenaEtcdMemberDown: {
-    ...lasting('milena_etcd_member_up', 2, { good: 1, bad: 0, labels: `,${MEMBER}` }),
-    labels: `${CLUSTER},${MEMBER}`,
-  },
-  MilenaEtcdAlmostFull: { ...between(7, etcdSize, '85x9', '75x9'), labels: `${CLUSTER},${MEMBER}` },
   MilenaPartitionsOffline: ofCluster('kafka_controller_kafkacontroller_offlinepartitionscount', 1, 2),
   MilenaPartitionsWaiting: {
     ...lasting('milena_recovery_waiting_partitions', 1, { labels: ',reason="absent"' }),

@@ -53,7 +53,7 @@ const BROKER_INTERFACES: Readonly<Record<string, readonly string[]>> = {
     'assembly/check.ts',
     'assembly/controller-login.ts',
     'assembly/move-from-etcd.ts',
-    'assembly/move-to-etcd.ts',
+    'assembly/move-from-kraft.ts',
     'assembly/options.ts',
     'assembly/recover-metadata.ts',
     'assembly/saved-voters.ts',

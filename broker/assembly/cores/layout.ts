@@ -32,7 +32,6 @@ const OF_FIRST_CORE = [
   'metadata.log.dir',
   'milena.auto.format.enable',
   'milena.cores',
-  'milena.etcd.restore.offset',
   'milena.instances.dir',
   'milena.joins.voters',
   'milena.known.dirs.file',

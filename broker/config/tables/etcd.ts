@@ -1,19 +1,19 @@
-// Milena's keys for a cluster whose metadata is kept in etcd.
+// How an etcd that the node does not run is reached. A node sets these for the brokers of its dedicated instances, and
+// `milena cluster move-from-etcd` reads them from a node's old file. No other node may have them (../etcd.ts).
 
 import { list, long, password, string } from '../config-row.ts'
 
-const asKafka = (name: string) => ({ doc: `For https endpoints of etcd; as ssl.${name}.` })
+const internal = (doc: string) => ({ internal: true, doc }) as const
+const asKafka = (name: string) => internal(`For https endpoints of etcd; as ssl.${name}.`)
 
 export const etcdConfigs = {
-  'milena.etcd.endpoints': list('', {
-    doc: "Client URLs of etcd's members, as http://HOST:PORT or https://HOST:PORT. If set, the metadata is kept there.",
-  }),
+  'milena.etcd.endpoints': list('', internal("Client URLs of etcd's members, or the sockets that lead to the voters.")),
   'milena.cluster.name': string('default', {
     check: (text) => (/^[\w.-]{1,100}$/.test(text) ? null : 'Must be 1 to 100 letters, digits or _ - .'),
-    doc: 'Name under which the cluster keeps its keys in etcd, so that clusters can share one etcd.',
+    ...internal('Name under which the cluster keeps its keys in etcd.'),
   }),
-  'milena.etcd.user': string(null, { doc: 'User name for an etcd that has authentication enabled.' }),
-  'milena.etcd.password': password(null, { doc: 'Password of milena.etcd.user.' }),
+  'milena.etcd.user': string(null, internal('User name for an etcd that has authentication enabled.')),
+  'milena.etcd.password': password(null, internal('Password of milena.etcd.user.')),
   'milena.etcd.ssl.cipher.suites': list('', asKafka('cipher.suites')),
   'milena.etcd.ssl.enabled.protocols': list('TLSv1.2,TLSv1.3', asKafka('enabled.protocols')),
   'milena.etcd.ssl.endpoint.identification.algorithm': string('https', asKafka('endpoint.identification.algorithm')),
@@ -29,6 +29,6 @@ export const etcdConfigs = {
   'milena.etcd.ssl.truststore.type': string('JKS', asKafka('truststore.type')),
   'milena.etcd.restore.offset': long(null, {
     min: 1,
-    doc: "If etcd has lost metadata and this node's copy ends at this offset, the start recovers the metadata.",
+    ...internal("If etcd has lost metadata and this node's copy ends at this offset, the start recovers the metadata."),
   }),
 }

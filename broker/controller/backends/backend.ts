@@ -6,7 +6,6 @@ import type { PeerSecurity } from '../../../client/connection/peer-security.ts'
 import type { DiskLock } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import type { Starvation } from '../../../host/scheduling/starvation.ts'
-import type { TlsClientOptions } from '../../../host/tls.ts'
 import type { LogDirectory } from '../../../storage/directory/log-directory.ts'
 import type { StorageEnvironment } from '../../../storage/environment.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -41,8 +40,6 @@ export interface NodeContext {
   readonly masterKey: { readonly isConfigured: boolean }
   /** For connections to the listener with this name on other nodes. */
   readonly peerSecurity: (listener: string) => PeerSecurity
-  /** Loads the options for https endpoints of etcd. Rejects with TlsConfigError. */
-  readonly openEtcdTls: () => Promise<() => TlsClientOptions>
 }
 
 /** Where the metadata log is: one of log.dirs, or a directory of its own, which is then locked here. */

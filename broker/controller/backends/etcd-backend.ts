@@ -1,5 +1,6 @@
-// The metadata is in etcd. With a separate etcd any node may become the controller, and otherwise any of the voters.
+// The metadata is in etcd. Any voter may become the controller, and in a dedicated instance any broker.
 
+import type { TlsClientOptions } from '../../../host/tls.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
 import { etcdEndpoints } from '../../config/etcd.ts'
 import { sessionTimeoutMs } from '../../config/session-timing.ts'
@@ -45,7 +46,7 @@ export async function etcdBackend(
 ): Promise<MetadataBackend> {
   const { host, config } = node
   const slowdown = new EtcdSlowdown(host.clock, node.starvation)
-  const { client, store, moves } = await connectEtcd(node, () => slowdown.factor, voters?.endpoints)
+  const { client, store, moves } = connectEtcd(node, { endpoints: voters?.endpoints, slowdown: () => slowdown.factor })
   const join = new EtcdJoin({ node, facts, client, store, moves, bootstrap: voters?.bootstrap ?? null })
   return {
     isLocal: hasOwnMetadata(host.disk, config),
@@ -59,12 +60,17 @@ export async function etcdBackend(
   }
 }
 
-export async function connectEtcd(
-  { host, config, shutdownHooks, openEtcdTls }: Pick<NodeContext, 'host' | 'config' | 'shutdownHooks' | 'openEtcdTls'>,
-  slowdown?: () => number,
-  endpoints: Endpoints = etcdEndpoints(config.get('milena.etcd.endpoints')),
+interface ConnectOptions {
+  readonly endpoints?: Endpoints | undefined
+  readonly slowdown?: () => number
+  /** For https endpoints. */
+  readonly tls?: (() => TlsClientOptions) | undefined
+}
+
+export function connectEtcd(
+  { host, config, shutdownHooks }: Pick<NodeContext, 'host' | 'config' | 'shutdownHooks'>,
+  { endpoints = etcdEndpoints(config.get('milena.etcd.endpoints')), slowdown, tls }: ConnectOptions = {},
 ) {
-  const tls = typeof endpoints !== 'function' && endpoints.some(({ isTls }) => isTls) ? await openEtcdTls() : undefined
   const [name, password] = [config.get('milena.etcd.user'), config.get('milena.etcd.password')]
   const login = name === null || password === null ? undefined : { name, password }
   const client = new EtcdClient(host, endpoints, { tls, login }, slowdown)

@@ -55,7 +55,7 @@ export function lossIn(
   applied: LogPosition,
 ): string | null {
   if (cluster === null || head === null) {
-    return `etcd has no cluster at ${keys.prefix} (are milena.etcd.endpoints and milena.cluster.name right?)`
+    return `etcd has no cluster at ${keys.prefix}`
   }
   if (cluster.clusterId !== clusterId) return `${keys.prefix} in etcd now belongs to cluster ${cluster.clusterId}`
   if (head.endOffset >= applied.endOffset && head.epoch >= applied.epoch) return null
@@ -68,7 +68,7 @@ export interface EtcdJoinOptions {
   readonly client: EtcdClient
   readonly store: LogStore
   readonly moves: MoveStore
-  /** null on a separate etcd. */
+  /** null for an instance's broker. */
   readonly bootstrap: BootstrapRecord | null
 }
 
@@ -124,7 +124,7 @@ export class EtcdJoin {
       const { step, log } = await this.#decide(state, etcd, seen)
       if (step.action === 'join') return { result: null }
       if (step.action === 'move') {
-        if (step.name === 'move to voters') await reportToVoters(this.#node, this.#moves)
+        await reportToVoters(this.#node, this.#moves)
         new MoveMarker(host.disk, config).setLogAside()
         opened = this.#readOpened(storage, seen)
         return null
@@ -309,8 +309,7 @@ export class EtcdJoin {
     }
     const { image } = replay.publish()
     if (!seen.accepts(image)) {
-      const setting = this.#bootstrap === null ? 'milena.etcd.endpoints' : 'the other voters'
-      const advice = `start the node once without ${setting}, which recovers it`
+      const advice = 'start the node once without the other voters, which recovers it'
       throw new StorageFault(storage.metadata!.path, `has a metadata log that was rolled back: ${advice}`)
     }
     const hasTiering = this.#node.config.get('remote.log.storage.system.enable')

@@ -6,6 +6,7 @@ import { replaceFile } from '../../../storage/checkpoint.ts'
 import { QUORUM_DIRECTORY } from '../../../storage/file-names.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { MOVE_FROM_ETCD } from '../../config/etcd.ts'
 import { logDirPaths } from '../../config/log-dir-path.ts'
 
 const MARKERS = {
@@ -17,8 +18,7 @@ const MARKERS = {
   etcd: {
     file: 'milena-etcd',
     text: "The metadata of this directory's partitions is kept in etcd.\n",
-    refusal:
-      'belongs to a cluster whose metadata is kept in etcd: start it with milena.etcd.endpoints=http://HOST:PORT',
+    refusal: `belongs to a cluster whose metadata is kept in etcd: move that to voters with ${MOVE_FROM_ETCD}`,
   },
   brokerOnly: {
     file: 'milena-broker-only',

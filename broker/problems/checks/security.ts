@@ -1,8 +1,8 @@
 // Certificates that expire, logins that fail, and gaps in the audit log.
 
 import { AUDIT_TOPIC } from '../../../protocol/internal-topics.ts'
-import { check, nodeSubject, type Resources, type Subject } from '../condition.ts'
-import { itsBroker, itsEtcd, itsNetwork, writesTo } from '../resources.ts'
+import { check, nodeSubject, type Subject } from '../condition.ts'
+import { itsBroker, itsNetwork, writesTo } from '../resources.ts'
 import { trend, trends } from '../trend.ts'
 
 const MINUTE_MS = 60_000
@@ -11,10 +11,6 @@ const EXPIRING_MS = EXPIRING_DAYS * 86_400_000
 const MAX_FAILURES_PER_SECOND = 1
 
 const CERTIFICATE = { section: 'A certificate expires', hasPlainDetail: true }
-
-/** What an expired certificate breaks depends on whether it belongs to a member of etcd or to a node. */
-const itsUsers: Resources = (problem, topology) =>
-  (problem.subject.type === 'etcd' ? [itsEtcd] : [itsBroker, itsNetwork]).flatMap((of) => of(problem, topology))
 
 export const security = check({
   what: 'certificates, logins and the audit log',
@@ -27,7 +23,7 @@ export const security = check({
       meaning: 'Clients and nodes cannot connect.',
       remedy: 'Replace their files. No restart is needed.',
       manual: 'guides/tls.md#renewal',
-      breaks: [itsUsers],
+      breaks: [itsBroker, itsNetwork],
     },
     certificate_expiring: {
       ...CERTIFICATE,
@@ -57,7 +53,7 @@ export const security = check({
       needs: [writesTo(AUDIT_TOPIC)],
     },
   },
-  start({ host: { clock }, nodeId, certificates, etcdMembers, logins, audit }) {
+  start({ host: { clock }, nodeId, certificates, logins, audit }) {
     const subject = nodeSubject(nodeId)
     const failureRateOf = trends(clock, 5 * MINUTE_MS)
     const dropRate = trend(clock, 60 * MINUTE_MS)
@@ -70,9 +66,6 @@ export const security = check({
     }
     return function* () {
       for (const [part, expiry] of certificates) yield* ofCertificate(expiry(), subject, part)
-      for (const { address: id, expiresAtMs = null } of etcdMembers()) {
-        yield* ofCertificate(expiresAtMs, { type: 'etcd', id })
-      }
       for (const [part, { failed }] of logins.counts) {
         if (failureRateOf(part, failed) > MAX_FAILURES_PER_SECOND) yield { name: 'logins_failing', subject, part }
       }

@@ -2,11 +2,16 @@
 // themselves, so no text here mentions etcd.
 
 import { formatAddress } from '../../../host/network.ts'
+import { within } from '../../../host/scheduling/sleep.ts'
+import type { MemberState } from '../../controller/backends/etcd/status-poll.ts'
 import type { KnownVoters } from '../../controller/backends/voters/known-voters.ts'
 import { type Condition, check, type Finding, nodeSubject, type Subject } from '../condition.ts'
 import { itsEtcd, SERVICES, voterService, votersDisks, votersMachine } from '../resources.ts'
-import { fullness, refreshPoll } from './etcd.ts'
 
+const FULL_SHARE = 0.8
+/** The result of a slower status poll is used by the next check. */
+const POLL_WAIT_MS = 500
+const MIB = 1024 * 1024
 const QUORUM: Subject = { type: 'quorum', id: '' }
 const COMMON = {
   section: 'Voters are failing',
@@ -105,7 +110,7 @@ export const voters = check({
     async () => {
       if (control.etcd === undefined || control.etcd.voters.length === 0) return []
       const { statusPoll, problem } = control.etcd
-      await refreshPoll(host, statusPoll)
+      await within(host.timers, POLL_WAIT_MS, statusPoll.refresh(), undefined)
       const found: Finding<keyof typeof conditions>[] = []
       const disks: string[] = []
       for (const member of statusPoll.members) {
@@ -130,3 +135,7 @@ export const voters = check({
       return [...found, { name: 'quorum_unavailable', subject: QUORUM, count: 1, detail: [error, ...disks].join('; ') }]
     },
 })
+
+/** null unless the database is nearly full. A negative quota turns the limit off. */
+const fullness = ({ size, quota }: MemberState): string | null =>
+  quota > 0 && size >= FULL_SHARE * quota ? `${Math.round(size / MIB)} of ${Math.round(quota / MIB)} MiB` : null

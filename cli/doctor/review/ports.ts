@@ -1,9 +1,8 @@
-// Reviews the ports of the brokers, the controllers and etcd: whether a stranger gets in, and when certificates expire.
+// Reviews the ports of the brokers and the controllers: whether a stranger gets in, and when certificates expire.
 //
 // A broker does not report the properties of a single listener, so each port with TLS is asked itself, without any
 // credentials. Only addresses that the cluster's own properties or its quorum name are connected to.
 
-import { request } from 'node:https'
 import { controllersOf } from '../../../broker/config/controllers.ts'
 import { parsePairs } from '../../../broker/network/listeners.ts'
 import { describeControllers } from '../../../client/admin/voter-changes.ts'
@@ -175,38 +174,4 @@ export async function reviewControllers(
     return [{ ...reviewLogin(listener, protocol, found), subject }, reviewCertificate(subject, found, examiner)]
   })
   return (await Promise.all(reviewed)).flat()
-}
-
-/** Of the members that any of the brokers names. */
-export async function reviewEtcd(brokers: readonly ConfiguredBroker[], examiner: Examiner): Promise<Finding[]> {
-  const named = brokers.flatMap((broker) =>
-    endpointsOf(broker, 'milena.etcd.endpoints').map((member) => [formatAddress(member), { member, broker }] as const),
-  )
-  const reviewed = Array.from(new Map(named), async ([where, { member, broker }]): Promise<Finding[]> => {
-    const subject = `etcd at ${where}`
-    const remedy = 'Give etcd TLS, and client-cert-auth or a login; milena init writes a complete example.'
-    if (member.name === 'HTTP') return [exposed(member)(subject, 'open-etcd', 'it is not encrypted', remedy)]
-    const found = await knock(member, broker, examiner)
-    if (found === null) return [unreachable(subject, member)]
-    const certificate = reviewCertificate(subject, found, examiner)
-    if (found.protocol === 'closed') return [ok(subject, 'it needs TLS and a client certificate'), certificate]
-    const status = await anonymousRead(member, examiner.timeoutMs)
-    if (status === 400 || status === 401) return [ok(subject, 'it needs TLS and a login'), certificate]
-    if (status !== 200) return [unknown(subject, 'it does not respond as etcd', FROM_INSIDE), certificate]
-    return [exposed(member)(subject, 'open-etcd', 'anybody can read and change the metadata', remedy), certificate]
-  })
-  return (await Promise.all(reviewed)).flat()
-}
-
-/** The HTTP status with which etcd responds to a count of one key; 0 without a response. */
-function anonymousRead({ host, port }: Address, timeoutMs: number): Promise<number> {
-  return new Promise((resolve) => {
-    const options = { host, port, method: 'POST', path: '/v3/kv/range', agent: false, rejectUnauthorized: false }
-    request({ ...options, signal: AbortSignal.timeout(timeoutMs) }, (response) => {
-      resolve(response.statusCode ?? 0)
-      response.destroy()
-    })
-      .on('error', () => resolve(0))
-      .end(JSON.stringify({ key: btoa('/milena/'), count_only: true }))
-  })
 }

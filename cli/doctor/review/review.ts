@@ -17,9 +17,9 @@ import { doctorClient, type Examiner } from '../endpoint.ts'
 import type { Finding } from '../finding.ts'
 import { reviewBackups } from './backups.ts'
 import { reviewBrokers, reviewDisk, reviewTopics, TOPIC_CONFIGS } from './placement.ts'
-import { reviewControllers, reviewEtcd, reviewListeners } from './ports.ts'
+import { reviewControllers, reviewListeners } from './ports.ts'
 import { type ConfiguredBroker, listOf, reviewSettings } from './settings.ts'
-import { AS_ADMINISTRATOR, attempt, ok, onEach, problem, someOf, unanswered, unknown, warning } from './verdicts.ts'
+import { AS_ADMINISTRATOR, attempt, ok, onEach, problem, someOf, unanswered, unknown } from './verdicts.ts'
 
 /** The least quorum that survives the loss of one. */
 const SAFE_VOTERS = 3
@@ -57,7 +57,6 @@ async function reviewCluster(client: KafkaClient, examiner: Examiner): Promise<F
     onEach(configured, (broker) => reviewListeners(broker, examiner)),
     reviewBackups(client, configured),
     reviewControllers(client, configured, examiner),
-    reviewEtcd(configured, examiner),
   ])
   return parts.flat()
 }
@@ -69,14 +68,6 @@ async function reviewMetadata(client: KafkaClient, configured: readonly Configur
   if (configured.length === 0) return [unknown(subject, 'no broker tells where it is kept', AS_ADMINISTRATOR)]
   if (configured.some((broker) => listOf(broker, 'zookeeper.connect').length > 0)) {
     return [unknown(subject, 'it is kept in ZooKeeper', 'Check that the ensemble has three or more servers.')]
-  }
-  const memberCount = Math.min(...configured.map((broker) => listOf(broker, 'milena.etcd.endpoints').length))
-  if (memberCount >= SAFE_VOTERS) return [ok(subject, `the brokers know ${memberCount} members of etcd`)]
-  if (memberCount > 0) {
-    const remedy = 'Run three members, and name them all in milena.etcd.endpoints.'
-    return [
-      warning(subject, 'single-controller', `a broker knows only ${countOf(memberCount, 'member')} of etcd`, remedy),
-    ]
   }
   const { length } = await describeVoters(client)
   if (length >= SAFE_VOTERS) return [ok(subject, `${length} voters keep it`)]

@@ -2,7 +2,6 @@
 //
 //   data-instances/ID/data/          the broker's log directory
 //                     broker.log     its output, and broker.log.1 before that
-//                     restore-offset written by the operator: the broker's milena.etcd.restore.offset
 //                     bucket.properties   written by the operator: milena.remote.adopt, and options of a restore
 //                     before-restore-TIME/   what data/ held when a restore began
 
@@ -22,7 +21,6 @@ import type { InstanceNode } from './node.ts'
 const ASIDE_PREFIX = 'before-restore-'
 const PROBE_FILE = '.milena-probe'
 const MAX_LOG_SIZE = 4 * 1024 * 1024
-const MAX_OFFSET_FILE_SIZE = 64
 const MAX_PROPERTIES_SIZE = 64 * 1024
 
 export class InstanceDirectory {
@@ -46,14 +44,6 @@ export class InstanceDirectory {
 
   get exists(): boolean {
     return this.#host.disk.exists(this.dataPath)
-  }
-
-  /** As text, which the broker validates; null without the file. Throws DiskError. */
-  get restoreOffset(): string | null {
-    const path = join(this.path, 'restore-offset')
-    return this.#host.disk.exists(path)
-      ? readConfigFile(this.#host, path, MAX_OFFSET_FILE_SIZE).toString().trim()
-      : null
   }
 
   /** Throws DiskError, or an Error for a property that is not allowed there. */

@@ -227,9 +227,9 @@ async function etcdProperties({ services, shareVoters }: InstanceNode, instance:
   const etcdName = currentEtcdName(services, instance)
   if (etcdName === null) return {}
   if (!config.role.isOnEtcd) throw new Error("the instance's etcd is not configured")
-  const isShared = (name: string) =>
-    (name.startsWith('milena.etcd.') && name !== 'milena.etcd.restore.offset') || CLUSTER_PROPERTIES.includes(name)
-  const shared = [...config.staticValues].filter(([name]) => isShared(name))
+  const shared = [...config.staticValues].filter(
+    ([name]) => name === 'milena.etcd.endpoints' || CLUSTER_PROPERTIES.includes(name),
+  )
   const ofVoters = shareVoters && { 'milena.etcd.endpoints': await shareVoters() }
   return { ...Object.fromEntries(shared), ...ofVoters, 'milena.cluster.name': etcdName }
 }

@@ -215,9 +215,6 @@ export class Supervisor {
     const hosts = brokerHosts(this.#node, instance)
     if (!this.#hasServed && (await this.#replacesTakenPorts(broker, hosts))) return
     const properties = await brokerProperties(this.#node, this.#authority, instance, broker, hosts)
-    const { restoreOffset } = directory
-    if (restoreOffset !== null && instance.state !== 'restoring')
-      properties['milena.etcd.restore.offset'] = restoreOffset
     if ('milena.remote.url' in properties) Object.assign(properties, directory.bucketProperties)
     if (!this.#hasServed) {
       await (instance.state === 'restoring'

@@ -33,7 +33,6 @@ t.test('ZooKeeper with a sign of other brokers is an error for a new node, and a
 t.test('settings that may be meant for one node get a warning, and those that name a cluster none', async (t) => {
   for (const properties of [
     { ...ZOOKEEPER, 'broker.id': '0' },
-    { 'milena.etcd.endpoints': '' },
     { 'node.id': '2', listeners: 'PLAINTEXT://:9092' },
   ]) {
     t.match(ofNewNode(properties), { isError: false, message: /a cluster of its own/ })

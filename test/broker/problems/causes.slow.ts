@@ -11,7 +11,7 @@ import { createReplicated } from '../../harness/nodes.ts'
 import { problemsAt } from '../../harness/problems.ts'
 import { seed } from '../../host/implementations.ts'
 import { Liveness } from '../../sim/cluster/liveness.ts'
-import { checkCause, SINGLE_FAULTS, singleFaultsOf } from '../../sim/cluster/single-faults.ts'
+import { checkCause, SINGLE_FAULTS } from '../../sim/cluster/single-faults.ts'
 import { FaultyCluster } from '../../sim/faulty-cluster.ts'
 import { rotatingPlacement } from '../../sim/placement.ts'
 import { EtcdCluster } from '../controller/backends/etcd/etcd-cluster.ts'
@@ -23,7 +23,7 @@ const random = new SeededRandom(seed)
 
 for (const [backend, etcdMembers] of Object.entries({ controller: 0, etcd: 3 })) {
   const create = () => new FaultyCluster({ 'min.insync.replicas': '2' }, seed, { etcdMembers })
-  for (const name of singleFaultsOf(create())) {
+  for (const name of Object.keys(SINGLE_FAULTS)) {
     await t.test(`with the ${backend} backend, the list names ${name} alone`, async (t) => {
       const cluster = create()
       await cluster.startAll([1, 2, 3])

@@ -4,7 +4,6 @@ import t from 'tap'
 import { BrokerConfig } from '../../../broker/config/broker-config.ts'
 import { UNKNOWN_CALL } from '../../../broker/network/peers/private-calls.ts'
 import { disks } from '../../../broker/problems/checks/disks.ts'
-import { etcd } from '../../../broker/problems/checks/etcd.ts'
 import { machine } from '../../../broker/problems/checks/machine.ts'
 import { security } from '../../../broker/problems/checks/security.ts'
 import { CLUSTER, problemOf, topicSubject } from '../../../broker/problems/condition.ts'
@@ -132,18 +131,6 @@ t.test('a chain of symptoms stands under its first cause, which takes their seve
   )
 })
 
-t.test("a member of etcd stands under its dead machine, also in an earlier release's list", async (t) => {
-  const down = { name: 'etcd_member_down', subject: { type: 'etcd', id: 'https://node3:2379' } }
-  const peers = { 2: { kinds: kindsOf([problemOf(TEXTS, down, 5)]), contacts: [] }, 3: null, 4: UNKNOWN_CALL }
-  t.match((await start([etcd], { peers }).listAfter()).at(-1), {
-    name: down.name,
-    cause: 'broker_silent',
-    observers: [2],
-  })
-  const beside = await start([etcd], { peers, hostOf: () => 'node3' }).listAfter()
-  t.equal(beside.find(({ name }) => name === down.name).cause, '', 'unless the nodes share their host')
-})
-
 t.test('a flood of one problem hides no other, and the list says that it is incomplete', async (t) => {
   const flood = Array.from({ length: MAX_PROBLEMS + 1 }, (_, index) => found('mild', `t${index}`))
   const list = await start([scripted(() => [...flood, found('grave')])]).listAfter()
@@ -183,7 +170,6 @@ t.test('lasting trends are problems until they end', async (t) => {
       },
       health: { slowDirectories: new Map() },
       certificates: new Map([['SSL', () => expiryMs]]),
-      etcdMembers: () => [],
       logins: {
         get counts() {
           return new Map([['SSL', { failed: 2 * seconds() }]])

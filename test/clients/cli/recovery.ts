@@ -76,6 +76,7 @@ async function inCluster(cli: Cli, report: Report): Promise<void> {
       'sasl.enabled.mechanisms': 'SCRAM-SHA-512',
       ...quorum,
       'process.roles': 'broker',
+      'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT',
       'milena.encryption.key.file': keyFile,
       'milena.audit.enable': 'true',
     }),

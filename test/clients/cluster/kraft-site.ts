@@ -1,5 +1,5 @@
-// A Kafka cluster on its way to Milena's voters: its nodes, the steps of docs/guides/migrate.md, and the clients of Defaults.java,
-// which log in with SCRAM and depend on ACLs.
+// A Kafka cluster on its way to Milena's voters: its nodes, the steps of docs/guides/migrate.md, and the clients of
+// Defaults.java, which log in with SCRAM and depend on ACLs.
 
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

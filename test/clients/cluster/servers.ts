@@ -123,35 +123,6 @@ export function quorumProperties(voters: readonly string[], id: number, address:
   ]
 }
 
-export interface EtcdPlace {
-  readonly machine: Machine
-  readonly clientPort: number
-  readonly peerPort: number
-}
-
-export function etcdMembers(root: string, places: readonly EtcdPlace[]): { members: Server[]; endpoints: string } {
-  const urls = places.map(({ machine: { address }, clientPort, peerPort }, index) => ({
-    name: `etcd${index + 1}`,
-    client: `http://${address}:${clientPort}`,
-    peer: `http://${address}:${peerPort}`,
-  }))
-  const members = urls.map(({ name, client, peer }, index) => {
-    const command = [
-      'etcd',
-      `--name=${name}`,
-      `--data-dir=${join(root, name)}`,
-      `--listen-client-urls=${client}`,
-      `--advertise-client-urls=${client}`,
-      `--listen-peer-urls=${peer}`,
-      `--initial-advertise-peer-urls=${peer}`,
-      `--initial-cluster=${urls.map((other) => `${other.name}=${other.peer}`).join(',')}`,
-    ]
-    const readyLine = /serving (insecure )?client (requests|traffic)/
-    return new Server({ name, root, machine: places[index]!.machine, command, readyLine })
-  })
-  return { members, endpoints: urls.map(({ client }) => client).join(',') }
-}
-
 export interface NodeOptions {
   /** Node's arguments that run the milena command. */
   readonly milena: readonly string[]

@@ -130,7 +130,8 @@ export async function cluster(report: Report): Promise<void> {
       const plans = logs.map((log: Json) => `${log.instance_id} ${log.is_needed} ${log.sources.length}`)
       assert.deepEqual(plans, ['null true 3', `${id} true 3`])
     })
-    assert.match(await retried(() => nodes[0]!.recoverMetadata('--yes')), /is taken.*Recovered the metadata of cluster.*of instance/s)
+    const printed = await retried(() => nodes[0]!.recoverMetadata('--yes'))
+    assert.match(printed, /is taken.*Recovered the metadata of cluster.*of instance/s)
     await started
     assert.match(await retried(() => nodes[1]!.recoverMetadata()), /Nothing needs to be recovered/)
     await api.status(id, 'RUNNING')

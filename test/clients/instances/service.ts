@@ -79,7 +79,8 @@ export class ServiceNode {
 
   /** The ids of the instances that have a directory here. */
   directories(): string[] {
-    return existsSync(this.instancesPath) ? readdirSync(this.instancesPath) : []
+    const names = existsSync(this.instancesPath) ? readdirSync(this.instancesPath) : []
+    return names.filter((name) => name !== 'sockets')
   }
 
   /** The processes that this node has started for one instance, or for all. Linux only. */

@@ -1,4 +1,4 @@
-// A cluster moves from a separate etcd to voters, as docs/guides/etcd.md describes it.
+// A cluster of release 0.8 moves from a separate etcd to voters, as docs/guides/move-from-etcd.md describes it.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -19,6 +19,8 @@ import { type Site, sparePort, WAIT } from './site.ts'
 
 const PASSWORD = 'Admin-secret-1'
 const WAITS = /has yet to come from the separate etcd: run milena cluster move-from-etcd/
+
+const released = async () => ({ command: milenaCommand(await buildRelease('latest')) })
 
 /** The steps that the suites share. `etcdSettings` say how a node reaches the separate etcd. */
 function stepsOf(site: Site, etcdSettings: () => object) {
@@ -42,7 +44,10 @@ function stepsOf(site: Site, etcdSettings: () => object) {
     assert.equal(await command.exited(), exitCode, command.output)
     return command.output
   }
-  const startOnEtcd = (...ids: number[]) => Promise.all(ids.map((id) => site.launch(id, old(id)).ready(WAIT.limitMs)))
+  const startOnEtcd = async (...ids: number[]) => {
+    const release = await released()
+    await Promise.all(ids.map((id) => site.launch(id, old(id), {}, release).ready(WAIT.limitMs)))
+  }
   const startWaiting = (...ids: number[]) => Promise.all(ids.map((id) => site.launch(id).printed(WAITS, WAIT.limitMs)))
   return { old, oldFile, launchMove, move, startOnEtcd, startWaiting }
 }
@@ -60,11 +65,10 @@ async function relayUntil(url: string, key: string) {
   return { url: `http://127.0.0.1:${server.address().port}`, reached: reached.promise }
 }
 
-/** Node 4 becomes only a broker. Nodes 5 and 6 are forgotten, and node 6 runs the latest release. */
+/** Node 4 becomes only a broker. Node 5 is forgotten. */
 export const fromEtcd = (site: Site) => {
   let etcd: RealEtcd
   let instance: string[] = []
-  let release = {}
   const { old, oldFile, launchMove, move, startOnEtcd, startWaiting } = stepsOf(site, () => ({
     'milena.etcd.endpoints': etcd.endpoints,
     'milena.cluster.name': 'shop',
@@ -73,14 +77,13 @@ export const fromEtcd = (site: Site) => {
     'milena.service.listeners': `http://127.0.0.1:${sparePort(id)}`,
     'milena.service.admin.password': PASSWORD,
   })
-  site.brokerIds = [1, 2, 3, 4, 5, 6]
+  site.brokerIds = [1, 2, 3, 4, 5]
   site.settings = (id) => (id <= 3 ? service(id) : {})
   const stored = () => etcd.ctl('get', '/milena/shop/head', '/milena/shop/log0')
   return {
     'a cluster with a name and an instance runs on a separate etcd': async () => {
       etcd = await RealEtcd.start()
       site.cleanUps.push(() => etcd.stop())
-      release = { command: milenaCommand(await buildRelease('seventh')) }
       await startOnEtcd(1, 2, 3)
       await site.write('before')
       const profile = ['--service', `127.0.0.1:${sparePort(1)}`, '--user', 'admin', '--password', '--use']
@@ -91,7 +94,7 @@ export const fromEtcd = (site: Site) => {
       instance = ['--bootstrap', mall.kafka_private_connect_address]
       await eventually('its topic', () => site.command([...instance, 'topics', 'create', 'orders']), WAIT)
       await site.command([...instance, 'produce', 'orders'], { input: 'teapot\n' })
-      await Promise.all([startOnEtcd(4, 5), site.launch(6, old(6), {}, release).ready(WAIT.limitMs)])
+      await startOnEtcd(4, 5)
       await etcd.ctl('put', '/other/application', 'secret')
     },
     'a dry run works while it serves, and names what is wrong': async () => {
@@ -115,7 +118,7 @@ export const fromEtcd = (site: Site) => {
       await startWaiting(1, 2, 3, 4)
     },
     'all processes crash during the copy': async () => {
-      for (const id of [5, 6]) site.nodes.get(id)!.kill('SIGSTOP')
+      site.nodes.get(5)!.kill('SIGSTOP')
       await eventually('no controller', async () => (await etcd.ctl('get', '/milena/shop/leader')) === '', WAIT)
       const relay = await relayUntil(etcd.endpoints, '/milena/shop/move')
       const command = launchMove(oldFile({ 'milena.etcd.endpoints': relay.url }))
@@ -136,29 +139,32 @@ export const fromEtcd = (site: Site) => {
       await eventually('a new topic', () => site.command([...instance, 'topics', 'create', 'later']), WAIT)
       expect(await site.command([...instance, 'consume', 'orders', '--until', 'end']), /teapot/)
     },
-    'forgotten nodes of both releases neither lead, nor start, nor recover the old keys': async () => {
+    'a forgotten node neither leads, nor starts, nor recovers the old keys, with either release': async () => {
       const marked = await stored()
-      const refusals = { 5: /has a move marker, because the cluster has moved to voters/, 6: /has layout version 1000/ }
-      for (const id of [5, 6]) site.nodes.get(id)!.kill('SIGCONT')
-      for (const id of [5, 6]) {
-        await site.nodes.get(id)!.printed(refusals[id], WAIT.limitMs)
-        await site.stop('SIGKILL', id)
-        const file = site.file(id, old(id))
-        for (const [exitCode, ...words] of [
-          [2, 'serve', file],
-          [1, 'metadata', 'recover', file, '--from', String(id), '--yes'],
+      const isMarked = /has a move marker, because the cluster has moved to voters/
+      site.nodes.get(5)!.kill('SIGCONT')
+      await site.nodes.get(5)!.printed(isMarked, WAIT.limitMs)
+      await site.stop('SIGKILL', 5)
+      const file = site.file(5, old(5))
+      for (const [build, refusal] of [
+        [await released(), isMarked],
+        [{}, /milena cluster move-from-etcd/],
+      ]) {
+        for (const words of [
+          ['serve', file],
+          ['metadata', 'recover', file, '--from', '5', '--yes'],
         ]) {
-          const command = new MilenaProcess(words, { cwd: site.root, ...(id === 6 && release) })
-          assert.equal(await command.exited(), exitCode, command.output)
-          expect(command.output, refusals[id])
+          const command = new MilenaProcess(words, { cwd: site.root, ...build })
+          assert.notEqual(await command.exited(), 0, command.output)
+          expect(command.output, refusal)
         }
       }
       assert.equal(await stored(), marked)
     },
-    'they join with the new settings, and nothing waits for a confirmation': async () => {
-      site.brokerIds = [1, 2, 3, 4, 5, 6]
+    'it joins with the new settings, and nothing waits for a confirmation': async () => {
+      site.brokerIds = [1, 2, 3, 4, 5]
       await etcd.killAll()
-      await site.start(5, 6)
+      await site.start(5)
       await site.write('after')
       await site.checkWhole()
       const problems = ['problems', '--bootstrap', `127.0.0.1:${site.clientPort(1)}`, '--json']

@@ -22,8 +22,8 @@ const DEAD_MACHINE = {
       subject: { type: 'broker', id: '3', name: 'Broker 3' },
       cause: '',
     }),
-    problemOf('etcd_member_down', 'warning', 'A member of etcd does not serve', {
-      subject: { type: 'etcd', id: 'node3', name: 'node3' },
+    problemOf('voter_down', 'warning', 'A voter does not vote', {
+      subject: { type: 'voter', id: '3', name: 'Voter 3' },
       cause: 'broker_down',
       observers: [1, 2],
     }),
@@ -83,9 +83,9 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await page.route('**/milena/v1/problems', (route) => route.fulfill({ json: DEAD_MACHINE }))
     await page.getByRole('heading', { name: 'Brokers are down: Broker 3' }).waitFor()
     const entry = page.locator('.problem').filter({ hasText: 'Brokers are down' })
-    await entry.getByText('A member of etcd does not serve').click()
+    await entry.getByText('A voter does not vote').click()
     await admin.sees('seen by brokers 1, 2')
-    assert.equal(await page.getByRole('heading', { name: /etcd/ }).count(), 0)
+    assert.equal(await page.getByRole('heading', { name: /does not vote/ }).count(), 0)
     await admin.inspect('dead-machine')
     await page.unroute('**/milena/v1/problems')
     await admin.sees(DEAD_LETTERS)

@@ -72,7 +72,6 @@ t.test('listeners follow the image that the variables were written for', async (
     [{ KAFKA_ADVERTISED_LISTENERS: 'A://kafka:1, B://[::1]:2' }, 'A://:1,B://:2'],
     [{ KAFKA_LISTENERS: 'PLAINTEXT://:7' }, 'PLAINTEXT://:7'],
     [{ ALLOW_PLAINTEXT_LISTENER: 'yes' }, 'PLAINTEXT://:9092'],
-    [{ KAFKA_MILENA_ETCD_ENDPOINTS: 'http://etcd:2379' }, 'PLAINTEXT://:9092'],
   ]
   for (const [environment, listeners] of cases) {
     const { properties } = start(environment)

@@ -35,7 +35,6 @@ t.test('KAFKA_ADVERTISED_HOST_NAME names a lone PLAINTEXT listener', async (t) =
     t.equal(listenersOf({ KAFKA_ADVERTISED_HOST_NAME: host }), usual('localhost'), host)
   }
   t.equal(listenersOf({ KAFKA_ADVERTISED_PORT: '99999' }), usual('localhost'))
-  t.equal(listenersOf({ KAFKA_MILENA_ETCD_ENDPOINTS: 'http://etcd:2379' }), 'PLAINTEXT://:9092 undefined')
 })
 
 t.test('KAFKA_CREATE_TOPICS is read as Compose files write it', async (t) => {

@@ -7,7 +7,7 @@ import { type Listed, problemsAt, textOf } from '../../harness/problems.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
 import { correctClock } from './clock-faults.ts'
 import type { BurstPace } from './pace.ts'
-import { checkCause, singleFaultsOf } from './single-faults.ts'
+import { checkCause, SINGLE_FAULTS } from './single-faults.ts'
 import { Symptoms } from './symptoms.ts'
 
 const NAMED_WITHIN_MS = 60_000
@@ -92,7 +92,7 @@ export class ProblemAudit {
   readonly #isOld = (problem: Listed): boolean => mayStay(problem) || isTrueCrash(this.#cluster, problem)
 
   async #checkCause(): Promise<void> {
-    const name = this.#random.pick(singleFaultsOf(this.#cluster))
+    const name = this.#random.pick(Object.keys(SINGLE_FAULTS))
     await this.#pace.easing(0, () => checkCause(this.#cluster, name, this.#random, this.#isOld))
     this.counts[`${name}Named`] = 1
   }

@@ -23,21 +23,13 @@ export const PROBLEM_MUTATIONS = {
     broken: '{}',
     ...IN_CAMPAIGN,
   },
-  'a dead member of etcd is a problem': {
-    file: 'broker/problems/checks/etcd.ts',
-    original: "yield { name: 'etcd_member_down', subject, detail: diskFault ?? problem }",
-    broken: '{}',
-    campaign: 'combined',
-    workloads: ['etcd'],
-    faults: ['etcdOutage'],
-  },
   'a symptom stands under its cause': {
     file: 'broker/problems/causes.ts',
     original: 'if (parent !== undefined) parents.set(problem, parent)',
     broken: '',
     ...IN_TEST,
   },
-  "one node's firewall is not the fault of etcd": {
+  "one node's firewall is not the fault of a voter": {
     file: 'broker/problems/contacts.ts',
     original: 'one.atMs > sinceMs',
     broken: 'false',

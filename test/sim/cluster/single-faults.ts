@@ -11,7 +11,6 @@ const NAMED_WITHIN_MS = 60_000
 /** Long enough for most delayed symptoms to appear. */
 const STAYS_MS = 25_000
 const ROUND_MS = 2500
-const ETCD_PORT = 2379
 
 interface Broken {
   /** Whether a cause names what was broken. */
@@ -41,10 +40,6 @@ function sickDisk(cluster: FaultyCluster, id: number, options: object): () => vo
   const before = Object.fromEntries(Object.keys(options).map((key) => [key, current[key]]))
   Object.assign(current, options)
   return () => Object.assign(current, before)
-}
-
-function firewall(cluster: FaultyCluster, id: number, hosts: readonly string[], port: number): () => void {
-  return all(hosts.map((host) => cluster.simulation.network.block(cluster.machine(id), { host, port })))
 }
 
 export const SINGLE_FAULTS: Readonly<Record<string, SingleFault>> = {
@@ -113,17 +108,7 @@ export const SINGLE_FAULTS: Readonly<Record<string, SingleFault>> = {
     const repair = all(others.map((other) => () => network.heal(own, other)))
     return { fits: on(id, /^(broker_down|broker_silent|node_isolated)$/), repair }
   },
-  hiddenMember(cluster, id) {
-    const repair = firewall(cluster, id, cluster.etcd!.members.slice(-1), ETCD_PORT)
-    return { fits: on(id, /^out_of_reach$/, /^etcd/), repair }
-  },
-  hiddenEtcd(cluster, id) {
-    return { fits: on(id, /^out_of_reach$/, /^etcd/), repair: firewall(cluster, id, cluster.etcd!.members, ETCD_PORT) }
-  },
 }
-
-export const singleFaultsOf = ({ etcd }: FaultyCluster): string[] =>
-  Object.keys(SINGLE_FAULTS).filter((name) => etcd !== null || !name.startsWith('hidden'))
 
 /** Needs the liveness checker's topic, with three replicas. `isOld` tells the problems that the run has left behind. */
 export async function checkCause(

@@ -2,7 +2,6 @@
 // writing as a client, never by asking the brokers' checks.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { urlOf } from '../../broker/controller/backends/etcd/model.ts'
 import { batchOf } from '../../harness/broker.ts'
 import type { Listed } from '../../harness/problems.ts'
 import { sendOnce } from '../../harness/send-once.ts'
@@ -15,7 +14,7 @@ const ABSENT = /^broker_(down|silent)$/
 const UNAVAILABLE = /^(offline_partitions|below_min_isr|partitions_\w+)$/
 
 export interface Symptom {
-  readonly kind: 'nodes' | 'etcd' | 'bucket' | 'writes' | 'copies'
+  readonly kind: 'nodes' | 'bucket' | 'writes' | 'copies'
   readonly text: string
   fits(problem: Listed): boolean
 }
@@ -61,7 +60,6 @@ export class Symptoms {
     for (const id of nodeIds.filter((one) => !this.isUp(one))) {
       yield { kind: 'nodes', text: `node ${id} does not run`, fits: (one) => is(one, ABSENT, id) }
     }
-    yield* this.#ofEtcd()
     const { refused, unanswered } = simulation.bucket.faults
     if (refused === 1 || unanswered === 1) {
       // The node that keeps the bucket is the catalog's leader, which may be missing or out of reach.
@@ -69,23 +67,6 @@ export class Symptoms {
       yield { kind: 'bucket', text: 'the bucket takes nothing', fits }
     }
     for (let index = 0; index < PARTITION_COUNT; index++) yield* this.#ofPartition(index)
-  }
-
-  *#ofEtcd(): Generator<Symptom> {
-    const { etcd, simulation } = this.#cluster
-    if (etcd === null) return
-    const dead = etcd.members.filter((member) => !simulation.node(member).host.isAlive)
-    for (const member of new Set([...dead, ...etcd.learners])) {
-      yield {
-        kind: 'etcd',
-        text: `${member} does not serve`,
-        fits: (one) => is(one, /^etcd_member_down$/, urlOf(member)),
-      }
-    }
-    if (2 * dead.length >= etcd.members.length) {
-      yield { kind: 'etcd', text: 'etcd has no quorum', fits: (one) => is(one, /^etcd_unavailable$/) }
-    }
-    if (etcd.store.isFull) yield { kind: 'etcd', text: 'etcd is full', fits: (one) => is(one, /^etcd_(alarm|unavail)/) }
   }
 
   *#ofPartition(index: number): Generator<Symptom> {

@@ -14,7 +14,6 @@ const SMALL_CALL: CallLimits = { resendMs: 500, timeoutMs: 5000, attemptsPerMemb
 const RANGE_CALL: CallLimits = { resendMs: 2000, timeoutMs: 30_000, attemptsPerMember: 1 }
 /** A lease that is not revoked expires. */
 const REVOKE_CALL: CallLimits = { resendMs: 250, timeoutMs: 1000, attemptsPerMember: 1 }
-const ACTIVE_PEER = /^etcd_network_active_peers\{Local="([0-9a-f]{1,16})",Remote="([0-9a-f]{1,16})"\} [1-9]/gm
 /** The revision of a key that does not exist. */
 export const ABSENT = '0'
 
@@ -39,19 +38,10 @@ export interface TxnResult {
   readonly found: ReadonlyMap<string, KeyValue>
 }
 
-export interface ListedMember {
-  readonly id: string
-  /** For clients. Empty until it has started. */
-  readonly urls: readonly string[]
-  readonly isLearner: boolean
-}
-
 export interface MemberMetrics {
   /** Of its database. A value that the metrics lack is NaN. */
   readonly size: number
   readonly quota: number
-  /** The members that are connected to it, and with any of them the member itself. */
-  readonly connectedIds: readonly string[]
   readonly hasLeader: boolean
   /** The totals of its write-ahead log since its start. */
   readonly fsyncCount: number
@@ -130,22 +120,12 @@ export class EtcdClient {
     }
   }
 
-  async members(): Promise<ListedMember[]> {
-    const { members } = await this.#call('/v3/cluster/member/list', {}, SMALL_CALL)
-    return objectsIn(members).map(({ ID, clientURLs, isLearner }) => ({
-      id: String(ID),
-      urls: stringsIn(clientURLs),
-      isLearner: isLearner === true,
-    }))
-  }
-
-  /** Reads a key at one endpoint, and returns its value with the id of the member there. */
-  async readAt(endpoint: EtcdEndpoint, key: string): Promise<{ id: string; value: string }> {
+  /** Reads a key at one endpoint, and returns its value. */
+  async readAt(endpoint: EtcdEndpoint, key: string): Promise<string> {
     const body = JSON.stringify({ key: base64(key) })
     const response = await this.#callAt(endpoint, (member, attempt) => member.call('/v3/kv/range', body, attempt))
-    const { header } = response
-    if (!isObject(header)) throw new EtcdError('refused', `the response of ${endpoint.url} is not etcd's`)
-    return { id: String(header.member_id), value: keyValuesIn(response)[0]?.value.toString() ?? '' }
+    if (!isObject(response.header)) throw new EtcdError('refused', `the response of ${endpoint.url} is not etcd's`)
+    return keyValuesIn(response)[0]?.value.toString() ?? ''
   }
 
   async statusAt(endpoint: EtcdEndpoint): Promise<{ size: number; alarms: string[] }> {
@@ -158,21 +138,13 @@ export class EtcdClient {
   async metricsAt(endpoint: EtcdEndpoint, timeoutMs?: number): Promise<MemberMetrics> {
     const text = await this.#callAt(endpoint, (member, attempt) => member.metrics(attempt), timeoutMs)
     const read = (name: string) => Number(new RegExp(`^${name} (.+)$`, 'm').exec(text)?.[1])
-    const connectedIds = [...text.matchAll(ACTIVE_PEER)].flatMap(([, ...ids]) =>
-      ids.map((id) => `${BigInt(`0x${id}`)}`),
-    )
     return {
       size: read('etcd_mvcc_db_total_size_in_bytes'),
       quota: read('etcd_server_quota_backend_bytes'),
-      connectedIds,
       hasLeader: read('etcd_server_has_leader') === 1,
       fsyncCount: read('etcd_disk_wal_fsync_duration_seconds_count'),
       fsyncSeconds: read('etcd_disk_wal_fsync_duration_seconds_sum'),
     }
-  }
-
-  certificateAt(endpoint: EtcdEndpoint): Promise<Uint8Array | null> {
-    return this.#callAt(endpoint, (member) => member.certificate())
   }
 
   close(): void {
@@ -187,7 +159,7 @@ export class EtcdClient {
   async #call(path: string, request: Json, limits: CallLimits): Promise<Json> {
     const response = await this.#gateway.call(path, request, stretched(limits, this.slowdown()))
     if (isObject(response.header)) return response
-    throw new EtcdError('refused', `the response to ${path} is not etcd's: check milena.etcd.endpoints`)
+    throw new EtcdError('refused', `the response to ${path} is not etcd's`)
   }
 }
 

@@ -1,4 +1,4 @@
-// The keys of one cluster in etcd, and their values. docs/guides/etcd.md describes them for operators.
+// The keys of one cluster in etcd, and their values. docs/reference/formats.md describes them for operators.
 //
 //   /milena/<name>/cluster                       JSON: layout version and cluster id
 //                 /leader                        JSON: the controller and its address; bound to a lease
@@ -145,7 +145,7 @@ export function parseCluster(entry: KeyValue): ClusterRecord {
     return parseRecord<Omit<ClusterRecord, 'importedFrom'>>(entry, { layout: 'number', clusterId: 'string' })
   }
   if (layout === MOVED_LAYOUT) {
-    const advice = 'give this node the settings for them, as docs/guides/etcd.md says'
+    const advice = 'give this node the settings for them, as docs/guides/move-from-etcd.md says'
     throw new EtcdError(
       'refused',
       `${entry.key} in etcd has a move marker, because the cluster has moved to voters: ${advice}`,

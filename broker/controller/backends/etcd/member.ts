@@ -87,16 +87,6 @@ export class Member {
     return body
   }
 
-  /** In DER. It takes a new connection, because the open ones may be older than a renewal. Throws EtcdError. */
-  async certificate(): Promise<Uint8Array | null> {
-    const connection = await this.#connect().catch((error: unknown) => {
-      throw this.#networkError(error)
-    })
-    const { peerCertificate = null } = connection
-    this.#host.http.clientOn(connection).close()
-    return peerCertificate
-  }
-
   /**
    * For after a timeout. The other idle connections may be dead too, and an etcd that was restored holds every request
    * with an older token until its log has reached that token's index.

@@ -23,7 +23,7 @@ export class LeavingNode {
   /** The directory that holds the metadata log, and its id. */
   readonly path: string
   readonly directoryId: string | null
-  /** False for a node that is only a controller, which a separate etcd makes unnecessary. */
+  /** False for a node that is only a controller. */
   readonly isBroker: boolean
   readonly moveMarker: MoveMarker
   readonly #context: Context
@@ -101,9 +101,9 @@ export class LeavingNode {
   }
 
   /** The move marker stops Kafka, and the other markers stop every release of Milena that has the old settings. */
-  markFor(moveId: string, isForVoters = false): void {
+  markFor(moveId: string): void {
     this.moveMarker.write(moveId)
-    if (isForVoters) for (const path of this.#paths) mark(this.#context.host.disk, path, 'voters')
+    for (const path of this.#paths) mark(this.#context.host.disk, path, 'voters')
     for (const path of this.#paths) mark(this.#context.host.disk, path, 'etcd')
   }
 

@@ -55,8 +55,3 @@ export function missingText(missingIds: readonly number[]): string {
   if (missingIds.length === 0) return 'the controllers and any other brokers'
   return `${missingIds.length === 1 ? 'node' : 'nodes'} ${missingIds.toSorted((a, b) => a - b).join(', ')}`
 }
-
-export function otherMoveText(prefix: string): string {
-  const advice = 'set milena.etcd.endpoints and milena.cluster.name as they were when it was marked'
-  return `is marked for a move that ${prefix} in etcd does not have: ${advice}`
-}

@@ -1,9 +1,9 @@
-// A move's transactions in etcd. Each compares the revision of the key `move`, and that there is no cluster yet. So of
-// a node's withdrawal and the import only one succeeds, and a delayed write of an interrupted command fails. The caller
-// reads the state again to learn the outcome.
+// A move's transactions in etcd. Each compares the revision of the key `move`, and that there is no cluster yet. So
+// only one import succeeds, and a delayed write of an interrupted start fails. The caller reads the state again to
+// learn the outcome.
 
 import { crc32c } from '../../../../protocol/records/crc32c.ts'
-import { ABSENT, type Compare, type EtcdClient, type Operation } from '../etcd/client.ts'
+import { ABSENT, type Compare, type EtcdClient } from '../etcd/client.ts'
 import { type ClusterRecord, damaged, endOf, type Keys, parseCluster } from '../etcd/layout.ts'
 import { parseObject } from '../etcd/response.ts'
 import { type LogStore, partsOf, SNAPSHOT_PAGE } from '../etcd/store.ts'
@@ -11,7 +11,7 @@ import type { MoveRecord, NodeReport, OfferedLog } from './move-record.ts'
 
 const VERSION = 1
 
-export interface MoveState {
+interface MoveState {
   readonly cluster: ClusterRecord | null
   readonly move: MoveRecord | null
   readonly revision: string
@@ -44,11 +44,6 @@ export class MoveStore {
     return { cluster: cluster === undefined ? null : parseCluster(cluster), move: JSON.parse(text), revision }
   }
 
-  /** Writes nothing: etcd checks the permissions for both branches of a transaction. */
-  async checkWritable(): Promise<void> {
-    await this.#client.txn([], [], [{ put: this.keys.move, value: '' }])
-  }
-
   begin(id: string, clusterId: string): Promise<void> {
     return this.#write({ version: VERSION, id, clusterId, reports: [] }, ABSENT)
   }
@@ -66,18 +61,12 @@ export class MoveStore {
     return this.#write({ ...move, reports: [...move.reports, report] }, revision)
   }
 
-  withdraw(move: MoveRecord, revision: string, nodeId: number): Promise<void> {
-    const parts = this.keys.snapshotPartsOf(folderOf(nodeId))
-    const reports = move.reports.filter((one) => one.nodeId !== nodeId)
-    return this.#write({ ...move, reports }, revision, { deleteFrom: parts, to: endOf(parts) })
-  }
-
   async importLog(move: MoveRecord, revision: string, log: OfferedLog, writer: string): Promise<void> {
     const { endOffset, epoch } = log
     const onlyIf = { key: this.keys.move, modRevision: revision }
     const folder = this.keys.snapshotPartsOf(log.partsId)
     const parts = await this.#client.range(folder, endOf(folder), SNAPSHOT_PAGE)
-    // A withdrawal or another node's import may have deleted the parts meanwhile.
+    // Another node's import may have deleted the parts meanwhile.
     if (!(await this.#client.txn([this.#noCluster, onlyIf], [])).succeeded) return
     const bytes = Buffer.concat(parts.map(({ value }) => value))
     if (crc32c(bytes) !== log.crc) throw damaged(folder, 'fails its checksum')
@@ -85,10 +74,10 @@ export class MoveStore {
     await this.#store.create(move.clusterId, writer, { endOffset, epoch, bytes }, null, options)
   }
 
-  async #write(move: MoveRecord, modRevision: string, ...more: Operation[]): Promise<void> {
+  async #write(move: MoveRecord, modRevision: string): Promise<void> {
     const { move: key } = this.keys
     const put = { put: key, value: JSON.stringify(move) }
-    await this.#client.txn([this.#noCluster, { key, modRevision }], [put, ...more])
+    await this.#client.txn([this.#noCluster, { key, modRevision }], [put])
   }
 }
 

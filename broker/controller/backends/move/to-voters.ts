@@ -1,4 +1,4 @@
-// The move of move.ts to an etcd that the voters run. That etcd exists only while the nodes run, so the command only
+// The two halves of a move from KRaft (move.ts). The voters' etcd exists only while the nodes run, so the command only
 // marks a node, and the node's start reports its log. These files lie beside the move marker:
 //
 //   milena-without    the ids of the nodes that the move does not wait for, separated by commas
@@ -12,15 +12,12 @@ import type { NodeContext } from '../backend.ts'
 import { EtcdError } from '../etcd/etcd-error.ts'
 import { findQuorumDirectory } from '../marker.ts'
 import { LeavingNode, nodeIdsOf } from './leaving-node.ts'
-import { Move, type MoveProgress } from './move.ts'
+import { type MoveProgress, moveIdOf, readOwnMove, reportAndImport } from './move.ts'
 import { REPORTED } from './move-marker.ts'
 import { missingText } from './move-record.ts'
 import type { MoveStore } from './move-store.ts'
 
 const WITHOUT = 'milena-without'
-
-/** The nodes have no place in which to agree on a random id. */
-const moveIdOf = ({ clusterId }: LeavingNode): string => `voters-${clusterId}`
 
 /** The command's part. Every method throws StorageFault, DiskError or ListenerError. */
 export class MoveToVoters {
@@ -53,7 +50,7 @@ export class MoveToVoters {
     // A marked node needs no lock, which its waiting start may hold.
     if (!node.moveMarker.exists) await node.lock()
     if (this.check().state === 'moved') return this.check()
-    node.markFor(moveIdOf(node), true)
+    node.markFor(moveIdOf(node))
     replaceFile(this.#host.disk, node.moveMarker.logPath, WITHOUT, lostIds.join())
     return { state: 'sealed', missingIds: this.check().missingIds.filter((id) => !lostIds.includes(id)) }
   }
@@ -81,14 +78,10 @@ export async function reportToVoters(context: NodeContext, store: MoveStore): Pr
   const { logPath } = node.moveMarker
   refuseOtherMove(node)
   if ((await store.read()).move === null) await store.begin(moveIdOf(node), node.clusterId)
-  const { cluster, move } = await store.read()
-  if (move?.id !== moveIdOf(node) || (cluster !== null && cluster.importedFrom !== move.id)) {
-    const advice = "check the voters' addresses in the settings, or go back with milena cluster move-from-kraft --undo"
-    throw new StorageFault(node.path, `is marked for a move, but the voters have other metadata: ${advice}`)
-  }
+  await readOwnMove(node, store)
   if (!host.disk.exists(`${logPath}/${REPORTED}`)) replaceFile(host.disk, logPath, REPORTED, '')
   const lostIds = (readTextFile(host.disk, `${logPath}/${WITHOUT}`)?.match(/\d+/g) ?? []).map(Number)
-  const { state, missingIds } = await new Move(host, node, store).run(lostIds)
+  const { state, missingIds } = await reportAndImport(host, node, store, lostIds)
   if (state === 'moved') return null
   const advice = 'run milena cluster move-from-kraft there, and then start Milena'
   throw new EtcdError('unavailable', `the move of the metadata waits for ${missingText(missingIds)}: ${advice}`)
@@ -98,6 +91,6 @@ function refuseOtherMove(node: LeavingNode): void {
   if ((node.moveMarker.readMoveId() ?? moveIdOf(node)) === moveIdOf(node)) return
   throw new StorageFault(
     node.path,
-    'is marked for a move to a separate etcd: use the settings with which it was marked',
+    'is marked for a move to a separate etcd: finish or undo that move with release 0.8',
   )
 }

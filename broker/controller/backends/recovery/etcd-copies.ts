@@ -107,8 +107,8 @@ export function instancesOnEtcd({ disk }: Host, config: BrokerConfig): Map<strin
 }
 
 /**
- * A copy has credentials, so a node with a mistyped milena.cluster.name must not leave it under that name. Voters have
- * no such setting, and take the copies that a cluster has made under its name in a separate etcd.
+ * A copy has credentials, so an instance's broker must not leave it under another name than its own. Voters
+ * take the copies that a cluster has made under its name in a separate etcd.
  */
 export function mayOffer({ applied }: { readonly applied: CopyMark | null }, client: EtcdClient, keys: Keys): boolean {
   const isOfVoters = client.endpoints[0]?.voterId !== undefined

@@ -1,15 +1,17 @@
 // The cases of rule.ts for metadata in etcd. etcd-join.ts reads the facts, and takes the steps.
 //
-// Where voters run the etcd, only they create the cluster, and never an empty one if any of them had metadata. A node
-// then waits for a recovery instead of refusing, because a voter's member would end with it.
+// The brokers of a dedicated instance create their own cluster there, and refuse if it is lost. Otherwise only the
+// voters create the cluster, and never an empty one if any of them had metadata. A node then waits for a recovery
+// instead of refusing, because a voter's member would end with it.
 
-import { missingText, otherMoveText } from '../move/move-record.ts'
+import { MOVE_FROM_ETCD } from '../../../config/etcd.ts'
+import { missingText } from '../move/move-record.ts'
 import { copyText, RECOVER, restoreAdvice } from '../seen-metadata.ts'
 import type { Case, Explanation } from './case.ts'
 import type { Etcd, NodeFacts } from './facts.ts'
 import { MOVE_TO_VOTERS } from './node-cases.ts'
 
-const IMPORT_ADVICE = 'to import it, choose an unused milena.cluster.name and start this node before any other'
+const IMPORT_ADVICE = 'to import it, give the other voters empty directories, and start this node with them'
 const CONTROLLER_FIRST = "this node was a broker of one controller, so start that controller's node first"
 const MOVE_FIRST = "to leave Kafka's controllers, run milena cluster move-from-kraft on every node first"
 
@@ -56,12 +58,9 @@ function otherCluster(_: NodeFacts, etcd: Etcd): Explanation {
     const advice = `check the voters' addresses and their disks; if they have lost this cluster, ${RECOVER}`
     return { path, message: `belongs to cluster ${clusterId}, but the voters have ${theirs}: ${advice}` }
   }
-  const advice = isImport(etcd)
-    ? IMPORT_ADVICE
-    : `correct milena.etcd.endpoints or milena.cluster.name; if etcd has lost this cluster, ${RECOVER}`
   return {
     path,
-    message: `belongs to cluster ${clusterId}, but ${etcd.prefix} in etcd has cluster ${theirs}: ${advice}`,
+    message: `belongs to cluster ${clusterId}, but ${etcd.prefix} in etcd has cluster ${theirs}: ${RECOVER}`,
   }
 }
 
@@ -74,34 +73,12 @@ function lostMetadata(node: NodeFacts, etcd: Etcd): Explanation {
 }
 
 /** A node that is marked joins only the cluster that its own move has created. */
-const MARKED = [
-  {
-    name: 'move to voters',
-    action: 'move',
-    when: 'The directories are marked for a move to the voters. The node reports its log, and waits for the others.',
-    applies: (_, etcd) => isMarked(etcd) && isOfVoters(etcd),
-  },
-  {
-    name: 'finished move',
-    action: 'move',
-    when: 'They are marked for a move to a separate etcd, which has created the cluster.',
-    applies: (_, etcd) => isMarked(etcd) && etcd.cluster?.importedFrom === etcd.opened!.markedFor,
-  },
-  {
-    name: 'unfinished move',
-    action: 'wait',
-    when: 'That move has not finished.',
-    applies: (_, etcd) => isMarked(etcd) && etcd.cluster === null && etcd.move?.id === etcd.opened!.markedFor,
-    explain: unfinishedMove,
-  },
-  {
-    name: 'other move',
-    action: 'refuse',
-    when: 'etcd does not know that move.',
-    applies: (_, etcd) => isMarked(etcd),
-    explain: (_, { opened, prefix }) => ({ path: opened!.path, message: otherMoveText(prefix) }),
-  },
-] as const satisfies readonly Case<Etcd>[]
+const MARKED = {
+  name: 'move to voters',
+  action: 'move',
+  when: 'The directories are marked for a move to the voters. The node reports its log, and waits for the others.',
+  applies: (_, etcd) => isMarked(etcd),
+} as const satisfies Case<Etcd>
 
 const EMPTY_ETCD = [
   {
@@ -135,9 +112,7 @@ const EMPTY_ETCD = [
     when: 'etcd has lost a cluster whose brokers offer copies of its metadata.',
     applies: (node, etcd) => wouldBeginUnasked(node, etcd) && etcd.offeringIds.length > 0,
     explain: (_, etcd) => ({
-      message:
-        `${lostText(etcd)}, of which brokers ${etcd.offeringIds.join(', ')} have copies: ` +
-        `${RECOVER}, or choose another milena.cluster.name for a new cluster`,
+      message: `${lostText(etcd)}, of which brokers ${etcd.offeringIds.join(', ')} have copies: ${RECOVER}`,
     }),
   },
   {
@@ -185,8 +160,7 @@ const UNFORMATTED = [
     explain: ({ settings }, etcd) => ({
       message:
         `${etcd.name} has cluster ${etcd.cluster!.clusterId}, but CLUSTER_ID or milena.cluster.id is ` +
-        `${settings.clusterId}: correct or unset it` +
-        (isOfVoters(etcd) ? '' : ', or choose another milena.cluster.name'),
+        `${settings.clusterId}: correct or unset it`,
     }),
   },
   {
@@ -256,7 +230,7 @@ const OWN_HISTORY = [
   {
     name: 'restorable',
     action: 'import',
-    when: "etcd was rolled back, and the node's copy has all that etcd has, or `milena.etcd.restore.offset` is set.",
+    when: "etcd was rolled back, and the node's copy has all that etcd has.",
     applies: (_, { history }) => history?.is === 'restorable',
   },
   {
@@ -267,8 +241,8 @@ const OWN_HISTORY = [
       isOfVoters(etcd) && etcd.cluster === null && markers.etcd !== undefined && markers.voters === undefined,
     explain: () => ({
       message:
-        'the metadata has yet to come from the separate etcd: run milena cluster move-from-etcd, ' +
-        `as docs/guides/etcd.md says; if that etcd is gone, ${RECOVER}`,
+        `the metadata has yet to come from the separate etcd: run ${MOVE_FROM_ETCD}; ` +
+        `if that etcd is gone, ${RECOVER}`,
     }),
   },
   {
@@ -283,7 +257,7 @@ const OWN_HISTORY = [
   {
     name: 'etcd behind',
     action: 'refuse',
-    when: 'A separate etcd lacks metadata that this node has seen. It offers its copy too.',
+    when: "The voters lack metadata that an instance's broker has seen. It offers its copy too.",
     applies: (_, { history }) => history?.is === 'behind this node',
     explain: lostMetadata,
   },
@@ -300,4 +274,4 @@ const OWN_HISTORY = [
   { name: 'member', action: 'join', when: 'etcd has all that this node has seen.', applies: () => true },
 ] as const satisfies readonly Case<Etcd>[]
 
-export const ETCD_CASES = [...MARKED, ...EMPTY_ETCD, ...UNFORMATTED, ...OTHER_HISTORY, ...OWN_HISTORY] as const
+export const ETCD_CASES = [MARKED, ...EMPTY_ETCD, ...UNFORMATTED, ...OTHER_HISTORY, ...OWN_HISTORY] as const

@@ -83,13 +83,13 @@ export interface Controllers {
   readonly opened: Opened | null
 }
 
-/** A separate etcd, or that of the voters. */
+/** The voters' etcd, as a node or the broker of a dedicated instance finds it. */
 export interface Etcd {
   readonly kind: 'etcd'
   /** For messages: what to call the store, and the prefix of the cluster's keys. */
   readonly name: string
   readonly prefix: string
-  /** The voters that had metadata when they formed their quorum; null on a separate etcd. */
+  /** The voters that had metadata when they formed their quorum; null for an instance's broker. */
   readonly idsWithMetadata: readonly number[] | null
   /** `importedFrom` is the id of the directory or the move whose log the cluster began with. */
   readonly cluster: { readonly clusterId: string; readonly importedFrom?: string | undefined } | null

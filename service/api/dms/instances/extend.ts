@@ -100,7 +100,8 @@ function withProduct(instance: Instance, productId: string): Instance {
 /** No broker's share of the storage shrinks, since that could delete its records. */
 function withBrokers({ services, store }: Placement, instance: Instance, count: number, askedGb?: number) {
   const { brokers, brokerCount, zones } = instance
-  if (instance.etcdName === null) throw notSupported('A second broker', 'the instance was not created on etcd')
+  if (instance.etcdName === null)
+    throw notSupported('A second broker', 'the instance was not created in a cluster with voters')
   const most = maxBrokerCount(services, zones)
   if (count <= brokers.length || count > most) {
     const bounds = `more than its ${brokers.length} brokers, and at most the ${most} nodes of its zones`

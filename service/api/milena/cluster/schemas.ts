@@ -53,7 +53,7 @@ export const Cluster = Type.Object({
   unpreferred_leaders: Type.Integer({ description: 'Partitions that their first replica does not lead' }),
   reassignments: Type.Integer(),
   brokers: Type.Array(Broker),
-  voters: Type.Array(Voter, { description: 'Empty with a separate etcd, or if a broker is the only controller' }),
+  voters: Type.Array(Voter, { description: 'Empty if a broker is the only controller' }),
 })
 export type Cluster = Static<typeof Cluster>
 

@@ -6,8 +6,7 @@ import { Subject as OverviewSubject } from '../overview/schemas.ts'
 const Subject = Type.Object({
   ...OverviewSubject.properties,
   type: Type.String({
-    description:
-      'cluster, broker, voter, quorum, etcd, bucket, mirror, instance, topic, group or queue; more may follow',
+    description: 'cluster, broker, voter, quorum, bucket, mirror, instance, topic, group or queue; more may follow',
   }),
 })
 export type Subject = Static<typeof Subject>

@@ -342,7 +342,7 @@ t.test('a stale node waits for the recovery once another node has refused the lo
   const starting = cluster.launch(1)
   await cluster.simulation.run(10_000)
   t.equal(cluster.etcd.store.get('/milena/default/head'), head)
-  await t.rejects(recover(cluster, 3, {}, { 'milena.cluster.name': 'typo' }), /correct milena.cluster.name/)
+  await t.rejects(recover(cluster, 3, {}, { 'milena.cluster.name': 'typo' }), /and not from .milena.typo/)
   t.notMatch(cluster.etcd.store.keys.join(), /typo/)
   await recover(cluster, 3)
   await cluster.simulation.complete(starting)

@@ -8,7 +8,14 @@ import { EtcdError } from '../../etcd/etcd-error.ts'
 import { parseObject } from '../../etcd/response.ts'
 import { storedQuorumVersion } from './database-file.ts'
 import { getFromMember } from './peer-http.ts'
-import { ETCD_MANUAL, isForTrials, type KnownVersions, quorumVersionIn, refusalOf } from './versions.ts'
+import {
+  dependsOnOthers,
+  ETCD_MANUAL,
+  isForTrials,
+  type KnownVersions,
+  quorumVersionIn,
+  refusalOf,
+} from './versions.ts'
 
 export interface ProgramChoiceOptions {
   readonly host: Host
@@ -35,13 +42,15 @@ export class ProgramChoice {
 
   /** Rejects with EtcdError, which names the versions and the remedy, or with DiskError. */
   async choose(): Promise<void> {
-    const { host, etcd, dataPath } = this.#options
+    const { host, dataPath } = this.#options
     const stored = storedQuorumVersion(host.disk, dataPath)
-    const known = stored === null ? await this.#askOthers() : { quorum: stored, others: new Map() }
-    // An existing quorum keeps its etcd when the node gets a much newer one. A new quorum never settles for an old one.
-    const fits = (version: string) => refusalOf({ version, path: '' }, known) === null
-    const found = await etcd.findProgram(known.quorum === null ? undefined : fits)
-    if ('problem' in found) throw new EtcdError('refused', found.problem)
+    let known = stored === null ? await this.#askOthers() : { quorum: stored, others: new Map() }
+    let found = await this.#find(known)
+    // Only an upgrade of etcd waits for every other voter, of which one may be dead.
+    if (dependsOnOthers(found.version, known.quorum)) {
+      known = { ...known, others: await this.#versionsOfOthers() }
+      found = await this.#find(known)
+    }
     this.program = found
     const refusal = refusalOf(found, known)
     if (refusal !== null) throw new EtcdError('refused', refusal)
@@ -49,6 +58,20 @@ export class ProgramChoice {
     this.#hasWarned = true
     const advice = `production uses the etcd of Milena's archive or image; see ${ETCD_MANUAL}`
     host.logger.warn(`this voter's etcd is old, and only for trying Milena out: ${advice}`, { ...found })
+  }
+
+  /** A quorum keeps its etcd when the node gets a much newer one. A new quorum never settles for an old one. */
+  async #find(known: KnownVersions): Promise<EtcdProgram> {
+    const fits = (version: string) => refusalOf({ version, path: '' }, known) === null
+    const found = await this.#options.etcd.findProgram(known.quorum === null ? undefined : fits)
+    if ('problem' in found) throw new EtcdError('refused', found.problem)
+    return found
+  }
+
+  async #versionsOfOthers(): Promise<Map<number, string>> {
+    const { voters } = this.#options
+    const ask = async ({ nodeId }: { nodeId: number }) => [nodeId, await voters.etcdVersionOf(nodeId)] as const
+    return new Map((await Promise.all(voters.others().map(ask))).filter(([, version]) => version !== ''))
   }
 
   /** The first member that knows the quorum's version settles it, so a dead voter delays only a new cluster. */

@@ -12,6 +12,8 @@ const FIRST_DECIDED = '3.4'
  * 3.4 and 3.5 have the fix too, and Debian's packages lack it.
  */
 const FIRST_FOR_PRODUCTION = '3.6.5'
+/** By a quorum's minor version, the release that all its members need before one of them takes the next minor. */
+const UPGRADES_FROM: Readonly<Record<string, string>> = { '3.5': '3.5.26', '3.6': '3.6.11' }
 
 export interface KnownVersions {
   /** That of the quorum, as the voter's data or another member has it. null for a quorum that is being bootstrapped. */
@@ -35,6 +37,10 @@ export const isForTrials = (version: string): boolean => isBefore(version, FIRST
 export const quorumVersionIn = (text: unknown): string | null =>
   typeof text === 'string' && /^\d{1,4}\.\d{1,4}\.\d{1,4}$/.test(text) && !isBefore(text, FIRST_DECIDED) ? text : null
 
+/** Whether this etcd would begin or continue an upgrade that depends on the other members' patch releases. */
+export const dependsOnOthers = (version: string, quorum: string | null): boolean =>
+  quorum !== null && stepsAhead(version, quorum) === 1 && minorOf(quorum) in UPGRADES_FROM
+
 /** Why this etcd must not run, and the remedy; null if it may. */
 export function refusalOf({ version, path }: EtcdProgram, { quorum, others }: KnownVersions): string | null {
   const own = `its etcd ${version} (${path})`
@@ -43,6 +49,13 @@ export function refusalOf({ version, path }: EtcdProgram, { quorum, others }: Kn
     if (other === undefined) return null
     const remedy = 'run all voters from the same archive or image of Milena, or give them the same etcd'
     return `${own} cannot work with the etcd ${other} of voter ${nodeId}: ${remedy}`
+  }
+  if (dependsOnOthers(version, quorum)) {
+    const first = UPGRADES_FROM[minorOf(quorum)]!
+    const [nodeId, other] = [...others].find(([, one]) => isBefore(one, first)) ?? []
+    if (other === undefined) return null
+    const remedy = `first give all voters etcd ${first} or a later ${minorOf(quorum)}, on their PATH`
+    return `${own} cannot upgrade the voters while voter ${nodeId} has etcd ${other}: ${remedy}`
   }
   const [steps, wanted] = [stepsAhead(version, quorum), `etcd ${minorOf(quorum)}`]
   if (steps === 0 || steps === 1) return null

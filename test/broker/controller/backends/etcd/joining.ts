@@ -42,7 +42,7 @@ t.test('a single node grows into a cluster, and its directory no longer starts a
   await cluster.stop(1)
   await cluster.write('second', 2)
   t.strictSame(await cluster.read(3), ['first', 'second'])
-  const message = /belongs to a cluster whose metadata is kept in etcd: start it with milena\.etcd\.endpoints/
+  const message = /belongs to a cluster whose metadata is kept in etcd: .*milena cluster move-from-etcd/
   await t.rejects(cluster.start(1, WITHOUT_ETCD), { message })
 })
 
@@ -84,7 +84,7 @@ t.test('a single node that cannot be imported stays a single node', async (t) =>
   const cluster = await singleNode()
   const { clusterId } = cluster.brokers.get(1)!
   await cluster.start(2)
-  await t.rejects(cluster.start(1), /in etcd has cluster .*: to import it, choose an unused milena\.cluster\.name/)
+  await t.rejects(cluster.start(1), /in etcd has cluster /)
   await cluster.start(3, { 'milena.cluster.name': 'twin', 'milena.cluster.id': clusterId })
   await t.rejects(cluster.start(1, { 'milena.cluster.name': 'twin' }), /has its own metadata log, and etcd has another/)
   await cluster.start(1, WITHOUT_ETCD)
@@ -104,7 +104,7 @@ t.test('an import that another node overtakes is refused, even if both have one 
     const outcome = cluster.launch(1).then(() => 'started', String)
     await cluster.simulation.runUntil(() => store.keys.some((key) => key.includes('snapshot-parts')))
     store.restore(others)
-    const message = /has its own metadata log, and etcd has another .*: to import it, choose an unused/
+    const message = /has its own metadata log, and etcd has another .*: to import it, /
     if (crashes) {
       cluster.node(1).crash()
       await t.rejects(cluster.start(1), message)
@@ -143,7 +143,7 @@ t.test('a second node with one id, and a directory of another node or cluster, a
   await cluster.stop(standby)
   await t.rejects(cluster.start(standby, { 'node.id': '7' }), new RegExp(`node.* ${standby}\\b.*\\b7`))
   const other = { 'milena.cluster.name': 'other' }
-  await t.rejects(cluster.start(standby, other), /etcd has no cluster at \/milena\/other\/ \(are milena/)
+  await t.rejects(cluster.start(standby, other), /etcd has no cluster at \/milena\/other\//)
   await cluster.start(4, other)
   await t.rejects(cluster.start(standby, other), /belongs to cluster \S+, but \/milena\/other\/ in etcd has cluster/)
   await t.rejects(cluster.start(5, { 'milena.cluster.id': 'mine' }), /but CLUSTER_ID or milena\.cluster\.id is mine/)
@@ -335,7 +335,7 @@ t.test('internal topics wait for three nodes, and need two replicas in sync', as
   )
 })
 
-t.test('properties that are wrong or contradict etcd stop the start', async (t) => {
+t.test('properties that are wrong stop the start', async (t) => {
   const endpoints = (value: string) => ({ 'milena.etcd.endpoints': value })
   const valid = endpoints('http://a:2379, http://[::1]:2379/')
   t.strictSame(checkProperties(valid), { errors: [], warnings: [] })
@@ -344,11 +344,8 @@ t.test('properties that are wrong or contradict etcd stop the start', async (t) 
     [endpoints('http://a:99999'), /is not http/],
     [endpoints('http://me:secret@a:2379'), /^milena\.etcd\.endpoints takes no login: set \S+ and \S+$/],
     [endpoints('https://a:2379,http://b:2379'), /http:\/\/b:2379 is not https/],
-    [{ 'milena.cluster.name': 'x' }, /names no etcd/],
     [{ ...valid, 'milena.cluster.name': 'a/b' }, /Must be 1 to 100/],
     [{ ...valid, 'milena.etcd.user': 'me' }, /must be set together/],
-    [{ ...valid, 'process.roles': 'broker' }, /remove process\.roles/],
-    [{ ...valid, 'controller.quorum.bootstrap.servers': 'a:1' }, /both say where the metadata is/],
   ]
   for (const [properties, message] of mistakes) t.match(checkProperties(properties).errors.join('\n'), message)
 })

@@ -14,12 +14,9 @@ import { etcdEndpoints } from '../../../../../broker/config/etcd.ts'
 import { EtcdClient } from '../../../../../broker/controller/backends/etcd/client.ts'
 import { EtcdError } from '../../../../../broker/controller/backends/etcd/etcd-error.ts'
 import { EtcdStatusPoll } from '../../../../../broker/controller/backends/etcd/status-poll.ts'
-import { listProblems } from '../../../../../client/admin/problems.ts'
-import { WireClient } from '../../../../../client/connection/wire-client.ts'
 import type { Host, LogFields } from '../../../../../host/host.ts'
 import { realHost } from '../../../../../host/real/host.ts'
 import { Report } from '../../../../clients/harness.ts'
-import { Authority, pemProperties } from '../../../../harness/certificates.ts'
 import { retried, until } from '../../../../harness/until.ts'
 import { Client } from '../../../../release/client.ts'
 import { type AuthAdmin, authSuite, LOGIN } from './auth-suite.ts'
@@ -161,15 +158,11 @@ async function memberLost(etcd: RealEtcd, nodes: Nodes): Promise<void> {
   await etcd.kill(1)
   await create(client, 'killed')
   await retried(async () => {
-    const { members, unreached } = await statusOf(clientOf(etcd))
-    assert.deepEqual([members.map(({ problem }) => problem === null), unreached], [[true, false, true], []])
-  })
-  await retried(async () => {
-    // No member advertises this address, as with a load balancer.
-    const endpoints = etcdEndpoints([etcd.urls[2]!]).map((one) => ({ ...one, url: `http://localhost:${one.port}` }))
-    const { members, unreached } = await statusOf(new EtcdClient(realHost(), endpoints))
-    const down = members.flatMap(({ address, problem }) => (problem === null ? [] : address))
-    assert.deepEqual([members.length, down, unreached], [4, [etcd.urls[1]], []])
+    const { members } = await statusOf(clientOf(etcd))
+    assert.deepEqual(
+      members.map(({ problem }) => problem === null),
+      [true, false, true],
+    )
   })
   await retried(async () => assert.deepEqual(await topicsOf(client), ['frozen', 'killed']))
 }
@@ -189,47 +182,6 @@ async function membersReplaced(etcd: RealEtcd, nodes: Nodes): Promise<void> {
   }
   await retried(async () => assert.deepEqual(await topicsOf(client), ['learner0', 'learner1', 'learner2']))
   assert.equal(nodes.count(/this node is the controller|is fenced/), 1)
-}
-
-async function secured(): Promise<void> {
-  const authority = new Authority()
-  const { chain, key } = authority.issue('CN=etcd', { validity: [new Date(0), new Date(Date.now() + 86_400_000)] })
-  const folder = mkdtempSync(join(tmpdir(), 'milena-etcd-tls-'))
-  const files = { 'cert-file': chain, 'key-file': key, 'trusted-ca-file': authority.certificate }
-  for (const [flag, text] of Object.entries(files)) writeFileSync(join(folder, flag), text)
-  const flags = [...Object.keys(files).map((flag) => `--${flag}=${join(folder, flag)}`), '--client-cert-auth']
-  await withEtcd({ scheme: 'https', flags }, async (etcd, nodes) => {
-    const properties = pemProperties(authority.issue('O=milena'), 'milena.etcd.')
-    const client = await nodes.start(1, properties)
-    await create(client, 'secured')
-    await retried(async () => {
-      const { brokers } = (await client.send('Metadata', 12, { topics: [] }))!
-      const admin = new WireClient(realHost(), { bootstrap: brokers })
-      const { kinds } = await listProblems(admin, [1]).finally(() => admin.close())
-      const expiring = kinds.find(({ name }) => name === 'certificate_expiring')
-      assert.deepEqual(
-        expiring?.findings.map(({ subjectId }) => subjectId),
-        etcd.urls,
-      )
-    })
-    const distrusting = { ...properties, 'milena.etcd.ssl.truststore.certificates': new Authority().certificate }
-    await nodes.waitsFor(/waiting for etcd.*certificate/, distrusting)
-    const install = (credentials) => {
-      writeFileSync(join(folder, 'keys'), credentials.key + credentials.chain)
-      writeFileSync(join(folder, 'trusted'), credentials.authority)
-    }
-    install(new Authority('CN=Former authority').issue('O=former'))
-    nodes.lines.length = 0
-    const waiting = nodes.start(2, {
-      'milena.etcd.ssl.keystore.type': 'PEM',
-      'milena.etcd.ssl.keystore.location': join(folder, 'keys'),
-      'milena.etcd.ssl.truststore.type': 'PEM',
-      'milena.etcd.ssl.truststore.location': join(folder, 'trusted'),
-    })
-    await nodes.logs(/waiting for etcd.*certificate/)
-    install(authority.issue('O=milena'))
-    assert.ok((await topicsOf(await waiting)).includes('secured'))
-  }).finally(() => rmSync(folder, { recursive: true }))
 }
 
 /** Creates the users. Authentication stays disabled. */
@@ -326,7 +278,6 @@ await report.check('one of three members may freeze or die', () => withEtcd({ me
 await report.check('every member is replaced through a learner, which a starting node asks first', () =>
   withEtcd({ members: 3, flags: ['--strict-reconfig-check=false'] }, membersReplaced),
 )
-await report.check("TLS with a client certificate, the expiry of etcd's own, and a renewal during a start", secured)
 await report.check('a user with a password and a role for one prefix', () =>
   withEtcd({ flags: ['--bcrypt-cost=4'] }, loggedIn),
 )

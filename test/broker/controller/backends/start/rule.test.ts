@@ -159,12 +159,7 @@ const INVARIANTS = {
     ({ store, step }) =>
       !(step.action === 'join' && store.opened?.importId) || store.cluster.importedFrom === store.opened.importId,
   ),
-  'a marked node does nothing but its own move': onEtcd(
-    ({ store, step }) =>
-      !store.opened?.markedFor ||
-      (!serves(step) &&
-        (step.action !== 'move' || store.idsWithMetadata !== null || store.cluster.importedFrom === 'move')),
-  ),
+  'a marked node does nothing but its move': onEtcd(({ store, step }) => !store.opened?.markedFor || !serves(step)),
   'open directories join only a log that is current': onEtcd(
     ({ store, step }) => !(step.action === 'join' && store.opened !== null) || store.history.is === 'current',
   ),

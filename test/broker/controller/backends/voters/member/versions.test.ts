@@ -24,6 +24,14 @@ t.test('a voter with the wrong etcd does not hold back the members of an existin
   t.strictSame(allowed('3.4.0', [[2, '3.7.5']]), ['3.4.23', '3.5.16'])
 })
 
+t.test('an upgrade to the next minor version waits until the others have the patch that etcd asks for', async (t) => {
+  t.strictSame(allowed('3.6.0', [[2, '3.6.8']]), ['3.6.11'])
+  t.strictSame(allowed('3.6.0', [[2, '3.6.11']]), ['3.6.11', '3.7.5'])
+  t.strictSame(allowed('3.6.0', [[2, '3.7.5']]), ['3.6.11', '3.7.5'])
+  t.strictSame(allowed('3.5.0', [[2, '3.5.16']]), ['3.5.16'])
+  t.match(refusal('3.7.5', '3.6.0', [[2, '3.6.8']]), /voter 2 has etcd 3\.6\.8: first give all voters etcd 3\.6\.11/)
+})
+
 t.test('the initial voters of a quorum differ by at most one minor version', async (t) => {
   t.strictSame(allowed(null), VERSIONS)
   t.strictSame(allowed(null, [[2, '3.6.11']]), ['3.5.16', '3.6.11', '3.7.5'])
