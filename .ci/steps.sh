@@ -1,6 +1,5 @@
 # Runs the steps of the scripts in this folder, and adds up their results. A failed step does not stop the others.
 
-! declare -F step >/dev/null || return 0 # .ci/long sources this file twice
 results="$(mktemp -d)"
 trap 'rm -rf "$results"' EXIT
 step_limit_seconds=900 # a hung step fails instead of blocking the run
@@ -89,6 +88,29 @@ install_clients() {
       apt-get -qq install -y --no-install-recommends systemd >/dev/null'
   step 'Kafka jars' node test/clients/java/install.ts
   step 'etcd of the archives' node scripts/etcd.ts
+}
+
+# Installs what .ci/release and .ci/extended need, and builds the archive in $results/release.
+install_release_tools() {
+  step 'npm packages' node scripts/ensure-installed.mjs
+  install_clients
+  # test/deploy/compose.ts installs conda-forge's docker-compose with micromamba.
+  { command -v podman && command -v crun && command -v iptables && ls /usr/lib/podman/{netavark,aardvark-dns}; } &>/dev/null ||
+    step 'Podman packages' sh -c 'apt-get -qq update &&
+      apt-get -qq install -y --no-install-recommends podman crun netavark aardvark-dns iptables >/dev/null'
+  { command -v debootstrap && command -v systemd-nspawn && command -v ssh; } >/dev/null ||
+    step 'packages for servers' sh -c 'apt-get -qq update &&
+      apt-get -qq install -y --no-install-recommends debootstrap systemd-container openssh-client >/dev/null'
+  command -v prometheus >/dev/null || # unpacked, because installing the package would start a server
+    step 'Prometheus package' sh -c 'cd "$0" && apt-get -qq update && apt-get -qq download prometheus &&
+      dpkg-deb -x prometheus_*.deb prometheus && install prometheus/usr/bin/prometheus /usr/local/bin' "$results"
+  compgen -G '/usr/lib/jvm/java-17-openjdk-*/bin/java' >/dev/null || # for SASL in Kafka 2
+    step 'Java 17 package' sh -c 'apt-get -qq update &&
+      apt-get -qq install -y --no-install-recommends openjdk-17-jre-headless >/dev/null'
+  command -v haproxy >/dev/null || # its default configuration opens no port
+    step 'HAProxy package' sh -c 'apt-get -qq update && apt-get -qq install -y --no-install-recommends haproxy >/dev/null'
+  # Before the other steps, because it rewrites dist/.
+  step 'archive for servers' node scripts/release.ts --only "$(node -p process.arch)" "$results/release"
 }
 
 print_times() {

@@ -20,7 +20,7 @@ export interface Selection {
   readonly steps: readonly string[]
 }
 
-/** Only .ci/long runs these files, which take minutes. */
+/** Only .ci/extended runs these files, which take minutes. */
 const LONG_ONLY = 'test/service/extreme/'
 /** More would leave the campaigns too little of the budget. */
 const MAX_MEASURED_TESTS = 24

@@ -46,8 +46,10 @@ t.test('the folders, campaigns and steps of each row exist', async (t) => {
   t.strictSame(unknown, [])
 })
 
-t.test('the files that the long run names exist, since nothing else notices when one moves', async (t) => {
-  const scripts = ['.ci/campaigns', '.ci/release'].map((path) => readFileSync(join(root, path), 'utf8')).join('\n')
+t.test('the files that the longer runs name exist, since nothing else notices when one moves', async (t) => {
+  const scripts = ['.ci/campaigns', '.ci/release', '.ci/extended']
+    .map((path) => readFileSync(join(root, path), 'utf8'))
+    .join('\n')
   const paths = scripts.match(/\b(test|bench|scripts)\/[\w./-]+\.m?[jt]s\b/g)!
   t.strictSame(
     paths.filter((path) => !existsSync(join(root, path))),

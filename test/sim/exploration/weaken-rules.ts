@@ -1,4 +1,4 @@
-// Shows that the exploration notices each weakened rule. `npm run test:long` runs this file.
+// Shows that the exploration notices each weakened rule. `npm run test:extended` runs this file.
 
 import t from 'tap'
 import { explore } from './search.ts'
