@@ -1,4 +1,4 @@
-// A backup and a mirror of the latest release go on during a rolling upgrade. upgrade.ts opens the buckets of all releases.
+// A backup and a mirror of the latest release go on during a rolling upgrade. upgrade.ts opens every release's bucket.
 //
 //   node --conditions=milena-source test/release/bucket.ts
 

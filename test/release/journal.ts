@@ -1,5 +1,5 @@
-// The latest release and then this checkout run on one data directory, and each turn ends with a real power failure under
-// load. So this checkout replays the release's journal, and its own. Needs root, Python and loop devices.
+// The latest release and then this checkout run on one data directory, and each turn ends with a real power failure
+// under load. So this checkout replays the release's journal, and its own. Needs root, Python and loop devices.
 //
 //   node --conditions=milena-source test/release/journal.ts
 

@@ -1,6 +1,6 @@
-// Three voters of the latest release are replaced by the current code one after the other, as the manual says. Four client
-// libraries and two queues are under load throughout, and the service's data is checked at every step. The nodes' files
-// say nothing about replication, so the upgrade must also bring the safe defaults.
+// Three voters of the latest release are replaced by the current code one after the other, as the manual says. Four
+// client libraries and two queues are under load throughout, and the service's data is checked at every step. The
+// nodes' files say nothing about replication, so the upgrade must also bring the safe defaults.
 // With --jobs, two more queues use renewals, retry delays, keys and de-duplication ids, and the cluster has backups.
 //
 //   node --conditions=milena-source test/release/rolling.ts [--seed N] [--jobs]

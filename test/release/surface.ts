@@ -1,6 +1,6 @@
 // Programs written against the latest release keep working. The release is asked for most of its surface
-// (declared-surface.ts). The rest is spelt out here and in undeclared-surface.ts; the release must pass those checks too,
-// which shows that they describe it.
+// (declared-surface.ts). The rest is spelt out here and in undeclared-surface.ts; the release must pass those checks
+// too, which shows that they describe it.
 //
 //   node --conditions=milena-source test/release/surface.ts
 

@@ -1,5 +1,5 @@
-// Runs a case on what is always the same machine: it has its own ports, host name, disk and clock. So retention, delays,
-// tokens and certificates never expire, and a fixture says nothing about the machine that has written it.
+// Runs a case on what is always the same machine: it has its own ports, host name, disk and clock. So retention,
+// delays, tokens and certificates never expire, and a fixture says nothing about the machine that has written it.
 // Needs root, and Debian's faketime, iproute2 and xz-utils.
 
 import { writeFileSync } from 'node:fs'

@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises'
 import t from 'tap'
 import { LinkWatch } from '../../../../broker/replication/health/link-watch.ts'
 
-/** Broker 1 can call neither 2 nor 3, and its probes fail from 1,000 ms on. Resolves to those that it takes for alive. */
+/** Broker 1 can call neither 2 nor 3, and its probes fail from 1,000 ms on. Resolves to those that seem alive. */
 async function aliveAfterFetchesAt(lastFetchMs: number) {
   const brokers = new Map([1, 2, 3].map((id) => [id, { id, fenced: false, inControlledShutdown: false, features: [] }]))
   const watch = new LinkWatch({
