@@ -21,6 +21,7 @@ export const SEED_COUNTS: Readonly<Record<string, number>> = {
   recovery: 10,
   strikes: 15,
   combined: 3,
+  voters: 15,
 }
 
 const KAFKA_CLIENTS = ['conformance', 'Java tools', 'Streams', 'native clients', 'old clients']
@@ -115,7 +116,7 @@ export const AREAS: Readonly<Record<string, Area>> = {
   },
   'broker/controller': {
     tests: ['broker/controller', 'broker/replication', 'broker/api', 'system'],
-    campaigns: ['cluster', 'recovery', 'strikes', 'cluster balanced'],
+    campaigns: ['cluster', 'recovery', 'strikes', 'voters', 'cluster balanced'],
     steps: [...REAL_CLUSTERS, 'etcd', 'conformance'],
   },
   'broker/coordinator': {

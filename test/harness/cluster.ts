@@ -1,5 +1,6 @@
-// Several brokers on simulated machines `node1`, `node2`, …. Node 1 is also the controller, which the others join; or,
-// with the option `etcdMembers`, the metadata is in a model of etcd and any node may be the controller.
+// Several brokers on simulated machines `node1`, `node2`, …. Node 1 is also the controller, which the others join. With
+// the option `voterCount`, the first nodes are voters and the others observe them. With `etcdMembers`, the metadata is
+// in an etcd on other machines, as that of a dedicated instance is, and any node may be the controller.
 
 import { Broker } from '../../broker/assembly/broker.ts'
 import type { PropertyValue } from '../../broker/assembly/options.ts'
@@ -9,18 +10,29 @@ import type { DiskOptions } from '../../host/simulated/disk-options.ts'
 import type { SimulatedNode } from '../../host/simulated/node.ts'
 import { type Simulation, simulate } from '../../host/simulated/simulation.ts'
 import { EtcdModel } from '../broker/controller/backends/etcd/model.ts'
+import { VotersModel } from '../broker/controller/backends/voters/model/voters-model.ts'
 import { seed } from '../host/implementations.ts'
 import { Client, mountLogDirectories } from './broker.ts'
 
 type Properties = Readonly<Record<string, PropertyValue>>
 
+/** Where the metadata is. Without either number, node 1 is the only controller. */
+export interface Backend {
+  readonly voterCount?: number
+  readonly etcdMembers?: number
+}
+
 const CONTROLLER_ID = 1
+const CONTROLLER_PORT = 9093
 
 await loadBalancer()
 
 export class SimulatedCluster {
   readonly simulation: Simulation
   readonly etcd: EtcdModel | null
+  readonly voters: VotersModel | null
+  /** The voters that the nodes' settings name. */
+  readonly firstVoterIds: readonly number[]
   /** By node id, as last started. */
   readonly brokers = new Map<number, Broker>()
   /** For the machines that are not in use yet. */
@@ -33,11 +45,13 @@ export class SimulatedCluster {
   constructor(
     properties: Properties = {},
     simulationSeed = seed,
-    { etcdMembers = 0, simulation = simulate(simulationSeed), prefix = 'node' } = {},
+    { etcdMembers = 0, voterCount = 0, simulation = simulate(simulationSeed), prefix = 'node' } = {},
   ) {
     this.simulation = simulation
     this.#prefix = prefix
     this.etcd = etcdMembers === 0 ? null : new EtcdModel(this.simulation, etcdMembers)
+    this.voters = voterCount === 0 ? null : new VotersModel()
+    this.firstVoterIds = Array.from({ length: voterCount }, (_, index) => index + 1)
     this.#properties = properties
   }
 
@@ -47,10 +61,15 @@ export class SimulatedCluster {
     return cluster
   }
 
+  /** Only node 1 can be the controller, and it has the only metadata log. */
+  get hasOneController(): boolean {
+    return this.etcd === null && this.voters === null
+  }
+
   /** The node that etcd names as the controller; null while there is none. */
   get controllerId(): number | null {
-    if (this.etcd === null) return CONTROLLER_ID
-    const leader = JSON.parse(this.etcd.store.get('/milena/default/leader') ?? 'null')
+    if (this.hasOneController) return CONTROLLER_ID
+    const leader = JSON.parse((this.etcd ?? this.voters)!.store?.get('/milena/default/leader') ?? 'null')
     return leader === null || leader.epoch === 0 ? null : leader.nodeId
   }
 
@@ -70,30 +89,38 @@ export class SimulatedCluster {
   launch(id: number, properties: Properties = {}, signal?: AbortSignal): Promise<Broker> {
     const host = this.#started.has(id) ? this.node(id).restart() : this.node(id).host
     this.#started.add(id)
+    this.voters?.install(id, this.node(id))
     const all = { ...this.propertiesOf(id), ...properties }
     mountLogDirectories(this.node(id), all)
     return Broker.start({ host, signal, properties: all })
   }
 
   propertiesOf(id: number): Properties {
-    const listeners = `PLAINTEXT://${this.machine(id)}:9092`
-    const role =
-      this.etcd !== null
-        ? { listeners, 'milena.etcd.endpoints': this.etcd.endpoints }
-        : id === CONTROLLER_ID
-          ? { listeners: `${listeners},CONTROLLER://${this.machine(id)}:9093` }
-          : {
-              listeners,
-              'process.roles': 'broker',
-              'controller.quorum.bootstrap.servers': `${this.machine(CONTROLLER_ID)}:9093`,
-            }
     const defaults = {
       'node.id': String(id),
       'log.dirs': '/data',
       'offsets.topic.num.partitions': '2',
       'group.initial.rebalance.delay.ms': '0',
     }
-    return { ...defaults, ...role, ...this.#properties }
+    return { ...defaults, ...this.#roleOf(id), ...this.#properties }
+  }
+
+  #roleOf(id: number): Properties {
+    const listeners = `PLAINTEXT://${this.machine(id)}:9092`
+    if (this.etcd !== null) return { listeners, 'milena.etcd.endpoints': this.etcd.endpoints }
+    const addressOf = (one: number) => `${this.machine(one)}:${CONTROLLER_PORT}`
+    const asController = { listeners: `${listeners},CONTROLLER://${addressOf(id)}` }
+    if (this.voters !== null) {
+      const servers = { 'controller.quorum.bootstrap.servers': this.firstVoterIds.map(addressOf).join() }
+      return {
+        ...asController,
+        ...servers,
+        'process.roles': 'broker,controller',
+        'controller.listener.names': 'CONTROLLER',
+      }
+    }
+    if (id === CONTROLLER_ID) return asController
+    return { listeners, 'process.roles': 'broker', 'controller.quorum.bootstrap.servers': addressOf(CONTROLLER_ID) }
   }
 
   async start(id: number, properties: Properties = {}): Promise<Broker> {

@@ -29,7 +29,7 @@ for (const [index, [name, count]] of Object.entries(EVIDENCE).entries()) {
     `a cluster under faults keeps its promises to the ${name} workload (seed ${seed + index})`,
     async (t) => {
       const report = await runCampaign(seed + index, {
-        backends: { backend: [1, index % 2 === 0 ? 0 : 3] },
+        backends: { backend: [1, index % 2 === 0 ? {} : { etcdMembers: 3 }] },
         workloads: { [name]: WORKLOADS[name]! },
       })
       t.ok(report[count]! > 0)

@@ -5,8 +5,8 @@
 //   node --conditions=milena-source test/sim/crash.ts --seed 42                one again, with what the broker logged
 //   … --seconds 600                              new seeds for that long, unless --from or --seeds says otherwise
 //   … --bail                                     no more seeds of a kind after one has failed
-//   … --kind log|compaction|swap|broker|txn|cluster|recovery|combined|strikes     without it, the first six
-//   … --only share,rot,blackout                  only these workloads and faults of the last four kinds
+//   … --kind log|compaction|swap|broker|txn|cluster|recovery|combined|strikes|voters     without it, the first six
+//   … --only share,rot,blackout                  only these workloads and faults of the last five kinds
 //   … --only withinModel|beyondModel             only the runs on that side of the model of faults (model.ts)
 //   … --verbose                                  a line for each seed that passes, too
 //   … --faults all                               writes fail on any file of a broker, not on the logs of topics alone
@@ -23,6 +23,7 @@ import { runRecovery } from './recovery/campaign.ts'
 import { runStrikes } from './strikes/campaign.ts'
 import { runSwapCrash } from './swap-crash.ts'
 import { runTransactionCrash } from './transaction-crash.ts'
+import { runVoterChanges } from './voters/campaign.ts'
 
 const { values } = parseArgs({
   options: {
@@ -57,6 +58,7 @@ const kinds: Record<string, Run> = {
   recovery: (seed, onLog) => runRecovery(seed, only, onLog),
   combined: (seed, onLog) => runCombined(seed, { only, onLog, meetings }),
   strikes: (seed, onLog) => runStrikes(seed, only, onLog),
+  voters: (seed, onLog) => runVoterChanges(seed, only, onLog),
 }
 const isTimed = values.seconds !== undefined
 const first = Number(values.seed ?? values.from ?? (isTimed ? randomInt(1, 1e9) : 1))

@@ -52,6 +52,8 @@ const EXPLAINED = [
   /the resources of a queue cannot be updated.*(no response|does not respond|NOT_|TIMED_OUT|LOAD_IN_PROGRESS)/,
   // The dead letter queue, or the group that is forwarded to it, has been unavailable for a while.
   /messages cannot be moved; retrying.*(NOT_|TIMED_OUT|LOAD_IN_PROGRESS|STORAGE_ERROR)/,
+  // The voter that has admitted a new member has failed before that member could ask it for its id.
+  /etcd process has stopped.*discovery failed/,
   // A controller learns from a refused write that it has been replaced.
   /metadata log cannot be written .*another node has taken over/,
 ]
@@ -76,9 +78,9 @@ export class FaultyCluster extends SimulatedCluster {
     return [...this.#states.keys()]
   }
 
-  /** The nodes whose disk may be replaced. Without etcd, node 1 holds the only copy of the metadata log. */
+  /** The nodes whose disk may be replaced. A single controller, node 1, holds the only copy of the metadata log. */
   get replaceableNodeIds(): number[] {
-    return this.nodeIds.filter((id) => this.etcd !== null || id !== 1)
+    return this.nodeIds.filter((id) => !this.hasOneController || id !== 1)
   }
 
   /** The names of all machines but the clients'. */

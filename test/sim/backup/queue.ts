@@ -96,8 +96,8 @@ class Jobs implements BackupWorkload {
   async verify({ cluster, point: { timeMs, completeMs } }: Restored): Promise<void> {
     const before = (times: Map<number, number>) => [...times].flatMap(([job, ms]) => (ms < completeMs! ? job : []))
     const results = (await inspect(cluster, (client) => readAll(client, RESULTS))).map(({ value }) => Number(value))
-    // With etcd, the first node commits nothing alone, and so neither a due job nor a dead letter.
-    if (cluster.etcd !== null) await cluster.startAll()
+    // Only a single controller commits a due job or a dead letter alone.
+    if (!cluster.hasOneController) await cluster.startAll()
     const { call } = await logIn(cluster, () => 1)
     await cluster.simulation.run(MAX_DELAY_MS)
     const delivered: number[] = []

@@ -6,6 +6,7 @@
 import { strict as assert } from 'node:assert'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { WORKLOAD_PROPERTIES } from '../../broker/delivery/share/share-workload.ts'
+import type { Backend } from '../../harness/cluster.ts'
 import { diskOfSeed } from '../disks.ts'
 import type { FaultyCluster, PartitionState } from '../faulty-cluster.ts'
 import { CampaignCluster, SET_UPS, usesInit } from '../init/campaign-cluster.ts'
@@ -47,13 +48,19 @@ import { firewall, hungDisk } from './sick-nodes.ts'
 import { starvation } from './starvation.ts'
 import { damageOnDisks } from './stored-logs.ts'
 import { startTransactions } from './transactions.ts'
+import { expiredLeases, memberKill, voterChange } from './voter-faults.ts'
 import type { StartWorkload, Workload } from './workload.ts'
 
 /** A seed draws a row in proportion to its weight. */
 export type Choices<T> = Readonly<Record<string, readonly [weight: number, value: T]>>
 
-/** Where the metadata is, as the number of etcd members. */
-export const BACKENDS: Choices<number> = { oneController: [3, 0], oneEtcd: [1, 1], threeEtcds: [2, 3] }
+/** Where the metadata is. An etcd on other machines is what the brokers of a dedicated instance see. */
+export const BACKENDS: Choices<Backend> = {
+  oneController: [3, {}],
+  oneEtcd: [1, { etcdMembers: 1 }],
+  threeEtcds: [2, { etcdMembers: 3 }],
+  voters: [1, { voterCount: 3 }],
+}
 
 /** Whether the controller moves replicas by itself. */
 export const BALANCING: Choices<boolean> = { unbalanced: [7, false], balanced: [1, true] }
@@ -112,8 +119,22 @@ export const FAULTS_WITH_ETCD: Choices<faults.Fault> = {
   etcdAuthChange: [1, etcdAuthChange],
 }
 
+export const FAULTS_WITH_VOTERS: Choices<faults.Fault> = {
+  ...FAULTS,
+  memberKill: [2, memberKill],
+  expiredLeases: [3, expiredLeases],
+  voterChange: [3, voterChange],
+}
+
+export const ALL_FAULTS = { ...FAULTS_WITH_ETCD, ...FAULTS_WITH_VOTERS }
+
+export function faultsOf({ etcdMembers, voterCount }: Backend): Choices<faults.Fault> {
+  if (voterCount) return FAULTS_WITH_VOTERS
+  return etcdMembers ? FAULTS_WITH_ETCD : FAULTS
+}
+
 export interface CampaignOptions {
-  readonly backends?: Choices<number> | undefined
+  readonly backends?: Choices<Backend> | undefined
   readonly balancing?: Choices<boolean> | undefined
   readonly acks?: Choices<boolean> | undefined
   /** The named rows, which decide the set-up and the side of the model. */
@@ -142,13 +163,14 @@ export function without<T>(choices: Choices<T>, names: readonly string[]): Choic
 export function onlyRows(names: readonly string[]): CampaignOptions {
   const unknown = names.filter(
     (name) =>
-      ![SIDES, MODE_ROWS, BACKENDS, SET_UPS, BALANCING, ACKS, ENDINGS, WATCHES, WORKLOADS, FAULTS_WITH_ETCD].some(
+      ![SIDES, MODE_ROWS, BACKENDS, SET_UPS, BALANCING, ACKS, ENDINGS, WATCHES, WORKLOADS, ALL_FAULTS].some(
         (table) => name in table,
       ),
   )
   if (unknown.length > 0) throw new Error(`the campaign has no backend, workload or fault named ${unknown}`)
-  const needsEtcd = names.some((name) => name in FAULTS_WITH_ETCD && !(name in FAULTS))
-  const backends = narrowed(BACKENDS, names) ?? (needsEtcd ? { threeEtcds: BACKENDS['threeEtcds']! } : undefined)
+  const special = names.find((name) => name in ALL_FAULTS && !(name in FAULTS))
+  const needed = special === undefined ? [] : [special in FAULTS_WITH_VOTERS ? 'voters' : 'threeEtcds']
+  const backends = narrowed(BACKENDS, names) ?? narrowed(BACKENDS, needed)
   return {
     backends,
     balancing: narrowed(BALANCING, names),
@@ -157,7 +179,7 @@ export function onlyRows(names: readonly string[]): CampaignOptions {
     endings: narrowed(ENDINGS, names),
     watches: narrowed(WATCHES, names),
     workloads: narrowed(WORKLOADS, names),
-    faults: narrowed(FAULTS_WITH_ETCD, names),
+    faults: narrowed(ALL_FAULTS, names),
   }
 }
 
@@ -173,29 +195,30 @@ const RECOVERY_LIMIT_MS = 60_000
 /** Returns counts of what happened. Throws if a check fails. */
 export function runCampaign(seed: number, options: CampaignOptions = {}): Promise<Record<string, number>> {
   const random = new SeededRandom(-seed)
-  const [backend, etcdMembers] = draw(options.backends ?? BACKENDS, random)
+  const [backend, home] = draw(options.backends ?? without(BACKENDS, ['voters']), random)
   const [name, start] = draw(options.workloads ?? WORKLOADS, random)
   const { only = [] } = options
   const { faultsBeyondModel: beyond = [] } = start
   const isWithin = isWithinModel(seed, only, { within: WITHIN_ROWS, beyond }, 0.7)
-  const faultChoices = options.faults ?? without(etcdMembers > 0 ? FAULTS_WITH_ETCD : FAULTS, isWithin ? beyond : [])
+  const faultChoices = options.faults ?? without(faultsOf(home), isWithin ? beyond : [])
   // These choices have a generator of their own, so that they do not change the seed's faults.
   const aside = new SeededRandom(seed)
   const [, isBalanced] = draw(options.balancing ?? BALANCING, aside)
   const properties = {
     ...brokerProperties(random),
-    ...(etcdMembers > 0 ? ETCD_PROPERTIES : {}),
+    ...(home.etcdMembers ? ETCD_PROPERTIES : {}),
     ...(isBalanced && balancerProperties(aside)),
     ...modeProperties(seed, only),
     ...start.properties,
     ...options.properties,
   }
-  const cluster = new CampaignCluster(properties, seed, { etcdMembers, isInit: usesInit(seed, only) })
+  const cluster = new CampaignCluster(properties, seed, { ...home, isInit: usesInit(seed, only) })
   cluster.diskOptions = diskOfSeed(seed)
   return withRareModes(cluster, only, options.onLog, async () => {
     const { simulation } = cluster
     simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
-    await cluster.startAll(random.chance(0.15) || isBalanced ? [1, 2, 3, 4] : [1, 2, 3])
+    const needsFourth = isBalanced || only.includes('voterChange')
+    await cluster.startAll(random.chance(0.15) || needsFourth ? [1, 2, 3, 4] : [1, 2, 3])
     const replicationFactor = random.pick(isWithin ? [3] : [3, 3, 2, 2, 1])
     const placement = rotatingPlacement(cluster.nodeIds, random.below(4), replicationFactor)
     const pace = new BurstPace(simulation)

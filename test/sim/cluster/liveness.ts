@@ -7,6 +7,7 @@ import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { batchOf } from '../../harness/broker.ts'
 import { sendOnce } from '../../harness/send-once.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
+import { listedVoters } from '../voters/changes.ts'
 import { createTopics, type Stage } from './workload.ts'
 
 const WRITE_BOUND_MS = 15_000
@@ -140,6 +141,7 @@ export class Liveness {
   #haveController(ids: readonly number[]): boolean {
     const { etcd, controllerId, nodeIds, simulation } = this.#cluster
     const reaching = (machine: string) => ids.filter((id) => this.#areConnected(`node${id}`, machine)).length
+    if (this.#cluster.voters !== null) return this.#haveVoters(ids)
     if (etcd === null) return this.#isWell(controllerId!) && reaching(`node${controllerId}`) === ids.length
     const isUp = (member: string) => simulation.node(member).host.isAlive && reaching(member) === ids.length
     if (etcd.unknownOutcomeChance > 0 || etcd.store.isFull || !etcd.members.every(isUp)) return false
@@ -147,6 +149,16 @@ export class Liveness {
     if (controllerId === null || reaching(controller) === ids.length) return true
     const isServed = (id: number) => id !== controllerId && simulation.network.canConnect(`node${id}`, controller)
     return !nodeIds.some((id) => isServed(id) && this.#cluster.stateOf(id) !== 'down')
+  }
+
+  /** Most voters are well and reach these nodes and each other, and the others are down or frozen. */
+  #haveVoters(ids: readonly number[]): boolean {
+    const cluster = this.#cluster
+    const voterIds = listedVoters(cluster).map(({ nodeId }) => nodeId)
+    const presentIds = voterIds.filter((id) => cluster.stateOf(id) !== 'down' && !cluster.node(id).isPaused)
+    const reachesAll = (id: number) =>
+      [...presentIds, ...ids].every((other) => this.#areConnected(`node${id}`, `node${other}`))
+    return 2 * presentIds.length > voterIds.length && presentIds.every((id) => this.#isWell(id) && reachesAll(id))
   }
 }
 

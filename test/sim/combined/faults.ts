@@ -1,7 +1,7 @@
 // The faults that apply to a run's features. Most of them strike while an operator's command is under way.
 
 import { crashedMerge } from '../backup/merges.ts'
-import { type Choices, FAULTS, FAULTS_WITH_ETCD, narrowed } from '../cluster/campaign.ts'
+import { ALL_FAULTS, type Choices, faultsOf, narrowed } from '../cluster/campaign.ts'
 import type { Fault } from '../cluster/faults.ts'
 import { sickMedium } from '../cluster/sick-medium.ts'
 import { SEVERAL_DISKS } from '../cluster/stored-logs.ts'
@@ -30,8 +30,8 @@ const failedDisk: Fault = ({ cluster, random }) => {
 }
 
 export const FAULT_ROWS = {
-  ...FAULTS_WITH_ETCD,
-  ...faultsWithBucket(true),
+  ...ALL_FAULTS,
+  ...faultsWithBucket({}),
   ...COMMANDS,
   refusedTopics,
   crashedMerge,
@@ -44,11 +44,11 @@ export const FAULT_ROWS = {
 
 export function drawFaults(stage: CombinedStage, mirror: Mirror | null, only: readonly string[]): Choices<Fault> {
   const { cluster, has, random, pace } = stage
-  const ofCluster = stage.isDisaster ? {} : has.etcd ? FAULTS_WITH_ETCD : FAULTS
+  const ofCluster = stage.isDisaster ? {} : faultsOf(stage.backend)
   const all: Record<string, readonly [number, Fault]> = {
     // The unclean stream commits records that have one copy, so its files must not be damaged.
     ...(stage.startStream === startUnclean ? { uncleanElection: [30, uncleanElection] } : ofCluster),
-    ...(hasBucket(has) && faultsWithBucket(has.etcd)),
+    ...(hasBucket(has) && faultsWithBucket(stage.backend)),
     ...(has.backups && { refusedTopics: [stage.isDisaster ? 10 : 4, refusedTopics], crashedMerge: [8, crashedMerge] }),
     ...(has.severalDisks && { failedDisk: [6, failedDisk], sickMedium: [8, sickMedium] }),
     ...mirror?.faults,

@@ -51,7 +51,7 @@ export function drawFeatures(random: SeededRandom, only: readonly string[], isWi
   })
   const has: Features = Object.fromEntries(rows)
   const restore = has.restore || only.includes('disaster')
-  return { ...has, restore, backups: has.backups || restore }
+  return { ...has, etcd: has.etcd && !only.includes('voters'), restore, backups: has.backups || restore }
 }
 
 export const hasBucket = (has: Features): boolean => has.tiering || has.backups

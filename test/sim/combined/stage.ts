@@ -1,6 +1,7 @@
 // The cluster of one run of the combined campaign, before it has any topic.
 
 import type { SeededRandom } from '../../../host/simulated/random.ts'
+import type { Backend } from '../../harness/cluster.ts'
 import type { BackupStage } from '../backup/workload.ts'
 import { ACKS, type Choices, draw, narrowed, WITHIN_ROWS, without } from '../cluster/campaign.ts'
 import { ETCD_PROPERTIES } from '../cluster/etcd-faults.ts'
@@ -39,13 +40,24 @@ const STREAMS: Choices<((stage: TieredStage) => Promise<TieredWorkload>) | null>
 /** A disaster is about the loss of all nodes. The others have a partition with fewer than three replicas. */
 const BEYOND_ROWS = ['disaster', 'twoReplicas', 'oneReplica', 'uncleanStream', 'uncleanElection', 'oldFormats']
 
-export const STAGE_ROWS = { disaster: null, ...SIDES, ...MODES, ...SET_UPS, ...ACKS, ...SIZES, ...REPLICAS, ...STREAMS }
+export const STAGE_ROWS = {
+  disaster: null,
+  ...SIDES,
+  voters: null,
+  ...MODES,
+  ...SET_UPS,
+  ...ACKS,
+  ...SIZES,
+  ...REPLICAS,
+  ...STREAMS,
+}
 
 export interface CombinedStage extends BackupStage {
   readonly cluster: CampaignCluster
   readonly isWithinModel: boolean
   readonly isDisaster: boolean
   readonly has: Features
+  readonly backend: Backend
   readonly random: SeededRandom
   readonly pace: BurstPace
   /** The nodes read them at each start. */
@@ -81,7 +93,8 @@ export function createStage(seed: number, random: SeededRandom, only: readonly s
     'default.replication.factor': String(replicationFactor),
   }
   const properties = { ...common, ...(has.etcd && ETCD_PROPERTIES) }
-  const cluster = new CampaignCluster(properties, seed, { etcdMembers: has.etcd ? random.pick([1, 3]) : 0, isInit })
+  const backend = has.etcd ? { etcdMembers: random.pick([1, 3]) } : { voterCount: only.includes('voters') ? 3 : 0 }
+  const cluster = new CampaignCluster(properties, seed, { ...backend, isInit })
   const { simulation } = cluster
   simulation.maxEventCount = MAX_EVENTS
   cluster.diskOptions = { blockSize: random.pick([4, 8, 64]) }
@@ -96,6 +109,7 @@ export function createStage(seed: number, random: SeededRandom, only: readonly s
     isWithinModel: isWithin,
     isDisaster,
     has,
+    backend,
     random,
     properties,
     rehearsalProperties: { ...common, ...(isDisaster && RETENTION.restored) },

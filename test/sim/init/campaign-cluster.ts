@@ -7,12 +7,13 @@ import type { Host } from '../../../host/host.ts'
 import { NetworkError } from '../../../host/network.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import { StorageFault } from '../../../storage/storage-fault.ts'
+import type { Backend } from '../../harness/cluster.ts'
 import '../../service/preload.ts'
 import { FaultyCluster } from '../faulty-cluster.ts'
 import { StoppedDisk } from '../stopped-disk.ts'
 import { AccessAudit } from './access-audit.ts'
 import { withLogin } from './logins.ts'
-import { controllerProperties, initProperties, keyFiles, PORTS } from './settings.ts'
+import { controllerProperties, initProperties, keyFiles, PORTS, voterProperties } from './settings.ts'
 import { ADMIN, APPLICATION, createUsers } from './users.ts'
 
 /** The names for `--only`. */
@@ -33,8 +34,12 @@ export class CampaignCluster extends FaultyCluster {
   #access: AccessAudit | null = null
   #hasUsers = false
 
-  constructor(properties: Properties, seed: number, { etcdMembers = 0, isInit = false } = {}) {
-    super(properties, seed, { etcdMembers })
+  constructor(
+    properties: Properties,
+    seed: number,
+    { isInit = false, ...backend }: Backend & { isInit?: boolean } = {},
+  ) {
+    super(properties, seed, backend)
     this.isInit = isInit
     this.#own = properties
     const { host } = this.simulation.node('client')
@@ -64,7 +69,11 @@ export class CampaignCluster extends FaultyCluster {
     const defaults = super.propertiesOf(id)
     if (!this.isInit) return defaults
     const init = initProperties(id, this.machine(id))
-    const controller = this.etcd === null && controllerProperties(init, this.machine(1), id === 1)
+    const voters = this.firstVoterIds.map((one) => this.machine(one))
+    const controller =
+      this.voters === null
+        ? this.hasOneController && controllerProperties(init, this.machine(1), id === 1)
+        : voterProperties(id, this.machine(id), voters)
     return { ...defaults, ...init, ...controller, ...this.#own }
   }
 

@@ -1,5 +1,6 @@
 // The properties and key files that `milena init` gives a node, for a simulated machine.
 
+import { SERVERS } from '../../../broker/config/controllers.ts'
 import { type Plan, pathsOf, portsOf } from '../../../cli/init/plan.ts'
 import { NODE_NAME, serverProperties, withoutController } from '../../../cli/init/settings.ts'
 import { parseProperties } from '../../../storage/java-properties.ts'
@@ -45,6 +46,13 @@ export function controllerProperties(init: Record<string, string>, controller: s
       ? { listeners: `${init['listeners']},CONTROLLER://${address}` }
       : { 'controller.quorum.bootstrap.servers': address }),
   }
+}
+
+/** All properties of a voter, as `milena init` writes them. `voters` are the machines of the first ones. */
+export function voterProperties(id: number, machine: string, voters: readonly string[]): Record<string, string> {
+  const { plan, node } = planOf(id, machine)
+  const all = parseProperties(serverProperties('/', plan, node, ADMIN_PASSWORD))
+  return { ...all, [SERVERS]: voters.map((host) => `${host}:${PORTS.controller}`).join() }
 }
 
 /** The contents of the files that the properties name, by path. */

@@ -24,7 +24,7 @@ import { METADATA_ROWS, runMetadataLoss } from './metadata/campaign.ts'
 import { createTopic, type Topic, Writer } from './topics.ts'
 
 const BACKENDS: Choices<number> = { oneController: [1, 0], oneEtcd: [1, 1] }
-const REPLICA_ROWS = { replicas: null, withinModel: null, ...FAULTS, ...DESTRUCTIONS, ...STRIKES }
+const REPLICA_ROWS = { replicas: null, voters: null, withinModel: null, ...FAULTS, ...DESTRUCTIONS, ...STRIKES }
 export const RECOVERY_ROWS = { ...SIDES, ...MODE_ROWS, ...BACKENDS, ...SET_UPS, ...REPLICA_ROWS, ...METADATA_ROWS }
 
 /** Returns counts of what happened. Throws if a check fails. `only` narrows each table of which it names a row. */
@@ -32,7 +32,8 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
   const unknown = only.filter((name) => !Object.hasOwn(RECOVERY_ROWS, name))
   if (unknown.length > 0) throw new Error(`the recovery campaign has no backend or fault named ${unknown}`)
   const random = new SeededRandom(-seed)
-  const [backend, etcdMembers] = draw(narrowed(BACKENDS, only) ?? BACKENDS, random)
+  const hasVoters = only.includes('voters')
+  const [backend, etcdMembers] = draw(hasVoters ? { voters: [1, 0] } : (narrowed(BACKENDS, only) ?? BACKENDS), random)
   const isNamed = (rows: object) => only.some((name) => name in rows)
   if (isNamed(METADATA_ROWS) || (seed % 2 === 0 && !isNamed(REPLICA_ROWS)))
     return runMetadataLoss(seed, etcdMembers, only, onLog)
@@ -46,7 +47,11 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
     'replica.fetch.max.bytes': random.pick(['1', '300', '1048576']),
     'log.cleaner.backoff.ms': random.pick(['300', '1000']),
   }
-  const cluster = new AuditedCluster(properties, seed, { etcdMembers, isInit: usesInit(seed, only) })
+  const cluster = new AuditedCluster(properties, seed, {
+    etcdMembers,
+    voterCount: hasVoters ? 3 : 0,
+    isInit: usesInit(seed, only),
+  })
   const counts: Record<string, number> = { [sideOf(isWithin)]: 1, [backend]: 1 }
   return withRareModes(cluster, only, onLog, async () => {
     const { simulation } = cluster

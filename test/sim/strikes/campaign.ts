@@ -33,7 +33,7 @@ const SIZES: Choices<number> = { oneNode: [1, 1], threeNodes: [1, 3], fiveNodes:
 /** The number of etcd members. Without etcd, node 1 has the only metadata log, and is never lost. */
 const BACKENDS: Choices<number> = { oneController: [1, 0], oneEtcd: [1, 1] }
 const LOSSES: Choices<null> = { allReturn: [1, null], deadNode: [2, null], lostDisk: [2, null] }
-const TABLES = [SIZES, BACKENDS, LOSSES, WORKLOADS, PLANS]
+const TABLES = [SIZES, BACKENDS, { voters: null }, LOSSES, WORKLOADS, PLANS]
 
 const STRIKE_COUNT = 4
 /** From an event to the power failure: at once, during the next fsyncs, or after the other nodes have reacted. */
@@ -63,12 +63,13 @@ export function runStrikes(seed: number, only: readonly string[] = [], onLog?: (
   const [name, row] = draw(workloads, random)
   const plans = rows(PLANS, ({ kind, minNodeCount }) => minNodeCount <= nodeCount && (kind !== 'swap' || row.hasSwaps))
   const own = { ...replicationDefaults(nodeCount), ...PROPERTIES, ...row.properties }
-  const cluster = new FaultyCluster({ ...brokerProperties(random), ...own }, seed, { etcdMembers })
+  const home = only.includes('voters') ? { voterCount: Math.min(3, nodeCount) } : { etcdMembers }
+  const cluster = new FaultyCluster({ ...brokerProperties(random), ...own }, seed, home)
   cluster.diskOptions = { ...diskOfSeed(seed), syncLatencyMs: [0.3, random.pick([3, 20])] }
   return withCluster(cluster, onLog, async () => {
     const { simulation } = cluster
     simulation.network.latencyMs = [0.05, random.pick([0.3, 2])]
-    cluster.note(`${size}, ${backend}, workload ${name}`)
+    cluster.note(`${size}, ${cluster.voters === null ? backend : 'voters'}, workload ${name}`)
     await cluster.startAll(Array.from({ length: nodeCount }, (_, index) => index + 1))
     const placement = rotatingPlacement(cluster.nodeIds, random.below(nodeCount), Math.min(3, nodeCount))
     const stage = { cluster, placement, pace: new BurstPace(simulation), isWithinModel: true }

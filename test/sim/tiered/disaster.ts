@@ -52,8 +52,8 @@ export async function loseAndRestore(stage: TieredStage, partitions: readonly Ti
   await restore(stage, heal)
 
   const readings = await checkServed(stage, expected)
-  // With etcd, the first node acknowledges nothing alone.
-  if (cluster.etcd !== null) await cluster.startAll()
+  // Only a single controller acknowledges anything alone.
+  if (!cluster.hasOneController) await cluster.startAll()
   const added = await addRecords(stage, readings.at(-1)!)
   await cluster.startAll(cluster.nodeIds.slice(1))
   await retry(cluster, async () => {
@@ -100,6 +100,8 @@ export async function restore(stage: TieredStage, healBucket: () => void, proper
     const { put: puts } = simulation.bucket.counts
     const starting = cluster.launch(1, { 'milena.remote.restore': 'true', ...nodes, ...properties })
     starting.then(() => end('restored'), end)
+    // Voters start together, and wait for the one that restores.
+    for (const id of cluster.firstVoterIds.slice(1)) cluster.beginStart(id)
     // The first write to the bucket comes in the middle of the restore, after seconds of waiting.
     await cluster.runUntil(() => outcome !== undefined || simulation.bucket.counts.put > puts)
     if (random.chance(0.3)) simulation.schedule(random.pick([100, 400]) * random.fraction(), () => end('crashed'))

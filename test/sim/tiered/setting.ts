@@ -2,7 +2,8 @@
 
 import { loadTiering } from '../../../broker/assembly/tiering.ts'
 import type { SeededRandom } from '../../../host/simulated/random.ts'
-import { type Choices, FAULTS, FAULTS_WITH_ETCD } from '../cluster/campaign.ts'
+import type { Backend } from '../../harness/cluster.ts'
+import { type Choices, faultsOf } from '../cluster/campaign.ts'
 import type { Fault } from '../cluster/faults.ts'
 import { bucketOutage, flakyBucket, slowBucket } from './bucket-faults.ts'
 import type { TieredStage } from './topics.ts'
@@ -18,8 +19,8 @@ const BUCKET_FAULTS: Choices<Fault> = {
   bucketOutage: [3, bucketOutage],
 }
 
-export function faultsWithBucket(hasEtcd: boolean): Choices<Fault> {
-  return { ...rowsOf(hasEtcd ? FAULTS_WITH_ETCD : FAULTS, (name) => !LEFT_OUT.test(name)), ...BUCKET_FAULTS }
+export function faultsWithBucket(backend: Backend): Choices<Fault> {
+  return { ...rowsOf(faultsOf(backend), (name) => !LEFT_OUT.test(name)), ...BUCKET_FAULTS }
 }
 
 /** An unavailable bucket, catalog or coordinator explains the errors of tiering, but no damage and no bug. */

@@ -72,6 +72,10 @@ export class ModelStore {
     this.#nowMs = nowMs
   }
 
+  get revision(): number {
+    return this.#revision
+  }
+
   get header(): object {
     return { revision: String(this.#revision) }
   }
@@ -106,8 +110,12 @@ export class ModelStore {
     for (const lease of this.#leases.values()) lease.endMs = this.#nowMs() + lease.ttlMs
   }
 
-  expireLeases(untilMs = this.#nowMs()): void {
-    for (const [id, { endMs }] of this.#leases) if (endMs <= untilMs) this.revoke(id)
+  expiredLeases(untilMs = this.#nowMs()): string[] {
+    return [...this.#leases].flatMap(([id, { endMs }]) => (endMs <= untilMs ? id : []))
+  }
+
+  expireLeases(untilMs?: number): void {
+    for (const id of this.expiredLeases(untilMs)) this.revoke(id)
   }
 
   txn({ compare, success, failure }: Txn): object {

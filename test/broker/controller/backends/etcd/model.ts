@@ -7,6 +7,7 @@ import type { Host } from '../../../../../host/host.ts'
 import type { Connection } from '../../../../../host/network.ts'
 import type { Simulation } from '../../../../../host/simulated/simulation.ts'
 import { ModelAuth } from './model-auth.ts'
+import { chunked, errorResponse, type ModelRequest, requestIn, sized } from './model-http.ts'
 import { ModelStore, Refusal } from './model-store.ts'
 
 const PORT = 2379
@@ -16,11 +17,8 @@ const LEASE_CHECK_MS = 500
 export const urlOf = (member: string): string => `http://${member}:${PORT}`
 const idOf = (member: string): number => 0xabc0 + Number(member.slice('etcd'.length))
 
-interface Received {
+interface Received extends ModelRequest {
   readonly member: string
-  readonly path: string
-  readonly token: string | undefined
-  readonly body: string
 }
 
 export class EtcdModel {
@@ -109,16 +107,12 @@ export class EtcdModel {
     let received = ''
     let isOpen = true
     connection.start({
-      // The client sends one request at a time, always with a Content-Length.
       onBytes: (bytes) => {
         received += Buffer.from(bytes).toString('latin1')
-        const bodyStart = received.indexOf('\r\n\r\n') + 4
-        const header = (name: string) => new RegExp(`^${name}: (.*)`, 'm').exec(received.slice(0, bodyStart))?.[1]
-        if (bodyStart < 4 || received.length - bodyStart < Number(header('Content-Length'))) return
-        const body = Buffer.from(received.slice(bodyStart), 'latin1').toString()
-        const request = { member, path: received.split(' ', 2)[1]!, token: header('Authorization'), body }
+        const request = requestIn(received)
+        if (request === null) return
         received = ''
-        this.#handle(host, request, (response) => {
+        this.#handle(host, { member, ...request }, (response) => {
           if (isOpen) connection.write([Buffer.from(response)])
         })
       },
@@ -186,21 +180,9 @@ export class EtcdModel {
       return response
     } catch (error) {
       if (!(error instanceof Refusal)) throw error
-      const { code, status, message } = error
-      return path === '/v3/lease/keepalive' ? chunked(status, { error: { code, message } }) : errorResponse(error)
+      return errorResponse(error, path)
     }
   }
 }
 
 const isWrite = (path: string, body: string) => /grant|revoke|authenticate/.test(path) || /_put|_delete/.test(body)
-const errorResponse = ({ status, code, message }: Refusal) => chunked(status, { error: message, message, code })
-
-function sized(body: string): string {
-  return `HTTP/1.1 200 OK\r\nContent-Length: ${body.length}\r\n\r\n${body}`
-}
-
-function chunked(status: number, json: object): string {
-  const body = JSON.stringify(json)
-  const chunks = `${body.length.toString(16)}\r\n${body}\r\n0\r\nGrpc-Trailer-Content-Type: application/grpc\r\n\r\n`
-  return `HTTP/1.1 ${status} -\r\nTransfer-Encoding: chunked\r\n\r\n${chunks}`
-}
