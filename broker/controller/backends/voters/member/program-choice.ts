@@ -15,6 +15,7 @@ import {
   type KnownVersions,
   quorumVersionIn,
   refusalOf,
+  upgradeObstacle,
 } from './versions.ts'
 
 export interface ProgramChoiceOptions {
@@ -28,6 +29,8 @@ export interface ProgramChoiceOptions {
     etcdVersionOf(nodeId: number): Promise<string>
   }
 }
+
+const fits = (version: string, known: KnownVersions) => refusalOf({ version, path: '' }, known) === null
 
 export class ProgramChoice {
   /** The last choice, or the program that was refused. */
@@ -44,13 +47,10 @@ export class ProgramChoice {
   async choose(): Promise<void> {
     const { host, dataPath } = this.#options
     const stored = storedQuorumVersion(host.disk, dataPath)
-    let known = stored === null ? await this.#askOthers() : { quorum: stored, others: new Map() }
+    const known = stored === null ? await this.#askOthers() : { quorum: stored, others: new Map() }
     let found = await this.#find(known)
     // Only an upgrade of etcd waits for every other voter, of which one may be dead.
-    if (dependsOnOthers(found.version, known.quorum)) {
-      known = { ...known, others: await this.#versionsOfOthers() }
-      found = await this.#find(known)
-    }
+    if (dependsOnOthers(found.version, known.quorum)) found = await this.#postponeUpgrade(found, known)
     this.program = found
     const refusal = refusalOf(found, known)
     if (refusal !== null) throw new EtcdError('refused', refusal)
@@ -62,10 +62,20 @@ export class ProgramChoice {
 
   /** A quorum keeps its etcd when the node gets a much newer one. A new quorum never settles for an old one. */
   async #find(known: KnownVersions): Promise<EtcdProgram> {
-    const fits = (version: string) => refusalOf({ version, path: '' }, known) === null
-    const found = await this.#options.etcd.findProgram(known.quorum === null ? undefined : fits)
+    const found = await this.#options.etcd.findProgram(known.quorum === null ? undefined : (one) => fits(one, known))
     if ('problem' in found) throw new EtcdError('refused', found.problem)
     return found
+  }
+
+  /** Resolves to an etcd of the quorum's minor version if the others are not ready for `newer`, and there is one. */
+  async #postponeUpgrade(newer: EtcdProgram, known: KnownVersions): Promise<EtcdProgram> {
+    const reason = upgradeObstacle({ ...known, others: await this.#versionsOfOthers() })
+    if (reason === null) return newer
+    const isCurrent = (version: string) => fits(version, known) && !dependsOnOthers(version, known.quorum)
+    const found = await this.#options.etcd.findProgram(isCurrent)
+    if (!('problem' in found) && isCurrent(found.version)) return found
+    this.#options.host.logger.warn('this voter has only a newer etcd: upgrade the others', { ...newer, reason })
+    return newer
   }
 
   async #versionsOfOthers(): Promise<Map<number, string>> {

@@ -41,6 +41,16 @@ export const quorumVersionIn = (text: unknown): string | null =>
 export const dependsOnOthers = (version: string, quorum: string | null): boolean =>
   quorum !== null && stepsAhead(version, quorum) === 1 && minorOf(quorum) in UPGRADES_FROM
 
+/**
+ * Why the voters should stay on the quorum's minor version; null if they may take the next. This is no reason to refuse
+ * a member, which may have run the newer etcd before, and which the others may need for their quorum.
+ */
+export function upgradeObstacle({ quorum, others }: KnownVersions): string | null {
+  const first = UPGRADES_FROM[minorOf(quorum ?? '')]
+  const [nodeId, other] = [...others].find(([, one]) => first !== undefined && isBefore(one, first)) ?? []
+  return other === undefined ? null : `voter ${nodeId} has etcd ${other}, and an upgrade should begin from ${first}`
+}
+
 /** Why this etcd must not run, and the remedy; null if it may. */
 export function refusalOf({ version, path }: EtcdProgram, { quorum, others }: KnownVersions): string | null {
   const own = `its etcd ${version} (${path})`
@@ -49,13 +59,6 @@ export function refusalOf({ version, path }: EtcdProgram, { quorum, others }: Kn
     if (other === undefined) return null
     const remedy = 'run all voters from the same archive or image of Milena, or give them the same etcd'
     return `${own} cannot work with the etcd ${other} of voter ${nodeId}: ${remedy}`
-  }
-  if (dependsOnOthers(version, quorum)) {
-    const first = UPGRADES_FROM[minorOf(quorum)]!
-    const [nodeId, other] = [...others].find(([, one]) => isBefore(one, first)) ?? []
-    if (other === undefined) return null
-    const remedy = `first give all voters etcd ${first} or a later ${minorOf(quorum)}, on their PATH`
-    return `${own} cannot upgrade the voters while voter ${nodeId} has etcd ${other}: ${remedy}`
   }
   const [steps, wanted] = [stepsAhead(version, quorum), `etcd ${minorOf(quorum)}`]
   if (steps === 0 || steps === 1) return null

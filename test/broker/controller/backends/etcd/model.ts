@@ -72,18 +72,6 @@ export class EtcdModel {
     if (!hadQuorum) this.store.renewLeases()
   }
 
-  /** Starts a load balancer, which gives each connection to the next member that serves. Returns its URL. */
-  startBalancer(): string {
-    const { host } = this.#simulation.node('balancer')
-    let count = 0
-    void host.network.listen({ host: 'balancer', port: PORT }, (connection) => {
-      const serving = [...this.#up].filter((one) => !this.learners.has(one))
-      const member = serving[count++ % serving.length]!
-      this.#serve(member, this.#simulation.node(member).host, connection)
-    })
-    return urlOf('balancer')
-  }
-
   /** kill -9; nothing that was committed is lost. */
   kill(members = this.members): void {
     for (const name of members) if (this.#up.delete(name)) this.#simulation.node(name).kill()

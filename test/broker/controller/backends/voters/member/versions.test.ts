@@ -1,5 +1,6 @@
 import t from 'tap'
 import { storedQuorumVersion } from '../../../../../../broker/controller/backends/voters/member/database-file.ts'
+import { ProgramChoice } from '../../../../../../broker/controller/backends/voters/member/program-choice.ts'
 import {
   isForTrials,
   quorumVersionIn,
@@ -24,12 +25,27 @@ t.test('a voter with the wrong etcd does not hold back the members of an existin
   t.strictSame(allowed('3.4.0', [[2, '3.7.5']]), ['3.4.23', '3.5.16'])
 })
 
-t.test('an upgrade to the next minor version waits until the others have the patch that etcd asks for', async (t) => {
-  t.strictSame(allowed('3.6.0', [[2, '3.6.8']]), ['3.6.11'])
-  t.strictSame(allowed('3.6.0', [[2, '3.6.11']]), ['3.6.11', '3.7.5'])
-  t.strictSame(allowed('3.6.0', [[2, '3.7.5']]), ['3.6.11', '3.7.5'])
-  t.strictSame(allowed('3.5.0', [[2, '3.5.16']]), ['3.5.16'])
-  t.match(refusal('3.7.5', '3.6.0', [[2, '3.6.8']]), /voter 2 has etcd 3\.6\.8: first give all voters etcd 3\.6\.11/)
+/** The version that a voter chooses among `installed`, in a quorum of etcd 3.6 whose other voter has `other`. */
+async function chosen(installed: string[], other: string) {
+  const { host } = simulate(seed).node('voter')
+  const body = Buffer.from(JSON.stringify({ etcdcluster: '3.6.0' }))
+  const programs = installed.map((version) => ({ version, path: '/bin/etcd' }))
+  const choice = new ProgramChoice({
+    host: { ...host, http: { clientOn: () => ({ get: async () => ({ body }), close() {} }) } },
+    etcd: { findProgram: async (fits) => programs.find(({ version }) => fits(version)) ?? programs[0] },
+    program: programs[0],
+    dataPath: '/etcd',
+    voters: { others: () => [{ nodeId: 2 }], openTunnel: async () => null, etcdVersionOf: async () => other },
+  })
+  await choice.choose()
+  return choice.program.version
+}
+
+t.test('a voter keeps its older etcd until the others have the patch that etcd asks for', async (t) => {
+  t.equal(await chosen(['3.7.5', '3.6.8'], '3.6.8'), '3.6.8')
+  t.equal(await chosen(['3.7.5', '3.6.8'], '3.6.11'), '3.7.5')
+  t.equal(await chosen(['3.7.5', '3.6.8'], '3.7.5'), '3.7.5')
+  t.equal(await chosen(['3.7.5', '3.4.23'], '3.6.8'), '3.7.5', 'without one it runs, since the quorum may need it')
 })
 
 t.test('the initial voters of a quorum differ by at most one minor version', async (t) => {
