@@ -51,7 +51,9 @@ export const suite: CliSuite = async (cli, report) => {
 
   await report.check('a failed creation gives its reason', async () => {
     writeFileSync(instancesPath, 'a file in place of the directory')
-    expect(await refusal('create broken --open', 1), /broken is CREATEFAILED: \S+/, /milena instances delete broken/)
+    expect(await refusal('create broken --open', 1), /This service requires logins/)
+    const failure = await refusal('create broken --user root', 1, `${PASSWORD}\n`)
+    expect(failure, /broken is CREATEFAILED: \S+/, /milena instances delete broken/)
     rmSync(instancesPath)
     await instances('delete broken')
   })
@@ -69,8 +71,8 @@ export const suite: CliSuite = async (cli, report) => {
   })
 
   await report.check('neither an instance nor a profile is replaced', async () => {
-    expect(await refusal('create shop --open', 1), /the instance shop exists/)
-    expect(await refusal('create other --open --save-profile shop', 1), /the profile shop exists/)
+    expect(await refusal('create shop --user root', 1, `${PASSWORD}\n`), /the instance shop exists/)
+    expect(await refusal('create other --user root --save-profile shop', 1, `${PASSWORD}\n`), /the profile shop exists/)
     expect((await instances('list')).stdout, /^NAME .*\nshop +RUNNING +1 +5\.0 MiB\/s +2 GiB +SASL_SSL +\S+\n$/)
   })
 
