@@ -80,6 +80,7 @@ for (const nodeCount of ['1', '3']) {
 }
 
 t.test('one node takes writes and says so, and after the confirmation new nodes stop no writes', async (t) => {
+  using _ = withConstants({ maxAutomaticMoves: 1 })
   const cluster = await restoredOn([1])
   const { topics, shortage } = await ask(cluster, 'progress')
   // The others are the catalog, and a topic that has the cluster's default.

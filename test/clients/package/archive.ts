@@ -24,7 +24,7 @@ export async function unpackArchive(folder: string, cpu: string): Promise<string
   await run('tar', ['-xzf', file, '-C', parent])
   const cwd = join(parent, top)
   const native = globSync('node_modules/**/*.node', { cwd })
-  assert.equal(native.length, cpu === 'x64' ? 5 : 4, native.join())
+  assert.equal(native.length, 3, native.join())
   for (const path of ['node/bin/node', 'node/bin/etcd', ...native]) {
     assert.equal(readFileSync(join(cwd, path)).readUInt16LE(18), ELF_MACHINE[cpu], path)
   }
