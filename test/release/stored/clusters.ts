@@ -14,6 +14,7 @@ import { Client } from '../client.ts'
 import { ServiceData } from '../service-data.ts'
 import { read, resume } from '../workload.ts'
 import { type Filled, fill, killed } from './node-data.ts'
+import { endOrphans } from './orphans.ts'
 import { type Case, milena, SERVICE, SETTINGS, serviceOf, withBroker, withService } from './turns.ts'
 
 const IDS = [1, 2, 3]
@@ -89,6 +90,8 @@ async function callEtcd({ endpoints }: RealEtcd, path: string, request: object) 
 async function writeOnEtcd<T>(write: (setting: string) => Promise<T>): Promise<T> {
   const etcd = await RealEtcd.start()
   const result = await write(`milena.etcd.endpoints=${etcd.endpoints}`)
+  // A broker that wrote to etcd after the keys are read would have more metadata than the fixture's etcd.
+  await endOrphans('etcd')
   const { kvs } = await callEtcd(etcd, 'range', { key: btoa('\0'), range_end: btoa('\0') })
   const kept = kvs.flatMap(({ key, value, lease }: Record<string, string>) => (lease ? [] : { key, value }))
   writeFileSync(ETCD_KEYS, JSON.stringify(kept))

@@ -4,13 +4,12 @@
 //   inside.ts check CASE ARCHIVE
 
 import assert from 'node:assert/strict'
-import { globSync, mkdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { run } from '../../clients/harness.ts'
-import { processFile } from '../../clients/instances/service.ts'
-import { eventually } from '../../harness/until.ts'
 import { CASES } from './cases.ts'
+import { endOrphans } from './orphans.ts'
 import { CHECKED_AT, DISK, passClockToInstances, WRITTEN_AT } from './sandbox.ts'
 
 const EXPECTED = 'expected.json'
@@ -37,17 +36,6 @@ async function write(): Promise<void> {
   // The journal and etcd's log are large, and mostly zeros.
   await run('cp', ['-a', '--sparse=always', '.', '../sparse'])
   await run('tar', ['-cJf', archive, '--sparse', '--sort=name', `--mtime=${WRITTEN_AT}`, '-C', '../sparse', '.'])
-}
-
-/** The brokers of instances and etcd outlive a killed node for a moment. /proc lists only the sandbox's processes. */
-async function endOrphans(): Promise<void> {
-  const isAlive = (pid: number) => processFile(pid, 'cmdline') !== ''
-  const worksHere = (pid: number) => pid !== process.pid && readlinkSync(`/proc/${pid}/cwd`).startsWith(process.cwd())
-  await eventually('the end of all orphans', () => {
-    const orphans = globSync('[0-9]*', { cwd: '/proc' }).map(Number).filter(isAlive).filter(worksHere)
-    for (const pid of orphans) process.kill(pid, 'SIGKILL')
-    return orphans.length === 0
-  })
 }
 
 async function check(): Promise<void> {
