@@ -124,7 +124,7 @@ await step('a voter returns by itself after its disk was full', async () => {
     cp -a /var/lib/milena /srv/disk; mount --bind /srv/disk/milena /var/lib/milena
     cat /dev/zero > /srv/disk/filler || systemctl start --no-block milena`,
   )
-  await retried(() => on(mq(3), "journalctl -o cat -u milena | grep -m1 -iE 'ENOSPC|no space left'"))
+  await retried(() => on(mq(3), "journalctl -o cat -u milena | grep -m1 -iE 'ENOSPC|no space left|disk is full'"))
   await on(mq(3), 'rm /srv/disk/filler')
   await checkServing()
   await on(
