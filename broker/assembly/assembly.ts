@@ -174,7 +174,7 @@ async function startParts(
   const controllerDispatch = () => new Dispatch(controlServices, controllerHandlersOf(node.config.role))
   if (voter === null) ports.controller?.serve(controllerDispatch())
   else voter.serve(node, ports, controllerDispatch(), controlServices)
-  await refuseOldBrokers(node, control)
+  await refuseOldBrokers(node, control, replication.router)
   refuseIgnoredRestore(node, control)
   if (node.config.role.isControllerOnly) {
     await expireSetAside(node, storage, control)

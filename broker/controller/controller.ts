@@ -15,7 +15,6 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/apis.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { heartbeatIntervalMs, sessionTimeoutMs } from '../config/session-timing.ts'
 import { type ControllerApi, type Mutations, NotCommitted } from '../metadata/controller-channel.ts'
-import { isTooOld } from '../metadata/features.ts'
 import { termRecords } from '../metadata/history.ts'
 import type { MetadataImage } from '../metadata/image.ts'
 import { type MetadataRecord, newRecord } from '../metadata/records.ts'
@@ -484,9 +483,7 @@ export class Controller {
     // A controller that most brokers cannot reach is more likely cut off than they are.
     const activeCount = [...this.image.brokers.values()].filter(({ fenced }) => !fenced).length
     const silentCount = this.#sessions.silentCount(sessionTimeoutMs(this.#config, 0, this.#starvation.slowdown) / 2)
-    // The nodes that replace brokers of an unsupported release are silent until those have been fenced.
-    const areTooOld = expired.every(({ brokerId }) => isTooOld(this.image.brokers.get(brokerId) ?? { features: [] }))
-    if (2 * silentCount > activeCount && !areTooOld && tenure?.stepDown()) return
+    if (2 * silentCount > activeCount && tenure?.stepDown()) return
     for (const { brokerId, epoch } of expired)
       this.#fence(brokerId, epoch, 'broker is fenced: its session has timed out')
   }

@@ -60,17 +60,8 @@ export class PathChecks {
     if (results.every((isOpen) => isOpen === false)) for (const { id } of asked) this.cutOff.add(id)
   }
 
-  /** Whether a broker responds to this one. The request is one that Kafka serves too. */
-  async probe(brokerId: number): Promise<boolean> {
-    return await this.#options.router.toBroker(brokerId, {
-      api: 'Metadata',
-      lane: 'probe',
-      timeoutMs: this.#timeoutMs,
-      local: () => true,
-      request: () => NO_TOPICS,
-      result: () => true,
-      unavailable: () => false,
-    })
+  probe(brokerId: number): Promise<boolean> {
+    return probe(this.#options.router, brokerId, this.#timeoutMs)
   }
 
   /** Whether one broker can connect to another. Undefined: the first has not responded. */
@@ -108,4 +99,17 @@ export class PathChecks {
       client.close()
     }
   }
+}
+
+/** Whether a broker responds to this one. The request is one that Kafka serves too. */
+export async function probe(router: PeerRouter, brokerId: number, timeoutMs: number): Promise<boolean> {
+  return await router.toBroker(brokerId, {
+    api: 'Metadata',
+    lane: 'probe',
+    timeoutMs,
+    local: () => true,
+    request: () => NO_TOPICS,
+    result: () => true,
+    unavailable: () => false,
+  })
 }
