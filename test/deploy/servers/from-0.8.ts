@@ -19,7 +19,7 @@ const withEarlier = (script: string) => script.replace(/^milena /gm, 'earlier-mi
 await step('release 0.8 installs a separate etcd, and the cluster gets records, jobs, users and a backup', async () => {
   await follow('deploy.md', stepTitle(2), withEarlier)
   await bash(ALLOW_LOAD)
-  await nameBucket(site)
+  await nameBucket(site, withEarlier)
   await bash('earlier-milena servers install prod earlier/milena-*.tar.gz')
   for (const host of HOSTS) assert.equal(await on(host, 'systemctl is-active etcd'), 'active')
   load = await startLoad(site, HOSTS)
