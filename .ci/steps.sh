@@ -7,6 +7,7 @@ deadline_seconds=$((24 * 3600)) # no step runs beyond this time from the start
 selected_steps='' # a regular expression; a step whose name does not match is skipped
 max_jobs=2
 TIMEFORMAT='%U %S'
+export NODE_COMPILE_CACHE="$PWD/node_modules/.cache/milena-tests" # as in test/run.ts
 
 # refuse MESSAGE: ends the script because of a mistake on its command line.
 refuse() {

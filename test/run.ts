@@ -220,7 +220,7 @@ async function runJobs(jobs: readonly Job[], endMs: number): Promise<Counts & { 
   return { ...total, leftOut }
 }
 
-/** The jobs for `--changed`, and the filter for the steps of .ci/run that the change can also affect. */
+/** The jobs for `--changed`, and the filter for the steps in .ci/ that the change can also affect. */
 function planOfChange(revision: string | undefined): Plan {
   const changed = changedFiles(revision)
   const code = sourceFiles(['ts']).filter(({ path }) => path.startsWith('test/') || changed.includes(path))
@@ -275,7 +275,7 @@ if (leftOut.length > 0 && !hasBailed) {
   print(`the budget of ${budget} s has left out ${sizeOf(leftOut)}; pass --budget none, or run:`)
   for (const command of commandsFor(leftOut, testFiles(['test'], '{test,slow}'), FIRST_SEED)) print(`  ${command}`)
 }
-if (filter !== '') print(`the change can also affect: .ci/run '${filter}'`)
+if (filter !== '') print(`the change can also affect these steps of .ci/run and .ci/release: '${filter}'`)
 if (passed === 0) print('no test has passed')
 print(`in ${secondsSince(start)} s`)
 print(`${passed} passed, ${failed} failed`)

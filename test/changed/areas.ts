@@ -6,7 +6,7 @@ export interface Area {
   readonly tests?: readonly string[]
   /** Each is a kind of test/sim/crash.ts, and then perhaps the rows for its `--only`. */
   readonly campaigns?: readonly string[]
-  /** Regular expressions for the names of steps of .ci/run. */
+  /** Regular expressions for the names of steps of .ci/run and .ci/release. */
   readonly steps?: readonly string[]
 }
 
@@ -24,7 +24,15 @@ export const SEED_COUNTS: Readonly<Record<string, number>> = {
   voters: 15,
 }
 
-const KAFKA_CLIENTS = ['conformance', 'Java tools', 'Streams', 'native clients', 'old clients']
+const KAFKA_CLIENTS = [
+  'conformance',
+  'Java tools',
+  'Streams',
+  'native clients',
+  'old clients',
+  'exactly once',
+  'mirror',
+]
 const REAL_CLUSTERS = [
   'faults in a cluster',
   'power failure',
@@ -37,7 +45,7 @@ const RELEASES = ['package', 'released', 'rolling upgrade']
 const SECURITY = ['logins', 'ACLs of groups', 'TLS', 'secured cluster']
 const REST = ['REST clients', 'SQS clients', 'console', 'released surface']
 const QUEUES = ['REST clients', 'SQS clients', 'share group']
-const DEPLOYMENT = ['Helm chart', 'alert rules']
+const DEPLOYMENT = ['Helm chart', 'alert rules', 'servers', 'Compose']
 
 const STORAGE = {
   tests: ['storage', 'broker/data', 'broker/replication', 'system', 'clients/kill9.slow.ts'],

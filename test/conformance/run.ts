@@ -2,7 +2,7 @@
 //   node test/conformance/run.ts [SCENARIO …] [--verbose]     a name may end in *: 'every*' is all APIs and versions,
 //                                                             'controller*' what the controllers are asked,
 //                                                             'old*' the old versions, against Kafka 3.9.1
-//   node test/conformance/run.ts --sample                     what CI runs: see sample.ts
+//   node test/conformance/run.ts --sample                     a quick run: see sample.ts
 // KAFKA=HOST:PORT and MILENA_BOOTSTRAP=HOST:PORT take brokers that run already (fresh ones: names are the same in every
 // run); --on kafka compares Kafka with itself, which tells what in an answer is chance. One answer is one check.
 // Accepted differences are rows of test/conformance/accepted.md.

@@ -1,7 +1,9 @@
 // The latest release and then this checkout run on one data directory, and each turn ends with a real power failure
 // under load. So this checkout replays the release's journal, and its own. Needs root, Python and loop devices.
 //
-//   node --conditions=milena-source test/release/journal.ts
+//   unshare --mount node --conditions=milena-source test/release/journal.ts
+//
+// Without its own mounts, another test's namespace could copy the disk's, and keep it shut down after the power returns.
 
 import assert from 'node:assert/strict'
 import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'

@@ -11,7 +11,7 @@ const testCode = code.filter(({ path }) => path.startsWith('test/'))
 const areas = [...Object.values(AREAS), RESTORE]
 const places = areas.flatMap(({ tests = [] }) => tests.map((place) => `test/${place}`))
 const patterns = [...new Set(areas.flatMap(({ steps = [] }) => steps))].filter((pattern) => pattern !== '.')
-const script = readFileSync(join(root, '.ci/run'), 'utf8')
+const script = ['.ci/run', '.ci/release'].map((path) => readFileSync(join(root, path), 'utf8')).join('\n')
 const steps = [...script.matchAll(/\bstep(?:_once)? (['"])(.+?)\1/g)].map(([, , name]) => name!)
 
 t.test('every source file has a row in test/changed/areas.ts', async (t) => {
@@ -31,7 +31,7 @@ t.test('some row selects each test file', async (t) => {
   )
 })
 
-t.test('some row selects each step of .ci/run, other than those that run the test files', async (t) => {
+t.test('some row selects each step of .ci/run and .ci/release, other than those that run the test files', async (t) => {
   const unselected = steps.filter((name) => !patterns.some((pattern) => new RegExp(pattern).test(name)))
   t.strictSame(unselected.sort(), ['npm test', 'slow files in $folder', 'slow test files'])
 })
