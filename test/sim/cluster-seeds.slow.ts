@@ -6,7 +6,7 @@ import { onlyRows, runCampaign } from './cluster/campaign.ts'
 const withWorkload = (...names: string[]) => onlyRows([...names, 'withinModel', 'noRareModes'])
 
 await t.test('a log whose rollback finds the disk full catches up without a restart', async (t) => {
-  t.ok((await runCampaign(8393, withWorkload('retries'))).fullDisk > 0)
+  t.ok((await runCampaign(8393, withWorkload('retries', 'threeEtcds'))).fullDisk > 0)
 })
 
 await t.test('a damaged batch is repaired from another replica', async (t) => {

@@ -1,9 +1,9 @@
-// One run of the cluster campaign for each workload, every other one on etcd. More of them: test/sim/crash.ts.
+// One run of the cluster campaign for each workload, most of them on voters. More of them: test/sim/crash.ts.
 
 import { existsSync, readFileSync } from 'node:fs'
 import t from 'tap'
 import { seed } from '../host/implementations.ts'
-import { FAULTS, runCampaign, WORKLOADS } from './cluster/campaign.ts'
+import { BACKENDS, FAULTS, narrowed, runCampaign, WORKLOADS } from './cluster/campaign.ts'
 import { CHECKERS, rulesAffectedBy } from './cluster/changed-rules.ts'
 import { MUTATIONS, mutate } from './cluster/mutations.ts'
 import { COMBINED_ROWS } from './combined/campaign.ts'
@@ -24,12 +24,14 @@ const EVIDENCE = {
   groups: 'memberCommits',
 }
 
+const HOMES = ['voters', 'oneController', 'voters', 'threeEtcds', 'voters']
+
 for (const [index, [name, count]] of Object.entries(EVIDENCE).entries()) {
   await t.test(
     `a cluster under faults keeps its promises to the ${name} workload (seed ${seed + index})`,
     async (t) => {
       const report = await runCampaign(seed + index, {
-        backends: { backend: [1, index % 2 === 0 ? {} : { etcdMembers: 3 }] },
+        backends: narrowed(BACKENDS, [HOMES[index % HOMES.length]!]),
         workloads: { [name]: WORKLOADS[name]! },
       })
       t.ok(report[count]! > 0)

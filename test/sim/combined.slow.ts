@@ -8,7 +8,7 @@ const RUNS = [
   [2, 'oldFormats,compaction,encryption,severalDisks', 'oldMessages'],
   [4, 'mirror,shareGroups,replicatedSource,forced,faithful,sourceFault', 'copiedOffsets'],
   [1, 'mirror,restore,standby,singleSource,planned,outage', 'copiedOffsets'],
-  [3, 'delay,tiering,etcd,trimmedStream,restoredTiers,uncollected,outage,slowBucket', 'restoredRecords'],
+  [3, 'delay,tiering,voters,trimmedStream,restoredTiers,uncollected,outage,slowBucket', 'restoredRecords'],
 ] as const
 
 for (const [seed, only, count] of RUNS) {

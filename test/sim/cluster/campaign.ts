@@ -56,10 +56,10 @@ export type Choices<T> = Readonly<Record<string, readonly [weight: number, value
 
 /** Where the metadata is. An etcd on other machines is what the brokers of a dedicated instance see. */
 export const BACKENDS: Choices<Backend> = {
-  oneController: [3, {}],
+  voters: [14, { voterCount: 3 }],
+  oneController: [4, {}],
   oneEtcd: [1, { etcdMembers: 1 }],
-  threeEtcds: [2, { etcdMembers: 3 }],
-  voters: [1, { voterCount: 3 }],
+  threeEtcds: [1, { etcdMembers: 3 }],
 }
 
 /** Whether the controller moves replicas by itself. */
@@ -159,6 +159,13 @@ export function without<T>(choices: Choices<T>, names: readonly string[]): Choic
   return Object.fromEntries(Object.entries(choices).filter(([name]) => !names.includes(name)))
 }
 
+/** The named backends, or else the one that a named fault needs, or else all. */
+export function backendsFor(names: readonly string[]): Choices<Backend> {
+  const special = names.find((name) => name in ALL_FAULTS && !(name in FAULTS))
+  const needed = special === undefined ? [] : [special in FAULTS_WITH_VOTERS ? 'voters' : 'threeEtcds']
+  return narrowed(BACKENDS, names) ?? narrowed(BACKENDS, needed) ?? BACKENDS
+}
+
 /** Narrows each table of which a row is named. */
 export function onlyRows(names: readonly string[]): CampaignOptions {
   const unknown = names.filter(
@@ -168,11 +175,8 @@ export function onlyRows(names: readonly string[]): CampaignOptions {
       ),
   )
   if (unknown.length > 0) throw new Error(`the campaign has no backend, workload or fault named ${unknown}`)
-  const special = names.find((name) => name in ALL_FAULTS && !(name in FAULTS))
-  const needed = special === undefined ? [] : [special in FAULTS_WITH_VOTERS ? 'voters' : 'threeEtcds']
-  const backends = narrowed(BACKENDS, names) ?? narrowed(BACKENDS, needed)
   return {
-    backends,
+    backends: backendsFor(names),
     balancing: narrowed(BALANCING, names),
     acks: narrowed(ACKS, names),
     only: names,
@@ -195,7 +199,7 @@ const RECOVERY_LIMIT_MS = 60_000
 /** Returns counts of what happened. Throws if a check fails. */
 export function runCampaign(seed: number, options: CampaignOptions = {}): Promise<Record<string, number>> {
   const random = new SeededRandom(-seed)
-  const [backend, home] = draw(options.backends ?? without(BACKENDS, ['voters']), random)
+  const [backend, home] = draw(options.backends ?? BACKENDS, random)
   const [name, start] = draw(options.workloads ?? WORKLOADS, random)
   const { only = [] } = options
   const { faultsBeyondModel: beyond = [] } = start

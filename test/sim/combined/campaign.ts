@@ -102,10 +102,10 @@ export async function runCombined(seed: number, { only = [], onLog, meetings }: 
   const features = FEATURE_NAMES.filter((name) => stage.has[name])
   const run = () => withFrequentMerges(seed, () => play(stage, only))
   const counts = await withRareModes(stage.cluster, only, onLog, run).catch((cause: Error): Counts => {
-    throw new Error(`${sideOf(stage.isWithinModel)}, with ${features}: ${cause.stack}`, { cause })
+    throw new Error(`${sideOf(stage.isWithinModel)}, ${stage.backendName}, with ${features}: ${cause.stack}`, { cause })
   })
   meetings?.add(features.filter((name) => !(name in EVIDENCE) || counts[EVIDENCE[name]!]! > 0))
-  return { [sideOf(stage.isWithinModel)]: 1, ...counts }
+  return { [sideOf(stage.isWithinModel)]: 1, [stage.backendName]: 1, ...counts }
 }
 
 async function play(stage: CombinedStage, only: readonly string[]): Promise<Counts> {

@@ -24,7 +24,6 @@ export const FEATURES = {
   severalDisks: 0.4,
   /** Of the runs beyond the model of faults, because its topic has two replicas. */
   oldFormats: 0.7,
-  etcd: 0.3,
   balancing: 0.25,
 }
 
@@ -38,7 +37,6 @@ const IN_DISASTER: Partial<Record<Feature, number>> = {
   transactions: 0.6,
   queues: 0.2,
   encryption: 0.3,
-  etcd: 0.5,
 }
 
 /** If `only` names features, the run has exactly those. A restore brings backups with it. */
@@ -51,7 +49,7 @@ export function drawFeatures(random: SeededRandom, only: readonly string[], isWi
   })
   const has: Features = Object.fromEntries(rows)
   const restore = has.restore || only.includes('disaster')
-  return { ...has, etcd: has.etcd && !only.includes('voters'), restore, backups: has.backups || restore }
+  return { ...has, restore, backups: has.backups || restore }
 }
 
 export const hasBucket = (has: Features): boolean => has.tiering || has.backups

@@ -3,7 +3,7 @@
 import type { SeededRandom } from '../../../host/simulated/random.ts'
 import type { Backend } from '../../harness/cluster.ts'
 import type { BackupStage } from '../backup/workload.ts'
-import { ACKS, type Choices, draw, narrowed, WITHIN_ROWS, without } from '../cluster/campaign.ts'
+import { ACKS, BACKENDS, backendsFor, type Choices, draw, narrowed, WITHIN_ROWS, without } from '../cluster/campaign.ts'
 import { ETCD_PROPERTIES } from '../cluster/etcd-faults.ts'
 import { BurstPace } from '../cluster/pace.ts'
 import { modeProperties } from '../cluster/rare-modes.ts'
@@ -43,7 +43,7 @@ const BEYOND_ROWS = ['disaster', 'twoReplicas', 'oneReplica', 'uncleanStream', '
 export const STAGE_ROWS = {
   disaster: null,
   ...SIDES,
-  voters: null,
+  ...BACKENDS,
   ...MODES,
   ...SET_UPS,
   ...ACKS,
@@ -58,6 +58,7 @@ export interface CombinedStage extends BackupStage {
   readonly isDisaster: boolean
   readonly has: Features
   readonly backend: Backend
+  readonly backendName: string
   readonly random: SeededRandom
   readonly pace: BurstPace
   /** The nodes read them at each start. */
@@ -92,8 +93,8 @@ export function createStage(seed: number, random: SeededRandom, only: readonly s
     ...((has.balancing || only.includes('lastingFaults')) && { 'replica.fetch.max.bytes': '1048576' }),
     'default.replication.factor': String(replicationFactor),
   }
-  const properties = { ...common, ...(has.etcd && ETCD_PROPERTIES) }
-  const backend = has.etcd ? { etcdMembers: random.pick([1, 3]) } : { voterCount: only.includes('voters') ? 3 : 0 }
+  const [backendName, backend] = draw(backendsFor(only), random)
+  const properties = { ...common, ...(backend.etcdMembers ? ETCD_PROPERTIES : {}) }
   const cluster = new CampaignCluster(properties, seed, { ...backend, isInit })
   const { simulation } = cluster
   simulation.maxEventCount = MAX_EVENTS
@@ -110,6 +111,7 @@ export function createStage(seed: number, random: SeededRandom, only: readonly s
     isDisaster,
     has,
     backend,
+    backendName,
     random,
     properties,
     rehearsalProperties: { ...common, ...(isDisaster && RETENTION.restored) },

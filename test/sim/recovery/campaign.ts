@@ -4,10 +4,18 @@
 //
 //   start ──▶ ( fault ─ destroy data of stopped nodes ─ some return, one by one ) … ──▶ all return ──▶ verify
 //
-// The even seeds lose the metadata or start without a disk instead (metadata/campaign.ts).
+// The even seeds without voters lose the metadata or start without a disk instead (metadata/campaign.ts).
 
 import { SeededRandom } from '../../../host/simulated/random.ts'
-import { brokerProperties, type Choices, draw, grownPartitions, narrowed, without } from '../cluster/campaign.ts'
+import {
+  BACKENDS,
+  brokerProperties,
+  type Choices,
+  draw,
+  grownPartitions,
+  narrowed,
+  without,
+} from '../cluster/campaign.ts'
 import { ETCD_PROPERTIES } from '../cluster/etcd-faults.ts'
 import { shuffled } from '../cluster/faults.ts'
 import { BurstPace } from '../cluster/pace.ts'
@@ -23,8 +31,9 @@ import { giveUpLostLogs } from './lost-logs.ts'
 import { METADATA_ROWS, runMetadataLoss } from './metadata/campaign.ts'
 import { createTopic, type Topic, Writer } from './topics.ts'
 
-const BACKENDS: Choices<number> = { oneController: [1, 0], oneEtcd: [1, 1] }
-const REPLICA_ROWS = { replicas: null, voters: null, withinModel: null, ...FAULTS, ...DESTRUCTIONS, ...STRIKES }
+/** The recovery of voters takes the same steps as that of an etcd on other machines, so that has a large share here. */
+const METADATA_BACKENDS: typeof BACKENDS = { oneController: [1, {}], oneEtcd: [1, { etcdMembers: 1 }] }
+const REPLICA_ROWS = { replicas: null, withinModel: null, ...FAULTS, ...DESTRUCTIONS, ...STRIKES }
 export const RECOVERY_ROWS = { ...SIDES, ...MODE_ROWS, ...BACKENDS, ...SET_UPS, ...REPLICA_ROWS, ...METADATA_ROWS }
 
 /** Returns counts of what happened. Throws if a check fails. `only` narrows each table of which it names a row. */
@@ -32,11 +41,13 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
   const unknown = only.filter((name) => !Object.hasOwn(RECOVERY_ROWS, name))
   if (unknown.length > 0) throw new Error(`the recovery campaign has no backend or fault named ${unknown}`)
   const random = new SeededRandom(-seed)
-  const hasVoters = only.includes('voters')
-  const [backend, etcdMembers] = draw(hasVoters ? { voters: [1, 0] } : (narrowed(BACKENDS, only) ?? BACKENDS), random)
   const isNamed = (rows: object) => only.some((name) => name in rows)
-  if (isNamed(METADATA_ROWS) || (seed % 2 === 0 && !isNamed(REPLICA_ROWS)))
+  const backends = narrowed(BACKENDS, only) ?? (isNamed(METADATA_ROWS) ? METADATA_BACKENDS : BACKENDS)
+  const [backend, { etcdMembers = 0, voterCount = 0 }] = draw(backends, random)
+  if (isNamed(METADATA_ROWS) || (voterCount === 0 && seed % 2 === 0 && !isNamed(REPLICA_ROWS))) {
+    if (voterCount > 0) throw new Error('the runs that lose the metadata have no voters')
     return runMetadataLoss(seed, etcdMembers, only, onLog)
+  }
   const isWithin = isWithinModel(seed, only, { beyond: SILENT_LOSSES }, 0.4)
   const properties = {
     ...brokerProperties(random),
@@ -47,11 +58,7 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
     'replica.fetch.max.bytes': random.pick(['1', '300', '1048576']),
     'log.cleaner.backoff.ms': random.pick(['300', '1000']),
   }
-  const cluster = new AuditedCluster(properties, seed, {
-    etcdMembers,
-    voterCount: hasVoters ? 3 : 0,
-    isInit: usesInit(seed, only),
-  })
+  const cluster = new AuditedCluster(properties, seed, { etcdMembers, voterCount, isInit: usesInit(seed, only) })
   const counts: Record<string, number> = { [sideOf(isWithin)]: 1, [backend]: 1 }
   return withRareModes(cluster, only, onLog, async () => {
     const { simulation } = cluster

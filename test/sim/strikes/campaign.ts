@@ -8,6 +8,7 @@ import { replicationDefaults } from '../../../broker/config/local-cluster.ts'
 import { isReassigning } from '../../../broker/controller/balance/assignments.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
 import {
+  BACKENDS,
   brokerProperties,
   type Choices,
   draw,
@@ -30,10 +31,8 @@ import { PLANS, type Plan, type Scene } from './scripts.ts'
 import { WORKLOADS } from './workloads.ts'
 
 const SIZES: Choices<number> = { oneNode: [1, 1], threeNodes: [1, 3], fiveNodes: [3, 5] }
-/** The number of etcd members. Without etcd, node 1 has the only metadata log, and is never lost. */
-const BACKENDS: Choices<number> = { oneController: [1, 0], oneEtcd: [1, 1] }
 const LOSSES: Choices<null> = { allReturn: [1, null], deadNode: [2, null], lostDisk: [2, null] }
-const TABLES = [SIZES, BACKENDS, { voters: null }, LOSSES, WORKLOADS, PLANS]
+const TABLES = [SIZES, BACKENDS, LOSSES, WORKLOADS, PLANS]
 
 const STRIKE_COUNT = 4
 /** From an event to the power failure: at once, during the next fsyncs, or after the other nodes have reacted. */
@@ -58,18 +57,18 @@ export function runStrikes(seed: number, only: readonly string[] = [], onLog?: (
   const isPlanned = (fits: (plan: Plan) => boolean) => Object.keys(rows(PLANS, fits)).length > 0
   const sizes = rows(SIZES, (count) => isPlanned(({ minNodeCount }) => minNodeCount <= count))
   const [size, nodeCount] = draw(sizes, random)
-  const [backend, etcdMembers] = draw(rows(BACKENDS), random)
+  const [backend, { etcdMembers = 0, voterCount = 0 }] = draw(rows(BACKENDS), random)
   const workloads = rows(WORKLOADS, ({ hasSwaps }) => hasSwaps || isPlanned(({ kind }) => kind !== 'swap'))
   const [name, row] = draw(workloads, random)
   const plans = rows(PLANS, ({ kind, minNodeCount }) => minNodeCount <= nodeCount && (kind !== 'swap' || row.hasSwaps))
   const own = { ...replicationDefaults(nodeCount), ...PROPERTIES, ...row.properties }
-  const home = only.includes('voters') ? { voterCount: Math.min(3, nodeCount) } : { etcdMembers }
+  const home = { etcdMembers, voterCount: Math.min(voterCount, nodeCount) }
   const cluster = new FaultyCluster({ ...brokerProperties(random), ...own }, seed, home)
   cluster.diskOptions = { ...diskOfSeed(seed), syncLatencyMs: [0.3, random.pick([3, 20])] }
   return withCluster(cluster, onLog, async () => {
     const { simulation } = cluster
     simulation.network.latencyMs = [0.05, random.pick([0.3, 2])]
-    cluster.note(`${size}, ${cluster.voters === null ? backend : 'voters'}, workload ${name}`)
+    cluster.note(`${size}, ${backend}, workload ${name}`)
     await cluster.startAll(Array.from({ length: nodeCount }, (_, index) => index + 1))
     const placement = rotatingPlacement(cluster.nodeIds, random.below(nodeCount), Math.min(3, nodeCount))
     const stage = { cluster, placement, pace: new BurstPace(simulation), isWithinModel: true }
@@ -80,7 +79,7 @@ export function runStrikes(seed: number, only: readonly string[] = [], onLog?: (
     const audit = new ReplicaAudit(cluster, partitions, compacted, (topic) => workload.keptOffset?.(topic) ?? 0)
     const target = { ...stage, random, partitions, mayDestroyCopy: false }
     const scene: Scene = { ...target, topic: row.topic, events, faults: new Set(), holdBack: workload.holdBack }
-    const counts: Record<string, number> = {}
+    const counts: Record<string, number> = { [backend]: 1 }
     try {
       await converge(scene)
       for (let left = STRIKE_COUNT; left > 0; left--) {
