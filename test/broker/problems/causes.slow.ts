@@ -1,4 +1,4 @@
-// Each single fault is one entry of the list of problems, on both backends.
+// Each single fault is one entry of the list of problems, with one controller and with voters.
 
 import t from 'tap'
 import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
@@ -21,10 +21,10 @@ await loadOperatorCalls()
 
 const random = new SeededRandom(seed)
 
-for (const [backend, etcdMembers] of Object.entries({ controller: 0, etcd: 3 })) {
-  const create = () => new FaultyCluster({ 'min.insync.replicas': '2' }, seed, { etcdMembers })
+for (const [backend, voterCount] of Object.entries({ 'one controller': 0, voters: 3 })) {
+  const create = () => new FaultyCluster({ 'min.insync.replicas': '2' }, seed, { voterCount })
   for (const name of Object.keys(SINGLE_FAULTS)) {
-    await t.test(`with the ${backend} backend, the list names ${name} alone`, async (t) => {
+    await t.test(`with ${backend}, the list names ${name} alone`, async (t) => {
       const cluster = create()
       await cluster.startAll([1, 2, 3])
       await Liveness.start({ cluster, placement: rotatingPlacement(cluster.nodeIds, 0, 3) })

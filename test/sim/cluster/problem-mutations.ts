@@ -23,6 +23,12 @@ export const PROBLEM_MUTATIONS = {
     broken: '{}',
     ...IN_CAMPAIGN,
   },
+  'a voter that does not serve is a problem': {
+    file: 'broker/problems/checks/voters.ts',
+    original: "found.push({ name: 'voter_down', subject, detail: diskFault ?? member.problem })",
+    broken: '{}',
+    ...IN_CAMPAIGN,
+  },
   'a symptom stands under its cause': {
     file: 'broker/problems/causes.ts',
     original: 'if (parent !== undefined) parents.set(problem, parent)',
@@ -34,6 +40,7 @@ export const PROBLEM_MUTATIONS = {
     original: 'one.atMs > sinceMs',
     broken: 'false',
     ...IN_TEST,
+    test: 'test/broker/problems/voters.slow.ts',
   },
   'a problem leaves the list when it has passed': {
     file: 'broker/problems/tracker.ts',

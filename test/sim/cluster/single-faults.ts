@@ -87,7 +87,9 @@ export const SINGLE_FAULTS: Readonly<Record<string, SingleFault>> = {
     const { network } = cluster.simulation
     const ends = [cluster.machine(id), cluster.machine(otherId)] as const
     network.partition(...ends)
-    const names = (one: number, other: number) => on(one, /^broker_unhealthy$/, new RegExp(`broker ${other}$`))
+    const names = (one: number, other: number) => (cause: Listed) =>
+      on(one, /^broker_unhealthy$/, new RegExp(`broker ${other}$`))(cause) ||
+      (on(one, /^out_of_reach$/)(cause) && cause.part === `voter ${other}`)
     // A node that has lost its link to the controller is fenced, and says so.
     const isCutOff = (cause: Listed) => [id, otherId].some((end) => on(end, /^out_of_reach$/, /controller/)(cause))
     const fits = (cause: Listed) => names(id, otherId)(cause) || names(otherId, id)(cause) || isCutOff(cause)

@@ -6,6 +6,7 @@ import { batchOf } from '../../harness/broker.ts'
 import type { Listed } from '../../harness/problems.ts'
 import { sendOnce } from '../../harness/send-once.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
+import { listedVoters } from '../voters/changes.ts'
 import { PARTITION_COUNT, TOPIC } from './liveness.ts'
 import { storedBatches, storedSegments } from './stored-logs.ts'
 
@@ -14,7 +15,7 @@ const ABSENT = /^broker_(down|silent)$/
 const UNAVAILABLE = /^(offline_partitions|below_min_isr|partitions_\w+)$/
 
 export interface Symptom {
-  readonly kind: 'nodes' | 'bucket' | 'writes' | 'copies'
+  readonly kind: 'nodes' | 'voters' | 'bucket' | 'writes' | 'copies'
   readonly text: string
   fits(problem: Listed): boolean
 }
@@ -60,6 +61,7 @@ export class Symptoms {
     for (const id of nodeIds.filter((one) => !this.isUp(one))) {
       yield { kind: 'nodes', text: `node ${id} does not run`, fits: (one) => is(one, ABSENT, id) }
     }
+    if (this.#cluster.voters !== null) yield* this.#ofVoters()
     const { refused, unanswered } = simulation.bucket.faults
     if (refused === 1 || unanswered === 1) {
       // The node that keeps the bucket is the catalog's leader, which may be missing or out of reach.
@@ -67,6 +69,17 @@ export class Symptoms {
       yield { kind: 'bucket', text: 'the bucket takes nothing', fits }
     }
     for (let index = 0; index < PARTITION_COUNT; index++) yield* this.#ofPartition(index)
+  }
+
+  *#ofVoters(): Generator<Symptom> {
+    const { members } = this.#cluster.voters!
+    const voterIds = listedVoters(this.#cluster).flatMap(({ nodeId, state }) => (state === 'voting' ? nodeId : []))
+    const downIds = voterIds.filter((id) => !members.has(id) || !this.#awake.has(id))
+    for (const id of downIds) {
+      yield { kind: 'voters', text: `voter ${id} does not serve`, fits: (one) => is(one, /^voter_down$/, id) }
+    }
+    if (this.#cluster.voters!.leaderId !== null && 2 * downIds.length < voterIds.length) return
+    yield { kind: 'voters', text: 'the voters have no quorum', fits: (one) => is(one, /^quorum_unavailable$/) }
   }
 
   *#ofPartition(index: number): Generator<Symptom> {

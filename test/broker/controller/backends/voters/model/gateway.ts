@@ -6,7 +6,24 @@ import type { Member } from './member.ts'
 import type { Request } from './raft.ts'
 
 export const VERSION = '3.6.5'
-const DATABASE_SIZE = String(1024 * 1024)
+export const QUOTA = 2 ** 31
+
+/** What all members report of their database files, which the model lacks. Only a test changes it for the worse. */
+export class Database {
+  size = 1024 * 1024
+  readonly usedSize = this.size
+  /** With either, the members take no more data. */
+  alarm: 'NOSPACE' | 'CORRUPT' | null = null
+  /** Whether the disks have room for the copy that a defragmentation makes. */
+  canShrink = true
+}
+
+/** What a member's gateway needs of its process. */
+export interface Surroundings {
+  readonly database: Database
+  /** For a member that a request adds. */
+  newId(): string
+}
 
 export function respondToPeer({ machine }: Member, { path, body }: ModelRequest): string {
   if (path === '/version') return sized(JSON.stringify({ etcdserver: VERSION, etcdcluster: '3.6.0' }))
@@ -17,19 +34,18 @@ export function respondToPeer({ machine }: Member, { path, body }: ModelRequest)
   return sized(hash === undefined ? 'mvcc: required revision is a future revision' : JSON.stringify({ hash }))
 }
 
-/** `newId` is for a member that the request adds. */
 export async function respondToClient(
   member: Member,
   { path, body }: ModelRequest,
-  newId: () => string,
+  around: Surroundings,
 ): Promise<string> {
   await member.ready
-  if (path === '/metrics') return sized(metricsOf(member))
+  if (path === '/metrics') return sized(metricsOf(member, around.database))
   try {
     if (member.isLearner && path !== '/v3/maintenance/status')
       throw new Refusal(9, 400, 'rpc not supported for learner')
     if (member.raft.leaderId === null) throw new Refusal(14, 503, 'no leader')
-    const fields = await execute(member, path, JSON.parse(body), newId)
+    const fields = await execute(member, path, JSON.parse(body), around)
     const response = { header: { ...member.machine.store.header, member_id: member.id }, ...fields }
     return path === '/v3/lease/keepalive' ? chunked(200, { result: response }) : sized(JSON.stringify(response))
   } catch (error) {
@@ -38,13 +54,23 @@ export async function respondToClient(
   }
 }
 
-async function execute(member: Member, path: string, request: Request, newId: () => string): Promise<object> {
+async function execute(member: Member, path: string, request: Request, around: Surroundings): Promise<object> {
   const { raft, machine } = member
+  const { database, newId } = around
+  const { alarm } = database
   switch (path) {
     case '/v3/maintenance/status': {
-      const sizes = { dbSize: DATABASE_SIZE, dbSizeInUse: DATABASE_SIZE }
-      return { leader: raft.leaderId, raftAppliedIndex: String(raft.applied), isLearner: member.isLearner, ...sizes }
+      const sizes = { dbSize: String(database.size), dbSizeInUse: String(database.usedSize) }
+      const state = { leader: raft.leaderId, raftAppliedIndex: String(raft.applied), isLearner: member.isLearner }
+      return { ...state, ...sizes, ...(alarm && { errors: [`memberID:${member.id} alarm:${alarm} `] }) }
     }
+    case '/v3/maintenance/defragment':
+      if (!database.canShrink) throw new Refusal(2, 500, 'no space left on device')
+      database.size = database.usedSize
+      return {}
+    case '/v3/maintenance/alarm':
+      if (request.action === 'DEACTIVATE' && request.alarm === alarm) database.alarm = null
+      return { alarms: alarm === null ? [] : [{ memberID: member.id, alarm }] }
     case '/v3/maintenance/transfer-leadership':
       await member.handOverTo(request.targetID)
       return {}
@@ -64,13 +90,15 @@ async function execute(member: Member, path: string, request: Request, newId: ()
       await member.catchUp()
       return machine.store.txn(request)
   }
+  if (alarm === 'CORRUPT') throw new Refusal(15, 500, 'corrupt cluster')
+  if (alarm === 'NOSPACE' && /\/(put|txn|grant)$/.test(path)) throw new Refusal(8, 429, 'mvcc: database space exceeded')
   return member.propose(path, request)
 }
 
-function metricsOf({ raft }: Member): string {
+function metricsOf({ raft }: Member, { size }: Database): string {
   return [
-    `etcd_mvcc_db_total_size_in_bytes ${DATABASE_SIZE}`,
-    'etcd_server_quota_backend_bytes 2.147483648e+09',
+    `etcd_mvcc_db_total_size_in_bytes ${size}`,
+    `etcd_server_quota_backend_bytes ${QUOTA.toExponential()}`,
     `etcd_server_has_leader ${Number(raft.leaderId !== null)}`,
     `etcd_disk_wal_fsync_duration_seconds_count ${raft.applied}`,
     '',

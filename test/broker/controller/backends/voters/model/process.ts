@@ -8,7 +8,7 @@ import type { Connection } from '../../../../../../host/network.ts'
 import { sleep } from '../../../../../../host/scheduling/sleep.ts'
 import type { SimulatedHost, SimulatedNode } from '../../../../../../host/simulated/node.ts'
 import { type ModelRequest, requestIn } from '../../etcd/model-http.ts'
-import { respondToClient, respondToPeer } from './gateway.ts'
+import { type Database, respondToClient, respondToPeer } from './gateway.ts'
 import { BOOTSTRAP, type Listed } from './machine.ts'
 import { Member } from './member.ts'
 import type { Sockets } from './sockets.ts'
@@ -19,6 +19,7 @@ const MAX_START_MS = 20
 export interface ProcessOptions {
   readonly node: SimulatedNode
   readonly sockets: Sockets
+  readonly database: Database
   readonly args: readonly string[]
   readonly directory: string
   readonly onLine: (line: string) => void
@@ -90,9 +91,9 @@ export class ModelProcess implements EtcdProcess {
     this.member = member
     member.isRunning = this.isRunning
     if (!this.isRunning) return
-    const newId = () => String(2 ** 32 + host.random.below(2 ** 30))
+    const around = { database: this.#options.database, newId: () => String(2 ** 32 + host.random.below(2 ** 30)) }
     this.#listen(flags['listen-peer-urls']!, async (request) => respondToPeer(member, request))
-    this.#listen(flags['listen-client-urls']!, (request) => respondToClient(member, request, newId))
+    this.#listen(flags['listen-client-urls']!, (request) => respondToClient(member, request, around))
   }
 
   /** The first member that responds tells a new one its id. Ends the process if it does not list exactly `urls`. */

@@ -17,7 +17,10 @@ export interface Entry {
 
 /** The fields of the gateway's requests. Each path has only some of them. */
 export type Request = Txn &
-  Record<'ID' | 'targetID' | 'TTL' | 'key' | 'value', string> & { peerURLs: string[]; isLearner?: boolean }
+  Record<'ID' | 'targetID' | 'TTL' | 'key' | 'value' | 'action' | 'alarm', string> & {
+    peerURLs: string[]
+    isLearner?: boolean
+  }
 
 export interface Command {
   readonly path: string

@@ -7,12 +7,13 @@ import '../../../../../../broker/controller/backends/etcd-backend.ts'
 import type { LocalEtcd } from '../../../../../../host/local-etcd.ts'
 import type { SimulatedHost, SimulatedNode } from '../../../../../../host/simulated/node.ts'
 import type { ModelStore } from '../../etcd/model-store.ts'
-import { VERSION } from './gateway.ts'
+import { Database, VERSION } from './gateway.ts'
 import type { Member } from './member.ts'
 import { ModelProcess } from './process.ts'
 import { Sockets } from './sockets.ts'
 
 export class VotersModel {
+  readonly database = new Database()
   /** By node id, the last one that was started. */
   readonly #processes = new Map<number, ModelProcess>()
 
@@ -22,7 +23,7 @@ export class VotersModel {
     const etcd: LocalEtcd = {
       findProgram: async () => ({ path: 'etcd', version: VERSION }),
       start: (_program, args, directory, onLine) => {
-        const started = new ModelProcess({ node, sockets, args, directory, onLine })
+        const started = new ModelProcess({ node, sockets, database: this.database, args, directory, onLine })
         this.#processes.set(nodeId, started)
         return started
       },
