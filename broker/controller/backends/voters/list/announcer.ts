@@ -50,7 +50,8 @@ export class Announcer {
     const { known, announcement } = this.#options
     if (known.quorum === null) return POLL_INTERVAL_MS
     const responses = responsesIn(await known.poll())
-    const own = await announcement()
+    // A stop ends the poll, and an announcement reads the disk and may run etcd for its version.
+    const own = this.#task.isStopped ? null : await announcement()
     if (own === null || this.#task.isStopped) return POLL_INTERVAL_MS
     const voters = responses.filter(({ nodeId, nonce }) => nonce === null && known.otherIds.includes(nodeId))
     const joinsAt = voters.find(({ isServing }) => isServing)
