@@ -8,7 +8,7 @@ import { Refusal } from '../../etcd/model-store.ts'
 import { PUBLISH, StateMachine } from './machine.ts'
 import { Peers } from './peers.ts'
 import { type Command, changesMembers, Raft, type RaftMessage, type Update } from './raft.ts'
-import type { Wal } from './wal.ts'
+import type { HardState, Wal, WalRecord } from './wal.ts'
 
 const REMOVED = 'the member has been permanently removed from the cluster'
 /** A member that has applied its own removal runs for this long, also at each later start. */
@@ -42,6 +42,11 @@ interface Call {
   readonly reject: (refusal: Refusal) => void
 }
 
+interface Save {
+  readonly update: Update | null
+  readonly done: () => void
+}
+
 export class Member {
   readonly id: string
   readonly raft: Raft
@@ -54,8 +59,10 @@ export class Member {
   readonly #calls = new Map<string, Call>()
   /** Each is called when the state may have changed, until it returns true. */
   readonly #waits = new Set<() => boolean>()
-  /** The callbacks of the updates that have been written since the running fsync began. null: none runs. */
-  #unsynced: (() => void)[] | null = null
+  /** The updates that wait for the running fsync, and then share one write. null: none runs. */
+  #queued: Save[] | null = null
+  /** A commit index that has come without entries waits in etcd's buffer, and precedes the next write. */
+  #buffered: HardState | null = null
   #tickCount = 0
 
   constructor(options: MemberOptions) {
@@ -123,7 +130,7 @@ export class Member {
       const [heirId] = others.sort((left, right) => this.raft.shareOf(right) - this.raft.shareOf(left))
       await this.handOverTo(heirId!).catch(unlessRefusal)
     }
-    if (this.isRunning) await new Promise<void>((resolve) => this.#save(this.#commitRecord, resolve))
+    if (this.isRunning) await new Promise<void>((resolve) => this.#save(null, resolve))
   }
 
   /** Only for the leader. */
@@ -133,9 +140,9 @@ export class Member {
     }
   }
 
-  get #commitRecord(): Update {
-    const { log, ...state } = this.raft.state
-    return { ...state, after: log.length, entries: [] }
+  get #hardState(): HardState {
+    const { term, vote, commit } = this.raft.state
+    return { term, vote, commit }
   }
 
   async #publish(): Promise<void> {
@@ -192,24 +199,25 @@ export class Member {
     const { host, exit } = this.#options
     const outcome = outcomeOf(() => this.machine.apply(command))
     if (command.callId !== undefined) this.#settle(command.callId, outcome)
+    if (this.#queued === null) this.#buffered = this.#hardState
     if (!changesMembers(command)) return
-    // etcd buffers the commit index until its next fsync, unless the buffer happens to be full.
-    if (host.random.below(2) === 0) this.#write(this.#commitRecord)
+    // The buffer happens to be full.
+    if (this.#queued === null && host.random.below(2) === 0) this.#write([])
     if (!this.machine.removedIds.has(this.id)) return
     // Its database records the removal at once.
-    this.#save(this.#commitRecord, () => {})
+    this.#save(null, () => {})
     host.timers.after(REMOVED_STOP_MS, () => exit(REMOVED))
   }
 
-  #save(update: Update, done: () => void): void {
-    if (!this.#write(update)) return
-    if (this.#unsynced === null) this.#sync([done])
-    else this.#unsynced.push(done)
+  #save(update: Update | null, done: () => void): void {
+    if (this.#queued === null) this.#sync([{ update, done }])
+    else this.#queued.push({ update, done })
   }
 
-  #write(update: Update): boolean {
+  #write(records: readonly WalRecord[]): boolean {
     try {
-      if (this.isRunning) this.#options.wal.append(update)
+      if (this.isRunning) this.#options.wal.append([this.#buffered ?? [], records].flat())
+      this.#buffered = null
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       this.#options.exit(`fatal: failed to save Raft hard state and entries: ${error.text}`)
@@ -217,13 +225,14 @@ export class Member {
     return this.isRunning
   }
 
-  #sync(callbacks: readonly (() => void)[]): void {
-    this.#unsynced = []
+  #sync(saves: readonly Save[]): void {
+    if (!this.#write([...saves.flatMap(({ update }) => update ?? []), this.#hardState])) return
+    this.#queued = []
     this.#options.wal.sync((error) => {
       if (error !== null) this.#options.exit(`fatal: failed to save Raft hard state and entries: ${error.message}`)
-      for (const done of callbacks) if (this.isRunning) done()
-      const next = this.#unsynced!
-      this.#unsynced = null
+      for (const { done } of saves) if (this.isRunning) done()
+      const next = this.#queued!
+      this.#queued = null
       if (next.length > 0 && this.isRunning) this.#sync(next)
       this.#wake()
     })

@@ -74,7 +74,10 @@ export class ModelProcess implements EtcdProcess {
       if (!this.isRunning) return
       const id = Object.keys(peers).find((one) => peers[one] === flags['listen-peer-urls'])!
       const entries = isNew ? [{ term: 1, command: { path: BOOTSTRAP, request: peers } }] : []
-      const first = { term: entries.length, vote: null, commit: entries.length, after: 0, entries }
+      const first = [
+        { after: 0, entries },
+        { term: entries.length, vote: null, commit: entries.length },
+      ]
       Wal.create(host.disk, dataPath, { id, peers: isNew ? {} : peers }, first)
     }
     host.disk.open(this.#pathOf(flags['listen-client-urls']!), 'write').close()

@@ -37,7 +37,10 @@ export interface Durable {
 }
 
 /** `entries` replace those after the first `after`. */
-export type Update = Omit<Durable, 'log'> & { readonly after: number; readonly entries: readonly Entry[] }
+export interface Update {
+  readonly after: number
+  readonly entries: readonly Entry[]
+}
 
 export type RaftMessage = { readonly term: number } & (
   | { type: 'vote'; isTrial: boolean; isHandOver: boolean; lastIndex: number; lastTerm: number }
@@ -51,7 +54,7 @@ export interface RaftPorts {
   /** As this member has applied them. */
   members(): ReadonlyMap<string, { readonly isLearner: boolean }>
   send(toId: string, message: RaftMessage): void
-  /** Calls `done` when the update, and each one before it, is durable. */
+  /** Calls `done` when the update, each one before it, and the term and the vote are durable. */
   save(update: Update, done: () => void): void
   apply(command: Command): void
   onElected(): void
@@ -237,6 +240,9 @@ export class Raft {
     if (Math.min(match, commit) > log.length)
       return void this.#ports.panic('tocommit is out of range; was the log lost?')
     if (after > log.length || this.#termAt(after) !== afterTerm) {
+      // A heartbeat brings the commit index also to a member that has missed later entries.
+      state.commit = Math.max(state.commit, Math.min(match, commit))
+      this.#applyCommitted()
       return void this.#reply(fromId, { type: 'appended', isAccepted: false, index: state.commit, round })
     }
     const newAt = entries.findIndex(({ term }, at) => log[after + at]?.term !== term)
@@ -314,9 +320,8 @@ export class Raft {
   }
 
   #save(after: number, done = () => {}): void {
-    const { log, ...state } = this.state
     this.#unsaved.push([done])
-    this.#ports.save({ ...state, after, entries: log.slice(after) }, () => {
+    this.#ports.save({ after, entries: this.state.log.slice(after) }, () => {
       for (const run of this.#unsaved.shift()!) run()
     })
   }

@@ -1,4 +1,5 @@
 // The write-ahead log of a member, on its machine's simulated disk. Each line is a record, after its checksum.
+// As in etcd, the commit index follows the entries that came with it, so a torn write can keep only those.
 
 import { crc32 } from 'node:zlib'
 import type { Disk, DiskFile } from '../../../../../../host/disk.ts'
@@ -11,6 +12,9 @@ export interface Identity {
   /** The members that a joining one was told of. It needs them to reach the leader. */
   readonly peers: Readonly<Record<string, string>>
 }
+
+export type HardState = Omit<Durable, 'log'>
+export type WalRecord = Update | HardState
 
 const folderOf = (dataPath: string) => `${dataPath}/member/wal`
 const pathOf = (dataPath: string) => `${folderOf(dataPath)}/0.wal`
@@ -28,13 +32,13 @@ export class Wal {
   }
 
   /** As etcd does, this fsyncs none of the folders above `member`. */
-  static create(disk: Disk, dataPath: string, identity: Identity, first: Update): void {
+  static create(disk: Disk, dataPath: string, identity: Identity, first: readonly WalRecord[]): void {
     const folder = folderOf(dataPath)
     disk.makeDirectory(folder)
     const file = disk.open(`${folder}/0.tmp`, 'write')
     try {
       file.truncate(0)
-      file.writeSync([lineOf(identity), lineOf(first)], 0)
+      file.writeSync([identity, ...first].map(lineOf), 0)
       file.syncSync()
     } finally {
       file.close()
@@ -59,9 +63,9 @@ export class Wal {
     const [identity, ...updates] = records
     this.identity = identity
     this.found = { term: 0, vote: null, commit: 0, log: [] }
-    for (const { after, entries, ...state } of updates as Update[]) {
-      Object.assign(this.found, state)
-      this.found.log.splice(after, Infinity, ...entries)
+    for (const record of updates as WalRecord[]) {
+      if ('entries' in record) this.found.log.splice(record.after, Infinity, ...record.entries)
+      else Object.assign(this.found, record)
     }
     this.#file = machine.host.disk.open(pathOf(dataPath), 'write')
     try {
@@ -74,13 +78,13 @@ export class Wal {
   }
 
   /** etcd allocates its log in advance, so this works on a full disk. */
-  append(update: Update): void {
+  append(records: readonly WalRecord[]): void {
     const limits = this.#machine.disk.media.flatMap(({ options }) =>
       Object.hasOwn(options, 'capacity') ? { options, capacity: options.capacity! } : [],
     )
     for (const { options } of limits) delete options.capacity
     try {
-      this.#file.writeSync([lineOf(update)], this.#file.size())
+      this.#file.writeSync(records.map(lineOf), this.#file.size())
     } finally {
       for (const { options, capacity } of limits) options.capacity = capacity
     }
