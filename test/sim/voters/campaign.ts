@@ -8,18 +8,21 @@ import { shuffled } from '../cluster/faults.ts'
 import { FaultyCluster, withCluster } from '../faulty-cluster.ts'
 import { requestChange, voterIdsOf, whyNotSettled } from './changes.ts'
 import { failPower, type Run } from './power-failure.ts'
+import { failPowerIn, WINDOWS, type Window } from './windows.ts'
 import { MetadataWriter } from './writer.ts'
 
 const SIZES: Choices<number> = { twoVoters: [1, 2], threeVoters: [2, 3], fourVoters: [4, 4], fiveVoters: [1, 5] }
 const CHANGES: Choices<null> = { removal: [3, null], addition: [2, null], replacement: [1, null] }
 const LOSSES: Choices<null> = { allReturn: [1, null], deadNode: [4, null], lostDisk: [2, null] }
-export const VOTER_ROWS = { ...SIZES, ...CHANGES, ...LOSSES }
+export const VOTER_ROWS = { ...SIZES, ...CHANGES, ...LOSSES, ...WINDOWS }
 
 /** Into how many changes of etcd's members each one turns. */
 const MEMBER_CHANGES = { removal: 1, addition: 2, replacement: 3 }
 
 const CHANGE_COUNT = 2
 const MAX_VOTERS = 5
+/** In this time the voters learn of a new observer. */
+const ANNOUNCE_MS = 1500
 
 /** Returns counts of what happened. Throws if a check fails. `only` names rows of the tables. */
 export function runVoterChanges(seed: number, only: readonly string[] = [], onLog?: (line: string) => void) {
@@ -27,14 +30,17 @@ export function runVoterChanges(seed: number, only: readonly string[] = [], onLo
   if (unknown.length > 0) throw new Error(`the campaign has no row named ${unknown}`)
   const random = new SeededRandom(-seed)
   const choose = <T>(choices: Choices<T>) => draw(narrowed(choices, only) ?? choices, random)
-  const [size, voterCount] = choose(SIZES)
+  const named = only.find((name) => name in WINDOWS)
+  const window = named === undefined ? undefined : WINDOWS[named]
+  const [size, voterCount] = window === undefined ? choose(SIZES) : [named!, window.voterCount]
   const cluster = new FaultyCluster({ 'milena.auto.balance.enable': 'false' }, seed, { voterCount })
   const run = { cluster, random, writer: new MetadataWriter(cluster) }
   const counts: Record<string, number> = { [size]: 1 }
   return withCluster(cluster, onLog, async () => {
     cluster.simulation.network.latencyMs = [0.05, random.pick([0.3, 2, 15])]
     await cluster.startAll(cluster.firstVoterIds)
-    for (let left = CHANGE_COUNT; left > 0; left--) {
+    if (window !== undefined) await changeIn(run, window)
+    for (let left = window === undefined ? CHANGE_COUNT : 0; left > 0; left--) {
       await retry(cluster, async () => whyNotSettled(cluster))
       const before = voterIdsOf(cluster)
       const isPossible = {
@@ -49,7 +55,8 @@ export function runVoterChanges(seed: number, only: readonly string[] = [], onLo
       const loss = mayLose ? choose(LOSSES)[0] : 'allReturn'
       for (const name of [change, loss]) counts[name] = (counts[name] ?? 0) + 1
       const changedId = await beginChange(run, change, before)
-      await recover(run, loss, await failPower(run, changedId, MEMBER_CHANGES[change]))
+      const leaderId = await failPower(run, changedId, MEMBER_CHANGES[change])
+      await recover(run, loss, random.chance(0.7) ? leaderId : random.pick(cluster.nodeIds))
     }
     await retry(cluster, async () => whyNotSettled(cluster))
     for (const id of cluster.nodeIds) {
@@ -60,6 +67,18 @@ export function runVoterChanges(seed: number, only: readonly string[] = [], onLo
     }
     return { ...counts, writes: run.writer.acknowledged.length, events: cluster.simulation.eventCount }
   })
+}
+
+async function changeIn(run: Run, window: Window): Promise<void> {
+  const { cluster } = run
+  await retry(cluster, async () => whyNotSettled(cluster))
+  const followerIds = cluster.nodeIds.filter((id) => id !== cluster.voters!.leaderId)
+  const isAdded = window.change === 'addition'
+  const id = isAdded ? window.voterCount + 1 : followerIds[0]!
+  await cluster.startAll([id])
+  await cluster.simulation.run(ANNOUNCE_MS)
+  cluster.watch(requestChange(cluster, isAdded ? 'add' : 'remove', id, followerIds.at(-1)!))
+  await recover(run, 'deadNode', await failPowerIn(run, window, id))
 }
 
 /** Resolves to the id of the node that the change is about. */
@@ -79,10 +98,9 @@ async function beginChange({ cluster, random }: Run, change: string, voterIds: r
 }
 
 /** All nodes run again in the end. */
-async function recover({ cluster, random, writer }: Run, loss: string, leaderId: number): Promise<void> {
+async function recover({ cluster, random, writer }: Run, loss: string, lostId: number): Promise<void> {
   const { simulation, nodeIds } = cluster
   for (const id of nodeIds) cluster.node(id).disk.options.syncLatencyMs = [0.3, 3]
-  const lostId = random.chance(0.7) ? leaderId : random.pick(nodeIds)
   if (loss === 'lostDisk') cluster.wipe(lostId)
   const returning = shuffled(nodeIds, random).filter((id) => loss !== 'deadNode' || id !== lostId)
   for (const id of returning) {
