@@ -16,7 +16,8 @@ export const voterIdsOf = (cluster: FaultyCluster): number[] => listedVoters(clu
 
 /** Sends the request to the node `viaId`. Resolves to its error code, or to null without a response. */
 export async function requestChange(cluster: FaultyCluster, change: 'add' | 'remove', id: number, viaId: number) {
-  const identity = Buffer.from(cluster.node(id).disk.bytes('/data/meta.properties')).toString()
+  const [path] = String(cluster.propertiesOf(id)['log.dirs']).split(',')
+  const identity = Buffer.from(cluster.node(id).disk.bytes(`${path}/meta.properties`)).toString()
   const voterDirectoryId = parseProperties(identity)['directory.id']!
   const voter = { clusterId: null, voterId: id, voterDirectoryId }
   const listeners = [{ name: 'CONTROLLER', host: cluster.machine(id), port: 9093 }]
