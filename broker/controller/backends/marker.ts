@@ -75,12 +75,12 @@ export function findQuorumDirectory(disk: Disk, config: BrokerConfig): string | 
   return candidates.find((path) => exists(disk, path) && isReadable(disk, path)) ?? null
 }
 
-/** `exists` is also true on a disk that has failed. */
+/** `exists` is also true on a disk that has failed. Throws DiskError if the process lacks file descriptors. */
 function isReadable(disk: Disk, path: string): boolean {
   try {
     return disk.list(path).length > 0
   } catch (error) {
-    if (error instanceof DiskError) return false
+    if (error instanceof DiskError && error.reason !== 'exhausted') return false
     throw error
   }
 }

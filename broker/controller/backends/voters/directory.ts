@@ -58,7 +58,8 @@ export class VoterDirectory {
     if (!disk.exists(this.path)) makeDurably(host, this.path)
     this.#lock = disk.lock(`${this.path}/${LOCK}`)
     try {
-      this.#record = readRecord(disk, config) ?? { nonce: null, quorum: null }
+      // A folder that could not be listed must not pass for an empty one, whose member would be given up.
+      this.#record = readRecord(disk, config, this.path) ?? { nonce: null, quorum: null }
       this.renewIfLost()
     } catch (error) {
       this.#lock.release()
@@ -157,8 +158,11 @@ const fromStored = ({ holderIds, ...rest }: StoredBootstrap): BootstrapRecord =>
 })
 
 /** Only reads. null if there is no record. @throws {StorageFault} if the record does not fit the node. */
-export function readRecord(disk: Disk, config: BrokerConfig): VoterRecord | null {
-  const path = findQuorumDirectory(disk, config)
+export function readRecord(
+  disk: Disk,
+  config: BrokerConfig,
+  path = findQuorumDirectory(disk, config),
+): VoterRecord | null {
   const text = path && readTextFile(disk, `${path}/${FILE}`)
   if (path === null || text === null) return null
   const stored: unknown = tryJson(text)
