@@ -1,5 +1,5 @@
-// Keeps a node out of a cluster in which a broker of a release before 0.8 is running. The controller keeps such a broker
-// out in turn (controller/brokers/brokers.ts).
+// Keeps a node out of a cluster in which a broker of a release before 0.8 is running. The controller keeps such a
+// broker out in turn (controller/brokers/brokers.ts).
 //
 // After a power failure the metadata still shows the brokers as running. Only one that responds is, so a stopped
 // cluster of any release can start.

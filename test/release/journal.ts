@@ -3,7 +3,7 @@
 //
 //   unshare --mount node --conditions=milena-source test/release/journal.ts
 //
-// Without its own mounts, another test's namespace could copy the disk's, and keep it shut down after the power returns.
+// Without its own mounts, another test's namespace could copy the disk's, and keep it shut down at the next mount.
 
 import assert from 'node:assert/strict'
 import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
