@@ -6,6 +6,7 @@
 // once (released), and in what it is given when the first one's session has ended (acquired until then).
 
 import type { RequestInputOf } from '../../../protocol/apis.ts'
+import { until } from '../../harness/until.ts'
 import type { Scenario, Session } from '../session.ts'
 import {
   ACCEPT,
@@ -109,9 +110,10 @@ const acknowledging =
     const name = way === 'ShareFetch' ? 'share-acks-fetching' : 'share-acks'
     const count = cases.length * sizes.length
     await s.coordinator(name)
-    const topicId = await s.topic(name, count)
+    const topicId = await s.topic(name, count + 1)
     await configure(s, name, { 'share.auto.offset.reset': 'earliest' })
-    await member(s, name, 'a', name, count)
+    await member(s, name, 'a', name, count + 1)
+    await untilDelivering(s, name, topicId, count)
     let index = 0
     for (const batchSize of sizes) {
       for (const one of cases) {
@@ -129,6 +131,17 @@ const acknowledging =
       }
     }
   }
+
+/** On a busy machine, Kafka's first fetch of a new group can bring nothing. The partition serves only this wait. */
+async function untilDelivering(s: Session, name: string, topicId: string, partitionIndex: number): Promise<void> {
+  const topics = [{ topicId, partitions: [{ partitionIndex, acknowledgementBatches: [] }] }]
+  await until('the group delivers', async () => {
+    await produce(s, name, 0, 1, partitionIndex)
+    const { responses } = await s.get('ShareFetch', 2, fetchBody(name, 'a', 0, { topics }))
+    await s.get('ShareFetch', 2, fetchBody(name, 'a', -1))
+    return responses.some(({ partitions }) => partitions.some(({ acquiredRecords }) => acquiredRecords.length > 0))
+  })
+}
 
 async function play(
   s: Session,
