@@ -11,9 +11,9 @@ export interface QueueOptions {
 }
 
 export interface QueueSettings {
-  /** A job that has failed this often becomes a dead letter; 3 by default. */
+  /** A job that has failed this often becomes a dead letter; 10 by default. */
   readonly maxAttempts?: number | undefined
-  /** The wait after a first failure, which doubles with each further one; none by default. */
+  /** The wait after a first failure, which doubles with each further one; 3 s by default, and 0 for none. */
   readonly backoffMs?: number | undefined
 }
 
@@ -41,6 +41,7 @@ export interface JobState {
   readonly lastError: string | undefined
 }
 
+type ShownQueue = { max_attempts?: number; backoff?: { initial_delay: number } }
 type CancelResult = 'cancelled' | 'too_late' | 'not_found'
 type SendResult = { state: 0; id: string } | { state: 1; error: string; error_code: number }
 type GroupState = Pick<JobState, 'state' | 'detail' | 'attempts'> & {
@@ -77,18 +78,26 @@ export class Queue<Body = unknown> {
     this.#connection = new Connection(options.connection)
   }
 
-  /** Creates the queue with the group `default`. Resolves to false if it exists, and then leaves it as it is. */
+  /**
+   * Creates the queue with the group `default`. Resolves to false if it exists, and then leaves it as it is. Rejects
+   * with ServiceError if it exists with other settings than the given ones.
+   */
   async create(settings: QueueSettings = {}): Promise<boolean> {
     checkOptions(settings, { maxAttempts: integer(1, 1000), backoffMs: integer(0, DAY_MS / 2) })
-    const { maxAttempts = 3, backoffMs } = settings
+    const { maxAttempts, backoffMs } = settings
     const backoff = backoffMs === undefined ? undefined : { initial_delay: backoffMs }
-    const queue = { name: this.name, max_attempts: maxAttempts, backoff, groups: [{ name: DEFAULT_GROUP }] }
+    const groups = [{ name: DEFAULT_GROUP }]
     try {
-      await this.#call('', queue)
+      await this.#call('', { name: this.name, defaults: 'rest', max_attempts: maxAttempts, backoff, groups })
       return true
     } catch (error) {
-      if (error instanceof ServiceError && error.code === QUEUE_EXISTS) return false
-      throw error
+      if (!(error instanceof ServiceError && error.code === QUEUE_EXISTS)) throw error
+      if ((maxAttempts ?? backoffMs) === undefined) return false
+      const differences = differencesOf(await this.#call<ShownQueue>(this.#path), settings)
+      if (differences.length === 0) return false
+      const advice = 'Change it with `milena queues update`, or leave the option out.'
+      const message = `The queue ${this.name} exists with other settings: ${differences.join('; ')}. ${advice}`
+      throw new ServiceError(message, { status: error.status!, code: QUEUE_EXISTS })
     }
   }
 
@@ -171,6 +180,13 @@ export class Queue<Body = unknown> {
   #call<Response>(path: string, body?: object): Promise<Response> {
     return this.#connection.repeat(() => this.#connection.request<Response>({ path, body: JSON.stringify(body) }))
   }
+}
+
+function differencesOf(queue: ShownQueue, asked: QueueSettings): string[] {
+  const found = { maxAttempts: queue.max_attempts ?? 'unlimited', backoffMs: queue.backoff?.initial_delay ?? 0 }
+  return (['maxAttempts', 'backoffMs'] as const)
+    .filter((name) => (asked[name] ?? found[name]) !== found[name])
+    .map((name) => `${name} is ${found[name]}, not ${asked[name]}`)
 }
 
 const failureOf = ({ error, error_code: code }: Extract<SendResult, { state: 1 }>): ServiceError =>

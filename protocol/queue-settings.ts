@@ -111,7 +111,8 @@ export const BACKOFF = {
     unit: 'milliseconds',
     min: 0,
     max: MAX_LOCK_DURATION_MS,
-    default: 0,
+    default: 3 * SECOND_MS,
+    sqs: { default: 0 },
   },
   factor: {
     field: 'factor',
@@ -141,7 +142,8 @@ export const BACKOFF = {
     unit: 'ratio',
     min: 0,
     max: 1,
-    default: 0,
+    default: 0.2,
+    sqs: { default: 0 },
   },
 } as const satisfies Record<string, NumericSetting>
 
@@ -167,7 +169,7 @@ export const SWITCHES = {
   },
 } as const satisfies Record<string, Setting & { docOff: string }>
 
-/** Only the command line and the console have this default. Elsewhere a new queue has no limit and no dead letters. */
+/** With the default back-off, the default attempts take 20 to 26 minutes, and so outlast an ordinary outage. */
 export const ATTEMPTS = {
   field: 'max_attempts',
   flag: '--max-attempts',
@@ -176,7 +178,7 @@ export const ATTEMPTS = {
   unit: 'count',
   min: 1,
   max: 1000,
-  default: 3,
+  default: 10,
   sqs: { attribute: 'RedrivePolicy' },
 } as const satisfies NumericSetting
 
@@ -219,7 +221,13 @@ export function sqsDefaults(mode: string): Partial<Stored<typeof NUMBERS>> & { i
   }
 }
 
-/** What the field `defaults` stands for. */
+/** The retries of a new queue. null: no limit, no dead letters and no back-off, as in DMS, SQS and Kafka. */
+export function defaultRetries(defaults: DefaultSet | undefined, mode: string) {
+  if (defaults !== 'rest' || mode.startsWith('KAFKA')) return null
+  return { attempts: ATTEMPTS.default, backoff: defaultsOf(BACKOFF) }
+}
+
+/** The fields that `defaults` stands for in an existing queue too. */
 export const defaultFields = (defaults: DefaultSet | undefined, mode: string) =>
   toFields({ ...NUMBERS, ...SWITCHES }, defaults === 'sqs' ? sqsDefaults(mode) : {})
 
@@ -276,9 +284,12 @@ export function fromFields<Rows extends Table>(rows: Rows, fields: NoInfer<Parti
 /** After its nth failure a message waits for `initialDelayMs * factor ** (n - 1)`, and at most for `maxDelayMs`. */
 export type Backoff = Stored<typeof BACKOFF>
 
+/** What a change begins with in a queue without a back-off. */
+export const NO_BACKOFF: Backoff = { ...defaultsOf(BACKOFF), initialDelayMs: 0, jitter: 0 }
+
 /** The parts that are not given stay, except that the longest wait rises to the first. A string is a refusal. */
 export function changedBackoff(current: Partial<Backoff> | null, change: Partial<Backoff>): Backoff | string {
-  const next = { ...defaultsOf(BACKOFF), ...current, ...change }
+  const next = { ...NO_BACKOFF, ...current, ...change }
   if (next.initialDelayMs === 0 && change.initialDelayMs === undefined) return 'the back-off needs its first wait'
   const { maxDelayMs = Math.max(next.initialDelayMs, next.maxDelayMs) } = change
   return maxDelayMs < next.initialDelayMs ? "the back-off's longest wait is below its first" : { ...next, maxDelayMs }
@@ -286,7 +297,11 @@ export function changedBackoff(current: Partial<Backoff> | null, change: Partial
 
 type BackoffFields = Partial<Fields<typeof BACKOFF>>
 
-/** The same for the fields of the REST API. */
+/** Those of a new queue. */
+export const defaultBackoffFields = (defaults: DefaultSet, mode: string): BackoffFields =>
+  toFields(BACKOFF, defaultRetries(defaults, mode)?.backoff ?? {})
+
+/** As `changedBackoff`, for the fields of the REST API. */
 export function changedBackoffFields(
   current: BackoffFields | undefined,
   change: BackoffFields,

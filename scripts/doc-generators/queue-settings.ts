@@ -30,7 +30,7 @@ function cellsOf(row: Setting | NumericSetting): string[] {
     code(flag),
     sqs.attribute === undefined ? '' : code(sqs.attribute),
     ('unit' in row ? rangeText(row) : '') + (sqs.max === undefined ? '' : `; SQS: to ${text(sqs.max)}`),
-    row === ATTEMPTS ? `No limit; command line and console: ${usual}` : usual + ofSqs,
+    row === ATTEMPTS ? `${usual}; SQS: no limit` : usual + ofSqs,
     plain(doc),
   ]
 }

@@ -6,6 +6,7 @@ import {
   type Backoff,
   changedBackoff,
   type DefaultSet,
+  defaultRetries,
   FIRST_GROUP,
   NUMBERS,
   sqsDefaults,
@@ -54,7 +55,10 @@ export async function createQueue(context: QueueContext, caller: ProjectCaller, 
   const { host, config } = context.services
   const isSqs = asked.defaults === 'sqs'
   const { name, mode, defaults, groups = isSqs ? [SQS_GROUP] : [], tags = [], partitionCount, ...change } = asked
-  const settings = { isFair: null, ...(isSqs && sqsDefaults(mode)) }
+  const retries = defaultRetries(defaults, mode)
+  const settings = { isFair: null, ...(isSqs && sqsDefaults(mode)), ...(retries && { backoff: retries.backoff }) }
+  const isForwarding = isSqs && change.deadLetterQueueId != null
+  const hasDefaultAttempts = change.hasDeadLetters !== false && (retries !== null || isForwarding)
   const empty: Queue = {
     id: newUuid(host.random),
     projectId: caller.project.id,
@@ -63,7 +67,7 @@ export async function createQueue(context: QueueContext, caller: ProjectCaller, 
     mode,
     settings,
     retentionHours: wholeHours(settings.retentionMs ?? NUMBERS.retentionMs.default),
-    maxConsumeCount: null,
+    maxConsumeCount: hasDefaultAttempts ? ATTEMPTS.default : null,
     partitionCount: partitionCountOf(context, asked),
     createdAtMs: Math.floor(host.clock.now()),
     groups: [],

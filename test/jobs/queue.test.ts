@@ -10,8 +10,21 @@ const through = (queue, options) => new Queue(queue.name, { connection: { ...con
 
 t.test('create makes a queue once, with dead letters and a group', async (t) => {
   await using queue = new Queue('made', { connection })
-  t.strictSame([await queue.create({ backoffMs: 500 }), await queue.create({ maxAttempts: 9 })], [true, false])
-  t.match(await rest('/made'), { max_attempts: 3, backoff: { initial_delay: 500 }, group_count: 1 })
+  t.strictSame([await queue.create({ backoffMs: 500 }), await queue.create()], [true, false])
+  t.match(await rest('/made'), { max_attempts: 10, backoff: { initial_delay: 500 }, group_count: 1 })
+  t.equal(await queue.create({ maxAttempts: 10, backoffMs: 500 }), false)
+  await t.rejects(queue.create({ maxAttempts: 9, backoffMs: 500 }), /other settings: maxAttempts is 10, not 9\. /)
+  await t.rejects(queue.create({ backoffMs: 0 }), { name: 'ServiceError', message: /backoffMs is 500, not 0/ })
+})
+
+t.test('the default attempts outlast a quarter of an hour with the unluckiest jitter', async (t) => {
+  await using queue = new Queue('patient', { connection })
+  await queue.create()
+  const { max_attempts: attempts, backoff } = await rest('/patient')
+  const { initial_delay: firstMs, factor, max_delay: maxMs, jitter } = backoff
+  const waitsMs = Array.from({ length: attempts - 1 }, (_, index) => Math.min(maxMs, firstMs * factor ** index))
+  t.ok(jitter > 0)
+  t.ok(waitsMs.reduce((sum, waitMs) => sum + waitMs * (1 - jitter), 0) > 15 * 60_000)
 })
 
 t.test('concurrent sends share requests, within the limits of one, and keep their order', async (t) => {

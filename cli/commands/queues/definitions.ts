@@ -2,7 +2,7 @@
 
 import { type Command, Option } from 'commander'
 import { modeOfName, nameMistake } from '../../../protocol/queue-name.ts'
-import { ATTEMPTS, DEFAULT_SETS, FIRST_GROUP, REFERENCES } from '../../../protocol/queue-settings.ts'
+import { DEFAULT_SETS, defaultBackoffFields, FIRST_GROUP, REFERENCES } from '../../../protocol/queue-settings.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { destructive, examples, repeated } from '../../options.ts'
@@ -79,7 +79,7 @@ export function registerDefinitions(queues: Command, context: Context): void {
     )
     .addOption(new Option('--fifo', 'The same as --mode fifo').conflicts('mode'))
     .addOption(
-      new Option('--no-dead-letters', 'Deliver a failing message until it expires').conflicts([
+      new Option('--no-dead-letters', 'Deliver a failing message without a limit of attempts').conflicts([
         'maxAttempts',
         'deadLetterQueue',
       ]),
@@ -113,7 +113,8 @@ export function registerDefinitions(queues: Command, context: Context): void {
       if (Object.keys(options).length === 0) throw new UsageError('give a setting; --help lists them')
       const found = await findQueue(context, name)
       const { rest, path } = found
-      const body = await settingsBody(context, options, found.listed ?? (await rest.call<Queue>('GET', path)))
+      const { backoff } = found.listed ?? (await rest.call<Queue>('GET', path))
+      const body = await settingsBody(context, options, backoff)
       const queue = await rest.call<Queue>('PATCH', path, { body })
       output.result(queue, await queuePrinter(context, found, queue))
     })
@@ -139,16 +140,17 @@ async function create(context: Context, name: string, options: CreateOptions): P
   const queue = { name, defaults, queue_mode: mode.toUpperCase().replace('-', '_') as Queue['queue_mode'] }
   const mistake = nameMistake(name, queue.queue_mode)
   if (mistake !== null) throw new UsageError(mistake)
-  const hasLetters =
-    options.deadLetters && !mode.startsWith('kafka') && (defaults === 'rest' || options.deadLetterQueue)
-  const attempts = options.maxAttempts ?? (hasLetters ? ATTEMPTS.default : undefined)
   const names = options.groups ? [...new Set(options.group ?? [FIRST_GROUP[defaults]])] : []
-  const asked = { groups: names.length === 0 ? undefined : names.map((one) => ({ name: one })) }
+  const asked = {
+    groups: names.length === 0 ? undefined : names.map((one) => ({ name: one })),
+    redrive_policy: options.deadLetters ? undefined : 'disable',
+  }
   const rest = await restClient(context)
   const path = `${await rest.projectPath()}/queues`
-  const body = { ...queue, ...asked, ...(await settingsBody(context, { ...options, maxAttempts: attempts }, queue)) }
-  const created = await rest.call<{ id: string; groups?: Group[] }>('POST', path, { body })
-  const { groups = [] } = created
+  const settings = await settingsBody(context, options, defaultBackoffFields(defaults, queue.queue_mode))
+  const body = { ...queue, ...asked, ...settings }
+  const created = await rest.call<{ id: string; groups?: Group[]; max_attempts?: number }>('POST', path, { body })
+  const { groups = [], max_attempts: attempts } = created
   const groupsText = names.length === 0 ? 'no group' : `the group${names.length === 1 ? '' : 's'} ${names.join(', ')}`
   const lettersText = attempts === undefined ? 'no dead letters' : `dead letters after ${countOf(attempts, 'attempt')}`
   context.output.result({ ...created, groups }, `Created the queue ${name} with ${groupsText} and ${lettersText}.`)

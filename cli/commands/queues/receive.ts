@@ -47,7 +47,7 @@ export function registerReceive(queues: Command, context: Context): void {
     failureOptions(queues.command('receive')),
     'milena queues receive orders --ack',
     'milena queues receive orders --ack --all --json > orders.jsonl',
-    'milena queues receive orders --fail --max 3     (a failed message comes again, so this can be its three attempts)',
+    'milena queues receive orders --fail',
   )
     .description('Receive messages, which locks them and counts an attempt; peek only looks')
     .argument('<queue>')

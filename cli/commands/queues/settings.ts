@@ -71,11 +71,11 @@ function fieldsOf<Rows extends Table>(rows: Rows, options: SettingOptions): Part
   return Object.fromEntries(fields.filter(([, value]) => value !== undefined))
 }
 
-/** A field is undefined unless its option was given. `queue` is what the options change. */
+/** A field is undefined unless its option was given. `backoff` is the one that the options change. */
 export async function settingsBody(
   context: Context,
   options: SettingOptions,
-  queue: Pick<Queue, 'queue_mode' | 'backoff'>,
+  backoff: Partial<ShownBackoff> | undefined,
 ) {
   const { maxAttempts: attempts, deadLetterQueue, allowSource } = options
   const idOf = async (name: string) => (name === '*' ? name : ((await findQueue(context, name)).listed?.id ?? name))
@@ -83,14 +83,14 @@ export async function settingsBody(
     description: options.description,
     max_attempts: attempts,
     ...fieldsOf({ ...NUMBERS, ...SWITCHES }, options),
-    backoff: backoffOf(options, queue.backoff),
+    backoff: backoffOf(options, backoff),
     sqs_group: options.sqsGroup,
     dead_letter_queue_id: deadLetterQueue === false ? '' : deadLetterQueue && (await idOf(deadLetterQueue)),
     allowed_source_ids: allowSource === false ? [] : allowSource && (await Promise.all(allowSource.map(idOf))),
   }
 }
 
-function backoffOf(options: SettingOptions, current: ShownBackoff | undefined): Partial<ShownBackoff> | undefined {
+function backoffOf(options: SettingOptions, current: Partial<ShownBackoff> | undefined) {
   const change = fieldsOf(BACKOFF, options)
   if (Object.keys(change).length === 0) return undefined
   const backoff = changedBackoffFields(current, change)

@@ -21,11 +21,11 @@ export function CreateQueueDialog({ onClose }: { onClose(): void }) {
   const [mode = modeOfName(name), setMode] = useState<Mode>()
   const [group = FIRST_GROUP[defaults], setGroup] = useState<string>()
   const [edits, setEdits] = useState<Partial<Settings>>({})
-  const settings = { ...defaultSettings(defaults), hasDeadLetters: !isSqs, ...edits }
+  const settings = { ...defaultSettings(defaults, mode), ...edits }
   const mistake = name === '' ? null : nameMistake(name, mode)
 
   const create = async () => {
-    const fields = settingsBody(mode, settings, defaultSettings(defaults))
+    const fields = settingsBody(mode, settings, defaultSettings(defaults, mode))
     const body = { name, queue_mode: mode, defaults, ...fields, groups: group === '' ? undefined : [{ name: group }] }
     const queue = await api<{ id: string }>('POST', inProject('/queues'), { body })
     toast(`Created the queue ${name}`)

@@ -4,7 +4,9 @@ import {
   ATTEMPTS,
   BACKOFF,
   type DefaultSet,
+  defaultRetries,
   fromFields,
+  NO_BACKOFF,
   NUMBERS,
   parseField,
   REFERENCES,
@@ -46,8 +48,10 @@ function formOf(values: Partial<Record<TypedName, number> & Record<keyof typeof 
 }
 
 /** What a new queue has unless its request says otherwise. */
-export const defaultSettings = (defaults: DefaultSet): Settings =>
-  formOf(defaults === 'sqs' ? sqsDefaults('NORMAL') : {})
+export function defaultSettings(defaults: DefaultSet, mode: Mode): Settings {
+  const { backoff = NO_BACKOFF, ...retries } = defaultRetries(defaults, mode) ?? {}
+  return formOf({ ...(defaults === 'sqs' && sqsDefaults('NORMAL')), ...backoff, ...retries })
+}
 
 export const areValid = (settings: Settings): boolean =>
   namesOf(TYPED).every(
@@ -55,7 +59,7 @@ export const areValid = (settings: Settings): boolean =>
   )
 
 export const settingsOf = (queue: Queue): Settings => ({
-  ...formOf(fromFields({ ...TYPED, ...SWITCHES }, { ...queue, ...queue.backoff })),
+  ...formOf({ ...NO_BACKOFF, ...fromFields({ ...TYPED, ...SWITCHES }, { ...queue, ...queue.backoff }) }),
   description: queue.description,
   deadLetterQueueId: queue.dead_letter_queue_id ?? '',
   sqsGroup: queue.sqs_group ?? '',
@@ -67,9 +71,9 @@ function fieldsOf(mode: Mode, settings: Settings): Record<string, unknown> {
   const isKafka = isKafkaMode(mode)
   return {
     description: settings.description,
+    redrive_policy: !isKafka && settings.hasDeadLetters ? 'enable' : 'disable',
     ...(!isKafka &&
       settings.hasDeadLetters && {
-        redrive_policy: 'enable',
         ...parsed({ attempts: ATTEMPTS }),
         [REFERENCES.deadLetterQueueId.field]: settings.deadLetterQueueId || undefined,
       }),
@@ -121,7 +125,7 @@ export function SettingFields({ mode, value, onChange, queue, groups = [] }: Set
       {!isKafka && queue?.max_consume_count === undefined && (
         <Checkbox
           label="Keep dead letters"
-          hint="Otherwise a failing message comes again until it expires. Once on, this stays on."
+          hint="Otherwise a failing message comes again without a limit. Once on, this stays on."
           {...field('hasDeadLetters')}
         />
       )}

@@ -2,7 +2,14 @@
 // declare the queues in any order.
 
 import { modeOfName, nameMistake } from '../../../protocol/queue-name.ts'
-import { changedBackoffFields, defaultFields, FIRST_GROUP, NUMBERS } from '../../../protocol/queue-settings.ts'
+import {
+  changedBackoffFields,
+  defaultBackoffFields,
+  defaultFields,
+  defaultRetries,
+  FIRST_GROUP,
+  NUMBERS,
+} from '../../../protocol/queue-settings.ts'
 import { isKafkaMode, labelRuleOf, type QueueMode } from '../../queues/definition.ts'
 import type { ShownGroup } from '../dms/queues/groups.ts'
 import type { ShownQueue } from '../dms/queues/queues.ts'
@@ -62,7 +69,7 @@ function modeOf({ existing, declared }: Project, name: string): QueueMode | unde
 
 /** The routes of queues cannot validate without changing, so their rules across fields are checked here beforehand. */
 function checkQueue(project: Project, path: Path, queue: DeclaredQueue): void {
-  const { name, backoff, dead_letter_queue: letters } = queue
+  const { name, defaults = 'rest', backoff, dead_letter_queue: letters } = queue
   const refuse = (field: keyof DeclaredQueue, text: string) => project.plan.mistakes.add([...path, field], text)
   const mode = modeOf(project, name)!
   if ((queue.queue_mode ?? mode) !== mode) refuse('queue_mode', `the queue ${name} is ${mode}, which cannot change`)
@@ -76,7 +83,13 @@ function checkQueue(project: Project, path: Path, queue: DeclaredQueue): void {
   for (const field of ['max_attempts', 'delay_time'] as const) {
     if (queue[field] && isKafkaMode(mode)) refuse(field, `${field} is only for NORMAL and FIFO queues`)
   }
-  const nextBackoff = backoff && changedBackoffFields(found?.backoff, backoff)
+  const usualAttempts = queue.redrive_policy === 'disable' ? undefined : defaultRetries(defaults, mode)?.attempts
+  const attempts = queue.max_attempts ?? (found ? found.max_attempts : usualAttempts)
+  if (queue.redrive_policy === 'disable' && attempts !== undefined) {
+    refuse('redrive_policy', `the queue ${name} has max_attempts, and so dead letters`)
+  }
+  const currentBackoff = found ? found.backoff : defaultBackoffFields(defaults, mode)
+  const nextBackoff = backoff && changedBackoffFields(currentBackoff, backoff)
   if (typeof nextBackoff === 'string') refuse('backoff', nextBackoff)
   const isSqsGroup = queue.groups?.some((group) => group.name === queue.sqs_group && group.mode !== 'broadcast')
   if (queue.sqs_group !== undefined && !isSqsGroup) refuse('sqs_group', 'sqs_group must name a shared group in groups')
@@ -87,8 +100,7 @@ function checkQueue(project: Project, path: Path, queue: DeclaredQueue): void {
   const refuseLetters = (text: string) => refuse('dead_letter_queue', text)
   if (modeOf(project, letters) === undefined) refuseLetters(`there is no queue ${letters}`)
   else if (letters === name || modeOf(project, letters) !== mode) refuseLetters(`it must be another ${mode} queue`)
-  else if ((queue.max_attempts ?? found?.max_attempts) === undefined)
-    refuseLetters('a dead_letter_queue needs max_attempts')
+  else if (attempts === undefined) refuseLetters('a dead_letter_queue needs max_attempts')
   else if (!sources.includes(name) && !sources.includes(ALL_SOURCES)) refuseLetters(`${letters} does not allow ${name}`)
   else if (lacksRoom(project, queue, letters)) refuseLetters(`${letters} needs the same defaults or max_msg_size_byte`)
 }
@@ -107,15 +119,12 @@ function settingsOf(project: Project, queue: DeclaredQueue) {
   return { ...defaultFields(defaults, modeOf(project, name)!), ...own }
 }
 
-const withRedrive = <Settings extends { max_attempts?: number }>(settings: Settings) =>
-  settings.max_attempts === undefined ? settings : { ...settings, redrive_policy: 'enable' }
-
 function planCreation(project: Project, path: Path, queue: DeclaredQueue): void {
   const { name, defaults = 'rest', groups = [{ name: FIRST_GROUP[defaults] }], partition_count, sqs_group } = queue
   const fields = { queue_mode: modeOf(project, name), partition_count, ...settingsOf(project, queue), sqs_group }
   const differences = initially({ ...fields, groups: groups.map((group) => group.name).join(' ') })
   const make = async () => {
-    const body = { name, defaults, groups, ...withRedrive(fields) }
+    const body = { name, defaults, groups, ...fields }
     project.ids.set(name, (await project.rest.call<{ id: string }>('POST', project.queuesPath, body)).id)
   }
   project.plan.changes.push({ path, action: 'create', type: 'queue', name, differences, make })
@@ -151,7 +160,7 @@ function planSettings(project: Project, path: Path, queue: DeclaredQueue, found:
     differences: changed.map(([field, value]) => difference(field, shown[field], value)),
     losesRecords,
   }
-  planUpdate(project, change, () => withRedrive(Object.fromEntries(changed)))
+  planUpdate(project, change, () => Object.fromEntries(changed))
 }
 
 async function planGroups({ plan, rest, queuesPath }: Project, path: Path, queue: DeclaredQueue, { id }: ShownQueue) {

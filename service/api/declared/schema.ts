@@ -38,6 +38,7 @@ const { dead_letter_queue_id, allowed_source_ids, redrive_policy, max_consume_co
 
 const Queue = Type.Object({
   ...queueFields,
+  redrive_policy: Type.Optional(oneOf(['disable'])),
   dead_letter_queue: Type.Optional(Type.String({ minLength: 1 })),
   allowed_sources: Type.Optional(Type.Unsafe<string[]>({ ...allowed_source_ids, items: Type.String() })),
 })

@@ -41,7 +41,7 @@ export const suite: CliSuite = async (cli, report) => {
   })
 
   await report.check('a message fails into the dead letters, is found and redriven, and keeps its digits', async () => {
-    await queues('create cli-orders')
+    await queues('create cli-orders --max-attempts 3 --backoff 0')
     await queues(`send cli-orders ${BODY} --label urgent --attribute source=shop`)
     const failed = await queues('receive cli-orders --fail --max 3')
     assert.match(failed.stderr, /^The first receive fixes the labels/)

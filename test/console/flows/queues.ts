@@ -49,6 +49,8 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await dialog.getByLabel('Name', { exact: true }).fill(NAME)
     await dialog.getByLabel('Attempts').fill('2')
     await admin.inspect('create')
+    await dialog.getByText('Locks and retries').click()
+    await dialog.getByLabel('First back-off').fill('0')
     await submit('Create')
     await admin.sees('No messages yet')
     url = `/v2/{project}/queues/${(await broker.rest('GET', `/v2/{project}/queues?name=${NAME}`)).queues[0].id}`

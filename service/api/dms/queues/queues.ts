@@ -37,7 +37,9 @@ export const NewQueue = Type.Object({
   queue_mode: Type.Optional(oneOf(QUEUE_MODES)),
   defaults: Type.Optional({
     ...oneOf(DEFAULT_SETS),
-    description: `sqs: as from SQS's CreateQueue. If absent, a name has at most ${MAX_DMS_NAME_LENGTH} characters`,
+    description:
+      "rest: with dead letters and a back-off; sqs: as from SQS's CreateQueue. " +
+      `If absent, as in DMS, where a name has at most ${MAX_DMS_NAME_LENGTH} characters`,
   }),
   partition_count: Type.Optional(Type.Integer({ minimum: 1, description: 'At most milena.queues.partitions' })),
   ...Settings.properties,
@@ -101,12 +103,19 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
     summary: 'Creates a queue',
     access: 'full',
     body: NewQueue,
-    responses: { 201: Type.Object({ ...Created.properties, groups: Type.Optional(Type.Array(NamedGroup)) }) },
+    responses: {
+      201: Type.Object({
+        ...Created.properties,
+        groups: Type.Optional(Type.Array(NamedGroup)),
+        max_attempts: Type.Optional(Type.Integer({ description: 'Only if the request has defaults' })),
+      }),
+    },
     audit: { name: 'createQueue', resources: ({ body }) => [{ type: 'queue', name: body.name }] },
     handle: async ({ caller, body }) => {
       const queue = await createQueue(context, caller, newQueueOf(body))
       const groups = queue.groups.length === 0 ? undefined : queue.groups.map(({ id, name }) => ({ id, name }))
-      return jsonResponse(201, { id: queue.id, name: queue.name, kafka_topic: topicOf(queue), groups })
+      const max_attempts = body.defaults && (queue.maxConsumeCount ?? undefined)
+      return jsonResponse(201, { id: queue.id, name: queue.name, kafka_topic: topicOf(queue), groups, max_attempts })
     },
   }),
   route({
