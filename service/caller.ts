@@ -36,6 +36,8 @@ export function checkMayCreateCredentials({ isFromProvider }: Caller): void {
 
 /** A caller as a handler gets it. Its rights can end whenever the handler waits. */
 export interface ActiveCaller extends Caller {
+  /** The earliest time at which the request may have reached this node, on the monotonic clock. */
+  readonly arrivedAtMs: number
   /**
    * Throws ServiceError unless the credentials, the role and all conditions still hold. A handler calls it after a wait
    * and before a change; the dispatcher calls it before it sends what was read.

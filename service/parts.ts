@@ -2,6 +2,7 @@
 
 import type { LocalClient, ServicePort } from '../broker/api/service-port.ts'
 import type { Family } from '../host/metrics/exposition.ts'
+import type { Arrivals } from '../host/scheduling/arrivals.ts'
 import type { SigningKeys } from './identity/signing-keys.ts'
 import type { UserStore } from './identity/user-store.ts'
 import type { RegistryOnDemand } from './registry/on-demand.ts'
@@ -13,6 +14,7 @@ export interface ServiceParts {
   readonly registry: RegistryOnDemand
   readonly userStore: UserStore
   readonly shares: Shares
+  readonly arrivals: Arrivals
   /**
    * Secret MAC keys that are the same on every node, and different for each purpose. They are available in the handler
    * of any authenticated call, and cached.

@@ -2,6 +2,7 @@
 // only once the Kafka listeners serve.
 
 import { type IdentityProvider, ListenerError, type ServicePort } from '../broker/api/service-port.ts'
+import { Arrivals } from '../host/scheduling/arrivals.ts'
 import { REGISTRY_PREFIX, ServiceListeners } from './api/listeners.ts'
 import { startThrottleCleaner } from './api/milena/cluster/throttle-cleaner.ts'
 import type { ServiceLogins } from './api/registry/service-users.ts'
@@ -21,7 +22,7 @@ import type { ServiceParts } from './parts.ts'
 import { startQueues } from './queues/queues.ts'
 import { Shares } from './shares/shares.ts'
 
-export interface ServiceOptions extends Omit<ServiceParts, 'userStore' | 'shares' | 'signingKeys'> {
+export interface ServiceOptions extends Omit<ServiceParts, 'userStore' | 'shares' | 'arrivals' | 'signingKeys'> {
   /** Gets the hook that drains the listeners. */
   readonly drainHooks: ServiceParts['shutdownHooks']
   /** Where a generated password is written. */
@@ -67,9 +68,12 @@ export async function openService(options: ServiceOptions): Promise<OpenService>
   const keys = new Keys(services)
   guardInstances(catalog, identity.userStore, keys)
   shutdownHooks.push(startKeyPurge(services, keys))
+  const arrivals = new Arrivals(host)
+  shutdownHooks.push(() => arrivals.stop())
   const queues = startQueues({
     ...options,
     shares,
+    arrivals,
     userStore: identity.userStore,
     signingKeys: identity.keys,
   })

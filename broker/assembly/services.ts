@@ -82,7 +82,7 @@ export function createServices(
   shutdownHooks.push(() => sessionless.close())
   const producer = new BrokerProducer({ ...producing, host, config, metadata, producerIds })
   shutdownHooks.push(() => producer.close())
-  const deduplication = new Deduplication({ host, config, metadata, replicas, calls, queueStorage })
+  const deduplication = new Deduplication({ host, config, metadata, replicas, calls, shares, queueStorage })
   shutdownHooks.push(() => deduplication.close())
   const delay = new Delay({ host, config, metadata, replicas, calls, producerIds, encryption, moves, moved, shares })
   shutdownHooks.push(() => delay.close())

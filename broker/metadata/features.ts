@@ -88,6 +88,7 @@ const CAPABILITIES = {
   signedProofs: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   validationContexts: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   userLinks: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
+  requestParts: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   defaultMinIsr: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
 } as const
 

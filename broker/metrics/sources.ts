@@ -17,7 +17,7 @@ import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
 import type { MirrorsOnDemand } from '../mirror/on-demand.ts'
 import type { ClientList } from '../network/clients/client-list.ts'
-import type { LimitedState, StateLimit } from '../network/clients/state-limit.ts'
+import type { LimitedState, StateLimit, StateUse } from '../network/clients/state-limit.ts'
 import type { MemoryBudget } from '../network/memory-budget.ts'
 import type { PeerRouter } from '../network/peers/router.ts'
 import type { Server } from '../network/server.ts'
@@ -63,6 +63,7 @@ export interface MetricSources {
   readonly groups: GroupCoordinator
   readonly coordinatorLimit: StateLimit
   readonly topicLimit: LimitedState
+  readonly deduplication: { readonly use: StateUse }
   readonly groupStalls: GroupStalls
   readonly shareCoordinator: ShareCoordinator
   readonly transactions: TransactionCoordinator

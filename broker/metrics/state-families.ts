@@ -1,20 +1,8 @@
 // How much of its limit each kind of state takes that clients make this broker keep.
 
 import { type Family, family, single } from '../../host/metrics/exposition.ts'
-import type { Creators } from '../network/clients/creators.ts'
-import { nameOfLargest } from '../network/clients/state-limit.ts'
+import { nameOfLargest, type StateUse } from '../network/clients/state-limit.ts'
 import type { MetricSources } from './sources.ts'
-
-export interface StateUse {
-  /** A label of the metrics, and the part of a problem. */
-  readonly kind: string
-  /** The fraction of the limit that is used. It can exceed 1. */
-  readonly usage: number
-  readonly refusalCount: number
-  readonly creators: Creators | null
-  /** Says what holds the most. */
-  largest(): string | null
-}
 
 export function stateUses(sources: MetricSources): StateUse[] {
   const { environment, clientList, coordinatorLimit, topicLimit, shares } = sources
@@ -30,7 +18,7 @@ export function stateUses(sources: MetricSources): StateUse[] {
     creators: null,
     largest: () => nameOfLargest('group', shares.memoryByGroup()),
   }
-  return [producers, ...coordinatorLimit.kinds, topicLimit, deliveries]
+  return [producers, ...coordinatorLimit.kinds, topicLimit, deliveries, sources.deduplication.use]
 }
 
 export function stateFamilies(sources: MetricSources): Family[] {

@@ -159,3 +159,15 @@ export function readName(reader: RecordReader): Uint8Array {
 }
 
 const readerOf = (encoded: Uint8Array): RecordReader => new RecordReader(encoded, 0, encoded.length)
+
+/** The value of the last header with this name. The reader is at the record's header count, and stays there. */
+export function readLastHeader(reader: RecordReader, name: Uint8Array): Uint8Array | null {
+  const { position } = reader
+  let value: Uint8Array | null = null
+  for (let left = reader.varint(); left > 0; left--) {
+    if (isNextHeader(reader, name)) value = readHeaderValue(reader)
+    else skipHeader(reader)
+  }
+  reader.position = position
+  return value
+}

@@ -13,6 +13,8 @@ export const KEY_HEADER = 'dms.key'
 export const ID_HEADER = 'dms.id'
 /** Marks the first message with a de-duplication id (broker/delivery/deduplication/signed-id.ts). */
 export const SIGNED_ID_HEADER = 'dms.deduplication.stamp'
+/** On a message with a de-duplication id: a number in decimal that stands for the request which has stored it. */
+export const REQUEST_TAG_HEADER = 'dms.deduplication.request'
 /** The only queue group that gets the record. A dead letter that is sent back has it. */
 export const ONLY_GROUP_HEADER = 'dms.only.group'
 /** Why a dead letter's last delivery ended: rejected, failed or timeout; unknown after a change of leader. */

@@ -70,18 +70,23 @@ export interface Protocol {
   failureResponse(failure: ApiFailure, request: HttpRequest): HttpResponse
 }
 
+/** The schema registry's own listeners do not watch for stalls, because none of their calls depends on its age. */
+type DispatcherParts = Pick<ServiceParts, 'services' | 'shares'> & Partial<Pick<ServiceParts, 'arrivals'>>
+
 export class RestDispatcher {
   readonly #services: Pick<ServicePort, 'host' | 'audit' | 'clientList'>
   readonly #protocol: Protocol
   readonly #counts: CallCounts
   readonly #shares: Shares
+  readonly #arrivals: DispatcherParts['arrivals']
   readonly #errorTables: readonly ErrorTable[]
 
-  constructor({ services, shares }: Pick<ServiceParts, 'services' | 'shares'>, protocol: Protocol, counts: CallCounts) {
+  constructor({ services, shares, arrivals }: DispatcherParts, protocol: Protocol, counts: CallCounts) {
     this.#services = services
     this.#protocol = protocol
     this.#counts = counts
     this.#shares = shares
+    this.#arrivals = arrivals
     this.#errorTables = [...protocol.errorTables, commonErrors]
   }
 
@@ -92,6 +97,7 @@ export class RestDispatcher {
     let found: Match | null = null
     let input: unknown
     let response: HttpResponse
+    const arrivedAtMs = this.#arrivals?.earliestArrivalMs ?? this.#services.host.clock.monotonic()
     const admission = new Admission(this.#shares, request)
     try {
       let match = this.#protocol.find(request)
@@ -119,7 +125,7 @@ export class RestDispatcher {
         const denial = denialOf(caller, match)
         if (denial !== null) throw denial
         for (const condition of conditions) condition(caller)
-        return { ...caller, confirm, addCondition: (condition) => void conditions.push(condition) }
+        return { ...caller, arrivedAtMs, confirm, addCondition: (condition) => void conditions.push(condition) }
       }
       const sender = confirm()
       if (sender !== null) admission.admit(holderOf(sender))

@@ -4,6 +4,14 @@ import type { CommonError } from '../errors.ts'
 import type { QueueError } from './errors.ts'
 import type { MessageRecord } from './message-format.ts'
 
+export interface RequestPlace {
+  readonly id: string
+  readonly place: number
+  readonly checksum: number
+  /** From the first attempt until this one left its sender. */
+  readonly ageMs: number
+}
+
 export interface Outgoing {
   readonly record: MessageRecord
   /** By default, the queue's delay. */
@@ -12,15 +20,19 @@ export interface Outgoing {
   readonly deduplicationId?: string | undefined
   /** Messages with different scopes are never duplicates of each other. */
   readonly deduplicationScope?: string | undefined
-  /** Identifies a message without a de-duplication id, so that its sender can repeat the whole request. */
-  readonly request?: { readonly id: string; readonly place: number; readonly checksum: number } | undefined
+  /** Identifies the message, so that its sender can repeat the whole request. */
+  readonly request?: RequestPlace | undefined
   /** The bytes that count towards the size limits; by default, `payloadSize`. */
   readonly size?: number | undefined
 }
 
+export const isUnique = ({ deduplicationId, request }: Outgoing): boolean => (deduplicationId ?? request) !== undefined
+
 /** With the queue's defaults applied, and with the header of its delay. */
 export interface Prepared extends Outgoing {
   readonly delayMs: number
+  /** Whatever the queue's settings are, a request's messages of one kind all go to the inlet, or none does. */
+  readonly delayKind: 'default' | 'none' | 'own'
 }
 
 /** For a duplicate, this describes the first message. */
@@ -28,7 +40,7 @@ export interface Stored {
   readonly failure: null
   readonly id: string | null
   readonly partition: number
-  /** In the inlet, if the message is delayed. */
+  /** In the inlet, if the message is delayed. Exact only if it has a de-duplication id, or its request has no id. */
   readonly offset: number
   readonly isDuplicate: boolean
 }

@@ -6,7 +6,7 @@ import { DELAY_HEADER, DELIVER_AT_HEADER, KEY_HEADER, ORDERED_HEADER } from '../
 import type { QueueNode } from './context.ts'
 import { kafkaFailure } from './errors.ts'
 import { lastValue, textHeader } from './message-format.ts'
-import type { Prepared } from './outgoing.ts'
+import { isUnique, type Prepared } from './outgoing.ts'
 
 /** `delayMs` is the queue's. */
 export async function sendInOrder<Outcomes>(
@@ -21,8 +21,10 @@ export async function sendInOrder<Outcomes>(
   const keys = messages.map(({ record }) => lastValue(record.headers, KEY_HEADER) ?? null)
   const { errorCode, dueTimes, nowMs } = await order.before(topic, keys, delayMs)
   if (errorCode !== ErrorCode.NONE) throw kafkaFailure('The messages cannot be stored', errorCode)
+  // Messages that share an id (send-unique.ts) are appended together, so if one has to wait, all go to the inlet.
+  const staysTogether = delayMs === 0 && dueTimes.some((dueMs) => dueMs > 0) && messages.some(isUnique)
   const placed = messages.map((message, at): Prepared => {
-    const dueMs = dueTimes[at] ?? 0
+    const dueMs = dueTimes[at] || (staysTogether ? nowMs : 0)
     if (message.delayMs !== delayMs || (delayMs === 0 && dueMs === 0)) return message
     const headers = message.record.headers.filter(({ key }) => dueMs === 0 || key !== DELAY_HEADER)
     if (dueMs > 0) headers.push(textHeader(DELIVER_AT_HEADER, `${Math.max(dueMs, nowMs + delayMs)}`))

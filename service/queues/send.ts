@@ -14,7 +14,7 @@ import { isKafkaMode, type Queue, topicOf } from './definition.ts'
 import { MAX_PAYLOAD_SIZE } from './delivery.ts'
 import { kafkaFailure, QueueError } from './errors.ts'
 import { headerText, type MessageRecord, payloadSize, textHeader } from './message-format.ts'
-import type { Outgoing, Prepared, SendOutcome } from './outgoing.ts'
+import { isUnique, type Outgoing, type Prepared, type SendOutcome } from './outgoing.ts'
 import { recordSecret } from './secret.ts'
 import { sendInOrder } from './send-in-order.ts'
 import { sendUnique } from './send-unique.ts'
@@ -63,7 +63,7 @@ function storeAll(
     (message) => fixedPartition(queue, topic, message) ?? sticky,
     (index, part) =>
       part.some(isUnique)
-        ? sendUnique(context, { queue, topicId: topic.id, secret, projectId: caller.project.id }, index, part)
+        ? sendUnique(context, { queue, topicId: topic.id, secret, caller }, index, part)
         : sendPlain(context, topic.name, index, part),
   )
 }
@@ -86,8 +86,6 @@ function sendInParts<Destination>(
   return Promise.all(sends).then(() => outcomes)
 }
 
-const isUnique = ({ deduplicationId, request }: Outgoing): boolean => (deduplicationId ?? request) !== undefined
-
 function checkSizes(messages: readonly Outgoing[], maxMessageSize: number, maxSize: number): void {
   const sizes = messages.map(({ record, size }) => size ?? payloadSize(record))
   const sum = sizes.reduce((a, b) => a + b, 0)
@@ -105,6 +103,7 @@ export function prepare(message: Outgoing, settings: QueueSettings): Prepared {
   return {
     record: delayMs === 0 ? record : delayed(),
     delayMs,
+    delayKind: message.delayMs === undefined ? 'default' : delayMs === 0 ? 'none' : 'own',
     deduplicationId: message.deduplicationId ?? contentId(),
     deduplicationScope: message.deduplicationScope,
     request: message.request,

@@ -169,7 +169,7 @@ export const milenaConfigs = {
   'milena.queues.max.deduplication.ids': int(8_000_000, {
     min: 100,
     dynamic: 'cluster',
-    doc: 'De-duplication ids that a node holds for its queues. A project can use half of what the others leave.',
+    doc: 'De-duplication ids that a node holds for its queues. One queue can use half of them.',
   }),
   'milena.queues.max.groups': int(3, { min: 1, max: 10, doc: 'Consumer groups that one queue may have.' }),
   'milena.queues.partitions': int(3, {

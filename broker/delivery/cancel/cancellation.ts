@@ -14,8 +14,10 @@ import { array, bool, bytes, int16, string, versions } from '../../../protocol/s
 import { owningGroup } from '../../../protocol/subscribers.ts'
 import { DELAY_TARGET_ID } from '../../metadata/derived-topics.ts'
 import { RESOURCE, type TopicImage } from '../../metadata/image.ts'
-import { type Body, privateCall } from '../../network/peers/private-calls.ts'
+import { type Body, privateCall, UNKNOWN_CALL } from '../../network/peers/private-calls.ts'
 import type { Partition } from '../../replication/partition.ts'
+import { FreeIds } from '../deduplication/calls.ts'
+import { readSignedId } from '../deduplication/signed-id.ts'
 import { offsetAt } from '../jobs/id-search.ts'
 import {
   CALL_TIMEOUT_MS,
@@ -77,7 +79,11 @@ interface Opened {
 interface Found {
   readonly id: string
   readonly offset: number
+  readonly signedId: string | null
 }
+
+/** A result that is not saved yet, with the records that it is about. */
+type Decided = CancelResult & { readonly found?: readonly Found[] }
 
 export class Cancellation {
   readonly #parts: JobParts
@@ -133,21 +139,32 @@ export class Cancellation {
     if (!allowsCancelling(metadata.image, partition.topic)) return NOT_ENABLED
     const errorCode = await whenAllCommitted(partition)
     if (errorCode !== ErrorCode.NONE) return failed(errorCode)
-    const isInlet = metadata.image.configs.of(RESOURCE.topic, partition.topic).has(DELAY_TARGET_ID)
+    const targetId = metadata.image.configs.of(RESOURCE.topic, partition.topic).get(DELAY_TARGET_ID)
     try {
-      const decided = await (isInlet ? this.#inInlet(opened, asked) : this.#inTopic(opened, asked))
-      return (await cancelled.whenSaved) === false ? NOT_LEADER : decided
+      const { found = [], ...decided } = await (targetId ? this.#inInlet(opened, asked) : this.#inTopic(opened, asked))
+      if ((await cancelled.whenSaved) === false) return NOT_LEADER
+      const signedIds = found.flatMap(({ offset, signedId }) => (cancelled.has(offset) && signedId) || [])
+      return (await this.#freeIds(targetId ?? asked.topicId, asked.index, signedIds)) ? decided : NOT_LEADER
     } catch (error) {
       return failed(searchFailure(this.#parts, partition, error))
     }
   }
 
-  async #inInlet({ partition, cancelled }: Opened, { topicId, index, ids }: CancelRequest): Promise<CancelResult> {
+  /** A later leader, and one that loads its de-duplication ids later, finds the cancellations by itself. */
+  async #freeIds(topicId: string, index: number, signedIds: string[]): Promise<boolean> {
+    if (signedIds.length === 0) return true
+    const { metadata, calls } = this.#parts
+    const leaderId = metadata.image.topics.byId(topicId)?.partitions[index]?.leader ?? -1
+    const response = await calls.attempt(leaderId, FreeIds, { topicId, index, signedIds })
+    return response === UNKNOWN_CALL || response?.errorCode === ErrorCode.NONE
+  }
+
+  async #inInlet({ partition, cancelled }: Opened, { topicId, index, ids }: CancelRequest): Promise<Decided> {
     const found: (Found & { readonly due: number })[] = []
     const range = { from: 0, end: Infinity }
     const { search } = this.#parts
     const isComplete = await search.find(partition, range, new Set(ids), (id, { offset, timestamp }, headers) => {
-      found.push({ id, offset, due: storedDueTime(headers, timestamp) })
+      found.push({ id, offset, signedId: readSignedId(headers), due: storedDueTime(headers, timestamp) })
     })
     if (!isComplete) return TIMED_OUT
     const open = found.filter(({ offset }) => !cancelled.has(offset))
@@ -155,10 +172,10 @@ export class Cancellation {
     const forwarder = this.#parts.delay.forwarders?.inletForwarder(topicId, index)
     if (open.length > 0 && !(forwarder?.leaderEpoch === cancelled.leaderEpoch && forwarder.cancel(open)))
       return TIMED_OUT
-    return { ...resultOf(found, cancelled), tooLate: [] }
+    return { ...resultOf(found, cancelled), tooLate: [], found }
   }
 
-  async #inTopic({ partition, cancelled }: Opened, asked: CancelRequest): Promise<CancelResult> {
+  async #inTopic({ partition, cancelled }: Opened, asked: CancelRequest): Promise<Decided> {
     const { topicId, index, groupIds, ids, includesEnded } = asked
     const { partitions, shares, search } = this.#parts
     const opened = await Promise.all(groupIds.map((groupId) => partitions.open({ groupId, topicId }, index)))
@@ -176,7 +193,7 @@ export class Cancellation {
       new Set(ids),
       (id, { offset }, headers) => {
         const receiverIds = groupIds.filter((groupId) => matches(shares.settingsOf(groupId).filter, headers))
-        found.push({ id, offset, receiverIds })
+        found.push({ id, offset, signedId: readSignedId(headers), receiverIds })
         if (isRedriven(headers)) redriven.add(id)
       },
     )
@@ -195,7 +212,7 @@ export class Cancellation {
     cancelled.add(offsets)
     for (const { records } of loaded) records!.dropCancelled(offsets)
     for (const share of loaded) share.wake()
-    const decided = { ...resultOf(found, cancelled), redriven: [...redriven] }
+    const decided = { ...resultOf(found, cancelled), redriven: [...redriven], found }
     if (decided.cancelled.length === 0) return decided
     // These writes lower the groups' lag, and wait until no earlier leader can deliver the records.
     const codes = await Promise.all(groups.map((share) => share.saveEnded(offsets)))

@@ -16,10 +16,20 @@ const MESSAGE = {
   key: bytes({ nullable: true }),
   value: bytes({ nullable: true }),
   encodedHeaders: bytes(),
+  /**
+   * A part is some messages of one request that are appended together. They have this fingerprint in common and take
+   * one id, which the message at `place` 0 stores. Empty for a message that is alone.
+   */
+  part: string({ tag: 0 }),
+  place: int32({ tag: 1 }),
+  /** As in REQUEST_TAG_HEADER. Only with one can the message replace a cancelled one, of another request. */
+  requestTag: int32({ tag: 2 }),
+  /** No attempt to send the message was made before this time. 0: unknown. */
+  requestedAtMs: float64({ tag: 3 }),
 }
 export type UniqueMessage = Body<typeof MESSAGE>
 
-/** For a duplicate, the id and the offset are those of the first message. */
+/** For a duplicate, the id and the offset are those of the first message. In a part, the offset is that of place 0. */
 const OUTCOME = {
   errorCode: int16(),
   errorMessage: string({ nullable: true }),
@@ -57,6 +67,14 @@ export const AppendUnique = privateCall(
   { outcomes: array(OUTCOME) },
 )
 
+/** Tells the leader of a queue's partition that the messages with these signed ids are cancelled. */
+export const FreeIds = privateCall(
+  'FreeIds',
+  V0,
+  { topicId: uuid(), index: int32(), signedIds: array(string()) },
+  { errorCode: int16() },
+)
+
 /** `topicId` is that of the inlet. */
 const SESSION = { topicId: uuid(), index: int32(), sessionId: string() }
 export type InletSession = Body<typeof SESSION>
@@ -69,6 +87,16 @@ export const OpenInlet = privateCall(
   { errorCode: int16(), from: float64(), end: float64() },
 )
 
+const STORED_SIGNED_ID = {
+  text: string(),
+  offset: float64(),
+  /** The message's id is a UUID of version 7. */
+  hasTimedId: bool({ tag: 0 }),
+  requestTag: int32({ tag: 1 }),
+  isCancelled: bool({ tag: 2 }),
+}
+export type StoredSignedId = Body<typeof STORED_SIGNED_ID>
+
 export const ReadInletSignedIds = privateCall(
   'ReadInletStamps',
   V0,
@@ -76,7 +104,7 @@ export const ReadInletSignedIds = privateCall(
   {
     errorCode: int16(),
     next: float64(),
-    signedIds: array({ text: string(), offset: float64(), hasTimedId: bool({ tag: 0 }) }),
+    signedIds: array(STORED_SIGNED_ID),
   },
 )
 

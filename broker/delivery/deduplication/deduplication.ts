@@ -8,8 +8,9 @@
 
 import { Task } from '../../../host/scheduling/task.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { StateUse } from '../../network/clients/state-limit.ts'
 import type { Partition } from '../../replication/partition.ts'
-import { AppendUnique, failed, type Outcome, type Target, type UniqueMessage } from './calls.ts'
+import { AppendUnique, FreeIds, failed, type Outcome, type Target, type UniqueMessage } from './calls.ts'
 import { serveInletSessions } from './inlet-sessions.ts'
 import { PartitionIds } from './partition-ids.ts'
 import type { DeduplicationParts } from './parts.ts'
@@ -23,9 +24,11 @@ export class Deduplication {
   readonly sender: UniqueSender
   readonly #parts: DeduplicationParts
   readonly #partitions = new Map<Partition, PartitionIds>()
-  /** The ids at the last sweep and those admitted since, in all and by project. */
+  /** The ids at the last sweep and those admitted since, in all, by project and by the id of the queue's topic. */
   #count = 0
   readonly #countByOwner = new Map<string, number>()
+  readonly #countByTopic = new Map<string, number>()
+  #refusalCount = 0
   readonly #sweeps: Task
 
   constructor(parts: DeduplicationParts) {
@@ -36,6 +39,22 @@ export class Deduplication {
     parts.calls.serve(AppendUnique, async ({ messages, ...target }) => ({
       outcomes: await this.#append(target, messages.map(copyOf)),
     }))
+    parts.calls.serve(FreeIds, async ({ topicId, index, signedIds }) => {
+      const partition = ledPartition(parts, topicId, index)
+      if (partition === null) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }
+      return { errorCode: (await this.#partitions.get(partition)?.free(signedIds)) ?? ErrorCode.NONE }
+    })
+  }
+
+  /** That of the queue which is nearest to its limit. */
+  get use(): StateUse {
+    let [most, topic] = [0, '']
+    for (const [partition, { target }] of this.#partitions) {
+      if (this.#weightOf(target) > most) [most, topic] = [this.#weightOf(target), partition.topic]
+    }
+    const usage = most / this.#parts.config.get(MAX_IDS)
+    const largest = () => (most === 0 ? null : `topic ${topic}`)
+    return { kind: 'deduplication', usage, refusalCount: this.#refusalCount, creators: null, largest }
   }
 
   close(): void {
@@ -54,33 +73,44 @@ export class Deduplication {
       this.#partitions.set(partition, ids)
     }
     this.#sweeps.schedule(SWEEP_MS)
-    return await ids.append(messages, (count) => this.#admit(target.owner, count))
+    return await ids.append(messages, (count) => this.#admit(target, count))
   }
 
-  /** A project may hold as many ids as it leaves free, so it never takes all the room. */
-  #admit(owner: string, count: number): string | null {
+  #admit(target: Target, count: number): string | null {
     const limit = this.#parts.config.get(MAX_IDS)
-    const held = this.#countByOwner.get(owner) ?? 0
-    if (held + count > limit - this.#count - count) {
-      return `the project has ${held} de-duplication ids on one node, which is its share of ${MAX_IDS}=${limit}`
+    if (this.#weightOf(target) + 2 * count <= limit) {
+      this.#charge(target, count)
+      return null
     }
-    this.#charge(owner, count)
-    return null
+    this.#refusalCount++
+    const held = this.#countByTopic.get(target.topicId) ?? 0
+    const remedy = 'send larger requests, or shorten its deduplication_window'
+    return `the queue has ${held} de-duplication ids on one node, which is its share of ${MAX_IDS}=${limit}; ${remedy}`
   }
 
-  #charge(owner: string, count: number): void {
+  /**
+   * What the limit is compared with. A queue's own ids count twice, and the others of its project one and a half times.
+   * So the largest queue is refused first, and leaves room for the smaller ones and for other projects.
+   */
+  #weightOf({ owner, topicId }: Target): number {
+    return this.#count + ((this.#countByOwner.get(owner) ?? 0) + (this.#countByTopic.get(topicId) ?? 0)) / 2
+  }
+
+  #charge({ owner, topicId }: Target, count: number): void {
     this.#count += count
     this.#countByOwner.set(owner, (this.#countByOwner.get(owner) ?? 0) + count)
+    this.#countByTopic.set(topicId, (this.#countByTopic.get(topicId) ?? 0) + count)
   }
 
   /** An empty index is kept, because it saves reading the log again. */
   #sweep(): number | null {
     this.#count = 0
     this.#countByOwner.clear()
+    this.#countByTopic.clear()
     for (const [partition, ids] of this.#partitions) {
       if (ids.isValid) {
         ids.expire()
-        this.#charge(ids.target.owner, ids.index.count)
+        this.#charge(ids.target, ids.index.count)
       } else this.#partitions.delete(partition)
     }
     return this.#partitions.size === 0 ? null : SWEEP_MS

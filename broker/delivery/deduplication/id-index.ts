@@ -1,5 +1,5 @@
 // The de-duplication ids of one partition: a ring of entries in the order of their addition, with a chained hash table
-// over it. An entry takes 36 bytes, and the ring has room for up to twice its entries while it grows.
+// over it. An entry takes 40 bytes, and the ring has room for up to twice its entries while it grows.
 //
 // A link is the distance back to the previous entry of the same bucket. Entries leave only at the ring's old end, so a
 // chain simply ends where it reaches past that, and removing an entry changes no link but that of its bucket.
@@ -7,9 +7,11 @@
 import { INITIAL_SIZES } from '../../../host/memory/initial-sizes.ts'
 import type { SignedId } from './signed-id.ts'
 
-/** The three words of a fingerprint, and the link. */
-const WORDS = 4
+/** The three words of a fingerprint, the link, and the request's tag with the bit FREED. */
+const WORDS = 5
 const LINK = 3
+const MARK = 4
+const FREED = 0x8000_0000
 /** The time and the offset. */
 const NUMBERS = 2
 const NONE = -1
@@ -19,6 +21,9 @@ const MAX_DEFERRED = 50_000
 export interface First {
   readonly sentAtMs: number
   readonly offset: number
+  readonly requestTag: number
+  /** The message is cancelled. */
+  readonly isFreed: boolean
 }
 
 const wordOf = (fingerprint: string, index: number): number =>
@@ -33,26 +38,21 @@ export class IdIndex {
   /** The slot of each bucket's newest entry. There are as many buckets as slots, a power of two. */
   #buckets = new Int32Array(INITIAL_SIZES.deduplicationIds).fill(NONE)
 
-  /** The entry that was added last for the fingerprint. */
-  find(fingerprint: string): First | null {
-    const words = this.#words
-    const mask = this.#buckets.length - 1
-    const [a, b, c] = [wordOf(fingerprint, 0), wordOf(fingerprint, 1), wordOf(fingerprint, 2)]
-    let slot = this.#buckets[a & mask]!
-    while (slot !== NONE) {
-      const at = slot * WORDS
-      if (words[at] === a && words[at + 1] === b && words[at + 2] === c) {
-        return { sentAtMs: this.#numbers[slot * NUMBERS]!, offset: this.#numbers[slot * NUMBERS + 1]! }
-      }
-      const link = words[at + LINK]!
-      slot = link === 0 || link > ((slot - this.#start) & mask) ? NONE : (slot - link) & mask
-    }
-    return null
+  /** Of the wanted entries with the fingerprint, the one that was added last. */
+  find(fingerprint: string, isWanted: (first: First) => boolean): First | null {
+    const slot = this.#slotOf(fingerprint, isWanted)
+    return slot === NONE ? null : this.#entryAt(slot)
   }
 
-  add({ fingerprint, sentAtMs }: SignedId, offset: number): void {
+  add({ fingerprint, sentAtMs }: SignedId, offset: number, requestTag: number): void {
     if (this.count === this.#buckets.length) this.#resize(this.count * 2)
-    this.#push(wordOf(fingerprint, 0), wordOf(fingerprint, 1), wordOf(fingerprint, 2), sentAtMs, offset)
+    this.#push(wordOf(fingerprint, 0), wordOf(fingerprint, 1), wordOf(fingerprint, 2), requestTag, sentAtMs, offset)
+  }
+
+  /** The entry stays, so that a repeat of its request is still recognized. */
+  free({ fingerprint, sentAtMs }: SignedId): void {
+    const slot = this.#slotOf(fingerprint, (first) => first.sentAtMs === sentAtMs)
+    if (slot !== NONE) this.#words[slot * WORDS + MARK]! |= FREED
   }
 
   /** Removes entries from the old end, up to the first that was sent after `untilMs`. */
@@ -68,10 +68,31 @@ export class IdIndex {
     for (let left = Math.min(this.count, MAX_DEFERRED); left > 0; left--) {
       const slot = this.#start
       if (this.#numbers[slot * NUMBERS]! <= nowMs) return
-      const [words, numbers, at] = [this.#words, this.#numbers, slot * WORDS]
       this.#shift()
-      this.#push(words[at]!, words[at + 1]!, words[at + 2]!, numbers[slot * NUMBERS]!, numbers[slot * NUMBERS + 1]!)
+      this.#pushCopy(this.#words, this.#numbers, slot)
     }
+  }
+
+  #slotOf(fingerprint: string, isWanted: (first: First) => boolean): number {
+    const words = this.#words
+    const mask = this.#buckets.length - 1
+    const a = wordOf(fingerprint, 0)
+    let slot = this.#buckets[a & mask]!
+    while (slot !== NONE) {
+      const at = slot * WORDS
+      const matches =
+        words[at] === a && words[at + 1] === wordOf(fingerprint, 1) && words[at + 2] === wordOf(fingerprint, 2)
+      if (matches && isWanted(this.#entryAt(slot))) break
+      const link = words[at + LINK]!
+      slot = link === 0 || link > ((slot - this.#start) & mask) ? NONE : (slot - link) & mask
+    }
+    return slot
+  }
+
+  #entryAt(slot: number): First {
+    const mark = this.#words[slot * WORDS + MARK]!
+    const [sentAtMs, offset] = [this.#numbers[slot * NUMBERS]!, this.#numbers[slot * NUMBERS + 1]!]
+    return { sentAtMs, offset, requestTag: mark & ~FREED, isFreed: mark >= FREED }
   }
 
   #shift(): void {
@@ -82,7 +103,12 @@ export class IdIndex {
     this.count--
   }
 
-  #push(a: number, b: number, c: number, sentAtMs: number, offset: number): void {
+  #pushCopy(words: Uint32Array, numbers: Float64Array, slot: number): void {
+    const [at, time] = [slot * WORDS, slot * NUMBERS]
+    this.#push(words[at]!, words[at + 1]!, words[at + 2]!, words[at + MARK]!, numbers[time]!, numbers[time + 1]!)
+  }
+
+  #push(a: number, b: number, c: number, mark: number, sentAtMs: number, offset: number): void {
     const words = this.#words
     const mask = this.#buckets.length - 1
     const slot = (this.#start + this.count++) & mask
@@ -91,6 +117,7 @@ export class IdIndex {
     words[slot * WORDS + 1] = b
     words[slot * WORDS + 2] = c
     words[slot * WORDS + LINK] = previous === NONE ? 0 : (slot - previous) & mask
+    words[slot * WORDS + MARK] = mark
     this.#numbers[slot * NUMBERS] = sentAtMs
     this.#numbers[slot * NUMBERS + 1] = offset
     this.#buckets[a & mask] = slot
@@ -104,10 +131,6 @@ export class IdIndex {
     this.#buckets = new Int32Array(capacity).fill(NONE)
     this.#start = 0
     this.count = 0
-    for (let index = 0; index < count; index++) {
-      const slot = (start + index) & mask
-      const at = slot * WORDS
-      this.#push(words[at]!, words[at + 1]!, words[at + 2]!, numbers[slot * NUMBERS]!, numbers[slot * NUMBERS + 1]!)
-    }
+    for (let index = 0; index < count; index++) this.#pushCopy(words, numbers, (start + index) & mask)
   }
 }

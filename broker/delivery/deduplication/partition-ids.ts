@@ -10,6 +10,8 @@ import { editHeaders } from '../../../protocol/records/headers.ts'
 import { ID_HEADER, SIGNED_ID_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { Appended } from '../../data/produce/produce-to-leader.ts'
 import { hasInlet, inletName } from '../../metadata/derived-topics.ts'
+import { awaitsUpgrade } from '../../metadata/features.ts'
+import { CLOCK_TOLERANCE_MS } from '../../network/peers/clock/cluster-clock.ts'
 import type { Partition } from '../../replication/partition.ts'
 import {
   AppendToInlet,
@@ -19,26 +21,39 @@ import {
   OpenInlet,
   type Outcome,
   ReadInletSignedIds,
+  type StoredSignedId,
   type Target,
   type UniqueMessage,
 } from './calls.ts'
 import { type First, IdIndex } from './id-index.ts'
 import type { DeduplicationParts } from './parts.ts'
-import { sign, verify } from './signed-id.ts'
-import {
-  append,
-  inTime,
-  readSignedIds,
-  recentRange,
-  type StoredSignedId,
-  unreadable,
-  whenCommitted,
-} from './signed-id-log.ts'
+import { idAtPlace, sign, verify } from './signed-id.ts'
+import { append, inTime, readSignedIds, recentRange, unreadable, whenCommitted } from './signed-id-log.ts'
 
 const NOT_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER
+const TOO_OLD = failed(
+  ErrorCode.INVALID_TIMESTAMP,
+  "the request may be older than the queue's deduplication_window, and may have been repeated meanwhile",
+)
 
 /** Returns why so many more ids cannot be held, or null. */
 export type Admit = (count: number) => string | null
+
+/** The messages that take one id, by their places: a request's part, or a single message. */
+interface Unit {
+  readonly fingerprint: string
+  readonly messages: UniqueMessage[]
+  readonly first: First | null
+  /** That of the message at place 0. */
+  outcome: Outcome
+}
+
+/** A new message, in the order of the call. */
+interface Placed {
+  readonly message: UniqueMessage
+  readonly unit: Unit
+  readonly place: number
+}
 
 export class PartitionIds {
   readonly index = new IdIndex()
@@ -93,29 +108,43 @@ export class PartitionIds {
     if (!this.isValid) return messages.map(() => failed(NOT_LEADER))
 
     // Nothing waits from here until the new ids are in the index or in flight.
-    const outcomes = new Map<string, Outcome>()
-    const fresh = new Map<string, UniqueMessage>()
-    const known = new Map<string, First>()
     const expiredUntilMs = this.#expiredUntilMs
     this.index.expire(expiredUntilMs)
-    for (const message of messages) {
-      const first = this.index.find(message.fingerprint)
-      if (first !== null && first.sentAtMs > expiredUntilMs) known.set(message.fingerprint, first)
-      else if (!fresh.has(message.fingerprint)) fresh.set(message.fingerprint, message)
-    }
-    const refusal = fresh.size === 0 ? null : admit(fresh.size)
-    const admitted = refusal === null ? [...fresh.values()] : []
-    const immediate = admitted.filter(({ isDelayed }) => !isDelayed)
-    const delayed = admitted.filter(({ isDelayed }) => isDelayed)
-    await Promise.all([
-      known.size > 0 && this.#confirm(known, outcomes),
-      immediate.length > 0 && this.#appendHere(immediate, outcomes),
-      delayed.length > 0 && this.#appendToInlet(delayed, outcomes),
-    ])
-    return messages.map((message) => {
-      const outcome = outcomes.get(message.fingerprint) ?? failed(ErrorCode.THROTTLING_QUOTA_EXCEEDED, refusal)
-      return fresh.get(message.fingerprint) === message ? outcome : { ...outcome, isDuplicate: true }
+    const placed = this.#place(messages, expiredUntilMs)
+    const known = placed.filter(({ unit }) => unit.first !== null)
+    // An earlier attempt at such a request may have been forgotten. The time comes from the clock of another node.
+    const tooOldMs = Math.min(expiredUntilMs, this.#parts.host.clock.now() - CLOCK_TOLERANCE_MS)
+    const fresh = placed.filter(({ message, unit, place }) => {
+      if (unit.first !== null || (message.requestedAtMs > 0 && message.requestedAtMs <= tooOldMs)) return false
+      unit.messages[place] ??= message
+      return unit.messages[place] === message
     })
+    const refusal = fresh.length === 0 ? null : admit(fresh.filter(({ place }) => place === 0).length)
+    if (refusal !== null)
+      for (const { unit } of fresh) unit.outcome = failed(ErrorCode.THROTTLING_QUOTA_EXCEEDED, refusal)
+    const admitted = refusal === null ? fresh : []
+    const immediate = admitted.filter(({ message }) => !message.isDelayed)
+    const delayed = admitted.filter(({ message }) => message.isDelayed)
+    await Promise.all([
+      known.length > 0 && this.#confirm(known),
+      immediate.length > 0 && this.#appendHere(immediate),
+      delayed.length > 0 && this.#appendToInlet(delayed),
+    ])
+    return placed.map(({ message, unit: { outcome, messages }, place }) => ({
+      ...outcome,
+      isDuplicate: messages[place] !== message,
+      messageId: place === 0 || outcome.messageId === '' ? outcome.messageId : idAtPlace(outcome.messageId, place),
+    }))
+  }
+
+  /** Resolves to an error code. An object that is given up meanwhile has a successor that reads the cancellations. */
+  async free(signedIds: readonly string[]): Promise<number> {
+    const errorCode = await inTime(this.#parts, this.#loading)
+    for (const signedId of signedIds.flatMap((text) => verify(this.target, text) ?? [])) {
+      await this.#inFlight.get(signedId.fingerprint)
+      this.index.free(signedId)
+    }
+    return this.isValid ? errorCode : ErrorCode.NONE
   }
 
   get #expiredUntilMs(): number {
@@ -123,20 +152,50 @@ export class PartitionIds {
   }
 
   #inFlightWith(messages: readonly UniqueMessage[]): Promise<unknown> | undefined {
-    const message = messages.find(({ fingerprint }) => this.#inFlight.has(fingerprint))
-    return message && this.#inFlight.get(message.fingerprint)
+    if (this.#inFlight.size === 0) return undefined
+    const fingerprints = messages.flatMap(({ fingerprint, part }) => [fingerprint, part])
+    return this.#inFlight.get(fingerprints.find((one) => this.#inFlight.has(one)) ?? '')
+  }
+
+  /**
+   * Finds each message's unit. A leader of release 0.8 knows no parts, so they are stored only once all nodes do, and
+   * a request whose messages were stored one by one is recognized in that form.
+   */
+  #place(messages: readonly UniqueMessage[], expiredUntilMs: number): Placed[] {
+    const find = (fingerprint: string, isWanted = (_first: First) => true) =>
+      this.index.find(fingerprint, (first) => first.sentAtMs > expiredUntilMs && isWanted(first))
+    const firstOf = (fingerprint: string, tag: number) =>
+      tag === 0
+        ? find(fingerprint)
+        : (find(fingerprint, ({ requestTag }) => requestTag === tag) ?? find(fingerprint, ({ isFreed }) => !isFreed))
+    const storesParts = !awaitsUpgrade(this.#parts.metadata.image.brokers, 'requestParts')
+    const units = new Map<string, Unit>()
+    const splitParts = new Set(
+      messages.filter(({ part, fingerprint }) => part && (!storesParts || find(fingerprint))).map(({ part }) => part),
+    )
+    for (const part of splitParts) if (find(part) !== null) splitParts.delete(part)
+    return messages.map((message) => {
+      const isInPart = message.part !== '' && !splitParts.has(message.part)
+      const fingerprint = isInPart ? message.part : message.fingerprint
+      const first = isInPart && units.has(fingerprint) ? null : firstOf(fingerprint, message.requestTag)
+      // The repeat of a cancelled message and its replacement can be in one call.
+      const key = isInPart || first === null ? fingerprint : `${fingerprint} ${first.sentAtMs}`
+      const unit = units.getOrInsertComputed(key, () => ({ fingerprint, messages: [], first, outcome: TOO_OLD }))
+      return { message, unit, place: isInPart ? message.place : 0 }
+    })
   }
 
   /** A duplicate succeeds only once its first is committed. */
-  async #confirm(known: ReadonlyMap<string, First>, outcomes: Map<string, Outcome>): Promise<void> {
+  async #confirm(known: readonly Placed[]): Promise<void> {
     const errorCode = await whenCommitted(this.#parts, this.#partition, this.#appendedEnd)
-    for (const [fingerprint, { sentAtMs, offset }] of known) {
-      const { messageId } = sign(this.target, { fingerprint, sentAtMs }, this.#idVersionAt(sentAtMs))
-      outcomes.set(fingerprint, { ...failed(errorCode), messageId, offset })
+    for (const unit of new Set(known.map(({ unit }) => unit))) {
+      const { sentAtMs, offset } = unit.first!
+      const { messageId } = sign(this.target, { fingerprint: unit.fingerprint, sentAtMs }, this.#idVersionAt(sentAtMs))
+      unit.outcome = { ...failed(errorCode), messageId, offset }
     }
   }
 
-  async #appendHere(messages: readonly UniqueMessage[], outcomes: Map<string, Outcome>): Promise<void> {
+  async #appendHere(messages: readonly Placed[]): Promise<void> {
     const prepared = this.#sign(messages)
     const result = append(this.#parts, this.#partition, prepared.batch)
     let { errorCode } = result
@@ -153,15 +212,15 @@ export class PartitionIds {
       })
       errorCode = await inTime(this.#parts, committed)
     }
-    prepared.report(outcomes, { ...result, errorCode })
+    prepared.report({ ...result, errorCode })
   }
 
-  async #appendToInlet(messages: readonly UniqueMessage[], outcomes: Map<string, Outcome>): Promise<void> {
+  async #appendToInlet(messages: readonly Placed[]): Promise<void> {
     const { topic, index } = this.#partition
     const prepared = this.#sign(messages)
     const request = this.#inlet && { ...this.#inlet, batch: prepared.batch }
     const settled = Promise.withResolvers<void>()
-    for (const { fingerprint } of messages) this.#inFlight.set(fingerprint, settled.promise)
+    for (const { unit } of messages) this.#inFlight.set(unit.fingerprint, settled.promise)
     let result: Appended & { isRefused: boolean } = {
       errorCode: NOT_LEADER,
       errorMessage: null,
@@ -175,34 +234,35 @@ export class PartitionIds {
     } finally {
       if (result.errorCode === ErrorCode.NONE) prepared.addToIndex(result.baseOffset)
       else if (!result.isRefused || result.errorCode === NOT_LEADER) this.giveUp()
-      for (const { fingerprint } of messages) this.#inFlight.delete(fingerprint)
+      for (const { unit } of messages) this.#inFlight.delete(unit.fingerprint)
       settled.resolve()
     }
-    prepared.report(outcomes, result)
+    prepared.report(result)
   }
 
   /** The batch of new messages, and what to do when it has been appended. */
-  #sign(messages: readonly UniqueMessage[]) {
+  #sign(messages: readonly Placed[]) {
     const sentAtMs = Math.floor(this.#parts.host.clock.now())
     const idVersion = this.#idVersionAt(sentAtMs)
-    const signed = messages.map(({ fingerprint }) => sign(this.target, { fingerprint, sentAtMs }, idVersion))
-    const records = messages.map(({ key, value, encodedHeaders }, at) => {
-      const added = [
-        { key: ID_HEADER, value: Buffer.from(signed[at]!.messageId) },
-        { key: SIGNED_ID_HEADER, value: Buffer.from(signed[at]!.text) },
-      ]
+    const firsts = new Map<Unit, { readonly at: number; readonly text: string; readonly messageId: string }>()
+    const records = messages.map(({ message: { key, value, encodedHeaders }, unit, place }, at) => {
+      const { fingerprint } = unit
+      if (place === 0) firsts.set(unit, { at, ...sign(this.target, { fingerprint, sentAtMs }, idVersion) })
+      const { text, messageId } = firsts.get(unit)!
+      const added = [{ key: ID_HEADER, value: Buffer.from(idAtPlace(messageId, place)) }]
+      if (place === 0) added.push({ key: SIGNED_ID_HEADER, value: Buffer.from(text) })
       return { key, value, encodedHeaders: editHeaders(encodedHeaders, [], added) }
     })
     return {
       batch: buildBatch({ records, timestamp: sentAtMs }),
       addToIndex: (baseOffset: number): void => {
-        for (const [at, { fingerprint }] of messages.entries())
-          this.index.add({ fingerprint, sentAtMs }, baseOffset + at)
+        for (const [{ fingerprint, messages }, { at }] of firsts) {
+          this.index.add({ fingerprint, sentAtMs }, baseOffset + at, messages[0]!.requestTag)
+        }
       },
-      report(outcomes: Map<string, Outcome>, { errorCode, errorMessage, baseOffset }: Appended): void {
-        for (const [at, { fingerprint }] of messages.entries()) {
-          const { messageId } = signed[at]!
-          outcomes.set(fingerprint, { ...failed(errorCode, errorMessage), messageId, offset: baseOffset + at })
+      report({ errorCode, errorMessage, baseOffset }: Appended): void {
+        for (const [unit, { at, messageId }] of firsts) {
+          unit.outcome = { ...failed(errorCode, errorMessage), messageId, offset: baseOffset + at }
         }
       },
     }
@@ -251,11 +311,13 @@ export class PartitionIds {
   /** A signed id occurs again in a released message and in a resent dead letter, and counts once. */
   #restore(signedIds: readonly StoredSignedId[]): void {
     const expiredUntilMs = this.#expiredUntilMs
-    for (const { text, offset, hasTimedId } of signedIds) {
+    for (const { text, offset, hasTimedId, requestTag, isCancelled } of signedIds) {
       const signedId = verify(this.target, text)
       if (signedId === null || signedId.sentAtMs <= expiredUntilMs) continue
       if (!hasTimedId) this.#untimedUntilMs = Math.max(this.#untimedUntilMs, signedId.sentAtMs)
-      if (signedId.sentAtMs > (this.index.find(signedId.fingerprint)?.sentAtMs ?? 0)) this.index.add(signedId, offset)
+      const isKnown = this.index.find(signedId.fingerprint, ({ sentAtMs }) => sentAtMs === signedId.sentAtMs) !== null
+      if (!isKnown) this.index.add(signedId, offset, requestTag)
+      if (isCancelled) this.index.free(signedId)
     }
   }
 }

@@ -6,6 +6,7 @@ import type { TopicQuota } from '../../data/produce/produce.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { PrivateCalls } from '../../network/peers/private-calls.ts'
 import type { ReplicaManager } from '../../replication/replica-manager.ts'
+import type { SharePartitions } from '../share/share-partitions.ts'
 
 export interface DeduplicationParts {
   readonly host: Host
@@ -13,5 +14,6 @@ export interface DeduplicationParts {
   readonly metadata: Pick<MetadataLoader, 'image'>
   readonly replicas: ReplicaManager
   readonly calls: PrivateCalls
+  readonly shares: Pick<SharePartitions, 'cancelledIn'>
   readonly queueStorage: TopicQuota
 }

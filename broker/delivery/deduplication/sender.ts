@@ -8,7 +8,10 @@ import { AppendUnique, CALL_TIMEOUT_MS, failed, type Outcome, type Target, type 
 import type { DeduplicationParts } from './parts.ts'
 
 const TIMEOUT_MS = 15_000
-/** For all sends that are queued or in flight. More are refused with THROTTLING_QUOTA_EXCEEDED. */
+/**
+ * For all sends that are queued or in flight. Those for the same partition count twice, so that a slow one leaves room.
+ * More are refused with THROTTLING_QUOTA_EXCEEDED.
+ */
 const MAX_PENDING_SIZE = 32 * 1024 * 1024
 const MAX_CALL_SIZE = 1024 * 1024
 /** More than a record's framing and the two headers that the leader adds. */
@@ -33,10 +36,16 @@ interface Send {
   readonly resolve: (outcomes: Outcome[]) => void
 }
 
+interface SendQueue {
+  readonly sends: Send[]
+  /** Including those in flight. */
+  size: number
+}
+
 export class UniqueSender {
   readonly #parts: DeduplicationParts
   /** By topic id and partition, while a call is in flight or about to be made. */
-  readonly #queues = new Map<string, Send[]>()
+  readonly #queues = new Map<string, SendQueue>()
   #pendingSize = 0
   #isClosed = false
 
@@ -48,15 +57,16 @@ export class UniqueSender {
     const { clock, timers } = this.#parts.host
     const size = messages.reduce((sum, message) => sum + sizeOf(message), 0)
     return new Promise((resolve) => {
-      if (this.#pendingSize + size > MAX_PENDING_SIZE) {
+      const name = `${target.topicId} ${target.index}`
+      const queue = this.#queues.get(name) ?? { sends: [], size: 0 }
+      if (this.#pendingSize + queue.size + size > MAX_PENDING_SIZE) {
         return resolve(messages.map(() => failed(ErrorCode.THROTTLING_QUOTA_EXCEEDED)))
       }
       this.#pendingSize += size
-      const name = `${target.topicId} ${target.index}`
-      const queue = this.#queues.get(name) ?? []
+      queue.size += size
       if (!this.#queues.has(name)) timers.endOfTurn(() => void this.#drain(name, queue))
       this.#queues.set(name, queue)
-      queue.push({ target, messages, size, deadlineMs: clock.monotonic() + TIMEOUT_MS, resolve })
+      queue.sends.push({ target, messages, size, deadlineMs: clock.monotonic() + TIMEOUT_MS, resolve })
     })
   }
 
@@ -64,15 +74,16 @@ export class UniqueSender {
     this.#isClosed = true
   }
 
-  async #drain(name: string, queue: Send[]): Promise<void> {
-    while (queue.length > 0) {
-      const sends = this.#takeCall(queue)
+  async #drain(name: string, queue: SendQueue): Promise<void> {
+    while (queue.sends.length > 0) {
+      const sends = this.#takeCall(queue.sends)
       const { target, deadlineMs } = sends.at(-1)!
       const messages = sends.flatMap((send) => send.messages)
       const outcomes = await this.#deliver(target, messages, deadlineMs)
       let at = 0
       for (const { messages, size, resolve } of sends) {
         this.#pendingSize -= size
+        queue.size -= size
         resolve(outcomes.slice(at, at + messages.length))
         at += messages.length
       }
@@ -100,7 +111,10 @@ export class UniqueSender {
       for (const [position, at] of open.entries()) {
         outcomes[at] = typeof results === 'number' ? failed(results) : results[position]!
       }
-      open = open.filter((at) => RETRIED.has(outcomes[at]!.errorCode))
+      // The leader needs a request's part whole.
+      const unitAt = (at: number) => messages[at]!.part || at
+      const retried = new Set(open.filter((at) => RETRIED.has(outcomes[at]!.errorCode)).map(unitAt))
+      open = open.filter((at) => retried.has(unitAt(at)))
       if (open.length === 0) break
       await sleep(timers, retryMs)
       retryMs = Math.min(MAX_RETRY_MS, retryMs * 2)

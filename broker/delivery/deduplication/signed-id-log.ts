@@ -6,27 +6,20 @@
 
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { within } from '../../../host/scheduling/sleep.ts'
-import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
 import { type AppendResult, appendError } from '../../../storage/log/append/append-result.ts'
 import { whenKeysLoaded } from '../../../storage/log-cipher.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { scan } from '../delay/source-log.ts'
 import { readStoredId } from '../jobs/message-id.ts'
-import { WAIT_MS } from './calls.ts'
+import { type StoredSignedId, WAIT_MS } from './calls.ts'
 import type { DeduplicationParts } from './parts.ts'
-import { readSignedId } from './signed-id.ts'
+import { readRequestTag, readSignedId } from './signed-id.ts'
 
 const ONLY_ON_DISK = Number.POSITIVE_INFINITY
 /** In the text of a UUID. */
 const VERSION_POSITION = 14
 const DIGIT_SEVEN = 0x37
-
-export interface StoredSignedId {
-  readonly text: string
-  readonly offset: number
-  /** The message's id is a UUID of version 7. */
-  readonly hasTimedId: boolean
-}
 
 export function ledPartition({ metadata, replicas }: DeduplicationParts, topicId: string, index: number) {
   const name = metadata.image.topics.byId(topicId)?.name
@@ -70,18 +63,24 @@ export async function recentRange(parts: DeduplicationParts, partition: Partitio
 }
 
 /** The signed ids of one read, and the offset at which to continue. Rejects if the log cannot be read. */
-export async function readSignedIds({ host }: DeduplicationParts, partition: Partition, from: number, end: number) {
+export async function readSignedIds(parts: DeduplicationParts, partition: Partition, from: number, end: number) {
   // Reads from the cache would otherwise keep the event loop from turning.
-  await new TimeBudget(host, 'bulk', 'reading deduplication ids').next()
+  await new TimeBudget(parts.host, 'bulk', 'reading deduplication ids').next()
   const signedIds: StoredSignedId[] = []
   const start = Math.max(from, partition.log.logStartOffset)
   if (start >= end) return { next: end, signedIds }
+  const cancelled = parts.shares.cancelledIn(partition)
+  const errorCode = cancelled.needsLoad ? await cancelled.load() : ErrorCode.NONE
+  if (errorCode !== ErrorCode.NONE) throw new Error(`the cancellations cannot be read: ${errorName(errorCode)}`)
   const next = await scan(partition, start, end, ({ offset }, headers) => {
-    const hasTimedId = readStoredId(headers)?.[VERSION_POSITION] === DIGIT_SEVEN
     const text = readSignedId(headers)
-    if (text !== null) signedIds.push({ text, offset, hasTimedId })
+    if (text === null) return true
+    const hasTimedId = readStoredId(headers)?.[VERSION_POSITION] === DIGIT_SEVEN
+    const isCancelled = cancelled.has(offset)
+    signedIds.push({ text, offset, hasTimedId, requestTag: readRequestTag(headers), isCancelled })
     return true
   })
+  if ((await cancelled.whenSaved) === false) throw new Error('the leadership has ended')
   return { next, signedIds }
 }
 

@@ -4,10 +4,11 @@
 //
 // "1" is the version. The MAC covers the topic's id, so a signed id counts neither if a Kafka producer has made it up
 // nor in a copy in another queue. The message's id follows from the same digest, so the index need not hold it.
+// Of a request's part (calls.ts), only the first record has the header, and the ids of the others count up from its id.
 
 import { hash } from 'node:crypto'
-import { isNextHeader, readHeaderValue, skipHeader } from '../../../protocol/records/headers.ts'
-import { SIGNED_ID_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { readLastHeader } from '../../../protocol/records/headers.ts'
+import { REQUEST_TAG_HEADER, SIGNED_ID_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { RecordReader } from '../../../protocol/records/varint.ts'
 
 const VERSION = '1'
@@ -16,6 +17,10 @@ const TIME_LENGTH = 12
 const MAC_LENGTH = 16
 const SIGNED_ID_LENGTH = VERSION.length + FINGERPRINT_LENGTH + TIME_LENGTH + MAC_LENGTH
 const NAME = Buffer.from(SIGNED_ID_HEADER)
+const TAG_NAME = Buffer.from(REQUEST_TAG_HEADER)
+/** The last hex digits of a message's id, which count the places of a part. */
+const PLACE_LENGTH = 4
+const TAG_LENGTH = 7
 
 export interface SignedId {
   /** 96 bits in hex. They depend on the secret, so nobody can choose ids that collide. */
@@ -37,6 +42,10 @@ const digestOf = (secret: string, text: string): string => hash('sha256', `${sec
 export const fingerprintOf = ({ secret, topicId }: Signer, parts: readonly string[]): string =>
   digestOf(secret, `fingerprint ${topicId} ${JSON.stringify(parts)}`).slice(0, FINGERPRINT_LENGTH)
 
+/** From 1 to 2 ** 28. */
+export const requestTagOf = (signer: Signer, parts: readonly string[]): number =>
+  1 + Number.parseInt(fingerprintOf(signer, parts).slice(0, TAG_LENGTH), 16)
+
 /** The value of the header, and the id of the message as a UUID. Releases up to 0.7 have stored version 4. */
 export function sign({ secret, topicId }: Signer, { fingerprint, sentAtMs }: SignedId, idVersion: 4 | 7 = 7) {
   const time = sentAtMs.toString(16).padStart(TIME_LENGTH, '0')
@@ -51,6 +60,11 @@ export function sign({ secret, topicId }: Signer, { fingerprint, sentAtMs }: Sig
   }
 }
 
+export function idAtPlace(firstId: string, place: number): string {
+  const digits = (Number.parseInt(firstId.slice(-PLACE_LENGTH), 16) + place).toString(16)
+  return firstId.slice(0, -PLACE_LENGTH) + digits.padStart(PLACE_LENGTH, '0').slice(-PLACE_LENGTH)
+}
+
 /** null unless the signer has written the text. */
 export function verify(signer: Signer, text: string): SignedId | null {
   const timeStart = VERSION.length + FINGERPRINT_LENGTH
@@ -59,14 +73,17 @@ export function verify(signer: Signer, text: string): SignedId | null {
   return sign(signer, signedId).text === text ? signedId : null
 }
 
-/** The last header that could be a signed id. Reads all headers, starting at their count. */
+/** The last header that could be a signed id. The reader stays at the record's header count, here and below. */
 export function readSignedId(headers: RecordReader): string | null {
-  let last: Uint8Array | null = null
-  for (let left = headers.varint(); left > 0; left--) {
-    if (isNextHeader(headers, NAME)) last = readHeaderValue(headers)
-    else skipHeader(headers)
-  }
-  return last?.length === SIGNED_ID_LENGTH
-    ? Buffer.from(last.buffer, last.byteOffset, last.length).toString('latin1')
-    : null
+  const value = readLastHeader(headers, NAME)
+  return value?.length === SIGNED_ID_LENGTH ? textOf(value) : null
 }
+
+/** 0 if the record has none. */
+export function readRequestTag(headers: RecordReader): number {
+  const value = readLastHeader(headers, TAG_NAME)
+  return value === null ? 0 : Number(textOf(value)) & 0x7fff_ffff
+}
+
+const textOf = (bytes: Uint8Array): string =>
+  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')

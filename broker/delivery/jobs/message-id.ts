@@ -3,7 +3,7 @@
 //
 //   timestamp, 12 hex digits │ 7 │ hash of the topic's name, 3 │ 8 │ partition, 3 │ offset, 12
 
-import { isNextHeader, listHeaders, readHeaderValue, skipHeader } from '../../../protocol/records/headers.ts'
+import { listHeaders, readLastHeader } from '../../../protocol/records/headers.ts'
 import type { Header } from '../../../protocol/records/log-record.ts'
 import { ID_HEADER, TIMESTAMP_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { RecordReader } from '../../../protocol/records/varint.ts'
@@ -40,13 +40,7 @@ export function storedId(headers: readonly Header[]): string | undefined {
 
 /** As `storedId`, for a reader at the record's header count, where it stays. */
 export function readStoredId(headers: RecordReader): Uint8Array | null {
-  const { position } = headers
-  let id: Uint8Array | null = null
-  for (let left = headers.varint(); left > 0; left--) {
-    if (isNextHeader(headers, NAME)) id = readHeaderValue(headers)
-    else skipHeader(headers)
-  }
-  headers.position = position
+  const id = readLastHeader(headers, NAME)
   return isId(id) ? id : null
 }
 

@@ -106,3 +106,14 @@ export class LimitedState {
     return `The broker has no room for more ${this.kind} (${this.#limit.property}); see milena problems.`
   }
 }
+
+export interface StateUse {
+  /** A label of the metrics, and the part of a problem. */
+  readonly kind: string
+  /** The fraction of the limit that is used. It can exceed 1. */
+  readonly usage: number
+  readonly refusalCount: number
+  readonly creators: Creators | null
+  /** Says what holds the most. */
+  largest(): string | null
+}

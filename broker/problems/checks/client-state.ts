@@ -1,7 +1,8 @@
 // The kinds of state that clients have made grow to their limits, with the clients that create most of it.
 
 import { printable } from '../../../host/logging/log-line.ts'
-import { type StateUse, stateUses } from '../../metrics/state-families.ts'
+import { stateUses } from '../../metrics/state-families.ts'
+import type { StateUse } from '../../network/clients/state-limit.ts'
 import { check, nodeSubject } from '../condition.ts'
 import { clientText, firstFew } from './refusals.ts'
 
@@ -16,7 +17,8 @@ const COMMON = {
     'Make the named client reuse its producer, transactional id, group or topic, instead of creating one for each ' +
     'request. Then delete the groups or topics that it has left, but none that is still needed: a deleted group ' +
     'loses its offsets. For `deliveries`, let the named group finish or retry its messages sooner. If the load is ' +
-    'intended, give the broker a larger heap.',
+    'intended, give the broker a larger heap. For `deduplication`, send larger requests to the named queue, shorten ' +
+    'its `deduplication_window`, or raise `milena.queues.max.deduplication.ids`.',
   manual: 'reference/limits.md#state-of-clients',
 } as const
 

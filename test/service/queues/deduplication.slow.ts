@@ -204,11 +204,49 @@ await t.test('a project gets a share of the ids, and duplicates succeed beyond i
   t.equal(refused.status, 429)
   t.match(refused.text, /has 50 de-duplication ids .* milena\.queues\.max\.deduplication\.ids=100/)
   t.ok(await isDuplicate(queue, message('a0')))
+  t.has(cluster.nodes.services(1).deduplication.use, { usage: 1, refusalCount: 1 })
+  const quiet = await cluster.createQueue(FIFO)
+  t.match(await send(quiet.queue, ten('q')), { length: 10 }, 'a busy queue slows only its own senders')
   const as = await cluster.admin.addUser('neighbour', 'full', 'other')
   const other = await cluster.createQueue(FIFO, undefined, { as })
   t.notOk(await isDuplicate(other.queue, message('a0'), { as }))
   await cluster.nodes.simulation.run(32_000)
   t.notOk(await isDuplicate(queue, message('more')))
+})
+
+await t.test('a request takes one id, however many messages it has', async (t) => {
+  const cluster = await QueueCluster.start(1, { 'milena.queues.max.deduplication.ids': '100' })
+  const { queue } = await cluster.createQueue({})
+  const messages = Array.from({ length: 500 }, (_, body) => ({ body }))
+  const sendAll = async () => {
+    const ids = []
+    for (const request_id of 'abc') {
+      const sent = await cluster.ok('POST', `${queue}/messages`, { request_id, messages, return_id: true })
+      ids.push(...sent.messages.map(({ id }) => id))
+    }
+    return ids
+  }
+  const ids = await sendAll()
+  t.equal(new Set(ids).size, 1500)
+  await cluster.startNode(1)
+  t.strictSame(await sendAll(), ids)
+  t.equal((await cluster.ok('GET', `${queue}/jobs/${ids[777]}`)).message.body, 277)
+  t.equal((await cluster.ok('GET', `${queue}/groups`)).groups[0].available_messages, 1500)
+})
+
+await t.test('a node that has stood still for the window stores nothing that has waited for it', async (t) => {
+  const cluster = await QueueCluster.start(1)
+  const { begin, send, drain } = helpers(cluster)
+  const { queue, group } = await cluster.createQueue({ deduplication_window: 5 })
+  await send(queue, [message('before')])
+  cluster.nodes.node(1).pause()
+  const waiting = begin(queue, [message('a', 'abandoned')])
+  await cluster.nodes.simulation.run(6000)
+  cluster.nodes.node(1).resume()
+  t.match(await cluster.complete(waiting), { status: 503, text: /deduplication_window/ })
+  await cluster.nodes.simulation.run(4000)
+  await send(queue, [message('a', 'repeated')])
+  t.strictSame((await drain(group)).sort(), ['before', 'repeated'])
 })
 
 await t.test('an id from a clock that was ahead still counts, and lets the later ones expire', async (t) => {

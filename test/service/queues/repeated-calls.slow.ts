@@ -98,6 +98,83 @@ await t.test('a request id', async (t) => {
     t.strictSame(await drain(cluster, group), ['a'])
   })
 
+  await t.test('an attempt that has spent the window on its way is refused', async (t) => {
+    const { queue, group } = await cluster.createQueue({ deduplication_window: 10 })
+    const request_time = Math.floor(cluster.nodes.node(1).wallClockMs())
+    const request = { request_id: 'r', request_age: 0, request_time, messages: [{ body: 'a' }] }
+    await send(queue, request)
+    await cluster.nodes.simulation.run(12_000)
+    t.strictSame(failure(await cluster.call('POST', `${queue}/messages`, request)), [409, 10540001])
+    t.strictSame(await drain(cluster, group), ['a'])
+  })
+
+  await t.test("a repeat is recognized after a change of the queue's delay", async (t) => {
+    const { queue, group } = await cluster.createQueue({ queue_mode: 'FIFO', delay_time: 3000 })
+    await send(queue, { messages: [{ body: 'a', key: 'held' }] })
+    const request = (request_id: string) => ({
+      request_id,
+      messages: ['free', 'held', 'other'].map((key) => ({ body: request_id + key, key })),
+    })
+    const delayed = await send(queue, request('1'))
+    await cluster.ok('PATCH', queue, { delay_time: 0 })
+    await send(queue, { messages: [{ body: 'b', key: 'late', delay_time: 0 }] })
+    const mixed = { request_id: '2', messages: ['new', 'held'].map((key) => ({ body: `2${key}`, key })) }
+    const held = await send(queue, mixed)
+    await cluster.nodes.simulation.run(10_000)
+    t.strictSame([await send(queue, request('1')), await send(queue, mixed)], [delayed, held])
+    t.strictSame(await drain(cluster, group), ['1free', '1held', '1other', '2held', '2new', 'a', 'b'])
+  })
+
+  await t.test('a request that was stored while a node of release 0.8 ran is recognized afterwards', async (t) => {
+    const { queue, group, topic } = await cluster.createQueue({ queue_mode: 'FIFO' })
+    const request = { request_id: 'r', messages: [{ body: 'a' }, { body: 'b' }] }
+    const leader = cluster.nodes.services(cluster.nodes.services(1).router.leaderOf(topic, 0))
+    const feature = leader.metadata.image.brokers.get(1).features.find(({ name }) => name === 'milena.version')
+    const level = feature.maxSupportedVersion
+    feature.maxSupportedVersion = 5
+    const first = await send(queue, request)
+    feature.maxSupportedVersion = level
+    t.strictSame(await send(queue, request), first)
+    const received = await cluster.receive(group, 'time_wait=1')
+    t.strictSame(bodies(received), ['a', 'b'])
+    t.not(received[0].message_id.slice(0, -4), received[1].message_id.slice(0, -4), 'each has an id of its own')
+  })
+
+  for (const [when, delay_time, waitMs] of [
+    ['at once', 0, 0],
+    ['while it is delayed', 3_600_000, 0],
+    ['after its delay', 500, 2000],
+  ] as const) {
+    await t.test(`cancelling a job ${when} frees its de-duplication id, but not for its own request`, async (t) => {
+      const { queue, group } = await cluster.createQueue({})
+      const request = (body: string, delay_time = 0) => ({
+        request_id: body,
+        messages: [{ body, deduplication_id: 'd', delay_time }],
+      })
+      const idOf = async (asked: object) => (await send(queue, asked)).messages[0].id
+      const cancel = async (id: string) => {
+        await cluster.nodes.simulation.run(waitMs)
+        const { messages } = await cluster.ok('POST', `${queue}/messages/cancel`, { ids: [id] })
+        t.equal(messages[0].result, 'cancelled')
+      }
+      const [first, second] = [request('first', delay_time), request('second', delay_time)]
+      const ids = [await idOf(first)]
+      await cancel(ids[0])
+      t.equal(await idOf(first), ids[0])
+      ids.push(await idOf(second))
+      t.equal(await idOf(request('duplicate')), ids[1])
+      await cancel(ids[1])
+      for (const id of [1, 2, 3]) {
+        await cluster.startNode(id)
+        await cluster.nodes.simulation.run(10_000)
+      }
+      t.strictSame([await idOf(first), await idOf(second)], ids)
+      ids.push(await idOf({ messages: [{ body: 'third', deduplication_id: 'd' }] }))
+      t.strictSame([new Set(ids).size, await idOf(request('fourth'))], [3, ids[2]])
+      t.strictSame(await drain(cluster, group), ['third'])
+    })
+  }
+
   await t.test('a repeat after the window is refused', async (t) => {
     const { queue, group } = await cluster.createQueue({ deduplication_window: 1 })
     const request = { request_id: 'r', messages: [{ body: 'a' }] }

@@ -69,6 +69,13 @@ const SendRequest = Type.Object({
       description: 'Milliseconds since the first attempt. A repeat after the de-duplication window gets a 409',
     }),
   ),
+  request_time: Type.Optional(
+    Type.Integer({
+      minimum: 0,
+      description:
+        'When the first attempt was made, in epoch milliseconds. Unlike the age, it covers the time on the way',
+    }),
+  ),
 })
 
 const SendResult = Type.Object({
@@ -97,12 +104,14 @@ export const sendRoute = (context: QueueContext): Route =>
       // With a request id, the partition's leader chooses the ids.
       const ids = body.messages.map(() => (body.request_id ? null : newMessageId(context.services.host)))
       const outcomes = await send(context, caller, params.queue_id, (queue) => {
-        checkRequestAge(queue, body.request_age ?? 0, context.services.host.clock.now())
+        const nowMs = context.services.host.clock.now()
+        const ageMs = Math.max(body.request_age ?? 0, nowMs - (body.request_time ?? nowMs))
+        checkRequestAge(queue, ageMs, nowMs)
         const sources = source.member('messages')!.items()
         // The checksum keeps a message from being dropped as the repeat of another, if a request id is used again.
         const requestAt = (place: number) =>
           body.request_id
-            ? { id: body.request_id, place, checksum: crc32c(Buffer.from(sources[place]!.text)) }
+            ? { id: body.request_id, place, checksum: crc32c(Buffer.from(sources[place]!.text)), ageMs }
             : undefined
         return body.messages.map((message, at) => toOutgoing(message, sources[at]!, ids[at]!, requestAt(at)))
       })

@@ -15,8 +15,8 @@ await t.test(`finds what a list finds, while it grows, wraps and shrinks (seed $
   for (let now = 1; now <= 10_000; now++) {
     const id = below(500)
     const last = list.findLast((entry) => entry.id === id)
-    if (index.find(fingerprint(id))?.offset !== last?.offset || index.count !== list.length) wrong.push(now)
-    index.add({ fingerprint: fingerprint(id), sentAtMs: now }, now * 2)
+    if (index.find(fingerprint(id), () => true)?.offset !== last?.offset || index.count !== list.length) wrong.push(now)
+    index.add({ fingerprint: fingerprint(id), sentAtMs: now }, now * 2, 0)
     list.push({ id, sentAtMs: now, offset: now * 2 })
     const untilMs = now - [16, 300, 3, 64][Math.floor(now / 1000) % 4]!
     index.expire(untilMs)
