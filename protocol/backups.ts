@@ -30,6 +30,18 @@ export interface PointTopic {
   readonly partitions: readonly { readonly partition: number; readonly start: number; readonly end: number }[]
 }
 
+export interface PointQueue {
+  readonly id: string
+  readonly name: string
+  readonly project: string
+  readonly groupIds: readonly string[]
+  /** The point's topics with its jobs, delayed jobs and dead letters. The numbers are their sums. */
+  readonly topics: readonly string[]
+  readonly partitionCount: number
+  readonly savedPartitionCount: number
+  readonly size: number
+}
+
 /** What a disaster would lose right now. Only a caller that may alter the cluster gets names and messages. */
 export interface BackupStatus {
   /** null if there is no complete restore point. */
@@ -153,6 +165,37 @@ export interface RestoredTopic {
   readonly size: number
 }
 
+export interface QueueRestore extends Omit<TopicRestore, 'topic' | 'name'> {
+  /** Its name or its id in the restore point. */
+  readonly queue: string
+  /** The name of its project; null for any. */
+  readonly project: string | null
+  /** null keeps its name. */
+  readonly name: string | null
+}
+
+export interface RestoredQueue extends Omit<RestoredTopic, 'partitionCount'> {
+  readonly id: string
+  readonly project: string
+  readonly topics: readonly string[]
+}
+
+/** The definition of a restored queue has this until its topics are served. */
+export interface QueueDownload {
+  readonly point: string
+  /** The queue's id in that point. */
+  readonly savedId: string
+  /** For `restoredName`. */
+  readonly idPrefix: string
+  readonly acceptsGaps: boolean
+}
+
+const UUID_LENGTH = 36
+
+/** The names of a queue's topics and groups end in a UUID. A restore replaces its first half with a random prefix. */
+export const restoredName = (name: string, idPrefix: string): string =>
+  name.slice(0, -UUID_LENGTH) + idPrefix + name.slice(idPrefix.length - UUID_LENGTH)
+
 /** Offsets that a restore has left out, because the bucket lacks their records. */
 export interface RestoreGap {
   readonly topic: string
@@ -191,7 +234,7 @@ export interface RestoreProgress {
 export interface BackupRequest {
   /** An id or a time. By default the newest point. */
   readonly point?: string | null
-  /** For `list`: only the points that have this topic. For `progress` and `saved`: only this topic. */
+  /** For `list`: only the points that have this topic or queue. For `progress` and `saved`: only this topic. */
   readonly topic?: string | null
   readonly cursor?: VerifyCursor | null
 }
@@ -202,6 +245,8 @@ export interface BackupResults {
   list: readonly PointSummary[]
   describe: PointSummary & {
     readonly topics: readonly PointTopic[]
+    /** Absent from a node of release 0.8. */
+    readonly queues?: readonly PointQueue[]
     readonly groupCount: number
     /** Otherwise the cluster only tiers, and drops the point within minutes unless it is pinned. */
     readonly isBackup: boolean

@@ -39,6 +39,8 @@ export interface DownloadSpec {
   readonly point: string
   /** The topic's id in that point, if it has a new one now. */
   readonly sourceId?: string
+  /** The topic belongs to a queue that is restored alone, whose ids begin with this now. */
+  readonly idPrefix?: string
   readonly acceptsGaps?: true
   /** How many nodes are to share the partitions. */
   readonly nodeCount?: number

@@ -34,6 +34,7 @@ import type { ListenerLogins } from '../security/logins.ts'
 import type { NodeProtection } from '../security/node-protection.ts'
 import type { CertificateExpiries } from '../security/tls/expiries.ts'
 import type { NodeTls } from '../security/tls/node-tls.ts'
+import type { Restores } from '../tiering/tiering.ts'
 
 export { STANDARD_AUTHORIZER } from '../config/authorizer-settings.ts'
 export { splitList } from '../config/config-row.ts'
@@ -70,7 +71,7 @@ export { automaticMoves, brokerAnnotations } from '../metadata/controller-annota
 export { awaitsUpgrade, isMilena, runsWithout } from '../metadata/features.ts'
 export { scramKey } from '../metadata/keyed-records.ts'
 export { mirrorOf } from '../metadata/mirrored-topics.ts'
-export { isUnconfirmed } from '../metadata/restore-progress.ts'
+export { isDownloading, isUnconfirmed } from '../metadata/restore-progress.ts'
 export { fencedClientId } from '../metadata/sender-fence.ts'
 export { FirstGroups, UNKNOWN_LAG } from '../metrics/instance-report.ts'
 export { DescribeNode, MeasureNode, type NodeMeasurement, type NodeReport } from '../metrics/node-report.ts'
@@ -89,6 +90,7 @@ export type { IdentityProvider, TokenClaims } from '../security/identity-provide
 export type { HttpLogins } from '../security/sasl/http-logins.ts'
 export type { Identity as SaslIdentity } from '../security/sasl/mechanism.ts'
 export { claimAt, groupsIn } from '../security/token-groups.ts'
+export type { DefineQueue, QueueOrder } from '../tiering/restore/queue-restore.ts'
 export { BROKER } from './local-client/broker-requester.ts'
 export type { LocalClient } from './local-client/local-client.ts'
 export type { BrokerConfig, Catalog, PrivateCalls, ReplicaManager }
@@ -124,6 +126,7 @@ export interface ServicePort {
       pointsOfInstance(id: string): Promise<readonly PointSummary[]>
       takeInstancePoints: (() => Promise<unknown>) | null
     } | null
+    readonly restores: Pick<Restores, 'savedEntriesOf' | 'createQueueTopics'> | null
   } | null
 
   /** Writes records to any partition, and resolves when they are replicated. */

@@ -67,6 +67,7 @@ import {
   startScrubber,
 } from './storage.ts'
 import {
+  queueDefinerOnDemand,
   refuseDuringRestore,
   refuseIgnoredRestore,
   restoreGroups,
@@ -221,7 +222,7 @@ async function startParts(
     serve(node, ports, control, services)
   }
   if (!(await ownership.awaitCopies(node, control))) return null
-  tiering?.keepBucket(services, localClient.as(BROKER), node.masterKey)
+  tiering?.keepBucket(services, localClient.as(BROKER), node.masterKey, queueDefinerOnDemand(services))
   // A rehearsal must not reach the sources of the live cluster's mirrors.
   if (!node.config.get('milena.remote.read.only')) startMirrors(node, services, localClient)
   // Fetched ahead, so that new idempotent producers can start while etcd is down.

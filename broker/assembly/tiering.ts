@@ -19,6 +19,7 @@ import {
   RestoreError,
   restoreProgress,
 } from '../metadata/restore-progress.ts'
+import type { DefineQueue } from '../tiering/restore/queue-restore.ts'
 import type { Restore, Restored } from '../tiering/restore/restore.ts'
 import type { Tiering } from '../tiering/tiering.ts'
 import { type CatalogAndKeys, type Replication, startReplicas } from './replication.ts'
@@ -56,6 +57,15 @@ export async function startTiering(
   shutdownHooks.push(() => tiering.stop())
   replicas.tiers = tiering
   return tiering
+}
+
+/** Any leader of the catalog can restore a queue, even if it has had no reason to load the service. */
+export function queueDefinerOnDemand(services: Services): DefineQueue {
+  let define: DefineQueue | undefined
+  return async (order, validateOnly) => {
+    define ??= (await import('../../service/queues/restore/define.ts')).queueDefiner(services)
+    await define(order, validateOnly)
+  }
 }
 
 /** Metadata that was rolled back is a restore too, so this does not depend on a bucket. Returns what stops it. */

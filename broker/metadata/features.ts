@@ -90,6 +90,7 @@ const CAPABILITIES = {
   userLinks: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   requestParts: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   defaultMinIsr: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
+  queueRestores: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
 } as const
 
 export type Capability = keyof typeof CAPABILITIES

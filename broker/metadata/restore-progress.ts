@@ -84,6 +84,8 @@ export const CHANGE_DOWNLOAD = 'milena.controller.notes.fill'
 
 export interface NewDownload {
   readonly fill: DownloadSpec
+  /** The saved id of the topic's inlet, if that is downloaded too. */
+  readonly inletSourceId?: string | undefined
   readonly replicationFactor: number
   readonly leaderEpoch: number
   /** The backup coordinator, which keeps the point until the topic exists; null in a request that only validates. */
@@ -119,6 +121,9 @@ export function topicsToDownload({ configs, topics }: MetadataImage): { topic: T
   )
 }
 
+export const isDownloading = (configs: ConfigsImage, topic: string): boolean =>
+  topicAnnotations(configs, topic).fill !== undefined
+
 export const isInDownload = ({ indexes }: DownloadSpec, index: number): boolean => indexes?.includes(index) ?? true
 
 /** undefined unless the partition's records are being downloaded. */
@@ -131,11 +136,17 @@ export function downloadOf(configs: ConfigsImage, topic: string, index: number):
 export const pointsInUse = (configs: ConfigsImage): Set<string> =>
   new Set(unfinishedTopics(configs).flatMap(([, { fill, refill }]) => (fill ?? refill)?.point ?? []))
 
-/** A topic that is being brought back is in no restore point yet, because it would make each of them partial. */
+/**
+ * A topic that is being brought back is in no restore point yet, because it would make each of them partial.
+ * A topic and its inlet are saved together.
+ */
 export function topicsToSave({ configs, topics }: MetadataImage): TopicImage[] {
-  const isComingBack = ({ fill: download }: Annotations) =>
-    download?.sourceId !== undefined && download.indexes === undefined
-  return [...topics.values()].filter(({ name }) => !isComingBack(topicAnnotations(configs, name)))
+  const comingBack = new Set(
+    unfinishedTopics(configs)
+      .filter(([, { fill: download }]) => download?.sourceId !== undefined && download.indexes === undefined)
+      .map(([name]) => delayTargetOf(configs, name) ?? name),
+  )
+  return [...topics.values()].filter(({ name }) => !comingBack.has(delayTargetOf(configs, name) ?? name))
 }
 
 const stateTopics = new WeakMap<ConfigsImage, readonly [topic: string, annotations: Annotations][]>()

@@ -10,7 +10,7 @@
 //   state/                 sends and stores only the changes of the cluster's state
 //   check/                 finds what the bucket has lost, and has it uploaded again
 //   operations/            what `milena backups` asks for
-//   restore/               brings a cluster or a topic back from a restore point
+//   restore/               brings a cluster, a topic or a queue back from a restore point
 
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { LogFields, Timer } from '../../host/host.ts'
@@ -22,7 +22,7 @@ import { queueMicrotask } from '../../host/scheduling/microtask.ts'
 import { Semaphore } from '../../host/scheduling/semaphore.ts'
 import { sharedRuns } from '../../host/scheduling/shared-runs.ts'
 import type { Task } from '../../host/scheduling/task.ts'
-import { plainDamage, type RestoredTopic, type RestoreProgress, type TopicRestore } from '../../protocol/backups.ts'
+import { plainDamage, type QueueDownload, type RestoreProgress } from '../../protocol/backups.ts'
 import { BucketReader } from '../../storage/remote/bucket-reader.ts'
 import { partitionKey } from '../../storage/remote/manifest.ts'
 import type { PartitionImage } from '../metadata/image.ts'
@@ -47,7 +47,9 @@ import { Reachability } from './reachability.ts'
 import { DownloadCoordinator } from './restore/download-coordinator.ts'
 import { DownloadSources } from './restore/download-sources.ts'
 import { LocalDownloads } from './restore/local-downloads.ts'
+import { createQueueTopics, type DefineQueue, type QueueRestoreParts, savedEntriesOf } from './restore/queue-restore.ts'
 import { RestoreRequests } from './restore/restore-requests.ts'
+import type { GroupOptions } from './restore/restored-positions.ts'
 import type { PartitionStatus, TieringStatus, WorkKind } from './status.ts'
 import { type Election, TieredLeader } from './tiered-leader.ts'
 
@@ -77,8 +79,13 @@ export interface TieringOptions
   >
 }
 
-interface Restores {
-  begin(request: TopicRestore): Promise<RestoredTopic>
+type ShareState = Pick<GroupOptions, 'shareState'>
+
+export interface Restores {
+  begin: RestoreRequests['begin']
+  /** These two are for the reconciler of a queue that is being restored. */
+  savedEntriesOf(download: QueueDownload, kind: string): Promise<unknown[]>
+  createQueueTopics(download: QueueDownload): Promise<void>
   progress(topic: string | null): Promise<RestoreProgress>
   /** As `progress`, without any request. Only the catalog's leader lists topics. */
   unfinished(): RestoreProgress['topics']
@@ -150,11 +157,16 @@ export class Tiering implements TierGate, TieringStatus {
   }
 
   /** Takes part in barriers from now on, and keeps the bucket whenever this node leads the catalog. */
-  keepBucket(coordinators: Coordinators, client: KafkaClient, master: KeyWrapper): void {
+  keepBucket(
+    coordinators: Coordinators & ShareState,
+    client: KafkaClient,
+    master: KeyWrapper,
+    defineQueue: DefineQueue,
+  ): void {
     const context = this.#context
     const { host, config, store } = context
     const snapshots = new SnapshotStore(host, store, master)
-    this.#startDownloads(snapshots, client, master)
+    this.#startDownloads({ context, snapshots, master, client, defineQueue }, coordinators)
     if (config.get('milena.remote.read.only')) {
       this.backups = new Backups(context, snapshots, null, null)
       host.logger.warn('restore: this is a rehearsal, and nothing that clients write here is saved in the bucket')
@@ -234,14 +246,16 @@ export class Tiering implements TierGate, TieringStatus {
     this.#log.flush()
   }
 
-  #startDownloads(snapshots: SnapshotStore, client: KafkaClient, master: KeyWrapper): void {
-    const context = this.#context
+  #startDownloads(parts: QueueRestoreParts, { shareState }: ShareState): void {
+    const { context, snapshots, master, client } = parts
     const sources = new DownloadSources(context, snapshots)
     this.#downloads.start(sources, master)
-    const coordinator = new DownloadCoordinator(context, sources, client, this.#requests.signal)
-    const requests = new RestoreRequests({ context, snapshots, master, client }, () => this.#backupCoordinator)
+    const coordinator = new DownloadCoordinator(context, sources, { client, shareState, signal: this.#requests.signal })
+    const requests = new RestoreRequests(parts, () => this.#backupCoordinator)
     this.restores = {
       begin: (request) => requests.begin(request),
+      savedEntriesOf: (download, kind) => savedEntriesOf(parts, download, kind),
+      createQueueTopics: (download) => createQueueTopics(parts, download),
       progress: (topic) => coordinator.progress(topic),
       unfinished: () => coordinator.unfinished,
     }

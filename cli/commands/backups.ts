@@ -36,7 +36,7 @@ export function register(backups: Command, context: Context): void {
   reading('list', '', '--topic orders', '--bucket server.properties')
     .alias('ls')
     .description('List the restore points')
-    .option('--topic <name>', "Only the points that have this topic's records")
+    .option('--topic <name>', 'Only the points that have the records of this topic or queue')
     .action(async (options: SourceOptions & { topic?: string }) => {
       const points = await (await sourceOf(context, options))('list', { topic: options.topic ?? null })
       output.result(snakeCase(points), () => printPoints(output, points))
@@ -44,7 +44,7 @@ export function register(backups: Command, context: Context): void {
     })
 
   reading('describe', '1234')
-    .description('Show the topics of a restore point')
+    .description('Show the topics and queues of a restore point')
     .argument(...POINT)
     .action(async (name: string | undefined, options: SourceOptions) => {
       const point = await (await sourceOf(context, options))('describe', { point: name ?? null })

@@ -1,7 +1,14 @@
 // Runs an operation on a cluster's restore points. Any of its brokers can do that.
 
-import type { BackupRequest, BackupResults, RestoredTopic, TopicRestore } from '../../protocol/backups.ts'
-import { BACKUP_CALLS, RestoreTopic } from '../../protocol/messages/cluster/backup-calls.ts'
+import type {
+  BackupRequest,
+  BackupResults,
+  QueueRestore,
+  RestoredQueue,
+  RestoredTopic,
+  TopicRestore,
+} from '../../protocol/backups.ts'
+import { BACKUP_CALLS, RestoreQueue, RestoreTopic } from '../../protocol/messages/cluster/backup-calls.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { callAnyBroker } from './any-broker.ts'
 
@@ -28,5 +35,11 @@ export async function callBackups<Kind extends keyof BackupResults>(
 /** Resolves once the topic exists. It is served when `progress` no longer lists it. */
 export async function restoreTopic(client: KafkaClient, request: TopicRestore): Promise<RestoredTopic> {
   const { json } = await callAnyBroker(client, RestoreTopic, request, { timeoutMs: STORE_TIMEOUT_MS })
+  return JSON.parse(new TextDecoder().decode(json))
+}
+
+/** As `restoreTopic`, for all topics of the queue. */
+export async function restoreQueue(client: KafkaClient, request: QueueRestore): Promise<RestoredQueue> {
+  const { json } = await callAnyBroker(client, RestoreQueue, request, { timeoutMs: STORE_TIMEOUT_MS })
   return JSON.parse(new TextDecoder().decode(json))
 }

@@ -7,6 +7,7 @@
 
 import type { BrokerConfig } from '../../broker/api/service-port.ts'
 import { catalogKind } from '../../broker/coordinator/catalog/entries.ts'
+import type { QueueDownload } from '../../protocol/backups.ts'
 import type { StoredSettings } from './settings.ts'
 
 export const QUEUE_MODES = ['NORMAL', 'FIFO', 'KAFKA_HA', 'KAFKA_HT'] as const
@@ -68,6 +69,8 @@ export interface Queue extends StoredSettings {
   readonly deletedGroups: readonly Group[]
   readonly tags: readonly { readonly key: string; readonly value: string }[]
   readonly policies: readonly Policy[]
+  /** Present while the queue is being restored from a backup. */
+  readonly download?: QueueDownload
   /** The entry stays until the resources are gone. */
   readonly isDeleted: boolean
   /** Counts the changes, from 1. */

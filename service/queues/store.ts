@@ -17,6 +17,8 @@ const MAX_ATTEMPTS = 1000
 /** Of one project, or its quota if that is more. Their entries and ACLs stay while their groups have members. */
 export const MAX_DELETED_QUEUES = 100
 
+type Creator = { confirm(): unknown }
+
 export class QueueStore {
   readonly #services: ServicePort
   readonly #index: QueueIndex
@@ -63,12 +65,12 @@ export class QueueStore {
   }
 
   /** `quota` is the number of queues that the project may have. */
-  async create(caller: ActiveCaller, queue: Queue, quota: number): Promise<void> {
+  async create(caller: Creator, queue: Queue, quota: number): Promise<void> {
     await this.#services.catalog.sync()
     await this.#creations.run(() => this.#create(caller, queue, quota))
   }
 
-  async #create(caller: ActiveCaller, queue: Queue, quota: number): Promise<void> {
+  async #create(caller: Creator, queue: Queue, quota: number): Promise<void> {
     const { catalog } = this.#services
     const { id, projectId, name } = queue
     const plan = () => {

@@ -12,6 +12,7 @@ import {
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { CATALOG_TOPIC } from '../../../protocol/internal-topics.ts'
 import { topicAnnotations } from '../../metadata/controller-annotations.ts'
+import { inletName } from '../../metadata/derived-topics.ts'
 import { hasBucket, RESTORE_FEATURE } from '../../metadata/features.ts'
 import { type MetadataImage, RESOURCE, type TopicImage } from '../../metadata/image.ts'
 import type { MetadataRecord } from '../../metadata/records.ts'
@@ -61,7 +62,7 @@ export function createDownloadedTopic(
   const unable = [...image.brokers.values()].find((broker) => !hasBucket(broker))
   if (unable !== undefined) return refuse(`Broker ${unable.id} has no bucket.`)
   const requested: NewDownload = JSON.parse(order.value)
-  const { fill: download, replicationFactor, leaderEpoch, keeper: backupCoordinator } = requested
+  const { fill: download, inletSourceId, replicationFactor, leaderEpoch, keeper: backupCoordinator } = requested
   if (backupCoordinator && backupCoordinatorEpochOf(image, backupCoordinator.nodeId) !== backupCoordinator.epoch) {
     return refuse('Another node keeps the bucket now, and may have dropped the restore point. Try again.')
   }
@@ -73,13 +74,13 @@ export function createDownloadedTopic(
   )
   const annotations = new AnnotationsEdit(image)
   const restoredReplicas = replicationFactor > 1 ? replicationFactor : undefined
-  const repeated = replicationFactor > 1 && countUsableNodes(image) > 1 ? download : undefined
-  annotations.set(RESOURCE.topic, topic.name, {
-    fill: download,
-    refill: repeated,
-    isUnconfirmed: true,
-    restoredReplicas,
-  })
+  const isRepeatable = replicationFactor > 1 && countUsableNodes(image) > 1
+  const annotate = (name: string, fill: DownloadSpec) => {
+    const refill = isRepeatable ? fill : undefined
+    annotations.set(RESOURCE.topic, name, { fill, refill, isUnconfirmed: true, restoredReplicas })
+  }
+  annotate(topic.name, download)
+  if (inletSourceId !== undefined) annotate(inletName(topic.name), { ...download, sourceId: inletSourceId })
   return { ...decision, records: [restoreLevel(image, 1), ...records, ...annotations.records()] }
 }
 

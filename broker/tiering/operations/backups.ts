@@ -141,7 +141,7 @@ export class Backups {
     const exists = (name: string) => this.#context.metadata.image.topics.byName(name)?.id === topicIds.get(name)
     const topics = description.topics.filter(({ name }) => name === (only ?? name) && exists(name))
     const { damage } = checkStatus(this.#context)
-    return { ...description, topics, ...(damage !== undefined && { damage }) }
+    return { ...description, topics, queues: [], ...(damage !== undefined && { damage }) }
   }
 
   /** As `take`, but first begins the backup anew if the bucket is empty. */

@@ -9,8 +9,9 @@ import { COPIES, MANIFESTS, type TieringContext } from '../context.ts'
 import { keptPoints } from '../points/kept-points.ts'
 import { keepingOf } from '../points/point-writer.ts'
 import { scopeOf } from '../points/scope.ts'
+import { savedPartitionsOf } from '../points/snapshot.ts'
 import type { SnapshotStore } from '../points/snapshot-store.ts'
-import { savedPartitionsOf, summaryOf } from './point-browser.ts'
+import { summaryOf } from './point-browser.ts'
 
 export interface InheritedObjects extends Pick<PendingDeletions, 'points'> {
   /** The names of the topics that the last inherited point has and the metadata lacks, by their ids. */

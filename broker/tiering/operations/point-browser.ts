@@ -12,12 +12,12 @@ import {
   type VerifyStep,
 } from '../../../protocol/backups.ts'
 import { isInternalTopic } from '../../../protocol/internal-topics.ts'
-import { partitionKey } from '../../../storage/remote/manifest.ts'
 import type { Suspect } from '../check/backup-check.ts'
 import { STATE } from '../check/newest-point.ts'
 import { checkPart, DEPTHS, type Fault, type Parts, partsOf } from '../check/point-parts.ts'
-import { downloadSizeOf, figuresOf, isPosition, type SavedTopic, type Snapshot } from '../points/snapshot.ts'
+import { figuresOf, isPosition, type SavedTopic, type Snapshot, savedPartitionsOf } from '../points/snapshot.ts'
 import type { RestorePoint, SnapshotStore } from '../points/snapshot-store.ts'
+import { describeQueue, savedQueuesNamed, savedQueuesOf } from '../restore/saved-queues.ts'
 import { findPoint } from '../restore/selection.ts'
 import { pointBudget } from '../state/tables.ts'
 
@@ -82,9 +82,10 @@ export class PointBrowser {
       ...snapshot.groups.map(({ id }) => id),
       ...snapshot.shares.filter(isPosition).map(({ groupId }) => groupId),
     ])
+    const queues = savedQueuesOf(snapshot).map((queue) => describeQueue(snapshot, queue))
     const summary = summaryOf({ ...point, ...figuresOf(snapshot) })
     return {
-      description: { ...summary, topics, groupCount: groupIds.size, isBackup: point.isBackup },
+      description: { ...summary, topics, queues, groupCount: groupIds.size, isBackup: point.isBackup },
       topicIds: new Map(snapshot.topics.map(({ name, id }) => [name, id])),
     }
   }
@@ -162,6 +163,7 @@ export class PointBrowser {
   async #hasTopic(point: RestorePoint, topic: string): Promise<boolean> {
     try {
       const snapshot = await this.#snapshots.read(point, 'any-writer')
+      if (savedQueuesNamed(snapshot, topic).length > 0) return true
       return snapshot.topics.some((one) => one.name === topic && describeTopic(snapshot, one).partitions.length > 0)
     } catch (error) {
       // The cluster has dropped the point since it was listed.
@@ -169,14 +171,6 @@ export class PointBrowser {
       throw error
     }
   }
-}
-
-export function savedPartitionsOf({ partitions }: Snapshot, { id, partitionCount }: SavedTopic) {
-  return Array.from({ length: partitionCount }).flatMap((_, partition) => {
-    const key = partitionKey(id, partition)
-    const saved = partitions[key]
-    return saved ? { ...saved, key, partition, size: (saved.tier?.size ?? 0) + downloadSizeOf(saved) } : []
-  })
 }
 
 function describeTopic(snapshot: Snapshot, topic: SavedTopic): PointTopic {

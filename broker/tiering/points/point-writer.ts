@@ -5,6 +5,7 @@ import { earliestTime } from '../../../host/earliest-time.ts'
 import { StoreError } from '../../../host/object-store.ts'
 import { inheritedMarker, pointsInUse, ROLLBACK } from '../../metadata/restore-progress.ts'
 import { messageOf, type TieringContext } from '../context.ts'
+import { QUEUE_ENTRIES } from '../restore/saved-queues.ts'
 import { type LayerSizes, LayerWriter } from '../state/layers.ts'
 import { type SnapshotTables, tablesOf } from '../state/snapshot-tables.ts'
 import { pointBudget } from '../state/tables.ts'
@@ -147,7 +148,7 @@ export class PointWriter {
   }
 }
 
-export function keepingOf({ host, config, metadata }: TieringContext): Keeping {
+export function keepingOf({ host, config, metadata, catalog }: TieringContext): Keeping {
   const marker = config.confirmation.mayDelete('new restore points')
     ? inheritedMarker(metadata.image.configs)
     : ROLLBACK
@@ -156,6 +157,9 @@ export function keepingOf({ host, config, metadata }: TieringContext): Keeping {
     backupRetentionMs: config.get('milena.backup.retention.ms'),
     graceMs: GRACE_INTERVALS * config.get('remote.log.manager.task.interval.ms'),
     inheritedKey: marker === null ? '' : keyOf(marker),
-    usedIds: pointsInUse(metadata.image.configs),
+    usedIds: new Set([
+      ...pointsInUse(metadata.image.configs),
+      ...catalog.list(QUEUE_ENTRIES).flatMap(({ value }) => value.download?.point ?? []),
+    ]),
   }
 }

@@ -5,7 +5,7 @@ import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { annotationsText, CONTROLLER_ANNOTATIONS } from '../../../protocol/controller-annotations.ts'
 import { CANCELLATIONS_ID } from '../../../protocol/share-record-state.ts'
 import { type BackupCopy, copyPrefixOf } from '../../../storage/remote/backup-copy.ts'
-import { type Manifest, prefixOf } from '../../../storage/remote/manifest.ts'
+import { type Manifest, partitionKey, prefixOf } from '../../../storage/remote/manifest.ts'
 import { packKey, type Tail, tailSize } from '../../../storage/remote/packs.ts'
 import { brokerConfigRow } from '../../config/broker-configs.ts'
 import { finalReplicas } from '../../controller/balance/assignments.ts'
@@ -134,6 +134,14 @@ export function* gatherPacks({ partitions }: Pick<Snapshot, 'partitions'>): Coro
 }
 
 export const downloadSizeOf = ({ copy, tail }: SavedPartition): number => (copy?.size ?? 0) + tailSize(tail)
+
+export function savedPartitionsOf({ partitions }: Snapshot, { id, partitionCount }: SavedTopic) {
+  return Array.from({ length: partitionCount }).flatMap((_, partition) => {
+    const key = partitionKey(id, partition)
+    const saved = partitions[key]
+    return saved ? { ...saved, key, partition, size: (saved.tier?.size ?? 0) + downloadSizeOf(saved) } : []
+  })
+}
 
 export interface Figures {
   readonly topicCount: number

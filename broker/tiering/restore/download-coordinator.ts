@@ -10,7 +10,6 @@
 // that gets the annotation `fill` again (repeated-downloads.ts).
 
 import { alterConfigs } from '../../../client/admin/configs.ts'
-import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { mapInWindows, OUTER_WINDOW_SIZE } from '../../../host/scheduling/in-windows.ts'
 import { BackupError, type RestoreProgress } from '../../../protocol/backups.ts'
@@ -32,6 +31,7 @@ import {
   type TopicStatus,
 } from './download-status.ts'
 import { forgetGapsOfDeleted, listGaps } from './gaps.ts'
+import { type QueuePositionsOptions, writeQueuePositions } from './queue-positions.ts'
 import { awaitsSecondNode, repeatedDownloadChanges, topicsWithRepeatableDownload } from './repeated-downloads.ts'
 import { shortageOfNodes, topicsAwaitingReplicas } from './replica-progress.ts'
 
@@ -43,10 +43,12 @@ const MOVES_PER_REQUEST = 1000
 /** In place of a broker's id: the nodes that have yet to join. */
 const EXPECTED_NODES = -1
 
+type Writers = Pick<QueuePositionsOptions, 'client' | 'shareState' | 'signal'>
+
 export class DownloadCoordinator {
   readonly #context: TieringContext
   readonly #sources: DownloadSources
-  readonly #client: KafkaClient
+  readonly #writers: Writers
   readonly #task: LeaderTask
   /** The topics that the last step has found. */
   #downloading: RestoreProgress['topics'] = []
@@ -55,12 +57,11 @@ export class DownloadCoordinator {
   /** null while no topic is being downloaded. */
   #loggedAtMs: number | null = null
 
-  /** `client` acts as the broker. */
-  constructor(context: TieringContext, sources: DownloadSources, client: KafkaClient, signal: AbortSignal) {
+  constructor(context: TieringContext, sources: DownloadSources, writers: Writers) {
     const { host, metadata } = context
     this.#context = context
     this.#sources = sources
-    this.#client = client
+    this.#writers = writers
     this.#task = new LeaderTask(context, {
       step: () => this.#step(),
       onDeposed: () => {
@@ -71,7 +72,7 @@ export class DownloadCoordinator {
       retry: { firstMs: POLL_MS, maxMs: PROGRESS_MS },
       log: (error) => host.logger.warn('restore: a step has failed, and is repeated', { error: messageOf(error) }),
     })
-    signal.addEventListener('abort', () => this.#task.stop())
+    writers.signal.addEventListener('abort', () => this.#task.stop())
     metadata.subscribe(({ configs }, { changedConfigs, deletedTopics }) => {
       if (deletedTopics.length > 0 || changedConfigs.some(({ name }) => isUnfinished(topicAnnotations(configs, name))))
         this.#task.wake()
@@ -153,7 +154,13 @@ export class DownloadCoordinator {
     return new Set(awaited.filter((id) => this.#waits.get(id)! <= latestMs))
   }
 
-  async #advance({ topic, isDownloaded }: TopicStatus, moves: Placement['moves']): Promise<void> {
+  async #advance({ topic, download, isDownloaded }: TopicStatus, moves: Placement['moves']): Promise<void> {
+    // A partition that is downloaded again has its positions already.
+    if (isDownloaded && download.idPrefix !== undefined && download.indexes === undefined) {
+      const snapshot = await this.#sources.snapshot(download.point)
+      const { image } = this.#context.metadata
+      await writeQueuePositions({ ...this.#context, ...this.#writers, image, snapshot }, topic, download)
+    }
     if (isDownloaded) return await this.#send(topic, { filledAt: epochSumOf(topic) })
     const left = moves.map(({ index, brokerId }) => [index, brokerId] as const)
     while (left.length > 0 && this.#task.isActive) {
@@ -165,7 +172,7 @@ export class DownloadCoordinator {
   /** The request names the cluster, because not even a broker may alter the configs of a reserved topic. */
   #send({ id: topicId }: TopicImage, change: Omit<DownloadChange, 'topicId'>): Promise<void> {
     const value = JSON.stringify({ topicId, ...change })
-    return alterConfigs(this.#client, { type: 'broker', name: '' }, { [CHANGE_DOWNLOAD]: value })
+    return alterConfigs(this.#writers.client, { type: 'broker', name: '' }, { [CHANGE_DOWNLOAD]: value })
   }
 
   async #catchUp(): Promise<void> {

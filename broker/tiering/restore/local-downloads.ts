@@ -146,7 +146,7 @@ export class LocalDownloads {
     const acceptsGaps =
       download.acceptsGaps ?? (sourceId === undefined && config.get('milena.remote.restore.accept.gaps'))
     for (const [partition, held] of entries) {
-      const renewal = keys && { renewer: () => batchRenewer(host.random, keys, sourceId!, partition) }
+      const renewal = keys && { renewer: () => batchRenewer(host.random, keys, download, partition) }
       const source = sourceOf(snapshot, download, partition.topicId, partition.index)
       held.job = { ...source, ...renewal, partition, acceptsGaps, isOutdated: () => this.#held.get(partition) !== held }
     }

@@ -1,6 +1,7 @@
 // Changes saved batches so that they fit a topic with a new id in a cluster whose producers are still running.
 
 import type { Random } from '../../../host/host.ts'
+import type { DownloadSpec } from '../../../protocol/controller-annotations.ts'
 import * as batch from '../../../protocol/records/batch.ts'
 import { CRC, PRODUCER_ID } from '../../../protocol/records/layout.ts'
 import { isSealed, SEALED_OVERHEAD } from '../../../protocol/records/sealed.ts'
@@ -10,6 +11,7 @@ import { BatchSealer, type DataKeys, Nonces } from '../../security/encryption/ba
 import { DATA_KEYS, nameOf, type StoredKeys } from '../../security/encryption/key-store.ts'
 import type { Snapshot } from '../points/snapshot.ts'
 import type { KeyWrapper } from '../points/snapshot-store.ts'
+import { withRenamedHeaders } from './renamed-headers.ts'
 
 /**
  * Is added to each producer id, and is above all that a cluster gives out. A running producer begins the new topic at
@@ -36,15 +38,18 @@ export async function unwrapSavedKeys(master: KeyWrapper, snapshot: Snapshot, to
 }
 
 /** Resolves to a function that returns the changed copy of one batch. Both fail with KeyUnavailable. */
-export async function batchRenewer(random: Random, keys: DataKeys, sourceId: string, { log, index }: Partition) {
+export async function batchRenewer(random: Random, keys: DataKeys, download: DownloadSpec, partition: Partition) {
+  const { sourceId, idPrefix } = download
+  const { log, topic, index } = partition
   await whenKeysLoaded(log)
   const { cipher } = log
   if (cipher?.appendProblem) throw new KeyUnavailable(cipher.appendProblem)
-  const source = new BatchSealer(keys, new Nonces(random), sourceId, index)
+  const source = new BatchSealer(keys, new Nonces(random), sourceId!, index)
   return (saved: Uint8Array): Uint8Array => {
     const wasSealed = isSealed(batch.viewOf(saved), 0)
-    const clear = wasSealed ? new Uint8Array(saved.length - SEALED_OVERHEAD) : new Uint8Array(saved)
-    if (wasSealed) source.open(saved, clear)
+    const copy = wasSealed ? new Uint8Array(saved.length - SEALED_OVERHEAD) : new Uint8Array(saved)
+    if (wasSealed) source.open(saved, copy)
+    const clear = idPrefix === undefined ? copy : withRenamedHeaders(copy, topic, idPrefix)
     const view = batch.viewOf(clear)
     if (batch.hasProducerId(view, 0)) {
       view.setBigInt64(PRODUCER_ID, batch.batchProducerId(view, 0) + PRODUCER_ID_SHIFT)

@@ -35,21 +35,33 @@ const MAX_COMMIT_SIZE = 256 * 1024
 const OFFSET_OVERHEAD = 320
 const RETRY = { maxAttempts: 30, firstMs: 1000, maxMs: 1000 }
 
-export interface PositionsOptions {
+export interface GroupOptions {
   readonly host: Host
   readonly config: BrokerConfig
   readonly image: MetadataImage
   /** Acts as the broker. */
   readonly client: KafkaClient
-  readonly groups: Pick<GroupCoordinator, 'run'>
   readonly shareState: Pick<ShareStateClient, 'read' | 'write'>
-  readonly moves: Pick<MovesStore, 'restore'>
   readonly snapshot: Snapshot
   readonly signal: AbortSignal
 }
 
+export interface PositionsOptions extends GroupOptions {
+  readonly groups: Pick<GroupCoordinator, 'run'>
+  readonly moves: Pick<MovesStore, 'restore'>
+}
+
 /** Can be repeated. Rejects with RestoreError. */
 export async function writePositions(options: PositionsOptions): Promise<void> {
+  const { image, snapshot } = options
+  await writeGroupPositions(options)
+  const copied = snapshot.groups.filter((group) => group.isCopy || offsetsIn(group).some(([, , , , isCopy]) => isCopy))
+  await mapInWindows(copied, (group) => withRetries(options, () => markCopies(options, group)))
+  if (image.topics.byName(MOVES_TOPIC) !== undefined) await withRetries(options, () => writeMoves(options))
+}
+
+/** The part of `writePositions` that any node can write. */
+export async function writeGroupPositions(options: GroupOptions): Promise<void> {
   const { image, snapshot } = options
   const consumerIds = new Set(snapshot.groups.filter(({ type }) => type !== 'share').map(({ id }) => id))
   const saved = snapshot.shares.filter(
@@ -77,9 +89,6 @@ export async function writePositions(options: PositionsOptions): Promise<void> {
     const states = shares.filter(({ groupId }) => isSubscriber(groupId) === ofSubscribers)
     await mapInWindows(states, (share) => withRetries(options, () => writeShare(options, share)))
   }
-  const copied = snapshot.groups.filter((group) => group.isCopy || offsetsIn(group).some(([, , , , isCopy]) => isCopy))
-  await mapInWindows(copied, (group) => withRetries(options, () => markCopies(options, group)))
-  if (image.topics.byName(MOVES_TOPIC) !== undefined) await withRetries(options, () => writeMoves(options))
 }
 
 /** A forwarder whose target is restored empty starts again. Where release 0.4 has saved a target, its entry stays. */
@@ -92,7 +101,7 @@ async function writeMoves({ image, moves, snapshot: { partitions } }: PositionsO
 const endOf = ({ partitions }: Snapshot, topicId: string, index: number): number =>
   partitions[partitionKey(topicId, index)]?.endOffset ?? 0
 
-async function writeGroup(options: PositionsOptions, group: SavedGroup & GroupRef): Promise<void> {
+async function writeGroup(options: GroupOptions, group: SavedGroup & GroupRef): Promise<void> {
   const { host, config, image, client, snapshot } = options
   const restored = offsetsIn(group).flatMap(([topic, partition, offset, text = '']): NewGroupOffset[] => {
     const found = image.topics.byName(topic)
@@ -110,7 +119,7 @@ async function writeGroup(options: PositionsOptions, group: SavedGroup & GroupRe
   }
 }
 
-async function writeShare({ image, shareState, snapshot }: PositionsOptions, share: SavedShare): Promise<void> {
+async function writeShare({ image, shareState, snapshot }: GroupOptions, share: SavedShare): Promise<void> {
   const { groupId, topicId, partition, ...saved } = share
   const key = { groupId, topicId, partition }
   const { leaderEpoch } = image.topics.byId(topicId)!.partitions[partition]!
@@ -144,7 +153,7 @@ function markedRecords(machine: GroupMachine, group: SavedGroup): GroupRecord[] 
   })
 }
 
-async function withRetries({ host, signal }: PositionsOptions, write: () => Promise<void>): Promise<void> {
+async function withRetries({ host, signal }: GroupOptions, write: () => Promise<void>): Promise<void> {
   const isRetried = (error: unknown) => error instanceof ClientError
   await retry(host, { ...RETRY, isRetried, signal }, write).catch((error: unknown) => {
     throw isRetried(error) ? new RestoreError(`an offset cannot be written: ${error.message}`) : error

@@ -16,8 +16,8 @@ import { isQueueTopic } from '../../metadata/derived-topics.ts'
 import { RESOURCE } from '../../metadata/image.ts'
 import { CHANGE_DOWNLOAD, EPOCH_GAP, isUnfinished, type NewDownload } from '../../metadata/restore-progress.ts'
 import type { TieringContext } from '../context.ts'
-import { savedPartitionsOf, summaryOf } from '../operations/point-browser.ts'
-import { type SavedTopic, type Snapshot, savedConfigsOf } from '../points/snapshot.ts'
+import { summaryOf } from '../operations/point-browser.ts'
+import { type SavedTopic, type Snapshot, savedConfigsOf, savedPartitionsOf } from '../points/snapshot.ts'
 import type { KeyWrapper, SnapshotStore } from '../points/snapshot-store.ts'
 import { differingDefaults } from '../points/topic-defaults.ts'
 import { savedKeysOf, unwrapSavedKeys } from './renewed-batches.ts'
@@ -37,28 +37,44 @@ export async function createFromPoint(
   request: TopicRestore,
   backupCoordinator: NewDownload['keeper'],
 ): Promise<RestoredTopic> {
-  const { context, snapshots, master, client } = parts
+  const { context, snapshots, master } = parts
   const { name, acceptsGaps, validateOnly } = request
   checkNames(context, request)
-  const { point, snapshot, topic } = await findTopic(snapshots, request)
-  const { id: sourceId, partitionCount, replicationFactor, leaderEpoch } = topic
-  const saved = savedPartitionsOf(snapshot, topic)
+  const find = (snapshot: Snapshot) =>
+    snapshot.topics.find((one) => one.name === request.topic && savedPartitionsOf(snapshot, one).length > 0)
+  const { point, snapshot, found } = await searchPoints(snapshots, request.point, `the topic ${request.topic}`, find)
+  const { id: sourceId, partitionCount } = found
+  const saved = savedPartitionsOf(snapshot, found)
   if (saved.length < partitionCount && !acceptsGaps) {
     const lack = `restore point ${point.id} has only ${saved.length} of the topic's ${partitionCount} partitions`
     throw new BackupError(`${lack}; choose another point, or add --accept-gaps`)
   }
   // A master key that is missing is reported now, and not by a download that cannot end.
   await unwrapSavedKeys(master, snapshot, sourceId)
-  const download = { point: point.id, sourceId, ...(acceptsGaps && { acceptsGaps }) }
-  const order: NewDownload = {
-    fill: download,
-    replicationFactor,
-    leaderEpoch: leaderEpoch + EPOCH_GAP,
-    keeper: backupCoordinator,
-  }
-  const configs = { ...configsOf(snapshot, topic, context.config), [CHANGE_DOWNLOAD]: JSON.stringify(order) }
-  await createTopic(client, { name, partitions: partitionCount, replicationFactor: 1, configs }, { validateOnly })
+  const fill = { point: point.id, ...(acceptsGaps && { acceptsGaps }) }
+  await createDownloaded(parts, snapshot, found, { name, fill, keeper: backupCoordinator, validateOnly })
   return { name, point: summaryOf(point), partitionCount, size: sum(saved.map(({ size }) => size)) }
+}
+
+interface Copy extends Pick<NewDownload, 'fill' | 'keeper'> {
+  readonly name: string
+  /** Without it, the copy gets an empty inlet. */
+  readonly inlet?: SavedTopic | undefined
+  readonly validateOnly?: boolean
+}
+
+export async function createDownloaded(parts: TopicRestoreParts, snapshot: Snapshot, topic: SavedTopic, copy: Copy) {
+  const { name, fill, keeper, inlet, validateOnly = false } = copy
+  const order: NewDownload = {
+    fill: { ...fill, sourceId: topic.id },
+    inletSourceId: inlet?.id,
+    replicationFactor: topic.replicationFactor,
+    leaderEpoch: Math.max(topic.leaderEpoch, inlet?.leaderEpoch ?? 0) + EPOCH_GAP,
+    keeper,
+  }
+  const configs = { ...configsOf(snapshot, topic, parts.context.config), [CHANGE_DOWNLOAD]: JSON.stringify(order) }
+  const created = { name, partitions: topic.partitionCount, replicationFactor: 1, configs }
+  await createTopic(parts.client, created, { validateOnly })
 }
 
 function checkNames({ config, metadata }: TieringContext, { topic, name }: TopicRestore): void {
@@ -79,8 +95,13 @@ function checkNames({ config, metadata }: TieringContext, { topic, name }: Topic
   }
 }
 
-/** Without a point's name, it takes the newest point that has records of the topic. */
-async function findTopic(snapshots: SnapshotStore, { topic: name, point: pointName }: TopicRestore) {
+/** Without a point's name, it takes the newest point in which `find` finds something. Rejects with NoSuchPoint. */
+export async function searchPoints<Found>(
+  snapshots: SnapshotStore,
+  pointName: string | null,
+  what: string,
+  find: (snapshot: Snapshot) => Found | undefined,
+) {
   const points = await snapshots.points()
   const named = findPoint(points, pointName)
   if (pointName !== null && named === undefined) throw new NoSuchPoint(`the bucket has no restore point ${pointName}`)
@@ -90,11 +111,11 @@ async function findTopic(snapshots: SnapshotStore, { topic: name, point: pointNa
       if (pointName === null && error instanceof StoreError && error.reason === 'missing') return null
       throw error
     })
-    const topic = snapshot?.topics.find((one) => one.name === name)
-    if (snapshot && topic && savedPartitionsOf(snapshot, topic).length > 0) return { point, snapshot, topic }
+    const found = snapshot && find(snapshot)
+    if (snapshot && found) return { point, snapshot, found }
   }
   const lack = pointName === null ? 'no restore point has' : `restore point ${named!.id} has no`
-  throw new NoSuchPoint(`${lack} records of the topic ${name}`)
+  throw new NoSuchPoint(`${lack} records of ${what}`)
 }
 
 /** The links of an inlet, a view or a mirror are left out, so those come back as plain topics. */

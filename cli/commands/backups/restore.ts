@@ -1,12 +1,13 @@
-// The subcommands `restore`, which brings a topic back, and `progress`, which shows how far a restore has come.
+// The subcommands `restore`, which brings a topic or a queue back, and `progress`, which shows how far that has come.
 
 import type { Command } from 'commander'
-import { callBackups, restoreTopic } from '../../../client/admin/backups.ts'
+import { callBackups, restoreQueue, restoreTopic } from '../../../client/admin/backups.ts'
 import { ClientError } from '../../../client/errors.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { retry } from '../../../host/scheduling/retry.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { RestoreGap, RestoreProgress } from '../../../protocol/backups.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure, ExitCode } from '../../failure.ts'
 import { examples } from '../../options.ts'
@@ -22,22 +23,26 @@ const PATIENCE_MS = 30_000
 interface RestoreOptions {
   readonly point?: string
   readonly as?: string
+  readonly queue?: true
+  readonly project?: string
   readonly acceptGaps?: true
   readonly dryRun?: true
   readonly wait: boolean
 }
 
 export function registerRestore(backups: Command, context: Context, pointName: (text: string) => string): void {
-  const lines = ['orders', 'orders --point 2026-01-31T09:00:00Z --as orders-before']
+  const lines = ['orders', 'orders --point 2026-01-31T09:00:00Z --as orders-before', 'emails --queue']
   examples(backups.command('restore'), ...lines.map((line) => `milena backups restore ${line}`))
-    .description('Bring a topic back from a restore point, with its settings and its encryption')
-    .argument('<topic>', 'Its name in the restore point')
-    .option('--point <point>', 'An id or a time. Default: the newest point that has the topic', pointName)
-    .option('--as <name>', 'A new name. An existing topic is never overwritten')
+    .description('Bring a topic or a queue back from a restore point, with its settings and its encryption')
+    .argument('<name>', "Its name in the restore point, or a queue's id")
+    .option('--point <point>', 'An id or a time. Default: the newest point that has it', pointName)
+    .option('--as <name>', 'A new name. Nothing that exists is overwritten')
+    .option('--queue', 'Take the queue of this name, even if a topic has the name too')
+    .option('--project <name>', "The queue's project, if several have a queue of this name")
     .option('--accept-gaps', 'Leave out the records that the bucket has lost')
     .option('--dry-run', 'Show what would be restored, and change nothing')
     .option('--no-wait', 'Return once the restore has begun')
-    .action((topic: string, options: RestoreOptions) => restore(context, topic, options))
+    .action((name: string, options: RestoreOptions) => restore(context, name, options))
 
   examples(backups.command('progress'), 'milena backups progress --wait')
     .description('Show the topics that are being restored, the time left, and the records that were left out')
@@ -52,21 +57,40 @@ export function registerRestore(backups: Command, context: Context, pointName: (
     })
 }
 
-async function restore(context: Context, topic: string, options: RestoreOptions): Promise<void> {
+/** A name stands for a topic if the backup has one, and otherwise for a queue. */
+async function begin(client: KafkaClient, source: string, options: RestoreOptions) {
+  const { point = null, as: name = null, project = null } = options
+  const request = { point, acceptsGaps: options.acceptGaps ?? false, validateOnly: options.dryRun ?? false }
+  const asQueue = () => restoreQueue(client, { ...request, queue: source, project, name })
+  if (options.queue || project !== null) return await asQueue()
+  const isNotFound = (error: unknown) =>
+    error instanceof ClientError && error.errorCode === ErrorCode.RESOURCE_NOT_FOUND
+  return await restoreTopic(client, { ...request, topic: source, name: name ?? source }).catch((error: unknown) => {
+    if (!isNotFound(error)) throw error
+    return asQueue().catch((other: unknown) => Promise.reject(isNotFound(other) ? error : other))
+  })
+}
+
+async function restore(context: Context, source: string, options: RestoreOptions): Promise<void> {
   const { output } = context
-  const { point = null, as: name = topic, acceptGaps: acceptsGaps = false, dryRun: validateOnly = false } = options
-  const restored = await restoreTopic(await context.kafka(), { topic, name, point, acceptsGaps, validateOnly })
-  const isServed = options.wait && !validateOnly
-  const progress = isServed ? await follow(context, await context.kafka(), name) : null
-  const [gaps, shortage] = [progress?.gaps ?? [], progress?.shortage]
+  const client = await context.kafka()
+  const restored = await begin(client, source, options)
+  const isServed = options.wait && !options.dryRun
+  const topics = 'topics' in restored ? restored.topics : [restored.name]
+  const progress: RestoreProgress[] = []
+  for (const topic of isServed ? topics : []) progress.push(await follow(context, client, topic))
+  const [gaps, shortage] = [progress.flatMap((one) => one.gaps), progress[0]?.shortage]
   output.result(snakeCase({ ...restored, isServed, gaps, shortage }), () => {
-    const verb = validateOnly ? 'Would restore' : isServed ? 'Restored' : 'Restoring'
-    const contents = `${countOf(restored.partitionCount, 'partition')} and ${sizeText(restored.size)}`
+    const verb = options.dryRun ? 'Would restore' : isServed ? 'Restored' : 'Restoring'
+    const what =
+      'topics' in restored
+        ? `the queue ${restored.name} of the project ${restored.project} with`
+        : `${restored.name} with ${countOf(restored.partitionCount, 'partition')} and`
     const time = new Date(restored.point.timeMs).toISOString()
-    output.line(`${verb} ${name} with ${contents} from point ${restored.point.id} of ${time}.`)
+    output.line(`${verb} ${what} ${sizeText(restored.size)} from point ${restored.point.id} of ${time}.`)
     printGaps(output, gaps)
     printShortage(output, shortage)
-    if (!validateOnly) output.line('Its retention is off until you run milena backups confirm.')
+    if (!options.dryRun) output.line('Its retention is off until you run milena backups confirm.')
   })
 }
 

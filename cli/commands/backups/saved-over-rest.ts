@@ -13,17 +13,20 @@ const BACKUPS = '/milena/v1/backups'
 
 type Get = <Body>(path: string) => Promise<Body>
 
-/** `id` is that of a queue, or of a group for its dead letters. The name of the topic with those records ends in it. */
+/** `id` is that of a queue, or of one of its groups. */
 export function noteQueueBackup(context: Context, rest: RestClient, id: string): Promise<void> {
   return note(context, rest, async (get) => {
     const newest = await newestOf(get, `${BACKUPS}/points`)
     if (newest === undefined) return NO_BACKUP
-    const { topics, damage } = await get<PointDetails>(`${BACKUPS}/points/${newest.id}`)
-    const topic = topics.find(({ name, offset_count }) => name.endsWith(id) && offset_count > 0)
-    if (topic === undefined) return `the newest backup, restore point ${newest.id}, has none of these records`
-    const found = `${nameOf(newest)} has the records up to then`
-    const command = `milena backups restore ${topic.name} --as NAME --point ${newest.id}`
-    return damage ? `${found}, but ${damage}` : `${found}; for a topic with a copy from that backup, run: ${command}`
+    const { queues, damage } = await get<PointDetails>(`${BACKUPS}/points/${newest.id}`)
+    const queue = queues?.find((one) => one.id === id || one.group_ids.includes(id))
+    if (queues === undefined) return `${UNKNOWN}: the node is of an earlier release`
+    if (!queue?.saved_partition_count) return `the newest backup, restore point ${newest.id}, has none of these records`
+    const found = `${nameOf(newest)} has the queue as it was then, with its delayed jobs and dead letters`
+    const isPartial = queue.saved_partition_count < queue.partition_count
+    const fault = damage ?? (isPartial ? 'it lacks some of their partitions' : null)
+    const command = `milena backups restore ${queue.id} --queue --as NAME --point ${newest.id}`
+    return fault ? `${found}, but ${fault}` : `${found}; to bring it back, run: ${command}`
   })
 }
 

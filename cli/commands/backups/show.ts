@@ -49,12 +49,27 @@ export function printPoint(output: Output, point: BackupResults['describe']): vo
     ['Groups', point.groupCount],
   ])
   output.line()
-  output.table(point.topics, [
+  const { queues = [] } = point
+  const ofQueues = new Set(queues.flatMap(({ topics }) => topics))
+  const topics = point.topics.filter(({ name }) => !ofQueues.has(name))
+  output.table(topics, [
     ['TOPIC', ({ name }) => name],
     ['SAVED-PARTITIONS', ({ partitions, partitionCount }) => `${partitions.length} of ${partitionCount}`],
     ['OFFSETS', ({ partitions }) => partitions.reduce((all, { start, end }) => all + end - start, 0)],
     ['SIZE', ({ size }) => sizeText(size), 'right'],
   ])
+  if (queues.length === 0) return
+  output.line()
+  output.table(
+    queues.toSorted((a, b) => a.project.localeCompare(b.project) || a.name.localeCompare(b.name)),
+    [
+      ['QUEUE', ({ name }) => name],
+      ['PROJECT', ({ project }) => project],
+      ['GROUPS', ({ groupIds }) => groupIds.length],
+      ['SAVED-PARTITIONS', ({ savedPartitionCount, partitionCount }) => `${savedPartitionCount} of ${partitionCount}`],
+      ['SIZE', ({ size }) => sizeText(size), 'right'],
+    ],
+  )
 }
 
 export function progressBar(size: number, totalSize: number): string {

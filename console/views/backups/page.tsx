@@ -1,6 +1,6 @@
-// One restore point: its topics, and how to get them back.
+// One restore point: its topics and queues, and how to get them back.
 
-import type { PointDetails, SavedTopic } from '../../../service/api/milena/backups/schemas.ts'
+import type { PointDetails, SavedQueue, SavedTopic } from '../../../service/api/milena/backups/schemas.ts'
 import { api } from '../../core/api.ts'
 import type { ViewProps } from '../../core/area.ts'
 import { formatBytes, formatNumber, formatTime } from '../../core/format.ts'
@@ -26,6 +26,16 @@ const COLUMNS: readonly Column<SavedTopic>[] = [
   { title: 'Offsets', sort: 'offset_count', kind: 'number', cell: (row) => formatNumber(row.offset_count) },
   { title: 'Size', sort: 'size', kind: 'number', cell: ({ size }) => formatBytes(size) },
 ]
+const QUEUE_COLUMNS: readonly Column<SavedQueue>[] = [
+  { title: 'Queue', cell: ({ name }) => name },
+  { title: 'Project', cell: ({ project }) => project },
+  {
+    title: 'Saved partitions',
+    kind: 'number',
+    cell: (row) => `${row.saved_partition_count} of ${row.partition_count}`,
+  },
+  { title: 'Size', kind: 'number', cell: ({ size }) => formatBytes(size) },
+]
 const SORT_KEYS = {
   name: (row: SavedTopic) => row.name,
   offset_count: (row: SavedTopic) => row.offset_count,
@@ -47,15 +57,20 @@ export function PointPage({ params: { id = '' } }: ViewProps) {
 
 function Contents({ point }: { point: PointDetails }) {
   const list = useList({ sort: 'name' })
-  const details = ({ name, saved_partition_count }: SavedTopic) =>
-    saved_partition_count === 0 ? (
-      <p>The point has only the settings of this topic.</p>
-    ) : (
+  const queues = (point.queues ?? []).toSorted((a, b) => a.name.localeCompare(b.name))
+  const ofQueues = new Set(queues.flatMap(({ topics }) => topics))
+  const topics = point.topics.filter(({ name }) => !ofQueues.has(name))
+  const details = (row: SavedTopic | SavedQueue) => {
+    const [kind, source] = 'id' in row ? ['queue', `${row.id} --queue`] : ['topic', row.name]
+    const copy = row.name.replace(/(\.fifo)?$/, '-restored$1')
+    if (row.saved_partition_count === 0) return <p>The point has only the settings of this {kind}.</p>
+    return (
       <Stack tight>
-        <p>This command brings the topic back under a new name:</p>
-        <CodeBlock label="command" text={`milena backups restore ${name} --point ${point.id} --as ${name}-restored`} />
+        <p>This command brings the {kind} back under a new name:</p>
+        <CodeBlock label="command" text={`milena backups restore ${source} --point ${point.id} --as ${copy}`} />
       </Stack>
     )
+  }
   return (
     <>
       {point.omissions !== undefined && (
@@ -78,11 +93,20 @@ function Contents({ point }: { point: PointDetails }) {
       <SearchBox label="Search topics" value={list.search} onChange={list.setSearch} />
       <Table
         label="Topics"
-        {...pageLocally(point.topics, list, SORT_KEYS.name, SORT_KEYS)}
+        {...pageLocally(topics, list, SORT_KEYS.name, SORT_KEYS)}
         rowKey={({ name }) => name}
         columns={COLUMNS}
         details={details}
       />
+      {queues.length > 0 && (
+        <Table<SavedQueue>
+          label="Queues"
+          rows={queues}
+          rowKey={({ id }) => id}
+          columns={QUEUE_COLUMNS}
+          details={details}
+        />
+      )}
     </>
   )
 }

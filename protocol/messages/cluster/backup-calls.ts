@@ -30,3 +30,16 @@ export const RestoreTopic = call(
   { topic: string(), name: string(), point: string({ nullable: true }), acceptsGaps: bool(), validateOnly: bool() },
   { json: bytes() },
 )
+
+export const RestoreQueue = call(
+  'RestoreQueue',
+  {
+    queue: string(),
+    project: string({ nullable: true }),
+    name: string({ nullable: true }),
+    point: string({ nullable: true }),
+    acceptsGaps: bool(),
+    validateOnly: bool(),
+  },
+  { json: bytes() },
+)

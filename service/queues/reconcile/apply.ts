@@ -5,6 +5,7 @@ import type { ServicePort } from '../../../broker/api/service-port.ts'
 import { ABSENT, check, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
 import { type Group, isKafkaMode, QUEUE_STATUSES, QUEUES, type Queue, topicOf } from '../definition.ts'
 import { keepReferences } from '../references.ts'
+import { resumeRestore } from '../restore/resume.ts'
 import { groupPatterns, queuePatterns, wantedAcls } from './acls.ts'
 import { type Admin, AdminFailure, AdminRefusal } from './admin.ts'
 import { deadLetterTopics, shareGroupsOf, wantedTopics } from './resources.ts'
@@ -17,7 +18,7 @@ export interface ApplyContext {
   readonly started: Map<string, string>
 }
 
-/** Resolves to false if deleted groups remain, because Kafka consumers are still members of them. */
+/** Resolves to false during a restore, and while Kafka consumers are still members of deleted groups. */
 export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Promise<boolean> {
   const { services, admin } = context
   const { catalog } = services
@@ -25,6 +26,10 @@ export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Pr
   const maxAcls = services.config.get('milena.queues.max.acls')
   // A queue keeps the ACLs that it has from an earlier release or a higher limit, until it needs more.
   await admin.setAcls(queuePatterns(queue), (count) => wantedAcls(services, queue, Math.max(count, maxAcls)))
+  if (queue.download !== undefined && !queue.isDeleted) {
+    await resumeRestore(services, entry)
+    return false
+  }
   const deletedTopics = queue.deletedGroups.flatMap((group) => deadLetterTopics(queue, group))
   for (const { name } of queue.isDeleted ? [...wantedTopics(queue), ...deletedTopics] : deletedTopics) {
     await admin.deleteTopic(name)

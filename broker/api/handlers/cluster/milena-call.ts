@@ -37,6 +37,7 @@ const OPERATOR_CALLS = [
   'DescribeRestore',
   'ConfirmRestore',
   'RestoreTopic',
+  'RestoreQueue',
   'DescribeRestoreProgress',
   'DescribeMasterKeys',
   'ListProblems',

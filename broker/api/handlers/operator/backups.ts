@@ -5,7 +5,7 @@ import { ClientError } from '../../../../client/errors.ts'
 import { StoreError } from '../../../../host/object-store.ts'
 import { BackupError, type BackupRequest, NoSuchPoint, redacted } from '../../../../protocol/backups.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
-import { BACKUP_CALLS, RestoreTopic } from '../../../../protocol/messages/cluster/backup-calls.ts'
+import { BACKUP_CALLS, RestoreQueue, RestoreTopic } from '../../../../protocol/messages/cluster/backup-calls.ts'
 import { CatalogUnavailable } from '../../../coordinator/catalog/entries.ts'
 import type { Backups } from '../../../tiering/operations/backups.ts'
 import type { Services } from '../../services.ts'
@@ -55,8 +55,18 @@ const serveRestoreTopic = served(RestoreTopic, async ({ services, access, audite
   return asJson(await (validateOnly ? run() : audited([{ topic: name, from: topic, point: point ?? 'newest' }], run)))
 })
 
+/** The queue keeps its project, its policies and its denials, so the caller gains no access to its jobs. */
+const serveRestoreQueue = served(RestoreQueue, async ({ services, access, audited }, request) => {
+  const { queue, name, point, validateOnly } = request
+  requireOnCluster(access, 'alter')
+  const run = () => restoresOf(services).begin(request).catch(refuse)
+  const resource = { queue: name ?? queue, from: queue, point: point ?? 'newest' }
+  return asJson(await (validateOnly ? run() : audited([resource], run)))
+})
+
 export const backupCalls = [
   serveRestoreTopic,
+  serveRestoreQueue,
   serve('progress', (services, { topic = null }) => restoresOf(services).progress(topic)),
   served(BACKUP_CALLS.status, async ({ services, access }) => {
     const status = (await services.tiering?.backups?.status()) ?? null

@@ -98,7 +98,7 @@ export function backupRoutes(context: AdminContext, { store, clients }: Instance
     route({
       ...READ,
       paths: [`${POINTS}/{id}`],
-      summary: 'Describes a restore point, with its topics',
+      summary: 'Describes a restore point, with its topics and queues',
       params: Type.Object({ id: PointId }),
       responses: { 200: PointDetails },
       handle: async ({ caller, params }) => {
@@ -110,7 +110,14 @@ export function backupRoutes(context: AdminContext, { store, clients }: Instance
           offset_count: partitions.reduce((all, { start, end }) => all + end - start, 0),
           size,
         }))
-        return jsonResponse(200, { ...shown(point), group_count: point.groupCount, topics })
+        const queues = point.queues?.map(({ groupIds, topics, partitionCount, savedPartitionCount, ...queue }) => ({
+          ...queue,
+          group_ids: [...groupIds],
+          topics: [...topics],
+          partition_count: partitionCount,
+          saved_partition_count: savedPartitionCount,
+        }))
+        return jsonResponse(200, { ...shown(point), group_count: point.groupCount, topics, ...(queues && { queues }) })
       },
     }),
     route({

@@ -25,10 +25,23 @@ const SavedTopic = Type.Object({
 })
 export type SavedTopic = Static<typeof SavedTopic>
 
+const SavedQueue = Type.Object({
+  id: Type.String(),
+  name: Type.String(),
+  project: Type.String(),
+  group_ids: Type.Array(Type.String()),
+  topics: Type.Array(Type.String({ description: 'Has its jobs, its delayed jobs, or the dead letters of a group' })),
+  partition_count: Type.Integer(),
+  saved_partition_count: Type.Integer(),
+  size: Type.Number(),
+})
+export type SavedQueue = Static<typeof SavedQueue>
+
 export const PointDetails = Type.Object({
   ...RestorePoint.properties,
   group_count: Type.Integer(),
   topics: Type.Array(SavedTopic),
+  queues: Type.Optional(Type.Array(SavedQueue)),
 })
 export type PointDetails = Static<typeof PointDetails>
 

@@ -1,0 +1,156 @@
+// A single queue comes back from a backup, into the running cluster.
+
+import t from 'tap'
+import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
+import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { createAcls } from '../../../client/admin/acls.ts'
+import { callBackups, restoreQueue } from '../../../client/admin/backups.ts'
+import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
+import '../../../service/queues/restore/define.ts'
+import '../../../service/queues/schedules/scheduler.ts'
+import { TIERING } from '../../broker/tiering/harness.ts'
+import { jobClient } from './job-client.ts'
+import { bodies, QueueCluster } from './queue-cluster.ts'
+
+await loadOperatorCalls()
+
+const { 'milena.encryption.key.file': _, ...BUCKET } = TIERING
+const BACKUP = { ...BUCKET, 'milena.backup.enable': 'true' }
+const ACLS = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users': 'User:admin;User:ANONYMOUS',
+  'allow.everyone.if.no.acl.found': 'true',
+}
+const LETTERS = { redrive_policy: 'enable', max_consume_count: 1 }
+const DELAY_MS = 300_000
+
+async function backedUp(nodeCount: number, properties = {}) {
+  const cluster = await QueueCluster.start(nodeCount, { ...BACKUP, ...properties })
+  const as = (principal = 'User:admin') => cluster.nodes.localClient(1).as({ ...BROKER, principal })
+  const call = (kind, request?) => cluster.complete(callBackups(as(), kind, request))
+  const begin = (queue: string, options = {}, client = as()) => {
+    const defaults = { project: null, name: null, point: null, acceptsGaps: false, validateOnly: false }
+    return cluster.complete(restoreQueue(client, { queue, ...defaults, ...options }))
+  }
+  /** Resolves to the paths of the queue and its groups, once it is ready. */
+  async function opened({ id }: { id: string }) {
+    const queue = `/queues/${id}`
+    await cluster.nodes.simulation.runUntil(() => cluster.nodes.services(1).catalog.get({ name: 'queue-status' }, id))
+    const { groups } = await cluster.ok('GET', `${queue}/groups`)
+    return { queue, groups: groups.map((group) => `${queue}/groups/${group.id}`) }
+  }
+  return { cluster, jobs: jobClient(cluster), as, call, begin, opened }
+}
+
+for (const [nodeCount, codec] of [
+  [1, 'gzip'],
+  [3, 'producer'],
+] as const) {
+  t.test(`a deleted queue comes back with every job in its state, on ${nodeCount} nodes`, async (t) => {
+    const { cluster, jobs, as, call, begin, opened } = await backedUp(nodeCount)
+    const definition = { name: 'mail', description: 'Reminders', ack_wait: 77, ...LETTERS }
+    const { queue, topic, groups } = await cluster.createQueue(definition, [{ name: 'a' }, { name: 'b' }])
+    await cluster.complete(alterConfigs(as(), topicResource(topic), { 'compression.type': codec }))
+    const settle = async (body: string, status: string) => {
+      const [id] = await jobs.send(queue, { body })
+      await jobs.answer(groups[0]!, (await jobs.receive(groups[0]!))[0]!, status)
+      return id!
+    }
+    await settle('done', 'success')
+    await settle('retried', 'fail')
+    await jobs.wait(2000)
+    const deadId = await settle('dead', 'fail')
+    await jobs.wait(2000)
+    await cluster.ok('POST', `${groups[0]}/deadletters/resend`, { offsets: [0] })
+    const [, , , ...cancelled] = await jobs.send(
+      queue,
+      { body: 'waiting' },
+      { body: 'released', delay_time: 1000 },
+      { body: 'delayed', delay_time: DELAY_MS },
+      { body: 'cancelled' },
+      { body: 'cancelled later', delay_time: DELAY_MS },
+    )
+    await jobs.cancel(queue, ...cancelled)
+    await cluster.ok('PUT', `${queue}/schedules/yearly`, { cron: '0 0 29 2 *', message: { body: 'leap' } })
+    await jobs.wait(3000)
+    await call('take')
+    t.match((await call('describe')).queues, [{ name: 'mail', project: 'default' }])
+    await cluster.ok('DELETE', queue)
+    await jobs.wait(3000)
+    await call('take')
+    t.not((await call('list', { topic: 'mail' })).length, 0)
+
+    const back = await opened(await begin('mail'))
+    await jobs.wait(20_000)
+    t.has(await cluster.ok('GET', back.queue), { name: 'mail', description: 'Reminders', ack_wait: 77 })
+    t.has(await cluster.ok('GET', `${back.queue}/schedules/yearly`), { paused: false, message: { body: 'leap' } })
+    t.strictSame(await jobs.states(back.queue, deadId), ['dead', 'waiting'])
+    t.strictSame(await jobs.drain(back.groups[0]), ['released', 'retried', 'waiting'])
+    t.strictSame(await jobs.drain(back.groups[1]), ['dead', 'done', 'released', 'retried', 'waiting'])
+    await jobs.redrive(back.groups[0])
+    t.strictSame(await jobs.drain(back.groups[0]), ['dead'])
+    await call('confirm')
+    await cluster.startNode(1)
+    await jobs.wait(DELAY_MS)
+    await jobs.send(back.queue, { body: 'new', delay_time: 100 })
+    await jobs.wait(1000)
+    for (const group of back.groups) t.strictSame(await jobs.drain(group), ['delayed', 'new'])
+    const { topics } = cluster.nodes.services(1).metadata.image
+    const copies = [...topics.values()].filter(({ name }) => /^(k-|dlq\.)/.test(name))
+    t.strictSame(
+      copies.map(({ partitions }) => partitions[0].isr.length),
+      Array(4).fill(nodeCount),
+    )
+  })
+}
+
+t.test('a copy leaves its original alone, has paused schedules, and survives a crash in its download', async (t) => {
+  const { cluster, jobs, call, begin, opened } = await backedUp(1)
+  const { queue, group } = await cluster.createQueue({ name: 'mail' })
+  await jobs.send(queue, { body: 'old' }, { body: 'later', delay_time: 60_000 })
+  await cluster.ok('PUT', `${queue}/schedules/yearly`, { cron: '0 0 29 2 *', message: { body: 'leap' } })
+  const { id: point } = await call('take')
+  await jobs.send(queue, { body: 'new' })
+  await t.rejects(begin('mail'), /the queue mail exists, and is never overwritten/)
+  await t.rejects(begin('mail', { name: 'a b' }), /a queue's name has/)
+  await t.rejects(begin('mail', { name: 'copy', project: 'other' }), /no restore point has records of the queue mail/)
+  await begin('mail', { name: 'copy', validateOnly: true })
+  cluster.nodes.simulation.bucket.faults.latencyMs = [300, 300]
+  const restored = await begin('mail', { name: 'copy', point })
+  t.not((await call('progress')).topics.length, 0)
+  await cluster.startNode(1)
+  const copy = await opened(restored)
+  await jobs.wait(60_000)
+  t.strictSame(await jobs.drain(copy.groups[0]), ['later', 'old'])
+  t.strictSame(await jobs.drain(group), ['later', 'new', 'old'])
+  t.has(await cluster.ok('GET', `${copy.queue}/schedules/yearly`), { paused: true })
+})
+
+t.test('nobody may read the restored queue who may not read the original', async (t) => {
+  const { cluster, jobs, as, call, begin, opened } = await backedUp(1, ACLS)
+  const { queue, topic } = await cluster.createQueue({ name: 'mail' })
+  await jobs.send(queue, { body: 'secret' })
+  const add = (name: string) => cluster.admin.addUser(name, 'user')
+  const [ann, bob, eve] = [await add('ann'), await add('bob'), await add('eve')]
+  const { id: point } = await call('take')
+  const denial = { host: '*', permission: 'deny', operation: 'read', patternType: 'literal' } as const
+  const onCluster = { resourceType: 'cluster', resourceName: 'kafka-cluster', operation: 'alter' } as const
+  await cluster.complete(
+    createAcls(as(), [
+      { ...denial, principal: 'User:bob', resourceType: 'topic', resourceName: topic },
+      { ...denial, ...onCluster, principal: 'User:bob' },
+    ]),
+  )
+  await cluster.ok('PUT', `${queue}/policies`, {
+    policies: [{ effect: 'Deny', users: ['eve'], actions: ['DMS:ConsumeMessages'] }],
+  })
+  await call('take')
+  await cluster.ok('DELETE', queue)
+  await jobs.wait(3000)
+  await t.rejects(begin('mail', {}, as('User:bob')), /not authorized to alter/)
+  const { groups } = await opened(await begin('mail', { point }))
+  for (const client of [bob, eve]) {
+    t.equal((await cluster.call('GET', `${groups[0]}/messages`, undefined, { as: client })).status, 403)
+  }
+  t.strictSame(bodies(await cluster.receive(groups[0], 'time_wait=5', { as: ann })), ['secret'])
+})
