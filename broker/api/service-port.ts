@@ -14,6 +14,7 @@ import type { VoterEntry } from '../config/controllers.ts'
 import type { Catalog } from '../coordinator/catalog/catalog.ts'
 import type { ShareStateClient } from '../coordinator/share/share-state-client.ts'
 import type { BrokerProducer } from '../data/produce/broker-producer.ts'
+import type { SchemaValidation } from '../data/produce/schema-validation.ts'
 import type { Cancellation } from '../delivery/cancel/cancellation.ts'
 import type { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import type { Delay } from '../delivery/delay/delay.ts'
@@ -42,6 +43,7 @@ export { LONE_START } from '../config/confirmation.ts'
 export { CONFIG_SOURCE, describeTopicDefaults } from '../config/describe.ts'
 export { INSTANCE_ID, instanceClusterName, instanceLogDir, instancesRoot } from '../config/instance-dirs.ts'
 export { segmentSizeWithin } from '../config/limited-log-config.ts'
+export { schemaRuleOf } from '../config/schema-configs.ts'
 export { registryLimit } from '../config/state-limits.ts'
 export { parsePortRange } from '../config/tables/instances.ts'
 export { parseRoleMapping } from '../config/tables/oidc.ts'
@@ -131,6 +133,8 @@ export interface ServicePort {
 
   /** Writes records to any partition, and resolves when they are replicated. */
   readonly producer: Pick<BrokerProducer, 'send'>
+  /** Holds a batch to a topic's schema rule. */
+  readonly schemaValidation: Pick<SchemaValidation, 'accept'>
   /** Writes the messages of a queue whose de-duplication ids are new. */
   readonly deduplication: Pick<Deduplication, 'sender'>
   /** Receives and acknowledges in share groups without a session, wherever the partitions are led. */

@@ -40,6 +40,8 @@ export class ProduceError extends ClientError {
   readonly tag: number
   /** The record and the rest of its batch got no response, and may be in the log. */
   readonly mayBeStored: boolean
+  /** Whether that holds for a batch of any partition. Otherwise exactly the acknowledged records are stored. */
+  hasUnknownOutcome = false
 
   constructor(error: ClientError, tag: number, mayBeStored: boolean) {
     super(error.errorCode, error.message, { ...error, cause: error.cause })
@@ -129,7 +131,10 @@ export class Producer {
   /** Resolves when every record is acknowledged. Rejects with ProduceError, once no request is in flight. */
   async flush(): Promise<void> {
     while (this.#queues.some(({ records }) => records.length > 0)) await this.#change.promise
-    if (this.#failure !== null) throw this.#failure.error
+    if (this.#failure === null) return
+    const { error } = this.#failure
+    if (error instanceof ProduceError) error.hasUnknownOutcome = this.#queues.some(({ mayBeStored }) => mayBeStored)
+    throw error
   }
 
   #anyPartition(size: number): number {

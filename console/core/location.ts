@@ -1,6 +1,7 @@
 // The URL of the current view. It is in the fragment, `#/topics/orders?from=5`, which needs nothing from a proxy.
 
 import { signal } from '@preact/signals'
+import { useLayoutEffect } from 'preact/hooks'
 import { type Query, queryString } from './http.ts'
 
 export type Params = Readonly<Record<string, string>>
@@ -13,17 +14,36 @@ function read() {
 /** A component that reads it is rendered again when it changes. */
 export const here = signal(read())
 
-addEventListener('hashchange', () => {
-  here.value = read()
-})
+let unsavedCount = 0
+
+/** While `isUnsaved`, the user is asked before the view or the page is left. */
+export function useUnsavedChanges(isUnsaved: boolean): void {
+  useLayoutEffect(() => {
+    if (!isUnsaved) return
+    unsavedCount++
+    return () => void unsavedCount--
+  }, [isUnsaved])
+}
+
+/** Shows the view of the new URL, or goes back to `oldUrl` if the user wants to keep unsaved changes. */
+function follow(oldUrl: string): void {
+  const isAsked = unsavedCount > 0 && read().path !== here.peek().path
+  if (isAsked && !confirm('Leave, and discard the changes that are not saved?')) history.pushState(null, '', oldUrl)
+  else here.value = read()
+}
+
+addEventListener('hashchange', ({ oldURL }) => follow(oldURL))
+addEventListener('beforeunload', (event) => unsavedCount > 0 && event.preventDefault())
 
 /** For a link: href(path`/topics/${name}`, { from: 5 }). */
 export const href = (path: string, query?: Query): string => `#${path}${queryString(query)}`
 
 /** `target` comes from `href`. */
 export function navigate(target: string, { replace = false } = {}): void {
+  const oldUrl = location.href
   history[replace ? 'replaceState' : 'pushState'](null, '', target)
-  here.value = read()
+  if (replace) here.value = read()
+  else follow(oldUrl)
 }
 
 export const queryParam = (name: string, fallback = ''): string => here.value.query.get(name) ?? fallback

@@ -11,12 +11,12 @@ import { createInstanceContext } from '../instances/context.ts'
 import type { Keys } from '../keys/keys.ts'
 import type { Monitor } from '../monitoring/overview/monitor.ts'
 import type { QueueContext } from '../queues/context.ts'
+import { instanceNames, keyNames, queueNames, withAuditedNames } from './audited-names.ts'
 import { hierarchyRoute } from './cloud-eye/hierarchy.ts'
 import { cloudEyeRoutes } from './cloud-eye/routes.ts'
 import { ctsRoutes } from './cts/routes.ts'
 import { instanceErrors } from './dms/instances/errors.ts'
 import { instanceRoutes } from './dms/instances/table.ts'
-import { withAuditedNames } from './dms/queues/audited-names.ts'
 import { queueErrors } from './dms/queues/errors.ts'
 import { refusingForeignFields } from './dms/queues/ignored-fields.ts'
 import { withPathNames } from './dms/queues/path-names.ts'
@@ -83,8 +83,8 @@ export function createDispatcher({
     ...roleRoutes(context),
     ...accessKeyRoutes(context),
     ...secretRoutes(context),
-    ...withPathNames(queues, withAuditedNames(queues, refusingForeignFields(queueRoutes(queues)))),
-    ...instanceRoutes(instances),
+    ...withPathNames(queues, withAuditedNames(queueNames(queues), refusingForeignFields(queueRoutes(queues)))),
+    ...withAuditedNames(instanceNames(instances), instanceRoutes(instances)),
     ...cloudEyeRoutes(queues),
     hierarchyRoute(instances),
     ...sessionRoutes(admin),
@@ -99,13 +99,12 @@ export function createDispatcher({
     ...clientRoutes(admin),
     ...planRoutes(admin),
     ...reassignmentRoutes(admin),
-    ...backupRoutes(admin, instances),
+    ...withAuditedNames(instanceNames(instances), backupRoutes(admin, instances)),
     ...mirrorRoutes(admin),
     ...aclRoutes(admin),
     ...scramUserRoutes(admin),
     ...quotaRoutes(admin),
-    ...keyRoutes(identity, keys),
-    ...dataKeyRoutes(identity, keys),
+    ...withAuditedNames(keyNames(keys), [...keyRoutes(identity, keys), ...dataKeyRoutes(identity, keys)]),
   ]
   const router = new RestRouter(withOpenApi(routes, API_NAMES))
   const protocol: Protocol = {

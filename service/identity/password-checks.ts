@@ -26,6 +26,8 @@ export interface PasswordAttempt {
   readonly password: string
   /** Null for a user who cannot log in. */
   readonly hash: string | null
+  /** The message for a wrong password, where the user is known. */
+  readonly refusal?: string
   readonly deviceProof?: string | undefined
   /** From the StillWaiting error of the attempt that this one repeats. */
   readonly ticket?: string | undefined
@@ -121,7 +123,7 @@ export class PasswordChecks {
         return true
       }
       this.#failures.fail(source, userName)
-      throw new CommonError('unauthenticated', 'The user name or the password is wrong.')
+      throw new CommonError('unauthenticated', claim.refusal ?? 'The user name or the password is wrong.')
     }
     // However many addresses strangers have, they can neither refuse a proven administrator nor get ahead of one.
     const isFirst = claim.isProven && holder.isAdmin

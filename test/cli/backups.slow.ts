@@ -21,6 +21,7 @@ const BACKUP = {
   // A restore waits for two of these intervals.
   'remote.log.manager.task.interval.ms': '500',
 }
+const LOGIN = { MILENA_USER: 'admin', MILENA_PASSWORD: 'Admin-password-1' }
 mkdirSync(bucket)
 writeFileSync(join(cwd, 'master.key'), randomBytes(32).toString('base64'), { mode: 0o600 })
 writeFileSync(
@@ -36,9 +37,9 @@ t.teardown(() => rmSync(cwd, { recursive: true }))
 
 const start = (properties: object) => Broker.start({ properties: { 'milena.log.levels': 'root:FATAL', ...properties } })
 
-async function milena(line: string, broker?: Broker, input = '') {
+async function milena(line: string, broker?: Broker, input = '', env = {}) {
   const words = [...COMMAND, ...(broker ? ['-b', broker.bootstrap] : []), ...line.split(' ')]
-  const running = promisify(execFile)(process.execPath, words, { cwd, env: { XDG_CONFIG_HOME: cwd } })
+  const running = promisify(execFile)(process.execPath, words, { cwd, env: { XDG_CONFIG_HOME: cwd, ...env } })
   running.child.stdin!.end(input)
   const { code = 0, stdout, stderr } = await running.catch((error) => error)
   return `${code} ${stdout}${stderr}`
@@ -143,6 +144,28 @@ t.test('one command brings a topic back, and overwrites none', async (t) => {
     /^0 Restored copy with 1 partition .*retention is off/s,
   )
   t.match(await milena('backups confirm', broker), /^0 These topics were restored: copy\..*Confirmed the restore/s)
+})
+
+t.test('a queue is listed and brought back by its name', async (t) => {
+  mkdirSync(join(cwd, 'queues'))
+  const service = `127.0.0.1:${await reservePorts(1)}`
+  await using broker = await start({
+    ...BACKUP,
+    'milena.remote.url': `file://${join(cwd, 'queues')}`,
+    'milena.service.listeners': `http://${service}`,
+    'milena.service.admin.password': LOGIN.MILENA_PASSWORD,
+  })
+  const queues = (line: string, input = '') => milena(`queues ${line} --service ${service}`, undefined, input, LOGIN)
+  await queues('create mail')
+  t.match(await queues('send mail --delay 2s', 'later\n'), /^0 /)
+  await milena('backups take', broker)
+  const described = await milena('backups describe', broker)
+  t.match(described, /^mail +default +1 /m)
+  t.notMatch(described, /k-[0-9a-f]{32}|dlq\./)
+  t.match(await queues('delete mail --yes'), /delayed jobs .* milena backups restore \S+ --queue --as NAME --point \d+/)
+  t.match(await milena('backups restore letters', broker), /no restore point has records of the topic letters/)
+  t.match(await milena('backups restore mail', broker), /^0 Restored the queue mail of the project default/)
+  t.match(await queues('receive mail --wait 20s'), /^0 .*later/s)
 })
 
 t.test('a restore on too few nodes says what that means', async (t) => {

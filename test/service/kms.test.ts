@@ -110,3 +110,20 @@ t.test('what keys cannot do is refused with advice', async (t) => {
   await kms(admin, 'schedule-key-deletion', { key_id, pending_days: 7 })
   t.match(await refusal('create-key', { key_alias: 'plain' }), `${key_id}, which is scheduled for deletion`)
 })
+
+t.test('the audit record of a deletion names the key, unless it is of another project', async (t) => {
+  const nodes = await Nodes.start(1, { ...SERVICE, ...WITH_KEY })
+  const admin = await RestClient.logIn(nodes)
+  const deletion = { key_id: await createKey(admin, 'disks'), pending_days: '7' }
+  await kms(await admin.addUser('stranger', 'full', 'elsewhere'), 'schedule-key-deletion', deletion)
+  await kms(admin, 'schedule-key-deletion', deletion)
+  await nodes.simulation.run(2000)
+  const { events } = (await admin.expect(200, 'GET', `/milena/v1/audit/events?resource=${deletion.key_id}`)).body
+  t.strictSame(
+    events.map(({ user, resources }) => [user, resources[0].name]),
+    [
+      ['admin', 'disks'],
+      ['stranger', undefined],
+    ],
+  )
+})

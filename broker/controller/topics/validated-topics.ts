@@ -3,16 +3,16 @@
 
 import { type ApiError, apiError } from '../../../protocol/api-error.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { STRATEGIES } from '../../../protocol/records/schema-rule.ts'
-import { PROTECTION } from '../../../protocol/registry-topic.ts'
 import {
   CONTEXT,
   enablingConfigs,
-  isExempt,
   PARTS,
+  STRATEGIES,
   strategyConfigsOf,
   strategyOf,
-} from '../../config/schema-configs.ts'
+} from '../../../protocol/records/schema-rule.ts'
+import { PROTECTION } from '../../../protocol/registry-topic.ts'
+import { isExempt } from '../../config/schema-configs.ts'
 import { DELAY_ENABLE, VIEW_SOURCE } from '../../metadata/derived-topics.ts'
 import { isKafka, isListedByAny, REGISTRY_FEATURE, supports } from '../../metadata/features.ts'
 import { RESOURCE } from '../../metadata/image.ts'

@@ -55,8 +55,8 @@ export async function restoreQueue(parts: QueueRestoreParts, request: QueueResto
   const { point, snapshot, found } = await findQueue(parts, request)
   const queue = describeQueue(snapshot, found)
   if (queue.savedPartitionCount < queue.partitionCount && !request.acceptsGaps) {
-    const lack = `restore point ${point.id} has only ${queue.savedPartitionCount} of the queue's ${queue.partitionCount}`
-    throw new BackupError(`${lack} partitions; choose another point, or add --accept-gaps`)
+    const lack = `only ${queue.savedPartitionCount} of the queue's ${queue.partitionCount} partitions`
+    throw new BackupError(`restore point ${point.id} has ${lack}; choose another point, or add --accept-gaps`)
   }
   for (const { id } of found.topics) await unwrapSavedKeys(master, snapshot, id)
   const digits = Buffer.from(context.host.random.fill(new Uint8Array(8))).toString('hex')

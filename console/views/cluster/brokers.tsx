@@ -42,7 +42,7 @@ export function Brokers() {
 }
 
 function Summary({ brokers, controller_id, partitions, offline_partitions, reassignments }: Cluster) {
-  const upCount = brokers.filter(({ state }) => state === 'up').length
+  const upCount = brokers.filter(({ state, faults }) => state === 'up' && faults.length === 0).length
   const zones = [...new Set(brokers.flatMap(({ zone }) => zone ?? []))].sort()
   return (
     <Stats>

@@ -11,6 +11,7 @@ import { addressOf } from './cluster.tsx'
 const STATES = {
   leader: ['Leader', 'info'],
   follower: ['Follower', 'success'],
+  leaderless: ['Up, without a leader', 'warning'],
   down: ['Down', 'danger'],
   unknown: ['Unknown', 'warning'],
 } as const
@@ -42,6 +43,9 @@ export function Voters({ voters }: { voters: readonly Voter[] }) {
 
 function summaryOf(voters: readonly Voter[]): string {
   const needed = `A change of the metadata needs ${Math.floor(voters.length / 2) + 1} of ${voters.length}.`
+  if (voters.some(({ state }) => state === 'leaderless')) {
+    return `The voters have no leader. ${needed} Start those that are down, and leave the others running.`
+  }
   if (voters.some(({ state }) => state === 'unknown')) return `No controller responds. ${needed}`
   return `${voters.filter(({ state }) => state !== 'down').length} up. ${needed}`
 }

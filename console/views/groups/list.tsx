@@ -11,8 +11,9 @@ import { Sparkline } from '../../ui/chart.tsx'
 import { Badge, type Tone } from '../../ui/display.tsx'
 import { SearchBox, SelectField } from '../../ui/fields.tsx'
 import { Page, Row, Toolbar } from '../../ui/layout.tsx'
-import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
+import { Loaded, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
+import { EmptyOrHidden } from '../security/hidden-by-acls.tsx'
 import { FoldedList, type Folding, type Labels, labelOf, TopicLink } from '../topics/queue-resources.tsx'
 import { groupHref } from './group.ts'
 import { directionOf, recordLags, type Sample, samplesOf, slopeOf } from './trend.ts'
@@ -71,11 +72,15 @@ export function GroupTable({ topic }: { topic?: string }) {
   const resource = useGroups(list, { type, fold_queues: topic === undefined }, topic)
   const ofQueue = (id: string) => <QueueGroups id={id} filter={{ type, search: list.search }} />
   const empty = (
-    <EmptyState icon="group" title={`No ${type} groups${topic === undefined ? ' yet' : ' read this topic'}`}>
+    <EmptyOrHidden
+      noun="groups"
+      icon="group"
+      title={`No ${type} groups${topic === undefined ? ' yet' : ' read this topic'}`}
+    >
       {topic === undefined
         ? 'A group appears when a consumer with a group.id subscribes to a topic.'
         : 'A group appears here once it has committed an offset in the topic.'}
-    </EmptyState>
+    </EmptyOrHidden>
   )
   return (
     <>

@@ -52,6 +52,7 @@ export function ResetDialog({ group, onReset, onClose }: { group: GroupDetails; 
       dry_run: true,
     }
     setPreview({ form, moves: (await api<{ partitions: Move[] }>('POST', url, { body })).partitions })
+    setConfirmation('')
     return 'keep-open'
   }
   const apply = async (planned: readonly Move[]) => {

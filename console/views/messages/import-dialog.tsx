@@ -3,7 +3,7 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { api } from '../../core/api.ts'
 import { formatBytes, formatCount } from '../../core/format.ts'
-import { messageOf } from '../../core/http.ts'
+import { ApiError, messageOf } from '../../core/http.ts'
 import { FileButton } from '../../ui/button.tsx'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { Progress } from '../../ui/display.tsx'
@@ -47,7 +47,10 @@ export function ImportDialog(props: { url: string; target: string; onSent(): voi
       if (closing.signal.aborted) return toast(`The import stopped before line ${chunk.firstLine}.`, 'warning')
       count += await post(chunk, false).catch((error) => {
         const before = count === 0 ? '' : ` The lines before line ${chunk.firstLine} have been sent.`
-        throw new Error(messageOf(error) + before)
+        const isLost = error instanceof ApiError && (error.status === 0 || error.status > 500)
+        // Another press of Import would send the stored lines again.
+        setFile(null)
+        throw new Error(messageOf(error) + before + (isLost ? ' Check the messages before you import again.' : ''))
       })
       setProgress({ text: `Sent ${formatCount(count, 'message')}`, done: count / total })
     }

@@ -67,6 +67,9 @@ export function SendDialog(props: SendDialogProps) {
       ...(partition !== '' && { partition: Number(partition) }),
       ...(Number(delay) > 0 && { delay_ms: Math.round(Number(delay) * 1000) }),
     })
+  // A field of one line would drop the line ends of a key that is edited.
+  const [hasKeyLines] = useState(/[\r\n]/.test(key.text))
+  const KeyField = hasKeyLines ? TextArea : TextField
   const hasBinaryHeader = oldHeaders.some((header) => header.value && plainTextOf(header.value) === null)
   return (
     <FormDialog title={`Send a message to ${topic}`} size="wide" submitLabel="Send" onSubmit={send} onClose={onClose}>
@@ -80,7 +83,7 @@ export function SendDialog(props: SendDialogProps) {
       />
       <Columns>
         <FormatField draft={value} />
-        <TextField
+        <KeyField
           label="Key"
           mono
           placeholder={key.isAbsent ? 'None' : ''}

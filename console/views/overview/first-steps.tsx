@@ -6,6 +6,7 @@ import { LinkButton } from '../../ui/button.tsx'
 import { CodeBlock } from '../../ui/display.tsx'
 import { Card, Columns } from '../../ui/layout.tsx'
 import { EmptyState } from '../../ui/states.tsx'
+import { EmptyOrHidden } from '../security/hidden-by-acls.tsx'
 
 export function FirstQueue() {
   const create = canInProject('full') && (
@@ -34,9 +35,14 @@ export function FirstSteps({ bootstrap }: { bootstrap: string | undefined }) {
       <Columns>
         <FirstQueue />
         <Card>
-          <EmptyState icon="topic" title={create ? 'Or with a topic' : 'No topics yet'} action={create}>
+          <EmptyOrHidden
+            noun="topics"
+            icon="topic"
+            title={create ? 'Or with a topic' : 'No topics yet'}
+            action={create}
+          >
             A topic is an ordered log that any number of consumer groups read at their own pace, with any Kafka client.
-          </EmptyState>
+          </EmptyOrHidden>
         </Card>
       </Columns>
       {bootstrap && (

@@ -7,6 +7,7 @@ import { ConfirmByName, FormDialog } from '../../ui/dialog.tsx'
 import { Checkbox, SelectField } from '../../ui/fields.tsx'
 import { Loaded } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
+import { ValidatingTopics } from '../topics/validation.tsx'
 import { registry } from './registry.ts'
 
 export const meaningOf = (level: string): string | undefined => LEVELS[level as Level]
@@ -74,6 +75,7 @@ export function DeleteDialog({ subject, version, isSoftDeleted = false, onDelete
           ? 'Messages that were written with it can no longer be decoded, unless another subject has the same schema.'
           : 'Producers no longer find it. Messages that were written with it can still be decoded.'}
       </p>
+      {!isSoftDeleted && <ValidatingTopics subject={subject} />}
       {!isSoftDeleted && <Checkbox label="Remove it permanently" value={isPermanent} onChange={setPermanent} />}
     </ConfirmByName>
   )

@@ -11,6 +11,7 @@ import { SearchBox, Segmented } from '../../ui/fields.tsx'
 import { Page, Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
+import { EmptyOrHidden } from '../security/hidden-by-acls.tsx'
 import { DeleteDialog, LevelDialog } from './dialogs.tsx'
 import { RegisterDialog } from './register.tsx'
 import { registry, subjectHref } from './registry.ts'
@@ -86,9 +87,9 @@ export function SubjectList() {
               {...{ rows, total, list }}
               rowKey={({ name }) => name}
               empty={
-                <EmptyState icon="schema" title="No subjects yet">
+                <EmptyOrHidden noun="subjects" icon="schema" title="No subjects yet">
                   A producer’s serializer registers its schema by itself, as <code>TOPIC-value</code>.
-                </EmptyState>
+                </EmptyOrHidden>
               }
               columns={[
                 { title: 'Subject', sort: 'name', cell: ({ name }) => <a href={subjectHref(name)}>{name}</a> },

@@ -12,7 +12,7 @@ import { Badge } from '../../ui/display.tsx'
 import { SearchBox, SelectField, TextField } from '../../ui/fields.tsx'
 import { Columns, Page, Row, Toolbar } from '../../ui/layout.tsx'
 import { Menu } from '../../ui/menu.tsx'
-import { EmptyState, Loaded } from '../../ui/states.tsx'
+import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
 
@@ -119,6 +119,16 @@ export function Quotas() {
   )
 }
 
+const PAGE_SIZE = 1000
+
+async function quotaOf(entity: unknown): Promise<Quota | undefined> {
+  for (let offset = 0; ; offset += PAGE_SIZE) {
+    const { quotas } = await api<{ quotas: Quota[] }>('GET', QUOTAS, { query: { offset, limit: PAGE_SIZE } })
+    const found = quotas.find((one) => JSON.stringify(one.entity) === JSON.stringify(entity))
+    if (found !== undefined || quotas.length < PAGE_SIZE) return found
+  }
+}
+
 function QuotaForm({ quota, onSaved, onClose }: { quota: Quota | null; onSaved(): void; onClose(): void }) {
   const [kind, setKind] = useState('user')
   const [texts, setTexts] = useState<Record<string, string>>({})
@@ -131,16 +141,27 @@ function QuotaForm({ quota, onSaved, onClose }: { quota: Quota | null; onSaved()
   const limits = LIMITS.filter(({ key }) => (key === 'connection_creation_rate') === isIp)
   // An empty field removes a limit only when an existing quota is edited.
   const changed = limits.filter(({ key }) => field(key).value !== '' || quota?.values[key] !== undefined)
+  const form = JSON.stringify([kind, texts])
+  const [asked, setAsked] = useState<{ form: string; text: string } | null>(null)
+  const question = asked?.form === form ? asked.text : null
   const save = async () => {
+    const old = quota === null && question === null ? await quotaOf(entity) : undefined
+    const replaced = changed.flatMap(({ key, label, text }) =>
+      old?.values[key] === undefined ? [] : `${label} ${text(old.values[key])}`,
+    )
+    if (replaced.length > 0) {
+      setAsked({ form, text: `A quota for ${old!.name} exists. Do you want to replace ${replaced.join(' and ')}?` })
+      return 'keep-open'
+    }
     const values = changed.map(({ key }) => [key, field(key).value === '' ? null : Number(field(key).value)])
     await api('PATCH', QUOTAS, { body: { entity, values: Object.fromEntries(values) } })
     toast('Saved the quota')
-    onSaved()
+    return onSaved()
   }
   return (
     <FormDialog
       title={quota ? `Edit the quota of ${quota.name}` : 'Set a quota'}
-      submitLabel="Save"
+      submitLabel={question === null ? 'Save' : 'Replace'}
       canSubmit={changed.length > 0}
       onSubmit={save}
       onClose={onClose}
@@ -166,6 +187,7 @@ function QuotaForm({ quota, onSaved, onClose }: { quota: Quota | null; onSaved()
           {...field(key)}
         />
       ))}
+      {question !== null && <Notice tone="warning">{question}</Notice>}
     </FormDialog>
   )
 }

@@ -40,7 +40,8 @@ const ON_DOMAIN: Readonly<Record<Role, string>> = {
 const meaningOf = ({ target, role }: Grant) => (target === DOMAIN_ID ? ON_DOMAIN : IN_PROJECT)[role]
 const grantOf = ({ scope, role }: Assignment): Grant => ({ target: scope.project?.id ?? DOMAIN_ID, role: role.name })
 
-export const defaultGrant = (): Grant => ({ target: currentSession().project?.id ?? DOMAIN_ID, role: 'read-only' })
+/** A project would hide the topics, and the domain would show all projects, so the administrator has to choose. */
+export const NEW_GRANT: Grant = { target: '', role: 'read-only' }
 
 export const grantPath = (userId: string, { target, role }: Grant): string =>
   path`/v3/${target === DOMAIN_ID ? 'domains' : 'projects'}/${target}/users/${userId}/roles/${role}`
@@ -57,7 +58,12 @@ export function GrantFields({ value, onChange }: { value: Grant; onChange(grant:
       <Columns>
         <SelectField
           label="Applies to"
-          options={[{ value: DOMAIN_ID, label: 'The whole cluster (domain)' }, ...targets]}
+          required
+          options={[
+            { value: '', label: 'Choose…' },
+            { value: DOMAIN_ID, label: 'The whole cluster (domain)' },
+            ...targets,
+          ]}
           value={value.target}
           onChange={setTarget}
         />
@@ -68,7 +74,10 @@ export function GrantFields({ value, onChange }: { value: Grant; onChange(grant:
           onChange={(role) => onChange({ ...value, role })}
         />
       </Columns>
-      <p class="muted">{meaningOf(value)}.</p>
+      <p class="muted">
+        {value.target !== '' && `${meaningOf(value)}. `}
+        {value.target !== DOMAIN_ID && 'Topics, groups, schemas and brokers need a role on the whole cluster.'}
+      </p>
     </>
   )
 }
@@ -86,7 +95,7 @@ export function RolesCard({ user }: { user: Account }) {
     if (isSelf) await refreshSession()
   }
   const add = (
-    <Button small icon="plus" onClick={() => setAdded(defaultGrant())}>
+    <Button small icon="plus" onClick={() => setAdded(NEW_GRANT)}>
       Add role
     </Button>
   )

@@ -26,7 +26,7 @@ import {
   PasswordField,
   type UserView,
 } from './identity.tsx'
-import { defaultGrant, GrantFields, grantPath } from './roles.tsx'
+import { GrantFields, grantPath, NEW_GRANT } from './roles.tsx'
 
 const SHOWN_ROLES = 3
 
@@ -101,7 +101,7 @@ function CreateUser({ onClose }: { onClose(): void }) {
   const [name, setName] = useState('')
   const [description, setDescription] = useState('')
   const [password, setPassword] = useState('')
-  const [grant, setGrant] = useState(defaultGrant)
+  const [grant, setGrant] = useState(NEW_GRANT)
   const create = async () => {
     const body = { user: { name, description, password: password || undefined } }
     const { user } = await api<{ user: Described }>('POST', '/v3/users', { body })

@@ -20,6 +20,8 @@ export function TopicBadges({ topic }: { topic: Topic }) {
   return (
     <>
       {kind !== 'topic' && <Badge tone={kind === 'internal' ? 'neutral' : 'info'}>{KINDS[kind]}</Badge>}
+      {topic.is_protected && <Badge>Schema registry</Badge>}
+      {topic.is_validated && <Badge tone="info">Validated</Badge>}
       {topic.tier && <Badge tone="info">Tiered</Badge>}
       {offline > 0 && (
         <Badge tone="danger" dot>

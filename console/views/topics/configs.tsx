@@ -5,22 +5,25 @@ import type { Config } from '../../../service/api/milena/topics/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatBytes, formatCount, formatDuration } from '../../core/format.ts'
 import { pageLocally, useList } from '../../core/list.ts'
+import { useUnsavedChanges } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
 import { canInCluster } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { Badge } from '../../ui/display.tsx'
-import { Form, SearchBox, TextField } from '../../ui/fields.tsx'
+import { Form, SearchBox, SelectField, TextField } from '../../ui/fields.tsx'
 import { Row, Toolbar } from '../../ui/layout.tsx'
 import { Loaded, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { type Topic, topicUrl } from './topic.ts'
+import { MissingSubjects, ValidationFields } from './validation.tsx'
 
 /** By name. null removes the topic's own value. */
 type Edits = ReadonlyMap<string, string | null>
 
 const SOURCES = { topic: 'Topic', broker: 'Broker', cluster: 'Cluster', static: 'Properties', default: 'Default' }
+const SWITCH = ['false', 'true']
 /** A change of these can delete messages. */
 const CLEANUP_CONFIGS = ['retention.ms', 'retention.bytes', 'cleanup.policy']
 
@@ -31,9 +34,14 @@ export function TopicConfigs({ topic, onChange }: { topic: Topic; onChange(): vo
   const [edits, setEdits] = useState<Edits>(new Map())
   const [isReviewing, setReviewing] = useState(false)
 
-  const edit = (config: Config, value: string | null) => {
-    const next = new Map(edits).set(config.name, value)
-    if (value === null ? config.source !== 'topic' : value === (config.value ?? '')) next.delete(config.name)
+  useUnsavedChanges(edits.size > 0)
+
+  const edit = (changes: Edits) => {
+    const next = new Map([...edits, ...changes])
+    for (const { name, source, value: saved } of resource.data!.configs) {
+      const value = changes.get(name)
+      if (value === null ? source !== 'topic' : value === (saved ?? '')) next.delete(name)
+    }
     setEdits(next)
   }
   const save = async () => {
@@ -56,12 +64,15 @@ export function TopicConfigs({ topic, onChange }: { topic: Topic; onChange(): vo
       {({ configs }) => (
         <>
           <Form onSubmit={() => setReviewing(edits.size > 0)}>
+            {topic.kind === 'topic' && !topic.is_protected && (
+              <ValidationFields own={ownAfter(configs, edits)} disabled={!canInCluster('full')} onChange={edit} />
+            )}
             <Toolbar end={buttons}>
               <SearchBox label="Search configs" value={list.search} onChange={list.setSearch} />
             </Toolbar>
             <ConfigTable {...pageLocally(ownFirst(configs), list, ({ name }) => name)} edits={edits} onEdit={edit} />
           </Form>
-          {isReviewing && <Review configs={configs} edits={edits} onSave={save} onClose={() => setReviewing(false)} />}
+          {isReviewing && <Review {...{ topic, configs, edits }} onSave={save} onClose={() => setReviewing(false)} />}
         </>
       )}
     </Loaded>
@@ -70,6 +81,12 @@ export function TopicConfigs({ topic, onChange }: { topic: Topic; onChange(): vo
 
 const ownFirst = (configs: readonly Config[]): Config[] =>
   configs.toSorted((a, b) => Number(b.source === 'topic') - Number(a.source === 'topic'))
+
+const ownAfter = (configs: readonly Config[], edits: Edits): Edits =>
+  new Map([
+    ...configs.flatMap(({ name, value, source }) => (source === 'topic' ? [[name, value] as const] : [])),
+    ...edits,
+  ])
 
 function newValue({ name, value, default_value: fallback }: Config, edits: Edits): string | null {
   return edits.has(name) ? (edits.get(name) ?? fallback) : value
@@ -91,17 +108,22 @@ const Value = ({ name, value }: { name: string; value: string | null }) => (
 
 interface ConfigTableProps extends ReturnType<typeof pageLocally<Config>> {
   edits: Edits
-  onEdit(config: Config, value: string | null): void
+  onEdit(changes: Edits): void
 }
 
 function ConfigTable({ edits, onEdit, ...page }: ConfigTableProps) {
+  const set = ({ name }: Config, value: string | null) => onEdit(new Map([[name, value]]))
   const isEditable = (config: Config) => canInCluster('full') && !config.read_only
   const value = (config: Config) => {
     const shown = newValue(config, edits)
     if (!isEditable(config)) return <Value name={config.name} value={shown} />
+    const field = { label: config.name, hideLabel: true, onChange: (text: string) => set(config, text) }
+    if (SWITCH.includes(config.default_value ?? '')) {
+      return <SelectField {...field} options={SWITCH} value={shown?.trim().toLowerCase() ?? 'false'} />
+    }
     return (
       <Row>
-        <TextField label={config.name} hideLabel mono value={shown ?? ''} onChange={(text) => onEdit(config, text)} />
+        <TextField {...field} mono value={shown ?? ''} />
         <span class="muted nowrap">{inWords(config.name, shown)}</span>
       </Row>
     )
@@ -118,7 +140,7 @@ function ConfigTable({ edits, onEdit, ...page }: ConfigTableProps) {
   const reset = (config: Config) =>
     isEditable(config) &&
     (edits.has(config.name) ? edits.get(config.name) !== null : config.source === 'topic') && (
-      <Button kind="ghost" small icon="undo" label={`Reset ${config.name}`} onClick={() => onEdit(config, null)} />
+      <Button kind="ghost" small icon="undo" label={`Reset ${config.name}`} onClick={() => set(config, null)} />
     )
   return (
     <Table
@@ -137,8 +159,8 @@ function ConfigTable({ edits, onEdit, ...page }: ConfigTableProps) {
   )
 }
 
-function Review(props: { configs: readonly Config[]; edits: Edits; onSave(): unknown; onClose(): void }) {
-  const { configs, edits, onSave, onClose } = props
+function Review(props: { topic: Topic; configs: readonly Config[]; edits: Edits; onSave(): unknown; onClose(): void }) {
+  const { topic, configs, edits, onSave, onClose } = props
   const after = (config: Config) => (
     <>
       <Value name={config.name} value={newValue(config, edits)} />{' '}
@@ -158,8 +180,12 @@ function Review(props: { configs: readonly Config[]; edits: Edits; onSave(): unk
         ]}
       />
       {CLEANUP_CONFIGS.some((name) => edits.has(name)) && (
-        <Notice tone="warning">Messages that the new settings do not keep are deleted within minutes.</Notice>
+        <Notice tone="warning">
+          Messages that the new settings do not keep are deleted within minutes.{' '}
+          {topic.messages !== null && `The topic has up to ${formatCount(topic.messages, 'message')}.`}
+        </Notice>
       )}
+      <MissingSubjects topic={topic.name} own={ownAfter(configs, edits)} />
     </FormDialog>
   )
 }

@@ -1,6 +1,7 @@
 // The form that creates a topic.
 
 import { useState } from 'preact/hooks'
+import type { OwnConfigs } from '../../../protocol/records/schema-rule.ts'
 import { api } from '../../core/api.ts'
 import { navigate } from '../../core/location.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
@@ -8,6 +9,7 @@ import { Checkbox, type Pair, PairsField, SelectField, TextField } from '../../u
 import { Columns, Disclosure } from '../../ui/layout.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { topicHref } from './topic.ts'
+import { MissingSubjects, ValidationFields } from './validation.tsx'
 
 const DAY_MS = 86_400_000
 const RETENTIONS = [
@@ -33,8 +35,12 @@ export function CreateTopicDialog({ onClose }: { onClose(): void }) {
   const [cleanup, setCleanup] = useState('')
   const [hasDelay, setHasDelay] = useState(false)
   const [others, setOthers] = useState<readonly Pair[]>([])
+  const [checks, setChecks] = useState<OwnConfigs>(new Map())
   const topic = name.trim()
   const isIllegal = /[^\w.-]/.test(topic)
+
+  const typed = others.map((pair) => ({ ...pair, name: pair.name.trim() })).filter((pair) => pair.name || pair.value)
+  const more = [...[...checks].flatMap(([name, value]) => (value === null ? [] : { name, value })), ...typed]
 
   const create = async () => {
     const chosen = [
@@ -42,12 +48,11 @@ export function CreateTopicDialog({ onClose }: { onClose(): void }) {
       { name: 'cleanup.policy', value: cleanup },
       { name: 'milena.delay.enable', value: hasDelay ? 'true' : '' },
     ].filter(({ value }) => value !== '')
-    const typed = others.map((pair) => ({ ...pair, name: pair.name.trim() })).filter((pair) => pair.name || pair.value)
     const body = {
       name: topic,
       partition_count: partitions === '' ? undefined : Number(partitions),
       replication_factor: replicas === '' ? undefined : Number(replicas),
-      configs: [...chosen, ...typed],
+      configs: [...chosen, ...more],
     }
     await api('POST', '/milena/v1/topics', { body })
     toast(`Created the topic ${topic}`)
@@ -80,8 +85,12 @@ export function CreateTopicDialog({ onClose }: { onClose(): void }) {
         onChange={setHasDelay}
       />
       <Disclosure summary="More configs">
+        <ValidationFields own={checks} onChange={(changes) => setChecks(new Map([...checks, ...changes]))} />
         <PairsField label="Configs" noun="config" value={others} onChange={setOthers} />
       </Disclosure>
+      {topic !== '' && !isIllegal && (
+        <MissingSubjects topic={topic} own={new Map(more.map(({ name, value }) => [name, value]))} />
+      )}
     </FormDialog>
   )
 }

@@ -12,8 +12,9 @@ import { canInCluster } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
 import { Checkbox, SearchBox } from '../../ui/fields.tsx'
 import { Page, Row, Toolbar } from '../../ui/layout.tsx'
-import { EmptyState, Loaded } from '../../ui/states.tsx'
+import { Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
+import { EmptyOrHidden } from '../security/hidden-by-acls.tsx'
 import { TopicBadges } from './badges.tsx'
 import { CreateTopicDialog } from './create-dialog.tsx'
 import { FoldedList, type Folding, type Labels, TopicLink } from './queue-resources.tsx'
@@ -78,9 +79,14 @@ export function TopicList() {
       </Button>
     )
   const empty = (
-    <EmptyState icon="topic" title="No topics yet" action={create('secondary', 'Create the first topic')}>
+    <EmptyOrHidden
+      noun="topics"
+      icon="topic"
+      title="No topics yet"
+      action={create('secondary', 'Create the first topic')}
+    >
       A topic is a log of messages that Kafka clients write and read.
-    </EmptyState>
+    </EmptyOrHidden>
   )
   return (
     <Page title="Topics" actions={create('primary', 'Create topic')}>

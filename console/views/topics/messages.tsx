@@ -29,7 +29,7 @@ export function useWriting(topic: TopicDetails | undefined, onChange: () => void
   const [sending, setSending] = useState<{ original?: DecodedMessage } | null>(null)
   const [isImporting, setImporting] = useState(false)
   const [version, setVersion] = useState(0)
-  if (topic?.kind !== 'topic' || !canInCluster('user')) return { version }
+  if (topic?.kind !== 'topic' || topic.is_protected || !canInCluster('user')) return { version }
 
   const url = `${topicUrl(topic.name)}/messages`
   const refresh = () => {

@@ -31,7 +31,7 @@ export function TopicPage({ params: { name = '', tab = '' } }: ViewProps) {
   const [isDeleting, setDeleting] = useState(false)
   const topic = resource.data
   const writing = useWriting(topic, resource.reload)
-  const canDelete = topic !== undefined && canInCluster('full') && !isManaged(topic)
+  const canDelete = topic !== undefined && canInCluster('full') && !isManaged(topic) && !topic.is_protected
   const remove = (
     <Button kind="danger" icon="trash" onClick={() => setDeleting(true)}>
       Delete
@@ -108,7 +108,15 @@ function TierStats({ tier }: { tier: Tier }) {
   )
 }
 
-function Purpose({ topic: { kind, queue, related_topic: related } }: { topic: TopicDetails }) {
+function Purpose({ topic }: { topic: TopicDetails }) {
+  const { kind, queue, related_topic: related } = topic
+  if (topic.is_protected) {
+    return (
+      <Notice>
+        The registry keeps all <a href={href('/schemas')}>schemas</a> in this topic. Change them there.
+      </Notice>
+    )
+  }
   if (queue !== null) {
     return (
       <Notice>

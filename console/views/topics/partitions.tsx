@@ -55,7 +55,7 @@ export function TopicPartitions(props: { topic: TopicDetails; canRead: boolean; 
   )
   return (
     <>
-      {canInCluster('full') && topic.kind === 'topic' && <Toolbar end={add} />}
+      {canInCluster('full') && topic.kind === 'topic' && !topic.is_protected && <Toolbar end={add} />}
       <Table
         label="Partitions"
         {...pageLocally(topic.partitions, list, ({ partition }) => String(partition), SORT_KEYS)}

@@ -10,7 +10,7 @@ import { ApiFailure, type ErrorTable, failureResponse, unavailableFailure } from
 import { RestRouter } from '../../http/router.ts'
 import { DEFAULT_PROJECT } from '../../identity/setup.ts'
 import { QueueError } from '../../queues/errors.ts'
-import { withAuditedNames } from '../dms/queues/audited-names.ts'
+import { queueNames, withAuditedNames } from '../audited-names.ts'
 import { queueErrors } from '../dms/queues/errors.ts'
 import { groupRoutes } from '../dms/queues/groups.ts'
 import { definitionRoutes } from '../dms/queues/queues.ts'
@@ -47,7 +47,11 @@ export async function localRest(parts: RunningParts, signal: AbortSignal): Promi
     ...userRoutes(context),
     ...roleRoutes(context),
     ...accessKeyRoutes(context),
-    ...withAuditedNames(queues, [...definitionRoutes(queues), ...groupRoutes(queues), ...scheduleRoutes(queues)]),
+    ...withAuditedNames(queueNames(queues), [
+      ...definitionRoutes(queues),
+      ...groupRoutes(queues),
+      ...scheduleRoutes(queues),
+    ]),
   ])
   const protocol: Protocol = {
     find: (request) => router.find(request),

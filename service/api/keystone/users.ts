@@ -173,7 +173,8 @@ export const userRoutes = ({ identity, passwordChecks }: IdentityContext): Route
       checkSelfOrAdmin(caller, id)
       await identity.sync()
       const { name, passwordHash: oldHash } = existingUser(identity, id).value
-      await passwordChecks.check(request, { userName: name, password: user.original_password, hash: oldHash })
+      const refusal = 'The current password is wrong.'
+      await passwordChecks.check(request, { userName: name, password: user.original_password, hash: oldHash, refusal })
       const hash = await hashOf(identity, caller, user)
       await changeAs(identity, caller, () => {
         const { value, revision } = existingUser(identity, id)

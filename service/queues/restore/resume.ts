@@ -27,7 +27,7 @@ export async function resumeRestore(services: ServicePort, { value, revision }: 
   await catalog.write([put(QUEUES, queue.id, queue, revision)])
 }
 
-/** The times since the restore point are skipped. Beside its original, a schedule is paused, or jobs would run twice. */
+/** The times since the restore point are skipped. Beside its original a schedule is paused, or jobs would repeat. */
 async function restoreSchedule(services: ServicePort, { id }: Queue, { savedId }: QueueDownload, saved: Schedule) {
   const { catalog, host } = services
   const [key, savedKey] = [scheduleKey(id, saved.name), scheduleKey(savedId, saved.name)]

@@ -217,5 +217,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
       { pollMs: 200 },
     )
     await removeInstance(NAME)
+    await admin.open('/audit?operation=deleteDMSInstanceTask')
+    await admin.sees(`kafka ${NAME}`)
   })
 }

@@ -79,7 +79,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await page.getByLabel('New password', { exact: true }).fill(NEW_PASSWORD)
     await page.getByLabel('Repeat the new password').fill(NEW_PASSWORD)
     await page.keyboard.press('Enter')
-    await page.getByRole('dialog').getByRole('alert').waitFor()
+    await ada.sees('The current password is wrong.')
     await ada.inspect('change-password')
     await page.getByLabel('Current password').fill(USER_PASSWORD)
     await page.keyboard.press('Enter')

@@ -78,6 +78,23 @@ async function logIn(
     await grace.inspect('group-decision')
   })
 
+  await step('a login that the provider refuses shows the reason, and can be repeated', async () => {
+    const visitor = await visit(null, '/topics', url)
+    visitor.expectStatus(400, 401)
+    await visitor.page.route(`${provider.issuer}/**`, (route) => {
+      visitor.faults.pop()
+      const state = new URL(route.request().url()).searchParams.get('state')!
+      const query = new URLSearchParams({ error: 'access_denied', state, iss: provider.issuer })
+      return route.fulfill({ status: 302, headers: { Location: `${url}/?${query}` } })
+    })
+    const button = visitor.page.getByRole('button', { name: 'Continue with single sign-on' })
+    await button.click()
+    await visitor.sees('access_denied')
+    assert.equal(visitor.page.url(), `${url}/#/topics`)
+    assert.ok(await button.isEnabled())
+    await visitor.page.close()
+  })
+
   await step('a callback that this tab has not asked for logs nobody in', async () => {
     await page.getByRole('button', { name: 'grace@example.com Role: admin' }).click()
     await page.getByRole('menu').getByText('Log out').click()

@@ -59,19 +59,21 @@ export const flow: Flow = async ({ visit, step }) => {
     })
 
     await step('a restore point is taken, and its page says how to bring a topic back', async () => {
+      await broker.admin.createQueue({ name: 'reminders' })
       await admin.open('/backups')
       await page.getByRole('button', { name: 'Take a point' }).click()
       const taken = page.getByRole('row', { name: /Taken by hand/ })
       await taken.getByText('Partial').waitFor()
       await admin.inspect('points')
       await taken.getByRole('link').click()
-      await page.getByText(/^The point lacks .*the records of 1 of the topics/).waitFor()
+      await page.getByText(/^The point lacks .*the records of \d of the topics/).waitFor()
       await page.getByRole('row', { name: /plain/ }).getByText('0 of 1').waitFor()
       await page
         .getByRole('row', { name: /events/ })
         .getByRole('button')
         .click()
       await page.getByText(/^milena backups .* events --point \d+/).waitFor()
+      await page.getByRole('table', { name: 'Queues' }).getByText('reminders').waitFor()
       await admin.inspect('point')
     })
 

@@ -1,4 +1,4 @@
-// The voters on the page of brokers. This flow starts three of them, of which only node 1 is a broker.
+// The voters on the page of brokers. This flow starts three of them, of which node 3 is no broker.
 
 import assert from 'node:assert/strict'
 import { usePinnedEtcd } from '../../clients/cluster/servers.ts'
@@ -16,7 +16,7 @@ export const flow: Flow = async ({ visit, step }) => {
 
   usePinnedEtcd()
   const site = new Site()
-  site.brokerIds = [1]
+  site.brokerIds = [1, 2]
   const service = {
     'milena.service.listeners': `http://127.0.0.1:${sparePort(1)}`,
     'milena.service.admin.password': ADMIN_PASSWORD,
@@ -50,10 +50,13 @@ export const flow: Flow = async ({ visit, step }) => {
       await admin.inspect('one-down')
     })
 
-    await step('without a majority the page says that there is no controller', async () => {
+    await step('without a majority the page tells the survivor from those that are down', async () => {
       await site.stop('SIGKILL', 2)
-      await admin.sees('No controller responds')
+      await row(1).getByText('Up, without a leader').waitFor()
       await row(2).getByText('Down').waitFor()
+      await admin.page.getByRole('row', { name: 'Broker 2' }).getByText('Down').waitFor()
+      await admin.sees('1 of 2')
+      await admin.inspect('no-majority')
     })
     await admin.page.close()
   } finally {

@@ -1,9 +1,10 @@
 // Schema validation in a simulated cluster: other nodes, outages, floods, Kafka and the list of problems.
 
 import t from 'tap'
-import { CONTEXT, schemaRuleOf } from '../../../broker/config/schema-configs.ts'
+import { schemaRuleOf } from '../../../broker/config/schema-configs.ts'
 import { schemaConfigError } from '../../../broker/controller/topics/validated-topics.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { CONTEXT } from '../../../protocol/records/schema-rule.ts'
 import { RegistryStore } from '../../../service/registry/store.ts'
 import { SimulatedCluster } from '../../harness/cluster.ts'
 import { Nodes, setConfig } from '../../harness/nodes.ts'

@@ -34,11 +34,18 @@ export const brokerRoutes = (context: AdminContext): Route[] => [
         problems.ofCluster(MAX_AGE_MS).then(kindsOf),
       ])
       const { totals, byBroker } = count(metadata.image)
+      const respondingIds = new Set(logDirs.map(({ brokerId }) => brokerId))
+      // Only a controller fences a broker, so without one the metadata is out of date.
+      const lostIds = new Set(
+        failures.flatMap(({ brokerId, error }) => (!quorum && error.isConnectionLoss ? brokerId : [])),
+      )
+      const voters = votersOf(context.services, quorum, kinds, respondingIds)
+      const hasController = controller.controllerId >= 0 && !voters.some(({ state }) => state === 'leaderless')
       const brokers = [...metadata.image.brokers.values()].map((broker) => ({
         id: broker.id,
         zone: broker.rack,
-        state: stateOf(broker),
-        faults: faultsOf(broker, kinds),
+        state: lostIds.has(broker.id) ? 'down' : stateOf(broker),
+        faults: lostIds.has(broker.id) ? [] : faultsOf(broker, kinds),
         listeners: broker.endPoints.map(({ name, host, port }) => ({ name, host, port })),
         ...byBroker(broker.id),
         disks: logDirs.filter(({ brokerId }) => brokerId === broker.id).map(diskOf),
@@ -46,10 +53,10 @@ export const brokerRoutes = (context: AdminContext): Route[] => [
       }))
       return jsonResponse(200, {
         cluster_id: clusterId,
-        controller_id: controller.controllerId < 0 ? null : controller.controllerId,
+        controller_id: hasController ? controller.controllerId : null,
         ...totals,
         brokers: brokers.sort((a, b) => a.id - b.id),
-        voters: votersOf(context.services, quorum, kinds),
+        voters,
       })
     },
   }),

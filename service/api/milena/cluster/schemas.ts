@@ -33,8 +33,9 @@ export type Broker = Static<typeof Broker>
 
 const Voter = Type.Object({
   id: Type.Integer(),
-  state: Type.Enum(['leader', 'follower', 'down', 'unknown'], {
-    description: 'The leader is the active controller. unknown: no controller responds',
+  state: Type.Enum(['leader', 'follower', 'leaderless', 'down', 'unknown'], {
+    description:
+      'The leader is the active controller. leaderless: it runs, but lacks a majority. unknown: no controller responds',
   }),
   is_broker: Type.Boolean({ description: 'false: the node is only a controller' }),
   listener: nullable(

@@ -17,19 +17,26 @@ export async function askController({ host }: Pick<ServicePort, 'host'>, client:
   return found instanceof ClientError ? null : found
 }
 
-/** Without the controller's view in `quorum`, the node's own list and the problems still tell who is down. */
+/**
+ * Without the controller's view in `quorum`, the node's own list and the problems still tell who does not serve. Such a
+ * voter is not down if etcd says that it lacks a leader, or if its broker is among `respondingIds`.
+ */
 export function votersOf(
   { voters, metadata }: Pick<ServicePort, 'voters' | 'metadata'>,
   quorum: readonly VoterDescription[] | null,
   kinds: readonly ProblemKind[],
+  respondingIds: ReadonlySet<number>,
 ): Voter[] {
   const known = voters()
   const described = quorum ?? known.map(({ nodeId }) => ({ id: nodeId, state: 'follower' as const }))
-  const listed = withFaults(described, listedFaults(kinds)).map(({ id, state }): Voter => {
+  const faults = listedFaults(kinds)
+  const runs = (id: number) =>
+    respondingIds.has(id) || faults.some((one) => one.id === id && /no leader/.test(one.problem))
+  const listed = withFaults(described, faults).map(({ id, state }): Voter => {
     const address = known.find(({ nodeId }) => nodeId === id)
     return {
       id,
-      state: quorum === null && state !== 'down' ? 'unknown' : state,
+      state: quorum !== null ? state : state !== 'down' ? 'unknown' : runs(id) ? 'leaderless' : 'down',
       is_broker: metadata.image.brokers.has(id),
       listener: address === undefined ? null : { host: address.host, port: address.port },
     }

@@ -5,13 +5,14 @@ import type { ServicePort } from '../../../../broker/api/service-port.ts'
 import { ClientError } from '../../../../client/errors.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { parseRecord } from '../../../../client/records/json-lines.ts'
-import { ProduceError, produceRecords } from '../../../../client/records/producer.ts'
+import { ProduceError, Producer } from '../../../../client/records/producer.ts'
 import { type OutgoingRecord, textOf } from '../../../../client/records/record.ts'
 import { TimeBudget } from '../../../../host/scheduling/coroutines.ts'
 import { encodeHeaders } from '../../../../protocol/records/headers.ts'
 import { invalid } from '../../../errors.ts'
 import { BODY_LIMITS } from '../../../http/validation.ts'
 import { recordCheckOf } from './record-check.ts'
+import { firstSchemaFault } from './schema-check.ts'
 
 const MAX_LINES = 10_000
 /** The most headers that one line may have, and that an export writes. */
@@ -54,14 +55,35 @@ export async function importLines(
     records.push({ ...record, headers: undefined, encodedHeaders })
     lineNumbers.push(lineNumber)
   }
-  if (query.validate_only || records.length === 0) return records.length
+  const refused = await firstSchemaFault(services, topic, records)
+  if (refused !== null) throw invalid(`Line ${lineNumbers[refused.index]}: ${refused.text}.`)
+  if (!query.validate_only && records.length > 0) await sendLines(kafka, topic, records, lineNumbers)
+  return records.length
+}
+
+/** A failure says which lines are stored. */
+async function sendLines(kafka: KafkaClient, topic: string, records: OutgoingRecord[], lineNumbers: number[]) {
+  const stored: number[] = []
+  const producer = await Producer.open(kafka, topic, { onStored: (_, lineNumber) => stored.push(lineNumber) })
   try {
-    return (await produceRecords(kafka, topic, records)).length
+    for (const [index, record] of records.entries()) await producer.send(record, lineNumbers[index])
+    await producer.flush()
   } catch (error) {
     if (!(error instanceof ProduceError)) throw error
-    const message = `line ${lineNumbers[error.tag]}: ${error.message}; earlier lines are stored, and later ones may be`
+    const account = `${rangesText(stored) || 'none'}${error.hasUnknownOutcome ? ', and perhaps others' : ''}`
+    const message = `line ${error.tag}: ${error.message}; stored lines from ${lineNumbers[0]} on: ${account}`
     throw new ClientError(error.errorCode, message, { kind: error.kind, cause: error })
   }
+}
+
+/** Such as `1 to 4, 6`. */
+function rangesText(numbers: readonly number[]): string {
+  const ranges: [first: number, last: number][] = []
+  for (const number of numbers.toSorted((a, b) => a - b)) {
+    if (ranges.at(-1)?.[1] === number - 1) ranges.at(-1)![1] = number
+    else ranges.push([number, number])
+  }
+  return ranges.map(([first, last]) => (first === last ? first : `${first} to ${last}`)).join(', ')
 }
 
 function linesOf(bytes: Uint8Array): Uint8Array[] {

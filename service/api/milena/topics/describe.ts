@@ -1,6 +1,6 @@
 // What the routes say about topics. Offsets, sizes and lag cost requests, so a list has them for one page only.
 
-import { Access, type ServicePort } from '../../../../broker/api/service-port.ts'
+import { Access, type ServicePort, schemaRuleOf } from '../../../../broker/api/service-port.ts'
 import { DELAY_ENABLE, delayTargetOf, enablesDelay, viewSourceOf } from '../../../../broker/metadata/derived-topics.ts'
 import { RESOURCE } from '../../../../broker/metadata/image.ts'
 import { groupLags, lagByTopic, type TotalLag } from '../../../../client/admin/lag.ts'
@@ -18,6 +18,7 @@ import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { partitionKey, type TopicPartition } from '../../../../client/partitions.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { isInternalTopic } from '../../../../protocol/internal-topics.ts'
+import { usesSubject } from '../../../../protocol/records/schema-rule.ts'
 import type { Caller } from '../../../caller.ts'
 import { type Paging, sortedPageOf } from '../../../http/paging.ts'
 import type { AdminContext } from '../context.ts'
@@ -30,6 +31,7 @@ export const SORT_KEYS = ['name', 'partition_count', 'replication_factor', 'size
 
 export interface TopicQuery extends Paging<(typeof SORT_KEYS)[number]>, FoldingQuery {
   readonly search?: string
+  readonly subject?: string
   readonly internal?: boolean
   readonly counts?: boolean
 }
@@ -40,14 +42,21 @@ const NO_SIZES: ReplicaSizes = { of: () => null, onBroker: () => null }
 
 export async function topicPage(context: AdminContext, caller: Caller, query: TopicQuery) {
   const { services, localClient } = context
-  const { search, internal = false, counts = true } = query
+  const { search, subject, internal = false, counts = true } = query
   const kafka = localClient.as(caller)
   const ownership = new Ownership(services)
   const visibility = new Visibility(services, caller, ownership)
+  const hasSubject = (name: string) => {
+    const rule = subject === undefined ? null : ruleOf(services, name)
+    return subject === undefined || (rule !== null && usesSubject(rule, subject))
+  }
   // The page is chosen in the image, because encoding and decoding a Metadata response of all topics stalls the broker.
   const matches = [...services.metadata.image.topics.values()].filter(
     ({ name }) =>
-      ownership.matches(name, search) && (internal || !isInternalTopic(name)) && visibility.shows('topic', name),
+      ownership.matches(name, search) &&
+      (internal || !isInternalTopic(name)) &&
+      hasSubject(name) &&
+      visibility.shows('topic', name),
   )
   const { listed, folded } = foldQueues(matches, query, ({ name }) => ownership.shownQueue('topic', name))
   const allSizes = query.sort === 'size' ? await sizesOf(context, caller) : null
@@ -80,7 +89,7 @@ export async function topicPage(context: AdminContext, caller: Caller, query: To
       lag: isKnown ? String(most) : null,
       lag_complete: isComplete,
     }
-    return { ...summaryOf(services, ownership, topic, sizes, ranges), ...tiers.ofTopic(topic), ...groups }
+    return { ...summaryOf(services, caller, ownership, topic, sizes, ranges), ...tiers.ofTopic(topic), ...groups }
   })
   return { total, topics: rows, ...folded, ...ownership.labelsOf(names) }
 }
@@ -97,7 +106,7 @@ export async function topicDetails(context: AdminContext, caller: Caller, name: 
   ])
   const ownership = new Ownership(services)
   return {
-    ...summaryOf(services, ownership, topic, sizes, ranges),
+    ...summaryOf(services, caller, ownership, topic, sizes, ranges),
     ...ownership.labelsOf([name]),
     ...tiers.ofTopic(topic),
     delay_enabled: isDelayEnabled(services, name),
@@ -118,13 +127,18 @@ export async function topicDetails(context: AdminContext, caller: Caller, name: 
 export const isDelayEnabled = ({ metadata }: ServicePort, topic: string): boolean =>
   enablesDelay(metadata.image.configs.of(RESOURCE.topic, topic).get(DELAY_ENABLE))
 
+const ruleOf = ({ config }: ServicePort, topic: string) =>
+  schemaRuleOf(topic, config.topicConfigs(topic), config.get('milena.registry.topic'))
+
 function summaryOf(
-  { metadata: { image } }: ServicePort,
+  services: ServicePort,
+  caller: Caller,
   ownership: Ownership,
   topic: TopicDescription,
   sizes: ReplicaSizes,
   ranges: ReadonlyMap<string, OffsetRange>,
 ) {
+  const { image } = services.metadata
   const { name, partitions } = topic
   let messages: bigint | null = 0n
   for (const partition of partitions) {
@@ -136,6 +150,8 @@ function summaryOf(
     id: topic.id,
     kind: ownership.kindOf(name),
     queue: ownership.shownQueue('topic', name),
+    is_validated: ruleOf(services, name) !== null,
+    is_protected: new Access(services, caller, 'REST').harmsRegistry('delete', name),
     related_topic: delayTargetOf(image.configs, name) ?? viewSourceOf(image.configs, name),
     partition_count: partitions.length,
     replication_factor: topic.replicationFactor,

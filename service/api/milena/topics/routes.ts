@@ -28,6 +28,7 @@ export function topicRoutes(context: AdminContext): Route[] {
       query: Type.Object({
         ...pagingQuery(SORT_KEYS),
         ...foldingQuery,
+        subject: Type.Optional(Type.String({ maxLength: 1024, description: 'Only topics that validate by it' })),
         internal: Type.Optional(Type.Boolean({ default: false, description: 'Includes internal topics' })),
         counts: Type.Optional(
           Type.Boolean({ default: true, description: 'false leaves sizes, messages and lag null' }),

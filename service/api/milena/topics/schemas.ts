@@ -50,6 +50,8 @@ const common = {
   id: Type.String(),
   kind: Type.Enum(TOPIC_KINDS),
   queue: OwningQueue,
+  is_validated: Type.Boolean({ description: 'It refuses messages that lack a schema of its subjects' }),
+  is_protected: Type.Boolean({ description: 'It holds the schemas of the registry, and cannot be deleted' }),
   related_topic: nullable(Type.String({ description: "An inlet's target, or a view's source" })),
   partition_count: Type.Integer(),
   replication_factor: Type.Integer(),

@@ -22,7 +22,7 @@ const ACLS = {
   'allow.everyone.if.no.acl.found': 'true',
 }
 const LETTERS = { redrive_policy: 'enable', max_consume_count: 1 }
-const DELAY_MS = 300_000
+const DELAY_MS = 150_000
 
 async function backedUp(nodeCount: number, properties = {}) {
   const cluster = await QueueCluster.start(nodeCount, { ...BACKUP, ...properties })
@@ -61,7 +61,7 @@ for (const [nodeCount, codec] of [
     await jobs.wait(2000)
     const deadId = await settle('dead', 'fail')
     await jobs.wait(2000)
-    await cluster.ok('POST', `${groups[0]}/deadletters/resend`, { offsets: [0] })
+    await cluster.ok('POST', `${groups[0]}/deadletters/resend`, { messages: [{ partition: 0, message_offset: 0 }] })
     const [, , , ...cancelled] = await jobs.send(
       queue,
       { body: 'waiting' },
@@ -83,7 +83,7 @@ for (const [nodeCount, codec] of [
     const back = await opened(await begin('mail'))
     await jobs.wait(20_000)
     t.has(await cluster.ok('GET', back.queue), { name: 'mail', description: 'Reminders', ack_wait: 77 })
-    t.has(await cluster.ok('GET', `${back.queue}/schedules/yearly`), { paused: false, message: { body: 'leap' } })
+    t.has(await cluster.ok('GET', `${back.queue}/schedules/yearly`), { status: 'active', message: { body: 'leap' } })
     t.strictSame(await jobs.states(back.queue, deadId), ['dead', 'waiting'])
     t.strictSame(await jobs.drain(back.groups[0]), ['released', 'retried', 'waiting'])
     t.strictSame(await jobs.drain(back.groups[1]), ['dead', 'done', 'released', 'retried', 'waiting'])
@@ -123,7 +123,7 @@ t.test('a copy leaves its original alone, has paused schedules, and survives a c
   await jobs.wait(60_000)
   t.strictSame(await jobs.drain(copy.groups[0]), ['later', 'old'])
   t.strictSame(await jobs.drain(group), ['later', 'new', 'old'])
-  t.has(await cluster.ok('GET', `${copy.queue}/schedules/yearly`), { paused: true })
+  t.has(await cluster.ok('GET', `${copy.queue}/schedules/yearly`), { status: 'paused' })
 })
 
 t.test('nobody may read the restored queue who may not read the original', async (t) => {
@@ -139,6 +139,7 @@ t.test('nobody may read the restored queue who may not read the original', async
     createAcls(as(), [
       { ...denial, principal: 'User:bob', resourceType: 'topic', resourceName: topic },
       { ...denial, ...onCluster, principal: 'User:bob' },
+      { ...denial, ...onCluster, principal: 'User:*', permission: 'allow' },
     ]),
   )
   await cluster.ok('PUT', `${queue}/policies`, {
