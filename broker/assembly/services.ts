@@ -20,6 +20,7 @@ import { ValidationQueue } from '../data/produce/validation-queue.ts'
 import { Cancellation } from '../delivery/cancel/cancellation.ts'
 import { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import { Delay } from '../delivery/delay/delay.ts'
+import { IdIndexer } from '../delivery/jobs/id-indexer.ts'
 import { IdSearch } from '../delivery/jobs/id-search.ts'
 import { Jobs } from '../delivery/jobs/jobs.ts'
 import { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
@@ -98,6 +99,8 @@ export function createServices(
   })
   const { partitions } = sessionless
   const jobParts = { host, metadata, replicas, calls, shares, delay, partitions, search: new IdSearch(host) }
+  const idIndexer = new IdIndexer(jobParts)
+  shutdownHooks.push(() => idIndexer.stop())
   const services: Services = {
     ...controlServices,
     ...producing,

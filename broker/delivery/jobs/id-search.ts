@@ -1,23 +1,20 @@
-// Finds records by their message ids, by reading a part of the log. A search keeps the hashes of the ids in each block
-// of offsets, and later ones read only the blocks that match. Sending and receiving pay nothing for that.
+// Finds records by their message ids. Whoever has read a block of offsets writes a page with the hashes of its ids
+// (id-pages.ts), and later searches read only the blocks whose pages match.
 
+import { asDiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { Semaphore } from '../../../host/scheduling/semaphore.ts'
-import { lastPassing } from '../../../protocol/binary-search.ts'
 import type { VisitedRecord } from '../../../protocol/records/log-record.ts'
 import type { RecordReader } from '../../../protocol/records/varint.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { scan } from '../delay/source-log.ts'
-import { hashOfKey } from '../share/order/key-index.ts'
+import { BLOCK_OFFSETS, FILE_OFFSETS, hashOfId, readPages, writePage } from './id-pages.ts'
 import { readDerivedId, readStoredId } from './message-id.ts'
 
-const BLOCK_OFFSETS = 1024
-/** For the whole broker: 32 MiB of hashes. */
-const MAX_BLOCKS = 8192
-/** The blocks of one partition that are read at a time. Each read holds a buffer, and searches come by the hundred. */
+/** The reads of one partition at a time. Each holds a buffer, and searches come by the hundred. */
 const MAX_READS = 2
-/** A search that is repeated after this time goes on with the blocks that it has kept. */
+/** A search that is repeated after this time goes on after the blocks whose pages it has written. */
 export const SEARCH_LIMIT_MS = 10_000
 
 /** `headers` is positioned at the record's header count. */
@@ -31,10 +28,30 @@ export interface SearchRange {
   readonly isWanted?: (from: number, end: number) => boolean
 }
 
+/** Most hashes are ruled out by their low bits, which is several times faster than asking a Set. */
+class WantedHashes {
+  readonly #hashes: ReadonlySet<number>
+  readonly #lowBits = new Uint8Array(0x4000)
+
+  constructor(ids: ReadonlySet<string>) {
+    this.#hashes = new Set(Array.from(ids, (id) => hashOfId(Buffer.from(id))))
+    for (const hash of this.#hashes) this.#lowBits[hash & 0x3fff] = 1
+  }
+
+  has(hash: number): boolean {
+    return this.#lowBits[hash & 0x3fff] === 1 && this.#hashes.has(hash)
+  }
+
+  /** A block without a page may have any id. */
+  mayBeIn(page: Uint32Array | null | undefined): boolean {
+    if (page == null) return true
+    for (let at = 0; at < page.length; at++) if (this.has(page[at]!)) return true
+    return false
+  }
+}
+
 export class IdSearch {
   readonly #host: Host
-  /** The sorted hashes of complete blocks, in the order in which the blocks were read. */
-  readonly #blocks = new Map<string, Uint32Array>()
   readonly #reads = new WeakMap<Partition, Semaphore>()
 
   constructor(host: Host) {
@@ -43,61 +60,66 @@ export class IdSearch {
 
   /** Looks at the committed records in the range. False: the time is up. Rejects if a read fails. */
   async find(partition: Partition, range: SearchRange, ids: ReadonlySet<string>, onFound: OnFound): Promise<boolean> {
-    const { log, topic, topicId, index, leaderEpoch, committedOffset } = partition
-    const wanted = Uint32Array.from(ids, (id) => hashOf(Buffer.from(id))).sort()
-    const budget = new TimeBudget(this.#host, 'bulk', 'searching for message ids')
-    const endMs = this.#host.clock.monotonic() + SEARCH_LIMIT_MS
+    const { clock, disk } = this.#host
+    const { log, topic, index, leaderEpoch, committedOffset } = partition
     const first = Math.max(range.from, log.earliestOffset)
     const rangeEnd = Math.min(range.end, committedOffset)
     if (first >= rangeEnd) return true
-    const reads = this.#reads.get(partition) ?? new Semaphore(MAX_READS)
-    this.#reads.set(partition, reads)
-    const readBlock = async (key: string, from: number, end: number): Promise<boolean> => {
+    const wanted = new WantedHashes(ids)
+    const budget = new TimeBudget(this.#host, 'bulk', 'searching for message ids')
+    const endMs = clock.monotonic() + SEARCH_LIMIT_MS
+    const reads = this.#reads.getOrInsertComputed(partition, () => new Semaphore(MAX_READS))
+    /** The first offsets of those of so many blocks that have to be read. */
+    const candidates = async (base: number, count: number): Promise<number[]> => {
+      // The last block gets its page only when it is complete.
+      const pages = base + BLOCK_OFFSETS > committedOffset ? [null] : await readPages(disk, log, base, count)
+      return pages.flatMap((page, at) => (wanted.mayBeIn(page) ? base + at * BLOCK_OFFSETS : []))
+    }
+    const readBlock = async (from: number, end: number): Promise<boolean> => {
       const hashes: number[] = []
       for (let next = from; Math.max(next, log.earliestOffset) < end;) {
-        if (this.#host.clock.monotonic() >= endMs) return false
+        if (clock.monotonic() >= endMs) return false
         next = await scan(partition, Math.max(next, log.earliestOffset), committedOffset, (record, headers) => {
           const { offset, timestamp } = record
           if (offset >= end) return false
           const id =
             readStoredId(headers) ?? Buffer.from(readDerivedId(topic, { partition: index, offset, timestamp }, headers))
-          hashes.push(hashOf(id))
-          const text = includes(wanted, hashes.at(-1)!) ? Buffer.from(id).toString() : ''
-          if (ids.has(text)) onFound(text, record, headers)
+          const hash = hashOfId(id)
+          hashes.push(hash)
+          const text = wanted.has(hash) ? Buffer.from(id).toString() : null
+          if (text !== null && ids.has(text)) onFound(text, record, headers)
           return true
         })
         if (budget.isOver) await budget.next()
       }
-      if (!this.#blocks.has(key) && end - from === BLOCK_OFFSETS) this.#keep(key, hashes)
+      const isSameLog = partition.isLeader && partition.leaderEpoch === leaderEpoch
+      if (isSameLog && end - from === BLOCK_OFFSETS) this.#keep(partition, from, hashes)
       return true
     }
-    for (let base = first - (first % BLOCK_OFFSETS); base < rangeEnd; base += BLOCK_OFFSETS) {
+    for (let start = first - (first % BLOCK_OFFSETS); start < rangeEnd;) {
+      const fileEnd = Math.min(rangeEnd, start - (start % FILE_OFFSETS) + FILE_OFFSETS)
+      for (const base of await reads.run(() => candidates(start, Math.ceil((fileEnd - start) / BLOCK_OFFSETS)))) {
+        const [from, end] = [Math.max(base, range.from), Math.min(base + BLOCK_OFFSETS, rangeEnd)]
+        if (range.isWanted?.(from, end) === false) continue
+        // While this search waits, another may read the block.
+        const isInTime = await reads.run(async () => (await candidates(base, 1)).length === 0 || readBlock(from, end))
+        if (!isInTime) return false
+      }
       if (budget.isOver) await budget.next()
-      const key = `${topicId}:${index}:${leaderEpoch}:${base}`
-      const [from, end] = [Math.max(base, range.from), Math.min(base + BLOCK_OFFSETS, rangeEnd)]
-      if (!this.#mayHave(key, wanted) || range.isWanted?.(from, end) === false) continue
-      // While this search waits, another may read the block.
-      const isInTime = await reads.run(() => !this.#mayHave(key, wanted) || readBlock(key, from, end))
-      if (!isInTime) return false
+      start = fileEnd
     }
     return true
   }
 
-  #mayHave(key: string, wanted: Uint32Array): boolean {
-    const known = this.#blocks.get(key)
-    return known === undefined || wanted.some((hash) => includes(known, hash))
-  }
-
-  #keep(key: string, hashes: readonly number[]): void {
-    if (this.#blocks.size >= MAX_BLOCKS) this.#blocks.delete(this.#blocks.keys().next().value!)
-    this.#blocks.set(key, Uint32Array.from(hashes).sort())
+  /** A full disk makes searches slow, but must not keep anybody from finding or cancelling a job. */
+  #keep({ log, topic }: Partition, base: number, hashes: readonly number[]): void {
+    try {
+      writePage(this.#host.disk, log, base, hashes)
+    } catch (error) {
+      this.#host.failures?.repeated('indexing message ids', asDiskError(error).text, 0, topic)
+    }
   }
 }
-
-const hashOf = (id: Uint8Array): number => hashOfKey(id) >>> 0
-
-const includes = (sorted: Uint32Array, hash: number): boolean =>
-  sorted[lastPassing(sorted.length, (index) => sorted[index]! <= hash)] === hash
 
 /** The first offset with a timestamp from `timeMs` on; Infinity if there is none. Rejects if a read fails. */
 export async function offsetAt({ log }: Partition, timeMs: number): Promise<number> {

@@ -7,6 +7,7 @@ import { PartitionIds } from '../../../broker/delivery/deduplication/partition-i
 import { sign } from '../../../broker/delivery/deduplication/signed-id.ts'
 import { timeOfId } from '../../../broker/delivery/jobs/message-id.ts'
 import { inletName } from '../../../broker/metadata/derived-topics.ts'
+import { withFile } from '../../../host/disk.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { editHeaders } from '../../../protocol/records/headers.ts'
 import { ID_HEADER, SIGNED_ID_HEADER } from '../../../protocol/records/queue-headers.ts'
@@ -211,7 +212,7 @@ await t.test('a search that is cut short says so', async (t) => {
 await t.test('concurrent searches of one partition share their reads', async (t) => {
   const readsOf = async (count: number) => {
     const { queue, topic } = await cluster.createQueue(KINDS.FIFO)
-    for (let batch = 0; batch < 10; batch++) await produce(topic, ...Array(1024).fill({}))
+    for (let batch = 0; batch < 7; batch++) await produce(topic, ...Array(1000).fill({}))
     await restart()
     const { log } = nodes.services(1).replicas.partition(topic, 0)
     const reads = t.capture(log, 'read', log.read)
@@ -221,7 +222,28 @@ await t.test('concurrent searches of one partition share their reads', async (t)
     return reads().length
   }
   const [alone, together] = [await readsOf(1), await readsOf(100)]
-  t.ok(alone >= 10 && together <= 3 * alone, `${together} reads for 100 searches, and ${alone} for one`)
+  t.ok(alone >= 7 && together <= 3 * alone, `${together} reads for 100 searches, and ${alone} for one`)
+})
+
+await t.test('an unknown id reads only the end of a backlog, and a damaged index hides no job', async (t) => {
+  const { queue, topic } = await cluster.createQueue(KINDS.FIFO)
+  const batchOf = (batch: number) => Array.from({ length: 1010 }, (_, at) => ({ 'dms.id': `job-${batch}-${at}` }))
+  for (let batch = 0; batch < 9; batch++) await produce(topic, ...batchOf(batch))
+  await wait(1000)
+  await restart()
+  const { log } = nodes.services(1).replicas.partition(topic, 0)
+  const reads = t.capture(log, 'read', log.read)
+  t.equal((await cluster.call('GET', jobPath(queue, 'unknown'))).status, 404)
+  t.strictSame(await cancel(queue, 'unknown'), ['not_found'])
+  t.strictSame(
+    reads().filter(({ args: [offset] }) => offset < 8000),
+    [],
+  )
+  t.strictSame(await states(queue, 'job-3-7'), ['waiting'])
+  withFile(nodes.node(1).host.disk, `${log.directory}/ids-0.hash`, 'write', (file) =>
+    file.writeSync([new Uint8Array(4000)], 3 * 4096 + 16),
+  )
+  t.strictSame(await cancel(queue, 'job-3-7', 'job-0-0', 'job-8-1009'), Array(3).fill('cancelled'))
 })
 
 await t.test('a job that is cancelled during its look-up is not shown as done', async (t) => {

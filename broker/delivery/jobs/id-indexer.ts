@@ -1,0 +1,94 @@
+// Writes the pages of ids (id-pages.ts) behind the appends of the queues that this broker leads, so that a search finds
+// them ready. It reads the log in the background, so a send waits for none of it, whichever way its records take.
+
+import { Task } from '../../../host/scheduling/task.ts'
+import { isQueueGroup, isQueueInlet, isQueueTopic } from '../../metadata/derived-topics.ts'
+import type { Partition } from '../../replication/partition.ts'
+import type { PartitionWatcher } from '../../replication/waiting/watchers.ts'
+import { BLOCK_OFFSETS, FILE_OFFSETS, removeOldPages } from './id-pages.ts'
+import { type JobParts, searchFailure } from './leader.ts'
+
+/** A search reads so many records in a few milliseconds, so a small queue needs no pages. */
+const MIN_OFFSETS = 8 * BLOCK_OFFSETS
+/** The partitions take turns after so many offsets. */
+const MAX_OFFSETS = 64 * BLOCK_OFFSETS
+const GATHER_MS = 100
+const NO_IDS: ReadonlySet<string> = new Set()
+
+interface Followed extends PartitionWatcher {
+  readonly partition: Partition
+  /** The start of the first block that has not been looked at. */
+  next: number
+  /** The files below this offset are removed. */
+  removedEnd: number
+}
+
+const roundDown = (offset: number, unit: number): number => offset - (offset % unit)
+
+export class IdIndexer {
+  readonly #parts: JobParts
+  /** By topic and partition. */
+  readonly #followed = new Map<string, Followed>()
+  readonly #due = new Set<Followed>()
+  readonly #task: Task
+
+  constructor(parts: JobParts) {
+    this.#parts = parts
+    this.#task = new Task(parts.host, () => this.#indexDue(), 'indexing message ids')
+    parts.replicas.onLeaderChange((topic, index, isLeader) => {
+      if (isQueueTopic(topic) || isQueueInlet(topic) || isQueueGroup(topic)) this.#follow(topic, index, isLeader)
+    })
+  }
+
+  stop(): void {
+    this.#task.stop()
+  }
+
+  #follow(topic: string, index: number, isLeader: boolean): void {
+    const name = `${topic}:${index}`
+    const earlier = this.#followed.get(name)
+    earlier?.partition.unwatch(earlier)
+    this.#followed.delete(name)
+    const partition = this.#parts.replicas.partition(topic, index)
+    if (!isLeader || partition === undefined) return
+    const followed = { partition, next: 0, removedEnd: 0, waitIndex: -1, onProgress: () => this.#check(followed) }
+    this.#followed.set(name, followed)
+    partition.watch(followed)
+    this.#check(followed)
+  }
+
+  #check(followed: Followed): void {
+    const { isLeader, log, committedOffset } = followed.partition
+    const hasOldFiles = log.earliestOffset - followed.removedEnd >= FILE_OFFSETS
+    if (!isLeader || (committedOffset - followed.next < MIN_OFFSETS && !hasOldFiles)) return
+    this.#due.add(followed)
+    this.#task.schedule(GATHER_MS)
+  }
+
+  async #indexDue(): Promise<null> {
+    for (const followed of this.#due) {
+      if (this.#task.isStopped) break
+      const { partition } = followed
+      // A block that cannot be read is left to the searches, which tell their callers.
+      await this.#index(followed).catch((error) => partition.isLeader && searchFailure(this.#parts, partition, error))
+      this.#due.delete(followed)
+      this.#check(followed)
+      this.#task.advance()
+    }
+    return null
+  }
+
+  /** Records that are only in tiered storage are read when a search needs them. */
+  async #index(followed: Followed): Promise<void> {
+    const { host, search } = this.#parts
+    const { isLeader, log, committedOffset } = followed.partition
+    if (!isLeader) return
+    const from = Math.max(followed.next, roundDown(log.logStartOffset, BLOCK_OFFSETS))
+    followed.next = Math.min(from + MAX_OFFSETS, roundDown(committedOffset, BLOCK_OFFSETS))
+    if (log.earliestOffset - followed.removedEnd >= FILE_OFFSETS) {
+      followed.removedEnd = roundDown(log.earliestOffset, FILE_OFFSETS)
+      removeOldPages(host.disk, log)
+    }
+    await search.find(followed.partition, { from, end: followed.next }, NO_IDS, () => {})
+  }
+}
