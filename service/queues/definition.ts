@@ -28,6 +28,8 @@ export interface Group {
   readonly isPaused?: boolean
   /** null until the first receive over REST, unless it was given at the creation. */
   readonly labelRule: LabelRule | null
+  /** It was created for all messages, so no receive gives it labels. Absent if it was created as in the cloud's API. */
+  readonly isUnlabelled?: boolean
   /** The name of the topic, and of the share group that reads it. null: the queue has no dead letters. */
   readonly deadLetters: string | null
   /** The version of the queue that has to be applied before the group is used. */

@@ -1,4 +1,5 @@
-// A group's label rule is fixed by its first use: consumers with different rules would skip each other's messages.
+// A group has one label rule, because consumers with different rules would skip each other's messages. Its creation
+// sets the rule. The cloud's clients cannot do that, so a group that they create takes the rule of its first receive.
 
 import { splitList } from '../../broker/api/service-port.ts'
 import { RESOURCE } from '../../broker/metadata/image.ts'
@@ -14,7 +15,8 @@ export async function useLabelRule(context: QueueContext, { caller, queue, group
   const isConsumerGroup = () => store.status(queue.id)?.consumerGroupIds.includes(group.id) === true
   let current = group
   if (group.labelRule === null || isConsumerGroup()) {
-    checkRule(group.labelRule ?? configuredRule(context, group) ?? rule, rule)
+    const unset = group.isUnlabelled ? labelRuleOf([], 'or') : rule
+    checkRule(group.labelRule ?? configuredRule(context, group) ?? unset, rule)
     if ((await committedOffsets(context, { queue, group })) !== null) throw new QueueError('consumer-group')
     const { groups } = await store.update(caller, queue.id, (next) => {
       const latest = next.groups.find(({ id }) => id === group.id)
@@ -41,5 +43,6 @@ function configuredRule({ services }: QueueContext, { id }: Group): LabelRule | 
 function checkRule(fixed: LabelRule, asked: LabelRule): void {
   if (fixed.match === asked.match && fixed.labels.join() === asked.labels.join()) return
   const rule = fixed.labels.length === 0 ? 'no tags' : `the tags ${fixed.labels.join(` ${fixed.match} `)}`
-  throw new QueueError('other-label-rule', `This group consumes with ${rule}. Another rule needs another group.`)
+  const advice = 'For other labels, create a group with them: milena queues groups create QUEUE NAME --label LABEL'
+  throw new QueueError('other-label-rule', `This group consumes with ${rule}. ${advice}`)
 }

@@ -11,7 +11,7 @@ import { sqsGroupAfter } from './sqs-group.ts'
 /** Bounds the queue's entry in the catalog while Kafka consumers keep deleted groups alive. */
 const MAX_DELETED_GROUPS = 100
 
-export type NewGroup = Pick<Group, 'name' | 'isBroadcast' | 'labelRule'>
+export type NewGroup = Pick<Group, 'name' | 'isBroadcast' | 'labelRule' | 'isUnlabelled'>
 
 /** Creates all or none. */
 export async function createGroups(
@@ -44,10 +44,10 @@ export function withGroups({ services }: QueueContext, queue: Queue, asked: read
   if (queue.deletedGroups.length >= MAX_DELETED_GROUPS) {
     throw new QueueError('too-many-groups', 'Too many deleted groups of the queue still have Kafka consumers.')
   }
-  const added = asked.map(({ name, isBroadcast, labelRule }): Group => {
+  const added = asked.map((group): Group => {
     const id = `g-${newUuid(host.random)}`
     const deadLetters = queue.maxConsumeCount === null ? null : deadLetterName(config, id)
-    return { id, name, isBroadcast, labelRule, deadLetters, version: queue.version }
+    return { ...group, id, deadLetters, version: queue.version }
   })
   const settings = { ...queue.settings, sqsGroup: sqsGroupAfter(queue, added) }
   return { ...queue, settings, groups: [...queue.groups, ...added] }

@@ -20,7 +20,6 @@ import {
   firstMessages,
   isFiltered,
   type Message,
-  positionText,
   scan,
   timeText,
 } from './messages.ts'
@@ -98,7 +97,7 @@ async function list(context: Context, target: GroupRef, options: LetterOptions &
     ['TIME', (one) => timeText(one.timestamp)],
     ['CAUSE', (one) => one.origin?.cause],
     ['ATTEMPTS', (one) => one.origin?.delivery_count],
-    ['MESSAGE', (one) => one.origin && positionText(one.origin)],
+    ['ID', (one) => one.message_id],
     ...columnIfUsed(context, letters, 'REASON', (one) => one.origin?.reason),
     ...contentColumns(context, letters),
   ]

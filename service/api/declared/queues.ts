@@ -173,7 +173,7 @@ async function planGroups({ plan, rest, queuesPath }: Project, path: Path, queue
     const [at, name] = [[...path, 'groups', index], `${queue.name}/${groupName}`]
     const found = listed.groups.find((one) => one.name === groupName)
     if (found === undefined) {
-      const make = () => rest.call('POST', groupsPath, { groups: [group] })
+      const make = () => rest.call('POST', groupsPath, { groups: [{ tags: [], ...group }] })
       plan.changes.push({ path: at, action: 'create', type: 'group', name, differences: initially(fields), make })
     } else if ((group.mode ?? found.mode) !== found.mode || (group.tags?.length && ruleOf(group) !== ruleOf(found))) {
       plan.mistakes.add(at, `the group ${name} exists with another mode or other tags, which cannot change`)

@@ -44,12 +44,11 @@ export const suite: CliSuite = async (cli, report) => {
     await queues('create cli-orders --max-attempts 3 --backoff 0')
     await queues(`send cli-orders ${BODY} --label urgent --attribute source=shop`)
     const failed = await queues('receive cli-orders --fail --max 3')
-    assert.match(failed.stderr, /^The first receive fixes the labels/)
     assert.match(failed.stderr, /attempt 3 of 3\. It is a dead letter: milena queues dead-letters cli-orders\n/)
     await deadLetters('cli-orders', 1)
     assert.match(
       (await queues('dead-letters cli-orders --search 1.50')).stdout,
-      /\n +0 +\S+ +failed +3 +\d:0 +urgent +\{/,
+      /\n +0 +\S+ +failed +3 +[\da-f-]{36} +urgent +\{/,
     )
     await queues('redrive cli-orders 0 7', { exitCode: 5 })
     assert.deepEqual(await cli.json('queues redrive cli-orders --dry-run'), { resent: 1, dry_run: true })

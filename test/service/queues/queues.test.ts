@@ -194,6 +194,20 @@ await t.test('one node', async (t) => {
     }
   })
 
+  for (const queue_mode of ['NORMAL', 'KAFKA_HA']) {
+    await t.test(`${queue_mode}: no receive gives labels to a group that was created without`, async (t) => {
+      const { id } = await cluster.ok('POST', '/queues', { name: queue_mode, queue_mode, groups: [{ name: 'a' }] })
+      const queue = `/queues/${id}`
+      await cluster.ok('POST', `${queue}/groups`, { groups: [{ name: 'b', tags: [] }] })
+      await cluster.ok('POST', `${queue}/messages`, { messages: [{ body: 0 }, { body: 1, tags: ['x'] }] })
+      for (const name of ['a', 'b']) {
+        const refused = await cluster.call('GET', `${queue}/groups/${name}/messages?tag=x`)
+        t.match(refused, { status: 400, text: /create a group/ })
+        t.strictSame(bodies(await cluster.receive(`${queue}/groups/${name}`)), [0, 1])
+      }
+    })
+  }
+
   await t.test('a reset delivers again, and voids the handles', async (t) => {
     const { queue, group } = await cluster.createQueue(FIFO)
     await cluster.send(queue, [0, 1])

@@ -46,11 +46,13 @@ export const NewGroups = Type.Array(NewGroup, {
   ...failsWith(DMS_ERROR.invalidField, { maxItems: QUEUE_ERROR.tooManyGroups }),
 })
 
-export const newGroupsOf = (groups: Static<typeof NewGroups>) =>
-  groups.map(({ name, mode, tags = [], tag_type: match = 'or' }) => ({
+/** The cloud's clients create a group apart from its queue, and give nothing but its name. */
+export const newGroupsOf = (groups: Static<typeof NewGroups>, isWithQueue = false) =>
+  groups.map(({ name, mode, tags, tag_type: match }) => ({
     name,
     isBroadcast: mode === 'broadcast',
-    labelRule: tags.length === 0 ? null : labelRuleOf(tags, match),
+    labelRule: tags?.length ? labelRuleOf(tags, match ?? 'or') : null,
+    isUnlabelled: !tags?.length && (isWithQueue || (mode ?? tags ?? match) !== undefined),
   }))
 
 export const NamedGroup = Type.Object({ id: Type.String(), name: Type.String() })
@@ -61,7 +63,7 @@ const ShownGroup = Type.Object({
   tags: Type.Optional(Labels),
   tag_type: Type.Optional(LabelMatch),
   tags_fixed: Type.Optional(
-    Type.Boolean({ description: "false until the group's creation or first receive sets them" }),
+    Type.Boolean({ description: 'false until the first receive of a group that was created with only a name' }),
   ),
   paused: Type.Optional(Type.Boolean({ description: 'Present while the group is paused' })),
   oldest_waiting_seconds: Type.Optional(Type.Number({ description: 'With include_oldest' })),
@@ -222,7 +224,7 @@ async function show(context: QueueContext, queue: Queue, group: Group, query: St
     name,
     mode: isBroadcast ? 'broadcast' : 'shared',
     ...(labelRule !== null && labelRule.labels.length > 0 && { tags: labelRule.labels, tag_type: labelRule.match }),
-    tags_fixed: labelRule !== null,
+    tags_fixed: labelRule !== null || group.isUnlabelled === true,
     paused: group.isPaused || undefined,
     oldest_waiting_seconds:
       query.include_oldest && counters

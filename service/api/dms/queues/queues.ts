@@ -229,7 +229,7 @@ function newQueueOf(body: Static<typeof NewQueue>) {
   }
   const mistake = nameMistake(name, mode)
   if (mistake !== null) throw badRequest(QUEUE_ERROR.nameCharacters, mistake)
-  return { name, mode, defaults, partitionCount, groups: groups && newGroupsOf(groups), ...changeOf(mode, body) }
+  return { name, mode, defaults, partitionCount, groups: groups && newGroupsOf(groups, true), ...changeOf(mode, body) }
 }
 
 /** In MiB, because the SDKs read these numbers as 32-bit integers. */
