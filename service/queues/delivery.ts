@@ -32,6 +32,8 @@ export interface Poll extends Pick<ReceiveOptions, 'maxRecords' | 'signal' | 'ke
   readonly waitMs?: number | undefined
   readonly lockDurationMs?: number | undefined
   readonly maxPayloadSize?: number
+  /** Resolves to true if the client has left before the response was sent. Its messages are then given back. */
+  readonly isResponseLost?: () => Promise<boolean>
 }
 
 export interface Selection {
@@ -73,7 +75,7 @@ export async function receiveDeadLetters(
   return lock(context, caller, deadLettersOf(context, found), optionsOf(found.queue, poll))
 }
 
-function optionsOf(queue: Queue, poll: Poll): ReceiveOptions {
+function optionsOf(queue: Queue, poll: Poll): ReceiveOptions & Poll {
   const settings = settingsOf(queue)
   const { waitMs = settings.waitMs, lockDurationMs = settings.lockDurationMs, maxPayloadSize = MAX_PAYLOAD_SIZE } = poll
   checkDuration('A lock', lockDurationMs, MAX_LOCK_DURATION_MS)
@@ -98,7 +100,7 @@ async function lock(
   { services: { sessionless, metadata }, signingKeys }: QueueContext,
   caller: ProjectCaller,
   subscription: Subscription,
-  poll: ReceiveOptions,
+  poll: ReceiveOptions & Poll,
 ): Promise<Received[]> {
   const options = { ...poll, holder: `${caller.user.name} at ${caller.clientHost}` }
   const { errorCode, records } = await sessionless.receive(subscription, options)
@@ -107,6 +109,9 @@ async function lock(
   } catch (error) {
     await sessionless.giveBack(subscription, records)
     throw error
+  }
+  if (records.length > 0) {
+    void poll.isResponseLost?.().then((isLost) => (isLost ? sessionless.giveBack(subscription, records) : undefined))
   }
   if (records.length > 0 || errorCode === ErrorCode.NONE) {
     const key = signingKeys.signing(HANDLE_KEY)

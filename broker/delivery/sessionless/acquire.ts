@@ -158,6 +158,7 @@ function copyAcquired(share: SharePartition, target: ShareFetchTarget, lock: Loc
 
 function locked(share: SharePartition, record: LogRecord & Headers, lock: Lock, deliveryCount: number): LockedRecord {
   const { stateEpoch, leaderEpoch } = share
+  const run = share.records?.runFrom(record.offset)
   return {
     offset: record.offset,
     timestamp: record.timestamp,
@@ -166,7 +167,8 @@ function locked(share: SharePartition, record: LogRecord & Headers, lock: Lock, 
     headers: [...record.headers],
     encodedHeaders: record.encodedHeaders ?? null,
     isTruncated: false,
-    firstDeliveredAtMs: share.records?.runFrom(record.offset)?.firstDeliveredAtMs ?? 0,
+    firstDeliveredAtMs: run?.firstDeliveredAtMs ?? 0,
+    timeoutCount: Math.min(run?.timeoutCount ?? 0, deliveryCount - 1),
     memberId: lock.memberId,
     expiresAtMs: lock.expiresAtMs,
     partition: share.key.partition,

@@ -33,6 +33,8 @@ const lockedRecord = {
   isTruncated: bool({ tag: 1 }),
   /** On the wall clock. 0 unless the group is a queue group and its leader keeps this time. */
   firstDeliveredAtMs: float64({ tag: 2 }),
+  /** The deliveries in a row before this one that had no outcome. Each may have crashed its consumer. */
+  timeoutCount: int16({ tag: 3 }),
 }
 
 const acquired = { errorCode: int16(), records: array(lockedRecord) }

@@ -54,6 +54,8 @@ export class InFlightRun {
   acquisition = 0
   /** How often workers have released or postponed the run without using an attempt. It is not persisted. */
   readonly releaseCount: number = 0
+  /** How many deliveries in a row have timed out. Of those before a load, only the last is known. */
+  readonly timeoutCount: number = 0
   /** The last delivery was undone, but the stored state may still count it. */
   readonly isCountLowered: boolean = false
   /** The run is ARCHIVING, and may have been copied with this idempotency token (outbox.ts). */
@@ -128,6 +130,7 @@ export class InFlightRun {
     rest.ending = this.ending
     rest.isGivenUp = this.isGivenUp
     rest.releaseCount = this.releaseCount
+    rest.timeoutCount = this.timeoutCount
     rest.isCountLowered = this.isCountLowered
     rest.reason = this.reason
     rest.lockedUntilMs = this.lockedUntilMs

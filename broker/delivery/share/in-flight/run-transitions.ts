@@ -100,6 +100,8 @@ export function applyTransition(run: WritableRun, to: Transition): void {
       lock(run, to.untilMs, to.isLockKept)
       break
     case 'reclaim':
+      // The holder is alive after all.
+      run.timeoutCount = Math.max(0, run.timeoutCount - 1)
       run.state = ACQUIRED
       break
     case 'renew':
@@ -118,12 +120,14 @@ export function applyTransition(run: WritableRun, to: Transition): void {
       run.isPending = true
       run.state = to.state
       run.ending = to.ending
+      run.timeoutCount = 0
       run.reason = to.reason
       if (to.dueAtMs !== null) wait(run, to.dueAtMs)
       break
     case 'time-out':
       run.state = to.state
       run.ending = run.isGivenUp ? 'failed' : 'timeout'
+      run.timeoutCount = run.isGivenUp ? 0 : run.timeoutCount + 1
       break
     case 'expire':
       run.state = to.state
@@ -187,6 +191,7 @@ function leave(run: WritableRun, token: string): void {
 
 function wait(run: WritableRun, dueAtMs: number): void {
   run.isWaiting = true
+  run.timeoutCount = 0
   run.dueAtMs = dueAtMs
   run.storedUntilMs = 0
 }
@@ -198,6 +203,7 @@ function restore(run: WritableRun, attempt: Attempt, untilMs: number | null): vo
   run.reason = attempt.reason
   run.ending = attempt.ending ?? (attempt.reason !== '' && run.state === ARCHIVING ? 'failed' : 'unknown')
   if (attempt.ticket) leave(run, attempt.ticket)
+  run.timeoutCount = Number(untilMs === null && attempt.holderId !== NOBODY)
   if (untilMs === null) return
   if (attempt.holderId === NOBODY) wait(run, untilMs)
   else lock(run, untilMs, true)

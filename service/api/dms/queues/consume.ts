@@ -1,6 +1,7 @@
 // Receives and acknowledges a group's messages and its dead letters, and sends dead letters back.
 
 import { type Static, Type } from 'typebox'
+import type { HttpRequest } from '../../../../host/http.ts'
 import { MAX_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
 import { MAX_LOCK_DURATION_MS } from '../../../../protocol/share-record-state.ts'
 import { CommonError } from '../../../errors.ts'
@@ -67,6 +68,9 @@ const Consumed = Type.Object({
   handler: Type.String(),
   delivery_count: Type.Integer(),
   first_delivered_at: Type.Optional(Type.Integer()),
+  timeout_count: Type.Optional(
+    Type.Integer({ description: 'The attempts in a row before this one without an outcome' }),
+  ),
 })
 export type Consumed = Static<typeof Consumed>
 const DeadLetter = Type.Object({ ...Consumed.properties, origin: Origin })
@@ -176,7 +180,7 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     audit: null,
     handle: async ({ caller, params, query, request }) => {
       const selection = { labelRule: labelRuleOf(query.tag ?? [], query.tag_type ?? 'or'), subscriber: query.client_id }
-      const messages = await receive(context, caller, groupIds(params), pollOf(query, request.waitSignal), selection)
+      const messages = await receive(context, caller, groupIds(params), pollOf(query, request), selection)
       return jsonResponse(200, messages.map(consumed))
     },
   }),
@@ -192,7 +196,7 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     responses: { 200: Type.Array(DeadLetter) },
     audit: null,
     handle: async ({ caller, params, query, request }) => {
-      const received = await receiveDeadLetters(context, caller, groupIds(params), pollOf(query, request.waitSignal))
+      const received = await receiveDeadLetters(context, caller, groupIds(params), pollOf(query, request))
       const letters = received.map((letter) => ({ ...consumed(letter), origin: originOf(letter.record) }))
       return jsonResponse(200, letters)
     },
@@ -278,7 +282,7 @@ function acknowledgementOf(entry: Static<typeof AckEntry>): Acknowledgement {
   return status === 'fail' ? { handle, status, delayMs, reason } : { handle, status }
 }
 
-function pollOf(query: Static<typeof PollQuery>, signal: AbortSignal): Poll {
+function pollOf(query: Static<typeof PollQuery>, request: HttpRequest): Poll {
   if (query.ack_wait !== undefined && query.lock_seconds !== undefined) {
     throw new CommonError('invalid', 'Give either ack_wait or lock_seconds.')
   }
@@ -286,7 +290,8 @@ function pollOf(query: Static<typeof PollQuery>, signal: AbortSignal): Poll {
     maxRecords: query.max_msgs ?? DEFAULT_MAX_MESSAGES,
     waitMs: toMilliseconds(query.time_wait),
     lockDurationMs: toMilliseconds(query.lock_seconds ?? query.ack_wait),
-    signal,
+    signal: request.waitSignal,
+    isResponseLost: () => request.finished.then(() => request.signal.aborted),
   }
 }
 
@@ -315,6 +320,7 @@ function consumed({ record, id, handle }: Received) {
     handler: new RawJson(`"${handle}"`),
     delivery_count: deliveryCount,
     first_delivered_at: firstDeliveredAtMs > 0 ? firstDeliveredAtMs : undefined,
+    timeout_count: record.timeoutCount || undefined,
   }
 }
 
