@@ -1,11 +1,12 @@
-// Combines the calls of one turn of the event loop, and those that arrive during a request, into the next request.
+// Combines the calls of consecutive turns of the event loop, and those that arrive during a request, into one request.
 
+import { nextTurn, nowMs } from './clock.ts'
 import { isTransient, ServiceError } from './errors.ts'
 
 /** The service's limit for the messages, handles or ids of a request. */
 export const MAX_BATCH_COUNT = 500
-/** Half of the service's limit for a send, in bytes. A larger entry goes alone. */
-const MAX_BATCH_SIZE = 256 * 1024
+/** Jobs end in separate turns. While each turn adds a call, a request waits for this long at most. */
+const MAX_GATHER_MS = 3
 const MAX_WAITING_CALLS = 1_000_000
 const INVALID_CONTENT = new Set([10240004, 10240009, 10540001, 10540010, 10540011])
 
@@ -22,29 +23,57 @@ interface Call<Result> {
 /** Resolves to a result or an error for each entry. */
 type Flush<Result> = (entries: string[]) => Promise<(Result | ServiceError)[]>
 
+interface Limits {
+  readonly maxRequests?: number
+  readonly maxCount?: number
+  /** In bytes. A larger entry goes alone. */
+  readonly maxSize?: () => number
+}
+
 export class Batcher<Result> {
   readonly #flush: Flush<Result>
   readonly #maxRequests: number
   readonly #maxCount: number
+  readonly #maxSize: () => number
   readonly #waiting: Call<Result>[] = []
   readonly #requests = new Set<Promise<void>>()
+  #isGathering = false
 
   /** With one request at a time, entries reach the service in the order of their calls. */
-  constructor(flush: Flush<Result>, { maxRequests = 1, maxCount = MAX_BATCH_COUNT } = {}) {
+  constructor(
+    flush: Flush<Result>,
+    { maxRequests = 1, maxCount = MAX_BATCH_COUNT, maxSize = () => Number.POSITIVE_INFINITY }: Limits,
+  ) {
     this.#flush = flush
     this.#maxRequests = maxRequests
     this.#maxCount = maxCount
+    this.#maxSize = maxSize
   }
 
   add(entry: string): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (this.#waiting.length >= MAX_WAITING_CALLS) throw new RangeError(`${MAX_WAITING_CALLS} calls are waiting`)
-      if (this.#waiting.push({ entry, resolve, reject }) === 1) setImmediate(() => this.#start())
+      this.#waiting.push({ entry, resolve, reject })
+      if (!this.#isGathering && this.#requests.size < this.#maxRequests) void this.#gather()
     })
+  }
+
+  get isIdle(): boolean {
+    return this.#waiting.length + this.#requests.size === 0
   }
 
   async whenIdle(): Promise<void> {
     for (this.#start(); this.#requests.size > 0; this.#start()) await Promise.all(this.#requests)
+  }
+
+  async #gather(): Promise<void> {
+    this.#isGathering = true
+    const endMs = nowMs() + MAX_GATHER_MS
+    for (let count = -1; this.#waiting.length > count && count < this.#maxCount && nowMs() < endMs; await nextTurn()) {
+      count = this.#waiting.length
+    }
+    this.#isGathering = false
+    this.#start()
   }
 
   #start(): void {
@@ -52,7 +81,7 @@ export class Batcher<Result> {
       const request = this.#request(this.#takeBatch()).then(() => {
         this.#requests.delete(request)
         // The callers that have just got their results may add to the next batch.
-        setImmediate(() => this.#start())
+        if (!this.#isGathering) void this.#gather()
       })
       this.#requests.add(request)
     }
@@ -60,10 +89,11 @@ export class Batcher<Result> {
 
   #takeBatch(): Call<Result>[] {
     const limit = Math.min(this.#maxCount, this.#waiting.length)
+    const maxSize = this.#maxSize()
     let count = 0
     for (let size = 0; count < limit; count++) {
       size += Buffer.byteLength(this.#waiting[count]!.entry)
-      if (count > 0 && size > MAX_BATCH_SIZE) break
+      if (count > 0 && size > maxSize) break
     }
     return this.#waiting.splice(0, count)
   }

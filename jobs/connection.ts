@@ -3,9 +3,12 @@
 import { readFileSync } from 'node:fs'
 import * as http from 'node:http'
 import * as https from 'node:https'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { isTransient, ServiceError } from './errors.ts'
-import { checkOptions, DAY_MS, integer, text, texts } from './options.ts'
+import type { Socket } from 'node:net'
+import { nextTurn, nowMs, sleep } from './clock.ts'
+import { isTransient, reasonOf, ServiceError } from './errors.ts'
+import { Link } from './link.ts'
+import { checkOptions, DAY_MS, duration, text, texts, wholeMs } from './options.ts'
+import { normalUrls, variable } from './variables.ts'
 
 export interface ConnectionOptions {
   /** The REST API at one or more nodes. By default MILENA_SERVICE, or else http://127.0.0.1:9292. */
@@ -17,17 +20,21 @@ export interface ConnectionOptions {
   readonly project?: string | undefined
   /** The certificate authorities to trust, in PEM. By default those in the file MILENA_CA, or else Node's. */
   readonly ca?: string | Buffer | undefined
-  /** How long a node may take to respond before the next one is asked; 5 s by default. */
+  /** How long a node may be silent before the next one is asked; 5 s by default. */
   readonly timeoutMs?: number | undefined
   /** How long a call is repeated before it fails; 60 s by default. */
   readonly retryMs?: number | undefined
 }
 
-interface Request {
+export interface Request {
   readonly path: string
   /** JSON text, which makes the request a POST. */
   readonly body?: string
   readonly timeoutMs?: number
+  /** Tells the service's JSON from that of another program at the address. */
+  readonly isExpected: (json: ReturnType<typeof JSON.parse>) => boolean
+  /** Ends the wait for a response. One that is on its way already is still read. */
+  readonly signal?: AbortSignal
 }
 
 interface Node {
@@ -42,6 +49,9 @@ interface Node {
 const AVOID_SILENT_MS = 30_000
 /** Below the 75 s after which a node closes an idle connection, and the 60 s of common load balancers. */
 const IDLE_MS = 50_000
+/** How long a node may take to close its side of an abandoned request. */
+const HANG_UP_MS = 500
+const WRONG_PROJECT = 10240005
 const FIRST_PAUSE_MS = 50
 const MAX_PAUSE_MS = 2000
 
@@ -51,8 +61,8 @@ const CHECKS = {
   secretKey: text,
   project: text,
   ca: (value: unknown) => (String(value).includes('-----BEGIN') ? null : "PEM text, and not a file's name"),
-  timeoutMs: integer(1, DAY_MS),
-  retryMs: integer(0, DAY_MS),
+  timeoutMs: duration(1, DAY_MS),
+  retryMs: duration(0, DAY_MS),
 }
 
 /** The pause after so many failures in a row. Its random part keeps clients from returning together. */
@@ -65,39 +75,53 @@ export class Connection {
   readonly #nodes: Node[]
   readonly #queuesPath: string
   readonly #headers: Record<string, string>
+  readonly #link = new Link()
+  /** Follows the service's refusal of the key. */
+  readonly #keyAdvice: string
 
   constructor(options: ConnectionOptions = {}) {
     checkOptions(options, CHECKS)
-    const variable = (name: string) => process.env[`MILENA_${name}`] || undefined
-    const { accessKey = variable('ACCESS_KEY'), secretKey = variable('SECRET_KEY') } = options
+    const { accessKey = variable('MILENA_ACCESS_KEY'), secretKey = variable('MILENA_SECRET_KEY') } = options
     if (accessKey === undefined || secretKey === undefined) {
       throw new TypeError('An access key is needed: give accessKey and secretKey, or run eval "$(milena jobs-env)"')
     }
-    const urls = [options.urls ?? variable('SERVICE')?.split(',') ?? 'http://127.0.0.1:9292'].flat().map(parseUrl)
-    if (urls.length === 0) throw new TypeError('The option urls must have a URL')
+    const urls =
+      options.urls === undefined
+        ? urlsOf('MILENA_SERVICE', variable('MILENA_SERVICE') ?? 'http://127.0.0.1:9292')
+        : urlsOf('The option urls', [options.urls].flat().join())
     if (options.ca !== undefined && !urls.every(isHttps)) throw new TypeError('The option ca needs https in every URL')
-    const caFile = urls.some(isHttps) ? variable('CA') : undefined
-    const agentOptions = { keepAlive: true, timeout: IDLE_MS, ca: options.ca ?? (caFile && readFileSync(caFile)) }
+    const caFile = urls.some(isHttps) ? variable('MILENA_CA') : undefined
+    const ca = options.ca ?? (caFile && readAuthorities(caFile))
+    const agentOptions = { keepAlive: true, timeout: IDLE_MS, ca, allowPartialTrustChain: ca !== undefined }
     this.#nodes = urls.map((url) => {
       const agent = isHttps(url) ? new https.Agent(agentOptions) : new http.Agent(agentOptions)
       // A random first choice spreads clients over the nodes.
       return { url, agent, avoidUntilMs: -Math.random(), isUntrusted: false }
     })
-    this.#queuesPath = `/v2/${encodeURIComponent(options.project ?? variable('PROJECT') ?? 'default')}/queues`
+    this.#queuesPath = `/v2/${encodeURIComponent(options.project ?? variable('MILENA_PROJECT') ?? 'default')}/queues`
     const authorization = `Basic ${Buffer.from(`${accessKey}:${secretKey}`).toString('base64')}`
     this.#headers = { authorization, 'content-type': 'application/json' }
-    this.timeoutMs = options.timeoutMs ?? 5000
-    this.#retryMs = options.retryMs ?? 60_000
+    this.timeoutMs = wholeMs(options.timeoutMs ?? 5000)
+    this.#retryMs = wholeMs(options.retryMs ?? 60_000)
+    this.#keyAdvice =
+      options.accessKey === undefined
+        ? ' The key is from MILENA_ACCESS_KEY and MILENA_SECRET_KEY; eval "$(milena jobs-env)" replaces a stale one.'
+        : ''
+  }
+
+  /** The bytes that a request with this timeout should have at most. */
+  batchSize(timeoutMs = this.timeoutMs): number {
+    return this.#link.batchSize(timeoutMs)
   }
 
   /** Repeats `call` after transient errors, and tells it how long ago the first attempt began. */
   async repeat<Result>(call: (ageMs: number) => Promise<Result>): Promise<Result> {
-    const startMs = performance.now()
+    const startMs = nowMs()
     for (let failureCount = 0; ; await sleep(pauseMs(++failureCount))) {
       try {
-        return await call(Math.floor(performance.now() - startMs))
+        return await call(Math.floor(nowMs() - startMs))
       } catch (error) {
-        if (!isTransient(error) || performance.now() - startMs >= this.#retryMs) throw error
+        if (!isTransient(error) || nowMs() - startMs >= this.#retryMs) throw error
       }
     }
   }
@@ -109,12 +133,16 @@ export class Connection {
       const { status, body } = await this.#exchange(node, request)
       node.isUntrusted = false
       const json = parseJson(body)
-      if (status < 300 && json !== undefined) return json
-      const message = typeof json?.message === 'string' ? json.message : JSON.stringify(body.slice(0, 200))
+      if (status < 300 && json != null && request.isExpected(json)) return json
       const what = `${node.url.origin} responded to ${this.#queuesPath}${request.path.split('?')[0]} with ${status}`
-      throw new ServiceError(`${what}: ${message}`, { status, code: json?.code })
+      if (status < 400 || !/^DMS\.\d+$/.test(json?.error_code)) {
+        const message = `${what}, but not as Milena does: ${JSON.stringify(body.slice(0, 200))}`
+        throw new ServiceError(message, { status, isTransient: true })
+      }
+      const advice = json.code === WRONG_PROJECT ? ' Check MILENA_PROJECT.' : status === 401 ? this.#keyAdvice : ''
+      throw new ServiceError(`${what}: ${json.message}${advice}`, { status, code: json.code })
     } catch (error) {
-      if (isTransient(error)) node.avoidUntilMs = Math.max(node.avoidUntilMs, performance.now())
+      if (isTransient(error) && !request.signal?.aborted) node.avoidUntilMs = Math.max(node.avoidUntilMs, nowMs())
       throw error
     }
   }
@@ -123,8 +151,10 @@ export class Connection {
     for (const { agent } of this.#nodes) agent.destroy()
   }
 
-  #exchange(node: Node, { path, body, timeoutMs = this.timeoutMs }: Request) {
+  #exchange(node: Node, { path, body, timeoutMs = this.timeoutMs, signal }: Request) {
     const { url, agent } = node
+    const [startMs, bytes] = [nowMs(), Buffer.from(body ?? '')]
+    let allowedMs = Math.min(this.#link.allowedMs(bytes.length, timeoutMs), Math.max(timeoutMs, this.#retryMs))
     const outgoing = (isHttps(url) ? https : http).request(url, {
       agent,
       method: body === undefined ? 'GET' : 'POST',
@@ -132,40 +162,65 @@ export class Connection {
       headers: this.#headers,
     })
     let isOver = false
-    const giveUp = () => {
-      if (isOver) return
-      node.avoidUntilMs = performance.now() + AVOID_SILENT_MS
-      outgoing.destroy(new Error(`no response within ${timeoutMs} ms`))
+    const onSilence = async (socket: Socket) => {
+      const progress = () => `${socket.connecting} ${socket.bytesRead}`
+      const before = progress()
+      // After a stall of this process, timers run before what has arrived meanwhile is read.
+      await nextTurn()
+      if (isOver || progress() !== before) return
+      if (!signal?.aborted) node.avoidUntilMs = nowMs() + AVOID_SILENT_MS
+      this.#link.onTimeout(bytes.length, allowedMs)
+      outgoing.destroy(new Error(`no response within ${allowedMs} ms`))
     }
-    // After a stall of this process, timers run before the response that has arrived meanwhile is read.
-    const timer = setTimeout(() => setImmediate(giveUp), timeoutMs)
+    outgoing.on('socket', (socket) => {
+      // The timer of a socket starts again whenever bytes move, and no test can fake it.
+      const onTimeout = () => void onSilence(socket)
+      socket.on('timeout', onTimeout).setTimeout(allowedMs)
+      outgoing.on('close', () => socket.off('timeout', onTimeout))
+    })
+    // Closing only the sending half ends the node's wait, and drops no response whose jobs would stay locked.
+    const hangUp = () => {
+      allowedMs = HANG_UP_MS
+      if (outgoing.writableFinished) outgoing.socket!.end().setTimeout(allowedMs)
+      else outgoing.destroy(new Error('the call is abandoned'))
+    }
+    signal?.addEventListener('abort', hangUp)
     const response = new Promise<{ status: number; body: string }>((resolve, reject) => {
       const fail = (cause: Error) => {
         node.isUntrusted = Boolean(Object(outgoing.socket).authorizationError)
         const facts = { cause, isTransient: !this.#nodes.every(({ isUntrusted }) => isUntrusted) }
-        reject(new ServiceError(`${url.origin} cannot be reached: ${cause.message || Object(cause).code}`, facts))
+        reject(new ServiceError(`${url.origin} cannot be reached: ${reasonOf(cause)}`, facts))
       }
       outgoing.on('error', fail).on('response', (incoming) => {
+        if (bytes.length > 0) this.#link.onResponse(bytes.length, nowMs() - startMs, timeoutMs)
         const chunks: Buffer[] = []
         incoming.on('error', fail).on('data', (chunk: Buffer) => chunks.push(chunk))
         incoming.on('end', () => resolve({ status: incoming.statusCode!, body: Buffer.concat(chunks).toString() }))
       })
-      outgoing.end(body)
+      outgoing.end(body === undefined ? undefined : bytes)
     })
     return response.finally(() => {
       isOver = true
-      clearTimeout(timer)
+      signal?.removeEventListener('abort', hangUp)
     })
   }
 }
 
 const isHttps = ({ protocol }: URL): boolean => protocol === 'https:'
 
-/** The error does not quote the URL, which may hold a password. */
-function parseUrl(given: string): URL {
-  const url = URL.canParse(given) ? new URL(given) : null
-  if (url !== null && /^https?:$/.test(url.protocol) && url.href === url.origin + url.pathname) return url
-  throw new TypeError('A URL must have the form http://HOST:PORT or https://HOST:PORT')
+function urlsOf(source: string, list: string): URL[] {
+  try {
+    return normalUrls(list).map((url) => new URL(url))
+  } catch (error) {
+    throw new TypeError(`${source}: ${reasonOf(error)}`)
+  }
+}
+
+/** Windows saves text with a byte order mark, or as UTF-16. PEM is ASCII, so their other bytes can be dropped. */
+function readAuthorities(path: string): string {
+  const pem = readFileSync(path, 'latin1').replace(/[^\n -~]/g, '')
+  if (!pem.includes('CERTIFICATE-----')) throw new TypeError(`MILENA_CA: ${path} has no certificate in PEM`)
+  return pem
 }
 
 /** undefined if the text is not JSON, as when a proxy has responded. */

@@ -1,10 +1,12 @@
 // The error of a call to the service, and the errors with which a job's function ends an attempt.
 
 import { inspect } from 'node:util'
-import { checkValue, delay } from './options.ts'
+import { checkValue, delay, wholeMs } from './options.ts'
 
 /** The service keeps 1,000 bytes of a reason. */
 const MAX_REASON_LENGTH = 1000
+/** Errors can be each other's causes. */
+const MAX_CAUSES = 8
 const BEING_CREATED = 10240032
 
 export class ServiceError extends Error {
@@ -54,16 +56,27 @@ export class PostponeJob extends Error {
 
   constructor(delayMs: number) {
     checkValue('The delay of PostponeJob', delayMs, delay)
-    super(`The job is postponed by ${delayMs} ms`)
-    Object.defineProperty(this, OUTCOME, { value: { status: 'release', delay_time: delayMs } })
+    super(`The job is postponed by ${wholeMs(delayMs)} ms`)
+    Object.defineProperty(this, OUTCOME, { value: { status: 'release', delay_time: wholeMs(delayMs) } })
   }
 }
 
 /** undefined unless the error is a RejectJob or a PostponeJob. */
 export const chosenOutcome = (error: unknown): Outcome | undefined => Object(error)[OUTCOME]
 
-/** Anything can be thrown. */
-export function reasonOf(error: unknown): string {
-  const message: unknown = typeof error === 'string' ? error : Object(error).message
-  return (typeof message === 'string' && message !== '' ? message : inspect(error)).slice(0, MAX_REASON_LENGTH)
+/** Anything can be thrown. A message such as "fetch failed" says little, so those of its causes follow it. */
+export function reasonOf(thrown: unknown): string {
+  const errors = [thrown]
+  let reason = ''
+  for (let at = 0; at < errors.length && at <= MAX_CAUSES; at++) {
+    const error = errors[at]
+    const { message = typeof error === 'string' ? error : '', cause, errors: parts } = Object(error)
+    const causes = [cause, ...(Array.isArray(parts) ? parts.slice(0, MAX_CAUSES) : [])].filter((one) => one != null)
+    errors.push(...causes)
+    // The AggregateError of a failed connection has no message of its own.
+    const hasMessage = typeof message === 'string' && message !== ''
+    const text = (hasMessage ? message : causes.length > 0 ? '' : inspect(error)).slice(0, MAX_REASON_LENGTH)
+    if (!reason.includes(text)) reason += reason === '' ? text : `: ${text}`
+  }
+  return (reason || inspect(thrown)).slice(0, MAX_REASON_LENGTH)
 }

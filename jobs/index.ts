@@ -5,6 +5,7 @@
 
 export type { ConnectionOptions } from './connection.ts'
 export { PostponeJob, RejectJob, ServiceError } from './errors.ts'
+export type { Json } from './json.ts'
 export type { Job } from './lock.ts'
 export { type JobState, Queue, type QueueOptions, type QueueSettings, type SendOptions } from './queue.ts'
 export { Worker, type WorkerOptions } from './worker.ts'

@@ -1,18 +1,21 @@
 // A job that a worker has received, and its lock: renews it, notices its loss, and reports the job's outcome.
 
 import { Batcher } from './batcher.ts'
+import { nowMs } from './clock.ts'
 import type { Connection } from './connection.ts'
 import { type Outcome, ServiceError } from './errors.ts'
+import type { Json } from './json.ts'
 
 export interface Job<Body = unknown> {
   readonly id: string
-  readonly body: Body
+  /** What JSON has made of the body that was sent. */
+  readonly body: Json<Body>
   /** 1 for the first attempt. */
   readonly attempt: number
   readonly key: string | undefined
   readonly attributes: Readonly<Record<string, unknown>>
   readonly labels: readonly string[]
-  /** Fires if the lock is lost, so that another worker may run the job, or if `close` cannot wait any longer. */
+  /** Fires if the lock is lost, at the worker's time limit, or if `close` cannot wait any longer. */
   readonly signal: AbortSignal
 }
 
@@ -26,6 +29,7 @@ export interface Delivery<Body> {
   readonly message_id: string
   readonly handler: string
   readonly delivery_count: number
+  readonly timeout_count?: number
 }
 
 type Result = 'confirmed' | 'invalid_handle' | 'no_dead_letters'
@@ -38,13 +42,18 @@ const MIN_TIMEOUT_MS = 1000
 export function acknowledgements(connection: Connection, groupPath: string, lockMs: number): Batcher<Result> {
   const timeoutMs = Math.min(connection.timeoutMs, Math.max(MIN_TIMEOUT_MS, Math.floor(lockMs / 5)))
   const flush = async (entries: string[]) => {
-    const request = { path: `${groupPath}/ack`, body: `{"independent":true,"message":[${entries.join()}]}`, timeoutMs }
+    const request = {
+      path: `${groupPath}/ack`,
+      body: `{"independent":true,"message":[${entries.join()}]}`,
+      timeoutMs,
+      isExpected: (json: { results?: unknown[] }) => json.results?.length === entries.length,
+    }
     const { results } = await connection.request<{ results: (Result | 'unavailable')[] }>(request)
     return results.map((result) =>
       result === 'unavailable' ? new ServiceError('The acknowledgement may not be stored', { status: 503 }) : result,
     )
   }
-  return new Batcher(flush, { maxRequests: MAX_REQUESTS })
+  return new Batcher(flush, { maxRequests: MAX_REQUESTS, maxSize: () => connection.batchSize(timeoutMs) })
 }
 
 /** What the locks of one worker have in common. */
@@ -59,43 +68,72 @@ export class Lock<Body> {
   readonly job: Job<Body>
   /** A Kafka producer can store a record that the REST API does not return as it is. */
   readonly isReadable: boolean
+  /** The attempts in a row before this one that had no outcome. Each may have crashed its worker. */
+  readonly crashCount: number
+  /** Infinity until the job starts. */
+  startedAtMs = Number.POSITIVE_INFINITY
   isLost = false
   /** The outcome is being reported, so the lock is no longer renewed. */
   isEnding = false
   readonly #locking: Locking
   readonly #handle: string
   readonly #interruption = new AbortController()
-  #renewedAtMs = performance.now()
-  #isRenewing = false
+  /** The lock began no earlier than this. */
+  #renewedAtMs: number
+  #renewal: Promise<void> | null = null
   #renewalError: unknown
 
-  constructor(locking: Locking, { message, message_id: id, handler, delivery_count: attempt }: Delivery<Body>) {
+  /** `askedAtMs` is when the receive began. Its response may have been long on its way, or unread. */
+  constructor(locking: Locking, delivery: Delivery<Body>, askedAtMs: number) {
+    const { message, message_id: id, handler, delivery_count: attempt } = delivery
     const { body, key, attributes, tags: labels } = message
     this.job = { id, body, attempt, key, attributes, labels, signal: this.#interruption.signal }
     this.isReadable = message.body_encoding === undefined && message.truncated !== true
+    this.crashCount = delivery.timeout_count ?? 0
     this.#locking = locking
     this.#handle = handler
+    this.#renewedAtMs = askedAtMs
   }
 
   interrupt(reason: Error): void {
     this.#interruption.abort(reason)
   }
 
+  get isHeld(): boolean {
+    return !this.isLost && !this.isEnding && nowMs() - this.#renewedAtMs < this.#locking.lockMs
+  }
+
+  /** Most of the lock time is left. */
+  get isFresh(): boolean {
+    return nowMs() - this.#renewedAtMs < this.#locking.lockMs / 3
+  }
+
   /** To be called several times in each third of the lock time. A renewal that fails is repeated by the next call. */
-  keep(nowMs: number): void {
+  keep(): void {
+    // A job that has not started can get its lock back, unless another worker has taken it.
+    if (!this.isHeld && Number.isFinite(this.startedAtMs))
+      this.#lose('it could not be renewed in time', this.#renewalError)
+    if (!this.isLost && !this.isEnding && !this.isFresh) void this.renew()
+  }
+
+  /** Resolves to whether the queue has confirmed the lock. */
+  async renew(): Promise<boolean> {
+    this.#renewal ??= this.#requestRenewal()
+    await this.#renewal
+    return !this.isLost && this.#renewalError === undefined
+  }
+
+  async #requestRenewal(): Promise<void> {
     const { lockMs, acknowledgements } = this.#locking
-    if (nowMs - this.#renewedAtMs >= lockMs) this.#lose('it could not be renewed in time', this.#renewalError)
-    if (this.isLost || this.isEnding || this.#isRenewing || nowMs - this.#renewedAtMs < lockMs / 3) return
-    this.#isRenewing = true
-    const onResult = (result: Result) => {
-      this.#renewalError = undefined
-      if (result === 'confirmed') this.#renewedAtMs = nowMs
+    const [askedAtMs, entry] = [nowMs(), { handler: this.#handle, status: 'renew', lock_seconds: lockMs / 1000 }]
+    try {
+      if ((await acknowledgements.add(JSON.stringify(entry))) === 'confirmed') this.#renewedAtMs = askedAtMs
       else this.#lose('the queue has refused its renewal')
+      this.#renewalError = undefined
+    } catch (error) {
+      this.#renewalError = error
     }
-    void acknowledgements
-      .add(JSON.stringify({ handler: this.#handle, status: 'renew', lock_seconds: lockMs / 1000 }))
-      .then(onResult, (error: unknown) => (this.#renewalError = error))
-      .then(() => (this.#isRenewing = false))
+    this.#renewal = null
   }
 
   /** Resolves to whether the queue has confirmed the outcome. If it has not, the worker has got an error. */

@@ -20,6 +20,7 @@ const ADVICE = new Map(
     removeOnComplete: NO_RETENTION,
     removeOnFail: NO_RETENTION,
     limiter: 'there are no rate limits; throw PostponeJob to slow down',
+    timeout: "use the worker's timeoutMs",
     lockDuration: 'use lockSeconds',
     host: NO_REDIS,
     port: NO_REDIS,
@@ -44,7 +45,19 @@ export const integer =
     Number.isInteger(value) && Number(value) >= min && Number(value) <= max ? null : `an integer from ${min} to ${max}`
 
 export const DAY_MS = 86_400_000
-export const delay = integer(0, 7 * DAY_MS)
+
+/** A time that is computed may have a fraction, or may have passed. */
+export const wholeMs = (timeMs: number): number => Math.max(0, Math.round(timeMs))
+
+/** For a value that goes through `wholeMs`. */
+export const duration =
+  (minMs: number, maxMs: number): Check =>
+  (value) =>
+    typeof value === 'number' && wholeMs(value) >= minMs && wholeMs(value) <= maxMs
+      ? null
+      : `a number of milliseconds from ${minMs} to ${maxMs}`
+
+export const delay = duration(0, 7 * DAY_MS)
 
 export function checkValue(name: string, value: unknown, check: Check): void {
   const expected = check(value)

@@ -2,9 +2,9 @@
 
 import { randomUUID } from 'node:crypto'
 import { Batcher } from './batcher.ts'
-import { Connection, type ConnectionOptions } from './connection.ts'
+import { Connection, type ConnectionOptions, type Request } from './connection.ts'
 import { isTransient, ServiceError } from './errors.ts'
-import { checkOptions, checkValue, DAY_MS, delay, integer, object, text, texts } from './options.ts'
+import { checkOptions, checkValue, DAY_MS, delay, integer, object, text, texts, wholeMs } from './options.ts'
 
 export interface QueueOptions {
   readonly connection?: ConnectionOptions | undefined
@@ -18,7 +18,7 @@ export interface QueueSettings {
 }
 
 export interface SendOptions {
-  /** The queue's delay by default. */
+  /** The queue's delay by default. A fraction is rounded, and a negative delay means now. */
   readonly delayMs?: number | undefined
   /** A FIFO queue keeps the order of the jobs with one key, and a fair queue takes the key for a tenant. */
   readonly key?: string | undefined
@@ -59,12 +59,18 @@ const TRANSIENT_CODES = new Set([10240407, 10250002, 10250003, 10250004])
 const MAX_STATE_REQUESTS = 16
 const SEND_CHECKS = { delayMs: delay, key: text, deduplicationId: text, attributes: object, labels: texts }
 
+const isQueue: Request['isExpected'] = (json) => typeof json.id === 'string' && typeof json.name === 'string'
+const hasResultFor =
+  (entries: readonly string[]): Request['isExpected'] =>
+  (json) =>
+    Array.isArray(json.messages) && json.messages.length === entries.length
+
 export class Queue<Body = unknown> {
   readonly name: string
   readonly #path: string
   readonly #connection: Connection
-  readonly #sends = new Batcher((messages) => this.#sendAll(messages))
-  readonly #cancellations = new Batcher((ids) => this.#cancelAll(ids))
+  readonly #sends = new Batcher((messages) => this.#sendAll(messages), { maxSize: () => this.#connection.batchSize() })
+  readonly #cancellations = new Batcher((ids) => this.#cancelAll(ids), { maxSize: () => this.#connection.batchSize() })
   readonly #lookUps = new Batcher(async ([id]) => [await this.#lookUp(id!)], {
     maxRequests: MAX_STATE_REQUESTS,
     maxCount: 1,
@@ -106,7 +112,8 @@ export class Queue<Body = unknown> {
     checkOptions(options, SEND_CHECKS)
     const json: string | undefined = JSON.stringify(body)
     if (json === undefined) throw new TypeError("A job's body must be a JSON value")
-    const { delayMs, key, deduplicationId, attributes, labels } = options
+    const delayMs = options.delayMs === undefined ? undefined : wholeMs(options.delayMs)
+    const { key, deduplicationId, attributes, labels } = options
     const rest = JSON.stringify({ delay_ms: delayMs, key, deduplication_id: deduplicationId, attributes, tags: labels })
     return this.#sends.add(rest === '{}' ? `{"body":${json}}` : `{"body":${json},${rest.slice(1)}`)
   }
@@ -146,7 +153,8 @@ export class Queue<Body = unknown> {
     const results: (string | ServiceError)[] = []
     try {
       await this.#connection.repeat(async (ageMs) => {
-        const request = { path: `${this.#path}/messages`, body: `${start},"request_age":${ageMs}}` }
+        const body = `${start},"request_age":${ageMs}}`
+        const request = { path: `${this.#path}/messages`, body, isExpected: hasResultFor(messages) }
         const response = await this.#connection.request<{ messages: SendResult[] }>(request)
         for (const [at, result] of response.messages.entries()) {
           if (typeof results[at] !== 'string') results[at] = result.state === 0 ? result.id : failureOf(result)
@@ -162,23 +170,24 @@ export class Queue<Body = unknown> {
   }
 
   async #cancelAll(ids: string[]): Promise<CancelResult[]> {
-    const response = await this.#call<{ messages: { result: CancelResult }[] }>(`${this.#path}/messages/cancel`, {
-      ids,
-    })
+    const path = `${this.#path}/messages/cancel`
+    const response = await this.#call<{ messages: { result: CancelResult }[] }>(path, { ids }, hasResultFor(ids))
     return response.messages.map(({ result }) => result)
   }
 
   async #lookUp(id: string): Promise<GroupState[] | null> {
     try {
-      return (await this.#call<{ groups: GroupState[] }>(`${this.#path}/jobs/${encodeURIComponent(id)}`)).groups
+      const path = `${this.#path}/jobs/${encodeURIComponent(id)}`
+      return (await this.#call<{ groups: GroupState[] }>(path, undefined, (json) => Array.isArray(json.groups))).groups
     } catch (error) {
       if (error instanceof ServiceError && error.code === UNKNOWN_JOB) return null
       throw error
     }
   }
 
-  #call<Response>(path: string, body?: object): Promise<Response> {
-    return this.#connection.repeat(() => this.#connection.request<Response>({ path, body: JSON.stringify(body) }))
+  #call<Response>(path: string, body?: object, isExpected = isQueue): Promise<Response> {
+    const request = { path, body: JSON.stringify(body), isExpected }
+    return this.#connection.repeat(() => this.#connection.request<Response>(request))
   }
 }
 

@@ -38,13 +38,14 @@ export async function startSetting(root) {
     return { worker, ...events }
   }
 
-  /** `decide` returns what to do with a request: 'pass', 'lose the response' or 'hang'. */
+  /** `decide` returns what to do with a request: 'pass', 'lose the response', 'hang', or [status, body]. */
   async function newProxy(decide) {
     const server = createServer(async (incoming, response) => {
       const { url, method, headers } = incoming
       const body = await text(incoming)
-      const action = decide({ url, body })
+      const action = await decide({ url, body })
       if (action === 'hang') return
+      if (Array.isArray(action)) return void response.writeHead(action[0]).end(action[1])
       const outgoing = request(connection.urls + url, { method, headers }, (answer) => {
         if (action === 'pass') answer.pipe(response.writeHead(answer.statusCode, answer.headers))
         else response.destroy()

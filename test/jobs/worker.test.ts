@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { PostponeJob, RejectJob } from 'milena/jobs'
 import t from 'tap'
+import { reasonOf } from '../../jobs/errors.ts'
 import { until } from '../harness/until.ts'
 import { startSetting } from './setting.ts'
 
@@ -94,8 +95,12 @@ t.test('a job outlasts its lock time, because the lock is renewed', async (t) =>
 t.test('the signal fires if the lock cannot be renewed in time', async (t) => {
   const queue = await newQueue()
   await queue.send(1)
-  const urls = await newProxy(({ body }) => (body.includes('"renew"') ? 'hang' : 'pass'))
-  const work = (job) => job.attempt > 1 || untilAborted(job)
+  let isCutOff = false
+  const urls = await newProxy(({ body }) => (isCutOff && body.includes('"renew"') ? 'hang' : 'pass'))
+  const work = (job) => {
+    isCutOff = job.attempt === 1
+    return isCutOff && untilAborted(job)
+  }
   const { completed, failed, errors } = newWorker(t, queue, work, { lockSeconds: 1, connection: { urls } })
   await until('the second attempt', () => completed.length > 0)
   t.match(errors[0], /lock of job .* is lost: it could not be renewed in time/)
@@ -180,4 +185,41 @@ t.test('a worker reports that its queue is missing, on stderr without a listener
   await rest('', { name: 'late', groups: [{ name: 'default' }] })
   await rest('/late/messages', { messages: [{ body: 1 }] })
   await until('the job', () => completed.length === 1)
+})
+
+t.test('a job that exceeds the time limit gets its signal and fails, whatever it does then', async (t) => {
+  const queue = await newQueue({ max_attempts: 1 })
+  const works = {
+    throws: untilAborted,
+    returns: ({ signal }) => once(signal, 'abort'),
+    hangs: () => new Promise(() => {}),
+  }
+  const ids = await sendAll(queue, [...Object.keys(works), 'quick'])
+  const { completed, failed, errors } = newWorker(t, queue, (job) => works[job.body]?.(job), { timeoutMs: 49.6 })
+  await until('the last job', () => completed.length > 0)
+  t.strictSame([completed, failed, errors], [['quick'], Object.keys(works), []])
+  await until('the dead letter', async () => (await queue.state(ids[2])).state === 'dead')
+  t.equal((await queue.state(ids[2])).lastError, 'The job has exceeded its time limit of 50 ms')
+})
+
+t.test('a computed delay is rounded, and one in the past means now', async (t) => {
+  const queue = await newQueue({ max_attempts: 1 })
+  await Promise.all([-3, 20.5].map((delayMs) => queue.send(delayMs, { delayMs })))
+  const seen = new Set()
+  const { worker, completed, failed, errors } = newWorker(t, queue, ({ body }) => {
+    if (seen.size < seen.add(body).size) throw new PostponeJob(body)
+  })
+  await until('both jobs', () => completed.length + failed.length === 2)
+  await worker.close({ waitMs: -0.5 })
+  t.strictSame([failed, errors], [[], []])
+})
+
+t.test('a reason has the messages of its causes, each once', async (t) => {
+  const refused = new AggregateError([new Error('refused ::1'), new Error('refused 127.0.0.1')])
+  t.equal(reasonOf(new Error('fetch failed', { cause: refused })), 'fetch failed: refused ::1: refused 127.0.0.1')
+  t.equal(reasonOf(new Error('no mail: 550', { cause: new Error('550') })), 'no mail: 550')
+  t.equal(reasonOf(new RejectJob('invalid', { cause: { field: 'to' } })), "invalid: { field: 'to' }")
+  const cycle = new Error('a')
+  cycle.cause = new Error('b', { cause: cycle })
+  t.equal(reasonOf(cycle), 'a: b')
 })

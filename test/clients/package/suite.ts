@@ -135,6 +135,13 @@ queue.send({ to: 1 })
 queue.send({ to: 'ada' }, { priority: 1 })
 // @ts-expect-error: the body has no such member.
 new Worker<Mail>('mail', (job) => job.body.from)
+interface Dated { at: Date; maybe?: Date; all: Date[]; any: unknown; next?: Dated; format(): string }
+new Worker<Dated>('mail', ({ body }): (string | undefined)[] => [body.at, body.maybe, body.all[0], body.next?.at])
+new Worker<Dated>('mail', (job) => job.body.any)
+// @ts-expect-error: a Date arrives as a string.
+new Worker<Dated>('mail', (job) => job.body.at.getTime())
+// @ts-expect-error: a method does not arrive.
+new Worker<Dated>('mail', (job) => job.body.format())
 `
 
 export async function suite(_target: Target, report: Report): Promise<void> {
