@@ -7,7 +7,7 @@ import { ClientError } from '../../client/errors.ts'
 import type { Address } from '../../host/network.ts'
 import { formatAddress } from '../../host/network.ts'
 import { type KafkaTarget, kafkaTarget } from '../connection/kafka-target.ts'
-import type { Settings } from '../connection/settings.ts'
+import { type Settings, serviceUrls } from '../connection/settings.ts'
 import type { Context } from '../context.ts'
 import { examineGroup, examineTopic, examineVisibility } from '../doctor/access.ts'
 import { examineBrokers, NO_BROKERS } from '../doctor/brokers.ts'
@@ -127,7 +127,7 @@ async function* examineAll(options: Options, context: Context): AsyncGenerator<F
   if (options.production) yield* await (await import('../doctor/review/review.ts')).review(working?.address, examiner)
   const isLocal = settings.bootstrap === undefined && settings['command-config'] === undefined
   const service = given ?? (isLocal && working !== undefined ? DEFAULT_SERVICE : undefined)
-  if (service !== undefined) yield await examineService(service, given !== undefined, examiner)
+  for (const url of service ? serviceUrls(service) : []) yield await examineService(url, given !== undefined, examiner)
   // This comes last, so that a connection that fails decides the exit code.
   if (working !== undefined && reachable.length > 0) {
     yield* examineCluster(working.address, reachable, options.production === true, examiner)

@@ -9,7 +9,7 @@ import { examples } from '../options.ts'
 import { ask } from '../output/prompt.ts'
 import type { HttpService } from '../rest/http.ts'
 import { logIn } from '../rest/keystone.ts'
-import { httpService } from '../rest/rest-client.ts'
+import { httpService, keySource } from '../rest/rest-client.ts'
 import { ADMIN, localPassword } from '../rest/sessions.ts'
 import { storeSession } from '../rest/token-file.ts'
 
@@ -39,6 +39,9 @@ export function register(login: Command, context: Context): void {
         { service, user, project, role, expires_at: until },
         `Logged in to ${service} as ${user}, in ${place}, until ${until}.`,
       )
+      if (settings['access-key'] !== undefined) {
+        output.warn(`commands go on using the access key ${keySource(settings)}, and not this login`)
+      }
       if (context.options.service !== undefined && service !== DEFAULT_SERVICE) {
         output.note(`Commands need the same --service. To save it: milena profiles set NAME --service ${service} --use`)
       }

@@ -13,11 +13,11 @@ export function register(logout: Command, context: Context): void {
     const settings = await context.settings()
     const http = httpService(settings)
     const all = readSessions()
-    const own = all.filter(({ service }) => service === http.url)
+    const own = all.filter(({ service }) => http.sharesNodeWith(service))
     // Forgotten first, so that no token stays on this machine if the service cannot be reached.
     if (own.length > 0) writeSessions(all.filter((session) => !own.includes(session)))
     const end = async (session: StoredSession): Promise<void> => {
-      const service = httpService(settings)
+      const service = httpService({ ...settings, service: session.service })
       if (await maySend(service, session)) await revoke(service, session.token)
       else context.output.warn(`a token is deleted but not revoked: what listens at ${http.url} does not know it`)
     }

@@ -9,5 +9,9 @@ import { printKeyVariables } from '../rest/key-variables.ts'
 export function register(command: Command, context: Context): void {
   examples(command, 'eval "$(milena sqs-env)"', 'milena sqs-env --json')
     .description('Print the environment variables that an AWS SDK needs for SQS. The first use creates an access key')
-    .action(() => printKeyVariables(context, 'milena sqs-env', sqsEnvironment))
+    .action(() =>
+      printKeyVariables(context, 'milena sqs-env', async ({ access, secret }, rest) =>
+        sqsEnvironment(await rest.node(), access, secret),
+      ),
+    )
 }

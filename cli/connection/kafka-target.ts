@@ -8,7 +8,7 @@ import type { TlsClientOptions } from '../../host/tls.ts'
 import { UsageError } from '../arguments.ts'
 import { DEFAULT_BOOTSTRAP } from '../option-table.ts'
 import { ClientFile, rethrowAsUsage, type Surroundings } from './client-file.ts'
-import { checkSetting, type Settings } from './settings.ts'
+import { checkSetting, type Settings, serviceUrls } from './settings.ts'
 
 export interface KafkaTarget {
   readonly bootstrap: readonly Address[]
@@ -51,7 +51,7 @@ function protocolOf(file: ClientFile, { tls, ca, cert, mechanism }: Settings): s
 
 /** Throws UsageError if only the REST API of another machine is given: the local broker is not its cluster. */
 function defaultBootstrap({ service }: Settings): string {
-  if (service === undefined || /^(127\.[\d.]+|localhost|\[::1\])$/.test(new URL(service).hostname))
-    return DEFAULT_BOOTSTRAP
+  const isLocal = (url: string) => /^(127\.[\d.]+|localhost|\[::1\])$/.test(new URL(url).hostname)
+  if (service === undefined || serviceUrls(service).every(isLocal)) return DEFAULT_BOOTSTRAP
   throw new UsageError(`this command uses the Kafka protocol; give a broker of ${service} with --bootstrap HOST:PORT`)
 }

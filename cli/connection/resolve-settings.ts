@@ -6,6 +6,7 @@
 // of --profile, and the last source is left out if an earlier one names another address. Likewise, a source that
 // is overridden by one with another schema registry loses its login for the registry.
 
+import { variable } from '../../jobs/variables.ts'
 import { UsageError } from '../arguments.ts'
 import { profileNamed, readProfiles } from './profile-file.ts'
 import { checkSetting, isSettingName, type Settings, settingNames, settingRows, variableOf } from './settings.ts'
@@ -83,7 +84,8 @@ export function settingsOfOptions({ bootstrap, service, registry, commandConfig,
 function settingsOfVariables(): Settings {
   const settings: Settings = {}
   for (const name of settingNames) {
-    const value = process.env[variableOf(name)]
+    // A password may begin or end with a space.
+    const value = name.endsWith('password') ? process.env[variableOf(name)] : variable(variableOf(name))
     if (value) settings[name] = checkSetting(name, value, variableOf(name))
   }
   return settings

@@ -2,8 +2,9 @@
 
 import { parseBootstrap } from '../../client/connection/bootstrap.ts'
 import { MECHANISMS, mechanismNamed } from '../../client/connection/sasl/mechanisms.ts'
+import { normalUrl, normalUrls } from '../../jobs/variables.ts'
 import { UsageError } from '../arguments.ts'
-import { DEFAULT_BOOTSTRAP, DEFAULT_REGISTRY, DEFAULT_SERVICE } from '../option-table.ts'
+import { DEFAULT_BOOTSTRAP, DEFAULT_REGISTRY } from '../option-table.ts'
 
 /** A `secret` is never taken from the command line, where other users can see it, and never printed. */
 type Kind = 'text' | 'flag' | 'file' | 'secret'
@@ -19,7 +20,7 @@ export const settingRows = {
   user: { kind: 'text', summary: 'User name, for SASL and the REST API' },
   password: { kind: 'secret', summary: "The user's password" },
   'oauth-token': { kind: 'secret', summary: 'Access token for OAUTHBEARER' },
-  service: { kind: 'text', summary: 'URL of the REST API' },
+  service: { kind: 'text', summary: 'URL of the REST API, or those of several nodes with commas' },
   project: { kind: 'text', summary: 'Project of the REST API' },
   token: { kind: 'secret', summary: 'Token for the REST API, instead of a password' },
   'access-key': { kind: 'text', summary: 'Access key for the REST API, instead of a password' },
@@ -57,14 +58,15 @@ export function checkSetting(name: SettingName, value: string, source: string): 
     return value.toUpperCase()
   }
   if (name !== 'service' && name !== 'registry') return value
-  const url = URL.parse(value.includes('://') ? value : `http://${value.replace(/^:?(?=\d+$)/, '127.0.0.1:')}`)
-  // A password with a slash makes the URL invalid, and must not be shown either.
-  const hasLogin = url === null ? value.includes('@') : url.username !== '' || url.password !== ''
-  if (hasLogin) throw new UsageError(`${source}: the URL must not hold a user or a password`)
-  const example = name === 'service' ? DEFAULT_SERVICE : DEFAULT_REGISTRY
-  if (url === null || !/^https?:$/.test(url.protocol)) throw refuse(`write a URL, for example ${example}`)
-  return url.origin + url.pathname.replace(/\/+$/, '')
+  try {
+    return name === 'service' ? normalUrls(value).join() : normalUrl(value, DEFAULT_REGISTRY)
+  } catch (error) {
+    throw error instanceof TypeError ? new UsageError(`${source}: ${error.message}`) : error
+  }
 }
+
+/** Takes the setting service in its normal form. */
+export const serviceUrls = (service: string): string[] => service.split(',')
 
 /** Whether the addresses are those of the broker that `npm start` runs. */
 export const isLocalBootstrap = (bootstrap: string): boolean =>

@@ -2,12 +2,15 @@
 
 import { isUtf8 } from 'node:buffer'
 import { CommandFailure } from '../failure.ts'
+import { jsonLineCheck } from './broken-json.ts'
 
 export interface TextRules {
   /** Its bytes may be control characters. */
   readonly keySeparator?: Buffer | undefined
   /** The lines are wanted even if they look like one document. */
   readonly isAnyText?: boolean | undefined
+  /** A line that was meant as JSON must be valid. */
+  readonly checksJson?: boolean | undefined
   /** Otherwise text in another encoding passes, with a warning. */
   readonly needsUtf8?: boolean | undefined
   /** The caller judges a line that is not UTF-8, so there is no warning. */
@@ -39,6 +42,7 @@ export function lineCheck(rules: TextRules): (number: number, line: Buffer) => v
   const { keySeparator, needsUtf8, onWarning } = rules
   const delimiters = [TAB, FF, ...(keySeparator ?? [])]
   const mayBeDocument = keySeparator === undefined && !rules.isAnyText
+  const checkJson = rules.checksJson ? jsonLineCheck(onWarning) : null
   const firstLines: string[] = []
   let unicodeCount = 0
   let hasWarned = false
@@ -58,6 +62,7 @@ export function lineCheck(rules: TextRules): (number: number, line: Buffer) => v
       firstLines.push(line.toString().trimEnd())
       checkNoDocument(firstLines.join('\n').trimStart())
     }
+    if (isUnicode) checkJson?.(number, line.toString())
     if (isUnicode || hasWarned || rules.isAnyEncoding) return
     if (needsUtf8) throw notUtf8(`line ${number}`)
     onWarning?.(`line ${number} is not UTF-8, and its bytes are kept; if the input is binary, it needs --whole`)

@@ -4,12 +4,14 @@ import type { Agent, IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { keepDigits, tryJson } from '../../protocol/json.ts'
-import type { Settings } from '../connection/settings.ts'
+import { type Settings, serviceUrls } from '../connection/settings.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { readPemFile } from '../text-file.ts'
 import { isLocalPort, provenConnection, type Secret } from './proven-connection.ts'
 
 const CONNECT_TIMEOUT_MS = 10_000
+/** A node of a list that has not responded by then is passed over. */
+const PROBE_MS = 2000
 /** Longer than a long poll, and than a resend with its last append. */
 const RESPONSE_TIMEOUT_MS = 130_000
 /** The limit for the sum of the waits between the attempts of one call. */
@@ -51,14 +53,41 @@ export class RestFailure extends CommandFailure {
 }
 
 export class HttpService {
-  /** Without a final slash; may have a path prefix. */
+  /** The setting service: one URL, or those of several nodes. Each may have a path prefix, and has no final slash. */
   readonly url: string
   readonly #settings: Settings
   #agent: Agent | undefined
+  #node: Promise<string> | undefined
 
   constructor(url: string, settings: Settings) {
     this.url = url
     this.#settings = settings
+  }
+
+  /** Whether a setting names one of this service's nodes. */
+  sharesNodeWith(service: string): boolean {
+    return serviceUrls(service).some((url) => serviceUrls(this.url).includes(url))
+  }
+
+  /** The URL that gets every call: the first at which the REST API responds. */
+  node(): Promise<string> {
+    this.#node ??= this.#firstResponding(serviceUrls(this.url))
+    return this.#node
+  }
+
+  /** If none responds, the call itself reports what is wrong with the first. */
+  async #firstResponding(urls: readonly string[]): Promise<string> {
+    for (const url of urls.length > 1 ? urls : []) {
+      const signal = AbortSignal.timeout(PROBE_MS)
+      try {
+        const probe = { method: 'GET', path: '/v3', signal }
+        const { body } = await new HttpService(url, this.#settings).exchange<{ version?: { id?: unknown } }>(probe)
+        if (body?.version?.id !== undefined) return url
+      } catch (error) {
+        if (!(error instanceof CommandFailure || signal.aborted)) throw error
+      }
+    }
+    return urls[0]!
   }
 
   /**
@@ -66,15 +95,16 @@ export class HttpService {
    * connection has to prove that too. Rejects with CommandFailure.
    */
   async requireProof(secret: Secret): Promise<boolean> {
-    if (!isLocalPort(this.url)) return false
-    const first = await provenConnection(this.url, secret).catch((error: unknown) => {
+    const url = await this.node()
+    if (!isLocalPort(url)) return false
+    const first = await provenConnection(url, secret).catch((error: unknown) => {
       throw error instanceof CommandFailure ? error : this.#unreachable(error)
     })
     if (first === null) return false
     first.destroy()
     const proven = async () => {
-      const socket = await provenConnection(this.url, secret)
-      if (socket === null) throw new RestFailure(401, `another broker or program now listens at ${this.url}`)
+      const socket = await provenConnection(url, secret)
+      if (socket === null) throw new RestFailure(401, `another broker or program now listens at ${url}`)
       return socket
     }
     this.#agent = new (await import('node:http')).Agent({ keepAlive: true })
@@ -99,7 +129,7 @@ export class HttpService {
     const isSuccess = status >= 200 && status < 300
     if (isSuccess && body !== undefined) return { headers, body: call.revive?.(body, text) ?? body }
     if (typeof body?.error_msg === 'string') throw new RestFailure(status, body.error_msg)
-    const message = `${this.url} responded with the status ${status}, but not as Milena's REST API does`
+    const message = `${await this.node()} responded with the status ${status}, but not as Milena's REST API does`
     throw new CommandFailure(message, ExitCode.UNREACHABLE, 'Check the URL of --service, and any proxy before it.')
   }
 
@@ -121,14 +151,15 @@ export class HttpService {
   }
 
   async #send({ method, path, headers, body, signal }: HttpCall) {
-    const isSecure = this.url.startsWith('https:')
+    const url = await this.node()
+    const isSecure = url.startsWith('https:')
     const { Agent, request } = isSecure ? await import('node:https') : await import('node:http')
     const tls = isSecure && this.#agent === undefined ? await this.#tlsOptions() : {}
     this.#agent ??= new Agent({ keepAlive: true, ...tls })
     const content = body && { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }
     const options = { method, agent: this.#agent, headers: { ...content, ...headers }, ...(signal && { signal }) }
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const outgoing = request(this.url + path, { ...options, timeout: CONNECT_TIMEOUT_MS }, resolve)
+      const outgoing = request(url + path, { ...options, timeout: CONNECT_TIMEOUT_MS }, resolve)
       // This timeout replaces the first one when the socket has connected.
       outgoing.setTimeout(RESPONSE_TIMEOUT_MS, () => outgoing.destroy(new Error('no response in time')))
       outgoing.on('error', reject).end(body)

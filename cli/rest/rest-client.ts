@@ -3,6 +3,7 @@
 //   const rest = await restClient(context)
 //   const { queues } = await rest.call<QueueList>('GET', `${await rest.projectPath()}/queues`, { query: { name } })
 
+import { variable } from '../../jobs/variables.ts'
 import { UsageError } from '../arguments.ts'
 import { isLocalBootstrap, type Settings } from '../connection/settings.ts'
 import type { Context } from '../context.ts'
@@ -27,8 +28,8 @@ export interface RestOptions {
   readonly revive?: HttpCall['revive']
 }
 
-export async function restClient(context: Context): Promise<RestClient> {
-  const settings = await context.settings()
+export async function restClient(context: Context, given?: Settings): Promise<RestClient> {
+  const settings = given ?? (await context.settings())
   return new RestClient({ http: httpService(settings), settings, warn: (text) => context.output.warn(text) })
 }
 
@@ -41,6 +42,10 @@ export function httpService(settings: Settings): HttpService {
   }
   return new HttpService(service ?? DEFAULT_SERVICE, settings)
 }
+
+/** Follows the words "the access key". */
+export const keySource = ({ 'access-key': key }: Settings): string =>
+  key === variable('MILENA_ACCESS_KEY') ? 'in MILENA_ACCESS_KEY' : 'of the profile or of -X'
 
 export class RestClient {
   readonly #source: SessionSource
@@ -58,10 +63,19 @@ export class RestClient {
     this.#key = access === undefined || secret === undefined ? null : { access, secret }
   }
 
+  /** The URL of the node that gets the calls. */
+  node(): Promise<string> {
+    return this.#source.http.node()
+  }
+
   /** `/v2/PROJECT_ID`, which the paths of a project's resources begin with. */
   async projectPath(): Promise<string> {
+    return `/v2/${(await this.project()).id}`
+  }
+
+  async project(): Promise<Project> {
     const project = this.#key === null ? (await this.#currentSession()).project : await this.#projectOfKey()
-    if (project != null) return `/v2/${project.id}`
+    if (project != null) return project
     const hint = 'Name a project in which the user has a role: milena login --project NAME, or -X project=NAME'
     throw new CommandFailure('the credentials are for no project', ExitCode.DENIED, hint)
   }
@@ -70,7 +84,13 @@ export class RestClient {
   async call<Body = null>(method: string, path: string, { query, body, ...others }: RestOptions = {}): Promise<Body> {
     const text = typeof body === 'object' ? JSON.stringify(body) : body
     const call = { method, path: path + queryText(query ?? {}), body: text, ...others }
-    if (this.#key !== null) return this.#exchange(call, signatureHeaders(this.#key.access, this.#key.secret, call))
+    if (this.#key !== null) {
+      return this.#exchange<Body>(call, signatureHeaders(this.#key.access, this.#key.secret, call)).catch((error) => {
+        if (!(error instanceof RestFailure) || error.status !== 401) throw error
+        const hint = `This command has used the access key ${keySource(this.#source.settings)}. Replace or remove it.`
+        throw new RestFailure(401, error.message, hint)
+      })
+    }
     const used = await this.#currentSession()
     try {
       return await this.#exchange(call, { 'x-auth-token': used.token })

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { UsageError } from '../arguments.ts'
-import type { Settings } from '../connection/settings.ts'
+import { type Settings, serviceUrls } from '../connection/settings.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { DEFAULT_SERVICE } from '../option-table.ts'
 import { readSmallFile } from '../text-file.ts'
@@ -34,8 +34,10 @@ export async function findSession(source: SessionSource, refused?: string): Prom
     return sessionOfToken(http, token, project)
   }
   if (password !== undefined) return byPassword(source, password, refused)
+  // A token goes only to a node that was named at its login.
+  const node = await http.node()
   const login = readSessions().find(
-    (one) => one.service === http.url && one.origin === 'login' && one.user === (user ?? one.user),
+    (one) => serviceUrls(one.service).includes(node) && one.origin === 'login' && one.user === (user ?? one.user),
   )
   if (
     login !== undefined &&
@@ -69,8 +71,8 @@ export async function findSession(source: SessionSource, refused?: string): Prom
 export const maySend = async (http: HttpService, { token, needsProof }: StoredSession): Promise<boolean> =>
   !needsProof || (await http.requireProof({ token }))
 
-const passwordFiles = ({ url }: HttpService, user: string): string[] =>
-  url === DEFAULT_SERVICE && user === ADMIN ? PASSWORD_FILES.filter((path) => existsSync(path)) : []
+const passwordFiles = (http: HttpService, user: string): string[] =>
+  http.sharesNodeWith(DEFAULT_SERVICE) && user === ADMIN ? PASSWORD_FILES.filter((path) => existsSync(path)) : []
 
 /** The password that a broker in this directory has generated, if that broker is the one at the default address. */
 export async function localPassword(http: HttpService, user: string): Promise<string | null> {

@@ -75,3 +75,20 @@ t.test('a stray control character in a long text is kept, with one warning', asy
   )
   await t.rejects(read(`${text}\0\xff\n`), { message: /^line 101 is not text/ })
 })
+
+t.test('where JSON is checked, a line that was meant as JSON is refused with its number', async (t) => {
+  const broken = ['{"a": NaN}', '{"a": 1,}', '{"a": 1},', "{'a': 1}", '{a: 1}', '{"a": 1', '{"a":1}{"a":2}', '[1, 2,]']
+  for (const line of [...broken, '[{"a": None}]', '{\\"a\\": 1}', '{\xe2\x80\x9ca\xe2\x80\x9d: 1}']) {
+    await t.rejects(read(`text\n\n${line}\n`, { checksJson: true }), /^line 3 is not valid JSON .*--text/, line)
+    t.strictSame(await read(`text\n${line}\n`), ['text', line])
+  }
+})
+
+t.test('where JSON is checked, other text gets one warning, and only among objects', async (t) => {
+  const warnings: string[] = []
+  const options = { checksJson: true, onWarning: (text: string) => warnings.push(text) }
+  await read('[INFO] started\n{name} is missing\n7\n"quoted"\n[12:00:00,123] done\n', options)
+  t.strictSame(warnings, [])
+  await read('1, "b": 2}\n{"a": 1}\nend\n', options)
+  t.match(warnings, [/^line 1 is not JSON/])
+})

@@ -44,3 +44,29 @@ t.test('milena sqs-env creates one access key, and keeps it private', async (t) 
   t.equal(await run(), lines.join(''))
   t.equal(statSync(join(home, 'milena', 'sqs-keys.json')).mode & 0o777, 0o600)
 })
+
+t.test('the commands take a list of nodes, and say when the key of the variables is stale', async (t) => {
+  const home = mkdtempSync(join(tmpdir(), 'milena-jobs-env-'))
+  t.teardown(() => rmSync(home, { recursive: true, force: true }))
+  const properties = { 'milena.service.admin.password': PASSWORD, 'milena.service.password.cost': 1 }
+  await using broker = await Broker.start({ sqs: true, properties })
+  const url = broker.serviceUrls[0]!
+  const stale = {
+    MILENA_SERVICE: `${url}/no-route, ${url.slice(7)}/\r`,
+    MILENA_ACCESS_KEY: 'OLD',
+    MILENA_SECRET_KEY: 'x',
+  }
+  const run = (variables: object, ...words: string[]) => {
+    const env = { XDG_CONFIG_HOME: home, MILENA_PASSWORD: PASSWORD, ...variables }
+    return promisify(execFile)(process.execPath, [...sourceCommand(join(import.meta.dirname, '../..')), ...words], {
+      env,
+    })
+  }
+  await t.rejects(run(stale, 'queues', 'list'), { stderr: /the access key in MILENA_ACCESS_KEY/ })
+  const { stdout, stderr } = await run(stale, 'jobs-env', '--json')
+  t.match(stderr, /refuses the access key in MILENA_ACCESS_KEY/)
+  const fresh = JSON.parse(stdout)
+  t.equal(fresh.MILENA_SERVICE, `${url}/no-route,${url}`)
+  t.strictSame({ ...(await run(fresh, 'jobs-env', '--json')) }, { stdout, stderr: '' })
+  t.equal(JSON.parse((await run(fresh, 'sqs-env', '--json')).stdout).AWS_ENDPOINT_URL_SQS, url)
+})

@@ -1,9 +1,9 @@
 // milena queues schedules list | describe | set | pause | resume | delete
 
 import type { Command } from 'commander'
-import { tryJson } from '../../../protocol/json.ts'
 import type { ShownSchedule, WholeSchedule } from '../../../service/api/dms/queues/schedules.ts'
 import type { Context } from '../../context.ts'
+import { bodyJson } from '../../input/broken-json.ts'
 import { destructive, examples, keyValue, repeated } from '../../options.ts'
 import { findQueue } from './api.ts'
 import { labels, timeText } from './messages.ts'
@@ -118,7 +118,7 @@ export function registerSchedules(queues: Command, context: Context): void {
 
 /** Written as text, so that numbers keep every digit, and the service sees an attribute that is repeated. */
 function requestText(body: string, { cron, timeZone, label = [], attribute = [], key, text }: SetOptions): string {
-  const json = !text && tryJson(body) !== undefined ? body : JSON.stringify(body)
+  const json = bodyJson('the body', body, text)
   const pairs = attribute.map((pair) => pair.map((part) => JSON.stringify(part)).join(':'))
   const message = `{"body":${json},"attributes":{${pairs.join()}},${JSON.stringify({ tags: label, key }).slice(1)}`
   return `{"message":${message},${JSON.stringify({ cron, time_zone: timeZone }).slice(1)}`

@@ -3,12 +3,12 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { textOf } from '../../../client/records/record.ts'
 import { encodingOf } from '../../../host/config-file.ts'
-import { tryJson } from '../../../protocol/json.ts'
 import { MAX_DELAY_MS } from '../../../protocol/records/queue-headers.ts'
 import type { SendResult } from '../../../service/api/dms/queues/send.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure } from '../../failure.ts'
+import { bodyJson } from '../../input/broken-json.ts'
 import { openInput } from '../../input/message-input.ts'
 import { notUtf8 } from '../../input/not-lines.ts'
 import { duration, examples, keyValue, repeated } from '../../options.ts'
@@ -49,7 +49,7 @@ export function registerSend(queues: Command, context: Context): void {
     'milena queues send orders --whole --file order.json',
     `milena queues send payments '{"charge": 7}' --key customer-12 --deduplication-id charge-7`,
   )
-    .description('Send messages. Valid JSON is sent as it is, and any other text as a string')
+    .description('Send messages. Valid JSON is sent as it is, and other text as a string. Broken JSON is refused')
     .argument('<queue>')
     .argument('[bodies...]', 'Without any, each line of the standard input is a message')
     .option('--file <file>', 'Read the lines from this file')
@@ -76,6 +76,7 @@ export function registerSend(queues: Command, context: Context): void {
       const onId = (id: string) => (context.output.isJson ? ids.push(id) : context.output.line(id))
       const sender = new Sender(await findQueue(context, name), options, options.ids ? onId : null)
       const given = [bodies.map((text, index) => ({ place: `message ${index + 1}`, text }))]
+      for (const { place, text } of given[0]!) bodyJson(place, text, options.text)
       try {
         for await (const inputs of bodies.length > 0 ? given : inputsOf(context, options)) {
           for (const input of inputs) {
@@ -106,7 +107,7 @@ async function* inputsOf(context: Context, options: SendOptions): AsyncGenerator
   const { output } = context
   const { file, text: isAnyText, raw: isRaw, whole: isWhole } = options
   const onWarning = (text: string) => output.warn(text)
-  const input = await openInput(file, { isAnyText, isRaw, isWhole, needsUtf8: true, onWarning })
+  const input = await openInput(file, { isAnyText, isRaw, isWhole, needsUtf8: true, checksJson: !isAnyText, onWarning })
   if (input.isTyped) output.note(`${isWhole ? 'The input' : 'Each line'} is a message. End with Ctrl-D.`)
   for await (const lines of input.read(context.interruption())) {
     yield lines.map(({ number, bytes }) =>
@@ -156,12 +157,14 @@ class Sender {
 
   /** Everything before a bad input is sent, so that the user can go on from there. */
   async add({ place, text }: Input): Promise<void> {
-    if (text === null) {
+    let json: string
+    try {
+      if (text === null) throw notUtf8(place)
+      json = `{"body":${bodyJson(place, text, this.#isText)},${this.#rest}`
+    } catch (error) {
       await this.flush()
-      throw notUtf8(place)
+      throw error
     }
-    const isJson = !this.#isText && tryJson(text) !== undefined
-    const json = `{"body":${isJson ? text : JSON.stringify(text)},${this.#rest}`
     const size = Buffer.byteLength(json)
     if (this.#batch.length === MAX_MESSAGES || this.#size + size > MAX_PAYLOAD_SIZE) await this.flush()
     this.#batch.push({ place, json })
