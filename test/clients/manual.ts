@@ -5,9 +5,9 @@
 // With --print, it also shows what each block has printed, from which a page's samples of output are taken.
 //
 // The blocks of a page run in one shell, in order, and the first command that fails ends the page. The shell starts in
-// an empty directory in which `npm start`, `npm run cluster`, `./milena`, `milena` and the package's exports work, and
-// in which the SQS clients are installed. It has a network of its own with loopback alone, so the default ports are
-// free, and every process that it starts ends with it.
+// an empty directory in which `npm start`, `npm run cluster`, `./milena`, `milena`, `npx milena` and the package's
+// exports work, and in which the Kafka and SQS clients are installed. It has a network of its own with loopback alone,
+// so the default ports are free, and every process that it starts ends with it.
 //
 // A comment on the line before a block changes how the block is run:
 //
@@ -36,10 +36,9 @@ import { sqsModules } from './sqs/install.ts'
 
 const PAGES = [
   'README.md',
-  'docs/start/first-topic.md',
+  'docs/start/install.md',
   'docs/start/first-cluster.md',
   'docs/start/first-queue.md',
-  'docs/start/first-instance.md',
   'docs/guides/audit.md',
   'docs/guides/balancing.md',
   'docs/guides/change-voters.md',
@@ -67,8 +66,7 @@ const REFERENCES: Readonly<Record<string, () => string>> = {
   'docs/reference/cli.md': () =>
     'echo one | milena produce orders\nmilena profiles set other --bootstrap 127.0.0.1:9092',
   'docs/reference/delay-and-views.md': () => '',
-  'docs/reference/instance-api.md': () =>
-    blocksOf('docs/reference/rest.md')[0]!.text + blocksOf('docs/start/first-instance.md')[1]!.text,
+  'docs/reference/instances.md': () => '',
   'docs/reference/logging.md': () => '',
   'docs/reference/queues.md': () => `milena queues create orders --group billing
 id=$(milena queues send orders one --ids)
@@ -190,10 +188,13 @@ function prepare(scratch: string): string {
   for (const directory of [clone, bin]) mkdirSync(directory)
   const command = [process.execPath, ...milenaCommand(checkout)].map((word) => `'${word}'`).join(' ')
   writeFileSync(join(bin, 'milena'), `#!/bin/sh\nexec ${command} "$@"\n`, { mode: 0o755 })
+  writeFileSync(join(bin, 'npx'), '#!/bin/sh\nexec "$@"\n', { mode: 0o755 })
   symlinkSync(process.execPath, join(bin, 'node'))
   symlinkSync(join(bin, 'milena'), join(clone, 'milena'))
   symlinkSync(join(checkout, 'dist'), join(clone, 'dist'))
   symlinkSync(modules, join(clone, 'node_modules'))
+  mkdirSync(join(scratch, 'node_modules'))
+  symlinkSync(join(checkout, 'node_modules', '@platformatic'), join(scratch, 'node_modules', '@platformatic'))
   const { name, type, exports, scripts } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8'))
   const { start, cluster } = scripts
   writeFileSync(join(clone, 'package.json'), JSON.stringify({ name, type, exports, scripts: { start, cluster } }))

@@ -1,4 +1,4 @@
-"""Validates /openapi.json, generates a client from it as docs/guides/openapi.md says, and works a queue with it."""
+"""Validates /openapi.json, generates a client from it as docs/guides/cloud-clients.md says, and works a queue."""
 
 import json
 import os

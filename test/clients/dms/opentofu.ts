@@ -1,4 +1,4 @@
-// OpenTofu with the Kafka provider: the first example of docs/guides/terraform.md, as printed, against an instance.
+// OpenTofu with the Kafka provider: the example of docs/guides/cloud-clients.md, as printed, against an instance.
 
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
@@ -11,7 +11,7 @@ const TOFU_VERSION = '1.11.5'
 export const PROVIDER = 'github.com/Mongey/terraform-provider-kafka'
 const INSTALL_LIMIT_MS = 600_000
 const ROOT_PASSWORD = 'Secret-pass-1'
-const MANUAL = join(import.meta.dirname, '..', '..', '..', 'docs/guides/terraform.md')
+const MANUAL = join(import.meta.dirname, '..', '..', '..', 'docs/guides/cloud-clients.md')
 
 /** Without optimisation the build is shorter. The standard library keeps its flags, and so its place in Go's cache. */
 const BUILD_FLAGS = [

@@ -190,7 +190,7 @@ function checkDependencies(cwd: string): void {
   const nameIn = (path: string) => path.replace(/^.*node_modules\/|\/package\.json$/g, '')
   const installed = globSync('**/node_modules/{*,@*/*}/package.json', { cwd })
     .map((path) => `${nameIn(path)}@${readJson(cwd, path).version}`)
-    .filter((name) => !/^(milena|kafkajs)@/.test(name))
+    .filter((name) => !name.startsWith('milena@'))
   const locked = Object.entries<Record<string, unknown>>(readJson(root, 'package-lock.json').packages)
     .filter(([path, { dev }]) => path !== '' && !dev)
     .map(([path, { version, optional }]) => ({ name: `${nameIn(path)}@${version}`, optional }))
@@ -201,8 +201,7 @@ function checkDependencies(cwd: string): void {
 async function install(project: string, source: string): Promise<void> {
   mkdirSync(project)
   await run('npm', ['init', '--yes'], { cwd: project })
-  const flags = ['--save-dev', ...QUIETLY]
-  await run('npm', ['install', ...flags, 'kafkajs@2', source], { cwd: project, timeoutMs: INSTALL_TIMEOUT_MS })
+  await run('npm', ['install', ...QUIETLY, source], { cwd: project, timeoutMs: INSTALL_TIMEOUT_MS })
 }
 
 async function checkUse(report: Report, source: string, cwd: string): Promise<void> {
@@ -214,6 +213,7 @@ async function checkUse(report: Report, source: string, cwd: string): Promise<vo
   })
   await report.check(`${source}: npx milena serve serves a client, and stops at Ctrl-C`, () => serveByNpx(cwd))
   await report.check(`${source}: the manual's example passes, and its process ends`, async () => {
+    await run('npm', ['install', ...QUIETLY, '@platformatic/kafka@2'], { cwd, timeoutMs: INSTALL_TIMEOUT_MS })
     writeFileSync(join(cwd, 'letters.test.mjs'), manualExample())
     expect(await run(node, ['--test', '--test-reporter=tap'], { cwd }), /^ok 1 - a letter arrives$/m, /^# fail 0$/m)
   })
@@ -246,7 +246,7 @@ async function checkUse(report: Report, source: string, cwd: string): Promise<vo
 }
 
 function manualExample(): string {
-  const blocks = readFileSync(join(root, 'docs/start/first-test.md'), 'utf8').matchAll(/^```js\n(.*?)^```$/gms)
+  const blocks = readFileSync(join(root, 'docs/start/install.md'), 'utf8').matchAll(/^```js\n(.*?)^```$/gms)
   const example = Array.from(blocks, ([, code]) => code!).find((code) => code.includes('Broker.start('))
   assert.ok(example !== undefined && /^ +assert\b/m.test(example), 'the manual has an example with an assertion')
   return example

@@ -1,4 +1,4 @@
-// HTTP access to the topics of an instance (docs/reference/instance-api.md). Each node's REST listener serves it for
+// HTTP access to the topics of an instance (docs/reference/instances.md). Each node's REST listener serves it for
 // all instances, under the path that `rest_connect_address` ends with. Its callers are the instance's own users.
 
 import { Type } from 'typebox'

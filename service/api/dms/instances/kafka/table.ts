@@ -1,4 +1,4 @@
-// The routes for what is inside an instance (docs/reference/instance-api.md). They act through the instance's Kafka
+// The routes for what is inside an instance (docs/reference/instances.md). They act through the instance's Kafka
 // protocol.
 
 import type { Route } from '../../../../http/route.ts'
