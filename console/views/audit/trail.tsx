@@ -141,12 +141,12 @@ function Events({ filter }: { filter: Query }) {
           { title: 'Time', kind: 'narrow', cell: ({ time }) => <Time value={time} /> },
           { title: 'User', kind: 'narrow', cell: userCell },
           { title: 'Operation', kind: 'narrow', cell: ({ operation }) => operation },
+          { title: 'Outcome', kind: 'narrow', cell: outcomeCell },
           {
             title: 'Resource',
             kind: 'fill',
             cell: ({ summary }) => <span title={summary}>{withQueueNames(summary, found.queue_labels)}</span>,
           },
-          { title: 'Outcome', kind: 'narrow', cell: outcomeCell },
         ]}
       />
       <ErrorNotice error={error} />

@@ -41,13 +41,13 @@ function numberColumn(title: string, field: keyof Client, format: (value: number
 
 const COLUMNS: readonly Column<Client>[] = [
   { title: 'Client', sort: 'client_id', kind: 'fill', cell: (one) => twoLines(one.client_id ?? NONE, softwareOf(one)) },
+  { title: 'Findings', cell: (client) => <Findings {...client} /> },
   { title: 'User', sort: 'user', cell: ({ user, address }) => twoLines(user ?? 'Not logged in', address) },
   numberColumn('In', 'bytes_in_per_second', byteRate),
   numberColumn('Out', 'bytes_out_per_second', byteRate),
   numberColumn('Requests', 'requests_per_second', (rate) => `${formatCompact(rate)}/s`),
   numberColumn('Throttled', 'throttled_ms', (ms) => (ms === 0 ? NONE : formatDuration(ms))),
   numberColumn('Connections', 'connections', formatNumber),
-  { title: 'Findings', cell: (client) => <Findings {...client} /> },
 ]
 
 export function Clients() {

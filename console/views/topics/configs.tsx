@@ -99,9 +99,14 @@ function inWords(name: string, value: string | null): string | null {
   return name.endsWith('.ms') ? formatDuration(value) : name.endsWith('.bytes') ? formatBytes(value) : null
 }
 
+/** It can break after each dot. A long name or class would otherwise leave no room for the fields. */
+const Dotted = ({ text }: { text: string }) => (
+  <span class="mono">{text.split(/(?<=[a-z]\.)/).flatMap((part) => [part, <wbr />])}</span>
+)
+
 const Value = ({ name, value }: { name: string; value: string | null }) => (
   <>
-    {value ? <span class="mono">{value}</span> : <span class="muted">{value === null ? 'not set' : 'empty'}</span>}{' '}
+    {value ? <Dotted text={value} /> : <span class="muted">{value === null ? 'not set' : 'empty'}</span>}{' '}
     {inWords(name, value) && <span class="muted nowrap">({inWords(name, value)})</span>}
   </>
 )
@@ -149,7 +154,7 @@ function ConfigTable({ edits, onEdit, ...page }: ConfigTableProps) {
       rowKey={({ name }) => name}
       details={({ documentation }) => <p class="muted">{documentation ?? 'This config has no description.'}</p>}
       columns={[
-        { title: 'Name', cell: ({ name }) => <span class="mono">{name}</span> },
+        { title: 'Name', cell: ({ name }) => <Dotted text={name} /> },
         { title: 'Value', cell: value },
         { title: 'Default', cell: (config) => <Value name={config.name} value={config.default_value} /> },
         { title: 'Source', kind: 'narrow', cell: source },
