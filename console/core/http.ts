@@ -59,9 +59,11 @@ export async function request(method: Method, target: string, options: RequestOp
     ...(body === undefined ? {} : { 'Content-Type': 'application/json' }),
     ...options.headers,
   }
+  // The browser would remove a name `.` or `..` from the path (service/http/router.ts).
+  const escaped = target.replace(/\/(?=\.\.?(?:\/|$))/g, '/=')
   for (let retryCount = 0; ; retryCount++) {
     // Relative to the page, so that a proxy can serve both under a path prefix.
-    const response = await fetch(`.${target}${queryString(query)}`, { method, headers, body, signal }).catch(() => {
+    const response = await fetch(`.${escaped}${queryString(query)}`, { method, headers, body, signal }).catch(() => {
       signal?.throwIfAborted()
       throw new ApiError(0, 0, 'The broker cannot be reached.')
     })

@@ -150,6 +150,10 @@ export function route<
 export const DEFAULT_MAX_BODY_SIZE = 64 * 1024
 
 export const ERROR_CODES = 'x-error-codes'
+export const PATTERN_RULE = 'x-pattern-rule'
+
+/** Schema options for a pattern. The 400 for a mismatch has `rule` after the value's name, in place of the pattern. */
+export const matching = (pattern: string, rule: string) => ({ pattern, [PATTERN_RULE]: rule })
 
 /**
  * Schema options that give the DMS code of the 400 for an invalid value, and other codes for single keywords such as

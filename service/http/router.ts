@@ -9,6 +9,9 @@ const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'] as const
 /** As long as the request line can be, so that a long parameter gets its route's own error. */
 const MAX_PARAM_LENGTH = 16 * 1024
 
+/** URL parsers remove the segments `.` and `..`, however they are encoded, so such names are sent as `=.` and `=..`. */
+const DOT_SEGMENT = /\/=(?=\.\.?(?:\/|$))/g
+
 export interface Match {
   readonly route: Route
   readonly params: Readonly<Record<string, string | undefined>>
@@ -38,7 +41,7 @@ export class RestRouter {
   /** Throws ApiFailure. */
   find({ method, path }: Pick<HttpRequest, 'method' | 'path'>): Match {
     const known = method === 'HEAD' ? 'GET' : METHODS.find((one) => one === method)
-    const found = known && this.#tree.find(known, path)
+    const found = known && this.#tree.find(known, path.replace(DOT_SEGMENT, '/'))
     // In a project a GET may lock messages, which a HEAD would never deliver.
     const isRefused = method === 'HEAD' && found?.params['project_id'] !== undefined
     if (found && !isRefused) {

@@ -2,10 +2,10 @@
 
 import * as Type from 'typebox'
 import { ApiFailure } from './failure.ts'
-import { failsWith } from './route.ts'
+import { failsWith, matching } from './route.ts'
 
 const MAX_TAGS = 20
-const NO_CONTROL_CHARACTERS = String.raw`^[^\x00-\x1f\x7f]*$`
+const NO_CONTROL_CHARACTERS = matching(String.raw`^[^\x00-\x1f\x7f]*$`, 'cannot contain control characters')
 
 export interface Tag {
   readonly key: string
@@ -13,8 +13,8 @@ export interface Tag {
 }
 
 const AskedTag = Type.Object({
-  key: Type.String({ minLength: 1, maxLength: 128, pattern: NO_CONTROL_CHARACTERS }),
-  value: Type.Optional(Type.String({ maxLength: 255, pattern: NO_CONTROL_CHARACTERS })),
+  key: Type.String({ minLength: 1, maxLength: 128, ...NO_CONTROL_CHARACTERS }),
+  value: Type.Optional(Type.String({ maxLength: 255, ...NO_CONTROL_CHARACTERS })),
 })
 
 export const tagsSchema = (code: number) => Type.Array(AskedTag, { maxItems: MAX_TAGS, ...failsWith(code) })

@@ -4,7 +4,7 @@ import type { TObject, TSchema } from 'typebox'
 import { Compile, type Validator } from 'typebox/schema'
 import { BadJson, type JsonLimits, parseJson } from '../../client/records/json-parse.ts'
 import { ApiFailure, DMS_ERROR } from './failure.ts'
-import { ERROR_CODES } from './route.ts'
+import { ERROR_CODES, PATTERN_RULE } from './route.ts'
 
 export const BODY_LIMITS: JsonLimits = {
   // Bounds the recursion of everything that walks a body, here and in consumers.
@@ -21,6 +21,7 @@ interface SchemaNode {
   readonly required?: readonly string[]
   readonly items?: SchemaNode
   readonly [ERROR_CODES]?: Readonly<Record<string, number>>
+  readonly [PATTERN_RULE]?: string
 }
 
 const utf8 = new TextDecoder('utf-8', { fatal: true })
@@ -102,15 +103,20 @@ function validate(schema: TSchema, value: unknown, place: string, defaultCode: n
   const missing = error.keyword === 'required' ? error.params.requiredProperties.slice(0, 1) : []
   const name = [...path, ...missing].join('.').slice(0, MAX_QUOTED_LENGTH)
   const choices = error.keyword === 'enum' ? `: ${error.params.allowedValues.join(', ')}` : ''
-  const problem = missing.length > 0 ? 'is required' : error.message + choices
-  const code = errorCode(schema, [...path, ...missing], error.keyword) ?? defaultCode
+  const schemas = schemasAlong(schema, [...path, ...missing])
+  const rule = error.keyword === 'pattern' ? schemas.at(-1)?.[PATTERN_RULE] : undefined
+  const problem = missing.length > 0 ? 'is required' : (rule ?? error.message + choices)
+  const code = errorCode(schemas, error.keyword) ?? defaultCode
   throw new ApiFailure(400, code, `Invalid request ${place}: ${name === '' ? 'it' : name} ${problem}.`)
 }
 
-/** The code of the innermost schema on the way to the value. */
-function errorCode(schema: SchemaNode, [step, ...rest]: readonly string[], keyword: string): number | undefined {
-  const codes = schema[ERROR_CODES]
-  if (step === undefined) return codes?.[keyword] ?? codes?.['default']
-  const inner = schema.items ?? schema.properties?.[step]
-  return (inner && errorCode(inner, rest, keyword)) ?? codes?.['default']
+/** From the outermost schema to that of the value. An entry is undefined where the schema does not name the step. */
+function schemasAlong(schema: SchemaNode | undefined, [step, ...rest]: readonly string[]): (SchemaNode | undefined)[] {
+  return step === undefined ? [schema] : [schema, ...schemasAlong(schema?.items ?? schema?.properties?.[step], rest)]
+}
+
+/** The code of the innermost schema that has one. */
+function errorCode(schemas: readonly (SchemaNode | undefined)[], keyword: string): number | undefined {
+  const codes = schemas.map((schema) => schema?.[ERROR_CODES])
+  return codes.at(-1)?.[keyword] ?? codes.findLast((one) => one !== undefined)?.['default']
 }

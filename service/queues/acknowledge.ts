@@ -256,10 +256,11 @@ function settlementOf(queue: Queue, { lock, lockDurationMs }: Handle, entry: Ack
   }
 }
 
-/** Cuts between characters. */
+/** Cuts between characters, and marks the cut. */
 function cutReason(reason: string): string {
-  const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(MAX_REASON_SIZE))
-  return reason.slice(0, read).toWellFormed()
+  if (Buffer.byteLength(reason) <= MAX_REASON_SIZE) return reason.toWellFormed()
+  const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(MAX_REASON_SIZE - Buffer.byteLength('…')))
+  return `${reason.slice(0, read).toWellFormed()}…`
 }
 
 function outcomeOf(outcome: number): AcknowledgementOutcome {

@@ -1,7 +1,7 @@
 // The delivery state of one partition as its leader has it, locks included.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import { ACQUIRED, AVAILABLE } from '../../../protocol/share-record-state.ts'
+import { ACQUIRED, ARCHIVING, AVAILABLE } from '../../../protocol/share-record-state.ts'
 import { encodeRemovals } from '../../../protocol/share-removals.ts'
 import { type InFlightRun, indexFrom } from '../share/in-flight/in-flight-run.ts'
 import { UNREADABLE } from '../share/share-partition.ts'
@@ -49,7 +49,8 @@ function queryRuns(runs: readonly InFlightRun[], { firstOffset, maxRuns, listed 
     const run = runs[index]!
     const described = { ...describeRun(run, toWallClock), reason: run.reason }
     const lock = { state: ACQUIRED, memberId: run.holderId, expiresAtMs: Math.round(run.lockedUntilMs + toWallClock) }
-    const shown = run.isPending || run.isMoving ? { ...described, ...lock, dueAtMs: 0 } : described
+    const mayBeUndone = run.isPending || (run.isMoving && run.state === ARCHIVING)
+    const shown = mayBeUndone ? { ...described, ...lock, dueAtMs: 0 } : described
     if (listed === '' || (listed === 'running' ? shown.state === ACQUIRED : isRetrying(shown))) found.push(shown)
   }
   return found

@@ -6,7 +6,7 @@ import { type ActiveCaller, type Caller, checkMayCreateCredentials } from '../..
 import { invalid } from '../../errors.ts'
 import { ApiFailure, DMS_ERROR } from '../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../http/json-response.ts'
-import { type Route, route } from '../../http/route.ts'
+import { matching, type Route, route } from '../../http/route.ts'
 import { newAccessKey } from '../../identity/access-keys.ts'
 import type { Identity } from '../../identity/identity.ts'
 import { ACCESS_KEYS, type AccessKey, USERS } from '../../identity/user-store.ts'
@@ -31,7 +31,7 @@ export const KEYS = '/v3.0/OS-CREDENTIAL/credentials'
 
 /** What an administrator may give instead of a random id and secret. */
 export const ChosenKey = {
-  access: Type.String({ pattern: '^[A-Za-z0-9]+$', maxLength: 64 }),
+  access: Type.String({ ...matching('^[A-Za-z0-9]+$', 'can have only letters and digits'), maxLength: 64 }),
   secret: Type.String({ minLength: 1, maxLength: 256 }),
 }
 const KeyRequest = Type.Object({

@@ -6,6 +6,7 @@ import type { HttpRequest } from '../../../host/http.ts'
 import { BROKER_PRINCIPAL } from '../../../protocol/acl.ts'
 import type { ActiveCaller, Caller, Role } from '../../caller.ts'
 import { ApiFailure, badRequest, DMS_ERROR } from '../../http/failure.ts'
+import { matching } from '../../http/route.ts'
 import type { Identity } from '../../identity/identity.ts'
 import type { PasswordChecks } from '../../identity/password-checks.ts'
 import { DOMAIN, type Project, USERS, type User } from '../../identity/user-store.ts'
@@ -19,7 +20,10 @@ export interface IdentityContext {
 
 export const Text = Type.String({ maxLength: 256 })
 /** A user's name becomes part of a Kafka principal, so it has no `*`, `:` or space. */
-export const Name = Type.String({ pattern: '^\\w[\\w.@-]*$', maxLength: 64 })
+export const Name = Type.String({
+  ...matching('^\\w[\\w.@-]*$', 'must have only letters, digits and _, and after the first also dots, @ and -'),
+  maxLength: 64,
+})
 export const NewPassword = Type.String({ minLength: 8, maxLength: 256 })
 export const ById = Type.Object({ id: Text })
 export const NameFilter = Type.Object({ name: Type.Optional(Text) })

@@ -4,7 +4,7 @@ import * as Type from 'typebox'
 import type { ProjectCaller } from '../../caller.ts'
 import { badRequest } from '../../http/failure.ts'
 import { jsonResponse } from '../../http/json-response.ts'
-import { failsWith, type Route, route } from '../../http/route.ts'
+import { failsWith, matching, type Route, route } from '../../http/route.ts'
 import type { Identity } from '../../identity/identity.ts'
 import { DOMAIN } from '../../identity/user-store.ts'
 import { checkNotPendingDeletion, DEFAULT_ALIAS, type Key, type Keys, MAX_KEYS_PER_PROJECT } from '../../keys/keys.ts'
@@ -16,7 +16,13 @@ import { unsupportedKeyRoutes } from './unsupported.ts'
 const DAY_MS = 86_400_000
 const MAX_PAGE_SIZE = 1000
 
-const Alias = Type.String({ pattern: '^(?!.*/default$)[\\w:/-]{1,255}$', ...failsWith(KMS_ERROR.alias) })
+const Alias = Type.String({
+  ...matching(
+    '^(?!.*/default$)[\\w:/-]{1,255}$',
+    'must be 1 to 255 letters, digits, :, /, _ and -, and cannot end with /default',
+  ),
+  ...failsWith(KMS_ERROR.alias),
+})
 const Description = Type.String({ maxLength: 255, ...failsWith(KMS_ERROR.description) })
 const Realm = Type.String({ maxLength: 255, description: 'Stored and returned; it has no effect' })
 const ByKeyId = Type.Object({ key_id: KeyId })

@@ -2,7 +2,8 @@
 // import nothing that needs Node.js.
 
 import { type TSchema, Type } from 'typebox'
+import { matching } from '../../http/route.ts'
 
 export const nullable = <Schema extends TSchema>(schema: Schema) => Type.Union([schema, Type.Null()])
 /** An offset or another 64-bit number, as text, because JSON parsers round beyond 2^53. */
-export const Decimal = Type.String({ pattern: '^\\d{1,18}$' })
+export const Decimal = Type.String({ ...matching('^\\d{1,18}$', 'must be a whole number of up to 18 digits') })

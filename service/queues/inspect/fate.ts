@@ -54,6 +54,8 @@ const FILTERED: Readonly<Record<'other group' | 'labels', JobStatus>> = {
   labels: { state: 'skipped', detail: "Its labels do not match the group's rule." },
 }
 
+const isFiltered = (status: JobStatus): boolean => Object.values(FILTERED).includes(status)
+
 /** The result of a search for one record's dead letter; null if the caller may not read the dead letters. */
 export type Letters = { readonly letter: ConsumedRecord | undefined; readonly isComplete: boolean } | null
 
@@ -90,7 +92,7 @@ export async function fateOf(
 function asFate(status: JobStatus) {
   const { state, detail, attempts, holder, next_at, deadletter_offset } = status
   let fate = status === REMOVED.rejected ? 'skipped' : FATE_OF[state]
-  if (Object.values(FILTERED).includes(status)) fate = 'filtered'
+  if (isFiltered(status)) fate = 'filtered'
   const lockedUntil = state === 'running' ? next_at : undefined
   return { state: fate, detail, holder, locked_until: lockedUntil, delivery_count: attempts, deadletter_offset }
 }
@@ -145,4 +147,14 @@ export async function statusOfLetter(context: QueueContext, target: QueueGroup, 
   const offset = Number(letter.offset)
   const deliveries = await shareState(context, deadLettersOf(context, target), 0, runAt(offset))
   return letterStatus(letter, isOpen(deliveryOf(deliveries, offset)) ? offset : null)
+}
+
+/**
+ * Whether a cancellation can succeed for a job with these states in its groups (broker/delivery/cancel). Other groups
+ * may be done with a job that was redriven, because they do not get its copy.
+ */
+export function isCancellable(statuses: readonly JobStatus[], isRedriven: boolean): boolean {
+  const states = statuses.filter((status) => !isFiltered(status)).map(({ state }) => state)
+  const mayWait = (state: JobState) => ['delayed', 'waiting', 'retrying', 'unknown'].includes(state)
+  return isRedriven ? states.some(mayWait) && !states.includes('running') : states.every(mayWait)
 }

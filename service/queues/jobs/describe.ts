@@ -7,10 +7,10 @@ import type { ProjectCaller } from '../../caller.ts'
 import { unavailable } from '../../errors.ts'
 import type { QueueGroup } from '../access.ts'
 import type { QueueContext } from '../context.ts'
-import { type Group, topicOf } from '../definition.ts'
+import { type Group, isKafkaMode, topicOf } from '../definition.ts'
 import { QueueError } from '../errors.ts'
 import { skipReason } from '../inspect/delivery-state.ts'
-import { type Letters, statusOfLetter, statusOfRecord } from '../inspect/fate.ts'
+import { isCancellable, type Letters, statusOfLetter, statusOfRecord } from '../inspect/fate.ts'
 import { originOf } from '../message-format.ts'
 import { type Found, isCancelledNow, type Located, type Lookup, locate, search } from './locate.ts'
 import { CANCELLED, type JobState, type JobStatus, unknownStatus } from './states.ts'
@@ -52,8 +52,11 @@ export async function describeJob(context: QueueContext, caller: ProjectCaller, 
   // A worker's error can quote any data, so only those who may consume from the group see it.
   const shown = (group: Group, status: JobStatus): JobStatus =>
     access.allows(caller, 'ConsumeMessages', queue, group) ? status : { ...status, last_error: undefined }
+  const mayCancel = !isKafkaMode(queue.mode) && access.allows(caller, 'ProduceMessages', queue)
+  const isInQueue = located.records.length > 0 || located.delayed !== undefined
   return {
     record,
+    cancellable: mayCancel && isInQueue && isCancellable(statuses, located.records.length > 1),
     groups: groups.map((group, at) => ({ id: group.id, name: group.name, ...shown(group, statuses[at]!) })),
   }
 }

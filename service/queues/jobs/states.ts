@@ -31,6 +31,8 @@ export interface JobStatus {
   readonly holder?: string
   /** Only while the dead letter can be resent. */
   readonly deadletter_offset?: number
+  /** The dead letter has been redriven, forwarded or discarded. */
+  readonly deadletter_removed?: true
 }
 
 export const CANCELLED: JobStatus = { state: 'cancelled', detail: 'It was cancelled.' }
@@ -57,5 +59,5 @@ export function letterStatus(letter: MessageRecord, offset: number | null): JobS
   const detail = `Cause: ${cause}, on attempt ${attempts}.`
   const status = { state: 'dead', detail, attempts, last_error: reason, cause } as const
   if (offset !== null) return { ...status, deadletter_offset: offset }
-  return { ...status, detail: `${detail} Since redriven, forwarded or discarded.` }
+  return { ...status, detail: `${detail} Since redriven, forwarded or discarded.`, deadletter_removed: true }
 }

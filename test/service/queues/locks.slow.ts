@@ -173,7 +173,7 @@ await t.test('one node', async (t) => {
     t.strictSame(waitedSeconds, [2, 4, 5, 0])
     await settle(a, 'fail', { reason: `<b>${'é'.repeat(600)}` })
     const [{ origin }] = await cluster.ok('GET', `${group}/deadletters?time_wait=10`)
-    t.strictSame([origin.cause, origin.reason], ['failed', `<b>${'é'.repeat(498)}`])
+    t.strictSame([origin.cause, origin.reason], ['failed', `<b>${'é'.repeat(497)}…`])
   })
 
   await t.test('a message whose delivery kills the broker uses up its attempts', async (t) => {

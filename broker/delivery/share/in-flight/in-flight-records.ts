@@ -433,7 +433,11 @@ export class InFlightRecords {
   #reasonAfter(run: InFlightRun, next: state.RecordState, given: string | undefined): string {
     if (!given || !this.#settings().isQueue) return run.reason
     const hasRoom = this.#runs.reasonsLength + given.length <= MAX_REASONS_LENGTH && this.#room() >= textSize(given)
-    return hasRoom || next === state.ARCHIVING ? given : [...given].slice(0, SHORT_REASON_LENGTH).join('')
+    if (hasRoom || next === state.ARCHIVING) return given
+    const characters = [...given]
+    return characters.length <= SHORT_REASON_LENGTH
+      ? given
+      : `${characters.slice(0, SHORT_REASON_LENGTH - 1).join('')}…`
   }
 
   #retryDelayMs({ deliveryCount }: InFlightRun, askedMs: number | undefined): number {

@@ -2,7 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import { badRequest } from '../../../http/failure.ts'
-import { failsWith } from '../../../http/route.ts'
+import { failsWith, matching } from '../../../http/route.ts'
 import { INSTANCE_ERROR } from './errors.ts'
 
 export const INSTANCE = '/instances/{instance_id}'
@@ -23,7 +23,11 @@ export const InstanceId = Type.String({
 
 export const InstanceParams = Type.Object({ instance_id: InstanceId })
 
-const NAME = { minLength: 4, maxLength: 64, pattern: '^[A-Za-z][A-Za-z0-9_-]*$' }
+const NAME = {
+  minLength: 4,
+  maxLength: 64,
+  ...matching('^[A-Za-z][A-Za-z0-9_-]*$', 'must begin with a letter, and have only letters, digits, _ and -'),
+}
 export const InstanceName = Type.String({ ...NAME, ...failsWith(INSTANCE_ERROR.name) })
 export const UserName = Type.String({ ...NAME, ...failsWith(INSTANCE_ERROR.userName) })
 
@@ -33,7 +37,7 @@ export const Description = Type.String({ maxLength: 1024, ...failsWith(INSTANCE_
 export const Password = Type.String({
   minLength: 8,
   maxLength: 32,
-  pattern: '^[ -~]*$',
+  ...matching('^[ -~]*$', 'can have only printable ASCII characters'),
   ...failsWith(INSTANCE_ERROR.password),
 })
 

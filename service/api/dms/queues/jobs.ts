@@ -36,10 +36,12 @@ const JobStatus = Type.Object({
   cause: Type.Optional(Type.String({ description: 'Why the job is dead' })),
   holder: Type.Optional(Type.String()),
   deadletter_offset: Type.Optional(Type.Integer({ description: 'While the dead letter can be resent' })),
+  deadletter_removed: Type.Optional(Type.Boolean({ description: 'The dead letter was discarded or forwarded' })),
 })
 
 const Job = Type.Object({
   ...StoredMessage.properties,
+  cancellable: Type.Boolean({ description: 'false: a cancellation would be refused' }),
   groups: Type.Array(Type.Object({ id: Type.String(), name: Type.String(), ...JobStatus.properties })),
 })
 export type Job = Static<typeof Job>
@@ -78,8 +80,8 @@ export const jobRoutes = (context: QueueContext): Route[] => [
     responses: { 200: Job },
     audit: null,
     handle: async ({ caller, params }) => {
-      const { record, groups } = await describeJob(context, caller, params.queue_id, params.job_id)
-      return jsonResponse(200, { ...toStoredMessage(record, params.job_id), groups })
+      const { record, ...described } = await describeJob(context, caller, params.queue_id, params.job_id)
+      return jsonResponse(200, { ...toStoredMessage(record, params.job_id), ...described })
     },
   }),
   route({

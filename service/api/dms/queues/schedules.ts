@@ -13,11 +13,11 @@ import { DEFAULT_TIME_ZONE } from '../../../queues/schedules/due-times.ts'
 import type { ScheduledMessage } from '../../../queues/schedules/entries.ts'
 import { type Found, Schedules } from '../../../queues/schedules/manage.ts'
 import { ADDED_ATTRIBUTES } from '../../../queues/schedules/message.ts'
-import { auditedQueue, Labels, ownPaths, QUEUE, QueueParams } from './schemas.ts'
+import { auditedQueue, Labels, NAME_CHARACTERS, ownPaths, QUEUE, QueueParams } from './schemas.ts'
 
 const SCHEDULE = `${QUEUE}/schedules/{schedule_name}`
 
-export const ScheduleName = Type.String({ minLength: 1, maxLength: 64, pattern: '^[A-Za-z0-9_-]*$' })
+export const ScheduleName = Type.String({ minLength: 1, maxLength: 64, ...NAME_CHARACTERS })
 const ScheduleParams = Type.Object({ ...QueueParams.properties, schedule_name: ScheduleName })
 
 const Message = Type.Object({

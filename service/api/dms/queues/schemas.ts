@@ -3,7 +3,7 @@
 import { type Static, Type } from 'typebox'
 import { MAX_ID_SIZE } from '../../../../broker/api/service-port.ts'
 import { oneOf } from '../../../http/one-of.ts'
-import { failsWith } from '../../../http/route.ts'
+import { failsWith, matching } from '../../../http/route.ts'
 import type { GroupIds } from '../../../queues/access.ts'
 import { QUEUE_ERROR } from './errors.ts'
 
@@ -18,7 +18,7 @@ export const MAX_MESSAGES = 500
 export const QUEUE = '/queues/{queue_id}'
 export const GROUP = `${QUEUE}/groups/{group_id}`
 
-const NAME_CHARACTERS = '^[A-Za-z0-9_-]*$'
+export const NAME_CHARACTERS = matching('^[A-Za-z0-9_-]*$', 'can have only letters, digits, _ and -')
 
 /** A handler always gets ids (path-names.ts). */
 export const QueueParams = Type.Object({
@@ -40,12 +40,12 @@ export function name(maxLength: number, lengthCode: number) {
   return Type.String({
     minLength: 1,
     maxLength,
-    pattern: NAME_CHARACTERS,
+    ...NAME_CHARACTERS,
     ...failsWith(QUEUE_ERROR.nameCharacters, codes),
   })
 }
 
-const Label = Type.String({ minLength: 1, maxLength: 64, pattern: NAME_CHARACTERS, ...failsWith(QUEUE_ERROR.label) })
+const Label = Type.String({ minLength: 1, maxLength: 64, ...NAME_CHARACTERS, ...failsWith(QUEUE_ERROR.label) })
 export const Labels = Type.Array(Label, { maxItems: 3, ...failsWith(QUEUE_ERROR.label) })
 export const LabelMatch = oneOf(['or', 'and'], QUEUE_ERROR.labelMatch)
 

@@ -16,7 +16,7 @@ import {
 } from '../../../../protocol/queue-settings.ts'
 import { invalid } from '../../../errors.ts'
 import { oneOf } from '../../../http/one-of.ts'
-import { failsWith } from '../../../http/route.ts'
+import { failsWith, matching } from '../../../http/route.ts'
 import type { QueueNode } from '../../../queues/context.ts'
 import { deadLetterQueueOf } from '../../../queues/dead-letter-queues.ts'
 import { isKafkaMode, type Queue, type QueueMode, RETENTION_HOURS } from '../../../queues/definition.ts'
@@ -72,7 +72,7 @@ export const Settings = Type.Object({
   description: Type.Optional(
     Type.String({
       maxLength: 160,
-      pattern: '^[^<>]*$',
+      ...matching('^[^<>]*$', 'cannot contain < or >'),
       ...failsWith(QUEUE_ERROR.descriptionCharacters, { maxLength: QUEUE_ERROR.descriptionLength }),
     }),
   ),

@@ -4,7 +4,7 @@ import { type Static, Type } from 'typebox'
 import { DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
-import { failsWith, type Route, route } from '../../../http/route.ts'
+import { failsWith, matching, type Route, route } from '../../../http/route.ts'
 import { TagValues, tagValues } from '../../../http/tags.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { listQueues } from '../../../queues/manage-queues.ts'
@@ -15,17 +15,20 @@ import { paths, QueueParams } from './schemas.ts'
 /** DMS's limit. A queue can have more tags, and longer ones, through another API. */
 const MAX_TAGS = 10
 /** No control characters, and none of = * < > \ , | / */
-const TAG_CHARACTERS = String.raw`^[^\x00-\x1f\x7f=*<>\\,|/]*$`
+const TAG_CHARACTERS = matching(
+  String.raw`^[^\x00-\x1f\x7f=*<>\\,|/]*$`,
+  'cannot contain control characters or any of = * < > \\ , | /',
+)
 const { tagKeyFormat, tagKeyMissing, tagValueFormat } = QUEUE_ERROR
 
 const Tag = Type.Object({
   key: Type.String({
     minLength: 1,
     maxLength: 36,
-    pattern: TAG_CHARACTERS,
+    ...TAG_CHARACTERS,
     ...failsWith(tagKeyFormat, { required: tagKeyMissing, minLength: tagKeyMissing }),
   }),
-  value: Type.Optional(Type.String({ maxLength: 43, pattern: TAG_CHARACTERS, ...failsWith(tagValueFormat) })),
+  value: Type.Optional(Type.String({ maxLength: 43, ...TAG_CHARACTERS, ...failsWith(tagValueFormat) })),
 })
 export type Tag = Static<typeof Tag>
 

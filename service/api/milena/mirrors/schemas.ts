@@ -1,6 +1,7 @@
 // The bodies of the routes for mirrors. The brokers validate the settings further.
 
 import { type Static, Type } from 'typebox'
+import { matching } from '../../../http/route.ts'
 import { nullable } from '../values.ts'
 
 /** A misspelt `topics` would otherwise select all topics. */
@@ -15,9 +16,12 @@ const Figure = (description: string) => nullable(Count(description))
 
 const Settings = Type.Object({
   // The port is required, so that no arbitrary word is taken for a host to connect to.
-  source: Type.Array(Type.String({ maxLength: 1024, pattern: ':\\d{1,5}$', description: 'HOST:PORT' }), {
-    maxItems: 100,
-  }),
+  source: Type.Array(
+    Type.String({ maxLength: 1024, ...matching(':\\d{1,5}$', 'must be HOST:PORT'), description: 'HOST:PORT' }),
+    {
+      maxItems: 100,
+    },
+  ),
   topics: Patterns("The topics to copy, by default all users' topics"),
   exclude: Patterns('The topics to leave out'),
   groups: Groups,

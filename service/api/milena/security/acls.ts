@@ -20,7 +20,7 @@ import { invalid } from '../../../errors.ts'
 import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
-import { type Route, route } from '../../../http/route.ts'
+import { matching, type Route, route } from '../../../http/route.ts'
 import { principalOf } from '../../../identity/principals.ts'
 import { groupsOf } from '../../../identity/user-store.ts'
 import { type AdminContext, authorize, catchUp, explanationOf } from '../context.ts'
@@ -34,7 +34,7 @@ const keysOf = <Key extends string>(table: Readonly<Record<Key, number>>) =>
   Type.Unsafe<Key>({ type: 'string', enum: Object.keys(table) })
 const Text = Type.String({ minLength: 1, maxLength: 4096 })
 const Principal = Type.String({
-  pattern: '^[^:]+:.',
+  ...matching('^[^:]+:.', 'must be TYPE:NAME, such as User:alice'),
   maxLength: 4096,
   description: 'Type:name, such as User:alice, RestUser:bob or Group:sales',
 })

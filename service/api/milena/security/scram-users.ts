@@ -5,7 +5,7 @@ import { deleteScramUser, listScramUsers, SCRAM_MECHANISMS, setScramPassword } f
 import { checkMayCreateCredentials } from '../../../caller.ts'
 import { jsonResponse, NO_CONTENT } from '../../../http/json-response.ts'
 import { contains, pageSchema, pagingQuery, sortedPageOf } from '../../../http/paging.ts'
-import { type Route, route } from '../../../http/route.ts'
+import { matching, type Route, route } from '../../../http/route.ts'
 import { conflict, NewPassword, notFound } from '../../keystone/common.ts'
 import { type AdminContext, authorize, catchUp } from '../context.ts'
 
@@ -14,7 +14,11 @@ const USERS = '/milena/v1/scram-users'
 const Mechanism = Type.Enum(SCRAM_MECHANISMS)
 const ByName = Type.Object({ name: Type.String({ minLength: 1, maxLength: 4096 }) })
 /** A URL cannot name `.` or `..`, so such a user could not be deleted here. */
-const NewName = Type.String({ minLength: 1, maxLength: 256, pattern: '^(?!\\.\\.?$)\\S(.*\\S)?$' })
+const NewName = Type.String({
+  minLength: 1,
+  maxLength: 256,
+  ...matching('^(?!\\.\\.?$)\\S(.*\\S)?$', 'cannot begin or end with a space, or be one or two dots'),
+})
 const ScramUser = Type.Object({
   name: Type.String(),
   credentials: Type.Array(Type.Object({ mechanism: Mechanism, iterations: Type.Integer() })),

@@ -1,12 +1,16 @@
 // Topics in requests and responses.
 
 import { type Static, Type } from 'typebox'
+import { matching } from '../../../http/route.ts'
 import { Decimal, nullable } from '../values.ts'
 
 export const TOPICS = '/milena/v1/topics'
 export const TOPIC = `${TOPICS}/{topic}`
 
-export const TopicName = Type.String({ pattern: '^[a-zA-Z0-9._-]+$', maxLength: 249 })
+export const TopicName = Type.String({
+  ...matching('^[a-zA-Z0-9._-]+$', 'can have only letters, digits, dots, _ and -'),
+  maxLength: 249,
+})
 export const TopicParams = Type.Object({ topic: TopicName })
 
 export const TOPIC_KINDS = ['topic', 'internal', 'queue', 'dead-letters', 'inlet', 'view'] as const

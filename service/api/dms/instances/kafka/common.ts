@@ -4,14 +4,17 @@ import { type Static, Type } from 'typebox'
 import { findTopics, type TopicDescription } from '../../../../../client/admin/topics.ts'
 import type { KafkaClient } from '../../../../../client/kafka-client.ts'
 import { ApiFailure, badRequest } from '../../../../http/failure.ts'
-import { failsWith } from '../../../../http/route.ts'
+import { failsWith, matching } from '../../../../http/route.ts'
 import { INSTANCE_ERROR } from '../errors.ts'
 import { InstanceId, type InstanceParams } from '../schemas.ts'
 
 const MAX_PAGE_SIZE = 1000
 
 /** Any name that Kafka allows, since topics can also be created over its protocol. */
-export const TopicName = Type.String({ pattern: '^[A-Za-z0-9._-]{1,249}$', ...failsWith(INSTANCE_ERROR.topicName) })
+export const TopicName = Type.String({
+  ...matching('^[A-Za-z0-9._-]{1,249}$', 'must be 1 to 249 letters, digits, dots, _ and -'),
+  ...failsWith(INSTANCE_ERROR.topicName),
+})
 export const TopicParams = Type.Object({ instance_id: InstanceId, topic: TopicName })
 
 export const GroupId = Type.String({ minLength: 1, maxLength: 249, ...failsWith(INSTANCE_ERROR.parameter) })

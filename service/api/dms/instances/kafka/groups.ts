@@ -9,7 +9,7 @@ import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { ServiceError } from '../../../../errors.ts'
 import { badRequest } from '../../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../../http/json-response.ts'
-import { failsWith, type Route, route } from '../../../../http/route.ts'
+import { failsWith, matching, type Route, route } from '../../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
 import { INSTANCE_ERROR } from '../errors.ts'
 import { INSTANCE, InstanceParams, v2Paths } from '../schemas.ts'
@@ -33,7 +33,10 @@ const MAX_DECLARED_GROUPS = 1000
 const ALL_PARTITIONS = -1
 
 const NewGroup = Type.Object({
-  group_name: Type.String({ pattern: '^[\\w.-]{1,249}$', ...failsWith(INSTANCE_ERROR.parameter) }),
+  group_name: Type.String({
+    ...matching('^[\\w.-]{1,249}$', 'must be 1 to 249 letters, digits, dots, _ and -'),
+    ...failsWith(INSTANCE_ERROR.parameter),
+  }),
   group_desc: ShortDescription,
 })
 

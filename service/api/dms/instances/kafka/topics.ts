@@ -18,7 +18,7 @@ import { ErrorCode } from '../../../../../protocol/error-codes.ts'
 import { badRequest } from '../../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../../http/json-response.ts'
 import { pageOf } from '../../../../http/paging.ts'
-import { failsWith, type Route, route } from '../../../../http/route.ts'
+import { failsWith, matching, type Route, route } from '../../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
 import type { Instance } from '../../../../instances/definition.ts'
 import { INSTANCE_ERROR } from '../errors.ts'
@@ -48,7 +48,10 @@ function newTopicSchema(minLength: number, maxLength: number, maxPartitions: num
     id: Type.String({
       minLength,
       maxLength,
-      pattern: '^[A-Za-z][A-Za-z0-9._-]*$',
+      ...matching(
+        '^[A-Za-z][A-Za-z0-9._-]*$',
+        'must begin with a letter, and have only letters, digits, dots, _ and -',
+      ),
       ...failsWith(INSTANCE_ERROR.topicName),
     }),
     partition: Type.Optional(integer(1, maxPartitions, INSTANCE_ERROR.partitions)),

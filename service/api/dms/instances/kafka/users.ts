@@ -10,7 +10,7 @@ import type { KafkaClient } from '../../../../../client/kafka-client.ts'
 import { checkMayCreateCredentials, type ProjectCaller } from '../../../../caller.ts'
 import { badRequest } from '../../../../http/failure.ts'
 import { jsonResponse, NO_CONTENT } from '../../../../http/json-response.ts'
-import { failsWith, type Route, route } from '../../../../http/route.ts'
+import { failsWith, matching, type Route, route } from '../../../../http/route.ts'
 import { type InstanceContext, openInstance } from '../../../../instances/context.ts'
 import { type Instance, type InstanceUser, userSecretContext } from '../../../../instances/definition.ts'
 import { needsSasl } from '../../../../instances/errors.ts'
@@ -27,7 +27,10 @@ const CREATION_TIME_MS = 120_000
 const SHA_512 = { mechanisms: ['SCRAM-SHA-512'] } as const
 
 /** The service's own login has an @, which this excludes. */
-const NewUserName = Type.String({ pattern: '^[A-Za-z][\\w.-]{3,63}$', ...failsWith(INSTANCE_ERROR.userName) })
+const NewUserName = Type.String({
+  ...matching('^[A-Za-z][\\w.-]{3,63}$', 'must begin with a letter, and be 4 to 64 letters, digits, dots, _ and -'),
+  ...failsWith(INSTANCE_ERROR.userName),
+})
 /** Users that were created over the Kafka protocol can have other names. */
 export const AnyUserName = Type.String({ minLength: 1, maxLength: 64, ...failsWith(INSTANCE_ERROR.userName) })
 
