@@ -8,23 +8,13 @@ import { TextField } from './fields.tsx'
 import { ErrorNotice } from './states.tsx'
 import { toastError } from './toast.tsx'
 
-/** Opens the element as a modal, focuses its first field, and gives the focus back when it is removed. */
+/** Opens the element as a modal, and focuses its first field. core/focus.ts gives the focus back. */
 export function useModal() {
   const ref = useRef<HTMLDialogElement>(null)
   useLayoutEffect(() => {
-    const opener = document.activeElement
     const dialog = ref.current!
     dialog.showModal()
     dialog.querySelector<HTMLElement>(':is(input, select, textarea):not(:disabled, [hidden], [type=radio])')?.focus()
-    return () => {
-      // The page is inert until the dialog has left it, and the opener may leave with it.
-      setTimeout(() => {
-        if (document.activeElement !== document.body) return
-        const canFocus = opener instanceof HTMLElement && opener.isConnected
-        const target = canFocus ? opener : document.querySelector('main')
-        target?.focus({ preventScroll: true })
-      })
-    }
   }, [])
   return ref
 }

@@ -2,6 +2,7 @@
 
 import type { ComponentChildren } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
+import { keepLineEnds, withLineFeeds } from '../core/line-ends.ts'
 import { Button } from './button.tsx'
 import { Icon } from './icon.tsx'
 
@@ -99,8 +100,8 @@ export function TextArea(props: FieldProps<string> & { rows?: number; placeholde
       rows={props.rows ?? 6}
       placeholder={props.placeholder}
       spellcheck={false}
-      value={props.value}
-      onInput={(event) => props.onChange(event.currentTarget.value)}
+      value={withLineFeeds(props.value)}
+      onInput={(event) => props.onChange(keepLineEnds(props.value, event.currentTarget.value))}
     />,
   )
 }

@@ -61,22 +61,29 @@ export function Loading() {
   )
 }
 
-/** Shows a placeholder, the error, or the data. Data that could not be refreshed stays, below a warning. */
+const TryAgain = ({ resource }: { resource: Resource<unknown> }) => (
+  <Button small icon="refresh" busy={resource.isLoading} onClick={resource.reload}>
+    Try again
+  </Button>
+)
+
+/** A warning above data that could not be refreshed; otherwise nothing. */
+export const OutOfDate = ({ resource }: { resource: Resource<unknown> }) =>
+  resource.error ? (
+    <Notice tone="warning" action={<TryAgain resource={resource} />}>
+      This may be out of date. {messageOf(resource.error)}
+    </Notice>
+  ) : null
+
+/** Shows a placeholder, the error, or the data. */
 export function Loaded<Data>(props: { resource: Resource<Data>; children: (data: Data) => ComponentChildren }) {
-  const { data, error, isLoading, reload } = props.resource
-  const retry = (
-    <Button small icon="refresh" busy={isLoading} onClick={reload}>
-      Try again
-    </Button>
-  )
-  if (data === undefined) return error ? <Failure error={error} retry={retry} /> : <Loading />
+  const { resource } = props
+  const { data, error } = resource
+  if (data === undefined)
+    return error ? <Failure error={error} retry={<TryAgain resource={resource} />} /> : <Loading />
   return (
     <>
-      {error ? (
-        <Notice tone="warning" action={retry}>
-          This may be out of date. {messageOf(error)}
-        </Notice>
-      ) : null}
+      <OutOfDate resource={resource} />
       {props.children(data)}
     </>
   )

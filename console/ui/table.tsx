@@ -2,7 +2,7 @@
 // On a phone each row becomes a block: its first column is the heading, and the others follow with their titles.
 
 import { type ComponentChildren, Fragment } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
 import { formatNumber } from '../core/format.ts'
 import type { List } from '../core/list.ts'
 import { Button } from './button.tsx'
@@ -37,7 +37,7 @@ export interface TableProps<Row> {
   /** With `total`, the table has a pager. */
   list?: List
   total?: number
-  /** Adds check boxes. The keys are those of `rowKey`, as strings. */
+  /** Adds check boxes. The keys are those of `rowKey`, as strings. A row that leaves is no longer selected. */
   selection?: { readonly keys: ReadonlySet<string>; onChange(keys: Set<string>): void }
   /** Lets each row open, to show this below it. */
   details?(row: Row): ComponentChildren
@@ -82,6 +82,11 @@ export function Table<Row>(props: TableProps<Row>) {
     if (list === undefined || total === undefined || list.offset === 0 || list.offset < total) return
     list.setOffset(Math.max(0, Math.ceil(total / list.limit) - 1) * list.limit)
   }, [total, list?.offset])
+
+  useLayoutEffect(() => {
+    const shown = keys.filter((key) => selection?.keys.has(key))
+    if (selection !== undefined && shown.length < selection.keys.size) selection.onChange(new Set(shown))
+  })
 
   const checkbox = (name: string, changed: readonly string[]) => {
     const isChecked = changed.every((key) => selection!.keys.has(key))

@@ -6,10 +6,11 @@ import type { DecodedMessage, Message } from '../../../service/api/milena/messag
 import { formatBytes } from '../../core/format.ts'
 import { messageOf } from '../../core/http.ts'
 import { here, href, navigate, queryParam, setQuery } from '../../core/location.ts'
+import { useResource } from '../../core/resource.ts'
 import { Button } from '../../ui/button.tsx'
 import { Time } from '../../ui/display.tsx'
 import { Toolbar } from '../../ui/layout.tsx'
-import { EmptyState, Loading, Notice } from '../../ui/states.tsx'
+import { EmptyState, Loading, Notice, OutOfDate } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { ExportDialog } from './export-dialog.tsx'
 import { FormatFields, FormatNotices, useFormats } from './formats.tsx'
@@ -37,6 +38,8 @@ export interface MessageBrowserProps<Shown extends DecodedMessage> {
   partitionCount: number
   /** A change loads the messages again, as after a send. */
   version?: unknown
+  /** For a source whose messages can leave or change, such as a backlog: the rows are loaded again so often. */
+  pollMs?: number
   /** Shown when there is no message at all. */
   empty: ComponentChildren
   /** More buttons for the toolbar. */
@@ -55,19 +58,26 @@ export interface MessageBrowserProps<Shown extends DecodedMessage> {
 }
 
 export function MessageBrowser<Shown extends DecodedMessage = DecodedMessage>(props: MessageBrowserProps<Shown>) {
-  const { url, name, partitionCount, version, extra, onResend } = props
+  const { url, name, partitionCount, version, pollMs, extra, onResend } = props
+  const isPolled = pollMs !== undefined
   const selection = selectionInUrl()
   const choice = useFormats(url)
   const formats = props.hasFormats ? choice.formats : undefined
   const request = { ...scanRequestOf(selection), ...formats, ...props.scope }
-  const canFollow = request.order === 'newest' && selection.offset === '' && selection.time === ''
+  const canFollow = !isPolled && request.order === 'newest' && selection.offset === '' && selection.time === ''
   const isLive = canFollow && queryParam('live') !== ''
-  const scanner = useMemo(() => new Scanner<Shown>(`${url}/search`, request), [url, JSON.stringify(request), version])
+  const scanner = useMemo(
+    () => new Scanner<Shown>(`${url}/search`, request),
+    [url, JSON.stringify(request), isPolled || version],
+  )
   useEffect(() => {
     if (isLive) void scanner.follow()
     else if (scanner.state.peek().activity === 'scanning') void scanner.more()
     return () => scanner.stop()
   }, [scanner, isLive])
+  const refresh = async (signal: AbortSignal) =>
+    isPolled && scanner.refresh(Boolean(props.selection?.keys.size), signal)
+  const refreshed = useResource(refresh, [scanner, version], { pollMs })
   const [isExporting, setExporting] = useState(false)
   const state = scanner.state.value
   const opened = queryParam('message')
@@ -80,9 +90,11 @@ export function MessageBrowser<Shown extends DecodedMessage = DecodedMessage>(pr
   const toggleLive = () => setQuery(isLive ? { live: null } : { live: 1, order: null, offset: null, time: null })
   const actions = (
     <>
-      <Button icon={isLive ? 'pause' : 'play'} onClick={toggleLive}>
-        {isLive ? 'Pause' : 'Live'}
-      </Button>
+      {!isPolled && (
+        <Button icon={isLive ? 'pause' : 'play'} onClick={toggleLive}>
+          {isLive ? 'Pause' : 'Live'}
+        </Button>
+      )}
       <Button icon="download" onClick={() => setExporting(true)}>
         Export
       </Button>
@@ -101,7 +113,9 @@ export function MessageBrowser<Shown extends DecodedMessage = DecodedMessage>(pr
         <Notice tone="danger" action={retry}>
           {messageOf(state.error)}
         </Notice>
-      ) : null}
+      ) : (
+        <OutOfDate resource={refreshed} />
+      )}
       <Toolbar end={formats && <FormatFields {...choice} />}>
         {!state.error && <ScanStatus scanner={scanner} isSearch={Object.keys(request.filter).length > 0} />}
       </Toolbar>

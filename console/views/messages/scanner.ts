@@ -12,6 +12,8 @@ export const MAX_ROWS = 500
 const TAIL_INTERVAL_MS = 1000
 /** If a topic gets more records in one interval, the tail shows the newest. */
 const TAIL_SIZE = 100
+/** Keeps the repetitions of a long search from occupying the broker. */
+const REST_PER_STEP_MS = 1000
 
 export interface ScanState<Row> {
   readonly rows: readonly Row[]
@@ -41,6 +43,8 @@ export class Scanner<Row extends Message> {
   readonly #request: ScanRequest
   #cursor: string | null = null
   #tailCursor: string | null = null
+  /** Those that `more` has found, including the dropped ones. */
+  #foundCount = 0
   #running = new AbortController()
 
   constructor(url: string, request: ScanRequest) {
@@ -64,6 +68,30 @@ export class Scanner<Row extends Message> {
         await pause(TAIL_INTERVAL_MS, signal)
       }
     })
+  }
+
+  /**
+   * Scans as far as before and replaces the rows, for a source whose messages can leave. With `isHeld`, messages that
+   * have arrived since are left out, because they would push rows off the page. That needs a single partition.
+   */
+  async refresh(isHeld: boolean, signal: AbortSignal): Promise<void> {
+    const old = this.state.peek()
+    if (old.activity !== 'idle') return
+    const top = isHeld && this.#request.order === 'newest' ? old.rows[0]?.offset : undefined
+    const again = new Scanner<Row>(this.#url, { ...this.#request, ...(top !== undefined && { to_offset: top }) })
+    const wanted = Math.max(PAGE_SIZE, top === undefined ? this.#foundCount : old.rows.length)
+    // A search that the user has stopped goes no further.
+    const maxScanned = old.hasMore && old.rows.length < PAGE_SIZE ? old.scanned : Infinity
+    let stepCount = 0
+    do {
+      await again.#next(Math.min(PAGE_SIZE, wanted - again.#foundCount), signal)
+      stepCount++
+    } while (again.#cursor !== null && again.#foundCount < wanted && again.state.peek().scanned < maxScanned)
+    if (this.state.peek() !== old) return
+    this.#cursor = again.#cursor
+    this.#foundCount = again.#foundCount
+    this.state.value = { ...again.state.peek(), activity: 'idle' }
+    await pause((stepCount - 1) * REST_PER_STEP_MS, signal)
   }
 
   stop(): void {
@@ -91,6 +119,7 @@ export class Scanner<Row extends Message> {
       signal,
     )
     this.#cursor = cursor
+    this.#foundCount += messages.length
     this.#tailCursor ??= tail_cursor
     const old = this.state.peek()
     const rows = [...old.rows, ...messages]

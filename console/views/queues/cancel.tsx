@@ -2,23 +2,30 @@
 
 import { ID_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { Cancelled } from '../../../service/api/dms/queues/control.ts'
+import type { Job } from '../../../service/api/dms/queues/jobs.ts'
 import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { setQuery } from '../../core/location.ts'
+import { useResource } from '../../core/resource.ts'
 import { Button } from '../../ui/button.tsx'
 import { FormDialog } from '../../ui/dialog.tsx'
+import { ErrorNotice } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
-import { isKafkaMode, type Queue, queueUrl } from './queue.ts'
+import { loadJob } from './job.tsx'
+import { POLL_MS, type Queue, queueUrl } from './queue.ts'
 
 const REFUSALS = {
   too_late: 'It is too late: a worker holds the message, or a group is done with it.',
   not_found: 'No waiting or recent message has this id.',
 }
 
-/** Replaces the panel of a message that has an id with the dialog. */
+/** Replaces the panel of a message that can be cancelled with the dialog. */
 export function CancelButton({ queue, message }: { queue: Queue; message: Message }) {
   const id = message.headers.findLast(({ name }) => name === ID_HEADER)?.value?.data
-  if (!id || isKafkaMode(queue.queue_mode)) return null
+  const load = async (signal: AbortSignal): Promise<Job | null> =>
+    id ? JSON.parse(await loadJob(queue, id, signal)) : null
+  const job = useResource(load, [id], { pollMs: POLL_MS })
+  if (!job.data?.cancellable) return <ErrorNotice error={job.error} />
   return (
     <div>
       <Button icon="close" onClick={() => setQuery({ message: null, cancel: id })}>

@@ -22,10 +22,11 @@ import { linkTo, MessageBrowser } from '../messages/browser.tsx'
 import { messageId } from '../messages/message.ts'
 import { PayloadLine } from '../messages/payload-view.tsx'
 import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
-import { attemptsText, BODY_LENGTH, JobError, JobSummary } from './job.tsx'
-import { type Group, groupUrl, type Queue, type QueueMessage, type QueueProps, queueHref } from './queue.ts'
+import { BODY_LENGTH, JobError, JobSummary } from './job.tsx'
+import { type Group, groupUrl, POLL_MS, type QueueMessage, type QueueProps, queueHref } from './queue.ts'
 import { ReceivedLetters } from './received-letters.tsx'
 
+const CAUSES_POLL_MS = 30_000
 const CAUSES: Readonly<Record<string, { label: string; title: string }>> = {
   failed: { label: 'Failed', title: 'A worker reported a failure on the last attempt' },
   timeout: { label: 'Timed out', title: 'The lock of the last attempt ended without an acknowledgement' },
@@ -36,7 +37,23 @@ const CAUSES: Readonly<Record<string, { label: string; title: string }>> = {
 
 type Letter = QueueMessage & { readonly origin: Origin; readonly state: 'waiting' | 'locked' }
 
-type DeadLettersProps = QueueProps & { onSend(original: Message): void }
+interface Choice {
+  readonly body: object
+  readonly count: number
+  readonly subject: string
+}
+
+/** It is fixed when its dialog opens, because letters arrive and leave meanwhile, and the selection changes with them. */
+type Confirmation = Choice & { readonly operation: 'resend' | 'discard' }
+
+/** `keys` are those of rows. */
+const choiceOf = (keys: readonly string[]): Choice => ({
+  body: { messages: keys.map((key) => ({ message_offset: Number(key.split(':')[1]) })) },
+  count: keys.length,
+  subject: formatCount(keys.length, 'selected dead letter'),
+})
+
+type DeadLettersProps = QueueProps & { version: number; onSend(original: Message): void }
 
 export function DeadLetters(props: DeadLettersProps) {
   const { queue, groups } = props
@@ -56,52 +73,40 @@ export function DeadLetters(props: DeadLettersProps) {
   return group === undefined ? <NoGroups queue={queue} /> : <GroupLetters key={group.id} {...props} group={group} />
 }
 
-function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps & { group: Group }) {
+function GroupLetters({ queue, groups, group, reload, version, onSend }: DeadLettersProps & { group: Group }) {
   const url = groupUrl(queue, group, '/deadletters')
   const total = group.available_deadletters ?? 0
   const cause = queryParam('cause')
   const canUse = canInProject('user')
   const [keys, setKeys] = useState<ReadonlySet<string>>(new Set())
   const [changeCount, setChangeCount] = useState(0)
-  const [confirming, setConfirming] = useState<'redrive' | 'discard' | null>(null)
-  // Letters that arrive while a dialog is open are not those that the user has decided on.
-  const [seen, setSeen] = useState({ endOffset: group.produced_deadletters, count: 0 })
-  const confirm = (operation: 'redrive' | 'discard') => {
-    setSeen({ endOffset: group.produced_deadletters, count: counted })
-    setConfirming(operation)
-  }
-  const causes = useResource((signal) => api<Causes>('GET', `${url}/causes`, { signal }), [url, total, changeCount])
-  // New letters appear by themselves, except while the user is choosing among those that are shown.
-  const [shownTotal, setShownTotal] = useState(total)
-  useEffect(() => {
-    if (keys.size === 0) setShownTotal(total)
-  }, [total, keys.size])
+  const [confirming, setConfirming] = useState<Confirmation | null>(null)
+  // Each arrival and each departure changes one of the two counters.
+  const causes = useResource(
+    (signal) => api<Causes>('GET', `${url}/causes`, { signal }),
+    [url, total, group.produced_deadletters, changeCount],
+    { pollMs: CAUSES_POLL_MS },
+  )
   // The default group would otherwise change when its last letter is gone.
   useEffect(() => {
     if (groups.length > 1 && queryParam('group') === '') setQuery({ group: group.name })
   }, [])
 
-  /** `chosen` are keys of rows; null means all letters of the chosen cause. */
-  const apply = async (operation: 'resend' | 'discard', chosen: readonly string[] | null) => {
-    const messages = chosen?.map((key) => ({ message_offset: Number(key.split(':')[1]) }))
-    const body = messages
-      ? { messages }
-      : { ...(cause === '' ? { all: true } : { cause }), before_offset: seen.endOffset }
+  const apply = async (operation: Confirmation['operation'], { body, count }: Choice) => {
     try {
-      const outcome = await api<Outcome>('POST', `${url}/${operation}`, { body })
-      reportOutcome(outcome, chosen?.length ?? seen.count)
-      setKeys(new Set())
+      reportOutcome(await api<Outcome>('POST', `${url}/${operation}`, { body }), count)
     } finally {
-      setChangeCount((count) => count + 1)
+      setChangeCount((old) => old + 1)
       reload()
     }
   }
-  const redrive = useAction((chosen: readonly string[]) => apply('resend', chosen))
+  const redrive = useAction((chosen: readonly string[]) => apply('resend', choiceOf(chosen)))
   const counted = cause === '' ? total : (causes.data?.causes.find((one) => one.cause === cause)?.count ?? 0)
-  const subject =
-    keys.size > 0
-      ? formatCount(keys.size, 'selected dead letter')
-      : `all dead letters${cause && ` with the cause “${labelOf(cause)}”`}`
+  const confirm = (operation: Confirmation['operation']) => {
+    const body = { ...(cause === '' ? { all: true } : { cause }), before_offset: group.produced_deadletters }
+    const subject = `all ${formatCount(counted, 'dead letter')}${cause && ` with the cause “${labelOf(cause)}”`}`
+    setConfirming({ operation, ...(keys.size > 0 ? choiceOf([...keys]) : { body, count: counted, subject }) })
+  }
   const actions = canUse && (
     <>
       <Button icon="trash" disabled={counted + keys.size === 0} onClick={() => confirm('discard')}>
@@ -111,7 +116,7 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
         icon="undo"
         busy={redrive.isBusy}
         disabled={counted + keys.size === 0}
-        onClick={() => (keys.size > 0 ? redrive.run([...keys]) : confirm('redrive'))}
+        onClick={() => (keys.size > 0 ? redrive.run([...keys]) : confirm('resend'))}
       >
         {keys.size > 0 ? `Retry ${keys.size} selected` : 'Retry all'}
       </Button>
@@ -125,10 +130,6 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
         A message comes here when it has failed or timed out {formatCount(queue.max_consume_count ?? 0, 'time')}.
       </EmptyState>
     )
-  const changeCause = (value: string) => {
-    setKeys(new Set())
-    setQuery({ cause: value })
-  }
   const redriveButton = (letter: Message) => {
     const run = () => {
       setQuery({ message: null })
@@ -151,7 +152,7 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
           label="Cause"
           options={causeOptions(total, cause, causes.data)}
           value={cause}
-          onChange={changeCause}
+          onChange={(chosen) => setQuery({ cause: chosen })}
         />
       </Toolbar>
       {queue.dead_letter_queue_id !== undefined && (
@@ -184,33 +185,39 @@ function GroupLetters({ queue, groups, group, reload, onSend }: DeadLettersProps
           scope={cause === '' ? undefined : { cause }}
           name={`${queue.name}-${group.name}-dead-letters`}
           partitionCount={1}
-          version={`${shownTotal}:${changeCount}`}
-          ownColumns={columnsOf(queue, (letter) => redrive.run([messageId(letter)]))}
+          version={`${version}:${changeCount}`}
+          pollMs={POLL_MS}
+          ownColumns={columnsOf((letter) => redrive.run([messageId(letter)]))}
           selection={{ keys, onChange: setKeys }}
           extra={redriveButton}
           onResend={onSend}
           empty={empty}
         />
       )}
-      {confirming === 'redrive' && (
-        <FormDialog title="Retry dead jobs" submitLabel="Retry" onSubmit={() => apply('resend', null)} onClose={close}>
+      {confirming?.operation === 'resend' && (
+        <FormDialog
+          title="Retry dead jobs"
+          submitLabel="Retry"
+          onSubmit={() => apply('resend', confirming)}
+          onClose={close}
+        >
           <p>
-            This redrives {subject} to the group {group.name}, with a new count of attempts. A search does not narrow
-            it; select letters for that.
+            This redrives {confirming.subject} to the group {group.name}, with a new count of attempts. A search does
+            not narrow it; select letters for that.
           </p>
         </FormDialog>
       )}
-      {confirming === 'discard' && (
+      {confirming?.operation === 'discard' && (
         <ConfirmByName
           title="Discard dead letters"
           name={group.name}
           confirmLabel="Discard"
-          onConfirm={() => apply('discard', keys.size > 0 ? [...keys] : null)}
+          onConfirm={() => apply('discard', confirming)}
           onClose={close}
         >
           <p>
-            This drops {subject} of the group {group.name}. They cannot be redriven afterwards.
-            {keys.size === 0 && ' A search does not narrow it; select letters for that.'}
+            This drops {confirming.subject} of the group {group.name}. They cannot be redriven afterwards.
+            {!('messages' in confirming.body) && ' A search does not narrow it; select letters for that.'}
           </p>
         </ConfirmByName>
       )}
@@ -235,8 +242,9 @@ function causeOptions(total: number, chosen: string, data: Causes | undefined) {
   const counts = new Map<string, number>(data?.causes.map(({ cause, count }) => [cause, count]))
   if (chosen !== '' && !counts.has(chosen)) counts.set(chosen, 0)
   const suffix = data?.complete === false ? '+' : ''
+  const sum = data?.complete ? data.causes.reduce((all, { count }) => all + count, 0) : total
   return [
-    { value: '', label: `All causes (${formatNumber(total)})` },
+    { value: '', label: `All causes (${formatNumber(sum)})` },
     ...Array.from(counts, ([value, count]) => ({
       value,
       label: `${labelOf(value)} (${formatNumber(count)}${suffix})`,
@@ -244,7 +252,7 @@ function causeOptions(total: number, chosen: string, data: Causes | undefined) {
   ]
 }
 
-function columnsOf(queue: Queue, retry: (letter: Letter) => unknown): Column<Letter>[] {
+function columnsOf(retry: (letter: Letter) => unknown): Column<Letter>[] {
   return [
     {
       title: 'Job',
@@ -269,7 +277,7 @@ function columnsOf(queue: Queue, retry: (letter: Letter) => unknown): Column<Let
         </>
       ),
     },
-    { title: 'Attempts', kind: 'number', cell: ({ origin }) => attemptsText(queue, origin.delivery_count) },
+    { title: 'Attempts', kind: 'number', cell: ({ origin }) => origin.delivery_count },
     { title: 'Since', kind: 'narrow', cell: ({ timestamp }) => <Time value={timestamp} relative /> },
     {
       title: 'Actions',

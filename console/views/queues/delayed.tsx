@@ -45,6 +45,7 @@ export function Delayed({ queue, version }: QueueProps & { version: number }) {
               name={`${queue.name}-delayed`}
               partitionCount={queue.partition_count}
               {...{ version, empty }}
+              pollMs={POLL_MS}
               idColumn={ID_COLUMN}
               columns={COLUMNS}
               extra={(message) => <CancelButton {...{ queue, message }} />}

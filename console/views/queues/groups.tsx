@@ -15,6 +15,7 @@ import { Columns, Row, Toolbar } from '../../ui/layout.tsx'
 import { Menu } from '../../ui/menu.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
+import { AtStake } from './at-stake.tsx'
 import { NoGroups } from './group-choice.tsx'
 import { PauseButton } from './pause.tsx'
 import {
@@ -131,7 +132,8 @@ export function Groups(props: QueueProps) {
           onConfirm={() => remove(dialog.group)}
           onClose={close}
         >
-          <p>Its position and its dead letters are lost. The queue's messages stay.</p>
+          <AtStake groups={groups.filter(({ id }) => id === dialog.group.id)} />
+          <p>Its position and its dead letters are lost. The other groups keep their messages.</p>
         </ConfirmByName>
       )}
     </>

@@ -4,8 +4,7 @@ import { useState } from 'preact/hooks'
 import { JsonSource } from '../../../client/records/json-source.ts'
 import type { Resent } from '../../../service/api/dms/queues/consume.ts'
 import type { Job } from '../../../service/api/dms/queues/jobs.ts'
-import { api, apiResponse } from '../../core/api.ts'
-import { path } from '../../core/http.ts'
+import { api } from '../../core/api.ts'
 import { setQuery } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
 import { Button } from '../../ui/button.tsx'
@@ -18,8 +17,8 @@ import { Labels } from '../messages/message-panel.tsx'
 import { indentJson } from '../messages/payload.ts'
 import { MAX_SHOWN } from '../messages/payload-view.tsx'
 import { reportOutcome } from './dead-letters.tsx'
-import { attemptsText, bodyOf, JobError, type JobStatus, retryNow } from './job.tsx'
-import { groupUrl, isKafkaMode, POLL_MS, type Queue, queueUrl } from './queue.ts'
+import { attemptsText, bodyOf, JobError, type JobStatus, loadJob, retryNow } from './job.tsx'
+import { groupUrl, POLL_MS, type Queue } from './queue.ts'
 
 const STATES: Readonly<Record<JobStatus['state'], readonly [string, Tone]>> = {
   delayed: ['Delayed', 'neutral'],
@@ -33,7 +32,6 @@ const STATES: Readonly<Record<JobStatus['state'], readonly [string, Tone]>> = {
   skipped: ['Skipped', 'neutral'],
   unknown: ['Unknown', 'warning'],
 }
-const CANCELLABLE: readonly JobStatus['state'][] = ['delayed', 'waiting', 'retrying']
 
 /** It searches on Enter and not while the user types, because the search for an unknown id reads the whole queue. */
 export function JobSearch() {
@@ -61,7 +59,7 @@ export function JobPanel({ queue, id, onChange }: { queue: Queue; id: string; on
   // A search that finds nothing reads the whole queue, so only a job that was found is loaded again and again.
   const [isFound, setFound] = useState(false)
   const load = async (signal: AbortSignal) => {
-    const text = await (await apiResponse('GET', queueUrl(queue, path`/jobs/${id}`), { signal })).text()
+    const text = await loadJob(queue, id, signal)
     setFound(true)
     const job: Job = JSON.parse(text)
     const body = bodyOf(new JsonSource(text))
@@ -72,8 +70,7 @@ export function JobPanel({ queue, id, onChange }: { queue: Queue; id: string; on
     job.reload()
     onChange()
   }
-  const canCancel = !isKafkaMode(queue.queue_mode) && job.data?.groups.some(({ state }) => CANCELLABLE.includes(state))
-  const cancel = canCancel && (
+  const cancel = job.data?.cancellable && (
     <Button icon="close" onClick={() => setQuery({ job: null, cancel: id })}>
       Cancel this job
     </Button>
@@ -115,7 +112,8 @@ export function JobPanel({ queue, id, onChange }: { queue: Queue; id: string; on
 function InGroup(props: { queue: Queue; id: string; group: Job['groups'][number]; onChange(): void }) {
   const { queue, id, group, onChange } = props
   const { state, attempts, next_at: nextAt, last_error: error, deadletter_offset: offset } = group
-  const [label, tone] = STATES[state]
+  const removed = [queue.dead_letter_queue_id === undefined ? 'Discarded' : 'Forwarded', 'neutral'] as const
+  const [label, tone] = group.deadletter_removed ? removed : STATES[state]
   const redrive = async () => {
     const body = { messages: [{ message_offset: offset }] }
     reportOutcome(await api<Resent>('POST', groupUrl(queue, group, '/deadletters/resend'), { body }), 1)
@@ -125,7 +123,7 @@ function InGroup(props: { queue: Queue; id: string; group: Job['groups'][number]
     <Button
       small
       icon="undo"
-      onClick={() => (state === 'dead' ? redrive() : retryNow(queue, group, id)).then(onChange)}
+      onClick={() => (state === 'dead' ? redrive() : retryNow(queue, group, id)).finally(onChange)}
     >
       Retry
     </Button>
@@ -143,7 +141,7 @@ function InGroup(props: { queue: Queue; id: string; group: Job['groups'][number]
       <p class="muted">{group.detail}</p>
       <Facts
         facts={[
-          Boolean(attempts) && ['Attempts', attemptsText(queue, attempts!)],
+          Boolean(attempts) && ['Attempts', state === 'dead' ? attempts : attemptsText(queue, attempts!)],
           nextAt !== undefined && [state === 'running' ? 'Lock ends' : 'Due', <Time value={nextAt} relative />],
           error !== undefined && ['Last error', <JobError text={error} />],
         ]}

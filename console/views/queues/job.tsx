@@ -3,12 +3,13 @@
 import type { ComponentChildren } from 'preact'
 import type { JsonSource } from '../../../client/records/json-source.ts'
 import type { Job, Retried } from '../../../service/api/dms/queues/jobs.ts'
-import { api } from '../../core/api.ts'
+import { api, apiResponse } from '../../core/api.ts'
 import { formatCount, NONE } from '../../core/format.ts'
+import { path } from '../../core/http.ts'
 import { here, href } from '../../core/location.ts'
 import type { Column } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
-import { type Group, groupUrl, type Queue, type QueueMessage } from './queue.ts'
+import { type Group, groupUrl, type Queue, type QueueMessage, queueUrl } from './queue.ts'
 
 /** The characters of a body that a list shows. */
 export const BODY_LENGTH = 160
@@ -18,6 +19,10 @@ export type JobStatus = Omit<Job['groups'][number], 'id' | 'name'>
 
 /** The body as it was sent, because JSON.parse rounds large numbers. */
 export const bodyOf = (job: JsonSource): string => job.member('message')?.member('body')?.text ?? ''
+
+/** Resolves to the JSON text of a `Job`. */
+export const loadJob = async (queue: Queue, id: string, signal: AbortSignal): Promise<string> =>
+  (await apiResponse('GET', queueUrl(queue, path`/jobs/${id}`), { signal })).text()
 
 /** Opens the job's panel over the current tab. */
 export function JobLink({ id }: { id: string }) {
@@ -47,6 +52,7 @@ export const JobSummary = ({ id, children }: { id: string | undefined; children:
 export const JobError = ({ text }: { text: string | undefined }) =>
   text ? <div class="job-error mono">{text}</div> : <span class="muted">{NONE}</span>
 
+/** For a job that is still open. A dead one may have had another limit. */
 export const attemptsText = ({ max_consume_count: limit }: Queue, attempts: number): string =>
   limit === undefined ? String(attempts) : `${attempts} of ${limit}`
 

@@ -9,7 +9,7 @@ import { useResource } from '../../core/resource.ts'
 import { canInProject } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
 import { FormDialog } from '../../ui/dialog.tsx'
-import { Time } from '../../ui/display.tsx'
+import { Badge, Time } from '../../ui/display.tsx'
 import { Segmented } from '../../ui/fields.tsx'
 import { Disclosure, Row, Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
@@ -111,7 +111,8 @@ function GroupJobs({ queue, groups, group, reload, view, version }: JobsProps & 
       <Button small disabled={dueAt === undefined} onClick={() => retry(id)}>
         Retry
       </Button>
-      {!isKafkaMode(queue.queue_mode) && (
+      {/* Another group may be done with the job. Its panel shows that, and offers to cancel it otherwise. */}
+      {!isKafkaMode(queue.queue_mode) && groups.length === 1 && (
         <Button small onClick={() => setQuery({ cancel: id })}>
           Cancel
         </Button>
@@ -153,6 +154,7 @@ function GroupJobs({ queue, groups, group, reload, view, version }: JobsProps & 
                 title: 'Job',
                 cell: (job) => (
                   <JobSummary id={job.message_id}>
+                    {job.message.body_encoding === 'base64' && <Badge>base64</Badge>}{' '}
                     <span class="mono">{shortened(job.body)}</span>
                   </JobSummary>
                 ),

@@ -13,7 +13,7 @@ import { ImportDialog } from '../messages/import-dialog.tsx'
 import { CancelButton } from './cancel.tsx'
 import { Fate, type State, StateBadge } from './fate.tsx'
 import { ID_COLUMN } from './job.tsx'
-import { groupUrl, type QueueMessage, type QueueProps, queueUrl } from './queue.ts'
+import { groupUrl, POLL_MS, type QueueMessage, type QueueProps, queueUrl } from './queue.ts'
 
 type OpenMessage = QueueMessage & { readonly state: State; readonly delivery_count: number }
 
@@ -78,6 +78,7 @@ export function Messages(props: QueueProps & { version: number; onSend(original?
         name={queue.name}
         partitionCount={queue.partition_count}
         version={`${version}:${refreshCount}`}
+        pollMs={group && POLL_MS}
         idColumn={ID_COLUMN}
         columns={group ? GROUP_COLUMNS : []}
         extra={(message) => (

@@ -13,7 +13,7 @@ import { Card, Columns } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
-import { type Queue, queueUrl } from './queue.ts'
+import { POLL_MS, type Queue, queueUrl } from './queue.ts'
 
 const EVERYTHING = 'DMS:*'
 const ACTIONS: Readonly<Record<string, string>> = {
@@ -36,7 +36,7 @@ type Policy = PolicyList['policies'][number]
 export function Policies({ queue, onChange }: { queue: Pick<Queue, 'id'>; onChange(): void }) {
   const url = queueUrl(queue, '/policies')
   const load = async (signal?: AbortSignal) => (await api<PolicyList>('GET', url, { signal })).policies
-  const policies = useResource(load, [url])
+  const policies = useResource(load, [url], { pollMs: POLL_MS })
   const [dialog, setDialog] = useState<{ kind: 'edit' | 'remove'; policy: Policy | null } | null>(null)
   const canChange = canInProject('full')
   const close = () => setDialog(null)

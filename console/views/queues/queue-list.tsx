@@ -17,12 +17,13 @@ import { listQueues, MODES, type Queue, queueHref } from './queue.ts'
 
 const POLL_MS = 5000
 
-/** A queue's dead letters include the backlog of its dead letter queue. */
-function withForwardedLetters(queues: readonly Queue[]): Queue[] {
-  const backlogs = new Map(queues.map((queue) => [queue.id, queue.available_messages]))
+/** As on a queue's page, a dead letter counts where it is: the backlog of a dead letter queue consists of them. */
+function withReceivedLetters(queues: readonly Queue[]): Queue[] {
+  const targetIds = new Set(queues.map((queue) => queue.dead_letter_queue_id))
   return queues.map((queue) => {
-    const forwarded = backlogs.get(queue.dead_letter_queue_id ?? '')
-    return forwarded ? { ...queue, available_deadletters: (queue.available_deadletters ?? 0) + forwarded } : queue
+    if (!targetIds.has(queue.id)) return queue
+    const { available_messages: received, available_deadletters: own = 0 } = queue
+    return { ...queue, available_deadletters: received === undefined ? received : received + own }
   })
 }
 
@@ -41,11 +42,13 @@ const COLUMNS: readonly Column<Queue>[] = [
     sort: 'name',
     kind: 'fill',
     cell: (queue) => (
-      <>
-        <a href={queueHref(queue)}>{queue.name}</a>{' '}
-        <PausedBadge names={queue.paused_groups} groupCount={queue.group_count} />{' '}
-        <span class="muted">{queue.description}</span>
-      </>
+      <div class="queue-name">
+        <a href={queueHref(queue)} title={queue.name}>
+          {queue.name}
+        </a>
+        <PausedBadge names={queue.paused_groups} groupCount={queue.group_count} />
+        {queue.description && <span class="muted">{queue.description}</span>}
+      </div>
     ),
   },
   { title: 'Type', kind: 'narrow', cell: (queue) => <Badge>{MODES[queue.queue_mode].label}</Badge> },
@@ -79,7 +82,7 @@ export function ExpiredCount({ count }: { count: number | undefined }) {
 }
 
 export function DeadLetterCount({ queue, count, href }: { queue: Queue; count: number | undefined; href: string }) {
-  if (queue.max_consume_count === undefined) return <span class="muted">{NONE}</span>
+  if (queue.max_consume_count === undefined && !count) return <span class="muted">{NONE}</span>
   if (!count) return <>{formatNumber(count)}</>
   return (
     <a href={href} title="Show the dead letters">
@@ -90,7 +93,7 @@ export function DeadLetterCount({ queue, count, href }: { queue: Queue; count: n
 
 export function QueueList() {
   const list = useList({ sort: 'name' })
-  const load = (signal: AbortSignal) => listQueues({ include_backlog: true }, signal).then(withForwardedLetters)
+  const load = (signal: AbortSignal) => listQueues({ include_backlog: true }, signal).then(withReceivedLetters)
   const queues = useResource(load, [], { pollMs: POLL_MS })
   const canCreate = canInProject('full')
   const create = canCreate && (

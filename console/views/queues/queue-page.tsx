@@ -9,6 +9,7 @@ import { href, queryParam, setQuery } from '../../core/location.ts'
 import { useResource } from '../../core/resource.ts'
 import { canInProject } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
+import { Dialog } from '../../ui/dialog.tsx'
 import { Badge, Stat, Stats } from '../../ui/display.tsx'
 import { Page, Row, Tabs } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
@@ -64,7 +65,7 @@ export function QueuePage({ params }: ViewProps) {
     if (current === 'receive' && canUse) return <Receive {...props} held={held} setHeld={setHeld} />
     if (current === 'keys' && canUse) return <Keys {...props} />
     if (current === 'groups') return <Groups {...props} />
-    if (current === 'dead-letters') return <DeadLetters {...props} onSend={onSend} />
+    if (current === 'dead-letters') return <DeadLetters {...props} version={changeCount} onSend={onSend} />
     if (showsJobs(current)) return <Jobs {...props} view={current} version={changeCount} />
     if (current === 'delayed') return <Delayed {...props} version={changeCount} />
     if (current === 'settings') return <QueueSettings {...props} />
@@ -119,6 +120,13 @@ export function QueuePage({ params }: ViewProps) {
       {queue && sending && (
         <QueueSendDialog queue={queue} original={sending.original} onSent={onChange} onClose={() => setSending(null)} />
       )}
+      {queue && !canUse && jobId + cancelledId !== '' && (
+        <Dialog title="Job" onClose={() => setQuery({ job: null, cancel: null })}>
+          <EmptyState icon="lock" title="Reading a job needs the role user">
+            An administrator can grant it.
+          </EmptyState>
+        </Dialog>
+      )}
       {queue && canUse && jobId !== '' && <JobPanel key={jobId} queue={queue} id={jobId} onChange={onChange} />}
       {queue && canUse && cancelledId !== '' && (
         <CancelDialog queue={queue} id={cancelledId} onDone={onChange} onClose={() => setQuery({ cancel: null })} />
@@ -139,6 +147,7 @@ function Summary({ queue, groups, current }: QueueProps & { current: string }) {
   const received = isTarget ? (backlog ?? 0) : 0
   const dead = groups.reduce((sum, group) => sum + (group.available_deadletters ?? 0), received)
   const limit = attempts === undefined ? 'unlimited attempts' : `after ${formatCount(attempts, 'attempt')}`
+  const fate = queue.dead_letter_queue_id === undefined ? limit : 'they go on to its dead letter queue'
   const expired = groups.reduce((sum, group) => sum + (group.expired_messages ?? 0), 0)
   const expiredLetters = groups.reduce((sum, group) => sum + (group.expired_deadletters ?? 0), 0)
   const tab = (name: string, label: string, count?: number) => ({
@@ -164,7 +173,7 @@ function Summary({ queue, groups, current }: QueueProps & { current: string }) {
             label="Dead letters"
             value={attempts === undefined && !isTarget ? 'Off' : formatNumber(isCounted ? dead : undefined)}
             tone={dead > 0 ? 'danger' : 'neutral'}
-            hint={isTarget && dead === received ? 'from other queues' : limit}
+            hint={isTarget && dead === received ? 'from other queues' : fate}
             href={queueHref(queue, 'dead-letters', { group: queryParam('group') })}
           />
         )}

@@ -27,14 +27,17 @@ export function ResetDialog(props: { queue: Queue; group: Group; onDone(): void;
   const [time, setTime] = useState('')
   const [offset, setOffset] = useState('')
   const [partition, setPartition] = useState('')
-  const [typed, setTyped] = useState('')
+  const [confirmation, setConfirmation] = useState({ typed: '', of: '' })
   const url = groupUrl(queue, group, '/reset-message-offset')
   const position = positionOf(target, time, offset)
   const body = position && { ...position, ...(partition !== '' && { partition: Number(partition) }) }
+  // A confirmation holds only for the position for which it was typed.
+  const bodyText = JSON.stringify(body)
+  const typed = confirmation.of === bodyText ? confirmation.typed : ''
   const preview = useResource(
     async (signal) =>
       body && (await api<{ partitions: PlannedMove[] }>('POST', `${url}/preview`, { body, signal })).partitions,
-    [JSON.stringify(body)],
+    [bodyText],
   )
   const reset = async () => {
     // The previewed offsets are sent, so that messages which have arrived since are not skipped.
@@ -93,7 +96,12 @@ export function ResetDialog(props: { queue: Queue; group: Group; onDone(): void;
           )
         }
       </Loaded>
-      <TextField label={`Type ${group.name} to confirm`} mono value={typed} onChange={setTyped} />
+      <TextField
+        label={`Type ${group.name} to confirm`}
+        mono
+        value={typed}
+        onChange={(text) => setConfirmation({ typed: text, of: bodyText })}
+      />
     </FormDialog>
   )
 }

@@ -10,7 +10,7 @@ import { Columns } from '../../ui/layout.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { membersOf } from '../messages/payload.ts'
 import { draftMembers, draftOf, MessageFields } from './message-fields.tsx'
-import { labelsFault } from './queue.ts'
+import { labelsFault, NAME_PATTERN } from './queue.ts'
 
 interface ScheduleDialogProps {
   /** That of the queue's schedules. */
@@ -23,6 +23,11 @@ interface ScheduleDialogProps {
 }
 
 const memberOf = (text: string, member: string) => membersOf(text).find(({ name }) => name === member)?.source
+
+function nameFaultOf(name: string, takenNames: readonly string[]): string | null {
+  if (!new RegExp(`^(${NAME_PATTERN})?$`).test(name)) return 'A name can have only letters, digits, _ and -.'
+  return takenNames.includes(name) ? 'The queue has a schedule of this name.' : null
+}
 
 export function ScheduleDialog({ url, original = '{}', takenNames, onSaved, onClose }: ScheduleDialogProps) {
   const old: Partial<WholeSchedule> = JSON.parse(original)
@@ -39,7 +44,7 @@ export function ScheduleDialog({ url, original = '{}', takenNames, onSaved, onCl
     }),
   )
   const isNew = old.name === undefined
-  const nameFault = isNew && takenNames.includes(name) ? 'The queue has a schedule of this name.' : null
+  const nameFault = isNew ? nameFaultOf(name, takenNames) : null
 
   const save = async () => {
     const timing = JSON.stringify({ cron, time_zone: timeZone.trim() }).slice(1, -1)
@@ -63,6 +68,7 @@ export function ScheduleDialog({ url, original = '{}', takenNames, onSaved, onCl
           label="Name"
           mono
           required
+          maxLength={64}
           hint="Letters, digits, _ and -"
           error={nameFault}
           value={name}

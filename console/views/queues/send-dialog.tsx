@@ -1,18 +1,19 @@
 // Sends one message to a queue, new or from a copy of another.
 
-import { useState } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
 import type { SendResult } from '../../../service/api/dms/queues/send.ts'
 import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatDuration } from '../../core/format.ts'
+import { ApiError } from '../../core/http.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { TextField } from '../../ui/fields.tsx'
 import { Columns } from '../../ui/layout.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
-import { isJson } from '../messages/payload.ts'
+import { hexOf, isJson } from '../messages/payload.ts'
 import { draftMembers, draftOf, MAX_NAME_LENGTH, MessageFields } from './message-fields.tsx'
-import { isKafkaMode, labelsFault, type Queue, queueUrl } from './queue.ts'
+import { isKafkaMode, labelsFault, type Queue, queueHref, queueUrl } from './queue.ts'
 
 const MAX_DELAY_SECONDS = 7 * 24 * 3600
 const ATTRIBUTES_HEADER = 'dms.attributes'
@@ -37,17 +38,30 @@ export function QueueSendDialog({ queue, original, onSent, onClose }: QueueSendD
   )
   const [delay, setDelay] = useState('')
   const [deduplicationId, setDeduplicationId] = useState('')
+  // With these, the message is stored once if the user sends it again after a lost response.
+  const [requestId] = useState(() => hexOf(crypto.getRandomValues(new Uint8Array(16))).replaceAll(' ', ''))
+  const doubtSinceMs = useRef<number | null>(null)
   const canDelay = !isKafkaMode(queue.queue_mode)
 
   const send = async () => {
     const delayMs = delay === '' ? queue.delay_time : Math.round(Number(delay) * 1000)
     const options = `"delay_time":${delayMs},"deduplication_id":${JSON.stringify(deduplicationId || null)}`
-    const rawBody = `{"return_id":true,"messages":[{${draftMembers(draft)},${options}}]}`
-    const { messages } = await api<{ messages: SendResult[] }>('POST', queueUrl(queue, '/messages'), {
-      rawBody,
+    const ageMs = doubtSinceMs.current === null ? 0 : Date.now() - doubtSinceMs.current
+    const request = `"return_id":true,"request_id":"${requestId}","request_age":${Math.max(0, ageMs)}`
+    const rawBody = `{${request},"messages":[{${draftMembers(draft)},${options}}]}`
+    const startMs = Date.now()
+    const url = queueUrl(queue, '/messages')
+    const { messages } = await api<{ messages: SendResult[] }>('POST', url, { rawBody }).catch((error) => {
+      const status = error instanceof ApiError ? error.status : 0
+      // A 409 tells the user that a repeat can no longer be recognized, so the next one is the user's decision.
+      if (status === 409) doubtSinceMs.current = null
+      else if (status === 0 || status >= 500) doubtSinceMs.current ??= startMs
+      throw error
     })
-    if (messages[0]?.duplicate) toast('The message is a duplicate, and was not stored again', 'warning')
-    else toast(delayMs > 0 ? `Sent the message; it is due in ${formatDuration(delayMs)}` : 'Sent the message')
+    const { id, duplicate } = messages[0]!
+    const link = { label: id!, href: queueHref(queue, '', { job: id }) }
+    if (duplicate) toast('The message is a duplicate, and was not stored again.', 'warning', link)
+    else toast(`Sent the message${delayMs > 0 ? `; it is due in ${formatDuration(delayMs)}` : ''}.`, 'success', link)
     onSent()
   }
   const keyHint =

@@ -11,6 +11,7 @@ import { ConfirmByName, FormDialog } from '../../ui/dialog.tsx'
 import { Facts, Time } from '../../ui/display.tsx'
 import { Card } from '../../ui/layout.tsx'
 import { toast } from '../../ui/toast.tsx'
+import { AtStake, DeadLetterSources } from './at-stake.tsx'
 import { MoveTasks } from './move-tasks.tsx'
 import { Policies } from './policies.tsx'
 import { MODES, type Queue, type QueueProps, queueHref, queueUrl } from './queue.ts'
@@ -84,6 +85,7 @@ export function QueueSettings(props: QueueProps) {
           onClose={() => setPurging(false)}
         >
           <p>All its messages are deleted for good, including the locked and delayed ones and the dead letters.</p>
+          <AtStake {...props} />
         </ConfirmByName>
       )}
       {canChange && queryParam('edit') !== '' && <EditDialog {...props} />}
@@ -95,7 +97,12 @@ export function QueueSettings(props: QueueProps) {
           onConfirm={remove}
           onClose={() => setDeleting(false)}
         >
-          <p>Its messages, its {formatCount(queue.group_count, 'group')} and all dead letters are deleted for good.</p>
+          <p>
+            Its messages, its schedules, its {formatCount(queue.group_count, 'group')} and all dead letters are deleted
+            for good.
+          </p>
+          <AtStake {...props} />
+          {queue.is_dead_letter_queue && <DeadLetterSources queue={queue} />}
         </ConfirmByName>
       )}
     </>

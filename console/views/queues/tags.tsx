@@ -12,12 +12,14 @@ import { TextField } from '../../ui/fields.tsx'
 import { Card } from '../../ui/layout.tsx'
 import { EmptyState, Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
-import type { Queue } from './queue.ts'
+import { POLL_MS, type Queue } from './queue.ts'
 
 export function Tags({ queue }: { queue: Queue }) {
   const url = inProject(path`/queue/${queue.id}/tags`)
-  const tags = useResource((signal) => api<{ tags: Tag[] }>('GET', url, { signal }), [url])
+  const tags = useResource((signal) => api<{ tags: Tag[] }>('GET', url, { signal }), [url], { pollMs: POLL_MS })
   const [draft, setDraft] = useState<Tag | null>(null)
+  const [removing, setRemoving] = useState<Tag | null>(null)
+  const replaced = tags.data?.tags.find(({ key }) => key === draft?.key)
   const canChange = canInProject('full')
   const change = async (action: 'create' | 'delete', tag: Tag) => {
     await api('POST', `${url}/action`, { body: { action, tags: [tag] } })
@@ -29,7 +31,7 @@ export function Tags({ queue }: { queue: Queue }) {
     </Button>
   )
   const remove = (tag: Tag) => (
-    <Button kind="ghost" small icon="trash" label={`Remove the tag ${tag.key}`} onClick={() => change('delete', tag)} />
+    <Button kind="ghost" small icon="trash" label={`Remove the tag ${tag.key}`} onClick={() => setRemoving(tag)} />
   )
   return (
     <Card title="Tags" description="For sorting queues. They have no effect on messages." actions={add} flush>
@@ -48,10 +50,21 @@ export function Tags({ queue }: { queue: Queue }) {
           />
         )}
       </Loaded>
+      {removing && (
+        <FormDialog
+          title={`Remove the tag ${removing.key}`}
+          submitLabel="Remove"
+          danger
+          onSubmit={() => change('delete', removing)}
+          onClose={() => setRemoving(null)}
+        >
+          <p>Its value is “{removing.value}”.</p>
+        </FormDialog>
+      )}
       {draft && (
         <FormDialog
           title="Add a tag"
-          submitLabel="Add"
+          submitLabel={replaced ? 'Replace' : 'Add'}
           onSubmit={() => change('create', draft)}
           onClose={() => setDraft(null)}
         >
@@ -59,7 +72,9 @@ export function Tags({ queue }: { queue: Queue }) {
             label="Key"
             required
             maxLength={36}
-            hint="Without = * < > \ , | and /. A key that exists gets the new value."
+            hint={
+              replaced ? `This key exists, with the value “${replaced.value ?? ''}”.` : 'Without = * < > \\ , | and /'
+            }
             value={draft.key}
             onChange={(key) => setDraft({ ...draft, key })}
           />
