@@ -10,6 +10,7 @@ import { USER_PASSWORD } from './broker.ts'
 const WAIT_LIMIT_MS = Number(process.env['WAIT_LIMIT_MS'] ?? 45_000)
 const VIEWPORT = { width: 1360, height: 860 }
 const PHONE = { width: 380, height: 800 }
+const WIDTHS = [375, 800, 1100, 1400]
 /** Names the page, and the tables and cards, whose content is wider than they are. */
 const FIND_OVERFLOWS = `[...document.querySelectorAll('html, .table-scroll, .card-body, .dialog-body')]
   .filter((box) => box.scrollWidth > box.clientWidth + 1)
@@ -95,6 +96,22 @@ export class Visitor {
     for (const box of await page.evaluate<string[]>(FIND_OVERFLOWS))
       this.faults.push(`${name}: too wide for a phone: ${box}`)
     await this.#save(`${name}-phone`)
+    await page.setViewportSize(viewport)
+  }
+
+  /** Checks at the widths of a phone, a tablet, a laptop and a desktop that nothing scrolls sideways, and calls `check`. */
+  async atEachWidth(name: string, check?: () => Promise<void>): Promise<void> {
+    const { page } = this
+    const viewport = page.viewportSize()!
+    for (const width of WIDTHS) {
+      await page.setViewportSize({ ...viewport, width })
+      for (const box of await page.evaluate<string[]>(FIND_OVERFLOWS)) {
+        this.faults.push(`${name}: too wide for ${width} px: ${box}`)
+      }
+      if (this.#screenshots)
+        await page.screenshot({ path: `${this.#screenshots}-${name}-${width}.png`, fullPage: true })
+      await check?.()
+    }
     await page.setViewportSize(viewport)
   }
 

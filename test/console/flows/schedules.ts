@@ -21,6 +21,8 @@ export const flow: Flow = async ({ broker, visit, step }) => {
 
   await step('refuses an expression that is never due, and creates a schedule that sends', async () => {
     await click('Create schedule')
+    await dialog.getByLabel('Name', { exact: true }).fill('daily sales')
+    await admin.sees('A name can have only letters, digits, _ and -.')
     await dialog.getByLabel('Name', { exact: true }).fill('sales')
     await dialog.getByLabel('Cron expression').fill('0 0 30 2 *')
     await dialog.getByLabel('Time zone').fill('Europe/Berlin')
@@ -57,6 +59,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await broker.rest('PUT', `${queues}/${id}/policies`, { policies })
     await admin.sees('forbids the owner admin to send')
     await admin.inspect('list')
+    await admin.atEachWidth('list')
     await broker.rest('PUT', `${queues}/${id}/policies`, { policies: [] })
     await click('Delete')
     await dialog.getByLabel('Type sales to confirm').fill('sales')
