@@ -39,8 +39,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     within.getByRole('button', { name, exact: true }).click()
   const row = (text: string) => page.getByRole('row').filter({ hasText: text })
   const open = (rest: string) => admin.open(`/queues/${NAME}/${rest}`)
-  const isFocused = (selector: string) =>
-    page.waitForFunction(`document.activeElement.matches(${JSON.stringify(selector)})`)
+  const isFocused = (selector: string) => page.locator(`${selector}:focus`).waitFor()
   const hasRoomForJobs = async () => {
     assert.ok((await page.locator('.job-summary').first().boundingBox())!.width >= 150)
   }

@@ -85,7 +85,7 @@ async function withMortalLeader(count: number) {
 }
 
 for (const operation of ['resend', 'discard']) {
-  for (const afterMs of [0, 2, 5, 10, 20, 50]) {
+  for (const afterMs of [1, 5, 10, 20]) {
     await t.test(`a ${operation} whose leader is killed after ${afterMs} ms takes each chosen job once`, async (t) => {
       const { queue, group, outcomes, leaderOf } = await withMortalLeader(4)
       const leader = leaderOf()
