@@ -22,7 +22,7 @@ import { linkTo, MessageBrowser } from '../messages/browser.tsx'
 import { messageId } from '../messages/message.ts'
 import { PayloadLine } from '../messages/payload-view.tsx'
 import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
-import { BODY_LENGTH, JobError, JobSummary } from './job.tsx'
+import { BODY_LENGTH, JobSummary } from './job.tsx'
 import { type Group, groupUrl, POLL_MS, type QueueMessage, type QueueProps, queueHref } from './queue.ts'
 import { ReceivedLetters } from './received-letters.tsx'
 
@@ -255,16 +255,16 @@ function causeOptions(total: number, chosen: string, data: Causes | undefined) {
 function columnsOf(retry: (letter: Letter) => unknown): Column<Letter>[] {
   return [
     {
-      title: 'Job',
+      title: 'Job and last error',
+      kind: 'wraps',
       cell: (letter) => (
-        <JobSummary id={letter.message_id}>
+        <JobSummary id={letter.message_id} error={letter.origin.reason}>
           <a href={linkTo(letter)} title="Open the dead letter">
             <PayloadLine payload={letter.value} length={BODY_LENGTH} />
           </a>
         </JobSummary>
       ),
     },
-    { title: 'Last error', kind: 'wraps', cell: ({ origin }) => <JobError text={origin.reason} /> },
     {
       title: 'Cause',
       kind: 'narrow',

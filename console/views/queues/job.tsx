@@ -4,7 +4,7 @@ import type { ComponentChildren } from 'preact'
 import type { JsonSource } from '../../../client/records/json-source.ts'
 import type { Job, Retried } from '../../../service/api/dms/queues/jobs.ts'
 import { api, apiResponse } from '../../core/api.ts'
-import { formatCount, NONE } from '../../core/format.ts'
+import { formatCount } from '../../core/format.ts'
 import { path } from '../../core/http.ts'
 import { here, href } from '../../core/location.ts'
 import type { Column } from '../../ui/table.tsx'
@@ -42,15 +42,16 @@ export const ID_COLUMN: Column<QueueMessage> = {
   cell: ({ message_id: id }) => <JobLink id={id} />,
 }
 
-export const JobSummary = ({ id, children }: { id: string | undefined; children: ComponentChildren }) => (
+export const JobError = ({ text }: { text: string }) => <div class="job-error mono">{text}</div>
+
+/** `children` are the body. The error has no column of its own, because only a wide screen has room for two texts. */
+export const JobSummary = (props: { id: string; error: string | undefined; children: ComponentChildren }) => (
   <div class="job-summary">
-    {id && <JobLink id={id} />}
-    <div class="muted">{children}</div>
+    <JobLink id={props.id} />
+    <div class="muted">{props.children}</div>
+    {props.error && <JobError text={props.error} />}
   </div>
 )
-
-export const JobError = ({ text }: { text: string | undefined }) =>
-  text ? <div class="job-error mono">{text}</div> : <span class="muted">{NONE}</span>
 
 /** For a job that is still open. A dead one may have had another limit. */
 export const attemptsText = ({ max_consume_count: limit }: Queue, attempts: number): string =>

@@ -15,7 +15,7 @@ import { Disclosure, Row, Toolbar } from '../../ui/layout.tsx'
 import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
-import { attemptsText, BODY_LENGTH, bodyOf, JobError, JobSummary, retryNow } from './job.tsx'
+import { attemptsText, BODY_LENGTH, bodyOf, JobSummary, retryNow } from './job.tsx'
 import { Locks } from './locks.tsx'
 import { PauseButton } from './pause.tsx'
 import { type Group, groupUrl, isKafkaMode, POLL_MS, type Queue, type QueueProps, queueHref } from './queue.ts'
@@ -151,20 +151,16 @@ function GroupJobs({ queue, groups, group, reload, view, version }: JobsProps & 
             footer={(next !== null || cursors.length > 0) && pager(next)}
             columns={[
               {
-                title: 'Job',
+                title: 'Job and last error',
+                kind: 'wraps',
                 cell: (job) => (
-                  <JobSummary id={job.message_id}>
+                  <JobSummary id={job.message_id} error={job.last_error}>
                     {job.message.body_encoding === 'base64' && <Badge>base64</Badge>}{' '}
                     <span class="mono">{shortened(job.body)}</span>
                   </JobSummary>
                 ),
               },
-              jobs.some((job) => job.last_error) && {
-                title: 'Last error',
-                kind: 'wraps',
-                cell: (job) => <JobError text={job.last_error} />,
-              },
-              !isFailing && { title: 'Worker', kind: 'narrow', cell: (job) => job.holder },
+              !isFailing && { title: 'Worker', cell: (job) => <div class="job-holder">{job.holder}</div> },
               { title: 'Attempts', kind: 'number', cell: (job) => attemptsText(queue, job.attempts ?? 0) },
               {
                 title: isFailing ? 'Next attempt' : 'Lock ends',

@@ -41,7 +41,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
   const open = (rest: string) => admin.open(`/queues/${NAME}/${rest}`)
   const isFocused = (selector: string) => page.locator(`${selector}:focus`).waitFor()
   const hasRoomForJobs = async () => {
-    assert.ok((await page.locator('.job-summary').first().boundingBox())!.width >= 150)
+    assert.ok((await page.locator('.job-summary').first().boundingBox())!.width >= 250)
   }
 
   await step('a dead job keeps its count of attempts, and a long error is marked as cut', async () => {
