@@ -6,7 +6,7 @@ import type { ShownQueue } from '../../../service/api/dms/queues/queues.ts'
 import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api, inProject } from '../../core/api.ts'
 import { ApiError, path, type Query } from '../../core/http.ts'
-import { href } from '../../core/location.ts'
+import { here, href, matchPath } from '../../core/location.ts'
 
 export const POLL_MS = 3000
 /** Valid names of queues, groups and labels, as the pattern of an input. */
@@ -47,8 +47,12 @@ export const queueUrl = ({ id }: Pick<Queue, 'id'>, rest = ''): string => inProj
 export const groupUrl = (queue: Queue, { id }: Pick<Group, 'id'>, rest = ''): string =>
   queueUrl(queue, path`/groups/${id}` + rest)
 
-export const queueHref = ({ id }: Pick<Queue, 'id'>, tab = '', query?: Query): string =>
-  href(tab === '' ? path`/queues/${id}` : path`/queues/${id}/${tab}`, query)
+/** A page that was opened by the queue's name keeps it, because another address would mount the page anew. */
+export function queueHref({ id, name }: Pick<Queue, 'id'> & { name?: string }, tab = '', query?: Query): string {
+  const opened = matchPath('/queues/:queue/:tab?', here.peek().path)?.['queue']
+  const queue = opened !== undefined && opened === name ? name : id
+  return href(tab === '' ? path`/queues/${queue}` : path`/queues/${queue}/${tab}`, query)
+}
 
 export async function listQueues(query: Query, signal: AbortSignal): Promise<Queue[]> {
   return (await api<{ queues: Queue[] }>('GET', inProject('/queues'), { query, signal })).queues
