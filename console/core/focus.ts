@@ -19,12 +19,12 @@ function tryFocus(element: Element): boolean {
 }
 
 export function keepFocus(): void {
-  let inPage: Element[] = []
-  let places = inPage
+  let places: Element[] = []
   addEventListener('focusin', ({ target }) => {
     if (!(target instanceof Element)) return
-    if (target.closest('dialog') === null) places = inPage = placesOf(target)
-    else places = [...placesOf(target), ...inPage]
+    const dialog = target.closest('dialog')
+    const behind = dialog === null ? [] : places.filter((place) => place.isConnected && !dialog.contains(place))
+    places = [...placesOf(target), ...behind]
   })
   const restore = (changes: MutationRecord[]) => {
     const [focused] = places

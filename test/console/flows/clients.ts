@@ -26,6 +26,9 @@ export const flow: Flow = async ({ broker, visit, step }) => {
       await reader.sees('socket.request.max.bytes')
       assert.equal(await page.locator('table img').count(), 0)
       await reader.inspect('list')
+      await reader.atEachWidth('list', async () => {
+        assert.match(await page.locator('td.first', { hasText: 'librdkafka' }).innerText(), /long\nlibrdkafka/)
+      })
     })
     await step('begins with the busiest client, and sorts by a column', async () => {
       for (let count = 0; count < 200; count++) await current.send('ListGroups', 0, {})

@@ -1,6 +1,8 @@
 // The pages of jobs while the server changes under them: lists, counts, selections, the focus, and what is at stake.
 
 import assert from 'node:assert/strict'
+import { setGroupOffsets } from '../../../client/admin/group-offsets.ts'
+import { createTopic } from '../../../client/admin/topics.ts'
 import { eventually } from '../../harness/until.ts'
 import type { Flow } from '../flow.ts'
 
@@ -142,7 +144,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await admin.atEachWidth('delayed')
   })
 
-  await step('a job whose id is a dot segment is shown', async () => {
+  await step('a job or a group whose id is a dot segment is shown', async () => {
     for (const id of ['.', '..']) {
       await broker.rest('POST', `${PATH}/messages/import`, {
         value: `"dots${id}"`,
@@ -151,7 +153,16 @@ export const flow: Flow = async ({ broker, visit, step }) => {
       await open(`groups?job=${id}`)
       await dialog.getByText(`"dots${id}"`).waitFor()
     }
-    await click('Close', dialog)
+    await createTopic(broker.kafka, { name: 'job-changes-topic', partitions: 1 })
+    for (const id of ['.', '..']) {
+      await setGroupOffsets(broker.kafka, { id, type: 'classic' }, [
+        { topic: 'job-changes-topic', partition: 0, offset: 0n },
+      ])
+      await admin.open(`/groups/${id}`)
+      await page.getByRole('heading', { name: id, exact: true }).waitFor()
+      await admin.sees('job-changes-topic')
+    }
+    await open('groups')
   })
 
   await step('the confirmation of a reset ends when its target changes', async () => {
