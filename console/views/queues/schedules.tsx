@@ -69,7 +69,15 @@ export function Schedules({ queue }: QueueProps) {
             rowKey={({ name }) => name}
             empty={<EmptyState icon="clock" title="The queue has no schedules" />}
             columns={[
-              { title: 'Name', cell: ({ name }) => name },
+              {
+                title: 'Name and owner',
+                cell: ({ name, owner }) => (
+                  <div class="schedule-name">
+                    {name}
+                    <div class="muted">{owner}</div>
+                  </div>
+                ),
+              },
               {
                 title: 'Times',
                 kind: 'narrow',
@@ -80,9 +88,17 @@ export function Schedules({ queue }: QueueProps) {
                   </div>
                 ),
               },
-              { title: 'Next (your time)', kind: 'narrow', cell: (one) => <Time value={one.next_due} /> },
-              { title: 'Last sent', kind: 'narrow', cell: (one) => <Time value={one.last_sent} relative /> },
-              { title: 'Owner', cell: ({ owner }) => owner },
+              {
+                title: 'Next (your time)',
+                cell: (one) => (
+                  <div>
+                    <Time value={one.next_due} />
+                    <div class="muted">
+                      Last sent <Time value={one.last_sent} relative />
+                    </div>
+                  </div>
+                ),
+              },
               { title: 'Status', cell: (one) => <Status {...one} /> },
               canUse && { title: 'Actions', kind: 'actions', cell: actions },
             ]}

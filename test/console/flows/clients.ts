@@ -27,7 +27,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
       assert.equal(await page.locator('table img').count(), 0)
       await reader.inspect('list')
       await reader.atEachWidth('list', async () => {
-        assert.match(await page.locator('td.first', { hasText: 'librdkafka' }).innerText(), /long\nlibrdkafka/)
+        assert.match(await page.locator('td.first', { hasText: 'librdkafka' }).innerText(), /…\nlibrdkafka/)
       })
     })
     await step('begins with the busiest client, and sorts by a column', async () => {
