@@ -3,8 +3,8 @@
 import { inspect } from 'node:util'
 import { checkValue, delay, wholeMs } from './options.ts'
 
-/** The service keeps 1,000 bytes of a reason. */
-const MAX_REASON_LENGTH = 1000
+/** The service keeps 1,000 bytes of a reason, and marks the cut if it gets more. */
+const MAX_REASON_LENGTH = 1001
 /** Errors can be each other's causes. */
 const MAX_CAUSES = 8
 const BEING_CREATED = 10240032

@@ -51,7 +51,7 @@ t.test('errors become reasons, a rejection ends the attempts, and a postponement
   })
   await until('the postponed job', () => completed.length === 1)
   t.strictSame(attempts, { error: [1, 2], value: [1, 2], reject: [1], postpone: [1, 1, 1, 1] })
-  t.strictSame(reasons, { error: 'é'.repeat(500), value: '{ code: 7 }', reject: 'no address' })
+  t.strictSame(reasons, { error: `${'é'.repeat(498)}…`, value: '{ code: 7 }', reject: 'no address' })
   t.strictSame([failed.sort(), errors], [['error', 'error', 'reject', 'value', 'value'], []])
 })
 
