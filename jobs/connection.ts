@@ -114,12 +114,12 @@ export class Connection {
     return this.#link.batchSize(timeoutMs)
   }
 
-  /** Repeats `call` after transient errors, and tells it how long ago the first attempt began. */
-  async repeat<Result>(call: (ageMs: number) => Promise<Result>): Promise<Result> {
+  /** Repeats `call` after transient errors. */
+  async repeat<Result>(call: () => Promise<Result>): Promise<Result> {
     const startMs = nowMs()
     for (let failureCount = 0; ; await sleep(pauseMs(++failureCount))) {
       try {
-        return await call(Math.floor(nowMs() - startMs))
+        return await call()
       } catch (error) {
         if (!isTransient(error) || nowMs() - startMs >= this.#retryMs) throw error
       }

@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { Batcher } from './batcher.ts'
+import { nowMs } from './clock.ts'
 import { Connection, type ConnectionOptions, type Request } from './connection.ts'
 import { isTransient, ServiceError } from './errors.ts'
 import { checkOptions, checkValue, DAY_MS, delay, integer, object, text, texts, wholeMs } from './options.ts'
@@ -53,6 +54,7 @@ type GroupState = Pick<JobState, 'state' | 'detail' | 'attempts'> & {
 /** The group that `milena queues create` makes. */
 export const DEFAULT_GROUP = 'default'
 const QUEUE_EXISTS = 10240017
+const TOO_OLD = 10540001
 const UNKNOWN_JOB = 10240460
 /** Too many sends wait, an internal error, no leader, and a failed disk. */
 const TRANSIENT_CODES = new Set([10240407, 10250002, 10250003, 10250004])
@@ -75,6 +77,7 @@ export class Queue<Body = unknown> {
     maxRequests: MAX_STATE_REQUESTS,
     maxCount: 1,
   })
+  #isClockBehind = false
 
   constructor(name: string, options: QueueOptions = {}) {
     checkValue("The queue's name", name, text)
@@ -150,12 +153,15 @@ export class Queue<Body = unknown> {
   /** A repeat has all messages again, because the service recognizes each by its place in the request. */
   async #sendAll(messages: string[]): Promise<(string | ServiceError)[]> {
     const start = `{"return_id":true,"request_id":"${randomUUID()}","messages":[${messages.join()}]`
+    const first = { atMs: nowMs(), timeMs: Math.max(0, Math.floor(Date.now())) }
     const results: (string | ServiceError)[] = []
     try {
-      await this.#connection.repeat(async (ageMs) => {
-        const body = `${start},"request_age":${ageMs}}`
-        const request = { path: `${this.#path}/messages`, body, isExpected: hasResultFor(messages) }
-        const response = await this.#connection.request<{ messages: SendResult[] }>(request)
+      await this.#connection.repeat(async () => {
+        const response = await this.#withTime(first.timeMs, (time) => {
+          const body = `${start},"request_age":${Math.floor(nowMs() - first.atMs)}${time}}`
+          const request = { path: `${this.#path}/messages`, body, isExpected: hasResultFor(messages) }
+          return this.#connection.request<{ messages: SendResult[] }>(request)
+        })
         for (const [at, result] of response.messages.entries()) {
           if (typeof results[at] !== 'string') results[at] = result.state === 0 ? result.id : failureOf(result)
         }
@@ -167,6 +173,21 @@ export class Queue<Body = unknown> {
       if (results.length === 0) throw error
     }
     return results
+  }
+
+  /**
+   * By the time of a request, a node knows an abandoned attempt that arrives after the queue's window. If only the time
+   * is too old and not the age, this machine's clock is behind.
+   */
+  async #withTime<Response>(timeMs: number, attempt: (member: string) => Promise<Response>): Promise<Response> {
+    try {
+      if (!this.#isClockBehind) return await attempt(`,"request_time":${timeMs}`)
+    } catch (error) {
+      if (!(error instanceof ServiceError && error.code === TOO_OLD && error.status === 409)) throw error
+    }
+    const response = await attempt('')
+    this.#isClockBehind = true
+    return response
   }
 
   async #cancelAll(ids: string[]): Promise<CancelResult[]> {

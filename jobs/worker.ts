@@ -226,6 +226,7 @@ export class Worker<Body = unknown> extends EventEmitter<WorkerEvents<Body>> {
   async #receive(subscription: Subscription): Promise<void> {
     const { labels = [], labelMatch, subscriber } = this.#options
     const query = new URLSearchParams(labels.map((label): [string, string] => ['tag', label]))
+    if (labels.length > 0) query.set('keep_tags', 'true')
     if (labelMatch !== undefined) query.set('tag_type', labelMatch)
     if (subscriber !== undefined) query.set('client_id', subscriber)
     const limits = `max_msgs=${this.#room}&time_wait=${POLL_SECONDS}&lock_seconds=${subscription.lockMs / 1000}`

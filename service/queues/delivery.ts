@@ -37,8 +37,9 @@ export interface Poll extends Pick<ReceiveOptions, 'maxRecords' | 'signal' | 'ke
 }
 
 export interface Selection {
-  /** The first receive fixes the rule of the group. */
   readonly labelRule: LabelRule
+  /** Not even a group that waits for the rule of its first receive gets labels from this one. */
+  readonly keepsLabels?: boolean | undefined
   /** A broadcast group needs it, and others ignore it. */
   readonly subscriber?: string | undefined
 }
@@ -56,11 +57,11 @@ export async function receive(
   caller: ProjectCaller,
   ids: GroupIds,
   poll: Poll,
-  { labelRule, subscriber }: Selection,
+  { labelRule, keepsLabels, subscriber }: Selection,
 ): Promise<Received[]> {
   const found = await context.access.group(caller.confirm(), 'ConsumeMessages', ids)
   const groupId = receiverId(found.group, subscriber)
-  await useLabelRule(context, found, labelRule)
+  await useLabelRule(context, found, labelRule, keepsLabels)
   return lock(context, caller, { ...messagesOf(context, found), groupId }, optionsOf(found.queue, poll))
 }
 

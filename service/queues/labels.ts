@@ -10,12 +10,17 @@ import { type Group, type LabelRule, labelRuleOf } from './definition.ts'
 import { QueueError, unknownGroup } from './errors.ts'
 
 /** Resolves when the group is a share group that delivers by this rule. */
-export async function useLabelRule(context: QueueContext, { caller, queue, group }: GrantedGroup, rule: LabelRule) {
+export async function useLabelRule(
+  context: QueueContext,
+  { caller, queue, group }: GrantedGroup,
+  rule: LabelRule,
+  keepsLabels = false,
+) {
   const { store, access } = context
   const isConsumerGroup = () => store.status(queue.id)?.consumerGroupIds.includes(group.id) === true
   let current = group
   if (group.labelRule === null || isConsumerGroup()) {
-    const unset = group.isUnlabelled ? labelRuleOf([], 'or') : rule
+    const unset = group.isUnlabelled || keepsLabels ? labelRuleOf([], 'or') : rule
     checkRule(group.labelRule ?? configuredRule(context, group) ?? unset, rule)
     if ((await committedOffsets(context, { queue, group })) !== null) throw new QueueError('consumer-group')
     const { groups } = await store.update(caller, queue.id, (next) => {

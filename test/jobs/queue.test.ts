@@ -27,6 +27,15 @@ t.test('the default attempts outlast a quarter of an hour with the unluckiest ji
   t.ok(waitsMs.reduce((sum, waitMs) => sum + waitMs * (1 - jitter), 0) > 15 * 60_000)
 })
 
+t.test('a sender whose clock is a day behind stores each job once', async (t) => {
+  const queue = await newQueue()
+  // The broker runs in this process, so only the library's calls get the wrong time.
+  const { now } = Date
+  t.capture(Date, 'now', () => now() - (new Error().stack.includes('jobs/queue.ts') ? 86_400_000 : 0))
+  for (const body of [1, 2]) await queue.send(body)
+  t.equal(await storedCount(queue), 2)
+})
+
 t.test('concurrent sends share requests, within the limits of one, and keep their order', async (t) => {
   const created = await newQueue({ queue_mode: 'FIFO' })
   const counts = []

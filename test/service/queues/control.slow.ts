@@ -139,14 +139,16 @@ for (const step of [1, 2]) {
   })
 }
 
-await t.test("the inlet keeps a cancelled message's de-duplication id for the window, and no longer", async (t) => {
+await t.test('the inlet recognizes the request of a cancelled message for the window, and no longer', async (t) => {
   const { queue, group, topic } = await cluster.createQueue({ ...KINDS.FIFO, deduplication_window: 60 })
   const message = { body: 1, delay_time: 5000, deduplication_id: 'once' }
-  const ids = await send(queue, message)
+  const request = { request_id: 'r', return_id: true, messages: [message] }
+  const sendOnce = async () => (await cluster.ok('POST', `${queue}/messages`, request)).messages.map(({ id }) => id)
+  const ids = await sendOnce()
   t.strictSame(await cancel(queue, ids), ['cancelled'])
   await wait(10_000)
   await restart()
-  t.strictSame(await send(queue, message), ids)
+  t.strictSame(await sendOnce(), ids)
   await wait(60_000)
   await send(queue, { body: 2, delay_time: 1 })
   await wait(5000)

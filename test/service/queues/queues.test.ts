@@ -184,6 +184,7 @@ await t.test('one node', async (t) => {
     const { queue, group, groups } = await cluster.createQueue({}, [{ name: 'a' }, { name: 'b', mode: 'broadcast' }])
     const messages = [['x'], ['x', 'y'], []].map((tags, body) => ({ body, tags }))
     await cluster.ok('POST', `${queue}/messages`, { messages })
+    t.strictSame(failure(await cluster.call('GET', `${group}/messages?tag=x&keep_tags=true`)), [400, 10542204])
     t.strictSame(bodies(await cluster.receive(group, 'tag=y&tag=x&tag_type=and')), [1])
     t.strictSame(await cluster.receive(group, 'tag=x&tag=y&tag_type=and'), [])
     t.strictSame(failure(await cluster.call('GET', `${group}/messages`)), [400, 10542204])

@@ -88,7 +88,10 @@ export class QueueWorkload {
   readonly history: QueueHistory
   readonly #setting: QueueSetting
   /** The stored messages that have a de-duplication id. */
-  readonly #repeatable: Sent[] = []
+  #repeatable: Sent[] = []
+  /** Sent by several requests. A cancellation would free the id, and a late one of them would store the message again. */
+  readonly #uncancellable = new Set<number>()
+  #requestCount = 0
   #queue = ''
   #group = ''
   #deadLetterQueue: { readonly queue: string; readonly group: string } | null = null
@@ -221,26 +224,35 @@ export class QueueWorkload {
       await this.#call('PATCH', this.#queue, { delay_time: random.pick([0, 0, 500, maxDelayMs]) })
     }
     const hasIds = jobs !== undefined && random.chance(0.6)
+    const request_id = hasIds && random.chance(0.6) ? `request-${this.#requestCount++}` : undefined
     const count = history.open.length >= MAX_OPEN ? 0 : random.between(1, 4)
     let messages = Array.from({ length: count }, (): Sent => {
       const delayTime = random.chance(0.5) ? random.between(0, maxDelayMs) : 0
       const key = jobs && random.pick(jobs.keys)
       const body = history.add(key, now(), delayTime)
-      return { body, key, delayTime: delayTime || undefined, deduplication_id: hasIds ? `id-${body}` : undefined }
+      const hasId = hasIds && (request_id === undefined || random.chance(0.4))
+      if (hasIds && request_id === undefined) this.#uncancellable.add(body)
+      return { body, key, delayTime: delayTime || undefined, deduplication_id: hasId ? `id-${body}` : undefined }
     })
     if (hasIds && this.#repeatable.length > 0 && random.chance(0.5)) {
-      messages.splice(random.between(0, count), 0, random.pick(this.#repeatable))
+      const repeated = random.pick(this.#repeatable)
+      this.#uncancellable.add(repeated.body)
+      messages.splice(random.between(0, count), 0, repeated)
     }
     while (messages.length > 0) {
-      const request = { messages, ...(jobs && { return_id: true }) }
+      const request = { messages, request_id, ...(jobs && { return_id: true }) }
       const results = (await this.#call('POST', `${this.#queue}/messages`, request))?.messages ?? []
       for (const [index, message] of messages.entries()) {
         if (results[index]?.state !== 0) continue
-        history.onSent(message.body, results[index].duplicate === true)
+        const knownId = this.#ids.get(message.body)
+        history.onSent(message.body, results[index].duplicate === true || results[index].id === knownId)
         this.#ids.set(message.body, results[index].id)
-        if (hasIds && !this.#repeatable.includes(message)) this.#repeatable.push(message)
+        if (message.deduplication_id !== undefined && knownId === undefined) this.#repeatable.push(message)
       }
-      messages = messages.filter((_, index) => hasIds && results[index]?.state !== 0)
+      const failed = messages.filter((_, index) => hasIds && results[index]?.state !== 0)
+      // A request with an id is repeated whole, and sometimes although it has succeeded.
+      if (request_id === undefined) messages = failed
+      else if (failed.length === 0 && random.chance(0.7)) messages = []
       if (messages.length > 0) await pause()
     }
   }
@@ -254,9 +266,10 @@ export class QueueWorkload {
 
   async #cancel(): Promise<void> {
     const { history } = this
-    const open = history.open.filter((number) => this.#ids.has(number))
+    const open = history.open.filter((number) => this.#ids.has(number) && !this.#uncancellable.has(number))
     if (open.length === 0) return
     const number = this.#setting.random.pick(open)
+    this.#repeatable = this.#repeatable.filter(({ body }) => body !== number)
     for (const submittedAt = history.tick(); ; await this.#setting.pause()) {
       const response = await this.#call('POST', `${this.#queue}/messages/cancel`, { ids: [this.#ids.get(number)] })
       const isConfirmed = response?.messages[0].result === 'cancelled'

@@ -60,6 +60,7 @@ const ReceiveQuery = Type.Object({
   ...PollQuery.properties,
   tag: Type.Optional(Labels),
   tag_type: Type.Optional(LabelMatch),
+  keep_tags: Type.Optional(Type.Boolean({ description: 'Refuses the receive instead of giving the group its tags' })),
   client_id: Type.Optional(Type.String({ description: 'Names the subscriber of a broadcast group' })),
 })
 
@@ -179,7 +180,8 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     responses: { 200: Type.Array(Consumed) },
     audit: null,
     handle: async ({ caller, params, query, request }) => {
-      const selection = { labelRule: labelRuleOf(query.tag ?? [], query.tag_type ?? 'or'), subscriber: query.client_id }
+      const labelRule = labelRuleOf(query.tag ?? [], query.tag_type ?? 'or')
+      const selection = { labelRule, keepsLabels: query.keep_tags, subscriber: query.client_id }
       const messages = await receive(context, caller, groupIds(params), pollOf(query, request), selection)
       return jsonResponse(200, messages.map(consumed))
     },
