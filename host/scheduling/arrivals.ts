@@ -22,7 +22,7 @@ export class Arrivals {
     })
   }
 
-  /** When the bytes that are read now may have arrived, on the monotonic clock: now, unless a tick was missed lately. */
+  /** When what is read now may have arrived, on the monotonic clock: now, unless a tick was missed lately. */
   get earliestArrivalMs(): number {
     const nowMs = this.#clock.monotonic()
     return this.#tickTimes.find((timeMs, at, all) => (all[at + 1] ?? nowMs) - timeMs > 2 * TICK_MS) ?? nowMs

@@ -89,7 +89,7 @@ export class QueueWorkload {
   readonly #setting: QueueSetting
   /** The stored messages that have a de-duplication id. */
   #repeatable: Sent[] = []
-  /** Sent by several requests. A cancellation would free the id, and a late one of them would store the message again. */
+  /** Sent by several requests. A cancellation would free the id, and a late one would store the message again. */
   readonly #uncancellable = new Set<number>()
   #requestCount = 0
   #queue = ''
