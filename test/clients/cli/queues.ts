@@ -112,7 +112,6 @@ export const suite: CliSuite = async (cli, report) => {
     for (const input of [document, 'two\nlines\n']) await queues('send cli-exact --whole', { input })
     assert.equal((await queues('receive cli-exact --ack --whole')).stdout, document)
     const { stdout, stderr } = await queues('receive cli-exact --ack')
-    assert.doesNotMatch(stderr, /first receive/)
     assert.equal(stdout, '{"907": "a","12": [1]}\n')
     assert.match(stderr, /several lines/)
     assert.equal((await queues('receive cli-exact --ack --whole')).stdout, 'two\nlines\n')

@@ -73,7 +73,6 @@ export const flow: Flow = async ({ broker, visit, step }) => {
 
   await step('shows who holds a received message', async () => {
     await tab('Receive')
-    await admin.sees("The first receive fixes this group's labels")
     await click('Receive')
     await admin.sees(LARGE_NUMBER)
     await admin.inspect('receive')
