@@ -46,8 +46,6 @@ const COLUMNS: readonly Column<Client>[] = [
   numberColumn('In', 'bytes_in_per_second', byteRate),
   numberColumn('Out', 'bytes_out_per_second', byteRate),
   numberColumn('Requests', 'requests_per_second', (rate) => `${formatCompact(rate)}/s`),
-  numberColumn('Throttled', 'throttled_ms', (ms) => (ms === 0 ? NONE : formatDuration(ms))),
-  numberColumn('Connections', 'connections', formatNumber),
 ]
 
 export function Clients() {
@@ -98,18 +96,19 @@ export function Clients() {
   )
 }
 
-function Findings({ old_versions, refusals }: Client) {
+function Findings({ old_versions, refusals, throttled_ms }: Client) {
   const refusedCount = refusals.reduce((sum, { count }) => sum + count, 0)
-  if (old_versions.length + refusedCount === 0) return <span class="muted">{NONE}</span>
+  if (old_versions.length + refusedCount + throttled_ms === 0) return <span class="muted">{NONE}</span>
   return (
     <Row>
       {old_versions.length > 0 && <Badge tone="warning">Old versions</Badge>}
       {refusedCount > 0 && <Badge tone="danger">{formatNumber(refusedCount)} refused</Badge>}
+      {throttled_ms > 0 && <Badge tone="warning">Throttled</Badge>}
     </Row>
   )
 }
 
-function Details({ client_id, listener, brokers, old_versions, refusals }: Client) {
+function Details({ client_id, listener, brokers, connections, throttled_ms, old_versions, refusals }: Client) {
   const findings = [
     ...refusals.map((refusal) => ({ ...refusal, title: `Refused: ${refusal.kind}` })),
     ...old_versions.map((use) => ({ ...use, title: 'Old version', reason: `${use.api} v${use.version}` })),
@@ -121,6 +120,8 @@ function Details({ client_id, listener, brokers, old_versions, refusals }: Clien
           ['Client id', client_id],
           ['Listener', listener],
           ['Brokers', brokers.join(', ')],
+          ['Connections', formatNumber(connections)],
+          ['Throttled', throttled_ms === 0 ? NONE : formatDuration(throttled_ms)],
         ]}
       />
       {findings.length > 0 && (

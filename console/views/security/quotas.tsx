@@ -12,7 +12,7 @@ import { Badge } from '../../ui/display.tsx'
 import { SearchBox, SelectField, TextField } from '../../ui/fields.tsx'
 import { Columns, Page, Row, Toolbar } from '../../ui/layout.tsx'
 import { Menu } from '../../ui/menu.tsx'
-import { EmptyState, Loaded, Notice } from '../../ui/states.tsx'
+import { EmptyState, Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
 
@@ -161,6 +161,8 @@ function QuotaForm({ quota, onSaved, onClose }: { quota: Quota | null; onSaved()
   return (
     <FormDialog
       title={quota ? `Edit the quota of ${quota.name}` : 'Set a quota'}
+      description={question !== null && <strong role="alert">{question}</strong>}
+      danger={question !== null}
       submitLabel={question === null ? 'Save' : 'Replace'}
       canSubmit={changed.length > 0}
       onSubmit={save}
@@ -187,7 +189,6 @@ function QuotaForm({ quota, onSaved, onClose }: { quota: Quota | null; onSaved()
           {...field(key)}
         />
       ))}
-      {question !== null && <Notice tone="warning">{question}</Notice>}
     </FormDialog>
   )
 }

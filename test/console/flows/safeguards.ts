@@ -142,8 +142,10 @@ export const flow: Flow = async ({ broker, visit, step }) => {
   await step('a list that ACLs have emptied says so', async () => {
     await broker.createUser('safeguards-rita', 'read-only', 'domain')
     const denial = { principal: 'User:safeguards-rita', host: '*', permission: 'deny', operation: 'all' } as const
-    const acls = (['group', 'topic'] as const).map((resourceType) => {
-      return { ...denial, resourceType, resourceName: '*', patternType: 'literal' } as const
+    // Describe on the cluster would list all groups.
+    const acls = (['group', 'topic', 'cluster'] as const).map((resourceType) => {
+      const resourceName = resourceType === 'cluster' ? 'kafka-cluster' : '*'
+      return { ...denial, resourceType, resourceName, patternType: 'literal' } as const
     })
     await createAcls(kafka, acls)
     try {
@@ -153,7 +155,7 @@ export const flow: Flow = async ({ broker, visit, step }) => {
       await rita.open('/topics')
       await rita.sees('ACLs decide which topics are listed for RestUser:safeguards-rita')
     } finally {
-      for (const acl of acls) await deleteAcls(kafka, acl)
+      await deleteAcls(kafka, acls)
     }
   })
 }
