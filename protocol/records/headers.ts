@@ -74,7 +74,9 @@ export function forEachHeader(encoded: Uint8Array, visit: (name: Uint8Array, val
 /** The count and the headers, as a batch holds them. `keyBytes` stands in for a key that is not valid UTF-8. */
 export function encodeHeaders(headers: readonly (Header & { readonly keyBytes?: Uint8Array })[]): Uint8Array {
   if (headers.length === 0) return NONE_ENCODED
-  const fields = headers.flatMap(({ key, keyBytes, value }) => [keyBytes ?? Buffer.from(key), value])
+  // This runs for each job that is sent, and flatMap would take most of its time.
+  const fields: (Uint8Array | null)[] = []
+  for (const { key, keyBytes, value } of headers) fields.push(keyBytes ?? Buffer.from(key), value)
   const fieldsSize = fields.reduce((sum, field) => sum + (field ? varintSize(field.length) + field.length : 1), 0)
   const bytes = Buffer.allocUnsafe(varintSize(headers.length) + fieldsSize)
   let position = putVarint(bytes, 0, headers.length)
@@ -92,8 +94,9 @@ export function editHeaders(
   removed: readonly Uint8Array[],
   added: readonly Header[] = [],
 ): Uint8Array {
+  if (encoded.length === NONE_ENCODED.length) return encodeHeaders(added)
   const tail = encodeHeaders(added).subarray(varintSize(added.length))
-  const bytes = new Uint8Array(MAX_COUNT_SIZE + encoded.length + tail.length)
+  const bytes = Buffer.allocUnsafe(MAX_COUNT_SIZE + encoded.length + tail.length)
   bytes.set(encoded, MAX_COUNT_SIZE)
   const reader = new RecordReader(bytes, MAX_COUNT_SIZE, MAX_COUNT_SIZE + encoded.length)
   let left = reader.varint()
