@@ -5,7 +5,7 @@ import { Batcher } from './batcher.ts'
 import { nowMs } from './clock.ts'
 import { Connection, type ConnectionOptions, type Request } from './connection.ts'
 import { isTransient, ServiceError } from './errors.ts'
-import { checkOptions, checkValue, DAY_MS, delay, integer, object, text, texts, wholeMs } from './options.ts'
+import { checkOptions, checkValue, DAY_MS, delay, duration, integer, object, text, texts, wholeMs } from './options.ts'
 
 export interface QueueOptions {
   readonly connection?: ConnectionOptions | undefined
@@ -92,8 +92,9 @@ export class Queue<Body = unknown> {
    * with ServiceError if it exists with other settings than the given ones.
    */
   async create(settings: QueueSettings = {}): Promise<boolean> {
-    checkOptions(settings, { maxAttempts: integer(1, 1000), backoffMs: integer(0, DAY_MS / 2) })
-    const { maxAttempts, backoffMs } = settings
+    checkOptions(settings, { maxAttempts: integer(1, 1000), backoffMs: duration(0, DAY_MS / 2) })
+    const { maxAttempts } = settings
+    const backoffMs = settings.backoffMs && wholeMs(settings.backoffMs)
     const backoff = backoffMs === undefined ? undefined : { initial_delay: backoffMs }
     const groups = [{ name: DEFAULT_GROUP }]
     try {
@@ -102,7 +103,7 @@ export class Queue<Body = unknown> {
     } catch (error) {
       if (!(error instanceof ServiceError && error.code === QUEUE_EXISTS)) throw error
       if ((maxAttempts ?? backoffMs) === undefined) return false
-      const differences = differencesOf(await this.#call<ShownQueue>(this.#path), settings)
+      const differences = differencesOf(await this.#call<ShownQueue>(this.#path), { maxAttempts, backoffMs })
       if (differences.length === 0) return false
       const advice = 'Change it with `milena queues update`, or leave the option out.'
       const message = `The queue ${this.name} exists with other settings: ${differences.join('; ')}. ${advice}`
