@@ -60,7 +60,7 @@ export const NUMBERS = {
     field: 'retention_seconds',
     flag: '--retention',
     label: 'Retention',
-    doc: 'How long messages are kept',
+    doc: 'How long finished messages are kept, and unfinished ones if they expire',
     unit: 'seconds',
     min: MINUTE_MS,
     max: 14 * DAY_MS,
@@ -167,6 +167,15 @@ export const SWITCHES = {
     default: false,
     sqs: { default: true },
   },
+  expires: {
+    field: 'expire',
+    flag: '--expire',
+    label: 'Expire unfinished messages',
+    doc: 'Unfinished messages and dead letters are deleted after the retention too',
+    docOff: 'Messages and dead letters stay until every group is done with them',
+    default: false,
+    sqs: { default: true },
+  },
 } as const satisfies Record<string, Setting & { docOff: string }>
 
 /** With the default back-off, the default attempts take 20 to 26 minutes, and so outlast an ordinary outage. */
@@ -213,17 +222,20 @@ export type DefaultSet = (typeof DEFAULT_SETS)[number]
 export const FIRST_GROUP = { rest: 'default', sqs: 'sqs' } as const
 
 /** The settings that SQS's CreateQueue gives a queue of this mode. */
-export function sqsDefaults(mode: string): Partial<Stored<typeof NUMBERS>> & { isFair?: boolean } {
+export function sqsDefaults(mode: string): Partial<Stored<typeof NUMBERS & typeof SWITCHES>> {
   const numbers = Object.entries<Setting>(NUMBERS).filter(([, { sqs }]) => sqs?.default !== undefined)
   return {
     ...Object.fromEntries(numbers.map(([name, { sqs }]) => [name, sqs?.default])),
     ...(mode !== 'FIFO' && { isFair: SWITCHES.isFair.sqs.default }),
+    expires: SWITCHES.expires.sqs.default,
   }
 }
 
+export const isKafkaMode = (mode: string): boolean => mode === 'KAFKA_HA' || mode === 'KAFKA_HT'
+
 /** The retries of a new queue. null: no limit, no dead letters and no back-off, as in DMS, SQS and Kafka. */
 export function defaultRetries(defaults: DefaultSet | undefined, mode: string) {
-  if (defaults !== 'rest' || mode.startsWith('KAFKA')) return null
+  if (defaults !== 'rest' || isKafkaMode(mode)) return null
   return { attempts: ATTEMPTS.default, backoff: defaultsOf(BACKOFF) }
 }
 

@@ -20,6 +20,7 @@ import type { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import type { Delay } from '../delivery/delay/delay.ts'
 import type { Jobs } from '../delivery/jobs/jobs.ts'
 import type { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
+import type { ExpiryWatch } from '../delivery/share/expiry/expiry-watch.ts'
 import type { SharePartitions } from '../delivery/share/share-partitions.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
@@ -36,6 +37,7 @@ import type { NodeProtection } from '../security/node-protection.ts'
 import type { CertificateExpiries } from '../security/tls/expiries.ts'
 import type { NodeTls } from '../security/tls/node-tls.ts'
 import type { Restores } from '../tiering/tiering.ts'
+import type { QueueStorage } from './queue-storage.ts'
 
 export { STANDARD_AUTHORIZER } from '../config/authorizer-settings.ts'
 export { splitList } from '../config/config-row.ts'
@@ -81,6 +83,7 @@ export { ListenerError } from '../network/listeners.ts'
 export { type Body, type PrivateCall, privateCall } from '../network/peers/private-calls.ts'
 export type { Problem } from '../problems/condition.ts'
 export { kindsOf } from '../problems/kinds.ts'
+export type { StorageHolder } from '../problems/sources.ts'
 export { visibleTo } from '../problems/visible.ts'
 export { fetchEpochEnd } from '../replication/offsets/epoch-end.ts'
 export { Access } from '../security/acl/access.ts'
@@ -95,7 +98,7 @@ export { claimAt, groupsIn } from '../security/token-groups.ts'
 export type { DefineQueue, QueueOrder } from '../tiering/restore/queue-restore.ts'
 export { BROKER } from './local-client/broker-requester.ts'
 export type { LocalClient } from './local-client/local-client.ts'
-export type { BrokerConfig, Catalog, PrivateCalls, ReplicaManager }
+export type { BrokerConfig, Catalog, PrivateCalls, QueueStorage, ReplicaManager }
 
 export interface ServicePort {
   /** All I/O, time and randomness. Its logger is the service's. */
@@ -149,7 +152,9 @@ export interface ServicePort {
   /** Counts and discards the messages that are not due yet. */
   readonly delay: Pick<Delay, 'countWaiting' | 'discard' | 'order'>
   /** Measures the bytes that a project's queues take on all nodes. */
-  readonly queueStorage: { usedBy(projectId: string): Promise<number> }
+  readonly queueStorage: QueueStorage
+  /** Lists the stored positions of all groups of some queues, without loading them. */
+  readonly queueGroups: Pick<ExpiryWatch, 'positions'>
 
   /** It can change with the dynamic settings of TLS. */
   readonly protection: () => NodeProtection

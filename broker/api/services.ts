@@ -31,6 +31,7 @@ import type { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import type { Delay } from '../delivery/delay/delay.ts'
 import type { Jobs } from '../delivery/jobs/jobs.ts'
 import type { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
+import type { ExpiryWatch } from '../delivery/share/expiry/expiry-watch.ts'
 import type { SharePartitions } from '../delivery/share/share-partitions.ts'
 import type { ControllerChannel } from '../metadata/controller-channel.ts'
 import type { MetadataLoader } from '../metadata/loader.ts'
@@ -60,6 +61,7 @@ import type { CertificateExpiries } from '../security/tls/expiries.ts'
 import type { NodeTls } from '../security/tls/node-tls.ts'
 import type { TieringStatus } from '../tiering/status.ts'
 import type { Tiering } from '../tiering/tiering.ts'
+import type { QueueStorage } from './queue-storage.ts'
 
 export interface ServedApi {
   readonly apiKey: number
@@ -121,7 +123,8 @@ export interface Services extends ControlServices {
   readonly leadership: LeadershipCheck
   readonly storageLimit: StorageLimit
   /** The quota of bytes for each project's queues. */
-  readonly queueStorage: TopicQuota & { usedBy(projectId: string): Promise<number> }
+  readonly queueStorage: TopicQuota & QueueStorage
+  readonly queueGroups: Pick<ExpiryWatch, 'positions'>
   readonly fetches: FetchService
   readonly fetchSessions: FetchSessions
   /** The budget for records that consumers' fetches read from disk, or that wait for slow clients. */

@@ -120,6 +120,7 @@ export function createServices(
       heapLimit(host, 'fetchSessions'),
     ),
     ...coordinators,
+    queueGroups: replication.expiryWatch,
     privateCalls: calls,
     clusterClock: node.clock,
     protection: () => protectionOf(node),

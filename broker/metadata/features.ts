@@ -89,6 +89,7 @@ const CAPABILITIES = {
   validationContexts: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   userLinks: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   requestParts: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
+  lastingJobs: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   defaultMinIsr: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   queueRestores: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
 } as const

@@ -14,9 +14,17 @@ import type { TieringStatus } from '../tiering/status.ts'
 import type { Tiering } from '../tiering/tiering.ts'
 import type { Events } from './events.ts'
 
+/** A group in a queue's topic, or the topic itself, with the messages that it keeps. */
+export interface StorageHolder {
+  readonly subject: { readonly type: 'group' | 'topic'; readonly id: string }
+  readonly topic?: string
+  readonly count: number
+}
+
 /** The service adds each function once it has loaded the code that the function concerns. */
 export interface ServiceFindings {
   stoppedSchedules?: (budget: TimeBudget) => Promise<readonly { readonly topic: string; readonly detail: string }[]>
+  storageHolders?: () => Promise<readonly (StorageHolder & { readonly isFull: boolean })[]>
   unprotectedInstances?: () => readonly { readonly id: string; readonly detail: string }[]
 }
 

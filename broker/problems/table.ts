@@ -32,6 +32,7 @@ import { mirrors } from './checks/mirrors.ts'
 import { newerMetadata } from './checks/newer-metadata.ts'
 import { openInstances } from './checks/open-instances.ts'
 import { partitions } from './checks/partitions.ts'
+import { queueStorage } from './checks/queue-storage.ts'
 import { quotas } from './checks/quotas.ts'
 import { refusals } from './checks/refusals.ts'
 import { replication } from './checks/replication.ts'
@@ -68,6 +69,7 @@ export const CHECKS: readonly Check[] = [
   holds,
   erasure,
   jobs,
+  queueStorage,
   schedules,
   clientState,
   schemas,

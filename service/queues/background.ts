@@ -5,6 +5,8 @@ import { QueueAccess } from './access.ts'
 import type { QueueNode } from './context.ts'
 import { Reconciler } from './reconcile/reconciler.ts'
 import { serveQueueNames } from './resource-names.ts'
+import { serveStorageHolders } from './retention/storage-holders.ts'
+import { Trimmer } from './retention/trimmer.ts'
 import { SCHEDULES } from './schedules/entries.ts'
 import { followLockDurations } from './share-locks.ts'
 import { QueueStore } from './store.ts'
@@ -14,6 +16,7 @@ export function startBackground(services: ServicePort, localClient: LocalClient)
   serveQueueNames(services)
   const store = new QueueStore(services)
   const node = { services, localClient, store, access: new QueueAccess(services, store) }
+  serveStorageHolders(node)
   const scheduler = loadOnDemand(services, {
     kinds: [SCHEDULES],
     load: async () => {
@@ -22,7 +25,13 @@ export function startBackground(services: ServicePort, localClient: LocalClient)
     },
     failure: 'queues: the scheduler cannot be loaded',
   })
-  const parts = [new Reconciler(services, localClient), new Transfers(node), scheduler, followLockDurations(services)]
+  const parts = [
+    new Reconciler(services, localClient),
+    new Transfers(node),
+    new Trimmer(node),
+    scheduler,
+    followLockDurations(services),
+  ]
   const stop = (): void => {
     for (const part of parts) void part.stop()
   }

@@ -2,11 +2,12 @@
 
 import { inletName } from '../../broker/metadata/derived-topics.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { isKafkaMode } from '../../protocol/queue-settings.ts'
 import { CANCELLATIONS_ID } from '../../protocol/share-record-state.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { invalid } from '../errors.ts'
 import { applied, type QueueContext, type QueueNode, topicImage } from './context.ts'
-import { isKafkaMode, type Queue, topicOf } from './definition.ts'
+import { type Queue, topicOf } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
 import { atEachLeader } from './leaders.ts'
 

@@ -4,9 +4,10 @@ import { BROKER, fetchEpochEnd } from '../../broker/api/service-port.ts'
 import { Backoff } from '../../host/scheduling/backoff.ts'
 import { sleep } from '../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { isKafkaMode } from '../../protocol/queue-settings.ts'
 import type { QueueGroup } from './access.ts'
 import { type QueueContext, topicImage } from './context.ts'
-import { isKafkaMode, topicOf } from './definition.ts'
+import { topicOf } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
 
 /** A coordinator responds so for a moment after its election, and the first request of a cluster creates its topic. */

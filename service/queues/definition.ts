@@ -49,7 +49,7 @@ export interface Queue extends StoredSettings {
   readonly name: string
   readonly description: string
   readonly mode: QueueMode
-  /** Attempts after which a message becomes a dead letter; null: it is retried until it expires. */
+  /** Attempts after which a message becomes a dead letter; null: it is retried without a limit. */
   readonly maxConsumeCount: number | null
   readonly partitionCount: number
   readonly createdAtMs: number
@@ -105,8 +105,6 @@ export const deadLetterName = (config: BrokerConfig, groupId: string): string =>
 /** Whether dead letters only pass through the groups' topics: to a dead letter queue, or back if they are disabled. */
 export const forwardsDeadLetters = ({ settings, maxConsumeCount }: Queue): boolean =>
   settings?.deadLetterQueueId != null || maxConsumeCount === null
-
-export const isKafkaMode = (mode: QueueMode): boolean => mode === 'KAFKA_HA' || mode === 'KAFKA_HT'
 
 export function labelRuleOf(labels: readonly string[], match: string): LabelRule {
   const distinct = [...new Set(labels)].sort()

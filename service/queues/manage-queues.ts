@@ -1,5 +1,6 @@
 // Creates, finds, changes and deletes queues. Each operation authorizes its caller, and resolves when it is in effect.
 
+import { awaitsUpgrade } from '../../broker/api/service-port.ts'
 import { earliestTime } from '../../host/earliest-time.ts'
 import {
   ATTEMPTS,
@@ -8,6 +9,7 @@ import {
   type DefaultSet,
   defaultRetries,
   FIRST_GROUP,
+  isKafkaMode,
   NUMBERS,
   sqsDefaults,
 } from '../../protocol/queue-settings.ts'
@@ -16,7 +18,7 @@ import { invalid } from '../errors.ts'
 import { newUuid } from '../uuid.ts'
 import { applied, type QueueContext, redefine } from './context.ts'
 import { checkDeadLetterQueue, checkRoomForDeadLetters, withInheritedSources } from './dead-letter-queues.ts'
-import { deadLetterName, type Group, isKafkaMode, labelRuleOf, type Queue, type QueueMode } from './definition.ts'
+import { deadLetterName, type Group, labelRuleOf, type Queue, type QueueMode } from './definition.ts'
 import { QueueError } from './errors.ts'
 import { wantsFairness } from './fairness.ts'
 import { type NewGroup, withGroups } from './manage-groups.ts'
@@ -176,11 +178,20 @@ function changed(context: QueueContext, caller: ProjectCaller, queue: Queue, cha
   }
   const settings = settingsOf(next)
   checkSettings(settings)
+  if ((asked.expires ?? asked.retentionMs) !== undefined && !settings.expires) checkKeeping(context, next)
   if (asked.sqsGroup != null) checkSqsGroup(next, asked.sqsGroup)
   if (isKafkaMode(queue.mode) && settings.delayMs > 0) throw new QueueError('delay-not-allowed')
   if (asked.deadLetterQueueId != null) checkDeadLetterQueue(context, caller, next, asked.deadLetterQueueId)
   if ((asked.deadLetterQueueId ?? asked.maxMessageSize) !== undefined) checkRoomForDeadLetters(context, next)
   return next
+}
+
+function checkKeeping({ services }: QueueContext, { mode, settings }: Queue): void {
+  if (isKafkaMode(mode)) throw invalid("The messages of a queue in a Kafka mode always expire, as a topic's do.")
+  // Such a node would take the retention for an expiry.
+  if (settings?.retentionMs !== undefined && awaitsUpgrade(services.metadata.image.brokers, 'lastingJobs')) {
+    throw invalid('A retention without an expiry needs all nodes to be upgraded.')
+  }
 }
 
 function backoffAfter(queue: Queue, change: Partial<Backoff>): Backoff | null {

@@ -1,4 +1,5 @@
-// The offsets of a topic's partitions at their beginning, at their end or at a time, from their leaders.
+// The offsets of a topic's partitions at their beginning, at their end or at a time, from their leaders,
+// which also move the beginning.
 
 import { BROKER } from '../../broker/api/service-port.ts'
 import type { TopicImage } from '../../broker/metadata/image.ts'
@@ -7,12 +8,13 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type QueueContext, type QueueNode, topicImage } from './context.ts'
 import { type Queue, topicOf } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
-import { settingsOf } from './settings.ts'
+import { expiryMsOf } from './settings.ts'
 
 export const END = -1
 export const BEGINNING = -2
 const CONSUMER = -1
 const TIMEOUT_MS = 5000
+const DELETION_TIMEOUT_MS = 15_000
 
 /** By partition. For a time after a partition's last message the offset is -1. Throws ServiceError. */
 export async function offsetsAt({ localClient }: QueueNode, topic: TopicImage, time: number): Promise<number[]> {
@@ -32,13 +34,21 @@ export async function offsetsAt({ localClient }: QueueNode, topic: TopicImage, t
   return offsets
 }
 
+/** Resolves to an error code once the records of the partition below `endOffset` are gone for good. */
+export async function deleteBefore({ localClient }: QueueNode, name: string, index: number, endOffset: number) {
+  const topics = [{ name, partitions: [{ partitionIndex: index, offset: BigInt(endOffset) }] }]
+  const request = { topics, timeoutMs: DELETION_TIMEOUT_MS }
+  const response = await localClient.toLeader(BROKER, name, index, 'DeleteRecords', request)
+  return response?.topics[0]?.partitions[0]?.errorCode ?? ErrorCode.LEADER_NOT_AVAILABLE
+}
+
 export interface Extent {
   readonly topic: TopicImage
   readonly starts: readonly number[]
   readonly ends: readonly number[]
 }
 
-export async function extentOf(context: QueueContext, topic: TopicImage): Promise<Extent> {
+export async function extentOf(context: QueueNode, topic: TopicImage): Promise<Extent> {
   const [starts, ends] = await Promise.all([offsetsAt(context, topic, BEGINNING), offsetsAt(context, topic, END)])
   return { topic, starts, ends }
 }
@@ -46,7 +56,7 @@ export async function extentOf(context: QueueContext, topic: TopicImage): Promis
 /** The part of a queue's log that has not expired, which may start later than the log does. */
 export async function unexpiredExtentOf(context: QueueContext, queue: Queue): Promise<Extent> {
   const extent = await extentOf(context, topicImage(context, topicOf(queue)))
-  const limitMs = Math.floor(earliestTime(context.services.host.clock) - settingsOf(queue).retentionMs)
+  const limitMs = Math.floor(earliestTime(context.services.host.clock) - expiryMsOf(queue))
   if (limitMs < queue.createdAtMs) return extent
   const found = await offsetsAt(context, extent.topic, limitMs)
   return {

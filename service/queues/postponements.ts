@@ -4,7 +4,7 @@ import { type QueueContext, topicImage } from './context.ts'
 import { type Queue, topicOf } from './definition.ts'
 import type { Handle } from './handles.ts'
 import { offsetsAt } from './offsets.ts'
-import { settingsOf } from './settings.ts'
+import { expiryMsOf } from './settings.ts'
 
 export interface Postponement {
   readonly handle: Handle
@@ -21,7 +21,7 @@ export async function outlastingRetention<Entry extends Postponement>(
   // A message that outlives a longer delay outlives its own too, so one search usually clears them all.
   for (let left = postponements.toSorted((a, b) => b.delayMs - a.delayMs); left.length > 0;) {
     const { delayMs } = left[0]!
-    const limitMs = Math.ceil(context.services.host.clock.now() + delayMs - settingsOf(queue).retentionMs)
+    const limitMs = Math.ceil(context.services.host.clock.now() + delayMs - expiryMsOf(queue))
     if (limitMs < queue.createdAtMs) break
     const firstKept = await offsetsAt(context, topicImage(context, topicOf(queue)), limitMs)
     const expires = ({ handle: { lock } }: Entry) => {

@@ -1,18 +1,18 @@
 // Deletes all messages of a queue by moving the start of its logs. Groups follow the start, so that also ends the locks
 // and the waits for a retry.
 
-import { BROKER } from '../../broker/api/service-port.ts'
 import type { ExemptRequest } from '../../broker/delivery/sessionless/calls.ts'
 import { inletName } from '../../broker/metadata/derived-topics.ts'
 import { retry } from '../../host/scheduling/retry.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { isKafkaMode } from '../../protocol/queue-settings.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { CommonError } from '../errors.ts'
 import { type QueueContext, topicImage } from './context.ts'
-import { isKafkaMode, topicOf } from './definition.ts'
+import { topicOf } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
 import { isUnused } from './inspect/delivery-state.ts'
-import { END, offsetsAt } from './offsets.ts'
+import { deleteBefore, END, offsetsAt } from './offsets.ts'
 
 const RETRY = { firstMs: 10, maxMs: 500 }
 /** For one topic. A change of leader takes less. */
@@ -23,14 +23,8 @@ type Deletion = (topic: string, index: number, endOffset: number) => Promise<num
 
 /** A message that is sent during the purge may be deleted too. After a failure, some messages may be gone already. */
 export async function purgeQueue(context: QueueContext, caller: ProjectCaller, queueId: string): Promise<void> {
-  const { access, services, localClient } = context
+  const { access, services } = context
   const queue = await access.readyQueue(caller, 'PurgeQueue', queueId)
-  const deleteRecords: Deletion = async (name, partitionIndex, endOffset) => {
-    const topics = [{ name, partitions: [{ partitionIndex, offset: BigInt(endOffset) }] }]
-    const request = { topics, timeoutMs: TIME_LIMIT_MS }
-    const response = await localClient.toLeader(BROKER, name, partitionIndex, 'DeleteRecords', request)
-    return response?.topics[0]?.partitions[0]?.errorCode ?? ErrorCode.LEADER_NOT_AVAILABLE
-  }
   const deleteFor =
     (groupIds: readonly string[]): Deletion =>
     async (name, partition, endOffset) => {
@@ -39,7 +33,7 @@ export async function purgeQueue(context: QueueContext, caller: ProjectCaller, q
         groupIds.map((groupId) => exempt(context, { groupId, topicId, partition, endOffset })),
       )
       caller.confirm()
-      return codes.find((code) => code !== ErrorCode.NONE) ?? (await deleteRecords(name, partition, endOffset))
+      return codes.find((code) => code !== ErrorCode.NONE) ?? (await deleteBefore(context, name, partition, endOffset))
     }
   // Otherwise a message that is sent again would be dropped as the duplicate of one that is gone.
   await context.store.update(caller, queueId, (next) => ({ ...next, purgeCount: (next.purgeCount ?? 0) + 1 }))

@@ -4,6 +4,7 @@ import {
   BACKOFF,
   type Backoff,
   defaultsOf,
+  isKafkaMode,
   NUMBERS,
   type NumericSetting,
   rangeText,
@@ -49,6 +50,7 @@ export const DEFAULT_SETTINGS: QueueSettings = {
 
 /** The members of a queue's definition that hold its settings. */
 export interface StoredSettings {
+  readonly mode: string
   /** The retention, rounded up. The entries of release 0.2 have no other. */
   readonly retentionHours: number
   /** Those that were set; `settingsOf` adds the defaults. Entries of an earlier release lack the member. */
@@ -57,11 +59,18 @@ export interface StoredSettings {
 
 export const wholeHours = (durationMs: number): number => Math.ceil(durationMs / HOUR_MS)
 
-export function settingsOf({ settings, retentionHours }: StoredSettings): QueueSettings {
+export function settingsOf({ mode, settings, retentionHours }: StoredSettings): QueueSettings {
   const exactMs = settings?.retentionMs
   // Release 0.2 has changed only `retentionHours`, which then overrides the exact retention.
   const isExact = exactMs !== undefined && wholeHours(exactMs) === retentionHours
-  return { ...DEFAULT_SETTINGS, ...settings, retentionMs: isExact ? exactMs : retentionHours * HOUR_MS }
+  const retentionMs = isExact ? exactMs : retentionHours * HOUR_MS
+  return { ...DEFAULT_SETTINGS, expires: exactMs !== undefined || isKafkaMode(mode), ...settings, retentionMs }
+}
+
+/** The age at which an unfinished message is lost. */
+export function expiryMsOf(queue: StoredSettings): number {
+  const { expires, retentionMs } = settingsOf(queue)
+  return expires ? retentionMs : Number.POSITIVE_INFINITY
 }
 
 /**

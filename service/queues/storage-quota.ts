@@ -1,9 +1,9 @@
 // milena.queues.max.bytes.per.project: the limit for the logs of a project's queues, with their delayed messages and
 // dead letters. One replica of each partition counts, with its records in tiered storage, and its leader refuses
-// batches. Nothing is deleted.
+// batches. No unfinished message is deleted.
 //
-// A node adds the batches that it admits to its last measurement, for which it asks all brokers. It measures only while
-// batches arrive or a project is full. So the quota can be exceeded by what other nodes admit within one interval.
+// A node adds the batches that it admits to its last measurement, for which it asks all brokers. It measures once an
+// interval while batches arrive or a project is full, so the quota can be exceeded by what others admit within one.
 
 import {
   type BrokerConfig,
@@ -11,6 +11,7 @@ import {
   isMilena,
   type PrivateCalls,
   privateCall,
+  type QueueStorage,
   type ReplicaManager,
   type TopicQuota,
 } from '../../broker/api/service-port.ts'
@@ -27,6 +28,7 @@ export const STORAGE_QUOTA = 'milena.queues.max.bytes.per.project'
 const INTERVAL_MS = 1000
 /** Nodes that disagree on a full project make each other measure, but not more often than this. */
 const MIN_INTERVAL_MS = 50
+const NEARLY_FULL_SHARE = 3 / 4
 const CALL_TIMEOUT_MS = 2000
 
 /** The response has the sizes of the partitions that the receiver leads. */
@@ -55,7 +57,7 @@ interface Owner {
 /** Bytes by project id. */
 type Sizes = Map<string, number>
 
-export class StorageQuota implements TopicQuota {
+export class StorageQuota implements TopicQuota, QueueStorage {
   readonly #options: StorageQuotaOptions
   /** By topic. null after a change of a queue. */
   #owners: Map<string, Owner> | null = null
@@ -94,11 +96,17 @@ export class StorageQuota implements TopicQuota {
     return null
   }
 
-  /** In bytes, from a new measurement. */
   async usedBy(projectId: string): Promise<number> {
     await this.#measurement
     await this.#measure()
     return this.#sizes.get(projectId) ?? 0
+  }
+
+  async nearlyFull(maxAgeMs: number): Promise<Map<string, number>> {
+    if (this.#ageMs > maxAgeMs) await this.#measure()
+    const quota = this.#quota
+    const large = [...this.#sizes].filter(([, size]) => size > 0 && size >= quota * NEARLY_FULL_SHARE)
+    return new Map(large.map(([id, size]) => [id, size / quota]))
   }
 
   stop(): void {
@@ -132,7 +140,7 @@ export class StorageQuota implements TopicQuota {
     if (this.#timer === null) void this.#measure()
     return (
       `the project's queues have reached their storage quota of ${quota} bytes (${STORAGE_QUOTA}); ` +
-      'messages count until they expire or their queue is deleted'
+      'milena problems names the groups and queues that hold it'
     )
   }
 

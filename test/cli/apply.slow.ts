@@ -105,7 +105,10 @@ t.test('milena apply shows and makes the difference, and refuses before it chang
 queues:
 - { name: jobs, backoff: { initial_delay: 2s } }
 - { name: ${'n'.repeat(80)}, defaults: sqs }`)
-  t.match((await piped).stdout, /"initial_delay":2000,[^}]*"jitter":0.1.*\ncreate queue n{80}: .*fair true, groups sqs/)
+  t.match(
+    (await piped).stdout,
+    /"initial_delay":2000,[^}]*"jitter":0.1.*\ncreate queue n{80}: .*expire true, groups sqs/,
+  )
 })
 
 t.test('an embedded broker and an embedded cluster have the queues and the key when they have started', async (t) => {

@@ -27,6 +27,7 @@ import {
   untilInSync,
   usePinnedEtcd,
 } from '../clients/cluster/servers.ts'
+import { logIn } from '../clients/dms/session.ts'
 import { Report, refuse } from '../clients/harness.ts'
 import { sideAt } from '../clients/mirror/clusters.ts'
 import { eventually } from '../harness/until.ts'
@@ -105,6 +106,7 @@ await report.check('the run reaches its end', async () => {
   }
   const jobs = []
   for (const mode of values.jobs ? ['NORMAL', 'FIFO'] : []) jobs.push(await JobLoad.start(addresses[0]!, mode, cluster))
+  const { topic: lasting } = await (await logIn(addresses[0]!)).createQueue({ name: 'lasting' })
   const untilProgress = async () => void (await Promise.all([load.untilWritesProgress(), queues.untilProgress()]))
   for (const index of await upgradeOrder()) {
     await report.check(`node ${index + 1} is upgraded under load`, async () => {
@@ -122,6 +124,12 @@ await report.check('the run reaches its end', async () => {
       return [...configs.values()].every(([entry]) => entry?.value === '2')
     })
     assert.equal((await createTopic(client, { name: 'after-upgrade' })).replicationFactor, 3)
+  })
+  await report.check('a queue of the release with the default retention loses its expiry', async () => {
+    await eventually('its topic has no retention time', async () => {
+      const configs = await describeTopicConfigs(client, [lasting], { keys: ['retention.ms'] })
+      return configs.get(lasting)?.[0]?.value === '-1'
+    })
   })
   await report.check('no message of a queue is lost, early or out of order', () => queues.verify())
   for (const one of jobs) await report.check('renewals, retry delays, keys and ids work', () => one.verify())

@@ -106,7 +106,7 @@ const conditions = {
   dead_letters_waiting: {
     ...DEAD_LETTERS,
     title: 'Dead letters are waiting',
-    meaning: 'Their jobs have failed for good, and they expire unless somebody handles them.',
+    meaning: 'Their jobs have failed for good, and somebody has to handle them.',
   },
 } as const
 

@@ -62,7 +62,7 @@ export function registerDefinitions(queues: Command, context: Context): void {
     'milena queues create orders',
     'milena queues create mail --defaults sqs',
     'milena queues create payments --fifo --max-attempts 5 --group billing --group audit',
-    'milena queues create jobs --lock 10m --backoff 5s --backoff-max 15m --retention 14d',
+    'milena queues create jobs --lock 10m --backoff 5s --backoff-max 15m --retention 1h --no-expire',
   )
     .description(`Create a queue, with dead letters and a group named ${FIRST_GROUP.rest} unless you say otherwise`)
     .argument('<name>')

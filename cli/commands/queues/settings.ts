@@ -53,7 +53,8 @@ export function settingOptions(command: Command): Command {
 
 function numericOption(row: NumericSetting): Option {
   const { kind, format } = UNITS[row.unit]
-  const help = `${row.doc}: ${rangeText(row)} (at first ${format(row.default)})`
+  const implied = row === NUMBERS.retentionMs ? `. Implies ${SWITCHES.expires.flag}, unless that was turned off` : ''
+  const help = `${row.doc}: ${rangeText(row)} (at first ${format(row.default)})${implied}`
   return new Option(`${row.flag} <${kind}>`, help).argParser((text) => {
     const value = parseField(row, text)
     if (value !== null) return value
@@ -106,6 +107,7 @@ export async function settingRows({ rest }: QueueRef, queue: Queue): Promise<[st
   const inSeconds = (count: number | undefined) => (count === undefined ? undefined : durationText(count * 1000))
   const into = target === undefined ? '' : `, into ${nameOf(target)}`
   const window = inSeconds(queue.deduplication_window)
+  const retention = inSeconds(queue.retention_seconds ?? queue.reservation * 60)
   return [
     ['Dead letters', attempts === undefined ? 'no' : `after ${countOf(attempts, 'attempt')}${into}`],
     ['Back-off', backoff === undefined ? 'none' : backoffText(backoff)],
@@ -115,7 +117,7 @@ export async function settingRows({ rest }: QueueRef, queue: Queue): Promise<[st
     ['De-duplication', window && `for ${window}, by id${queue.deduplicate_by_content ? ' or content' : ''}`],
     ['Fair', queue.fair ? 'yes' : 'no'],
     ['Largest message', sizeText(queue.max_msg_size_byte)],
-    ['Retention', inSeconds(queue.retention_seconds ?? queue.reservation * 60)],
+    ['Retention', queue.expire === false ? `${retention}, and until finished` : retention],
     ['Allowed sources', sources === undefined ? 'all' : sources.map(nameOf).join(', ') || 'none'],
   ]
 }

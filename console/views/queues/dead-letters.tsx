@@ -66,7 +66,7 @@ export function DeadLetters(props: DeadLettersProps) {
     )
     return (
       <EmptyState icon="message" title="This queue keeps no dead letters" action={enable}>
-        A message that fails is delivered again and again, until it expires.
+        A message that fails is delivered again and again.
       </EmptyState>
     )
   }

@@ -46,7 +46,7 @@ export function PausedGroups(props: QueueProps) {
             title={`The group ${group.name} is paused`}
             action={<PauseButton {...props} group={group} />}
           >
-            Its workers see an empty queue. Messages still arrive, and still expire.
+            Its workers see an empty queue. Messages still arrive{props.queue.expire && ', and still expire'}.
           </Notice>
         ))}
     </>

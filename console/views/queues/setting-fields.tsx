@@ -40,6 +40,7 @@ function formOf(values: Partial<Record<TypedName, number> & Record<keyof typeof 
     ...(Object.fromEntries(namesOf(TYPED).map((name) => [name, textOf(name)])) as Record<TypedName, string>),
     deduplicatesByContent: values.deduplicatesByContent ?? SWITCHES.deduplicatesByContent.default,
     isFair: values.isFair ?? SWITCHES.isFair.default,
+    expires: values.expires ?? SWITCHES.expires.default,
     description: '',
     hasDeadLetters: values.attempts !== undefined,
     deadLetterQueueId: '',
@@ -82,6 +83,7 @@ function fieldsOf(mode: Mode, settings: Settings): Record<string, unknown> {
     backoff: parsed(BACKOFF),
     [SWITCHES.deduplicatesByContent.field]: settings.deduplicatesByContent,
     [SWITCHES.isFair.field]: mode !== 'FIFO' && settings.isFair,
+    [SWITCHES.expires.field]: isKafka || settings.expires,
     [REFERENCES.sqsGroup.field]: settings.sqsGroup,
   }
 }
@@ -89,8 +91,11 @@ function fieldsOf(mode: Mode, settings: Settings): Record<string, unknown> {
 /** Only what differs from `before`, so that a change which somebody else has made meanwhile stays. */
 export function settingsBody(mode: Mode, settings: Settings, before: Settings) {
   const old = fieldsOf(mode, before)
-  const changed = Object.entries(fieldsOf(mode, settings)).filter(
-    ([name, value]) => JSON.stringify(value) !== JSON.stringify(old[name]),
+  const fields = fieldsOf(mode, settings)
+  const differs = (name: string) => JSON.stringify(fields[name]) !== JSON.stringify(old[name])
+  // A retention alone would turn the expiry on.
+  const changed = Object.entries(fields).filter(
+    ([name]) => differs(name) || (name === SWITCHES.expires.field && differs(NUMBERS.retentionMs.field)),
   )
   return Object.fromEntries(changed.map(([name, value]) => [name, value ?? '']))
 }
@@ -169,6 +174,7 @@ export function SettingFields({ mode, value, onChange, queue, groups = [] }: Set
           {typed('deduplicationWindowMs')}
           {!isKafka && typed('delayMs')}
         </Columns>
+        {!isKafka && checkbox('expires')}
         {checkbox('deduplicatesByContent')}
       </Disclosure>
     </>

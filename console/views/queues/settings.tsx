@@ -65,7 +65,10 @@ export function QueueSettings(props: QueueProps) {
             ['De-duplication', deduplicationText(queue)],
             queue.queue_mode !== 'FIFO' && ['Fair between keys', queue.fair ? 'Yes' : 'No'],
             ['Largest message', formatBytes(queue.max_msg_size_byte)],
-            ['Retention', formatDuration(queue.retention_seconds * 1000)],
+            [
+              'Retention',
+              formatDuration(queue.retention_seconds * 1000) + (queue.expire ? '' : ', and until finished'),
+            ],
             [REFERENCES.sqsGroup.label, queue.sqs_group ?? 'None'],
             ['Partitions', queue.partition_count],
             ['Created', <Time value={queue.created} />],

@@ -8,9 +8,10 @@ import {
   defaultFields,
   defaultRetries,
   FIRST_GROUP,
+  isKafkaMode,
   NUMBERS,
 } from '../../../protocol/queue-settings.ts'
-import { isKafkaMode, labelRuleOf, type QueueMode } from '../../queues/definition.ts'
+import { labelRuleOf, type QueueMode } from '../../queues/definition.ts'
 import type { ShownGroup } from '../dms/queues/groups.ts'
 import type { ShownQueue } from '../dms/queues/queues.ts'
 import type { Path } from './mistakes.ts'
@@ -79,6 +80,7 @@ function checkQueue(project: Project, path: Path, queue: DeclaredQueue): void {
   }
   const wrongName = nameMistake(name, mode)
   if (wrongName !== null) refuse('name', wrongName)
+  if (queue.expire === false && isKafkaMode(mode)) refuse('expire', 'the messages of a Kafka mode always expire')
   if (queue.fair && mode === 'FIFO') refuse('fair', 'a FIFO queue cannot be fair')
   for (const field of ['max_attempts', 'delay_time'] as const) {
     if (queue[field] && isKafkaMode(mode)) refuse(field, `${field} is only for NORMAL and FIFO queues`)
@@ -142,7 +144,7 @@ function planUpdate(
 
 function planSettings(project: Project, path: Path, queue: DeclaredQueue, found: ShownQueue): void {
   const settings = settingsOf(project, queue)
-  const { backoff, retention_seconds: retention } = settings
+  const { backoff, expire, retention_seconds: retention } = settings
   const wanted = { ...settings, ...(backoff && { backoff: changedBackoffFields(found.backoff, backoff) }) }
   const shown: Readonly<Record<string, unknown>> = found
   const hasBackoff =
@@ -153,14 +155,18 @@ function planSettings(project: Project, path: Path, queue: DeclaredQueue, found:
     field === 'backoff' ? !hasBackoff : shown[field] !== value,
   )
   if (changed.length === 0) return
-  const losesRecords = retention !== undefined && retention < (found.retention_seconds ?? found.reservation * 60)
+  const isRetentionNew = changed.some(([field]) => field === 'retention_seconds')
+  // A retention alone would turn the expiry on.
+  const body = { ...Object.fromEntries(changed), ...(isRetentionNew && { expire }) }
+  const isShorter = isRetentionNew && retention! < (found.retention_seconds ?? found.reservation * 60)
+  const losesRecords = isShorter || (!found.expire && (expire ?? isRetentionNew))
   const change = {
-    path: [...path, losesRecords ? 'retention_seconds' : changed[0]![0]],
+    path: [...path, isShorter ? 'retention_seconds' : changed[0]![0]],
     name: queue.name,
     differences: changed.map(([field, value]) => difference(field, shown[field], value)),
     losesRecords,
   }
-  planUpdate(project, change, () => Object.fromEntries(changed))
+  planUpdate(project, change, () => body)
 }
 
 async function planGroups({ plan, rest, queuesPath }: Project, path: Path, queue: DeclaredQueue, { id }: ShownQueue) {

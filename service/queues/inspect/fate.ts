@@ -14,7 +14,7 @@ import { deadLettersOf } from '../delivery.ts'
 import { CANCELLED, type JobState, type JobStatus, letterStatus, openStatus, unknownStatus } from '../jobs/states.ts'
 import { headerText } from '../message-format.ts'
 import { deadLetterRetentionMs } from '../reconcile/resources.ts'
-import { settingsOf } from '../settings.ts'
+import { expiryMsOf } from '../settings.ts'
 import { deliveryOf, groupState, isOpen, runAt, shareState, skipReason } from './delivery-state.ts'
 import { holderNames } from './locks.ts'
 
@@ -139,7 +139,7 @@ export async function statusOfRecord(
     return offset < removals.knownOffset ? unrecorded : { state: 'done', detail: 'A worker has acknowledged it.' }
   }
   // An ordinary consumer group keeps no removals.
-  const mayHaveExpired = ageMs >= settingsOf(queue).retentionMs
+  const mayHaveExpired = ageMs >= expiryMsOf(queue)
   return mayHaveExpired ? unrecorded : { state: 'done', detail: 'Acknowledged, unless a reset has skipped it.' }
 }
 

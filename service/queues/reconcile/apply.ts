@@ -3,7 +3,8 @@
 
 import type { ServicePort } from '../../../broker/api/service-port.ts'
 import { ABSENT, check, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
-import { type Group, isKafkaMode, QUEUE_STATUSES, QUEUES, type Queue, topicOf } from '../definition.ts'
+import { isKafkaMode } from '../../../protocol/queue-settings.ts'
+import { type Group, QUEUE_STATUSES, QUEUES, type Queue, topicOf } from '../definition.ts'
 import { keepReferences } from '../references.ts'
 import { resumeRestore } from '../restore/resume.ts'
 import { groupPatterns, queuePatterns, wantedAcls } from './acls.ts'

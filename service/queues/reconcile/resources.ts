@@ -1,6 +1,7 @@
 // The topics and the group configs that a queue's definition stands for.
 
-import { forwardsDeadLetters, type Group, isKafkaMode, type Queue, RETENTION_HOURS, topicOf } from '../definition.ts'
+import { isKafkaMode } from '../../../protocol/queue-settings.ts'
+import { forwardsDeadLetters, type Group, type Queue, RETENTION_HOURS, topicOf } from '../definition.ts'
 import { wantsFairness } from '../fairness.ts'
 import { HOUR_MS, hasLargeBatches, MAX_MESSAGE_SIZE, settingsOf } from '../settings.ts'
 
@@ -15,7 +16,7 @@ export interface WantedTopic {
 }
 
 /** Retention deletes whole segments, so a message outlives its retention time by up to this share of it. */
-const SEGMENTS_PER_RETENTION = 12
+export const SEGMENTS_PER_RETENTION = 12
 /** Kafka's default, which holds the largest request over REST twice. */
 const MAX_BATCH_SIZE = 1_048_588
 /** Holds the largest message with all its headers. */
@@ -24,10 +25,11 @@ const MAX_LARGE_BATCH_SIZE = 2 * MAX_MESSAGE_SIZE
 const MAX_DEAD_LETTER_SIZE = 8 * MAX_BATCH_SIZE
 const NO_LIMIT = -1
 
-function topicConfigs(retentionMs: number, maxBatchSize: number, isFsynced: boolean): Configs {
+/** Unless messages expire, the log deletes nothing by itself, and ../retention/trimmer.ts deletes the finished ones. */
+function topicConfigs(retentionMs: number, expires: boolean, maxBatchSize: number, isFsynced: boolean): Configs {
   return {
     'cleanup.policy': 'delete',
-    'retention.ms': String(retentionMs),
+    'retention.ms': String(expires ? retentionMs : NO_LIMIT),
     'retention.bytes': String(NO_LIMIT),
     'segment.ms': String(Math.ceil(retentionMs / SEGMENTS_PER_RETENTION)),
     // Retention goes by timestamps, so a producer's clock must not set them.
@@ -45,9 +47,9 @@ function topicConfigs(retentionMs: number, maxBatchSize: number, isFsynced: bool
 export function wantedTopics(queue: Queue, canBeTiered = false, mayEndStandstill = false): WantedTopic[] {
   const isFair = wantsFairness(queue)
   const maxBatchSize = hasLargeBatches(queue) ? MAX_LARGE_BATCH_SIZE : MAX_BATCH_SIZE
-  const { retentionMs, deduplicationWindowMs } = settingsOf(queue)
+  const { retentionMs, expires, deduplicationWindowMs } = settingsOf(queue)
   const configs = {
-    ...topicConfigs(retentionMs, maxBatchSize, queue.mode !== 'KAFKA_HT'),
+    ...topicConfigs(retentionMs, expires, maxBatchSize, queue.mode !== 'KAFKA_HT'),
     ...(queue.mode === 'KAFKA_HT' && mayEndStandstill && { 'unclean.leader.election.enable': 'true' }),
     // A new leader reads the de-duplication ids from its disk.
     'milena.retention.min.ms':
@@ -67,12 +69,13 @@ export function wantedTopics(queue: Queue, canBeTiered = false, mayEndStandstill
 
 export const deadLetterRetentionMs = (queue: Queue): number => Math.max(RETENTION_HOURS, queue.retentionHours) * HOUR_MS
 
+/** A dead letter must not expire on its way to another queue. */
+export const expiresDeadLetters = (queue: Queue): boolean => settingsOf(queue).expires && !forwardsDeadLetters(queue)
+
 /** One partition, which keeps the order of a FIFO queue. */
 export function deadLetterTopics(queue: Queue, { deadLetters }: Group): WantedTopic[] {
   const configs = {
-    ...topicConfigs(deadLetterRetentionMs(queue), MAX_DEAD_LETTER_SIZE, true),
-    // A dead letter must not expire on its way. transfer/trim.ts deletes those that have arrived.
-    ...(forwardsDeadLetters(queue) && { 'retention.ms': String(NO_LIMIT) }),
+    ...topicConfigs(deadLetterRetentionMs(queue), expiresDeadLetters(queue), MAX_DEAD_LETTER_SIZE, true),
     'errors.deadletterqueue.group.enable': 'true',
   }
   return deadLetters === null ? [] : [{ name: deadLetters, partitionCount: 1, configs }]

@@ -7,12 +7,11 @@ import { remove } from '../../../broker/coordinator/catalog/entries.ts'
 import { type Step, Task } from '../../../host/scheduling/task.ts'
 import type { GroupIds } from '../access.ts'
 import type { QueueNode } from '../context.ts'
-import { forwardsDeadLetters, QUEUES } from '../definition.ts'
+import { QUEUES } from '../definition.ts'
 import { MOVE_TASKS, type MoveTask } from './entries.ts'
 import { awaitDeadLetters, forwardDeadLetters, forwardingTarget } from './forward.ts'
 import { MoveRun } from './move-run.ts'
 import { StepSlots } from './step-slots.ts'
-import { trimDeadLetters } from './trim.ts'
 
 /** Changes of queues come in bursts, and each look at all of them has a cost. */
 const DELAY_MS = 20
@@ -26,7 +25,7 @@ export class Transfers {
   readonly #node: QueueNode
   readonly #leader: LeaderTask
   readonly #slots = new StepSlots()
-  /** By the id of the group or the move task, or by the name of the topic that is trimmed. */
+  /** By the id of the group or the move task. */
   readonly #running = new Map<string, AbortController>()
 
   constructor(node: QueueNode) {
@@ -64,12 +63,10 @@ export class Transfers {
 
   *#forwards(): Generator<[string, Start]> {
     for (const queue of this.#node.store.all()) {
-      if (!forwardsDeadLetters(queue)) continue
+      if (forwardingTarget(this.#node, queue) === undefined) continue
       for (const { id: groupId, deadLetters } of queue.groups) {
         if (deadLetters === null) continue
         const ids = { queueId: queue.id, groupId }
-        yield [deadLetters, () => () => trimDeadLetters(this.#node, ids)]
-        if (forwardingTarget(this.#node, queue) === undefined) continue
         yield [groupId, (signal) => this.#forward(queue.projectId, ids, signal)]
       }
     }

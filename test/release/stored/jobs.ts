@@ -32,7 +32,8 @@ async function store(address: string): Promise<void> {
 
 async function resume(address: string): Promise<void> {
   const startMs = Date.now()
-  const { api, groupPath, group, receive } = await queueAt(address, 'jobs')
+  const { api, path, groupPath, group, receive } = await queueAt(address, 'jobs')
+  assert.equal((await api.ok('GET', path)).expire, false, 'the default retention deletes no unfinished job')
   const poll = () => api.ok('GET', `${groupPath}/messages?max_msgs=10&time_wait=1`)
   assert.equal((await group()).paused, true)
   assert.deepEqual(await poll(), [])

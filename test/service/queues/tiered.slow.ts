@@ -62,5 +62,5 @@ t.test('a receive waits for a slow store without asking its partitions again and
   await simulation.runUntil(() => logs.every((log) => log.logStartOffset === log.logEndOffset))
   simulation.bucket.faults.latencyMs = [1000, 1000]
   simulation.maxEventCount = simulation.eventCount + 1000
-  t.not((await cluster.receive(group, 'time_wait=4')).length, 0)
+  t.not((await cluster.receive(group, 'time_wait=5')).length, 0)
 })

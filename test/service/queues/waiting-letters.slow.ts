@@ -123,7 +123,7 @@ await t.test('the bucket keeps the content of a waiting dead letter', async (t) 
 })
 
 await t.test('topic configs that the controller refuses are not stored, and hold up no other change', async (t) => {
-  const { queue, topic } = await cluster.createQueue({})
+  const { queue, topic } = await cluster.createQueue({ expire: true })
   await setConfig(client, topic, 'remote.storage.enable', 'true')
   await setConfig(client, topic, 'local.retention.ms', '86400000')
   const refused = await cluster.call('PATCH', queue, { retention_seconds: 3600 })

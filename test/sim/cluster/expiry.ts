@@ -1,11 +1,13 @@
 // A queue whose messages pass their retention while nodes fail. One group has workers that are too slow, one has none,
 // and one has none and wants only some labels. In the end each group accounts for every message exactly once.
+// Beside it runs a queue whose messages do not expire (lasting-jobs.ts).
 
 import { strict as assert } from 'node:assert'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import type { SeededRandom } from '../../../host/simulated/random.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
 import type { QueueSetting } from '../queues/workload.ts'
+import { LastingJobs } from './lasting-jobs.ts'
 import { logIn, startQueue } from './queue.ts'
 import type { Stage, StartWorkload, Workload } from './workload.ts'
 
@@ -38,10 +40,15 @@ interface Job {
 async function start({ cluster, pace, isWithinModel = true }: Stage): Promise<Workload> {
   const random = cluster.simulation.random.fork()
   const { call } = await logIn(cluster, () => random.pick(cluster.nodeIds))
-  const queue = new ExpiringQueue(cluster, call, random, () => new Promise((resolve) => pace.later(resolve)))
+  const pause = () => new Promise<void>((resolve) => pace.later(resolve))
+  const lasting = new LastingJobs({ call, pause, random: random.fork(), now: () => cluster.simulation.nowMs })
+  await cluster.runUntilSettled(lasting.fill())
+  const queue = new ExpiringQueue(cluster, call, random, pause)
   await cluster.runUntilSettled(queue.fill())
   await cluster.simulation.run(RETENTION_MS - SENDING_MS - random.between(1000, 6000))
   queue.startWorkers()
+  const lastingRun = lasting.run(isWithinModel)
+  cluster.watch(lastingRun)
   return {
     eventsPerOperation: 400,
     // The workers throw through `cluster.watch`.
@@ -49,7 +56,7 @@ async function start({ cluster, pace, isWithinModel = true }: Stage): Promise<Wo
     keptOffset: (topic) => (topic.startsWith('k-') ? Number.POSITIVE_INFINITY : 0),
     async drain() {
       let isDrained = false
-      cluster.watch(queue.drain(isWithinModel).then(() => (isDrained = true)))
+      cluster.watch(Promise.all([queue.drain(isWithinModel), lastingRun]).then(() => (isDrained = true)))
       await cluster.runUntil(() => isDrained, DRAIN_LIMIT_MS)
     },
     verify: () => queue.counts,

@@ -66,6 +66,10 @@ export const QUEUE_MUTATIONS = {
     'await keepReferences(services, queue)',
     'void 0',
   ),
+  'retention: a message stays until every group is done with it': {
+    ...inQueue('service/queues/retention/trimmer.ts', 'Math.min(end, ...groupIds', 'Math.max(0, ...groupIds'),
+    workloads: ['expiry'],
+  },
   'queue: a send succeeds only if its messages are stored': inQueue(
     'service/queues/send.ts',
     'await services.producer.send(name, index, records)',

@@ -76,7 +76,7 @@ for (const id of NODES) intercept(id)
 const queue_mode = random.pick(['NORMAL', 'FIFO'])
 const lasting = { queue_mode, retention_seconds: 14 * 86_400 }
 let dead = await cluster.createQueue({ ...lasting, name: 'dead' })
-const source = await cluster.createQueue({ queue_mode, dead_letter_queue_id: dead.id, max_attempts: 1 })
+const source = await cluster.createQueue({ queue_mode, dead_letter_queue_id: dead.id, max_attempts: 1, expire: true })
 const logsOf = (topic: string) => NODES.map((id) => nodes.services(id).replicas.partition(topic, 0)!.log)
 
 await t.test('waiting dead letters outlast the retention and their leader, and are written once', async (t) => {

@@ -105,6 +105,14 @@ export class ExpiryWatch {
     return isOld || config.isTiered ? offset : NO_HOLD
   }
 
+  /** Where the groups and subscribers stand in these topics. `isComplete`: every coordinator has responded. */
+  async positions(topicIds: string[]): Promise<{ positions: Position[]; isComplete: boolean }> {
+    const { responses, unknown } = await this.#watch.askCoordinators((leaderId, indexes) =>
+      this.#parts.calls.toBroker(leaderId, ListOpenOffsets, { topicIds, indexes }, CALL_TIMEOUT_MS),
+    )
+    return { positions: responses.flatMap((response) => response.positions), isComplete: unknown.size === 0 }
+  }
+
   #list(topicIds: ReadonlySet<string>, indexes: readonly number[]) {
     const { states, unknown } = this.#watch.localStates(indexes)
     const nowMs = this.#parts.host.clock.now()
@@ -120,27 +128,23 @@ export class ExpiryWatch {
   }
 
   async #round(): Promise<number | null> {
-    const { replicas, calls } = this.#parts
+    const { replicas } = this.#parts
     if (this.#watch.groupIds.size === 0) {
       this.atRisk = []
       return null
     }
     const partitions = [...replicas.partitions()].filter(({ topic }) => hasExpiringRecords(topic))
     const topicIds = [...new Set(partitions.map(({ topicId }) => topicId))]
-    const { responses, unknown } = await this.#watch.askCoordinators((leaderId, indexes) =>
-      calls.toBroker(leaderId, ListOpenOffsets, { topicIds, indexes }, CALL_TIMEOUT_MS),
-    )
+    const { positions: listed, isComplete } = await this.positions(topicIds)
     const { shares } = this
     if (this.#watch.task.isStopped || shares === null) return RETRY_MS
-    const positions = responses
-      .flatMap((response) => response.positions)
-      .filter(({ groupId }) => {
-        const { isQueue, isBroadcast } = shares.settingsOf(groupId)
-        return isQueue && (!isBroadcast || isSubscriber(groupId))
-      })
+    const positions = listed.filter(({ groupId }) => {
+      const { isQueue, isBroadcast } = shares.settingsOf(groupId)
+      return isQueue && (!isBroadcast || isSubscriber(groupId))
+    })
     const byPartition = Map.groupBy(positions, ({ topicId, partition }) => replicas.partitionById(topicId, partition))
     const all = partitions.map((partition) => ({ partition, own: byPartition.get(partition) ?? [] }))
-    if (unknown.size === 0) for (const { partition, own } of all) this.#openOffsets.set(partition, lowest(own))
+    if (isComplete) for (const { partition, own } of all) this.#openOffsets.set(partition, lowest(own))
     const led = all.filter(({ partition, own }) => partition.isLeader && own.length > 0)
     const found = await mapInWindows(
       led,
@@ -148,7 +152,7 @@ export class ExpiryWatch {
       OUTER_WINDOW_SIZE,
     )
     this.atRisk = found.flat()
-    return unknown.size === 0 ? INTERVAL_MS : RETRY_MS
+    return isComplete ? INTERVAL_MS : RETRY_MS
   }
 
   async #visit(shares: SharePartitions, partition: Partition, positions: readonly Position[]): Promise<GroupAtRisk[]> {

@@ -6,6 +6,7 @@ import {
   ATTEMPTS,
   BACKOFF,
   fromFields,
+  isKafkaMode,
   NUMBERS,
   type NumericSetting,
   REFERENCES,
@@ -19,7 +20,7 @@ import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, matching } from '../../../http/route.ts'
 import type { QueueNode } from '../../../queues/context.ts'
 import { deadLetterQueueOf } from '../../../queues/dead-letter-queues.ts'
-import { isKafkaMode, type Queue, type QueueMode, RETENTION_HOURS } from '../../../queues/definition.ts'
+import { type Queue, type QueueMode, RETENTION_HOURS } from '../../../queues/definition.ts'
 import { QueueError } from '../../../queues/errors.ts'
 import { isFair } from '../../../queues/fairness.ts'
 import type { QueueChange } from '../../../queues/manage-queues.ts'
