@@ -3,11 +3,12 @@
 
 import { MAX_CLOCK_SKEW_MS, timeOfId } from '../../../broker/api/service-port.ts'
 import type { ConsumedRecord } from '../../../client/records/record.ts'
+import { isKafkaMode } from '../../../protocol/queue-settings.ts'
 import type { ProjectCaller } from '../../caller.ts'
 import { unavailable } from '../../errors.ts'
 import type { QueueGroup } from '../access.ts'
 import type { QueueContext } from '../context.ts'
-import { type Group, isKafkaMode, topicOf } from '../definition.ts'
+import { type Group, topicOf } from '../definition.ts'
 import { QueueError } from '../errors.ts'
 import { skipReason } from '../inspect/delivery-state.ts'
 import { isCancellable, type Letters, statusOfLetter, statusOfRecord } from '../inspect/fate.ts'
