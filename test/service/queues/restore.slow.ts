@@ -6,9 +6,11 @@ import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { createAcls } from '../../../client/admin/acls.ts'
 import { callBackups, restoreQueue } from '../../../client/admin/backups.ts'
 import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
+import { groupOffsets, setGroupOffsets } from '../../../client/admin/group-offsets.ts'
 import '../../../service/queues/restore/define.ts'
 import '../../../service/queues/schedules/scheduler.ts'
 import { TIERING } from '../../broker/tiering/harness.ts'
+import { KEY_PATH, masterKey, WITH_KEY } from '../../harness/nodes.ts'
 import { jobClient } from './job-client.ts'
 import { bodies, QueueCluster } from './queue-cluster.ts'
 
@@ -154,4 +156,51 @@ t.test('nobody may read the restored queue who may not read the original', async
     t.equal((await cluster.call('GET', `${groups[0]}/messages`, undefined, { as: client })).status, 403)
   }
   t.strictSame(bodies(await cluster.receive(groups[0], 'time_wait=5', { as: ann })), ['secret'])
+})
+
+t.test("an encrypted queue stays encrypted, and keeps its subscribers' positions and its schedules", async (t) => {
+  const { cluster, jobs, as, call, begin, opened } = await backedUp(1)
+  cluster.nodes.writeFile(1, KEY_PATH, masterKey(1))
+  await cluster.startNode(1, WITH_KEY)
+  await jobs.wait(5000)
+  await cluster.logIn()
+  const { queue, topic, group } = await cluster.createQueue({ name: 'news' }, [{ name: 'a', mode: 'broadcast' }])
+  await cluster.complete(alterConfigs(as(), topicResource(topic), { 'milena.encryption.enable': 'true' }))
+  await jobs.wait(2000)
+  const read = async (path: string, subscriber: string) => {
+    const received = await cluster.receive(path, `time_wait=2&client_id=${subscriber}`)
+    await cluster.ack(path, received)
+    return bodies(received)
+  }
+  await jobs.send(queue, { body: 'first' }, { body: 'later', delay_time: 60_000 })
+  t.strictSame(await read(group, 'ann'), ['first'])
+  await cluster.ok('PUT', `${queue}/schedules/yearly`, { cron: '0 0 29 2 *', message: { body: 'leap' } })
+  await call('take')
+  await cluster.ok('DELETE', queue)
+  await jobs.wait(3000)
+  const restored = await begin('news')
+  const back = await opened(restored)
+  t.ok(cluster.nodes.services(1).encryption.isEncrypted(restored.topics[0]))
+  t.has(await cluster.ok('GET', `${back.queue}/schedules/yearly`), { message: { body: 'leap' } })
+  t.strictSame(await read(back.groups[0], 'bob'), ['first'])
+  await jobs.wait(60_000)
+  t.strictSame(await read(back.groups[0], 'ann'), ['later'])
+})
+
+t.test("a queue of a Kafka mode keeps its consumers' offsets", async (t) => {
+  const { cluster, as, call, begin, opened } = await backedUp(1)
+  const { queue, topic, groupId } = await cluster.createQueue({ name: 'events', queue_mode: 'KAFKA_HA' })
+  await cluster.send(queue, ['a'])
+  const ends = [0, 1, 2].map((partition) => {
+    const { logEndOffset } = cluster.nodes.services(1).replicas.partition(topic, partition).log
+    return { topic, partition, offset: BigInt(logEndOffset) }
+  })
+  await cluster.complete(setGroupOffsets(as(), { id: groupId, type: 'classic' }, ends))
+  await call('take')
+  const { groups } = await opened(await begin('events', { name: 'copy' }))
+  const offsets = await cluster.complete(groupOffsets(as(), { id: groups[0].split('/').at(-1), type: 'classic' }))
+  t.strictSame(
+    offsets.map(({ offset }) => offset),
+    ends.map(({ offset }) => offset),
+  )
 })
