@@ -153,8 +153,7 @@ async function unregister(context: Context, id: number): Promise<void> {
   const count = (await allPartitions(client)).filter(({ replicas }) => replicas.some(isNamed)).length
   if (count > 0) {
     const message = `broker ${id} holds ${countOf(count, 'replica')}; run milena cluster drain ${id}`
-    const hint =
-      'If no node can take them, replace this one, or see docs/guides/cluster.md#removing-or-replacing-a-node'
+    const hint = 'If no node can take them, replace this one, or see docs/guides/replace.md#removing-a-node'
     throw new CommandFailure(message, ExitCode.FAILED, hint)
   }
   const brokers = (await describeCluster(client)).brokers.filter((one) => isNamed(one.id))

@@ -29,7 +29,7 @@ export function separateEtcdFailure(root: string, sign: string): CommandFailure 
      milena servers move-from-etcd ${directory}
 3. With this milena, upgrade the servers:
      milena servers install ${directory} ARCHIVE
-For details, and for nodes that milena servers does not run, see "From a separate etcd" in docs/guides/deploy.md.`
+For details, and for nodes that milena servers does not run, see docs/guides/upgrade.md.`
   return new CommandFailure(
     `the cluster must first move from its separate etcd to voters: ${sign}`,
     ExitCode.FAILED,

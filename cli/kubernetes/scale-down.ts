@@ -50,7 +50,7 @@ function refuseSeparateEtcd(properties: string): void {
   throw new CommandFailure(
     'this release keeps its metadata in a separate etcd',
     ExitCode.FAILED,
-    'First move it to voters with the chart of 0.8; see Moving from a separate etcd in docs/guides/kubernetes.md.',
+    'First move it to voters with the chart of 0.8; see Moving from a separate etcd in docs/guides/upgrade.md.',
   )
 }
 

@@ -1,5 +1,5 @@
-// The keys of projects (docs/guides/encryption.md). Each is 32 random bytes in the catalog, sealed by the cluster's
-// master key if there is one. They wrap the master keys of encrypted instances, and clients' own data keys.
+// The keys of projects (docs/guides/data-protection.md). Each is 32 random bytes in the catalog, sealed by the
+// cluster's master key if there is one. They wrap the master keys of encrypted instances, and clients' own data keys.
 
 import type { ServicePort } from '../../broker/api/service-port.ts'
 import { isSealed, readSecret, storeSecret } from '../../broker/api/service-port.ts'

@@ -64,7 +64,7 @@ const conditions = {
     title: 'Partitions wait because a disk or folder is missing',
     meaning: 'Their logs are gone, and no other replica leads them.',
     remedy: 'Mount the disk and restart the node. If it is lost, run `milena cluster elect --unclean`.',
-    manual: 'guides/recover-a-partition.md#a-missing-disk',
+    manual: 'guides/recover.md#end-the-wait',
     needs: [itsDisks],
   },
   partitions_copying: {

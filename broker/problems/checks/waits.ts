@@ -99,7 +99,7 @@ export const copies = check({
       title: 'The restore of a topic waits',
       meaning: 'The topic is not served until it is downloaded, and refuses `acks=all` until it has enough replicas.',
       remedy: 'Start or add the nodes that the restore waits for, or remove the cause that its error message names.',
-      manual: 'guides/backups.md',
+      manual: 'guides/restore.md#3-wait-for-the-download',
       afterMs: 20_000,
       breaks: [itsReads, itsWrites],
       needs: [itsBucket, itsAbsentReplicas],

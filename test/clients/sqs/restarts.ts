@@ -36,7 +36,7 @@ const root = mkdtempSync(join(tmpdir(), 'milena-restarts-'))
 symlinkSync(modules, join(root, 'node_modules'))
 for (const name of ['restart-jobs.mjs', 'restart_tasks.py']) cpSync(join(import.meta.dirname, name), join(root, name))
 const { SQS } = createRequire(join(modules, 'index.js'))('@aws-sdk/client-sqs')
-const manual = readFileSync(join(CHECKOUT, 'docs', 'guides', 'load-balancer.md'), 'utf8')
+const manual = readFileSync(join(CHECKOUT, 'docs', 'guides', 'restart.md'), 'utf8')
 const blockOf = (language: string) => manual.split(`\`\`\`${language}\n`)[1]!.split('```')[0]!
 
 // SQS has no fan-out, which Celery's workers need to talk to each other.

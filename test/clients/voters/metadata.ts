@@ -63,7 +63,7 @@ export const recovery = (site: Site, observerIds: number[] = []) => {
       site.wipe(1)
       site.wipe(2, 'milena-quorum')
       for (const id of [2, 3]) site.launch(id)
-      await site.launch(1).printed(/it has no state either.*it has the state.*recover-the-metadata\.md/)
+      await site.launch(1).printed(/it has no state either.*it has the state.*recover\.md/)
     },
     'a new quorum waits for the recovery of the metadata': async () => {
       await site.stop('SIGTERM', 3)

@@ -108,7 +108,7 @@ await step("SSH's configuration changes neither the session nor the report of a 
 
 await step('writes go on through a rolling restart', async () => {
   const countBefore = load.acknowledgedCount()
-  await withRestarts(() => withOneLogin(() => follow('deploy.md', 'Restarting')))
+  await withRestarts(() => withOneLogin(() => follow('restart.md', 'A rolling restart')))
   assert.ok(load.acknowledgedCount() > countBefore)
   // The servers share a clock, so their logs show that each node served again before the next one was stopped.
   const lines = (await onAll('journalctl --sync; journalctl -o short-unix -u milena')).flatMap((log) => log.split('\n'))
@@ -180,7 +180,7 @@ await step("a secret in the unit's environment blocks neither a change nor an up
   await withRestarts(() => bash('milena servers apply prod'))
   // An empty gzip member at its end makes the archive another one with the same files.
   await bash('gzip < /dev/null | tee -a release/milena-*.tar.gz > /dev/null')
-  await withRestarts(() => follow('deploy.md', 'Upgrading'))
+  await withRestarts(() => follow('upgrade.md', 'On servers'))
   await undoProperties()
   await bash('milena servers apply prod')
   await checkServing()

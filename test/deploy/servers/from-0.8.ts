@@ -40,14 +40,14 @@ await step('this release refuses the directory, names the steps, and changes not
 })
 
 await step('release 0.8 moves the metadata to voters', async () => {
-  await follow('deploy.md', 'From a separate etcd', withEarlier)
+  await follow('upgrade.md', 'With `milena servers`', withEarlier)
   await site.checkVoters(HOSTS)
   await site.checkRelease(HOSTS, 'earlier')
   await load.progress()
 })
 
 await step('the guide upgrades the voters of 0.8, one at a time', async () => {
-  await follow('deploy.md', 'Upgrading')
+  await follow('upgrade.md', 'On servers')
   await site.checkRelease(HOSTS, 'release')
   await site.checkVoters(HOSTS)
   refuse(await bash('milena servers status prod'), /Still to do|warning/)

@@ -52,7 +52,8 @@ export async function loseAllServers(site: Site, load: Load, hosts: readonly str
   }
 
   await step('one command restores the records, the logins, the ACLs and the offsets', async () => {
-    await follow('deploy.md', 'Restoring onto new servers', (script) => script.replace(GUIDE_NAMES, names))
+    const withNames = (script: string) => script.replace(GUIDE_NAMES, names)
+    expect(await follow('restore.md', 'Restoring onto new servers', withNames), /The cluster is restored\./)
     await load.verify()
     await bash(`echo later | ${alice} -P -t orders`)
     const read = await bash(`${alice} -G billing -X auto.offset.reset=earliest -e orders`)

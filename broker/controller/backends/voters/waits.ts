@@ -25,7 +25,7 @@ const WAITS: Readonly<Record<WaitReason, { readonly text: string; readonly of: (
   'no initial voter': {
     text:
       'this node only joins a cluster, because it was formatted for that or its settings name only others; ' +
-      'docs/guides/change-voters.md says which nodes begin one',
+      'docs/guides/cluster.md says which nodes begin one',
     of: () => 'it has no cluster yet',
   },
   'names an observer': {

@@ -3,7 +3,7 @@ Refuses values that contradict the voters, and a release on a separate etcd. Ren
 cluster, the Job `drain` refuses that release, and a broker with such a volume never begins a new cluster.
 */}}
 {{- $name := include "milena.name" . }}
-{{- $guide := "Moving from a separate etcd in docs/guides/kubernetes.md" }}
+{{- $guide := "Moving from a separate etcd in docs/guides/upgrade.md" }}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace $name | dig "data" "server.properties" "" }}
 {{- if regexMatch "(?m)^milena\\.etcd\\.endpoints=" $installed }}
 {{- fail (printf "this release keeps its metadata in a separate etcd. First move it to voters with the chart of 0.8; see %s" $guide) }}
