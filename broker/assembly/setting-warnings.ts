@@ -22,12 +22,12 @@ const FEATURES: readonly Feature[] = [
   {
     names: ['ssl.keystore.location', 'ssl.keystore.key', 'ssl.client.auth'],
     isOn: ({ tls, config }) => tls !== null || httpsListeners(config).length > 0,
-    reason: 'no listener uses TLS (see docs/guides/tls.md)',
+    reason: 'no listener uses TLS (see docs/guides/security.md)',
   },
   {
     names: ['sasl.enabled.mechanisms', 'milena.sasl.jaas.file'],
     isOn: ({ sasl }) => sasl !== null,
-    reason: 'no listener uses SASL (see docs/guides/sasl.md)',
+    reason: 'no listener uses SASL (see docs/guides/security.md)',
   },
   {
     names: ['milena.remote.url'],

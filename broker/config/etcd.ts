@@ -12,7 +12,7 @@ const ENDPOINTS = 'milena.etcd.endpoints'
 const ENDPOINT = /^(https?):\/\/(\[[0-9a-fA-F:.]+\]|[\w.-]+):(\d{1,5})\/?$/
 const MAX_ENDPOINTS = 16
 
-export const MOVE_FROM_ETCD = 'milena cluster move-from-etcd, as docs/guides/move-from-etcd.md says'
+export const MOVE_FROM_ETCD = 'milena cluster move-from-etcd, as docs/guides/upgrade.md says'
 
 type Texts = Readonly<Record<string, string>>
 

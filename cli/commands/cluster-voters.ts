@@ -19,7 +19,7 @@ const OBSERVER_WAIT_MS = 5000
 /** A new controller completes a change at its next poll of the voters. */
 const LATE_CHANGE_WAIT_MS = 5000
 const POLL_MS = 250
-const GUIDE = 'docs/guides/change-voters.md'
+const GUIDE = 'docs/guides/replace.md'
 
 export function registerVoters(cluster: Command, context: Context): void {
   const voters = cluster.command('voters').description('List, add and remove the voters')

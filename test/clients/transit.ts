@@ -22,7 +22,7 @@ const INSTALL_LIMIT_MS = 600_000
 const WAIT = { limitMs: 150_000, pollMs: 100 }
 const TOPIC = 'secret'
 const ROOT_TOKEN = 'root-of-a-test'
-/** As docs/guides/encryption.md prints it. */
+/** As docs/guides/data-protection.md prints it. */
 const POLICY = `
 path "transit/encrypt/milena" { capabilities = ["update"] }
 path "transit/decrypt/milena" { capabilities = ["update"] }`

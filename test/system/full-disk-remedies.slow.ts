@@ -1,4 +1,4 @@
-// Every remedy that docs/guides/troubleshoot.md gives for a full disk works, also after restarts and while another
+// Every remedy that docs/guides/monitor.md gives for a full disk works, also after restarts and while another
 // program takes each byte that is freed; /readyz reports the disk as full until then.
 
 import t, { type Test } from 'tap'

@@ -98,7 +98,7 @@ export const milenaConfigs = {
   }),
   'milena.encryption.enable': boolean(false, {
     dynamic: 'cluster',
-    doc: 'Whether topics without a setting of their own are encrypted on disk; see docs/guides/encryption.md.',
+    doc: 'Whether topics without a setting of their own are encrypted on disk; see docs/guides/data-protection.md.',
   }),
   'milena.encryption.key.file': string(null, {
     nonEmpty: true,

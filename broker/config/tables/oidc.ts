@@ -1,4 +1,4 @@
-// The keys of the console's login through OpenID Connect (docs/guides/single-sign-on.md).
+// The keys of the console's login through OpenID Connect (docs/guides/security.md).
 
 import { list, long, password, splitList, string } from '../config-row.ts'
 

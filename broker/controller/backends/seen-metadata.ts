@@ -32,7 +32,7 @@ const BYTES_PER_MS = 200
 const POSITION_DELAY_MS = 20
 const RETRY_MS = 10_000
 
-export const RECOVER = 'run milena metadata recover, as docs/guides/recover-the-metadata.md says'
+export const RECOVER = 'run milena metadata recover, as docs/guides/recover.md says'
 
 /** `endOffset` is that of a node's copy, or null if it has none. */
 export const copyText = (endOffset: number | null): string =>

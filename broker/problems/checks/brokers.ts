@@ -57,7 +57,7 @@ const conditions = {
     title: 'Brokers do not accept the stored metadata',
     meaning: 'It lacks changes that they have seen, or has some that they cannot use. Nothing fails over.',
     remedy: 'Restart no node yet. Bring the lost data back, or recover the metadata from the nodes.',
-    manual: 'guides/recover-the-metadata.md',
+    manual: 'guides/recover.md#recovering-the-metadata',
     breaks: [itsController, itsSession],
   },
   no_controller: {
@@ -84,7 +84,7 @@ const conditions = {
     remedy:
       'Read their logs, and start them or repair their network. Restart no other node meanwhile. If a machine is ' +
       'lost, replace its node, or remove it if the others can hold its replicas.',
-    manual: 'guides/cluster.md#removing-or-replacing-a-node',
+    manual: 'guides/replace.md',
     hasPlainDetail: true,
     breaks: [itsBroker, itsMachine],
     needs: [itsDisks, itsSession],
@@ -108,7 +108,7 @@ const conditions = {
       'Make space on a full disk, remove files if it lacks inodes, or repair a failed one. ' +
       'For EDQUOT raise the disk quota, and for EFBIG the limit on file sizes (`ulimit -f`). ' +
       'If logs are offline, restart the broker afterwards.',
-    manual: 'guides/troubleshoot.md#full-disk',
+    manual: 'guides/monitor.md#full-disk',
     breaks: [itsBroker, itsDisks, itsDirectory],
     needs: [itsDirectories],
   },

@@ -41,7 +41,7 @@ const conditions = {
     title: 'The bucket is not maintained',
     meaning: "The cluster's state or an instance is not saved, or expired objects are not deleted.",
     remedy: "Run `milena doctor --bucket FILE` on that node. For an instance, see the console's page Backups.",
-    manual: 'guides/tiered-storage.md#testing-the-bucket',
+    manual: 'guides/backups.md#turning-backups-on',
     hasPlainDetail: true,
     breaks: [itsBucket],
     needs: [anyBucket, theBackup, writesTo(CATALOG_TOPIC)],

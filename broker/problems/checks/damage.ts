@@ -16,7 +16,7 @@ const conditions = {
     title: 'Records are damaged',
     meaning: 'Consumers cannot read past them. After a crash, idempotent producers may wait for them too.',
     remedy: 'Start the other replicas, or restore a backup. Failing that, give the records up.',
-    manual: 'guides/recover-a-partition.md#damage-without-a-copy',
+    manual: 'guides/recover.md#damage-without-a-copy',
     breaks: [itsReads],
   },
   replica_damaged: {

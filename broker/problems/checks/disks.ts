@@ -28,7 +28,7 @@ export const disks = check({
       remedy:
         "For EACCES or EPERM, let the broker's user write the path. Otherwise read the kernel's log, and repair or " +
         'replace the disk. Then restart the broker.',
-      manual: 'guides/troubleshoot.md#failed-disk',
+      manual: 'guides/monitor.md#failed-disk',
       breaks: [itsBroker, itsDisks, itsDirectory],
     },
     journal_off: {
@@ -46,7 +46,7 @@ export const disks = check({
       title: 'Disks are slow',
       meaning: 'Writes with `acks=all` wait for their fsyncs, unless other replicas can do without them.',
       remedy: "Read the kernel's log, and check the volume's limits of IOPS and throughput. Replace a degraded disk.",
-      manual: 'guides/troubleshoot.md#slow-disk',
+      manual: 'guides/monitor.md#slow-disk',
       hasPlainDetail: true,
       breaks: [itsBroker, itsDiskSpeed],
     },
@@ -58,7 +58,7 @@ export const disks = check({
       remedy:
         'Enlarge the volume, lower `retention.ms` or `retention.bytes` of the largest topics, or add a node and run ' +
         '`milena cluster rebalance`. Never delete segment files.',
-      manual: 'guides/troubleshoot.md#full-disk',
+      manual: 'guides/monitor.md#full-disk',
       needs: [itsDirectory],
     },
     disk_filling: {

@@ -14,7 +14,7 @@ export const erasure = check({
       remedy:
         'If they must be erased, export the other records and delete those too, with the `milena topics trim` ' +
         'command that the problem names.',
-      manual: 'guides/erase.md',
+      manual: 'guides/data-protection.md#erasing-a-customers-data',
       hasPlainDetail: true,
     },
     set_aside_kept: {
@@ -25,7 +25,7 @@ export const erasure = check({
         'They may have been committed, so they stay for as long as their topic keeps records, even if they have ' +
         'been deleted from it.',
       remedy: 'Export what you need with `milena set-aside export`, and then run `milena set-aside delete`.',
-      manual: 'guides/recover-a-partition.md#retention',
+      manual: 'guides/recover.md#get-records-back',
       unit: 'folder',
     },
     set_aside_unreadable: {

@@ -6,7 +6,7 @@ const WAIT = {
   remedy:
     'Start the other nodes. If they are gone for good, check the topics, users and ACLs, and run ' +
     '`milena metadata confirm` as a super user.',
-  manual: 'guides/cluster.md#a-node-that-starts-alone',
+  manual: 'guides/restart.md#a-node-that-starts-alone',
 }
 
 /** It fails /readyz, so brokers.ts finds it. */

@@ -40,7 +40,7 @@ export const machine = check({
       remedy:
         'If one leads more than its share, run `milena cluster rebalance`. Otherwise let producers send larger ' +
         'batches (`linger.ms`), use more cores, or add nodes and rebalance.',
-      manual: 'guides/slow.md',
+      manual: 'guides/monitor.md#why-is-it-slow',
       afterMs: 15 * MINUTE_MS,
     },
     memory_exhausted: {

@@ -25,7 +25,7 @@ export const newerMetadata = check({
       remedy:
         'Stop the clients, keep the disks of these nodes, and choose the metadata to keep with ' +
         '`milena metadata recover`, as the manual says. Starting the nodes again does not help.',
-      manual: 'guides/recover-the-metadata.md#a-node-has-newer-metadata',
+      manual: 'guides/recover.md#a-node-has-newer-metadata',
       isSeenByAll: true,
       hasPlainDetail: true,
       breaks: [itsSession, itsMachine],

@@ -41,7 +41,7 @@ const END_WAIT = {
   remedy:
     'Start the brokers that hold their replicas. `milena cluster elect --unclean --dry-run` names them, and says ' +
     'what would be lost without them.',
-  manual: 'guides/recover-a-partition.md#end-the-wait',
+  manual: 'guides/recover.md#end-the-wait',
 }
 
 const conditions = {

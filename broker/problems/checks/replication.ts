@@ -27,7 +27,7 @@ export const replication = check({
       title: 'Committed records were removed from logs',
       meaning: 'They are set aside until the retention of their topic has passed.',
       remedy: 'Run `milena set-aside list`, save them with `milena set-aside export`, and then delete them.',
-      manual: 'guides/recover-a-partition.md#get-records-back',
+      manual: 'guides/recover.md#get-records-back',
       unit: 'offset',
       isSeenByAll: true,
     },
@@ -36,7 +36,7 @@ export const replication = check({
       title: 'Logs belong to no replica',
       meaning: 'They stay on disk until you delete them.',
       remedy: 'Run `milena set-aside list`, and export them before you delete them.',
-      manual: 'guides/recover-a-partition.md#stray-logs',
+      manual: 'guides/recover.md#stray-logs',
       unit: 'log',
     },
     isr_unstable: {
@@ -64,7 +64,7 @@ export const replication = check({
       title: 'Replicas have no space',
       meaning: 'No node can take the new replicas, so their partitions have fewer copies than they should.',
       remedy: "Add a node, enlarge a disk or shorten a topic's retention.",
-      manual: 'guides/balancing.md#disk-space',
+      manual: 'guides/replace.md#automatic-balancing',
     },
   },
   start({ host: { clock }, nodeId, replicas, cleaner, activeController, events }) {

@@ -22,7 +22,7 @@ export const security = check({
       title: 'Certificates have expired',
       meaning: 'Clients and nodes cannot connect.',
       remedy: 'Replace their files. No restart is needed.',
-      manual: 'guides/tls.md#renewal',
+      manual: 'guides/security.md#renewal',
       breaks: [itsBroker, itsNetwork],
     },
     certificate_expiring: {
@@ -40,7 +40,7 @@ export const security = check({
       title: 'Logins fail',
       meaning: 'More than one login fails each second. Usually a client has an old password, or does not trust the CA.',
       remedy: 'Find it with `milena clients --refused`. Against guessing, block the address or limit its connections.',
-      manual: 'guides/sasl.md#failed-logins',
+      manual: 'guides/security.md#logins',
       afterMs: 15 * MINUTE_MS,
     },
     audit_records_dropped: {
@@ -49,7 +49,7 @@ export const security = check({
       title: 'Audit records are dropped',
       meaning: "The node's spool file was full within the last hour, so operations went unaudited.",
       remedy: "Bring the replicas of `__milena_audit` back. The node's log says why it cannot write there.",
-      manual: 'guides/audit.md#when-the-topic-is-unavailable',
+      manual: 'guides/data-protection.md#audit-log',
       needs: [writesTo(AUDIT_TOPIC)],
     },
   },

@@ -15,7 +15,7 @@ const MIB = 1024 * 1024
 const QUORUM: Subject = { type: 'quorum', id: '' }
 const COMMON = {
   section: 'Voters are failing',
-  manual: 'guides/cluster.md#faults-of-voters',
+  manual: 'guides/cluster.md#what-a-voter-repairs',
   hasPlainDetail: true,
 }
 
@@ -27,7 +27,7 @@ const conditions = {
     meaning: 'It has no majority, is out of reach, or refuses requests. Without it no leader can fail over.',
     remedy:
       'Start a majority of the voters, or correct what the error names. Restart no running node meanwhile. If most ' +
-      'voters are lost for good, recover the metadata as docs/guides/recover-the-metadata.md says.',
+      'voters are lost for good, recover the metadata as docs/guides/recover.md says.',
     unit: 'broker',
     afterMs: 5000,
     isObservation: true,
@@ -75,7 +75,7 @@ const conditions = {
   },
   voter_settings_stale: {
     ...COMMON,
-    manual: 'guides/change-voters.md#update-the-files',
+    manual: 'guides/replace.md#update-the-files',
     severity: 'warning',
     title: "Nodes' settings do not name the current voters",
     meaning:

@@ -1,4 +1,4 @@
-// Encrypted storage: decides which logs are encrypted, and gives them their ciphers (docs/guides/encryption.md).
+// Encrypted storage: decides which logs are encrypted, and gives them their ciphers (docs/guides/data-protection.md).
 //
 //   master key ──wraps──▶ data keys in the catalog ──▶ KeyRing in memory ──derives──▶ BatchSealer of a partition
 //

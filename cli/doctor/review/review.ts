@@ -74,8 +74,8 @@ async function reviewMetadata(client: KafkaClient, configured: readonly Configur
   const message = `with ${countOf(length, length === 1 ? 'controller' : 'voter')}, nothing fails over once one is lost`
   const remedy =
     length === 1
-      ? 'Run three voters, as docs/guides/change-voters.md says.'
-      : 'A majority of two is both of them. Add a third, as docs/guides/change-voters.md says.'
+      ? 'Run three voters, as docs/guides/replace.md says.'
+      : 'A majority of two is both of them. Add a third, as docs/guides/replace.md says.'
   return [problem(subject, 'single-controller', message, remedy)]
 }
 

@@ -1,4 +1,4 @@
-// The console's login through an OpenID Connect provider (docs/guides/single-sign-on.md).
+// The console's login through an OpenID Connect provider (docs/guides/security.md).
 
 import * as Type from 'typebox'
 import { invalid, unavailable } from '../../errors.ts'

@@ -1,4 +1,4 @@
-// Celery and sqs-consumer work through restarts, with the settings of docs/guides/load-balancer.md. As in run.ts, they
+// Celery and sqs-consumer work through restarts, with the settings of docs/guides/restart.md. As in run.ts, they
 // run in a network namespace with loopback alone. Needs root and HAProxy.
 //
 //   node test/clients/sqs/restarts.ts [--rounds N]

@@ -1,4 +1,4 @@
-// A cluster of release 0.8 moves from a separate etcd to voters, as docs/guides/move-from-etcd.md describes it.
+// A cluster of release 0.8 moves from a separate etcd to voters, as docs/guides/upgrade.md describes it.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

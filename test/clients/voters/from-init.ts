@@ -1,5 +1,5 @@
 // A cluster that `milena init` of release 0.8 has put on a separate etcd moves to voters by today's code alone, as
-// docs/guides/move-from-etcd.md says. Needs root, because the ports of `milena init` are fixed.
+// docs/guides/upgrade.md says. Needs root, because the ports of `milena init` are fixed.
 //
 //   node --conditions=milena-source test/clients/voters/from-init.ts
 
@@ -66,7 +66,7 @@ const steps = {
     assert.ok(point)
   },
   async "the guide's new files pass the check while the cluster runs"() {
-    const guide = readFileSync(join(CURRENT, 'docs/guides/move-from-etcd.md'), 'utf8')
+    const guide = readFileSync(join(CURRENT, 'docs/guides/upgrade.md'), 'utf8')
     const script = /from-init\.ts runs it -->\n```sh\n(.*?)```/s.exec(guide)![1]!
     for (const id of IDS) {
       const variables = [`OWN=${controllerOf(id)}`, `VOTERS=${IDS.map(controllerOf)}`]

@@ -143,7 +143,7 @@ function upgrade(quorum: Quorum) {
   }
 }
 
-/** Where Milena differs on purpose, as docs/guides/change-voters.md says. */
+/** Where Milena differs on purpose, as docs/guides/replace.md says. */
 function growth(quorum: Quorum) {
   const { site } = quorum
   site.brokerIds = [...THREE, BROKER]

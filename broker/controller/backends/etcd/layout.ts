@@ -145,7 +145,7 @@ export function parseCluster(entry: KeyValue): ClusterRecord {
     return parseRecord<Omit<ClusterRecord, 'importedFrom'>>(entry, { layout: 'number', clusterId: 'string' })
   }
   if (layout === MOVED_LAYOUT) {
-    const advice = 'give this node the settings for them, as docs/guides/move-from-etcd.md says'
+    const advice = 'give this node the settings for them, as docs/guides/upgrade.md says'
     throw new EtcdError(
       'refused',
       `${entry.key} in etcd has a move marker, because the cluster has moved to voters: ${advice}`,

@@ -6,7 +6,7 @@ import type { NodeFacts } from './facts.ts'
 
 export const MOVE_TO_VOTERS =
   'stop all nodes, and run milena cluster move-from-kraft with these same settings on each, ' +
-  'as docs/guides/from-kafkas-files.md says'
+  'as docs/guides/migrate.md says'
 
 /** Whether a node that is only a broker has served with voters. A further core leaves that check to its node. */
 export function hasFollowedVoters({ settings: { role, voterIds }, directories: { markers } }: NodeFacts): boolean {

@@ -46,7 +46,7 @@ const WAITS: Readonly<Record<WaitReason, { readonly text: string; readonly of: (
   'no majority': {
     text:
       'this voter has to copy the state from a majority; ' +
-      'if most voters have lost their disks for good, see docs/guides/recover-the-metadata.md',
+      'if most voters have lost their disks for good, see docs/guides/recover.md',
     of({ nonce, isServing }) {
       if (isServing) return 'it serves'
       return nonce === null ? 'it has the state, but no majority' : 'it has no state either'

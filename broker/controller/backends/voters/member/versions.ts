@@ -4,7 +4,7 @@
 
 import type { EtcdProgram } from '../../../../../host/local-etcd.ts'
 
-export const ETCD_MANUAL = 'docs/reference/voters.md'
+export const ETCD_MANUAL = 'docs/guides/cluster.md'
 /** A quorum has version 3.0 until it has heard from all its members. */
 const FIRST_DECIDED = '3.4'
 /**
