@@ -20,7 +20,7 @@ export interface Schema {
   readonly messages: readonly string[]
   /** The canonical text, with everything sorted whose order has no meaning. `isRequested`: by the schema's sender. */
   normalized(isRequested?: boolean): string
-  /** Equal for all forms of one schema, with its references resolved (docs/reference/schemas.md). */
+  /** Equal for all forms of one schema, with its references resolved. */
   fingerprint(): string
   /** For Protobuf, the FileDescriptorProto in base64. Otherwise the canonical text. */
   serialized(): string

@@ -1,4 +1,4 @@
-// The records of the registry's topic, in the format that other registries read and write (docs/reference/formats.md).
+// The records of the registry's topic, in the format that other registries read and write.
 // Keys and values are JSON. Compaction compares the bytes of keys, so their members have a fixed order.
 
 import { createHash, hash } from 'node:crypto'

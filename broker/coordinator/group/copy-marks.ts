@@ -1,5 +1,5 @@
 // Marks the positions that a mirror has copied, to tell them from those that this cluster's clients have written. A
-// mirror updates only marked positions, so a restore point keeps the marks (docs/reference/formats.md).
+// mirror updates only marked positions, so a restore point keeps the marks.
 
 import type { GroupMachine } from './model/group-machine.ts'
 import type { GroupRecord } from './model/group-records.ts'

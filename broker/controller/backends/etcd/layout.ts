@@ -1,4 +1,4 @@
-// The keys of one cluster in etcd, and their values. docs/reference/formats.md describes them for operators.
+// The keys of one cluster in etcd, and their values.
 //
 //   /milena/<name>/cluster                       JSON: layout version and cluster id
 //                 /leader                        JSON: the controller and its address; bound to a lease
