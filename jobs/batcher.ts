@@ -6,7 +6,7 @@ import { isTransient, ServiceError } from './errors.ts'
 /** The service's limit for the messages, handles or ids of a request. */
 export const MAX_BATCH_COUNT = 500
 /** Jobs end in separate turns. While each turn adds a call, a request waits for this long at most. */
-const MAX_GATHER_MS = 3
+const MAX_GATHER_MS = 10
 const MAX_WAITING_CALLS = 1_000_000
 const INVALID_CONTENT = new Set([10240004, 10240009, 10540001, 10540010, 10540011])
 

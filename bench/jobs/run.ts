@@ -15,8 +15,8 @@ import { markdown } from '../table.ts'
 
 /** Each floor is for Milena's rate ÷ that of BullMQ. */
 const PEERS = [
-  { name: 'BullMQ, appendfsync always', floor: 1.8, settings: ['--appendonly', 'yes', '--appendfsync', 'always'] },
-  { name: 'BullMQ, no persistence', floor: 1.3, settings: ['--appendonly', 'no'] },
+  { name: 'BullMQ, appendfsync always', floor: 2, settings: ['--appendonly', 'yes', '--appendfsync', 'always'] },
+  { name: 'BullMQ, no persistence', floor: 1.5, settings: ['--appendonly', 'no'] },
 ]
 
 export async function jobs(args: readonly string[]): Promise<void> {
