@@ -118,7 +118,7 @@ await t.test('a job behind an open transaction is found', async (t) => {
 })
 
 await t.test('a dead job is not shown as done once its dead letter has expired', async (t) => {
-  const { queue, group } = await cluster.createQueue({ ...LETTERS, ...FIFO })
+  const { queue, group } = await cluster.createQueue({ ...LETTERS, ...FIFO, expire: true })
   const [id] = await send(queue, { body: 'dead' })
   await rejectAll(group)
   // This message keeps the first one's segment for five more hours.
