@@ -1,7 +1,7 @@
 // A queue's definition, its tags, policies and move tasks, and its purge and deletion.
 
 import { useState } from 'preact/hooks'
-import { REFERENCES } from '../../../protocol/queue-settings.ts'
+import { NUMBERS, REFERENCES, SWITCHES } from '../../../protocol/queue-settings.ts'
 import { api } from '../../core/api.ts'
 import { formatBytes, formatCount, formatDuration } from '../../core/format.ts'
 import { href, navigate, queryParam, setQuery } from '../../core/location.ts'
@@ -124,26 +124,65 @@ const deduplicationText = (queue: Queue): string =>
 function EditDialog({ queue, groups, reload }: QueueProps) {
   const [before] = useState(settingsOf(queue))
   const [settings, setSettings] = useState(before)
+  const [isConfirming, setConfirming] = useState(false)
+  const body = settingsBody(queue.queue_mode, settings, before)
+  const seconds = Number(body[NUMBERS.retentionMs.field] ?? queue.retention_seconds)
+  const expires = Boolean(body[SWITCHES.expires.field] ?? queue.expire)
+  const deletesSooner = seconds < queue.retention_seconds || (expires && !queue.expire)
+  const close = () => setQuery({ edit: null })
   const save = async () => {
-    await api('PATCH', queueUrl(queue), { body: settingsBody(queue.queue_mode, settings, before) })
+    await api('PATCH', queueUrl(queue), { body })
     toast('Saved the settings')
     reload()
   }
-  return (
-    <FormDialog
-      title={`Edit ${queue.name}`}
-      submitLabel="Save"
-      canSubmit={areValid(settings)}
-      onSubmit={save}
-      onClose={() => setQuery({ edit: null })}
+  const ask = () => {
+    setConfirming(true)
+    return 'keep-open'
+  }
+  const older = `older than ${formatDuration(seconds * 1000)}`
+  const confirmation = isConfirming && (
+    <ConfirmByName
+      title={expires ? 'Let unfinished messages expire sooner' : 'Shorten the retention'}
+      name={queue.name}
+      confirmLabel="Save and delete"
+      onConfirm={() => save().then(close)}
+      onClose={() => setConfirming(false)}
     >
-      <SettingFields
-        mode={queue.queue_mode}
-        queue={queue}
-        groups={groups}
-        value={settings}
-        onChange={(change) => setSettings({ ...settings, ...change })}
-      />
-    </FormDialog>
+      {expires ? (
+        <>
+          <p>
+            Every message that is {older} is deleted for good, at once and from now on, even if no worker has had it.
+            Dead letters expire too, but not in their first 72 hours. These are at risk:
+          </p>
+          <AtStake groups={groups} />
+          {groups.length === 0 && <p>All its messages, because it has no group yet.</p>}
+        </>
+      ) : (
+        <p>
+          Finished messages that are {older} are deleted for good, so that no reset brings them back. Unfinished ones
+          stay.
+        </p>
+      )}
+    </ConfirmByName>
+  )
+  return (
+    <>
+      <FormDialog
+        title={`Edit ${queue.name}`}
+        submitLabel="Save"
+        canSubmit={areValid(settings)}
+        onSubmit={deletesSooner ? ask : save}
+        onClose={close}
+      >
+        <SettingFields
+          mode={queue.queue_mode}
+          queue={queue}
+          groups={groups}
+          value={settings}
+          onChange={(change) => setSettings({ ...settings, ...change })}
+        />
+      </FormDialog>
+      {confirmation}
+    </>
   )
 }

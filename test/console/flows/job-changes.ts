@@ -176,6 +176,29 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await admin.atEachWidth('groups')
   })
 
+  await step('a shorter retention with an expiry is saved only after a confirmation that counts the jobs', async () => {
+    await open('settings?edit=1')
+    await dialog.getByText('Messages and de-duplication').click()
+    await dialog.getByLabel('Retention', { exact: true }).fill('1h')
+    await click('Save', dialog)
+    await admin.sees('Unfinished ones stay')
+    await click('Cancel', page.getByRole('dialog', { name: 'Shorten the retention' }))
+    await page.getByRole('checkbox', { name: 'Expire unfinished messages' }).check()
+    await click('Save', dialog)
+    const atStake = page.getByRole('table', { name: 'At stake' }).locator('tbody td')
+    await atStake.first().waitFor()
+    const [{ available_messages: unfinished }] = (await broker.rest('GET', `${PATH}/groups`)).groups
+    assert.ok(unfinished > 0)
+    assert.deepEqual(await atStake.allInnerTexts(), ['workers', String(unfinished), '2'])
+    await admin.atEachWidth('expiry')
+    assert.equal((await broker.rest('GET', PATH)).retention_seconds, 3 * 86_400)
+    await page.getByLabel(`Type ${NAME} to confirm`).fill(NAME)
+    await click('Save and delete')
+    await admin.sees('Saved the settings')
+    const { retention_seconds: seconds, expire } = await broker.rest('GET', PATH)
+    assert.deepEqual([seconds, expire], [3600, true])
+  })
+
   await step('forwarded dead letters count once, and the deletion of their queue names its source', async () => {
     const target = await create('job-changes-target')
     await create('job-changes-source', { dead_letter_queue_id: target.id })
