@@ -94,10 +94,14 @@ export function Groups(props: QueueProps) {
         empty={<NoGroups queue={queue} />}
         columns={[
           { title: 'Name', cell: (group) => <span class="strong">{group.name}</span> },
-          { title: 'Delivery', cell: (group) => <Badge>{group.mode === 'broadcast' ? 'Broadcast' : 'Shared'}</Badge> },
           {
-            title: 'Labels',
-            cell: (group) => group.tags?.join(` ${group.tag_type} `) ?? <span class="muted">Any</span>,
+            title: 'Delivery',
+            cell: ({ mode, tags, tag_type: match }) => (
+              <Row>
+                <Badge>{mode === 'broadcast' ? 'Broadcast' : 'Shared'}</Badge>
+                {Boolean(tags?.length) && <span>Labels: {tags?.join(` ${match} `)}</span>}
+              </Row>
+            ),
           },
           { title: 'Consumed', kind: 'number', cell: (group) => formatNumber(group.consumed_messages) },
           { title: 'Backlog', kind: 'number', cell: backlog },

@@ -43,9 +43,7 @@ const COLUMNS: readonly Column<Queue>[] = [
     kind: 'fill',
     cell: (queue) => (
       <div class="queue-name">
-        <a href={queueHref(queue)} title={queue.name}>
-          {queue.name}
-        </a>
+        <a href={queueHref(queue)}>{queue.name}</a>
         <PausedBadge names={queue.paused_groups} groupCount={queue.group_count} />
         {queue.description && <span class="muted">{queue.description}</span>}
       </div>
