@@ -99,7 +99,7 @@ export class Visitor {
     await page.setViewportSize(viewport)
   }
 
-  /** Checks at the widths of a phone, a tablet, a laptop and a desktop that nothing scrolls sideways, and calls `check`. */
+  /** Checks that nothing scrolls sideways on a phone, a tablet, a laptop or a desktop, and calls `check` for each. */
   async atEachWidth(name: string, check?: () => Promise<void>): Promise<void> {
     const { page } = this
     const viewport = page.viewportSize()!

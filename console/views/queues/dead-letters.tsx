@@ -43,7 +43,7 @@ interface Choice {
   readonly subject: string
 }
 
-/** It is fixed when its dialog opens, because letters arrive and leave meanwhile, and the selection changes with them. */
+/** It is fixed when its dialog opens, because letters and the selection change meanwhile. */
 type Confirmation = Choice & { readonly operation: 'resend' | 'discard' }
 
 /** `keys` are those of rows. */
