@@ -1,4 +1,4 @@
-// A snapshot as tables, which correspond to its fields. Among a group's `offsets`, a string is the JSON of an array.
+// A snapshot as tables, which correspond to its fields.
 
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { type SavedPartition, type Snapshot, shareKeyOf } from '../points/snapshot.ts'
