@@ -127,6 +127,10 @@ export class HttpConnection implements RequestOwner {
     // The body is in memory already and the socket queues it by reference, so waiting for 'drain' would save nothing.
     for (const chunk of response.body.slice(0, -1)) to.write(chunk)
     to.end(response.body.at(-1))
+    to.on('finish', () => {
+      this.#request?.end('sent')
+      this.#request = null
+    })
     // Node closes the socket after such a response, so requests that are pipelined behind it must not be handled.
     if (isLast) return
     to.on('finish', () => this.#onSent(keepAlive.idleTimeoutMs))
@@ -148,8 +152,6 @@ export class HttpConnection implements RequestOwner {
   #onSent(idleTimeoutMs: number): void {
     if (this.#isClosed) return
     this.#owner.onUnsent(this, 0)
-    this.#request?.end('sent')
-    this.#request = null
     this.#exchanges.shift()
     const [next] = this.#exchanges
     this.#setWaitsForClient(true)

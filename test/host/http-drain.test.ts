@@ -19,8 +19,10 @@ const head = (path: string, size = 0) => `POST ${path} HTTP/1.1\r\nHost: x\r\nCo
 
 async function serve(t: Test, usesTls: boolean) {
   const [handled, dropped]: [string[], string[]] = [[], []]
+  const signals: AbortSignal[] = []
   const handle = async (request: HttpRequest) => {
     handled.push(request.path)
+    signals.push(request.signal)
     if (request.path === '/poll') await once(request.waitSignal, 'abort')
     await request.readBody(100, () => {})
     return textResponse(200, request.path === '/large' ? 'x'.repeat(LARGE_SIZE) : 'done')
@@ -41,12 +43,12 @@ async function serve(t: Test, usesTls: boolean) {
     await until('the request is handled', () => handled.length > count)
     return socket
   }
-  return { listener, handled, dropped, begin }
+  return { listener, handled, dropped, signals, begin }
 }
 
 for (const usesTls of [false, true]) {
   t.test(`a drain ends waits, and finishes uploads and downloads ${usesTls ? 'with' : 'without'} TLS`, async (t) => {
-    const { listener, handled, dropped, begin } = await serve(t, usesTls)
+    const { listener, handled, dropped, signals, begin } = await serve(t, usesTls)
     const poll = await begin(head('/poll') + head('/pipelined'))
     const upload = await begin(`${head('/upload', 2)}a`)
     const download = await begin(head('/large'))
@@ -66,6 +68,11 @@ for (const usesTls of [false, true]) {
     await closed
     t.strictSame(handled, ['/poll', '/upload', '/large', '/idle', '/first', '/second'])
     t.strictSame(dropped, [])
+    // The jobs in a response that counts as lost are given to another worker.
+    t.strictSame(
+      signals.map(({ aborted }) => aborted),
+      Array(6).fill(false),
+    )
   })
 }
 
