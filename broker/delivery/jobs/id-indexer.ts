@@ -1,6 +1,9 @@
 // Writes the pages of ids (id-pages.ts) behind the appends of the queues that this broker leads, so that a search finds
 // them ready. It reads the log in the background, so a send waits for none of it, whichever way its records take.
 
+import { asDiskError } from '../../../host/disk.ts'
+import type { Timer } from '../../../host/host.ts'
+import { every } from '../../../host/scheduling/every.ts'
 import { Task } from '../../../host/scheduling/task.ts'
 import { isQueueGroup, isQueueInlet, isQueueTopic } from '../../metadata/derived-topics.ts'
 import type { Partition } from '../../replication/partition.ts'
@@ -13,17 +16,17 @@ const MIN_OFFSETS = 8 * BLOCK_OFFSETS
 /** The partitions take turns after so many offsets. */
 const MAX_OFFSETS = 64 * BLOCK_OFFSETS
 const GATHER_MS = 100
+const REMOVAL_MS = 60_000
 const NO_IDS: ReadonlySet<string> = new Set()
 
 interface Followed extends PartitionWatcher {
   readonly partition: Partition
   /** The start of the first block that has not been looked at. */
   next: number
-  /** The files below this offset are removed. */
-  removedEnd: number
 }
 
 const roundDown = (offset: number, unit: number): number => offset - (offset % unit)
+const hasPages = (topic: string): boolean => isQueueTopic(topic) || isQueueInlet(topic) || isQueueGroup(topic)
 
 export class IdIndexer {
   readonly #parts: JobParts
@@ -31,17 +34,38 @@ export class IdIndexer {
   readonly #followed = new Map<string, Followed>()
   readonly #due = new Set<Followed>()
   readonly #task: Task
+  /** The files below these offsets are removed. */
+  readonly #removedEnds = new WeakMap<Partition, number>()
+  readonly #removals: Timer
 
   constructor(parts: JobParts) {
     this.#parts = parts
     this.#task = new Task(parts.host, () => this.#indexDue(), 'indexing message ids')
+    this.#removals = every(parts.host.timers, REMOVAL_MS, () => this.#removeOld())
     parts.replicas.onLeaderChange((topic, index, isLeader) => {
-      if (isQueueTopic(topic) || isQueueInlet(topic) || isQueueGroup(topic)) this.#follow(topic, index, isLeader)
+      if (hasPages(topic)) this.#follow(topic, index, isLeader)
     })
   }
 
   stop(): void {
     this.#task.stop()
+    this.#removals.cancel()
+  }
+
+  /** A follower has files too if it has been the leader. */
+  #removeOld(): void {
+    const { host, replicas } = this.#parts
+    for (const partition of replicas.partitions()) {
+      if (!hasPages(partition.topic) || partition.isClosed) continue
+      const end = roundDown(partition.log.earliestOffset, FILE_OFFSETS)
+      if (end <= (this.#removedEnds.get(partition) ?? 0)) continue
+      try {
+        removeOldPages(host.disk, partition.log)
+        this.#removedEnds.set(partition, end)
+      } catch (error) {
+        host.failures?.repeated('indexing message ids', asDiskError(error).text, 0, partition.topic)
+      }
+    }
   }
 
   #follow(topic: string, index: number, isLeader: boolean): void {
@@ -51,16 +75,15 @@ export class IdIndexer {
     this.#followed.delete(name)
     const partition = this.#parts.replicas.partition(topic, index)
     if (!isLeader || partition === undefined) return
-    const followed = { partition, next: 0, removedEnd: 0, waitIndex: -1, onProgress: () => this.#check(followed) }
+    const followed = { partition, next: 0, waitIndex: -1, onProgress: () => this.#check(followed) }
     this.#followed.set(name, followed)
     partition.watch(followed)
     this.#check(followed)
   }
 
   #check(followed: Followed): void {
-    const { isLeader, log, committedOffset } = followed.partition
-    const hasOldFiles = log.earliestOffset - followed.removedEnd >= FILE_OFFSETS
-    if (!isLeader || (committedOffset - followed.next < MIN_OFFSETS && !hasOldFiles)) return
+    const { isLeader, committedOffset } = followed.partition
+    if (!isLeader || committedOffset - followed.next < MIN_OFFSETS) return
     this.#due.add(followed)
     this.#task.schedule(GATHER_MS)
   }
@@ -80,15 +103,10 @@ export class IdIndexer {
 
   /** Records that are only in tiered storage are read when a search needs them. */
   async #index(followed: Followed): Promise<void> {
-    const { host, search } = this.#parts
     const { isLeader, log, committedOffset } = followed.partition
     if (!isLeader) return
     const from = Math.max(followed.next, roundDown(log.logStartOffset, BLOCK_OFFSETS))
     followed.next = Math.min(from + MAX_OFFSETS, roundDown(committedOffset, BLOCK_OFFSETS))
-    if (log.earliestOffset - followed.removedEnd >= FILE_OFFSETS) {
-      followed.removedEnd = roundDown(log.earliestOffset, FILE_OFFSETS)
-      removeOldPages(host.disk, log)
-    }
-    await search.find(followed.partition, { from, end: followed.next }, NO_IDS, () => {})
+    await this.#parts.search.find(followed.partition, { from, end: followed.next }, NO_IDS, () => {})
   }
 }

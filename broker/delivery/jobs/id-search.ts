@@ -77,9 +77,16 @@ export class IdSearch {
     }
     const readBlock = async (from: number, end: number): Promise<boolean> => {
       const hashes: number[] = []
-      for (let next = from; Math.max(next, log.earliestOffset) < end;) {
+      let isWhole = end - from === BLOCK_OFFSETS
+      for (let next = from; next < end;) {
         if (clock.monotonic() >= endMs) return false
-        next = await scan(partition, Math.max(next, log.earliestOffset), committedOffset, (record, headers) => {
+        // The earliest offset can move back, as when a new leader learns what is in tiered storage.
+        if (next < log.earliestOffset) {
+          next = log.earliestOffset
+          isWhole = false
+          continue
+        }
+        next = await scan(partition, next, committedOffset, (record, headers) => {
           const { offset, timestamp } = record
           if (offset >= end) return false
           const id =
@@ -93,7 +100,7 @@ export class IdSearch {
         if (budget.isOver) await budget.next()
       }
       const isSameLog = partition.isLeader && partition.leaderEpoch === leaderEpoch
-      if (isSameLog && end - from === BLOCK_OFFSETS) this.#keep(partition, from, hashes)
+      if (isSameLog && isWhole) this.#keep(partition, from, hashes)
       return true
     }
     for (let start = first - (first % BLOCK_OFFSETS); start < rangeEnd;) {

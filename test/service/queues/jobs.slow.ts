@@ -246,6 +246,34 @@ await t.test('an unknown id reads only the end of a backlog, and a damaged index
   t.strictSame(await cancel(queue, 'job-3-7', 'job-0-0', 'job-8-1009'), Array(3).fill('cancelled'))
 })
 
+await t.test('a job is found if an earlier search could not see the start of its block', async (t) => {
+  const { queue, topic } = await cluster.createQueue(KINDS.FIFO)
+  await produce(topic, ...Array.from({ length: 1010 }, (_, at) => ({ 'dms.id': `job-${at}` })))
+  const { log } = nodes.services(1).replicas.partition(topic, 0)
+  // So it looks to a new leader that does not know yet what is in tiered storage.
+  Object.defineProperty(log, 'earliestOffset', { value: 500, configurable: true })
+  t.equal((await cluster.call('GET', jobPath(queue, 'unknown'))).status, 404)
+  Reflect.deleteProperty(log, 'earliestOffset')
+  t.strictSame(await cancel(queue, 'job-7'), ['cancelled'])
+})
+
+await t.test('the files of hashes go with their records', async (t) => {
+  const { queue, topic } = await cluster.createQueue(KINDS.FIFO)
+  for (let batch = 0; batch < 53; batch++) await produce(topic, ...Array(5000).fill({}))
+  await produce(topic, { 'dms.id': 'last' })
+  t.equal((await cluster.call('GET', jobPath(queue, 'unknown'))).status, 404)
+  const partition = nodes.services(1).replicas.partition(topic, 0)
+  const filesAfterDeleting = async (offset: number) => {
+    partition.deleteRecordsBefore(offset)
+    await wait(61_000)
+    const names = nodes.node(1).host.disk.list(partition.log.directory)
+    return names.flatMap(({ name }) => (name.endsWith('.hash') ? name : [])).sort()
+  }
+  t.strictSame(await filesAfterDeleting(255_999), ['ids-0.hash', 'ids-256000.hash'])
+  t.strictSame(await filesAfterDeleting(256_000), ['ids-256000.hash'])
+  t.strictSame(await states(queue, 'last'), ['waiting'])
+})
+
 await t.test('a job that is cancelled during its look-up is not shown as done', async (t) => {
   const { queue } = await cluster.createQueue({})
   const [id] = await send(queue, { body: 1 })
