@@ -70,6 +70,7 @@ export class Lock<Body> {
   readonly isReadable: boolean
   /** The attempts in a row before this one that had no outcome. Each may have crashed its worker. */
   readonly crashCount: number
+  readonly receivedAtMs = nowMs()
   /** Infinity until the job starts. */
   startedAtMs = Number.POSITIVE_INFINITY
   isLost = false

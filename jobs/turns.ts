@@ -13,6 +13,7 @@ export interface Participant {
 }
 
 export interface Held {
+  readonly receivedAtMs: number
   /** Infinity until the job starts. */
   readonly startedAtMs: number
 }
@@ -24,7 +25,7 @@ export interface Held {
 const WAIT_SHARE = 0.02
 const MAX_SAVED_MS = 200
 const MIN_WAIT_MS = 20
-/** A job that has run for this long may hang, so no other waits for it any more. */
+/** A job that has run for this long may hang, so no other waits for it any more, nor for those of its key. */
 const MAX_APART_MS = 15 * 60_000
 const APART_CHECK_MS = 10
 
@@ -55,10 +56,11 @@ async function beginTurn(): Promise<void> {
   savedMs -= nowMs() - startMs
 }
 
-export const isRecent = ({ startedAtMs }: Held): boolean => nowMs() - startedAtMs < MAX_APART_MS
+export const isRecent = ({ receivedAtMs, startedAtMs }: Held): boolean =>
+  nowMs() - (Number.isFinite(startedAtMs) ? startedAtMs : receivedAtMs) < MAX_APART_MS
 
 /** A job runs apart, or is about to. No worker may keep a further job meanwhile. */
-export const isReserved = (): boolean => suspect !== null && isRecent(suspect)
+export const isReserved = (): boolean => suspect !== null && nowMs() - suspect.startedAtMs < MAX_APART_MS
 
 export async function whenFree(signal: AbortSignal): Promise<void> {
   while (isReserved() && !signal.aborted) await sleep(APART_CHECK_MS)

@@ -100,6 +100,24 @@ for (const mode of ['NORMAL', 'FIFO']) {
   })
 }
 
+t.test('a job that hangs with others behind it does not stop the process once a job has to run apart', async (t) => {
+  const [ordered, other] = [await newQueue({ queue_mode: 'FIFO' }), await newQueue()]
+  await sendAll(ordered, ['hangs', 'waits'], { key: 'k' })
+  await other.send('suspect')
+  await abandon(other, 1)
+  const printed = await run(`
+    const clock = Object.getPrototypeOf(performance)
+    const { now } = clock
+    let skippedMs = 0
+    clock.now = () => now.call(performance) + skippedMs
+    const { Worker } = await import('milena/jobs')
+    const options = { connection, concurrency: 2, lockSeconds: 7200 }
+    await new Promise((started) => new Worker('${ordered.name}', () => new Promise(() => started()), options))
+    skippedMs = 16 * 60_000
+    new Worker('${other.name}', ({ body }) => process.stdout.write(body, () => process.exit()), options)`)
+  t.equal(printed, 'suspect')
+})
+
 t.test('jobs run together after failures with an outcome, and after one crash with attempts to spare', async (t) => {
   const queue = await newQueue({ max_attempts: 10 })
   await sendAll(queue, [1, 2])
