@@ -158,13 +158,17 @@ export class Queue<Body = unknown> {
     const results: (string | ServiceError)[] = []
     try {
       await this.#connection.repeat(async () => {
+        // The monotonic clock stands still while the machine is suspended.
+        const ageMs = Math.floor(Math.max(nowMs() - first.atMs, Date.now() - first.timeMs))
         const response = await this.#withTime(first.timeMs, (time) => {
-          const body = `${start},"request_age":${Math.floor(nowMs() - first.atMs)}${time}}`
+          const body = `${start},"request_age":${ageMs}${time}}`
           const request = { path: `${this.#path}/messages`, body, isExpected: hasResultFor(messages) }
           return this.#connection.request<{ messages: SendResult[] }>(request)
         })
         for (const [at, result] of response.messages.entries()) {
-          if (typeof results[at] !== 'string') results[at] = result.state === 0 ? result.id : failureOf(result)
+          // A duplicate of a job that has been cancelled since is stored by the repeat, so the latest id counts.
+          if (result.state === 0) results[at] = result.id
+          else if (typeof results[at] !== 'string') results[at] = failureOf(result)
         }
         const transient = results.find(isTransient)
         if (transient !== undefined) throw transient

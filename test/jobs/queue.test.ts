@@ -36,6 +36,30 @@ t.test('a sender whose clock is a day behind stores each job once', async (t) =>
   t.equal(await storedCount(queue), 2)
 })
 
+t.test('a send is not repeated after its machine was suspended for longer than the window', async (t) => {
+  const created = await newQueue()
+  const actions = ['lose the response']
+  const queue = through(created, { urls: await newProxy(() => actions.shift() ?? 'pass') })
+  // The first attempt is made an hour ago, and the monotonic clock misses that hour.
+  const { now } = Date
+  t.capture(Date, 'now', () => now() - (actions.length && new Error().stack.includes('jobs/queue.ts') ? 3_600_000 : 0))
+  await t.rejects(queue.send(1), { status: 409 })
+})
+
+t.test('a duplicate whose repeat replaces a cancelled job resolves to the id of the job that will run', async (t) => {
+  const created = await newQueue()
+  const cancelledId = await created.send('first', { deduplicationId: 'a' })
+  const partial = [
+    { state: 0, id: cancelledId, duplicate: true },
+    { state: 1, error: 'no leader', error_code: 10250003 },
+  ]
+  await created.cancel(cancelledId)
+  const actions = [[201, JSON.stringify({ messages: partial })]]
+  const queue = through(created, { urls: await newProxy(() => actions.shift() ?? 'pass') })
+  const [id] = await Promise.all([queue.send('second', { deduplicationId: 'a' }), queue.send('other')])
+  t.equal((await created.state(id)).state, 'waiting')
+})
+
 t.test('concurrent sends share requests, within the limits of one, and keep their order', async (t) => {
   const created = await newQueue({ queue_mode: 'FIFO' })
   const counts = []
