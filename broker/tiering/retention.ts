@@ -5,6 +5,7 @@ import { earliestTime } from '../../host/earliest-time.ts'
 import { heldFrom } from '../../storage/log/removal/holds.ts'
 import { keptMs } from '../../storage/log/removal/retention.ts'
 import { type Extent, type Manifest, prefixOf, sizeOf } from '../../storage/remote/manifest.ts'
+import { hasExpiringRecords } from '../metadata/derived-topics.ts'
 import type { Partition, ReadableLog } from '../replication/partition.ts'
 import type { TieringContext } from './context.ts'
 import type { ManifestWriter } from './manifest-writer.ts'
@@ -46,7 +47,8 @@ export async function applyRetention(
   const { first } = rest
   if (first === undefined || (first.baseOffset >= startOffset && first.baseOffset !== manifest.splitOffset)) return null
   const expiresSoon = deletes && retentionMs >= 0 && first.timeMs + retentionMs <= nowMs + MAX_ERASURE_WAIT_MS
-  return expiresSoon ? null : first.endOffset
+  // A queue deletes its finished messages by itself, and the rest of the object may be jobs that still wait.
+  return expiresSoon || hasExpiringRecords(log.topic) ? null : first.endOffset
 }
 
 /** What remains without the oldest segments that are deleted or `isExpired`. A page is opened only if it must be. */
