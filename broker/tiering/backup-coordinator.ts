@@ -12,6 +12,7 @@ import { sleep } from '../../host/scheduling/sleep.ts'
 import { Task } from '../../host/scheduling/task.ts'
 import { BackupError } from '../../protocol/backups.ts'
 import { LeaderTask } from '../coordinator/catalog/leader-task.ts'
+import { isQueueTopic } from '../metadata/derived-topics.ts'
 import { backupCoordinatorEpochOf, stateOnOneNode } from '../metadata/restore-progress.ts'
 import { Collector, censusOf } from './collector.ts'
 import { MANIFESTS, messageOf, type TieringContext } from './context.ts'
@@ -338,7 +339,7 @@ export class BackupCoordinator {
     const tierOf = (key: string) => [tiers.get(key)].find((one) => !one?.isDisabled)
     const expires = (topic: string): boolean => {
       const { retentionMs, retentionBytes } = config.logConfigFor(topic)
-      return retentionMs >= 0 || retentionBytes >= 0
+      return retentionMs >= 0 || retentionBytes >= 0 || isQueueTopic(topic)
     }
     const settings = { defaults: topicDefaultsOf(config), schemaTopic: config.get('milena.registry.topic') }
     const composed = await budget.run(compose(barrier, { previous: writer.newest, tierOf, expires, ...settings }))

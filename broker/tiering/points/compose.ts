@@ -51,7 +51,7 @@ export interface Known {
   readonly previous: Snapshot | null
   /** The catalog's present manifest of a tiered partition. */
   readonly tierOf: (key: string) => Manifest | undefined
-  /** The topic has a retention time or size. */
+  /** The topic has a retention time or size, or is a queue's, whose finished messages go with age. */
   readonly expires: (topic: string) => boolean
   readonly defaults: TopicDefaults
   readonly schemaTopic: string
