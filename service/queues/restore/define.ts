@@ -3,6 +3,7 @@
 import type { DefineQueue, QueueOrder, ServicePort } from '../../../broker/api/service-port.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { BackupError, restoredName } from '../../../protocol/backups.ts'
+import { nameMistake } from '../../../protocol/queue-name.ts'
 import { ServiceError } from '../../errors.ts'
 import { PROJECTS } from '../../identity/user-store.ts'
 import { type Queue, topicOf } from '../definition.ts'
@@ -10,8 +11,6 @@ import { referredId } from '../references.ts'
 import { settingsOf } from '../settings.ts'
 import { QueueStore } from '../store.ts'
 
-/** Every name that one of the APIs accepts. */
-const NAME = /^(?=.{1,80}$)[\w-]+(\.fifo)?$/
 const POLL_MS = 100
 const CREATION_TIMEOUT_MS = 60_000
 /** The broker has authorized the operator, whom a project's quota of queues does not bind. */
@@ -58,9 +57,10 @@ function definitionOf(store: QueueStore, { name, download, ...entries }: QueueOr
   }
 }
 
-function check({ catalog }: ServicePort, store: QueueStore, { projectId, name }: Queue): void {
+function check({ catalog }: ServicePort, store: QueueStore, { projectId, name, mode }: Queue): void {
   if (catalog.get(PROJECTS, projectId) === undefined) throw new BackupError("the queue's project has been deleted")
-  if (!NAME.test(name)) throw new BackupError("a queue's name has up to 80 letters, digits, hyphens and underscores")
+  const mistake = nameMistake(name, mode)
+  if (mistake !== null) throw new BackupError(mistake)
   const existing = store.named(projectId, name)
   if (existing === undefined) return
   const advice = existing.download

@@ -114,7 +114,7 @@ t.test('a copy leaves its original alone, has paused schedules, and survives a c
   const { id: point } = await call('take')
   await jobs.send(queue, { body: 'new' })
   await t.rejects(begin('mail'), /the queue mail exists, and is never overwritten/)
-  await t.rejects(begin('mail', { name: 'a b' }), /a queue's name has/)
+  for (const name of ['a b', 'copy.fifo']) await t.rejects(begin('mail', { name }), /A queue's name has/)
   await t.rejects(begin('mail', { name: 'copy', project: 'other' }), /no restore point has records of the queue mail/)
   await begin('mail', { name: 'copy', validateOnly: true })
   cluster.nodes.simulation.bucket.faults.latencyMs = [300, 300]
