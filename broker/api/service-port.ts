@@ -60,6 +60,8 @@ export {
 export { LeaderTask } from '../coordinator/catalog/leader-task.ts'
 export { loadOnDemand } from '../coordinator/catalog/on-demand.ts'
 export type { Term } from '../coordinator/catalog/term.ts'
+export { ReadMoves } from '../coordinator/moves/calls.ts'
+export { decodeProgress, moveKey, uncopiedOffsetOf } from '../coordinator/moves/progress.ts'
 export type { SendResult } from '../data/produce/broker-producer.ts'
 export type { TopicQuota } from '../data/produce/produce.ts'
 export type { SchemaReason } from '../data/produce/schema-refusals.ts'

@@ -63,6 +63,10 @@ export function decodeProgress(bytes: Uint8Array): Progress {
   return JSON.parse(new TextDecoder().decode(bytes))
 }
 
+/** A view has every record of its source partition below this offset. */
+export const uncopiedOffsetOf = ({ format, cursor, intent }: Progress): number =>
+  format === PROGRESS_FORMAT ? (intent?.offsets[0] ?? cursor.seen) : 0
+
 export function moveKey(sourceId: string, index: number, targetId: string): string {
   return `${sourceId}:${index}:${targetId}`
 }

@@ -17,6 +17,7 @@ import {
   NO_PROGRESS,
   PROGRESS_FORMAT,
   type Progress,
+  uncopiedOffsetOf,
   withinLog,
 } from '../../coordinator/moves/progress.ts'
 import { DELAY_TARGET_ID, VIEW_SOURCE_ID } from '../../metadata/derived-topics.ts'
@@ -76,8 +77,7 @@ export class MovedRecords implements LogMoves {
     // A follower deletes what its leader has deleted, but compacts by itself.
     if (source.follower !== null && !source.log.config.cleanupPolicy.includes('compact'))
       return Number.POSITIVE_INFINITY
-    const all = Array.from(viewIds, (id) => this.#progressOf(source, id))
-    return Math.min(...all.map(({ cursor, intent }) => intent?.offsets[0] ?? cursor.seen))
+    return Math.min(...Array.from(viewIds, (id) => uncopiedOffsetOf(this.#progressOf(source, id))))
   }
 
   releasedTest({ topic, partition: index }: LogPlace): IsReleased {

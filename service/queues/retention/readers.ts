@@ -1,7 +1,12 @@
-// The logs of a queue, the groups that read each, and how far they are done.
+// The logs of a queue, the groups and views that read each, and how far they are done.
 
-import type { TopicImage } from '../../../broker/metadata/image.ts'
+import { decodeProgress, moveKey, ReadMoves, uncopiedOffsetOf } from '../../../broker/api/service-port.ts'
+import { VIEW_SOURCE_ID } from '../../../broker/metadata/derived-topics.ts'
+import { type MetadataImage, RESOURCE, type TopicImage } from '../../../broker/metadata/image.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
 import { isSubscriber, owningGroup } from '../../../protocol/subscribers.ts'
+import { unavailable } from '../../errors.ts'
 import type { QueueNode } from '../context.ts'
 import { type Queue, topicOf } from '../definition.ts'
 
@@ -21,13 +26,29 @@ export const deadLetterLogs = ({ groups }: Queue): QueueLog[] =>
 /** Asks the share coordinators. Unless `isComplete`, some groups seem to be done with nothing. */
 export async function readProgress({ services }: QueueNode, topics: readonly TopicImage[]) {
   const { positions, isComplete } = await services.queueGroups.positions(topics.map(({ id }) => id))
-  const byGroup = Map.groupBy(positions, (one) => `${owningGroup(one.groupId)} ${one.topicId} ${one.partition}`)
+  const byGroup = Map.groupBy(positions, (one) => `${owningGroup(one.groupId)} ${one.topicId}`)
   /** The group has finished every record below this offset. A broadcast group is as far as its slowest subscriber. */
   const doneOffset = (groupId: string, topic: TopicImage, partition: number): number => {
-    const all = byGroup.get(`${groupId} ${topic.id} ${partition}`) ?? []
-    const subscribers = all.filter((one) => isSubscriber(one.groupId))
-    const offsets = (subscribers.length > 0 ? subscribers : all).map(({ openOffset }) => openOffset)
-    return offsets.length === 0 ? 0 : Math.min(...offsets)
+    const all = byGroup.get(`${groupId} ${topic.id}`) ?? []
+    const subscribers = new Set(all.map((one) => one.groupId).filter(isSubscriber))
+    const here = new Map(all.filter((one) => one.partition === partition).map((one) => [one.groupId, one.openOffset]))
+    const ownOffset = here.get(groupId) ?? 0
+    // In a partition that a subscriber has not asked yet, it will begin at the group's own position.
+    return subscribers.size === 0 ? ownOffset : Math.min(...Array.from(subscribers, (id) => here.get(id) ?? ownOffset))
   }
   return { doneOffset, isComplete }
+}
+
+/** By the id of their source. */
+export type Views = ReadonlyMap<string | undefined, readonly TopicImage[]>
+
+export const viewsIn = ({ topics, configs }: MetadataImage): Views =>
+  Map.groupBy(topics.values(), ({ name }) => configs.of(RESOURCE.topic, name).get(VIEW_SOURCE_ID))
+
+/** By partition, the view has every record below this offset. Throws ServiceError. */
+export async function readCopied({ services }: QueueNode, source: TopicImage, view: TopicImage): Promise<number[]> {
+  const keys = source.partitions.map((_state, index) => moveKey(source.id, index, view.id))
+  const response = await services.privateCalls.toLeader(MOVES_TOPIC, 0, ReadMoves, { keys })
+  if (response?.errorCode !== ErrorCode.NONE) throw unavailable(`The progress of the view ${view.name} cannot be read.`)
+  return response.entries.map(({ progress }) => uncopiedOffsetOf(decodeProgress(progress)))
 }

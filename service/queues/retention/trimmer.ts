@@ -1,7 +1,8 @@
 // Deletes the finished messages and dead letters that do not expire. Their topics have no retention time, so nothing
 // else removes a record from them, and whatever fails here only keeps records for longer.
 //
-// A record is deleted when it is old enough, its log has a group, and every group has finished it and all before it.
+// A record is deleted when it is old enough, its log has a group, and every group and view is done with it and with all
+// before it.
 
 import { LeaderTask } from '../../../broker/api/service-port.ts'
 import { earliestTime } from '../../../host/earliest-time.ts'
@@ -15,7 +16,7 @@ import { kafkaFailure } from '../errors.ts'
 import { deleteBefore, extentOf, offsetsAt } from '../offsets.ts'
 import { deadLetterRetentionMs, expiresDeadLetters, SEGMENTS_PER_RETENTION } from '../reconcile/resources.ts'
 import { HOUR_MS, settingsOf } from '../settings.ts'
-import { deadLetterLogs, messageLog, type QueueLog, readProgress } from './readers.ts'
+import { deadLetterLogs, messageLog, type QueueLog, readCopied, readProgress, type Views, viewsIn } from './readers.ts'
 
 const INTERVAL_MS = 30_000
 const MAX_CONCURRENT = 8
@@ -27,6 +28,8 @@ export class Trimmer {
   readonly #task: LeaderTask
   /** By definition, so a queue that has changed is due at once. */
   readonly #trimmedAtMs = new WeakMap<Queue, number>()
+  /** As at the beginning of the round. */
+  #views: Views = new Map()
 
   constructor(node: QueueNode) {
     const { services } = node
@@ -48,6 +51,7 @@ export class Trimmer {
     const { services, store } = this.#node
     if (store.all().length === 0) return null
     const nearlyFull = await services.queueStorage.nearlyFull(INTERVAL_MS / 2)
+    this.#views = viewsIn(services.metadata.image)
     const failures: unknown[] = []
     const visit = async (queue: Queue): Promise<void> => {
       const nowMs = services.host.clock.monotonic()
@@ -92,10 +96,13 @@ export class Trimmer {
     if (oldEnds.every((end, index) => end <= starts[index]!)) return true
     const { doneOffset, isComplete } = await readProgress(node, [topic])
     if (!isComplete) throw unavailable('The positions of the groups cannot be read.')
+    const copied = await Promise.all((this.#views.get(topic.id) ?? []).map((view) => readCopied(node, topic, view)))
     // The queue may have got another group, or a longer retention.
     await node.services.catalog.sync()
     if (node.store.get(queue.id)?.version !== queue.version) return false
-    const offsets = oldEnds.map((end, index) => Math.min(end, ...groupIds.map((id) => doneOffset(id, topic, index))))
+    const offsets = oldEnds.map((end, index) =>
+      Math.min(end, ...groupIds.map((id) => doneOffset(id, topic, index)), ...copied.map((ends) => ends[index]!)),
+    )
     const codes = await Promise.all(
       offsets.map((offset, index) =>
         offset > starts[index]! ? deleteBefore(node, name, index, offset) : ErrorCode.NONE,

@@ -1,16 +1,22 @@
 // Without an expiry, only what every group is done with leaves a queue.
 
 import t from 'tap'
+import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
+import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { callBackups } from '../../../client/admin/backups.ts'
 import { STORAGE_QUOTA } from '../../../service/queues/storage-quota.ts'
 import { TIERING } from '../../broker/tiering/harness.ts'
-import { setConfig } from '../../harness/nodes.ts'
+import { createReplicated, setConfig } from '../../harness/nodes.ts'
 import { bodies, failure, QueueCluster } from './queue-cluster.ts'
+
+await loadOperatorCalls()
 
 const PROPERTIES = {
   'milena.queues.partitions': '1',
   'log.retention.check.interval.ms': '1000',
   'log.initial.task.delay.ms': '0',
 }
+const { 'milena.encryption.key.file': _, ...BUCKET } = TIERING
 const SHORT = { retention_seconds: 60, expire: false, deduplication_window: 1 }
 /** The retention, and a round of the deletion. */
 const OLD_MS = 95_000
@@ -128,22 +134,26 @@ await t.test('with the defaults, a month later only the finished messages and de
 })
 
 await t.test('the bucket keeps what is unfinished, and loses the rest', async (t) => {
-  const { 'milena.encryption.key.file': _, ...tiering } = TIERING
-  const cluster = await QueueCluster.start(1, { ...PROPERTIES, ...tiering })
+  const cluster = await QueueCluster.start(1, { ...PROPERTIES, ...BUCKET, 'milena.erasure.delay.ms': '3000' })
   const { nodes } = cluster
   const { queue, group, topic } = await cluster.createQueue(SHORT)
   const client = await nodes.connect(1)
   t.equal(await setConfig(client, topic, 'remote.storage.enable', 'true'), 0)
   t.equal(await setConfig(client, topic, 'milena.remote.max.delay.ms', '0'), 0)
   t.equal(await setConfig(client, topic, 'local.retention.ms', '1000'), 0)
-  for (const body of [0, 1, 2]) {
-    await cluster.send(queue, [body])
+  for (const sent of [[0, 1], [2]]) {
+    await cluster.send(queue, sent)
     await nodes.simulation.run(10_000)
   }
   await finish(cluster, group, 'max_msgs=1')
   await nodes.simulation.run(OLD_MS)
   t.ok(nodes.services(1).replicas.partition(topic, 0)!.log.logStartOffset > 1, 'they have left the disk')
   t.equal(startOf(cluster, topic), 1)
+  const problems = await cluster.complete(nodes.services(1).problems.ofNode())
+  t.notOk(
+    problems.some(({ name }) => name === 'erasure_blocked'),
+    'nobody is advised to delete the waiting jobs',
+  )
   t.strictSame([...(await finish(cluster, group)), ...(await finish(cluster, group))], [1, 2])
 })
 
@@ -176,4 +186,63 @@ await t.test('a full quota names what holds it, and has room again when the grou
   for (let count = 0; count < 4; count++) t.equal((await send('/queues/lonely')).status, 201)
   await simulation.run(ROUND_MS)
   t.match(JSON.stringify(await holders()), /"critical".*"lonely"/)
+})
+
+await t.test('a subscriber holds the partitions that it has not asked yet', async (t) => {
+  const cluster = await QueueCluster.start(3, { ...PROPERTIES, 'milena.queues.partitions': '3' })
+  const { queue, group } = await cluster.createQueue(SHORT, [{ name: 'all', mode: 'broadcast' }])
+  const sent = [0, 1, 2, 3, 4, 5]
+  for (const body of sent) await cluster.send(queue, [body])
+  const take = async (name: string, count: number) => {
+    const taken: unknown[] = []
+    for (let left = count; left > 0; left--)
+      taken.push(...(await finish(cluster, group, `max_msgs=1&client_id=${name}`)))
+    return taken
+  }
+  const first = await take('slow', 1)
+  t.strictSame((await take('fast', 6)).sort(), sent)
+  await cluster.nodes.simulation.run(OLD_MS)
+  t.strictSame([...first, ...(await take('slow', 5))].sort(), sent)
+})
+
+await t.test('a view that cannot be written holds the finished messages that it lacks', async (t) => {
+  const cluster = await QueueCluster.start(1, PROPERTIES)
+  const { nodes } = cluster
+  const { queue, group, topic } = await cluster.createQueue(SHORT)
+  await cluster.startNode(2)
+  await createReplicated(await nodes.connect(1), 'view', [2], { 'milena.view.source': topic })
+  await cluster.send(queue, [0])
+  await nodes.simulation.run(5000)
+  await nodes.stop(2)
+  await cluster.send(queue, [1, 2])
+  t.strictSame(await finish(cluster, group), [0, 1, 2])
+  await nodes.simulation.run(OLD_MS)
+  t.equal(startOf(cluster, topic), 1)
+  await cluster.startNode(2)
+  await nodes.simulation.run(ROUND_MS)
+  t.strictSame([nodes.services(2).replicas.partition('view', 0)!.log.logEndOffset, startOf(cluster, topic)], [3, 3])
+})
+
+await t.test('new jobs are backed up while another topic is offline', async (t) => {
+  const backup = { ...BUCKET, 'milena.backup.enable': 'true', 'remote.log.manager.task.interval.ms': '5000' }
+  const cluster = await QueueCluster.start(1, { ...PROPERTIES, ...backup })
+  const { nodes } = cluster
+  const { queue, group, topic } = await cluster.createQueue({ ...SHORT, retention_seconds: 120 })
+  const work = async (body: string) => {
+    await cluster.send(queue, [body])
+    await finish(cluster, group)
+  }
+  await work('old')
+  await nodes.simulation.run(70_000)
+  for (const body of ['young', 'younger']) await work(body)
+  await cluster.startNode(2)
+  await createReplicated(await nodes.connect(1), 'offline', [2])
+  await nodes.simulation.run(12_000)
+  await nodes.stop(2)
+  await nodes.simulation.runUntil(() => startOf(cluster, topic) === 1, OLD_MS)
+  await cluster.send(queue, ['waiting'])
+  await nodes.simulation.run(15_000)
+  const operator = nodes.localClient(1).as({ ...BROKER, principal: 'User:admin' })
+  const { topics } = await cluster.complete(callBackups(operator, 'describe'))
+  t.strictSame(topics.find(({ name }) => name === topic)!.partitions, [{ partition: 0, start: 1, end: 4 }])
 })
