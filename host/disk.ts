@@ -15,6 +15,8 @@ export interface Disk {
   readonly durabilityGap?: string | undefined
   /** Replaces `PAGE_SIZE` as the unit of write sizes. A simulation lowers it, so that small records fill buffers. */
   readonly blockSize?: number | undefined
+  /** Replaces the measured throughput of a disk at its limit. A simulation sets it, so that a light load is at one. */
+  readonly limitBytesPerMs?: number | undefined
   /** One more call would leave a quarter of the thread pool idle. Absent where calls cannot run concurrently. */
   hasSpareThreads?(): boolean
   /** `read`: must exist. `write`: read and write, created when missing. */

@@ -32,6 +32,8 @@ export interface DiskOptions {
   hasWindowsRules?: boolean
   /** `Disk.blockSize`, a power of two. A process reads it at its start. */
   blockSize?: number | undefined
+  /** `Disk.limitBytesPerMs`. It may change at any time, and slows no call down. */
+  limitBytesPerMs?: number | undefined
   /** The size of the thread pool, 64 by default. It only decides `hasSpareThreads`: no call waits for a thread. */
   threadCount?: number
   /** Of a read in the thread pool. */

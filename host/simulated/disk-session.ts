@@ -61,6 +61,10 @@ export class DiskSession implements Disk, FileSession {
     this.#hasEnded = true
   }
 
+  get limitBytesPerMs(): number | undefined {
+    return this.#disk.options.limitBytesPerMs
+  }
+
   hasSpareThreads(): boolean {
     return this.#pooledCount + 1 <= 0.75 * (this.#disk.options.threadCount ?? 64)
   }

@@ -2,7 +2,7 @@
 // removing the deleted ones. Source: LogManager.asyncDelete.
 
 import { type Disk, DiskError } from '../../host/disk.ts'
-import type { Coroutine } from '../../host/scheduling/coroutines.ts'
+import { type Coroutine, runBlocking } from '../../host/scheduling/coroutines.ts'
 import { replaceFile } from '../checkpoint.ts'
 import { batchesOf, bytesOf, firstOffset } from '../durability/journal/journal-replay.ts'
 import {
@@ -199,8 +199,10 @@ export class PartitionDirectories {
     const { disk } = environment.host
     const directory = names.pathOf(name)
     const topicId = readTopicId(disk, directory)
-    const batches = topicId === null ? [] : [...batchesOf(journal.entriesOf(topicId, partition))]
+    if (topicId === null) return
+    const batches = [...batchesOf(journal.entriesOf(topicId, partition))]
     if (batches.length > 0) replaceFile(disk, directory, JOURNALED_BATCHES, bytesOf(batches))
+    runBlocking(journal.completeBatches(topicId, partition, directory))
   }
 
   /**

@@ -24,7 +24,6 @@ import type { Coroutine, IoWait } from '../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../environment.ts'
 import { parentOf } from '../file-names.ts'
 import type { NextCheckpoint } from '../log/epochs/leader-epoch-cache.ts'
-import type { Tail } from '../read/tail-cache.ts'
 import type { Segment } from '../segment/segment.ts'
 import { sideFiles } from '../segment/segment-files.ts'
 import type { Syncable } from './commit/group-commit.ts'
@@ -33,6 +32,7 @@ import { EntriesInFlight } from './journal/entries-in-flight.ts'
 import type { Journal } from './journal/journal.ts'
 import type { JournalRecord } from './journal/journal-record.ts'
 import { type JournaledLog, NO_ENTRY, NO_ROOM } from './journal/journaled-log.ts'
+import { addChunks, addFrom, type CachedLog, type Split } from './journal/tail-entries.ts'
 import { chooseSync } from './sync-choice.ts'
 import { syncOfDirectory, syncOfPath } from './sync-files.ts'
 import { expectSynced } from './sync-rules.ts'
@@ -52,16 +52,10 @@ const NOT_JOURNALED = -1
 /** Shared, because most logs have no fsync in flight. */
 const NO_RUNS: readonly SyncRun[] = []
 
-export interface SyncedLog {
+export interface SyncedLog extends CachedLog {
   readonly segments: readonly Segment[]
-  /** The segment being written. All earlier segments are complete, and so are their index files. */
-  readonly writing: Segment
-  readonly tail: Tail
   readonly config: { readonly fileDeleteDelayMs: number }
   readonly directory: string
-  readonly topicId: string | null
-  readonly partition: number
-  readonly writtenEndOffset: number
   readonly logEndOffset: number
   /** Writes the leader epochs below `endOffset`, to be fsynced with a rolled segment. Throws DiskError. */
   writeEpochs(endOffset: number): NextCheckpoint | null
@@ -83,8 +77,6 @@ export class LogSync implements Syncable, JournaledLog {
   readonly #log: SyncedLog
   #wanted: number
   #isQueued = false
-  /** An fsync of the log's own files that is queued or in flight was chosen for a caller. */
-  #hasAwaitedSync = false
   #hasRolledSegment = false
   #isStopped = false
   #isAbandoned = false
@@ -203,7 +195,6 @@ export class LogSync implements Syncable, JournaledLog {
     const choice = chooseSync({
       isAwaited,
       fitsJournal: entrySize !== NOT_JOURNALED,
-      avoidsSecondWrite: entrySize !== NOT_JOURNALED && this.#avoidsSecondWrite(entrySize),
       mayOverlap: isAwaited && this.#mayOverlap,
       isSyncing: this.#runs.length > 0 || this.#isRetryDue,
       isQueued: this.#isQueued,
@@ -236,14 +227,6 @@ export class LogSync implements Syncable, JournaledLog {
       case 'nothing':
         break
     }
-    if (isAwaited && this.#isQueued && choice !== 'journal') this.#hasAwaitedSync = true
-  }
-
-  /** An entry beside an awaited fsync would repeat that fsync's bytes. A background fsync is not worth waiting for. */
-  #avoidsSecondWrite(entrySize: number): boolean {
-    const { pacer } = this.#journal!
-    if (!pacer.isThroughputLimited || this.#isRetryDue) return false
-    return this.#hasAwaitedSync || (this.#runs.length === 0 && pacer.prefersSegment(entrySize))
   }
 
   get #mayOverlap(): boolean {
@@ -345,39 +328,55 @@ export class LogSync implements Syncable, JournaledLog {
     return journal.admits(this.#unsynced.syncCount) ? size : NOT_JOURNALED
   }
 
+  /** The index in the tail cache of the first written chunk that needs an entry; -1 if the log can give none. */
+  get #nextEntryIndex(): number {
+    const { tail, writtenEndOffset } = this.#log
+    const index = this.#isStopped || !this.#mayJournal ? -1 : tail.indexOf(this.#nextEntryOffset)
+    return index >= 0 && tail.endOffsetAt(index) <= writtenEndOffset ? index : -1
+  }
+
   /** Adds as many whole chunks of the tail cache as fit. */
   fillEntry(record: JournalRecord): number {
-    const { tail, topicId, partition, writtenEndOffset } = this.#log
-    const { maxEntrySize } = this.#journal ?? { maxEntrySize: 0 }
-    const baseOffset = this.#nextEntryOffset
-    let index = this.#isStopped || !this.#mayJournal ? -1 : tail.indexOf(baseOffset)
-    if (index < 0 || topicId === null || baseOffset >= writtenEndOffset) return NO_ENTRY
-    const room = Math.min(maxEntrySize, record.room)
-    let chunk = tail.chunkAt(index)
-    if (chunk === undefined || tail.endOffsetAt(index) > writtenEndOffset) return NO_ENTRY
-    if (chunk.length > room) return record.isEmpty ? NO_ENTRY : NO_ROOM
-    record.beginEntry(topicId, partition, baseOffset)
-    let size = 0
-    let endOffset = baseOffset
-    while (chunk !== undefined && size + chunk.length <= room && tail.endOffsetAt(index) <= writtenEndOffset) {
-      record.append(chunk)
-      size += chunk.length
-      endOffset = tail.endOffsetAt(index)
-      chunk = tail.chunkAt(++index)
-    }
-    record.endEntry()
-    this.#journal?.erasure.onEntry(this, baseOffset)
+    const index = this.#nextEntryIndex
+    if (index < 0) return NO_ENTRY
+    const room = Math.min(this.#journal!.maxEntrySize, record.room)
+    if (this.#log.tail.chunkAt(index)!.length > room) return record.isEmpty ? NO_ENTRY : NO_ROOM
+    return this.#entered(this.#nextEntryOffset, addChunks(record, this.#log, index, room))
+  }
+
+  get splittableSize(): number {
+    const { tail, writing, writtenEndOffset } = this.#log
+    const isFree = this.#runs.length === 0 && !this.#isQueued && !this.#isRetryDue && this.#unsynced.isOnly(writing)
+    const index = isFree && this.#nextEntryOffset >= writing.baseOffset ? this.#nextEntryIndex : -1
+    return index < 0 ? 0 : tail.sizeFrom(index, writtenEndOffset, Number.POSITIVE_INFINITY)
+  }
+
+  syncBlocks(record: JournalRecord, done: () => void): number {
+    const { writing, writtenEndOffset } = this.#log
+    const { commits, deferralBuffers } = this.#environment
+    const { blockSize } = deferralBuffers
+    const position = Math.floor((writing.writtenSize - 1) / blockSize) * blockSize
+    const offset = addFrom(record, this.#log, position)
+    this.#entered(offset, writtenEndOffset, true)
+    commits.countSync()
+    this.#startRun(done, { position, offset })
+    return writtenEndOffset
+  }
+
+  #entered(baseOffset: number, endOffset: number, isSplit = false): number {
+    this.#journal!.erasure.onEntry(this, baseOffset)
     if (baseOffset < this.#removedEndOffset) this.recordsRemoved(this.#removedEndOffset)
     this.#isWaitingForRecord = false
-    this.#entries!.added(baseOffset, endOffset)
+    this.#entries!.added({ baseOffset, endOffset, isSplit })
     return endOffset
   }
 
   onJournaled(): void {
+    this.finishSync()
     const entries = this.#entries!
-    const { baseOffset, endOffset } = entries.succeeded()
-    if (this.#isStopped) return
     const durable = this.#durableEndOffset
+    const { baseOffset, endOffset } = entries.succeeded(durable)
+    if (this.#isStopped) return
     if (!entries.hasGap(durable)) {
       if (baseOffset > durable) {
         throw new Error(`assertion: ${this.#log.directory} is durable up to ${durable}, its entry from ${baseOffset}`)
@@ -388,6 +387,7 @@ export class LogSync implements Syncable, JournaledLog {
   }
 
   onEntryFailed(): void {
+    this.finishSync()
     this.#entries!.failed()
     this.queue()
   }
@@ -436,13 +436,15 @@ export class LogSync implements Syncable, JournaledLog {
 
   startSync(ended: (log: Syncable) => void): void {
     this.#isQueued = false
-    const isOverlapping = this.#runs.length > 0
     // The log may have rolled, or an fsync failed, since it was queued. That fsync's end or retry queues it again.
-    if (this.#isStopped || this.#isRetryDue || (isOverlapping && !this.#canAddRun)) {
-      ended(this)
-      return
-    }
+    if (this.#isStopped || this.#isRetryDue || (this.#runs.length > 0 && !this.#canAddRun)) ended(this)
+    else this.#startRun(() => ended(this), null)
+  }
+
+  /** With a split, the bytes from there on are left to the journal, and to a later run. */
+  #startRun(ended: () => void, split: Split | null): void {
     this.#assertOffsets()
+    const isOverlapping = this.#runs.length > 0
     const { clock, disk, verify } = this.#environment.host
     const { segments: all, writing, writtenEndOffset } = this.#log
     const covered = this.#unsynced
@@ -450,8 +452,9 @@ export class LogSync implements Syncable, JournaledLog {
     // A first fsync in the background includes the leader epochs, which saves thousands of logs that work at a stop.
     const isFirst = this.#unsynced.directoryCount > 0 && !this.isAwaited
     this.#unsynced = new Unsynced(covered.directory)
+    if (split === null) this.#isOwnFileDue = false
+    else covered.leave(writing, writing.writtenSize - split.position, this.#unsynced)
     this.#hasRolledSegment = false
-    this.#isOwnFileDue = false
     writing.output.dirtySize = 0
     this.#awaitedCountAtLastSync = this.#environment.commits.awaitedCount
     let sidePaths = covered.paths
@@ -459,19 +462,19 @@ export class LogSync implements Syncable, JournaledLog {
       if (segment !== writing) sidePaths = [...sidePaths, ...sideFiles(disk, segment, all)]
     }
     const startMs = clock.monotonic()
-    const run = new SyncRun(writtenEndOffset, this.#environment, covered, sidePaths, () => {
+    const run = new SyncRun(split?.offset ?? writtenEndOffset, this.#environment, covered, sidePaths, () => {
       this.#onRunEnded(run, startMs)
-      ended(this)
+      ended()
     })
     this.#runs = [...this.#runs, run]
     if (verify) {
       const unsyncedSize = this.#runs.reduce((size, { covered }) => size + covered.size, 0)
-      run.check = expectSynced(this.#log, this.#fileEndOffset, unsyncedSize)
+      run.check = expectSynced(this.#log, this.#fileEndOffset, unsyncedSize, split?.position)
     }
     // Recovery will not scan a rolled segment again, so it cannot rebuild that segment's leader epochs.
     const hasEnded = segments.some((segment) => segment !== writing)
     if (isFirst || hasEnded) this.#addEpochs(run, hasEnded)
-    run.start(isOverlapping)
+    run.start(isOverlapping, split?.position)
   }
 
   #onRunEnded(run: SyncRun, startMs: number): void {
@@ -504,7 +507,6 @@ export class LogSync implements Syncable, JournaledLog {
     const { error } = run
     if (error?.reason === 'exhausted') this.#retry(error)
     this.#runs = this.#runs.length > 1 ? this.#runs.slice(1) : NO_RUNS
-    if (this.#runs.length === 0 && !this.#isQueued) this.#hasAwaitedSync = false
     if (error === null && run.check !== null && !this.#isAbandoned) this.#environment.host.verify?.(run.check)
     if (error?.reason !== 'exhausted') this.#completed(run.endOffset, error)
   }

@@ -6,8 +6,6 @@ export interface SyncConditions {
   readonly isAwaited: boolean
   /** Those bytes are few and still in the tail cache, and the journal is open and has room. */
   readonly fitsJournal: boolean
-  /** The disk's throughput is the limit, and the pacer allows an fsync of the log's own files, or one is under way. */
-  readonly avoidsSecondWrite: boolean
   /** No fsync in flight covers those bytes, and the disk is so slow that theirs should not wait for any other. */
   readonly mayOverlap: boolean
   /** An fsync of the log's own files is in flight, or waits for its retry. The choice is repeated after it. */
@@ -33,7 +31,7 @@ export type SyncChoice = 'journal' | 'at once' | 'group commit' | 'promote' | 'b
 
 /** The first row that matches decides. */
 const SYNC_TABLE: readonly { readonly when: (log: SyncConditions) => boolean; readonly choice: SyncChoice }[] = [
-  { when: (log) => log.isAwaited && log.fitsJournal && !log.avoidsSecondWrite, choice: 'journal' },
+  { when: (log) => log.isAwaited && log.fitsJournal, choice: 'journal' },
   { when: (log) => log.isAwaited && log.mayOverlap && !log.isQueued, choice: 'at once' },
   { when: (log) => log.isSyncing, choice: 'nothing' },
   { when: (log) => log.isQueued && log.isAwaited, choice: 'promote' },

@@ -26,12 +26,19 @@ export type SyncCheck = (inspection: Inspection) => void
 /**
  * To be called when an fsync of the log's own files begins. The result is for its success, unless it was capped.
  * `unsyncedSize` includes the bytes of the earlier fsyncs in flight, whose failure a later one must not hide.
+ * `end`: the fsync has one segment, and covers it up to this position.
  */
-export function expectSynced(log: SegmentedLog, fromOffset: number, unsyncedSize: number): SyncCheck | null {
+export function expectSynced(
+  log: SegmentedLog,
+  fromOffset: number,
+  unsyncedSize: number,
+  end?: number,
+): SyncCheck | null {
   // A start removes an unfinished copy, so its names become durable only when it is complete.
   if (log.directory.endsWith('-delete')) return null
   const first = log.segments.findLastIndex(({ baseOffset }) => baseOffset <= fromOffset)
   const sizes = log.segments.slice(Math.max(0, first)).map((segment) => ({ segment, size: segment.writtenSize }))
+  if (end !== undefined) sizes.findLast(({ size }) => size > 0)!.size = end
   return (inspection) => {
     for (const { segment, size } of sizes) {
       if (size === 0 || segment.isReleased) continue

@@ -77,11 +77,12 @@ export class SyncRun {
     this.#epochs = null
   }
 
-  start(isOverlapping: boolean): void {
+  /** With `end`, the run has one segment, whose deferred bytes from that position on stay in memory. */
+  start(isOverlapping: boolean, end?: number): void {
     this.#isOverlapping = isOverlapping
     // One extra count until all fsyncs have started, because the last completion starts the next phase.
     this.#pendingCount = 1
-    for (const segment of this.covered.segments) this.#syncSegment(segment, segment.output.deferred?.end ?? 0)
+    for (const segment of this.covered.segments) this.#syncSegment(segment, end ?? segment.output.deferred?.end ?? 0)
     for (const path of this.sidePaths) this.#syncPath(path)
     if (this.#epochs !== null) this.#syncPath(this.#epochs.path)
     this.#onEnded(null)

@@ -30,6 +30,13 @@ export class Unsynced {
     this.directoryCount = Math.max(this.directoryCount, isNew ? 2 : 1)
   }
 
+  /** The last `size` bytes, which are in `segment`, are left to the `later` fsync. */
+  leave(segment: Segment, size: number, later: Unsynced): void {
+    this.size -= size
+    later.size += size
+    later.addSegment(segment)
+  }
+
   /** Drops the segments that have left the log. */
   retain(segments: readonly Segment[]): void {
     this.segments = this.segments.filter((segment) => segments.includes(segment))

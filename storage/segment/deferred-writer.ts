@@ -22,9 +22,8 @@ export class DeferredWriter {
     return this.#isWriting
   }
 
-  /** Writes all of `bytes`. If that fails, they stay deferred. */
-  start(file: DiskFile, bytes: DeferredBytes): void {
-    const { end } = bytes
+  /** Writes the bytes below `end`. If that fails, they stay deferred. */
+  start(file: DiskFile, bytes: DeferredBytes, end: number): void {
     this.#isWriting = true
     bytes.pin()
     file.write(bytes.chunksUpTo(end), bytes.position, (error) => {

@@ -186,7 +186,7 @@ export class SegmentFile implements FileHolder, ViewedFile {
   }
 
   /**
-   * Starts a write of the deferred bytes in the thread pool, if those below `upTo` fill `blockCount` blocks, or if
+   * Starts a write of the deferred bytes below `upTo` in the thread pool, if they fill `blockCount` blocks, or if
    * the event loop might wait for a read. Returns whether it has. Throws DiskError.
    */
   startInPool(blockCount: number, upTo = Number.POSITIVE_INFINITY): boolean {
@@ -200,8 +200,8 @@ export class SegmentFile implements FileHolder, ViewedFile {
     this.checkIntact(deferred.end)
     const file = this.#handle(true)
     this.#writer ??= new DeferredWriter(this.#environment.host.logger)
-    this.dirtySize += deferred.size
-    this.#writer.start(file, deferred)
+    this.dirtySize += size
+    this.#writer.start(file, deferred, deferred.position + size)
     this.pin()
     this.#writer.afterWrite(() => {
       this.#noteCached()

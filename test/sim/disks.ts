@@ -11,6 +11,10 @@ export function latencyOfSeed(seed: number): DiskOptions {
   return seed % 3 === 2 ? { syncLatencyMs: [2, 8] } : {}
 }
 
+/** In two seeds of five the disk counts as at its limit, with a budget for 14 or for 2 fsyncs in a round. */
+export const LIMITS = [undefined, 125_000, undefined, 20_000, undefined]
+
 export function diskOfSeed(seed: number): DiskOptions {
-  return { blockSize: BLOCK_SIZES[seed % BLOCK_SIZES.length], ...latencyOfSeed(seed) }
+  const limitBytesPerMs = LIMITS[seed % LIMITS.length]
+  return { blockSize: BLOCK_SIZES[seed % BLOCK_SIZES.length], limitBytesPerMs, ...latencyOfSeed(seed) }
 }

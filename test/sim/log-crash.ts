@@ -14,7 +14,7 @@ import { Journal } from '../../storage/durability/journal/journal.ts'
 import { createStorageEnvironment } from '../../storage/environment.ts'
 import { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts'
-import { latencyOfSeed } from './disks.ts'
+import { diskOfSeed, LIMITS } from './disks.ts'
 
 const parent = '/data'
 const directory = `${parent}/topic-0`
@@ -72,7 +72,7 @@ class LogCrashRun {
 
   constructor(seed: number) {
     this.#simulation = simulate(seed)
-    this.#simulation.node('a', { disk: latencyOfSeed(seed) })
+    this.#simulation.node('a', { disk: diskOfSeed(seed) })
     const { random } = this.#simulation
     this.#config = {
       ...defaultLogConfig,
@@ -245,6 +245,7 @@ class LogCrashRun {
       }
       if (random.chance(0.4)) log.requestSync()
       if (random.chance(0.05)) log.roll()
+      if (random.chance(0.05)) this.#simulation.node('a').disk.options.limitBytesPerMs = random.pick(LIMITS)
       if (random.chance(0.05)) this.#recoveryPoint = log.recoveryPoint
       if (random.chance(0.7)) await this.#simulation.run(random.pick([0, 0.1, 1, 5]))
     }

@@ -82,6 +82,12 @@ export class GroupCommit {
     this.#schedule()
   }
 
+  /** Counts an awaited fsync that runs as a part of another sync. */
+  countSync(): void {
+    this.startedCount++
+    this.awaitedCount++
+  }
+
   /** Moves a queued background sync into the next round, because a caller has begun to wait for it. */
   requestFlush(log: Syncable): void {
     const index = this.#background.indexOf(log)

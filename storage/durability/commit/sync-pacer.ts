@@ -9,9 +9,9 @@
 // high. Such disks also limit the operations per second. Every fsync is therefore charged to a leaky bucket, and an
 // overlapping one starts only while the bucket has room.
 //
-// While the disk's throughput limits the broker (throughput-limit.ts), the bucket is deeper, and logs fsync their own
-// segments in place of the journal. The fuller the bucket is, the more bytes a log needs for that, so the operations go
-// to the logs with the most pending bytes. See docs/internals/decisions/journal.md.
+// While the disk's throughput limits the broker (throughput-limit.ts), the bucket drains at a rate that follows that
+// throughput. A round then waits until the bucket is empty, and may fill it again with fsyncs of segments. During the
+// wait more bytes gather for each fsync. See docs/internals/decisions/journal.md.
 
 import type { Host } from '../../../host/host.ts'
 import { ThroughputLimit } from './throughput-limit.ts'
@@ -33,11 +33,10 @@ const SEGMENT_BURST_COUNT = 2 * BURST_COUNT
 const SMALL_SIZE = 32 * 1024
 /** The latency is the shortest of this many recent fsyncs, because some always wait behind other work. */
 const SAMPLE_COUNT = 8
-/** A throttled disk works in bursts, so the bucket keeps what a pause of this length leaves unused. */
-const DEEP_BUCKET_MS = 100
-/** The bytes that a log needs to fsync its segment in place of the journal, with an empty and with a full bucket. */
-const MIN_OWN_SIZE = 12 * 1024
-const MAX_OWN_SIZE = 96 * 1024
+/** The bytes of a disk's throughput that pay for one operation. A cloud's default volume allows one for every 41 KiB. */
+const SIZE_PER_OPERATION = 51 * 1024
+/** A round may spend the operations of this time, so the next one waits no longer. */
+const ROUND_BUDGET_MS = 6
 
 export class SyncPacer {
   readonly #host: Pick<Host, 'clock' | 'disk'>
@@ -74,18 +73,30 @@ export class SyncPacer {
   charge(): void {
     const nowMs = this.#host.clock.monotonic()
     const intervalMs = this.#intervalMs
-    const depthMs = Math.max(SEGMENT_BURST_COUNT * intervalMs, this.isThroughputLimited ? DEEP_BUCKET_MS : 0)
+    const depthMs = this.isThroughputLimited ? ROUND_BUDGET_MS : SEGMENT_BURST_COUNT * intervalMs
     this.#emptyAtMs = Math.min(Math.max(this.#emptyAtMs, nowMs), nowMs + depthMs) + intervalMs
   }
 
   get isThroughputLimited(): boolean {
-    return this.#throughputLimit.isReached
+    return this.#limitBytesPerMs > 0
   }
 
-  /** While throughput is limited: whether `size` pending bytes are worth an fsync of their own segment. */
-  prefersSegment(size: number): boolean {
-    const level = Math.max(0, this.#emptyAtMs - this.#host.clock.monotonic()) / DEEP_BUCKET_MS
-    return size >= MIN_OWN_SIZE + level * (MAX_OWN_SIZE - MIN_OWN_SIZE)
+  /** The time until a journal record may start while none is in flight. A timer cannot wait less than 1 ms. */
+  get roundDelayMs(): number {
+    return this.isThroughputLimited ? Math.floor(Math.min(this.#levelMs, ROUND_BUDGET_MS)) : 0
+  }
+
+  /** While throughput is limited: the round may start one more fsync of a segment. */
+  get hasBudget(): boolean {
+    return this.#levelMs < ROUND_BUDGET_MS
+  }
+
+  get #levelMs(): number {
+    return Math.max(0, this.#emptyAtMs - this.#host.clock.monotonic())
+  }
+
+  get #limitBytesPerMs(): number {
+    return this.#host.disk.limitBytesPerMs ?? this.#throughputLimit.bytesPerMs
   }
 
   /** The time until a journal record may overlap others. Infinity means that waiting does not help. */
@@ -104,6 +115,7 @@ export class SyncPacer {
   }
 
   get #intervalMs(): number {
+    if (this.isThroughputLimited) return SIZE_PER_OPERATION / this.#limitBytesPerMs
     return Math.max(1000 / MAX_SYNCS_PER_SECOND, (this.#latencyMs ?? 0) / SYNCS_PER_LATENCY)
   }
 }

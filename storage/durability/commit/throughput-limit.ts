@@ -7,8 +7,8 @@
 const PERIOD_MS = 500
 /** A disk that is saturated at less than 20 MB/s is short of operations, or has only stalled. */
 const MIN_BYTES_PER_MS = 20_000
-/** The segments' own fsyncs save about a third of the bytes. Below the rest of the limit, the journal does as well. */
-const WORTHWHILE_FRACTION = 2 / 3
+/** The journal writes each byte twice, so it does as well up to about half of the limit. */
+const WORTHWHILE_FRACTION = 0.55
 /** Avoiding the second write may end the saturation, so the limit is remembered for this long after it. */
 const REMEMBERED_MS = 30_000
 /**
@@ -33,8 +33,9 @@ export class ThroughputLimit {
     this.#periodStartMs = nowMs
   }
 
-  get isReached(): boolean {
-    return this.#limitBytesPerMs > 0
+  /** 0 while the disk is not at its limit. */
+  get bytesPerMs(): number {
+    return this.#limitBytesPerMs
   }
 
   /** An fsync of `size` bytes has just ended. Its last `transferMs` were due to its size, and not to the latency. */
@@ -54,7 +55,7 @@ export class ThroughputLimit {
 
   #judge(nowMs: number, bytesPerMs: number, isSaturated: boolean): void {
     if (isSaturated) this.#saturatedAtMs = nowMs
-    if (!this.isReached) {
+    if (this.#limitBytesPerMs === 0) {
       const isLimit = isSaturated && bytesPerMs >= MIN_BYTES_PER_MS && nowMs >= this.#backoffUntilMs
       if (isLimit) this.#limitBytesPerMs = bytesPerMs
     } else if (bytesPerMs < WORTHWHILE_FRACTION * this.#limitBytesPerMs) {

@@ -6,9 +6,13 @@
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { crc32c } from '../../../protocol/records/crc32c.ts'
 import { getInt64 } from '../../../protocol/records/int64.ts'
+import type { BatchEnd } from './batch-ends.ts'
 import {
   at,
+  BATCH_END,
+  BATCH_END_HEADER_SIZE,
   ENTRY_HEADER_SIZE,
+  hasMagic,
   type JournalHead,
   RECORD_HEADER_SIZE,
   RECORD_MAGIC,
@@ -34,6 +38,8 @@ const decoder = new TextDecoder('latin1')
 
 export class JournalContents {
   readonly #entries = new Map<string, JournalEntry[]>()
+  /** The last two of each log. A third is written only after the fsync of the second, which has the first one's bytes. */
+  readonly #batchEnds = new Map<string, BatchEnd[]>()
 
   /** Add the older file first. Returns the end of the last record, and the positions of damaged records. */
   addFile(bytes: Uint8Array, head: JournalHead): { end: number; damaged: number[] } {
@@ -65,8 +71,13 @@ export class JournalContents {
     return this.#entries.get(keyOf(topicId, partition)) ?? []
   }
 
+  batchEndsOf(topicId: string, partition: number): readonly BatchEnd[] {
+    return this.#batchEnds.get(keyOf(topicId, partition)) ?? []
+  }
+
   clear(): void {
     this.#entries.clear()
+    this.#batchEnds.clear()
   }
 
   #addRecord(bytes: Uint8Array): void {
@@ -77,18 +88,33 @@ export class JournalContents {
       const key = keyOf(topicId, view.getUint32(position + at.PARTITION))
       const baseOffset = getInt64(view, position + at.BASE_OFFSET)
       const size = view.getInt32(position + at.ENTRY_SIZE)
+      const kind = view.getUint16(position + at.KIND)
       position += ENTRY_HEADER_SIZE
       if (size === TRUNCATION) {
         for (const entry of this.#entries.get(key) ?? []) entry.endOffset = Math.min(entry.endOffset, baseOffset)
+        // A log fsyncs its own files before it is truncated.
+        this.#batchEnds.delete(key)
         continue
       }
-      const batches = bytes.subarray(position, position + size)
+      const contents = bytes.subarray(position, position + size)
       position += size
-      const entry = { baseOffset, batches, endOffset: Number.POSITIVE_INFINITY }
-      const entries = this.#entries.get(key)
-      if (entries === undefined) this.#entries.set(key, [entry])
-      else entries.push(entry)
+      if (kind === BATCH_END) {
+        this.#batchEnds.set(key, [...(this.#batchEnds.get(key) ?? []).slice(-1), batchEndOf(baseOffset, contents)])
+      } else {
+        this.#entries.getOrInsert(key, []).push({ baseOffset, batches: contents, endOffset: Number.POSITIVE_INFINITY })
+      }
     }
+  }
+}
+
+function batchEndOf(offset: number, contents: Uint8Array): BatchEnd {
+  const view = viewOf(contents)
+  return {
+    offset,
+    segmentOffset: getInt64(view, at.SEGMENT_OFFSET),
+    batchPosition: view.getUint32(at.BATCH_POSITION),
+    position: view.getUint32(at.POSITION),
+    bytes: contents.subarray(BATCH_END_HEADER_SIZE),
   }
 }
 
@@ -110,15 +136,15 @@ export function headOfRecords(bytes: Uint8Array): JournalHead | null {
 
 /** Whether two of the three fields that mark a record of this generation are present. */
 function resemblesRecord(view: DataView, position: number, { generation, salt }: JournalHead): boolean {
-  const hasMagic = view.getUint32(position + at.MAGIC) === RECORD_MAGIC
+  const isMarked = hasMagic(view, position, RECORD_MAGIC)
   const hasGeneration = view.getUint32(position + at.RECORD_GENERATION) === generation
   const hasSalt = view.getUint32(position + at.RECORD_SALT) === salt
-  return hasSalt ? hasMagic || hasGeneration : hasMagic && hasGeneration
+  return hasSalt ? isMarked || hasGeneration : isMarked && hasGeneration
 }
 
 /** Returns 0 if no intact record of this generation starts at `position`. */
 function recordSize(bytes: Uint8Array, view: DataView, position: number, head: JournalHead): number {
-  if (view.getUint32(position + at.MAGIC) !== RECORD_MAGIC) return 0
+  if (!hasMagic(view, position, RECORD_MAGIC)) return 0
   if (view.getUint32(position + at.RECORD_GENERATION) !== head.generation) return 0
   if (view.getUint32(position + at.RECORD_SALT) !== head.salt) return 0
   const size = view.getUint32(position + at.SIZE)

@@ -6,8 +6,12 @@
 //
 //   head      magic 4 │ CRC-32C 4 │ generation 4 │ salt 4 │ state 4
 //   record    magic 4 │ CRC-32C 4 │ size 4 │ generation 4 │ salt 4 │ entries
-//   entry     topic id 22 │ 2 │ partition 4 │ base offset 8 │ size 4 │ batches
-//             size -1: the log was truncated to `base offset` here, which cancels its earlier entries from there on
+//   entry     topic id 22 │ kind 2 │ partition 4 │ base offset 8 │ size 4 │ contents
+//             kind 0: the contents are batches
+//             kind 0, size -1: the log was truncated to `base offset`, which cancels its earlier entries from there on
+//             kind 1 (batch-ends.ts): segment's base offset 8 │ batch's position 4 │ position 4 │ the batch's last bytes
+//
+// Each magic ends with the version of the format, "MJL2" and "MJR2". Version 1 is the same without entries of kind 1.
 //
 // Sectors between records are skipped. A write in the thread pool uses that to take whole pages of its own.
 //
@@ -27,6 +31,9 @@ export const RECORD_HEADER_SIZE = 20
 export const TOPIC_ID_SIZE = 22
 export const ENTRY_HEADER_SIZE = 40
 export const TRUNCATION = -1
+export const BATCHES = 0
+export const BATCH_END = 1
+export const BATCH_END_HEADER_SIZE = 16
 
 export const at = {
   MAGIC: 0,
@@ -40,13 +47,18 @@ export const at = {
   RECORD_GENERATION: 12,
   RECORD_SALT: 16,
   /** Fields of an entry. */
+  KIND: 22,
   PARTITION: 24,
   BASE_OFFSET: 28,
   ENTRY_SIZE: 36,
+  /** Fields of the contents of a batch end. */
+  SEGMENT_OFFSET: 0,
+  BATCH_POSITION: 8,
+  POSITION: 12,
 } as const
 
-const HEAD_MAGIC = 0x4d4a4c31
-export const RECORD_MAGIC = 0x4d4a5231
+const HEAD_MAGIC = 0x4d4a4c32
+export const RECORD_MAGIC = 0x4d4a5232
 const IN_USE = 1
 const INVALIDATED = 0
 
@@ -73,14 +85,18 @@ export function encodeHead({ generation, salt, isInUse }: JournalHead): Uint8Arr
 export function decodeHead(bytes: Uint8Array): JournalHead | null {
   if (bytes.length < HEAD_SIZE) return null
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  if (view.getUint32(at.MAGIC) !== HEAD_MAGIC || view.getUint32(at.CRC) !== crc32c(bytes, at.GENERATION, HEAD_SIZE)) {
-    return null
-  }
+  if (!hasMagic(view, 0, HEAD_MAGIC) || view.getUint32(at.CRC) !== crc32c(bytes, at.GENERATION, HEAD_SIZE)) return null
   return {
     generation: view.getUint32(at.GENERATION),
     salt: view.getUint32(at.SALT),
     isInUse: view.getUint32(at.STATE) === IN_USE,
   }
+}
+
+/** Accepts the magic of version 1 too. */
+export function hasMagic(view: DataView, position: number, magic: number): boolean {
+  const found = view.getUint32(position + at.MAGIC)
+  return found === magic || found === magic - 1
 }
 
 export function toSectors(size: number): number {

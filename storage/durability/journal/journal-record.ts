@@ -3,8 +3,12 @@
 import { viewOf } from '../../../protocol/records/batch.ts'
 import { crc32c } from '../../../protocol/records/crc32c.ts'
 import { setInt64 } from '../../../protocol/records/int64.ts'
+import type { BatchEnd } from './batch-ends.ts'
 import {
   at,
+  BATCH_END,
+  BATCH_END_HEADER_SIZE,
+  BATCHES,
   ENTRY_HEADER_SIZE,
   RECORD_HEADER_SIZE,
   RECORD_MAGIC,
@@ -42,10 +46,10 @@ export class JournalRecord {
     this.#size = RECORD_HEADER_SIZE
   }
 
-  beginEntry(topicId: string, partition: number, baseOffset: number): void {
+  beginEntry(topicId: string, partition: number, baseOffset: number, kind = BATCHES): void {
     const position = this.#size
     for (let index = 0; index < TOPIC_ID_SIZE; index++) this.#bytes[position + index] = topicId.charCodeAt(index)
-    this.#view.setUint16(position + TOPIC_ID_SIZE, 0)
+    this.#view.setUint16(position + at.KIND, kind)
     this.#view.setUint32(position + at.PARTITION, partition)
     setInt64(this.#view, position + at.BASE_OFFSET, baseOffset)
     this.#entryAt = position
@@ -59,6 +63,16 @@ export class JournalRecord {
 
   endEntry(): void {
     this.#view.setInt32(this.#entryAt + at.ENTRY_SIZE, this.#size - this.#entryAt - ENTRY_HEADER_SIZE)
+  }
+
+  addBatchEnd(topicId: string, partition: number, end: BatchEnd): void {
+    this.beginEntry(topicId, partition, end.offset, BATCH_END)
+    setInt64(this.#view, this.#size + at.SEGMENT_OFFSET, end.segmentOffset)
+    this.#view.setUint32(this.#size + at.BATCH_POSITION, end.batchPosition)
+    this.#view.setUint32(this.#size + at.POSITION, end.position)
+    this.#size += BATCH_END_HEADER_SIZE
+    this.append(end.bytes)
+    this.endEntry()
   }
 
   addTruncation(topicId: string, partition: number, offset: number): void {

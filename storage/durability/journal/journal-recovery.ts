@@ -3,6 +3,7 @@
 // acknowledged record. journal-replay.ts decides which entries go back into a log.
 
 import type { Logger } from '../../../host/host.ts'
+import type { BatchEnd } from './batch-ends.ts'
 import { type FormerLog, headOfRecords, JournalContents, type JournalEntry } from './journal-contents.ts'
 import type { JournalFile } from './journal-file.ts'
 import type { JournalFiles } from './journal-files.ts'
@@ -44,9 +45,14 @@ export class JournalRecovery {
     return this.#contents.entriesOf(topicId, partition)
   }
 
+  batchEndsOf(topicId: string, partition: number): readonly BatchEnd[] {
+    return this.#contents.batchEndsOf(topicId, partition)
+  }
+
   opening(topicId: string, partition: number): void {
     // Entries that a truncation has cancelled are never replayed.
-    if (firstOffset(this.entriesOf(topicId, partition)) !== null) this.#unopened.add(`${topicId}-${partition}`)
+    const hasBatches = firstOffset(this.entriesOf(topicId, partition)) !== null
+    if (hasBatches || this.batchEndsOf(topicId, partition).length > 0) this.#unopened.add(`${topicId}-${partition}`)
   }
 
   opened(topicId: string, partition: number): void {

@@ -3,6 +3,9 @@
 //
 // On any disk, a second record starts beside the first once enough bytes wait. On a slow disk, records of any size
 // overlap as far as sync-pacer.ts allows.
+//
+// On a disk at its limit, each record is a round. It waits for the one before and for the disk's budget of operations,
+// and spends that budget on the logs with the most bytes, which fsync their whole blocks themselves (batch-ends.ts).
 
 import { DiskError } from '../../../host/disk.ts'
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
@@ -12,7 +15,7 @@ import { syncOfPath } from '../sync-files.ts'
 import { expectJournaled } from '../sync-rules.ts'
 import type { JournalFile } from './journal-file.ts'
 import type { JournalFiles } from './journal-files.ts'
-import { SECTOR_SIZE } from './journal-layout.ts'
+import { BATCH_END_HEADER_SIZE, ENTRY_HEADER_SIZE, SECTOR_SIZE } from './journal-layout.ts'
 import type { JournalPreallocation } from './journal-preallocation.ts'
 import { JournalRecord } from './journal-record.ts'
 import type { JournalStatus } from './journal-state.ts'
@@ -21,6 +24,10 @@ import { WriteSlot, type WriteSlotOwner } from './write-slot.ts'
 
 /** After a failed write the journal accepts no log for this long. Otherwise the same logs would return at once. */
 const BACKOFF_MS = 1000
+/** Fewer bytes than 12 KiB are not worth an operation of their own. */
+const MIN_SPLIT_BLOCK_COUNT = 3
+/** The headers that a batch end adds to an entry. */
+const SPLIT_OVERHEAD = ENTRY_HEADER_SIZE + BATCH_END_HEADER_SIZE
 
 export class JournalWriter implements WriteSlotOwner<JournaledLog> {
   /** Records written since the process started. */
@@ -42,6 +49,8 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
   #busyCount = 0
   #isQueued = false
   #isTimerSet = false
+  /** The latest record has batch ends. */
+  #hasSplitLogs = false
 
   constructor(
     environment: StorageEnvironment,
@@ -87,13 +96,13 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
     slot.state = 'queued'
     this.#isQueued = true
     this.#busyCount++
-    this.#pacer.charge()
     this.#environment.commits.addImmediate(slot)
   }
 
   /** The time until the next record may start. Infinity means that a record in flight has to end first. */
   get #delayMs(): number {
-    if (this.isIdle) return 0
+    if (this.isIdle) return this.#pacer.roundDelayMs
+    if (this.#pacer.isThroughputLimited || this.#hasSplitLogs) return Number.POSITIVE_INFINITY
     // The files of a journal that is off may be closed.
     const hasRoom = this.#journal.state === 'open' && this.#files.hasRoom && this.#busyCount < MAX_DEPTH
     if (!hasRoom) return Number.POSITIVE_INFINITY
@@ -117,18 +126,43 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
     this.#waitingSize = 0
     const { record } = slot
     const isReady = this.#journal.state === 'open' && this.#makeRoom()
-    for (const log of waiting) {
+    this.#pacer.charge()
+    const others = isReady && this.#pacer.isThroughputLimited ? this.#splitLargest(slot, waiting) : waiting
+    this.#hasSplitLogs = slot.logs.length > 0
+    for (const log of others) {
       const endOffset = isReady ? log.fillEntry(record) : NO_ENTRY
       if (endOffset === NO_ROOM) this.#waiting.push(log)
       else if (endOffset === NO_ENTRY) log.onLeftOut()
-      else {
-        slot.logs.push(log)
-        this.#files.current.dependents.set(log, endOffset)
-      }
+      else this.#enter(slot, log, endOffset)
     }
     if (this.#waiting.length > 0) this.#waitingSize = this.#files.maxRecordSize
     if (record.isEmpty) slot.report()
     else this.#write(slot)
+  }
+
+  /** Returns the logs that are left for ordinary entries. */
+  #splitLargest(slot: WriteSlot<JournaledLog>, logs: readonly JournaledLog[]): readonly JournaledLog[] {
+    if (this.#inFlight.length > 0) return logs
+    const { deferralBuffers, options } = this.#environment
+    const { blockSize } = deferralBuffers
+    const sized = logs.map((log) => ({ log, size: log.splittableSize })).sort((a, b) => b.size - a.size)
+    const synced = (): void => {
+      slot.segmentSyncCount--
+      this.#reportEnded()
+    }
+    for (const { log, size } of sized) {
+      if (size < MIN_SPLIT_BLOCK_COUNT * blockSize || !this.#pacer.hasBudget) break
+      if (slot.logs.length >= options.maxConcurrentSyncs || slot.record.room < blockSize + SPLIT_OVERHEAD) break
+      this.#pacer.charge()
+      slot.segmentSyncCount++
+      this.#enter(slot, log, log.syncBlocks(slot.record, synced))
+    }
+    return sized.slice(slot.logs.length).map(({ log }) => log)
+  }
+
+  #enter(slot: WriteSlot<JournaledLog>, log: JournaledLog, endOffset: number): void {
+    slot.logs.push(log)
+    this.#files.current.dependents.set(log, endOffset)
   }
 
   #makeRoom(): boolean {
@@ -177,10 +211,15 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
     slot.written(file, error ?? late)
   }
 
-  /** Results are reported in the order of the records, because a log's entry may continue one in the record before. */
   onEnded(slot: WriteSlot<JournaledLog>): void {
     if (slot.error === null) this.#pacer.measure(slot.startMs, slot.record.size)
-    while (this.#inFlight[0]?.state === 'ended') this.#inFlight.shift()!.report()
+    this.#reportEnded()
+  }
+
+  /** Results are reported in the order of the records, because a log's entry may continue one in the record before. */
+  #reportEnded(): void {
+    const slots = this.#inFlight
+    while (slots[0]?.state === 'ended' && slots[0].segmentSyncCount === 0) slots.shift()!.report()
   }
 
   finish(slot: WriteSlot<JournaledLog>): void {

@@ -13,6 +13,8 @@
 // Invariants:
 // - An entry begins at its log's durable end offset, or where its entry in the record before ends. It counts only after
 //   that one, so the log's files and the journal together have no gap below the durable end offset.
+// - A record may leave a log's whole blocks to an fsync of its segment (batch-ends.ts). It then counts only with that
+//   fsync, and no other record is in flight meanwhile.
 // - The newer file has every record that was fsynced in its generation. Whatever has been overwritten is durable in the
 //   logs' own files.
 // - Several records may be in flight, and count in their order. A torn record was never acknowledged, nor was any after
@@ -29,6 +31,7 @@ import { DiskError } from '../../../host/disk.ts'
 import { type Coroutine, runBlocking } from '../../../host/scheduling/coroutines.ts'
 import type { StorageEnvironment } from '../../environment.ts'
 import { SyncPacer } from '../commit/sync-pacer.ts'
+import { completeBatches } from './batch-ends.ts'
 import type { FormerLog, JournalEntry } from './journal-contents.ts'
 import { JournalErasure } from './journal-erasure.ts'
 import { JournalFiles } from './journal-files.ts'
@@ -106,6 +109,11 @@ export class Journal implements PreallocationOwner {
   /** The entries that an unclean stop has left for a log, in offset order. */
   entriesOf(topicId: string, partition: number): readonly JournalEntry[] {
     return this.#recovery.entriesOf(topicId, partition)
+  }
+
+  /** Call it before anything reads the files of a log that may have entries. Throws DiskError. */
+  completeBatches(topicId: string, partition: number, directory: string): Coroutine {
+    return completeBatches(this.#environment.host.disk, directory, this.#recovery.batchEndsOf(topicId, partition))
   }
 
   /** The logs that have entries of the previous run. */

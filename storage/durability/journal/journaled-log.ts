@@ -8,6 +8,13 @@ export const NO_ENTRY = -1
 export const NO_ROOM = -2
 
 export interface JournaledLog {
+  /** The written bytes that still need an entry, if `syncBlocks` could take them. Otherwise 0. */
+  readonly splittableSize: number
+  /**
+   * Starts an fsync of the segment's whole blocks, adds the bytes behind them to the record, and returns their end
+   * offset. `done` is called when that fsync has ended, and must precede the result of the record.
+   */
+  syncBlocks(record: JournalRecord, done: () => void): number
   /** Adds the written batches that still need an entry to the record. Returns their end offset, NO_ENTRY or NO_ROOM. */
   fillEntry(record: JournalRecord): number
   /** The record with the log's oldest entry in flight has been fsynced. */

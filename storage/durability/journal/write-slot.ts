@@ -33,6 +33,8 @@ export class WriteSlot<Log> implements Syncable {
   readonly index: number
   /** The monotonic time at which the write began. */
   startMs = 0
+  /** The fsyncs of segments that belong to the record, and have not ended. */
+  segmentSyncCount = 0
   readonly #owner: WriteSlotOwner<Log>
   readonly #recordSize: number
   #record: JournalRecord | null = null

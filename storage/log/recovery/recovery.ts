@@ -18,8 +18,8 @@
 // page cache alone, so they do not count as durable until the log's first fsync, which follows at once
 // (LogSync.recovered). One fsync after the other takes seven seconds for 5,000 logs.
 //
-// A gap between two segments ends the log too, unless compaction has made it (recovery-gaps.ts). Last, the journal's
-// records past the log end are replayed (journal-replay.ts).
+// A gap between two segments ends the log too, unless compaction has made it (recovery-gaps.ts). The journal completes
+// batches before the scan (batch-ends.ts), and its records past the log end are replayed after it (journal-replay.ts).
 //
 // There may be a gigabyte to scan, so recovery is a coroutine that frees the event loop while the thread pool reads.
 
@@ -118,6 +118,7 @@ export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
   const { recoveryPoint = 0, logStartOffset = 0, cleanShutdown = false, journal, topicId, partition } = given
   snapshots.range = { logStartOffset }
   const isInJournal = journal !== undefined && topicId !== undefined && !cleanShutdown
+  if (isInJournal) yield* journal.completeBatches(topicId, partition, directory)
   const journaled = isInJournal ? journal.entriesOf(topicId, partition) : (given.journaled ?? [])
   const gapsAllowedBelow = cleanShutdown ? Number.POSITIVE_INFINITY : Math.max(recoveryPoint, given.cleanedOffset ?? 0)
   const knownEndOffset = Math.max(recoveryPoint, given.highWatermark ?? 0, given.lostEndOffset ?? 0)
@@ -431,6 +432,8 @@ function* recoverAll(segments: Segment[], options: LoadOptions): Coroutine<Loade
     snapshots.truncateTo(next)
   }
   options.beforeAppendAt?.(next)
+  // Replayed records are in the page cache alone, also where the recovery point had passed their offsets.
+  const knownPoint = Math.min(options.recoveryPoint, next)
   const replayed = replay(kept, options, producers, next, journaled)
   next = replayed.nextOffset
   const scanned = kept.slice(first)
@@ -451,7 +454,7 @@ function* recoverAll(segments: Segment[], options: LoadOptions): Coroutine<Loade
   if (hasChanged) environment.host.logger.warn('log recovered', { log: directory, ...report })
   const syncedCount = yield* syncUpToLastGap(environment.host.disk, scanned)
   const unsynced = scanned.slice(syncedCount)
-  const recoveryPoint = Math.max(options.recoveryPoint, syncedCount > 0 ? unsynced[0]!.baseOffset : 0)
+  const recoveryPoint = Math.max(knownPoint, syncedCount > 0 ? unsynced[0]!.baseOffset : 0)
   return yield* finish(kept, { ...options, recoveryPoint }, next, producers, report, unsynced)
 }
 

@@ -1,0 +1,45 @@
+// A busy log on a disk at its limit fsyncs only the whole blocks of its segment, and journals the bytes behind them.
+// No block is then written twice, so each fsync is one write of the device, and the journal repeats less than a block.
+//
+//   blocks    │         │         │         │         │
+//   batches   ═══ a ════════╪══ b ═══════╪═ c ══╪═ d ╡
+//   segment   ══════════════════════════════╡              fsynced
+//   journal                                 ╞═══╪════╡     the end of c, and an ordinary entry for d
+//
+// After a crash the segment may end within c. A start completes that batch in the file before it reads the log, so
+// nothing else needs to know of batch ends. The batch's checksum proves that the end belongs to the bytes before it.
+
+import { type Disk, withFile } from '../../../host/disk.ts'
+import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
+import { cursorOver } from '../../../protocol/records/cursor.ts'
+import { join, LOG_SUFFIX, segmentFileName } from '../../file-names.ts'
+import { readingPath } from '../../segment/file-reads.ts'
+import { syncOfPath } from '../sync-files.ts'
+
+export interface BatchEnd {
+  /** The offset at which the log ended before the batch. */
+  readonly offset: number
+  /** The base offset of the batch's segment. */
+  readonly segmentOffset: number
+  /** The position of the batch in its segment. */
+  readonly batchPosition: number
+  /** The position of `bytes` in that segment. */
+  readonly position: number
+  readonly bytes: Uint8Array
+}
+
+/** Makes each batch whole and durable whose start is in the log's files. Throws DiskError. */
+export function* completeBatches(disk: Disk, directory: string, ends: readonly BatchEnd[]): Coroutine {
+  for (const { offset, segmentOffset, batchPosition, position, bytes } of ends) {
+    const path = join(directory, segmentFileName(segmentOffset, LOG_SUFFIX))
+    if (!disk.exists(path)) continue
+    const startSize = position - batchPosition
+    const batch = new Uint8Array(startSize + bytes.length)
+    if ((yield* readingPath(disk, path, batch.subarray(0, startSize), batchPosition)) < startSize) continue
+    batch.set(bytes, startSize)
+    const cursor = cursorOver(batch)
+    if (!cursor.next() || cursor.size < batch.length || !cursor.verifyCrc() || cursor.lastOffset < offset) continue
+    withFile(disk, path, 'write', (file) => file.writeSync([bytes], position))
+    yield syncOfPath(disk, path)
+  }
+}
