@@ -357,25 +357,26 @@ export class LogSync implements Syncable, JournaledLog {
     const { blockSize } = deferralBuffers
     const position = Math.floor((writing.writtenSize - 1) / blockSize) * blockSize
     const offset = addFrom(record, this.#log, position)
-    this.#entered(offset, writtenEndOffset, true)
+    this.#entered(offset, writtenEndOffset)
     commits.countSync()
     this.#startRun(done, { position, offset })
     return writtenEndOffset
   }
 
-  #entered(baseOffset: number, endOffset: number, isSplit = false): number {
+  #entered(baseOffset: number, endOffset: number): number {
     this.#journal!.erasure.onEntry(this, baseOffset)
     if (baseOffset < this.#removedEndOffset) this.recordsRemoved(this.#removedEndOffset)
     this.#isWaitingForRecord = false
-    this.#entries!.added({ baseOffset, endOffset, isSplit })
+    this.#entries!.added(baseOffset, endOffset)
     return endOffset
   }
 
+  /** The fsync that `syncBlocks` has started is handled first, because the entry depends on it. */
   onJournaled(): void {
     this.finishSync()
     const entries = this.#entries!
     const durable = this.#durableEndOffset
-    const { baseOffset, endOffset } = entries.succeeded(durable)
+    const { baseOffset, endOffset } = entries.succeeded()
     if (this.#isStopped) return
     if (!entries.hasGap(durable)) {
       if (baseOffset > durable) {
@@ -505,6 +506,7 @@ export class LogSync implements Syncable, JournaledLog {
 
   #finishRun(run: SyncRun): void {
     const { error } = run
+    if (run.isSplit && (error !== null || run.isCapped)) this.#entries!.distrust()
     if (error?.reason === 'exhausted') this.#retry(error)
     this.#runs = this.#runs.length > 1 ? this.#runs.slice(1) : NO_RUNS
     if (error === null && run.check !== null && !this.#isAbandoned) this.#environment.host.verify?.(run.check)

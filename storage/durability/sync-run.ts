@@ -25,6 +25,9 @@ export class SyncRun {
   /** Only in the simulation: what must hold if the run succeeds. */
   check: SyncCheck | null = null
   hasEnded = false
+  isCapped = false
+  /** The run leaves the last bytes of its segment to a journal record (journal/batch-ends.ts). */
+  isSplit = false
   readonly covered: Unsynced
   readonly sidePaths: readonly string[]
   readonly #disk: Disk
@@ -58,6 +61,7 @@ export class SyncRun {
   cap(offset: number): void {
     if (offset < this.endOffset) this.endOffset = offset
     this.check = null
+    this.isCapped = true
   }
 
   /** Closes the index files before they are renamed or removed. Their fsyncs still complete. */
@@ -80,6 +84,7 @@ export class SyncRun {
   /** With `end`, the run has one segment, whose deferred bytes from that position on stay in memory. */
   start(isOverlapping: boolean, end?: number): void {
     this.#isOverlapping = isOverlapping
+    this.isSplit = end !== undefined
     // One extra count until all fsyncs have started, because the last completion starts the next phase.
     this.#pendingCount = 1
     for (const segment of this.covered.segments) this.#syncSegment(segment, end ?? segment.output.deferred?.end ?? 0)

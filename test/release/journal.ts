@@ -1,8 +1,9 @@
 // The latest release and then this checkout run on one data directory, and each turn ends with a real power failure
 // under load. So this checkout replays the release's journal, and its own. Needs root, Python and loop devices.
 //
-//   unshare --mount node --conditions=milena-source test/release/journal.ts
+//   unshare --mount node --conditions=milena-source test/release/journal.ts [xfs|ext4]
 //
+// With a file system, this checkout takes all turns, and the load keeps the disk at its limit.
 // Without its own mounts, another test's namespace could copy the disk's, and keep it shut down at the next mount.
 
 import assert from 'node:assert/strict'
@@ -10,29 +11,33 @@ import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readRecords } from '../../protocol/records/record.ts'
+import { countSplitLogs } from '../clients/cluster/batch-ends.ts'
 import { PowerDisk } from '../clients/cluster/power-disk.ts'
 import { until } from '../harness/until.ts'
 import { build, buildRelease, CURRENT, serve, stop } from './builds.ts'
 import { Client } from './client.ts'
 
+const limited = process.argv[2]
 const TOPIC = 'orders'
 const PARTITIONS = 8
 const TURNS = 6
-const RELEASED_TURNS = 3
+const RELEASED_TURNS = limited ? 0 : 3
 /** Records that share a sector's page, that cross pages, and that together go to the thread pool. */
 const VALUE_SIZES = [10, 700, 10, 5000, 30_000, 30_000]
 /** The journal's files have 4 MiB each, so a turn overwrites earlier generations. */
 const SETTINGS = ['milena.journal.after.syncs=0', 'milena.journal.size=8388608']
-const RECORDS_PER_TURN = 1500
+const RECORDS_PER_TURN = limited ? 5000 : 1500
+const PRODUCERS_PER_PARTITION = limited ? 4 : 1
 
-const [released] = await Promise.all([buildRelease('latest'), build(CURRENT)])
+const [released] = await Promise.all([limited ? CURRENT : buildRelease('latest'), build(CURRENT)])
 const root = mkdtempSync(join(tmpdir(), 'milena-journal-'))
-const disk = new PowerDisk(join(root, 'disk'))
+const disk = new PowerDisk(join(root, 'disk'), limited)
 const data = join(disk.path, 'data')
 /** By partition and offset. */
 const acknowledged = Array.from({ length: PARTITIONS }, () => new Map<number, string>())
 const journaledCounts = new Map([released, CURRENT].map((checkout) => [checkout, 0]))
 let count = 0
+let splitCount = 0
 
 async function valuesOf(client: Client, partition: number): Promise<string[]> {
   const values: string[] = []
@@ -82,7 +87,9 @@ try {
       else await assertKept(client)
       if (turn === TURNS) break
       const endCount = count + RECORDS_PER_TURN
-      const producers = acknowledged.map((_, index) => produceForever(broker.port, index))
+      const producers = Array.from({ length: PARTITIONS * PRODUCERS_PER_PARTITION }, (_, index) =>
+        produceForever(broker.port, index % PARTITIONS),
+      )
       await Promise.race([...producers, until('the records are acknowledged', () => count >= endCount)])
       broker.child.kill('SIGSTOP')
       await disk.cutPower()
@@ -91,6 +98,7 @@ try {
       await stop(broker, 'SIGKILL')
     }
     await disk.restorePower()
+    if (limited) splitCount += countSplitLogs(data, TOPIC)
     journaledCounts.set(checkout, journaledCounts.get(checkout)! + countJournaledAlone())
   }
 } finally {
@@ -99,6 +107,8 @@ try {
 }
 const counts = [...journaledCounts.values()]
 assert.ok(!counts.includes(0), 'no power failure has left a record in the journal alone')
+if (limited) assert.ok(splitCount > 0, 'no power failure has left a log that ends within a batch')
 process.stdout.write(
-  `journal: ${count} records; logs that the release and this checkout left to the replay: ${counts}\n`,
+  `journal: ${count} records; logs that the release and this checkout left to the replay: ${counts}; ` +
+    `logs that ended within a batch: ${splitCount}\n`,
 )

@@ -35,8 +35,10 @@ const SMALL_SIZE = 32 * 1024
 const SAMPLE_COUNT = 8
 /** The bytes of a disk's throughput that pay for one operation. A cloud's default volume allows one for every 41 KiB. */
 const SIZE_PER_OPERATION = 51 * 1024
-/** A round may spend the operations of this time, so the next one waits no longer. */
+/** A round may spend the operations of this time in advance, so the next one waits no longer. */
 const ROUND_BUDGET_MS = 6
+/** A round of many logs takes long, so the next one may also spend what this much of that time has left unused. */
+const SAVED_BUDGET_MS = 25
 
 export class SyncPacer {
   readonly #host: Pick<Host, 'clock' | 'disk'>
@@ -73,8 +75,10 @@ export class SyncPacer {
   charge(): void {
     const nowMs = this.#host.clock.monotonic()
     const intervalMs = this.#intervalMs
-    const depthMs = this.isThroughputLimited ? ROUND_BUDGET_MS : SEGMENT_BURST_COUNT * intervalMs
-    this.#emptyAtMs = Math.min(Math.max(this.#emptyAtMs, nowMs), nowMs + depthMs) + intervalMs
+    const { isThroughputLimited } = this
+    const earliestMs = nowMs - (isThroughputLimited ? SAVED_BUDGET_MS : 0)
+    const latestMs = nowMs + (isThroughputLimited ? ROUND_BUDGET_MS : SEGMENT_BURST_COUNT * intervalMs)
+    this.#emptyAtMs = Math.min(Math.max(this.#emptyAtMs, earliestMs), latestMs) + intervalMs
   }
 
   get isThroughputLimited(): boolean {

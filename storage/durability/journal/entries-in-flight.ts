@@ -3,13 +3,11 @@
 //   … durable │ first entry │ second entry │ … │ the next entry begins here
 //
 // Their results arrive in that order. Recovery stops at a gap, so after a failed write neither the later entries nor
-// any new one counts until the log's own files have closed the gap. So it is if the fsync before a batch end has failed.
+// any new one counts until the log's own files have closed the gap. So it is if a batch end lacks its segment's fsync.
 
 interface Entry {
   baseOffset: number
   endOffset: number
-  /** The entry begins with a batch end, and an fsync of the segment must supply what comes before. */
-  readonly isSplit: boolean
 }
 
 export class EntriesInFlight {
@@ -32,21 +30,24 @@ export class EntriesInFlight {
     return durableEndOffset < this.#gapEndOffset
   }
 
-  added(entry: Entry): void {
-    this.#entries.push(entry)
-    this.endOffset = entry.endOffset
+  added(baseOffset: number, endOffset: number): void {
+    this.#entries.push({ baseOffset, endOffset })
+    this.endOffset = endOffset
   }
 
   /** The oldest entry has been fsynced. */
-  succeeded(durableEndOffset: number): Readonly<Entry> {
-    const entry = this.#entries.shift()!
-    if (entry.isSplit && entry.baseOffset > durableEndOffset) this.#gapEndOffset = this.endOffset
-    return entry
+  succeeded(): Readonly<Entry> {
+    return this.#entries.shift()!
   }
 
   /** The oldest entry could not be written. */
   failed(): void {
     this.#entries.shift()
+    this.distrust()
+  }
+
+  /** No entry so far may count. */
+  distrust(): void {
     this.#gapEndOffset = this.endOffset
   }
 

@@ -1,4 +1,5 @@
-// An ext4 file system that can hang and lose power. Needs root, Python, gcc, and the mount namespace of network.ts.
+// A file system that can hang and lose power. Needs root, Python, gcc, and the mount namespace of network.ts. A limit of
+// its throughput needs the kernel's blkio controller, and XFS needs xfsprogs.
 
 import { rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -6,7 +7,10 @@ import { retried } from '../../harness/until.ts'
 import { run } from '../harness.ts'
 
 const SIZE = '4G'
-/** EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH: neither data nor the journal is written any more. */
+/** A little more than the least rate that the broker takes for a limit, so that a light load reaches it. */
+const LIMITED_BYTES_PER_SECOND = 24_000_000
+const THROTTLE = '/sys/fs/cgroup/blkio/blkio.throttle.write_bps_device'
+/** EXT4_IOC_SHUTDOWN with NOLOGFLUSH, which XFS shares: neither data nor the journal is written any more. */
 const SHUT_DOWN = "import fcntl, os, struct, sys; fcntl.ioctl(os.open(sys.argv[1], 0), 0x8004587D, struct.pack('I', 2))"
 
 /** The environment in which a process notices that a disk in the directory `root` hangs. etcd never does. */
@@ -18,18 +22,21 @@ export async function hangingEnvironment(root: string): Promise<string[]> {
 
 export class PowerDisk {
   readonly path: string
+  /** xfs or ext4, for a disk of limited throughput. */
+  readonly #limited: string | undefined
   #isMounted = false
   #device = 0
 
-  constructor(path: string) {
+  constructor(path: string, limited?: string) {
     this.path = path
+    this.#limited = limited
   }
 
   /** Mounts an empty file system, in place of any earlier one. */
   async create(): Promise<void> {
     await this.unmount()
     await run('truncate', ['-s', SIZE, `${this.path}.img`])
-    await run('mkfs.ext4', ['-q', '-F', `${this.path}.img`])
+    await run(`mkfs.${this.#limited ?? 'ext4'}`, ['-q', this.#limited === 'xfs' ? '-f' : '-F', `${this.path}.img`])
     await this.#mount()
     await run('chmod', ['700', this.path])
   }
@@ -53,6 +60,7 @@ export class PowerDisk {
   async unmount(): Promise<void> {
     if (!this.#isMounted) return
     rmSync(this.#hangFlag, { force: true })
+    this.#throttle(0)
     // The children of a killed process keep their files open for a moment longer.
     await retried(() => run('umount', [this.path]))
     this.#isMounted = false
@@ -66,5 +74,13 @@ export class PowerDisk {
     await run('mount', ['--mkdir', '-o', 'loop', `${this.path}.img`, this.path])
     this.#isMounted = true
     this.#device = statSync(this.path).dev
+    this.#throttle(LIMITED_BYTES_PER_SECOND)
+  }
+
+  /** It concerns this loop device alone. 0 lifts the limit. */
+  #throttle(bytesPerSecond: number): void {
+    if (this.#limited === undefined) return
+    const [major, minor] = [(this.#device >> 8) & 0xfff, (this.#device & 0xff) | ((this.#device >> 12) & 0xfff00)]
+    writeFileSync(THROTTLE, `${major}:${minor} ${bytesPerSecond}`)
   }
 }

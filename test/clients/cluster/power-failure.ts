@@ -5,6 +5,7 @@
 //   node --conditions=milena-source test/clients/cluster/power-failure.ts [--partitions 1000] [--dead 1,2,3]
 //     [--defaults | --replicas 3 --min-isr 2] [--archives FOLDER [--init]] [--new-disks 1,2,3]
 //     [--copiers] [--crashed 2,3,1] [--crash-ms 2000] [--changes all | --changes learner:leader,removed:other]
+//     [--limited xfs|ext4]
 //
 //   --defaults    the nodes have only their ids and addresses, and the topic only its number of partitions
 //   --archives    the secured cluster of archive-cluster.ts; FOLDER is that of `npm run release`
@@ -14,6 +15,7 @@
 //   --crashed     for each dead node, the one that has crashed already, --crash-ms before the fsyncs begin to hang
 //   --changes     in place of --dead: four nodes have a dynamic quorum, and the power fails while a voter is added or
 //                 removed. Each pair names the moment and the node that stays dead (power-changes.ts). No fsync hangs
+//   --limited     the disks have this file system, and the load keeps them at their limit; use about 12 partitions
 //
 // It prints how long after the start of the two nodes all partitions take writes. Needs root and gcc.
 
@@ -30,6 +32,7 @@ import { jars } from '../java/kafka.ts'
 import { python } from '../python/suite.ts'
 import { kafkajs } from './access.ts'
 import { archiveCluster } from './archive-cluster.ts'
+import { countSplitLogs } from './batch-ends.ts'
 import { COPIES, Copiers } from './copiers.ts'
 import { assertNone } from './history.ts'
 import { initCluster } from './init-cluster.ts'
@@ -45,6 +48,8 @@ const IDS = [1, 2, 3]
 const PAUSE_MS = 200
 /** Below the 5 s after which the nodes react to a hung disk. */
 const HANG_MS = 1000
+/** A broker needs about a second to notice its disk's limit. */
+const SATURATION_MS = 4000
 const REBUILD_PROPERTIES = ['enable=true', 'delay.ms=5000', 'max.moves=100'].map((one) => `milena.auto.balance.${one}`)
 
 const { values } = parseArgs({
@@ -61,6 +66,7 @@ const { values } = parseArgs({
     crashed: { type: 'string' },
     'crash-ms': { type: 'string', default: '2000' },
     changes: { type: 'string' },
+    limited: { type: 'string' },
   },
 })
 const interruptions = values.changes === undefined ? undefined : parseInterruptions(values.changes)
@@ -75,7 +81,8 @@ const print = (line: string) => process.stdout.write(`${line}\n`)
 const partitionCount = Number(values.partitions)
 const ALL_PARTITIONS = [...Array(partitionCount).keys()]
 /** The partitions of each writer. */
-const WRITERS = IDS.map(() => ALL_PARTITIONS)
+const WRITERS = Array.from({ length: values.limited ? 6 : 3 }, () => ALL_PARTITIONS)
+const VALUE_SIZE = values.limited ? 15_000 : 100
 const report = new Report('power-failure')
 const root = mkdtempSync(join(tmpdir(), 'milena-power-'))
 const network = await PrivateNetwork.create()
@@ -89,19 +96,23 @@ const ofCheckout = interruptions ? dynamicCluster : voterCluster
 const ofArchives = values.init ? initCluster : archiveCluster
 const cluster = values.archives === undefined ? ofCheckout(site) : await ofArchives(site, values.archives)
 const { nodes, credentials } = cluster
-const disks = nodes.map(({ directory }) => new PowerDisk(directory))
+const disks = nodes.map(({ directory }) => new PowerDisk(directory, values.limited))
 const diskOf = (server: Server) => disks[nodes.indexOf(server)]!
 const copiers = values.copiers ? await Copiers.create(root, nodes, TOPIC) : undefined
 const programs = copiers?.processes ?? []
 const acknowledged = new Set<string>()
 let writeCount = 0
+let splitCount = 0
 
 const kafkaAt = (some: readonly MonitoredNode[], retries = 12) =>
   kafkajs({ addresses: some.map(({ address }) => address), credentials }, { retry: { retries } })
 
 async function writeTo(producer, partitions: readonly number[]): Promise<void> {
   const write = ++writeCount
-  const messages = partitions.map((partition) => ({ partition, value: `${write} ${partition} `.padEnd(100, 'x') }))
+  const messages = partitions.map((partition) => ({
+    partition,
+    value: `${write} ${partition} `.padEnd(VALUE_SIZE, 'x'),
+  }))
   await producer.send({ topic: TOPIC, acks: -1, messages })
   for (const { value } of messages) acknowledged.add(value)
 }
@@ -161,6 +172,7 @@ async function partitionsLedBy(id: number): Promise<number[]> {
 async function failUnderLoad(deadId: number, crashed: Server | undefined): Promise<void> {
   const fail = async () => {
     await Promise.all(programs.map((program) => program.start()))
+    if (values.limited) await sleep(SATURATION_MS)
     if (crashed !== undefined) await cutPower([crashed]).then(() => sleep(Number(values['crash-ms'])))
     for (const node of nodes) if (node.id !== deadId) diskOf(node).hang()
     await sleep(HANG_MS)
@@ -182,6 +194,7 @@ async function checkRecords(at: readonly MonitoredNode[]): Promise<void> {
 async function serveWithout(deadId: number): Promise<MonitoredNode[]> {
   for (const disk of disks) await disk.restorePower()
   const survivors = nodes.filter(({ id }) => id !== deadId)
+  if (values.limited) splitCount += survivors.reduce((sum, node) => sum + countSplitLogs(node.directory, TOPIC), 0)
   const startMs = performance.now()
   await Promise.all(survivors.map((node) => node.start()))
   const writeToAll = (producer) => writeTo(producer, ALL_PARTITIONS)
@@ -256,6 +269,8 @@ try {
     if (report.failed === 0) await report.check(`node ${id} fills a new disk`, () => replaceDisk(nodes[id - 1]!))
   }
   await report.check('all records are there in the end', () => checkRecords(nodes))
+  if (values.limited)
+    await report.check(`${splitCount} logs have ended within a batch`, () => assert.ok(splitCount > 0))
   await cluster.checkAfter?.(report)
 } finally {
   await Promise.all([...programs, ...nodes].map((server) => server.kill()))

@@ -4,7 +4,6 @@ import { chooseSync, type SyncChoice, type SyncConditions } from '../../../stora
 const atRest: SyncConditions = {
   isAwaited: false,
   fitsJournal: false,
-  avoidsSecondWrite: false,
   mayOverlap: false,
   isSyncing: false,
   isQueued: false,
@@ -28,13 +27,7 @@ const free = { isSyncing: false, isQueued: false }
 const large = { isAwaited: true, fitsJournal: false, mayOverlap: false }
 
 t.test('awaited bytes that fit the journal go there, whatever the own files are doing', async (t) => {
-  t.strictSame(choices({ isAwaited: true, fitsJournal: true, avoidsSecondWrite: false }), ['journal'])
-})
-
-t.test('awaited bytes that avoid the second write are treated like those that do not fit the journal', async (t) => {
-  const avoiding = { isAwaited: true, fitsJournal: true, avoidsSecondWrite: true }
-  t.strictSame(choices({ ...avoiding, ...free }), ['at once', 'group commit'])
-  t.strictSame(choices({ ...avoiding, isSyncing: true, mayOverlap: false }), ['nothing'])
+  t.strictSame(choices({ isAwaited: true, fitsJournal: true }), ['journal'])
 })
 
 t.test('other awaited bytes get into the next round, once', async (t) => {

@@ -1,4 +1,5 @@
-// The scenarios that append: across rolls with fsyncs of the segments, and through a journal that fills up.
+// The scenarios that append: across rolls with fsyncs of the segments, through a journal that fills up, and in whole
+// blocks on a disk at its limit.
 
 import { strict as assert } from 'node:assert'
 import type { Scenario } from '../../sim/every-call.ts'
@@ -64,6 +65,40 @@ export const journal: Scenario = {
     return stored.trial(operate, async ([fault]) => {
       if (fault === 'kill') assert.notEqual(journalRecordCount, 0, 'the journal is used')
       for (const [partition, log] of stored.logs.entries()) await checkAppended(stored, log, counts[partition]!, size)
+      await stored.checkSound()
+    })
+  },
+}
+
+export const wholeBlocks: Scenario = {
+  name: 'wholeBlocks',
+  async prepare(seed) {
+    const size = 2100
+    const stored = new StoredLog(seed, { segmentBytes: 9000 }, { journalSize: 65_536, journalAfterSyncs: 0 })
+    Object.assign(stored.node.disk.options, { blockSize: 512, limitBytesPerMs: 125_000 })
+    const { log, simulation } = await stored.open()
+    log.listener = { mayDefer: () => true, onWritten() {}, onDurable() {}, onFailed() {} }
+    let count = 0
+    let splitCount = 0
+    const appendUpTo = async (end: number) => {
+      for (; count < end; count++) {
+        await stored.append(batchAt(count, size))
+        if (log.segments.at(-1)!.output.deferred?.position % 512 === 0) splitCount++
+      }
+    }
+    await appendUpTo(1)
+    await simulation.run(2000)
+    let isComplete = false
+    const operate = async () => {
+      await appendUpTo(7)
+      count = 6
+      await simulation.complete(log.truncateLater(count, () => {}))
+      await appendUpTo(10)
+      isComplete = true
+    }
+    return stored.trial(operate, async ([fault]) => {
+      if (fault === 'kill' && isComplete) assert.ok(splitCount >= 5, `only ${splitCount} appends were split`)
+      await checkAppended(stored, stored.log, count, size)
       await stored.checkSound()
     })
   },

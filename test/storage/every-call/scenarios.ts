@@ -1,7 +1,7 @@
 // The storage scenarios of test/sim/every-call.ts, each with the fact that it shows.
 
 import type { Scenario } from '../../sim/every-call.ts'
-import { journal, roll } from './appends.ts'
+import { journal, roll, wholeBlocks } from './appends.ts'
 import { patch, rewrite } from './repairs.ts'
 import { skippedBatch } from './skipped-batches.ts'
 import { compaction, trim } from './swaps.ts'
@@ -14,6 +14,7 @@ export const SCENARIOS: readonly (readonly [fact: string, Scenario])[] = [
   ['so does the restart of a log at a later offset', restart],
   ['a roll keeps the acknowledged records, their producer and their epochs', roll],
   ['the journal keeps the acknowledged records of all its logs', journal],
+  ['whole blocks and their batch ends keep them through rolls and a truncation', wholeBlocks],
   ['a repair in place can be finished', patch],
   ['a repair by a new segment can be finished', rewrite],
   ['the retry of a batch that recovery has skipped is not stored again', skippedBatch],

@@ -29,6 +29,8 @@ export interface Setting {
   /** `young`: only the journal has the records durably. `compacted`: with gaps, and with a start inside a batch. */
   readonly log: 'empty' | 'young' | 'compacted'
   readonly metadataVersion?: number
+  /** The disks are at their limit, so the log ends within a batch whose last bytes are in the journal. */
+  readonly isAtLimit?: boolean
 }
 
 export class Moving {
@@ -43,14 +45,16 @@ export class Moving {
     this.nodes = new Nodes(seed)
   }
 
-  static async with({ log, metadataVersion }: Setting, seed?: number): Promise<Moving> {
+  static async with({ log, metadataVersion, isAtLimit }: Setting, seed?: number): Promise<Moving> {
     const moving = new Moving(seed)
     if (metadataVersion !== undefined) formatAtVersion(moving.node.host.disk, '/m', metadataVersion)
+    if (isAtLimit) Object.assign(moving.node.disk.options, { blockSize: 16, limitBytesPerMs: 125_000 })
     await moving.start()
     await moving.client.createTopic('t', 1, log === 'compacted' ? COMPACTED : {})
     await moving.simulation.run(100)
     if (log === 'compacted') await moving.#compact()
     if (log !== 'empty') for (const key of ['x', 'y', 'z']) await moving.put(key)
+    if (isAtLimit) assert.equal(moving.log!.recoveryPoint, moving.log!.durableEndOffset - 1)
     assert.equal(moving.place, SOURCE)
     return moving
   }

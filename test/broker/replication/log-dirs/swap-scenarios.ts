@@ -51,6 +51,7 @@ const CASES: Record<string, Case> = {
   failedTarget: { log: 'compacted', operate: moveAndWrite, failed: TARGET },
   oldMetadata: { log: 'young', operate: moveAndWrite, metadataVersion: BEFORE_DIRECTORIES },
   oldMetadataFailedTarget: { log: 'young', operate: moveAndWrite, metadataVersion: BEFORE_DIRECTORIES, failed: TARGET },
+  atLimit: { log: 'compacted', operate: moveBack, isAtLimit: true },
   replacement: { log: 'young', operate: replace },
   compactedReplacement: { log: 'compacted', operate: replace },
 }

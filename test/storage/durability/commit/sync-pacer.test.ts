@@ -1,4 +1,4 @@
-// When the disk's throughput counts as the limit, and which logs may then fsync their own segments.
+// When the disk's throughput counts as the limit, and how many operations the rounds then get.
 
 import t from 'tap'
 import { SyncPacer } from '../../../../storage/durability/commit/sync-pacer.ts'
@@ -58,17 +58,22 @@ t.test('a stall now and then costs one period each time', async (t) => {
   for (let count = 0; count < 3; count++) t.same([saturate(), saturate(), run(500, 500_000, 500)], [true, true, false])
 })
 
-t.test('the budget of operations goes to the logs with the most pending bytes', async (t) => {
-  const { time, pacer, saturate } = setUp()
-  saturate()
-  const counts = { 4000: 0, 20000: 0, 60000: 0 }
-  for (let step = 0; step < 20_000; step++) {
-    time.nowMs += 0.5
-    for (const size of Object.keys(counts)) {
-      if (!pacer.prefersSegment(Number(size))) continue
-      pacer.charge()
-      counts[size]++
+t.test("the budget of operations follows the disk's throughput, and no round waits over 6 ms", async (t) => {
+  const operationsPerSecond = (size: number) => {
+    const { time, pacer, run } = setUp()
+    run(500, size, 5)
+    let count = 0
+    for (const endMs = time.nowMs + 10_000; time.nowMs < endMs; time.nowMs += Math.max(1, pacer.roundDelayMs)) {
+      for (; pacer.hasBudget; count++) pacer.charge()
+      if (pacer.roundDelayMs > 6) t.fail(`a round waits ${pacer.roundDelayMs} ms`)
     }
+    return Math.round(count / 1000) * 100
   }
-  t.same([counts[4000], counts[20000] < 20, Math.round(counts[60000] / 1000)], [0, true, 13], JSON.stringify(counts))
+  t.same([operationsPerSecond(625_000), operationsPerSecond(1_250_000)], [2400, 4800])
+})
+
+t.test('no round waits on a disk that is not at its limit', async (t) => {
+  const { pacer } = setUp()
+  for (let count = 0; count < 100; count++) pacer.charge()
+  t.equal(pacer.roundDelayMs, 0)
 })

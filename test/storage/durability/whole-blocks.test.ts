@@ -1,0 +1,125 @@
+// On a disk at its limit, busy logs fsync the whole blocks of their segments, and the journal takes all other bytes.
+
+import t from 'tap'
+import { LARGE, listener, segmentPath, setUp } from './busy-log.ts'
+import { append, id, losePower, open, valuesOf } from './journal/journaled-logs.ts'
+
+const BLOCK_SIZE = 4096
+const pathOf = (partition: number) => segmentPath.replace('topic-0', `topic-${partition}`)
+
+/** Eight busy logs beside a quiet one, on a disk whose fsyncs take `fsyncMs` under their load, and 1 ms otherwise. */
+async function loaded(fsyncMs: number) {
+  const world = await setUp({ journalSize: 64 << 20 })
+  const { simulation, node, openLog } = world
+  const busy = Array.from({ length: 8 }, (_, index) => Object.assign(openLog(index + 1), { listener }))
+  node.disk.options.writeLatencyMs = [0.1, 0.1]
+  node.disk.options.syncLatencyMs = [fsyncMs, fsyncMs]
+  const round = async () => {
+    for (const log of busy) append(log, `${log.logEndOffset}`, 64_000)
+    await simulation.run(10)
+  }
+  for (let count = 0; count < 120; count++) await round()
+  /** For each busy log, whether its file ends with a whole block. */
+  const areWhole = () => busy.map(({ partition }) => node.disk.file(pathOf(partition)).size % BLOCK_SIZE === 0)
+  return { ...world, busy, round, areWhole }
+}
+
+/** One busy log whose directory is durable, on a disk that counts as at its limit. */
+async function limited(limitBytesPerMs = 125_000) {
+  const world = await setUp()
+  await world.add(LARGE, 50)
+  await world.add(0)
+  world.node.disk.options.limitBytesPerMs = limitBytesPerMs
+  return world
+}
+
+t.test('on a saturated disk, segments get whole blocks, and a power failure loses none of the rest', async (t) => {
+  const { node, log, values, add, busy, round, areWhole } = await loaded(8)
+  for (let count = 0; count < 10; count++) await round()
+  t.same(areWhole(), Array(8).fill(true))
+  t.ok(busy.every((each) => each.durableEndOffset === 130 && each.recoveryPoint === 129))
+  await add(100, 9)
+  t.equal(log.durableEndOffset, values.length)
+  losePower(node)
+  const reopened = open(node)
+  t.same(valuesOf(reopened.log(0)), values)
+  t.ok(busy.every(({ partition }) => valuesOf(reopened.log(partition)).length === 130))
+  t.same(reopened.directory.setAside.list(), [])
+})
+
+t.test('on a disk that keeps up, the same load goes to the journal whole', async (t) => {
+  t.same((await loaded(2)).areWhole(), Array(8).fill(false))
+})
+
+t.test('once the load has ended, an append of the same size takes one fsync, and does not wait', async (t) => {
+  const { simulation, commits, busy, add } = await loaded(8)
+  await simulation.run(1000)
+  await add(100)
+  const { startedCount } = commits
+  append(busy[0], 'late', 40_000)
+  await simulation.run(8.5)
+  t.same([commits.startedCount - startedCount, busy[0].durableEndOffset], [1, 121])
+})
+
+t.test('a round waits for its budget, and one fsync then covers what has gathered', async (t) => {
+  const { node, log, commits, values, add } = await limited(20_000)
+  Object.assign(node.disk.options, { writeLatencyMs: [0.1, 0.1], syncLatencyMs: [0.5, 0.5] })
+  const { startedCount } = commits
+  for (let count = 0; count < 500; count++) await add(13_000, 1)
+  await add(0)
+  // The budget is 383 operations per second, and a round takes two.
+  t.equal(Math.round((commits.startedCount - startedCount) / 50), 4)
+  t.same([log.durableEndOffset, log.recoveryPoint >= values.length - 8], [values.length, true])
+})
+
+t.test('the end of a batch does not count without the fsync of its start', async (t) => {
+  const { node, log, values, add, recovered } = await limited()
+  node.disk.fault = (call, path) => (call === 'write' && path === segmentPath ? 'full' : null)
+  await add(20_000, 50)
+  t.equal(log.durableEndOffset, values.length - 1)
+  node.disk.fault = null
+  await add(0, 200)
+  t.equal(log.durableEndOffset, values.length)
+  t.same(recovered(), values)
+})
+
+t.test('the end of a batch is not joined to a start that differs', async (t) => {
+  const { node, add, fileSize } = await limited()
+  await add(20_000)
+  losePower(node)
+  const size = fileSize()
+  node.disk.flipBit(segmentPath, size - 1, 0)
+  const { journal } = open(node).directory
+  for (const step of journal.completeBatches(id, 0, '/data/topic-0')) step.inLoop()
+  t.same([size % BLOCK_SIZE, fileSize()], [0, size])
+})
+
+t.test('a torn fsync leaves the batch that the round before has split', async (t) => {
+  const { values, add, recovered } = await limited()
+  await add(20_000)
+  // The journal's record is durable after 1 ms, while the segment's write takes 5 ms.
+  await add(20_000, 3)
+  t.same(recovered(), values.slice(0, -1))
+})
+
+t.test('a log that becomes stray after a power failure gets the end of its last batch', async (t) => {
+  const { simulation, node, log, add, fileSize } = await limited()
+  await add(20_000)
+  const { size } = log
+  losePower(node)
+  t.ok(fileSize() < size)
+  const { directory } = open(node)
+  directory.markStray('topic', 0)
+  const [stray] = directory.setAside.list()
+  const { batches } = await simulation.complete(directory.setAside.read(stray.id, 0, 1 << 20))
+  t.equal(batches.length, size)
+})
+
+t.test('a clean stop leaves every byte in the segment, for Kafka', async (t) => {
+  const { simulation, node, directory, log, add, fileSize } = await limited()
+  await add(20_000)
+  const { size } = log
+  await simulation.complete(directory.close(1))
+  losePower(node)
+  t.equal(fileSize(), size)
+})
