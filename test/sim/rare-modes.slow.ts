@@ -10,7 +10,7 @@ const run = (seed: number, ...modes: string[]) =>
 await t.test('the modes take effect, and a run without them is the same before and after', async (t) => {
   const [sizes, plain] = [{ ...INITIAL_SIZES }, await run(1, 'noRareModes')]
   // A single run may open no file during its shortages.
-  let missing = ['refusedOpens', 'ownFsyncs', 'tinySizes']
+  let missing = ['refusedOpens', 'splitFsyncs', 'tinySizes']
   for (let seed = 1; seed <= 10 && missing.length > 0; seed++) {
     const counts = await run(seed, 'failedOpens', 'saturatedDisk', 'tinySizes')
     missing = missing.filter((name) => !(counts[name] > 0))

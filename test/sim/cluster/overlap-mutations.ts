@@ -5,8 +5,8 @@ const inCrashes = { workloads: [], faults: [], test: 'test/storage/durability/jo
 export const OVERLAP_MUTATIONS = {
   'overlapping journal records count in their order': {
     file: 'storage/durability/journal/journal-writer.ts',
-    original: "while (this.#inFlight[0]?.state === 'ended') this.#inFlight.shift()!.report()",
-    broken: 'slot.report()',
+    original: 'slot.record.size)\n    this.#reportEnded()',
+    broken: 'slot.record.size)\n    slot.report()',
     ...inCrashes,
     test: 'test/storage/durability/overlapping-syncs.test.ts',
   },
@@ -16,6 +16,13 @@ export const OVERLAP_MUTATIONS = {
     broken: 'true ? this.#open()',
     ...inCrashes,
     test: 'test/storage/durability/journal/write-slot.test.ts',
+  },
+  'the end of a batch counts only with the fsync of its start': {
+    file: 'storage/durability/log-sync.ts',
+    original: 'this.#entries!.distrust()',
+    broken: '{}',
+    ...inCrashes,
+    test: 'test/storage/durability/whole-blocks.test.ts',
   },
   'overlapping fsyncs of a log count in their order': {
     file: 'storage/durability/log-sync.ts',

@@ -5,7 +5,8 @@ import { strict as assert } from 'node:assert'
 import type { Host } from '../../../host/host.ts'
 import { INITIAL_SIZES } from '../../../host/memory/initial-sizes.ts'
 import { SeededRandom } from '../../../host/simulated/random.ts'
-import { SyncPacer } from '../../../storage/durability/commit/sync-pacer.ts'
+import { ThroughputLimit } from '../../../storage/durability/commit/throughput-limit.ts'
+import { LogSync } from '../../../storage/durability/log-sync.ts'
 import { type FaultyCluster, withCluster } from '../faulty-cluster.ts'
 
 type Counts = Record<string, number>
@@ -107,21 +108,22 @@ function failOpens(cluster: FaultyCluster, random: SeededRandom, counts: Counts)
   return () => cluster.faultListeners.delete(beginShortage)
 }
 
-/** The pacer takes the disks for saturated in three of four periods, so fsyncs of segments mix with the journal's. */
+/** The disks count as at their limit in three of four periods, so fsyncs of whole blocks mix with whole entries. */
 function saturateDisks({ simulation }: FaultyCluster, random: SeededRandom, counts: Counts): () => void {
-  const original = Object.getOwnPropertyDescriptors(SyncPacer.prototype)
-  const [periodMs, ownChance] = [random.pick([5, 100, 1000]), random.pick([0.2, 0.5, 0.9])]
-  counts['ownFsyncs'] = 0
-  const prefersSegment = () => {
-    const prefers = random.chance(ownChance)
-    if (prefers) counts['ownFsyncs']!++
-    return prefers
+  const original = Object.getOwnPropertyDescriptors(ThroughputLimit.prototype)
+  const { syncBlocks } = LogSync.prototype
+  const [periodMs, limit] = [random.pick([5, 100, 1000]), random.pick([20_000, 125_000, 1_000_000])]
+  const get = () => (Math.floor(simulation.nowMs / periodMs) % 4 > 0 ? limit : 0)
+  Object.defineProperty(ThroughputLimit.prototype, 'bytesPerMs', { get })
+  counts['splitFsyncs'] = 0
+  LogSync.prototype.syncBlocks = function (...given) {
+    counts['splitFsyncs']!++
+    return syncBlocks.apply(this, given)
   }
-  Object.defineProperties(SyncPacer.prototype, {
-    isThroughputLimited: { get: () => Math.floor(simulation.nowMs / periodMs) % 4 > 0 },
-    prefersSegment: { value: prefersSegment },
-  })
-  return () => Object.defineProperties(SyncPacer.prototype, original)
+  return () => {
+    Object.defineProperties(ThroughputLimit.prototype, original)
+    Object.assign(LogSync.prototype, { syncBlocks })
+  }
 }
 
 function shrinkSizes(_: FaultyCluster, random: SeededRandom): () => void {

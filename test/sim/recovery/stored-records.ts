@@ -139,9 +139,15 @@ export class StoredRecords {
       for (const { bytes, head } of inUse) journal.contents.addFile(bytes, head)
       this.#journals.set(directory + version, journal)
     }
-    return journal.contents
+    const whole = journal.contents
       .entriesOf(topic.id, 0)
       .flatMap(({ batches, endOffset }) => this.#parse(batches).filter(({ offset }) => offset < endOffset))
+    // The end of a batch counts only together with its start in a segment, which the checksum identifies.
+    const split = journal.contents.batchEndsOf(topic.id, 0).flatMap(({ batchPosition, position, bytes }) => {
+      const starts = this.#segments(directory, topic).map((file) => file[version].subarray(batchPosition, position))
+      return starts.flatMap((start) => this.#parse(Buffer.concat([start, bytes])))
+    })
+    return [...whole, ...split]
   }
 
   #parse(bytes: Uint8Array): Entry[] {
