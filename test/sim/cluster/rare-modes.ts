@@ -109,12 +109,14 @@ function failOpens(cluster: FaultyCluster, random: SeededRandom, counts: Counts)
 }
 
 /** The disks count as at their limit in three of four periods, so fsyncs of whole blocks mix with whole entries. */
-function saturateDisks({ simulation }: FaultyCluster, random: SeededRandom, counts: Counts): () => void {
+function saturateDisks(cluster: FaultyCluster, random: SeededRandom, counts: Counts): () => void {
   const original = Object.getOwnPropertyDescriptors(ThroughputLimit.prototype)
   const { syncBlocks } = LogSync.prototype
   const [periodMs, limit] = [random.pick([5, 100, 1000]), random.pick([20_000, 125_000, 1_000_000])]
-  const get = () => (Math.floor(simulation.nowMs / periodMs) % 4 > 0 ? limit : 0)
+  const get = () => (Math.floor(cluster.simulation.nowMs / periodMs) % 4 > 0 ? limit : 0)
   Object.defineProperty(ThroughputLimit.prototype, 'bytesPerMs', { get })
+  // A log needs three blocks to be split, which small records fill only if the blocks are tiny.
+  cluster.diskOptions = { ...cluster.diskOptions, blockSize: cluster.diskOptions.blockSize ?? 16 }
   counts['splitFsyncs'] = 0
   LogSync.prototype.syncBlocks = function (...given) {
     counts['splitFsyncs']!++
