@@ -484,7 +484,7 @@ export class LogSync implements Syncable, JournaledLog {
     // A run without new bytes may not have reached the device, and one with more files takes several fsyncs in a row.
     const showsLatency = size > 0 && syncCount === 1
     if (run.error !== null) for (const other of this.#runs) other.cap(0)
-    else if (showsLatency) this.#journal?.pacer.measure(startMs, size)
+    else if (showsLatency) this.#journal?.pacer.measure(startMs, size, 'segment')
   }
 
   /** On a full disk the epochs are written only if they `areNeeded`: retention waits for a rolled segment's fsync. */

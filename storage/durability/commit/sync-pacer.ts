@@ -60,12 +60,12 @@ export class SyncPacer {
   }
 
   /** An fsync of `size` bytes, which began at the monotonic time `startMs`, has just succeeded. */
-  measure(startMs: number, size: number): void {
+  measure(startMs: number, size: number, of: 'record' | 'segment'): void {
     const nowMs = this.#host.clock.monotonic()
     const elapsedMs = nowMs - startMs
     const latencyMs = this.#latencyMs
     const showsThroughput = size > SMALL_SIZE && latencyMs !== null && elapsedMs >= latencyMs
-    this.#throughputLimit.add(nowMs, size, showsThroughput ? elapsedMs - latencyMs : 0)
+    this.#throughputLimit.add(nowMs, size, showsThroughput ? elapsedMs - latencyMs : 0, of === 'segment')
     if (showsThroughput) return
     if (this.#samplesMs.push(elapsedMs) > SAMPLE_COUNT) this.#samplesMs.shift()
     this.#latencyMs = Math.min(...this.#samplesMs)

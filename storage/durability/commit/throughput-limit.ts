@@ -2,18 +2,17 @@
 // twice, to the journal and to a segment, then costs more than the operations that the journal saves.
 //
 // The fsyncs are judged in periods. The disk is saturated in a period if it spends half of it on transferring bytes.
+// The journal alone can give the segments half of the disk's rate. So the limit counts only while they get more.
 
 /** A disk that is throttled in slices of 100 ms shows its rate only over several of them. */
 const PERIOD_MS = 500
 /** A disk that is saturated at less than 20 MB/s is short of operations, or has only stalled. */
 const MIN_BYTES_PER_MS = 20_000
-/** The journal writes each byte twice, so it does as well up to about half of the limit. */
-const WORTHWHILE_FRACTION = 0.55
 /** Avoiding the second write may end the saturation, so the limit is remembered for this long after it. */
 const REMEMBERED_MS = 30_000
 /**
- * A disk that is saturated far below its limit has stalled, or lacks the operations for the segments' fsyncs. So the
- * next attempt follows at once, and each further one waits longer, up to this time.
+ * A busy disk whose segments get less has stalled, or is too slow at their fsyncs. So the next attempt follows at once,
+ * and each further one waits longer, up to this time.
  */
 const MAX_BACKOFF_MS = 60_000
 
@@ -25,6 +24,7 @@ export class ThroughputLimit {
   #backoffUntilMs = 0
   #periodStartMs: number
   #periodSize = 0
+  #segmentSize = 0
   /** The time of this period in which some fsync was transferring bytes, counted up to `#countedUntilMs`. */
   #transferMs = 0
   #countedUntilMs = 0
@@ -39,30 +39,34 @@ export class ThroughputLimit {
   }
 
   /** An fsync of `size` bytes has just ended. Its last `transferMs` were due to its size, and not to the latency. */
-  add(nowMs: number, size: number, transferMs: number): void {
+  add(nowMs: number, size: number, transferMs: number, isSegment: boolean): void {
     this.#periodSize += size
+    if (isSegment) this.#segmentSize += size
     if (transferMs > 0) {
       this.#transferMs += Math.min(transferMs, nowMs - this.#countedUntilMs)
       this.#countedUntilMs = nowMs
     }
     const periodMs = nowMs - this.#periodStartMs
     if (periodMs < PERIOD_MS) return
-    this.#judge(nowMs, this.#periodSize / periodMs, 2 * this.#transferMs >= periodMs)
+    this.#judge(nowMs, this.#periodSize / periodMs, this.#segmentSize / periodMs, 2 * this.#transferMs >= periodMs)
     this.#periodStartMs = nowMs
     this.#periodSize = 0
+    this.#segmentSize = 0
     this.#transferMs = 0
   }
 
-  #judge(nowMs: number, bytesPerMs: number, isSaturated: boolean): void {
+  #judge(nowMs: number, bytesPerMs: number, segmentBytesPerMs: number, isSaturated: boolean): void {
     if (isSaturated) this.#saturatedAtMs = nowMs
     if (this.#limitBytesPerMs === 0) {
       const isLimit = isSaturated && bytesPerMs >= MIN_BYTES_PER_MS && nowMs >= this.#backoffUntilMs
       if (isLimit) this.#limitBytesPerMs = bytesPerMs
-    } else if (bytesPerMs < WORTHWHILE_FRACTION * this.#limitBytesPerMs) {
+    } else if (2 * segmentBytesPerMs < this.#limitBytesPerMs) {
       this.#limitBytesPerMs = 0
-      if (isSaturated) this.#backOff(nowMs)
+      if (isSaturated || bytesPerMs >= MIN_BYTES_PER_MS) this.#backOff(nowMs)
     } else {
       this.#backoffMs = 0
+      // The first period may have begun before the load did.
+      this.#limitBytesPerMs += Math.max(0, bytesPerMs - this.#limitBytesPerMs) / 2
       if (nowMs - this.#saturatedAtMs >= REMEMBERED_MS) this.#limitBytesPerMs = 0
     }
   }

@@ -17,6 +17,7 @@ const COMPLETE_AFTER_FACTOR = 10
 
 export interface PreallocationOwner extends JournalStatus {
   readonly recordCount: number
+  readonly pacer: { readonly isThroughputLimited: boolean }
   /** The first part and the directory entries are durable. The owner moves to `open`. */
   onPrepared(): void
   onPrepareFailed(error: DiskError): void
@@ -53,10 +54,11 @@ export class JournalPreallocation {
 
   /** Continues a paused preallocation if the journal is busy enough, or short of room. Call it for each record. */
   resumeIfNeeded(): void {
-    const { state, recordCount } = this.#owner
+    const { state, recordCount, pacer } = this.#owner
     if (!this.#isPaused || state !== 'open') return
     const isBusy = recordCount >= COMPLETE_AFTER_FACTOR * this.#environment.options.journalAfterSyncs
-    if (!isBusy && !this.#files.isRoomShort) return
+    // On a disk at its limit, the zeros would take their bytes from the producers.
+    if ((!isBusy || pacer.isThroughputLimited) && !this.#files.isRoomShort) return
     this.#isPaused = false
     this.#writePart()
   }

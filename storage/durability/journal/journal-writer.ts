@@ -212,7 +212,7 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
   }
 
   onEnded(slot: WriteSlot<JournaledLog>): void {
-    if (slot.error === null) this.#pacer.measure(slot.startMs, slot.record.size)
+    if (slot.error === null) this.#pacer.measure(slot.startMs, slot.record.size, 'record')
     this.#reportEnded()
   }
 

@@ -5,8 +5,8 @@ const inCrashes = { workloads: [], faults: [], test: 'test/storage/durability/jo
 export const OVERLAP_MUTATIONS = {
   'overlapping journal records count in their order': {
     file: 'storage/durability/journal/journal-writer.ts',
-    original: 'slot.record.size)\n    this.#reportEnded()',
-    broken: 'slot.record.size)\n    slot.report()',
+    original: "'record')\n    this.#reportEnded()",
+    broken: "'record')\n    slot.report()",
     ...inCrashes,
     test: 'test/storage/durability/overlapping-syncs.test.ts',
   },

@@ -11,7 +11,7 @@ function setUp() {
   const run = (forMs: number, size: number, fsyncMs: number, everyMs = fsyncMs) => {
     for (let elapsedMs = 0; elapsedMs < forMs; elapsedMs += everyMs) {
       time.nowMs += everyMs
-      pacer.measure(time.nowMs - fsyncMs, size)
+      pacer.measure(time.nowMs - fsyncMs, size, 'segment')
     }
     return pacer.isThroughputLimited
   }
