@@ -34,9 +34,9 @@ const SMALL_SIZE = 32 * 1024
 /** The latency is the shortest of this many recent fsyncs, because some always wait behind other work. */
 const SAMPLE_COUNT = 8
 /** The bytes of a disk's throughput that pay for one operation. A cloud's default volume allows one for every 41 KiB. */
-const SIZE_PER_OPERATION = 51 * 1024
+const SIZE_PER_OPERATION = 54 * 1024
 /** A round may spend the operations of this time in advance, so the next one waits no longer. */
-const ROUND_BUDGET_MS = 6
+const ROUND_BUDGET_MS = 7
 /** A round of many logs takes long, so the next one may also spend what this much of that time has left unused. */
 const SAVED_BUDGET_MS = 25
 

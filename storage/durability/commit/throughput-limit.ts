@@ -2,23 +2,27 @@
 // twice, to the journal and to a segment, then costs more than the operations that the journal saves.
 //
 // The fsyncs are judged in periods. The disk is saturated in a period if it spends half of it on transferring bytes.
-// The journal alone can give the segments half of the disk's rate. So the limit counts only while they get more.
+// The limit counts only while the segments get more bytes than they would with the journal alone.
 
 /** A disk that is throttled in slices of 100 ms shows its rate only over several of them. */
 const PERIOD_MS = 500
 /** A disk that is saturated at less than 20 MB/s is short of operations, or has only stalled. */
 const MIN_BYTES_PER_MS = 20_000
+/** The journal alone writes each byte twice, and some more, so the segments get this part of the disk's rate. */
+const JOURNALED_FRACTION = 0.45
 /** Avoiding the second write may end the saturation, so the limit is remembered for this long after it. */
 const REMEMBERED_MS = 30_000
 /**
- * A busy disk whose segments get less has stalled, or is too slow at their fsyncs. So the next attempt follows at once,
- * and each further one waits longer, up to this time.
+ * A busy disk whose segments get less for two periods has stalled, or is too slow at their fsyncs. So the next attempt
+ * follows at once, and each further one waits longer, up to this time.
  */
 const MAX_BACKOFF_MS = 60_000
 
 export class ThroughputLimit {
   /** The disk's rate when it reached its limit; 0 while it is not at its limit. */
   #limitBytesPerMs = 0
+  /** In the last period, the segments got less than the journal alone would have given them. */
+  #isBehind = false
   #saturatedAtMs = 0
   #backoffMs = 0
   #backoffUntilMs = 0
@@ -60,15 +64,18 @@ export class ThroughputLimit {
     if (this.#limitBytesPerMs === 0) {
       const isLimit = isSaturated && bytesPerMs >= MIN_BYTES_PER_MS && nowMs >= this.#backoffUntilMs
       if (isLimit) this.#limitBytesPerMs = bytesPerMs
-    } else if (2 * segmentBytesPerMs < this.#limitBytesPerMs) {
-      this.#limitBytesPerMs = 0
-      if (isSaturated || bytesPerMs >= MIN_BYTES_PER_MS) this.#backOff(nowMs)
-    } else {
+      return
+    }
+    const wasBehind = this.#isBehind
+    this.#isBehind = segmentBytesPerMs < JOURNALED_FRACTION * this.#limitBytesPerMs
+    const isBusy = isSaturated || bytesPerMs >= MIN_BYTES_PER_MS
+    if (!this.#isBehind) {
       this.#backoffMs = 0
       // The first period may have begun before the load did.
       this.#limitBytesPerMs += Math.max(0, bytesPerMs - this.#limitBytesPerMs) / 2
-      if (nowMs - this.#saturatedAtMs >= REMEMBERED_MS) this.#limitBytesPerMs = 0
-    }
+    } else if (isBusy && wasBehind) this.#backOff(nowMs)
+    const hasEnded = (this.#isBehind && (wasBehind || !isBusy)) || nowMs - this.#saturatedAtMs >= REMEMBERED_MS
+    if (hasEnded) [this.#limitBytesPerMs, this.#isBehind] = [0, false]
   }
 
   #backOff(nowMs: number): void {

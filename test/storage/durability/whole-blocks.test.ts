@@ -67,7 +67,7 @@ t.test('a round waits for its budget, and one fsync then covers what has gathere
   const { startedCount } = commits
   for (let count = 0; count < 500; count++) await add(13_000, 1)
   await add(0)
-  // The budget is 383 operations per second, and a round takes two.
+  // The budget is 362 operations per second, and a round takes two.
   t.equal(Math.round((commits.startedCount - startedCount) / 50), 4)
   t.same([log.durableEndOffset, log.recoveryPoint >= values.length - 8], [values.length, true])
 })

@@ -47,29 +47,30 @@ t.test('a disk that proves short of operations is left to the journal for longer
   for (let period = 0; period < 240; period++) {
     if (pacer.isThroughputLimited) {
       attemptsAtSecond.push(period / 2)
-      run(500, 100_000, 5)
+      run(1000, 100_000, 5)
+      period++
     } else saturate()
   }
-  t.same(attemptsAtSecond, [0.5, 1.5, 4, 12.5, 45, 105.5])
+  t.same(attemptsAtSecond, [0.5, 2, 5, 14, 47, 108])
 })
 
-t.test('a stall now and then costs one period each time', async (t) => {
+t.test('a stall of one period does not end the limit', async (t) => {
   const { run, saturate } = setUp()
-  for (let count = 0; count < 3; count++) t.same([saturate(), saturate(), run(500, 500_000, 500)], [true, true, false])
+  for (let count = 0; count < 3; count++) t.same([saturate(), saturate(), run(500, 500_000, 500)], [true, true, true])
 })
 
-t.test("the budget of operations follows the disk's throughput, and no round waits over 6 ms", async (t) => {
+t.test("the budget of operations follows the disk's throughput, and no round waits over 7 ms", async (t) => {
   const operationsPerSecond = (size: number) => {
     const { time, pacer, run } = setUp()
     run(500, size, 5)
     let count = 0
     for (const endMs = time.nowMs + 10_000; time.nowMs < endMs; time.nowMs += Math.max(1, pacer.roundDelayMs)) {
       for (; pacer.hasBudget; count++) pacer.charge()
-      if (pacer.roundDelayMs > 6) t.fail(`a round waits ${pacer.roundDelayMs} ms`)
+      if (pacer.roundDelayMs > 7) t.fail(`a round waits ${pacer.roundDelayMs} ms`)
     }
     return Math.round(count / 1000) * 100
   }
-  t.same([operationsPerSecond(625_000), operationsPerSecond(1_250_000)], [2400, 4800])
+  t.same([operationsPerSecond(625_000), operationsPerSecond(1_250_000)], [2300, 4500])
 })
 
 t.test('no round waits on a disk that is not at its limit', async (t) => {
