@@ -54,6 +54,8 @@ const NO_RUNS: readonly SyncRun[] = []
 
 export interface SyncedLog extends CachedLog {
   readonly segments: readonly Segment[]
+  /** The segment being written. All earlier segments are complete, and so are their index files. */
+  readonly writing: Segment
   readonly config: { readonly fileDeleteDelayMs: number }
   readonly directory: string
   readonly logEndOffset: number

@@ -193,7 +193,8 @@ export class SegmentFile implements FileHolder, ViewedFile {
     const { deferred } = this
     if (deferred === null) return false
     const { blockSize } = this.#environment.deferralBuffers
-    const size = Math.min(upTo, deferred.end) - deferred.position
+    const end = this.#deferredEndAt(upTo)
+    const size = end - deferred.position
     const mayWait = this.isBeingRead || this.needsRead(deferred.position, this.#environment.host.clock.monotonic())
     if (size < (mayWait ? 1 : blockCount * blockSize)) return false
     if (this.#isKeptOutOfPool || !this.allowsPool || this.#isAppending || this.#writer?.isWriting) return false
@@ -201,7 +202,7 @@ export class SegmentFile implements FileHolder, ViewedFile {
     const file = this.#handle(true)
     this.#writer ??= new DeferredWriter(this.#environment.host.logger)
     this.dirtySize += size
-    this.#writer.start(file, deferred, deferred.position + size)
+    this.#writer.start(file, deferred, end)
     this.pin()
     this.#writer.afterWrite(() => {
       this.#noteCached()
@@ -211,17 +212,22 @@ export class SegmentFile implements FileHolder, ViewedFile {
   }
 
   /**
-   * Writes the deferred bytes below `position`, with the rest of their last block. Throws
-   * DiskError, and the bytes then stay deferred unless the file is damaged.
+   * Writes the deferred bytes below `position`. Throws DiskError, and the bytes then stay deferred unless the file is
+   * damaged.
    */
   writeDeferredUpTo(position: number): void {
     const { deferred } = this
     if (deferred === null) return
-    const { blockSize } = this.#environment.deferralBuffers
-    const end = Math.min(deferred.end, Math.ceil(position / blockSize) * blockSize)
+    const end = this.#deferredEndAt(position)
     if (end <= deferred.position) return
     this.checkIntact(deferred.end)
     this.appendSync([], end)
+  }
+
+  /** A write of the deferred bytes below `position` includes the rest of their last block. */
+  #deferredEndAt(position: number): number {
+    const { blockSize } = this.#environment.deferralBuffers
+    return Math.min(this.#deferred!.end, Math.ceil(position / blockSize) * blockSize)
   }
 
   #dropDeferred(): void {

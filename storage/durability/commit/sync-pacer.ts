@@ -33,12 +33,12 @@ const SEGMENT_BURST_COUNT = 2 * BURST_COUNT
 const SMALL_SIZE = 32 * 1024
 /** The latency is the shortest of this many recent fsyncs, because some always wait behind other work. */
 const SAMPLE_COUNT = 8
-/** The bytes of a disk's throughput that pay for one operation. A cloud's default volume allows one for every 41 KiB. */
+/** The bytes of a disk's throughput that pay for one fsync. A cloud's default volume has an operation per 41 KiB. */
 const SIZE_PER_OPERATION = 54 * 1024
 /** A round may spend the operations of this time in advance, so the next one waits no longer. */
-const ROUND_BUDGET_MS = 7
+const MAX_WAIT_MS = 7
 /** A round of many logs takes long, so the next one may also spend what this much of that time has left unused. */
-const SAVED_BUDGET_MS = 25
+const MAX_SAVED_MS = 25
 
 export class SyncPacer {
   readonly #host: Pick<Host, 'clock' | 'disk'>
@@ -76,8 +76,8 @@ export class SyncPacer {
     const nowMs = this.#host.clock.monotonic()
     const intervalMs = this.#intervalMs
     const { isThroughputLimited } = this
-    const earliestMs = nowMs - (isThroughputLimited ? SAVED_BUDGET_MS : 0)
-    const latestMs = nowMs + (isThroughputLimited ? ROUND_BUDGET_MS : SEGMENT_BURST_COUNT * intervalMs)
+    const earliestMs = nowMs - (isThroughputLimited ? MAX_SAVED_MS : 0)
+    const latestMs = nowMs + (isThroughputLimited ? MAX_WAIT_MS : SEGMENT_BURST_COUNT * intervalMs)
     this.#emptyAtMs = Math.min(Math.max(this.#emptyAtMs, earliestMs), latestMs) + intervalMs
   }
 
@@ -87,12 +87,12 @@ export class SyncPacer {
 
   /** The time until a journal record may start while none is in flight. A timer cannot wait less than 1 ms. */
   get roundDelayMs(): number {
-    return this.isThroughputLimited ? Math.floor(Math.min(this.#levelMs, ROUND_BUDGET_MS)) : 0
+    return this.isThroughputLimited ? Math.floor(Math.min(this.#levelMs, MAX_WAIT_MS)) : 0
   }
 
   /** While throughput is limited: the round may start one more fsync of a segment. */
   get hasBudget(): boolean {
-    return this.#levelMs < ROUND_BUDGET_MS
+    return this.#levelMs < MAX_WAIT_MS
   }
 
   get #levelMs(): number {

@@ -13,7 +13,6 @@ import { type Disk, withFile } from '../../../host/disk.ts'
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { cursorOver } from '../../../protocol/records/cursor.ts'
 import { join, LOG_SUFFIX, segmentFileName } from '../../file-names.ts'
-import { readingPath } from '../../segment/file-reads.ts'
 import { syncOfPath } from '../sync-files.ts'
 
 export interface BatchEnd {
@@ -35,7 +34,8 @@ export function* completeBatches(disk: Disk, directory: string, ends: readonly B
     if (!disk.exists(path)) continue
     const startSize = position - batchPosition
     const batch = new Uint8Array(startSize + bytes.length)
-    if ((yield* readingPath(disk, path, batch.subarray(0, startSize), batchPosition)) < startSize) continue
+    const start = batch.subarray(0, startSize)
+    if (withFile(disk, path, 'read', (file) => file.readSync(start, batchPosition)) < startSize) continue
     batch.set(bytes, startSize)
     const cursor = cursorOver(batch)
     if (!cursor.next() || cursor.size < batch.length || !cursor.verifyCrc() || cursor.lastOffset < offset) continue

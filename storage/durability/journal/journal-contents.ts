@@ -38,7 +38,7 @@ const decoder = new TextDecoder('latin1')
 
 export class JournalContents {
   readonly #entries = new Map<string, JournalEntry[]>()
-  /** The last two of each log. A third is written only after the fsync of the second, which has the first one's bytes. */
+  /** The last two of each log. A third follows only after the second one's fsync, which covers the first one. */
   readonly #batchEnds = new Map<string, BatchEnd[]>()
 
   /** Add the older file first. Returns the end of the last record, and the positions of damaged records. */

@@ -9,7 +9,7 @@
 //   entry     topic id 22 │ kind 2 │ partition 4 │ base offset 8 │ size 4 │ contents
 //             kind 0: the contents are batches
 //             kind 0, size -1: the log was truncated to `base offset`, which cancels its earlier entries from there on
-//             kind 1 (batch-ends.ts): segment's base offset 8 │ batch's position 4 │ position 4 │ the batch's last bytes
+//             kind 1 (batch-ends.ts): segment's base offset 8 │ batch's position 4 │ position 4 │ its last bytes
 //
 // Each magic ends with the version of the format, "MJL2" and "MJR2". Version 1 is the same without entries of kind 1.
 //
@@ -94,9 +94,9 @@ export function decodeHead(bytes: Uint8Array): JournalHead | null {
 }
 
 /** Accepts the magic of version 1 too. */
-export function hasMagic(view: DataView, position: number, magic: number): boolean {
+export function hasMagic(view: DataView, position: number, expected: number): boolean {
   const found = view.getUint32(position + at.MAGIC)
-  return found === magic || found === magic - 1
+  return found === expected || found === expected - 1
 }
 
 export function toSectors(size: number): number {

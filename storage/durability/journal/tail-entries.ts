@@ -2,15 +2,13 @@
 
 import { cursorOver } from '../../../protocol/records/cursor.ts'
 import type { Tail } from '../../read/tail-cache.ts'
-import type { Segment } from '../../segment/segment.ts'
 import type { JournalRecord } from './journal-record.ts'
 
 export interface CachedLog {
   readonly topicId: string | null
   readonly partition: number
   readonly tail: Tail
-  /** The segment being written. All earlier segments are complete, and so are their index files. */
-  readonly writing: Segment
+  readonly writing: { readonly baseOffset: number; readonly writtenSize: number }
   readonly writtenEndOffset: number
 }
 

@@ -1,5 +1,5 @@
-// A file system that can hang and lose power. Needs root, Python, gcc, and the mount namespace of network.ts. A limit of
-// its throughput needs the kernel's blkio controller, and XFS needs xfsprogs.
+// A file system that can hang and lose power. Needs root, Python, gcc, and the mount namespace of network.ts. A limit
+// of its throughput needs the kernel's blkio controller, and XFS needs xfsprogs.
 
 import { rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'

@@ -122,6 +122,15 @@ const SCENARIOS = {
   'a leader': refill({ journalSize: 0, isFetched: true, losesAll: true }),
 }
 
+t.test('records that the journal replays below the recovery point are durable only after an fsync', async (t) => {
+  const machine = await damagedMachine(1, { journalSize: 1 << 20, losesAll: false })
+  machine.openDirectory()
+  const log = machine.directory.openLog('topic', TOPIC_ID, 0, CONFIG)
+  t.same([log.durableEndOffset, log.recoveryPoint <= 1, log.logEndOffset], [1, true, KEYS.length])
+  await machine.simulation.complete(machine.directory.whenRecovered())
+  t.equal(log.durableEndOffset, KEYS.length)
+})
+
 for (const [source, scenario] of Object.entries(SCENARIOS)) {
   await t.test(`records that come back from ${source} are compacted again`, async (t) => {
     const { calls, cases } = await atEveryCall(scenario, EXTENT)
