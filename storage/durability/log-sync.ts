@@ -32,7 +32,7 @@ import { EntriesInFlight } from './journal/entries-in-flight.ts'
 import type { Journal } from './journal/journal.ts'
 import type { JournalRecord } from './journal/journal-record.ts'
 import { type JournaledLog, NO_ENTRY, NO_ROOM } from './journal/journaled-log.ts'
-import { addChunks, addFrom, type CachedLog, type Split } from './journal/tail-entries.ts'
+import { addChunks, addFrom, type CachedLog, type Split, sizeWithoutGap } from './journal/tail-entries.ts'
 import { chooseSync } from './sync-choice.ts'
 import { syncOfDirectory, syncOfPath } from './sync-files.ts'
 import { expectSynced } from './sync-rules.ts'
@@ -347,10 +347,10 @@ export class LogSync implements Syncable, JournaledLog {
   }
 
   get splittableSize(): number {
-    const { tail, writing, writtenEndOffset } = this.#log
+    const { writing } = this.#log
     const isFree = this.#runs.length === 0 && !this.#isQueued && !this.#isRetryDue && this.#unsynced.isOnly(writing)
     const index = isFree && this.#nextEntryOffset >= writing.baseOffset ? this.#nextEntryIndex : -1
-    return index < 0 ? 0 : tail.sizeFrom(index, writtenEndOffset, Number.POSITIVE_INFINITY)
+    return index < 0 ? 0 : sizeWithoutGap(this.#log, index)
   }
 
   syncBlocks(record: JournalRecord, done: () => void): number {

@@ -7,7 +7,8 @@
 //   journal                                 ╞═══╪════╡     the end of c, and an ordinary entry for d
 //
 // After a crash the segment may end within c. A start completes that batch in the file before it reads the log, so
-// nothing else needs to know of batch ends. The batch's checksum proves that the end belongs to the bytes before it.
+// nothing else needs to know of batch ends. The file must have the batch's header, whose checksum proves that the end
+// belongs there. An end that has outlived its batch, as after a compaction, therefore changes nothing.
 
 import { type Disk, withFile } from '../../../host/disk.ts'
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'

@@ -15,19 +15,18 @@ import { syncOfPath } from '../sync-files.ts'
 import { expectJournaled } from '../sync-rules.ts'
 import type { JournalFile } from './journal-file.ts'
 import type { JournalFiles } from './journal-files.ts'
-import { BATCH_END_HEADER_SIZE, ENTRY_HEADER_SIZE, SECTOR_SIZE } from './journal-layout.ts'
+import { SECTOR_SIZE } from './journal-layout.ts'
 import type { JournalPreallocation } from './journal-preallocation.ts'
 import { JournalRecord } from './journal-record.ts'
 import type { JournalStatus } from './journal-state.ts'
 import { type JournaledLog, NO_ENTRY, NO_ROOM } from './journaled-log.ts'
+import { SPLIT_OVERHEAD } from './tail-entries.ts'
 import { WriteSlot, type WriteSlotOwner } from './write-slot.ts'
 
 /** After a failed write the journal accepts no log for this long. Otherwise the same logs would return at once. */
 const BACKOFF_MS = 1000
 /** Fewer bytes than 12 KiB are not worth an operation of their own. */
 const MIN_SPLIT_BLOCK_COUNT = 3
-/** The headers that a batch end adds to an entry. */
-const SPLIT_OVERHEAD = ENTRY_HEADER_SIZE + BATCH_END_HEADER_SIZE
 
 export class JournalWriter implements WriteSlotOwner<JournaledLog> {
   /** Records written since the process started. */
@@ -85,9 +84,10 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
   }
 
   /** Queues a record for the logs that wait. If the journal is not open by then, they are all left out. */
-  schedule(): void {
+  schedule(hasWaited = false): void {
     if (this.#waiting.length === 0 || this.#isQueued || this.#journal.state === 'preparing') return
-    const delayMs = this.#delayMs
+    // A round waits only once, because the fsyncs of other logs can keep the budget spent for ever.
+    const delayMs = hasWaited && this.isIdle ? 0 : this.#delayMs
     if (delayMs > 0) {
       if (delayMs !== Number.POSITIVE_INFINITY) this.#scheduleAfter(delayMs)
       return
@@ -115,7 +115,7 @@ export class JournalWriter implements WriteSlotOwner<JournaledLog> {
     this.#isTimerSet = true
     this.#environment.host.timers.after(delayMs, () => {
       this.#isTimerSet = false
-      this.schedule()
+      this.schedule(true)
     })
   }
 

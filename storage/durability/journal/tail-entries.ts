@@ -1,8 +1,13 @@
 // Takes a log's journal entries from its tail cache, which has the same bytes as its segments.
 
 import { cursorOver } from '../../../protocol/records/cursor.ts'
+import { RECORDS as BATCH_HEADER_SIZE } from '../../../protocol/records/layout.ts'
 import type { Tail } from '../../read/tail-cache.ts'
+import { BATCH_END_HEADER_SIZE, ENTRY_HEADER_SIZE } from './journal-layout.ts'
 import type { JournalRecord } from './journal-record.ts'
+
+/** The most room that `addFrom` needs beyond the bytes from its position on, and beyond the header of one entry. */
+export const SPLIT_OVERHEAD = Math.max(ENTRY_HEADER_SIZE + BATCH_END_HEADER_SIZE, BATCH_HEADER_SIZE)
 
 export interface CachedLog {
   readonly topicId: string | null
@@ -27,8 +32,22 @@ export function addChunks(record: JournalRecord, log: CachedLog, index: number, 
 }
 
 /**
- * Adds the written bytes from `position` on, which must be cached and must fit into two entries of the record. Returns
- * the offset of the batch that holds that position.
+ * The size of the written chunks from `index` on, or 0 if their offsets have a gap. Recovery distrusts a segment's last
+ * batch if it follows a gap, and the journal's batches would then not continue the log.
+ */
+export function sizeWithoutGap({ tail, writtenEndOffset }: CachedLog, index: number): number {
+  let size = 0
+  for (let offset = tail.baseOffsetAt(index); offset < writtenEndOffset; index++) {
+    const cursor = cursorOver(tail.chunkAt(index)!)
+    for (; cursor.next(); offset = cursor.lastOffset + 1) if (cursor.baseOffset !== offset) return 0
+    size += cursor.position
+  }
+  return size
+}
+
+/**
+ * Adds the written bytes from `position` on, which must be cached, and returns the offset of the batch there. That
+ * batch is added whole unless its header lies before `position`, because the header is what identifies it in the file.
  */
 export function addFrom(record: JournalRecord, log: CachedLog, position: number): number {
   const { tail, writing, topicId, partition } = log
@@ -39,11 +58,15 @@ export function addFrom(record: JournalRecord, log: CachedLog, position: number)
   let offset = tail.baseOffsetAt(index)
   while (cursor.next() && chunkPosition + cursor.position + cursor.size <= position) offset = cursor.lastOffset + 1
   const batchPosition = chunkPosition + cursor.position
-  const bytes = cursor.batch.subarray(position - batchPosition)
-  record.addBatchEnd(topicId!, partition, { offset, segmentOffset: writing.baseOffset, batchPosition, position, bytes })
-  if (position + bytes.length < writing.writtenSize) {
-    record.beginEntry(topicId!, partition, cursor.lastOffset + 1)
-    record.append(cursor.bytes.subarray(cursor.position + cursor.size))
+  const isSplit = position - batchPosition >= BATCH_HEADER_SIZE
+  if (isSplit) {
+    const end = { offset, segmentOffset: writing.baseOffset, batchPosition, position }
+    record.addBatchEnd(topicId!, partition, { ...end, bytes: cursor.batch.subarray(position - batchPosition) })
+  }
+  const from = isSplit ? cursor.position + cursor.size : cursor.position
+  if (chunkPosition + from < writing.writtenSize) {
+    record.beginEntry(topicId!, partition, isSplit ? cursor.lastOffset + 1 : offset)
+    record.append(cursor.bytes.subarray(from))
     endWithChunks(record, log, index + 1, Number.POSITIVE_INFINITY)
   }
   return offset

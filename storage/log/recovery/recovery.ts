@@ -432,8 +432,9 @@ function* recoverAll(segments: Segment[], options: LoadOptions): Coroutine<Loade
     snapshots.truncateTo(next)
   }
   options.beforeAppendAt?.(next)
-  // Replayed records are in the page cache alone, also where the recovery point had passed their offsets.
-  const knownPoint = Math.min(options.recoveryPoint, next)
+  // What this start or a killed one has replayed is in the page cache alone, even below the recovery point.
+  const replayOffset = Math.max(start, firstOffset(options.journaled) ?? Number.POSITIVE_INFINITY)
+  const knownPoint = Math.min(options.recoveryPoint, replayOffset)
   const replayed = replay(kept, options, producers, next, journaled)
   next = replayed.nextOffset
   const scanned = kept.slice(first)

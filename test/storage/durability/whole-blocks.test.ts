@@ -1,8 +1,9 @@
 // On a disk at its limit, busy logs fsync the whole blocks of their segments, and the journal takes all other bytes.
 
 import t from 'tap'
+import { defaultLogConfig } from '../../../storage/log/log-config.ts'
 import { LARGE, listener, segmentPath, setUp } from './busy-log.ts'
-import { append, id, losePower, open, valuesOf } from './journal/journaled-logs.ts'
+import { append, id, losePower, open, record, valuesOf } from './journal/journaled-logs.ts'
 
 const BLOCK_SIZE = 4096
 const pathOf = (partition: number) => segmentPath.replace('topic-0', `topic-${partition}`)
@@ -122,4 +123,59 @@ t.test('a clean stop leaves every byte in the segment, for Kafka', async (t) => 
   await simulation.complete(directory.close(1))
   losePower(node)
   t.equal(fileSize(), size)
+})
+
+for (const startSize of [0, 5, 60, 61]) {
+  t.test(`a batch with ${startSize} bytes before the boundary, and no fsync, overwrites no later one`, async (t) => {
+    const { simulation, node, log, values } = await limited()
+    const boundary = Math.ceil((log.size + 20_000) / BLOCK_SIZE) * BLOCK_SIZE
+    append(log, 'x', boundary - startSize - log.size - (record('x', 20_000).length - 20_000))
+    append(log, 'lost', 100)
+    await simulation.run(3)
+    losePower(node)
+    // The journal stays as it is until the directory's recovery is over.
+    const reopened = Object.assign(open(node).log(0), { listener })
+    await simulation.run(20)
+    append(reopened, 'acknowledged', 40_000)
+    await simulation.run(50)
+    losePower(node)
+    t.same(valuesOf(open(node).log(0)), [...values, 'acknowledged'])
+  })
+}
+
+t.test('a round starts although the fsyncs of another log keep the budget spent', async (t) => {
+  const { simulation, node, log, values, add, openLog } = await limited(30_000)
+  const other = openLog(1)
+  Object.assign(node.disk.options, { writeLatencyMs: [0.05, 0.05], syncLatencyMs: [1.3, 1.3] })
+  other.listener = { ...listener, onDurable: () => append(other, 'next', 100_000) }
+  append(other, 'first', 100_000)
+  await simulation.run(100)
+  await add(100, 12)
+  t.equal(log.durableEndOffset, values.length)
+})
+
+t.test("a follower's batches with a gap between them go to the journal whole", async (t) => {
+  const { simulation, node, directory } = await limited()
+  const config = { ...defaultLogConfig, cleanupPolicy: ['compact'] }
+  const replica = directory.openLog('topic', id, 1, config, { replicatedEpoch: 1 })
+  replica.listener = listener
+  const batchAt = (offset: number, size: number) => {
+    const batch = Buffer.from(record(`${offset}`, size))
+    batch.writeBigInt64BE(BigInt(offset))
+    batch.writeInt32BE(1, 12)
+    return batch
+  }
+  for (const batches of [
+    [batchAt(0, 100_000)],
+    [batchAt(1, 10)],
+    [batchAt(2, 9), batchAt(9, 20_000), batchAt(10, 9)],
+  ]) {
+    replica.appendAsFollower(Buffer.concat(batches))
+    replica.requestSync()
+    await simulation.run(30)
+  }
+  losePower(node)
+  const reopened = open(node).directory
+  const { logEndOffset } = reopened.openLog('topic', id, 1, config, { replicatedEpoch: 1 })
+  t.same([replica.durableEndOffset, logEndOffset, reopened.showsDamage('topic', 1)], [11, 11, false])
 })

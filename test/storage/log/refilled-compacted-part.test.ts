@@ -124,9 +124,12 @@ const SCENARIOS = {
 
 t.test('records that the journal replays below the recovery point are durable only after an fsync', async (t) => {
   const machine = await damagedMachine(1, { journalSize: 1 << 20, losesAll: false })
-  machine.openDirectory()
-  const log = machine.directory.openLog('topic', TOPIC_ID, 0, CONFIG)
-  t.same([log.durableEndOffset, log.recoveryPoint <= 1, log.logEndOffset], [1, true, KEYS.length])
+  let log
+  for (const start of ['first', 'after a kill']) {
+    machine.openDirectory()
+    log = machine.directory.openLog('topic', TOPIC_ID, 0, CONFIG)
+    t.same([log.durableEndOffset <= 1, log.recoveryPoint <= 1, log.logEndOffset], [true, true, KEYS.length], start)
+  }
   await machine.simulation.complete(machine.directory.whenRecovered())
   t.equal(log.durableEndOffset, KEYS.length)
 })
