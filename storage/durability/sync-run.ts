@@ -12,11 +12,14 @@ import { type DiskSpace, isDiskFailure, isNoSpace } from '../limits/disk-space.t
 import type { NextCheckpoint } from '../log/epochs/leader-epoch-cache.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { DirectorySyncs } from './commit/directory-syncs.ts'
+import type { WritePolicy } from './commit/write-policy.ts'
 import type { SyncCheck } from './sync-rules.ts'
 import type { Unsynced } from './unsynced.ts'
 
 /** The thread pool writes a run's deferred bytes from 16 KiB on. Handing it fewer costs more than writing them. */
 const POOL_FROM_BLOCK_COUNT = 4
+/** 128 KiB for a split run, unless writes are slow. Its whole round would wait for the trip to the pool and back. */
+const SPLIT_POOL_FROM_BLOCK_COUNT = 32
 
 export class SyncRun {
   /** The offset up to which the log is durable if the run succeeds. */
@@ -33,6 +36,7 @@ export class SyncRun {
   readonly #disk: Disk
   readonly #directorySyncs: DirectorySyncs
   readonly #space: DiskSpace
+  readonly #policy: WritePolicy
   readonly #done: () => void
   readonly #pinned: Segment[] = []
   #sideFiles: DiskFile[] | null = null
@@ -43,7 +47,7 @@ export class SyncRun {
 
   constructor(
     endOffset: number,
-    { host, directorySyncs, space }: Pick<StorageEnvironment, 'host' | 'directorySyncs' | 'space'>,
+    { host, directorySyncs, space, writer }: Pick<StorageEnvironment, 'host' | 'directorySyncs' | 'space' | 'writer'>,
     covered: Unsynced,
     sidePaths: readonly string[],
     done: () => void,
@@ -54,6 +58,7 @@ export class SyncRun {
     this.#disk = host.disk
     this.#directorySyncs = directorySyncs
     this.#space = space
+    this.#policy = writer.policy
     this.#done = done
   }
 
@@ -126,8 +131,10 @@ export class SyncRun {
    * segment may spend the reserve on them: retention cannot free a full disk of that segment until the run succeeds.
    */
   #writeDeferred({ output, directory }: Segment, end: number): boolean {
+    const isQuick = this.isSplit && !this.#policy.isPool(Number.POSITIVE_INFINITY)
+    const blockCount = isQuick ? SPLIT_POOL_FROM_BLOCK_COUNT : POOL_FROM_BLOCK_COUNT
     const write = (): void => {
-      if (!output.writer?.isWriting && !output.startInPool(POOL_FROM_BLOCK_COUNT, end)) output.writeDeferredUpTo(end)
+      if (!output.writer?.isWriting && !output.startInPool(blockCount, end)) output.writeDeferredUpTo(end)
     }
     try {
       if (this.covered.segments.length === 1) write()

@@ -25,6 +25,12 @@ async function loaded(fsyncMs: number) {
   return { ...world, busy, round, areWhole }
 }
 
+/** The thread pool writes the segment, which takes 5 ms, while the round's record is durable after 1 ms. */
+const slowSegment = (t, { output }) => {
+  const { startInPool } = output
+  t.capture(output, 'startInPool', (_blockCount, upTo) => upTo !== undefined && startInPool.call(output, 0, upTo))
+}
+
 /** One busy log whose directory is durable, on a disk that counts as at its limit. */
 async function limited(limitBytesPerMs = 125_000) {
   const world = await setUp()
@@ -96,11 +102,12 @@ t.test('the end of a batch is not joined to a start that differs', async (t) => 
 })
 
 t.test('a torn fsync leaves the batch that the round before has split', async (t) => {
-  const { values, add, recovered } = await limited()
+  const { simulation, log, values, add, recovered } = await limited()
   await add(20_000)
-  // The journal's record is durable after 1 ms, while the segment's write takes 5 ms.
-  await add(20_000, 3)
-  t.same(recovered(), values.slice(0, -1))
+  slowSegment(t, log.segments[0])
+  append(log, 'lost', 20_000)
+  await simulation.run(3)
+  t.same(recovered(), values)
 })
 
 t.test('a log that becomes stray after a power failure gets the end of its last batch', async (t) => {
@@ -128,6 +135,7 @@ t.test('a clean stop leaves every byte in the segment, for Kafka', async (t) => 
 for (const startSize of [0, 5, 60, 61]) {
   t.test(`a batch with ${startSize} bytes before the boundary, and no fsync, overwrites no later one`, async (t) => {
     const { simulation, node, log, values } = await limited()
+    slowSegment(t, log.segments[0])
     const boundary = Math.ceil((log.size + 20_000) / BLOCK_SIZE) * BLOCK_SIZE
     append(log, 'x', boundary - startSize - log.size - (record('x', 20_000).length - 20_000))
     append(log, 'lost', 100)

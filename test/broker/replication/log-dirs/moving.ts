@@ -48,7 +48,10 @@ export class Moving {
   static async with({ log, metadataVersion, isAtLimit }: Setting, seed?: number): Promise<Moving> {
     const moving = new Moving(seed)
     if (metadataVersion !== undefined) formatAtVersion(moving.node.host.disk, '/m', metadataVersion)
-    if (isAtLimit) Object.assign(moving.node.disk.options, { blockSize: 16, limitBytesPerMs: 125_000 })
+    if (isAtLimit) {
+      Object.assign(moving.node.disk.options, { blockSize: 16, limitBytesPerMs: 125_000 })
+      moving.node.restart()
+    }
     await moving.start()
     await moving.client.createTopic('t', 1, log === 'compacted' ? COMPACTED : {})
     await moving.simulation.run(100)
