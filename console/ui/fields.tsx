@@ -65,6 +65,10 @@ export interface TextFieldProps extends FieldProps<string> {
 export function TextField(props: TextFieldProps) {
   const { value, onChange, type = 'text', placeholder, mono, min, max, step, minLength, maxLength, pattern } = props
   const { control, wrap } = useField(props)
+  // An input would drop the line ends at the first edit. The text area stays without them, so that it keeps the focus.
+  const hasLines = useRef(false)
+  hasLines.current ||= /[\r\n]/.test(value)
+  if (hasLines.current) return <TextArea {...props} rows={3} />
   const listId = props.suggestions && `${control.id}-list`
   return wrap(
     <>
