@@ -1,10 +1,8 @@
-// Recognizes text that was meant as JSON and is not. Sent as a string, it would reach a worker without its fields.
+// Turns the text of a job's body into JSON, and refuses text that was meant as JSON and is not.
 
+import { isBrokenJson } from '../../protocol/broken-json.ts'
 import { CommandFailure } from '../failure.ts'
 
-/** An object with a name in any quotes or none, or an array that begins with one, a string, or a value and a comma. */
-const JSON_START =
-  /^\s*(\[\s*)*\{\s*(["'“„\\]|[\w$]+\s*:|$)|^\s*(\[\s*)+(["'“„]|([-\d.]+|NaN|None|null|true|false)\s*,)/i
 const CONTAINER_START = /^\s*[[{]/
 
 /** The parser's complaint, or null if the text is JSON. */
@@ -23,7 +21,7 @@ export function bodyJson(place: string, text: string, isText = false): string {
   if (isText) return JSON.stringify(text)
   const mistake = mistakeIn(text)
   if (mistake === null) return text
-  if (!JSON_START.test(text)) return JSON.stringify(text)
+  if (!isBrokenJson(text)) return JSON.stringify(text)
   throw new CommandFailure(`${place} is not valid JSON (${mistake}); correct it, or send it as a string with --text`)
 }
 

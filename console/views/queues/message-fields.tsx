@@ -1,7 +1,8 @@
 // The fields of a message, for sending and for scheduling it. JSON stays text throughout, so numbers keep every digit.
 
 import type { ComponentChildren } from 'preact'
-import { type Pair, PairsField, TextArea, TextField } from '../../ui/fields.tsx'
+import { isBrokenJson } from '../../../protocol/broken-json.ts'
+import { Checkbox, type Pair, PairsField, TextArea, TextField } from '../../ui/fields.tsx'
 import { Columns } from '../../ui/layout.tsx'
 import { isJson, membersOf } from '../messages/payload.ts'
 import { labelsFault, labelsIn } from './queue.ts'
@@ -10,6 +11,8 @@ export const MAX_NAME_LENGTH = 128
 
 export interface Draft {
   readonly body: string
+  /** The user has confirmed that a body which looks like JSON is meant as text. */
+  readonly isText: boolean
   readonly labels: string
   readonly key: string
   readonly attributes: readonly Pair[]
@@ -19,12 +22,14 @@ export interface Draft {
 
 export function draftOf(old: { body?: string; labels?: readonly string[]; key?: string; attributes?: string }): Draft {
   const { body = '', labels = [], key = '', attributes = '{}' } = old
-  return { body, labels: labels.join(', '), key, attributes: pairsOf(attributes), oldAttributes: attributes }
+  const pairs = pairsOf(attributes)
+  return { body, isText: false, labels: labels.join(', '), key, attributes: pairs, oldAttributes: attributes }
 }
 
-/** The members of the message's JSON object, without the braces. */
+/** The members of the message's JSON object, without the braces. Throws an error for the dialog to show. */
 export function draftMembers(draft: Draft): string {
-  const { body, labels, key } = draft
+  const { body, isText, labels, key } = draft
+  if (!isText && isBrokenJson(body)) throw new Error('The body is not valid JSON. Correct it, or send it as text.')
   const attributes = attributesJson(draft)
   return [
     `"body":${isJson(body) ? body : JSON.stringify(body)}`,
@@ -48,11 +53,13 @@ export function MessageFields({ draft, onChange, keyHint, children }: MessageFie
     onChange: (value: Draft[Name]) => onChange({ ...draft, [name]: value }),
   })
   const { body, labels } = draft
-  const textHint = /^\s*[[{]/.test(body) ? 'This is not valid JSON, and is sent as a string.' : 'Sent as a JSON string.'
+  const isBroken = isBrokenJson(body)
+  const textHint = isBroken ? 'This is not valid JSON.' : 'Sent as a JSON string.'
   const hint = body === '' || isJson(body) ? 'JSON, or any text' : textHint
   return (
     <>
       <TextArea label="Body" mono required rows={6} placeholder='{"order": 1}' hint={hint} {...bind('body')} />
+      {isBroken && <Checkbox label="Send it as text" {...bind('isText')} />}
       <Columns>
         <TextField
           label="Labels"

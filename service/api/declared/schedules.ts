@@ -1,5 +1,6 @@
 // Plans the schedules of a resource file. A plan names no part of a message, because a starting node logs it.
 
+import { isBrokenJson } from '../../../protocol/broken-json.ts'
 import { keepDigits, tryJson } from '../../../protocol/json.ts'
 import { cronMistake, DEFAULT_TIME_ZONE, timeZoneMistake } from '../../queues/schedules/due-times.ts'
 import { ADDED_ATTRIBUTES } from '../../queues/schedules/message.ts'
@@ -11,6 +12,7 @@ import type { DeclaredSchedule, Resources } from './schema.ts'
 
 /** An expression has no year, so any time serves to find one that is never due. */
 const ANY_TIME_MS = Date.UTC(2025, 0)
+const BROKEN_BODY = 'is not valid JSON; correct it, or write it as a JSON string to send it as text'
 
 export async function planSchedules(plan: Plan, target: Target, { schedules = [], queues = [] }: Resources) {
   if (schedules.length === 0) return
@@ -30,8 +32,13 @@ export async function planSchedules(plan: Plan, target: Target, { schedules = []
     }
     const found = ids.has(queue) ? await find(rest, url()) : null
     const differences = differencesOf(found, wanted)
-    // An earlier release has accepted more expressions, and a file that changes nothing must not stop a start.
-    if (differences.length === 0) continue
+    const isBroken = isBrokenJson(schedule.body)
+    // An earlier release has accepted more expressions and bodies. A file that changes nothing must not stop a start.
+    if (differences.length === 0) {
+      if (isBroken) plan.notes.push(`the body of the schedule ${name} ${BROKEN_BODY}`)
+      continue
+    }
+    if (isBroken) plan.mistakes.add([...path, 'body'], `body ${BROKEN_BODY}`)
     checkSchedule(plan, path, wanted)
     const make = async () => {
       if (!ids.has(queue)) ids = await readIds()

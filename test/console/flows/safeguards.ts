@@ -78,23 +78,43 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     assert.equal(await page.getByRole('button', { name: /Delete|Import|Send|Add partitions/ }).count(), 0)
   })
 
-  await step('a message that is edited keeps the line ends of its key and its value', async () => {
+  await step('a message that is edited keeps the line ends of its key, its value and its headers', async () => {
     const topic = 'safeguards-lines'
     await createTopic(kafka, { name: topic, partitions: 1 })
-    await produceRecords(kafka, topic, [{ key: Buffer.from('k\r\nl'), value: Buffer.from('a\r\nb\nc') }])
+    const headers = [{ key: 'trace', value: Buffer.from('h\r\ni\nj') }]
+    await produceRecords(kafka, topic, [{ key: Buffer.from('k\r\nl'), value: Buffer.from('a\r\nb\nc'), headers }])
     await admin.open(`/topics/${topic}/messages?message=0:0`)
     await click('Edit and resend')
-    for (const label of ['Key', 'Value']) {
+    for (const label of ['Key', 'Value', 'Value of header 1']) {
       await dialog.getByLabel(label, { exact: true }).press('Control+End')
       await page.keyboard.type('!')
     }
     await click('Send')
     await admin.sees('Sent to partition 0, offset 1')
-    const { key, value } = (await stored(topic))[1]!
+    const sent = (await stored(topic))[1]!
     assert.deepEqual(
-      [key, value].map((bytes) => Buffer.from(bytes!).toString()),
-      ['k\r\nl!', 'a\r\nb\nc!'],
+      [sent.key, sent.value, sent.headers[0]!.value].map((bytes) => Buffer.from(bytes!).toString()),
+      ['k\r\nl!', 'a\r\nb\nc!', 'h\r\ni\nj!'],
     )
+  })
+
+  await step("a job's body of broken JSON is sent only if it is meant as text", async () => {
+    const body = '{"order": NaN}'
+    const definition = { name: 'safeguards-jobs', groups: [{ name: 'default' }] }
+    const { id } = await broker.rest('POST', '/v2/{project}/queues', definition)
+    await admin.open(`/queues/${id}`)
+    await click('Send message')
+    await dialog.getByLabel('Body').fill(body)
+    const send = () => dialog.getByRole('button', { name: 'Send', exact: true }).click()
+    await send()
+    await dialog.getByText('The body is not valid JSON. Correct it').waitFor()
+    await dialog.getByLabel('Send it as text').check()
+    await send()
+    await admin.sees('Sent the message')
+    const received = await broker.rest('GET', `/v2/{project}/queues/${id}/groups/default/messages`)
+    assert.equal(received.length, 1)
+    assert.equal(received[0].message.body, body)
+    await broker.rest('DELETE', `/v2/{project}/queues/${id}`)
   })
 
   await step('a reset whose target has changed needs a new confirmation', async () => {

@@ -62,3 +62,23 @@ await t.test('mistakes are reported with their lines', async (t) => {
   await t.rejects(start(new Nodes(), wrong), /yaml:6: there is no queue job; .*yaml:7: .*never due/)
   await t.rejects(start(new Nodes(), FILE + FILE.split('schedules:\n')[1]), /jobs\/tick is already declared on line 5/)
 })
+
+await t.test('a body of broken JSON is refused, and text stays possible', async (t) => {
+  const withBody = (body: string) => FILE.replace(/body: .*/, `body: ${JSON.stringify(body)}`)
+  for (const body of ['{"n": NaN}', '{n: 1}', '[1, 2,]']) {
+    await t.rejects(start(new Nodes(), withBody(body)), /yaml:9: body is not valid JSON; correct it/)
+  }
+  const nodes = new Nodes()
+  for (const [body, sent] of [
+    ['[urgent] report', '[urgent] report'],
+    ['"{n: 1}"', '{n: 1}'],
+  ] as const) {
+    await start(nodes, withBody(body))
+    const admin = await RestClient.logIn(nodes)
+    const schedule = await admin.expect(200, 'GET', `/v2/${admin.projectId}/queues/jobs/schedules/tick`)
+    t.equal(schedule.body.message.body, sent)
+  }
+  t.notMatch(nodes.log(1), 'not valid JSON')
+  await start(nodes, withBody('{n: 1}'))
+  t.match(nodes.log(1), 'the body of the schedule jobs/tick is not valid JSON', 'one that exists stops no start')
+})
