@@ -134,7 +134,10 @@ export class SyncRun {
     const isQuick = this.isSplit && !this.#policy.isPool(Number.POSITIVE_INFINITY)
     const blockCount = isQuick ? SPLIT_POOL_FROM_BLOCK_COUNT : POOL_FROM_BLOCK_COUNT
     const write = (): void => {
-      if (!output.writer?.isWriting && !output.startInPool(blockCount, end)) output.writeDeferredUpTo(end)
+      if (output.writer?.isWriting || output.startInPool(blockCount, end)) return
+      const startMs = this.#policy.now()
+      output.writeDeferredUpTo(end)
+      if (isQuick) this.#policy.wroteInLoop(startMs)
     }
     try {
       if (this.covered.segments.length === 1) write()

@@ -7,8 +7,9 @@
 //   journal                                 ╞═══╪════╡     the end of c, and an ordinary entry for d
 //
 // After a crash the segment may end within c. A start completes that batch in the file before it reads the log, so
-// nothing else needs to know of batch ends. The file must have the batch's header, whose checksum proves that the end
-// belongs there. An end that has outlived its batch, as after a compaction, therefore changes nothing.
+// nothing else needs to know of batch ends. The file must have the batch's header, and the checksum there must fit.
+// Ends below the checkpointed recovery point are not used. Only there can compaction have put other records in the
+// batch's place, and a producer could make one of those look like its start.
 
 import { type Disk, withFile } from '../../../host/disk.ts'
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
@@ -30,6 +31,7 @@ export interface BatchEnd {
 
 /** Makes each batch whole and durable whose start is in the log's files. Throws DiskError. */
 export function* completeBatches(disk: Disk, directory: string, ends: readonly BatchEnd[]): Coroutine {
+  const written = new Set<string>()
   for (const { offset, segmentOffset, batchPosition, position, bytes } of ends) {
     const path = join(directory, segmentFileName(segmentOffset, LOG_SUFFIX))
     if (!disk.exists(path)) continue
@@ -41,6 +43,7 @@ export function* completeBatches(disk: Disk, directory: string, ends: readonly B
     const cursor = cursorOver(batch)
     if (!cursor.next() || cursor.size < batch.length || !cursor.verifyCrc() || cursor.lastOffset < offset) continue
     withFile(disk, path, 'write', (file) => file.writeSync([bytes], position))
-    yield syncOfPath(disk, path)
+    written.add(path)
   }
+  for (const path of written) yield syncOfPath(disk, path)
 }

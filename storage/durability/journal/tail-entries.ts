@@ -1,5 +1,6 @@
 // Takes a log's journal entries from its tail cache, which has the same bytes as its segments.
 
+import { batchBaseOffset } from '../../../protocol/records/batch.ts'
 import { cursorOver } from '../../../protocol/records/cursor.ts'
 import { RECORDS as BATCH_HEADER_SIZE } from '../../../protocol/records/layout.ts'
 import type { Tail } from '../../read/tail-cache.ts'
@@ -39,7 +40,8 @@ export function sizeWithoutGap({ tail, writtenEndOffset }: CachedLog, index: num
   let size = 0
   for (let offset = tail.baseOffsetAt(index); offset < writtenEndOffset; index++) {
     const cursor = cursorOver(tail.chunkAt(index)!)
-    for (; cursor.next(); offset = cursor.lastOffset + 1) if (cursor.baseOffset !== offset) return 0
+    for (; cursor.next(); offset = cursor.lastOffset + 1)
+      if (batchBaseOffset(cursor.view, cursor.position) !== offset) return 0
     size += cursor.position
   }
   return size

@@ -1,7 +1,10 @@
 // On a disk at its limit, busy logs fsync the whole blocks of their segments, and the journal takes all other bytes.
 
 import t from 'tap'
+import { buildBatch } from '../../../protocol/records/builder.ts'
+import { LogCleaner } from '../../../storage/cleaner/log-cleaner.ts'
 import { defaultLogConfig } from '../../../storage/log/log-config.ts'
+import { CLEANER } from '../logs.ts'
 import { LARGE, listener, segmentPath, setUp } from './busy-log.ts'
 import { append, id, losePower, open, record, valuesOf } from './journal/journaled-logs.ts'
 
@@ -97,7 +100,7 @@ t.test('the end of a batch is not joined to a start that differs', async (t) => 
   const size = fileSize()
   node.disk.flipBit(segmentPath, size - 1, 0)
   const { journal } = open(node).directory
-  for (const step of journal.completeBatches(id, 0, '/data/topic-0')) step.inLoop()
+  for (const step of journal.completeBatches(id, 0, '/data/topic-0', 0)) step.inLoop()
   t.same([size % BLOCK_SIZE, fileSize()], [0, size])
 })
 
@@ -186,4 +189,37 @@ t.test("a follower's batches with a gap between them go to the journal whole", a
   const reopened = open(node).directory
   const { logEndOffset } = reopened.openLog('topic', id, 1, config, { replicatedEpoch: 1 })
   t.same([replica.durableEndOffset, logEndOffset, reopened.showsDamage('topic', 1)], [11, 11, false])
+})
+
+t.test("after a compaction, a value that imitates a split batch's start gets no end written behind it", async (t) => {
+  const { simulation, node, environment, directory, openLog } = await limited()
+  const config = { cleanupPolicy: ['compact'], minCleanableDirtyRatio: 0 }
+  const log = Object.assign(openLog(1, config), { listener })
+  const batchOf = (key: string, value: Uint8Array) =>
+    Buffer.from(buildBatch({ timestamp: 1_767_225_600_000, records: [{ key: Buffer.from(key), value }] }))
+  const put = async (batch: Uint8Array) => {
+    log.append(batch, 1, 'client')
+    log.requestSync()
+    await simulation.run(50)
+  }
+  for (const size of [100_000, 5]) await put(batchOf('a', Buffer.alloc(size, 1)))
+  const [position, split] = [log.size, batchOf('a', Buffer.alloc(20_000, 2))]
+  await put(split)
+  const boundary = node.disk.file(pathOf(1)).size
+  t.equal(boundary % BLOCK_SIZE, 0)
+  const start = Buffer.from(split.subarray(0, boundary - position))
+  start.writeBigInt64BE(2n)
+  node.disk.options.limitBytesPerMs = undefined
+  const valueAt = batchOf('a', Buffer.alloc(boundary - 100, 9)).indexOf(Buffer.alloc(50, 9))
+  await put(batchOf('a', Buffer.concat([Buffer.alloc(position - valueAt, 3), start])))
+  await put(batchOf('other', Buffer.alloc(5000, 4)))
+  log.roll()
+  await put(batchOf('last', Buffer.alloc(5, 4)))
+  log.updateHighWatermark(log.logEndOffset)
+  await simulation.complete(new LogCleaner(environment, [directory], () => CLEANER).clean())
+  await simulation.run(1000)
+  losePower(node)
+  const compacted = Buffer.from(node.disk.bytes(pathOf(1)))
+  open(node).log(1, config)
+  t.same([compacted.indexOf(start), compacted.equals(node.disk.bytes(pathOf(1)))], [position, true])
 })
