@@ -202,7 +202,7 @@ export class PartitionDirectories {
     if (topicId === null) return
     const batches = [...batchesOf(journal.entriesOf(topicId, partition))]
     if (batches.length > 0) replaceFile(disk, directory, JOURNALED_BATCHES, bytesOf(batches))
-    const { recoveryPoint } = checkpoints.of(topic, partition)
+    const recoveryPoint = checkpoints.recoveryPoints.offset(topic, partition)
     runBlocking(journal.completeBatches(topicId, partition, directory, recoveryPoint))
   }
 
