@@ -1,7 +1,8 @@
 // Options and parsers of values that commands share. A parser is the third argument of commander's `option`.
 
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { parseDuration } from '../protocol/quantities.ts'
+import { MAX_DELAY_MS } from '../protocol/records/queue-headers.ts'
 
 /** Adds `--dry-run` and `--yes`. The action must honour `context.isDryRun`, and call `context.confirm`. */
 export function destructive(command: Command): Command {
@@ -72,3 +73,16 @@ export function time(text: string): number {
   if (ms === null) throw new InvalidArgumentError(`Write a time: ${TIME_FORMS}.`)
   return ms
 }
+
+/** For `--delay`. */
+export function delay(text: string): number {
+  const ms = duration(text)
+  if (ms > MAX_DELAY_MS) throw new InvalidArgumentError('A delay is at most 366d.')
+  return ms
+}
+
+/** The cluster checks the limit, because its clock counts. */
+export const dueTimeOption = (): Option =>
+  new Option('--at <time>', 'Deliver at this time, such as 2030-05-01T12:00:00Z; a past time means now')
+    .argParser(time)
+    .conflicts('delay')

@@ -1,7 +1,7 @@
 // The error of a call to the service, and the errors with which a job's function ends an attempt.
 
 import { inspect } from 'node:util'
-import { checkValue, delay, wholeMs } from './options.ts'
+import { checkValue, postponement, wholeMs } from './options.ts'
 
 /** The service keeps 1,000 bytes of a reason, and marks the cut if it gets more. */
 const MAX_REASON_LENGTH = 1001
@@ -55,7 +55,7 @@ export class PostponeJob extends Error {
   override readonly name = 'PostponeJob'
 
   constructor(delayMs: number) {
-    checkValue('The delay of PostponeJob', delayMs, delay)
+    checkValue('The delay of PostponeJob', delayMs, postponement)
     super(`The job is postponed by ${wholeMs(delayMs)} ms`)
     Object.defineProperty(this, OUTCOME, { value: { status: 'release', delay_time: wholeMs(delayMs) } })
   }

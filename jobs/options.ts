@@ -1,5 +1,7 @@
 // Checks what callers pass. An unknown option is refused, because its caller would believe that it is in effect.
 
+import { types } from 'node:util'
+
 const OF_QUEUE = 'it is a setting of the whole queue: see Queue.create, or milena queues update'
 const NO_RETENTION = "jobs are kept for the queue's retention"
 const NO_REDIS = 'Milena is reached over HTTP: give urls, accessKey and secretKey'
@@ -10,7 +12,7 @@ const ADVICE = new Map(
     attempts: `use maxAttempts; ${OF_QUEUE}`,
     backoff: `use backoffMs; ${OF_QUEUE}`,
     defaultJobOptions: 'set attempts, back-off and delay on the queue, with milena queues update',
-    delay: 'use delayMs',
+    delay: 'use delayMs, or runAt for a time',
     jobId: 'Milena chooses the id; to send a job only once, use deduplicationId',
     deduplication: 'use deduplicationId',
     priority: 'there are no priorities; give urgent jobs a queue of their own',
@@ -57,7 +59,14 @@ export const duration =
       ? null
       : `a number of milliseconds from ${minMs} to ${maxMs}`
 
-export const delay = duration(0, 7 * DAY_MS)
+export const delay = duration(0, 366 * DAY_MS)
+export const postponement = duration(0, 7 * DAY_MS)
+
+/** A Date of another realm, such as Jest's, is no instance of this one's. */
+export const time: Check = (value) =>
+  (typeof value === 'number' || types.isDate(value)) && !Number.isNaN(new Date(value).getTime())
+    ? null
+    : 'a valid Date, or milliseconds since the Unix epoch'
 
 export function checkValue(name: string, value: unknown, check: Check): void {
   const expected = check(value)

@@ -5,7 +5,19 @@ import { Batcher } from './batcher.ts'
 import { nowMs } from './clock.ts'
 import { Connection, type ConnectionOptions, type Request } from './connection.ts'
 import { isTransient, ServiceError } from './errors.ts'
-import { checkOptions, checkValue, DAY_MS, delay, duration, integer, object, text, texts, wholeMs } from './options.ts'
+import {
+  checkOptions,
+  checkValue,
+  DAY_MS,
+  delay,
+  duration,
+  integer,
+  object,
+  text,
+  texts,
+  time,
+  wholeMs,
+} from './options.ts'
 
 export interface QueueOptions {
   readonly connection?: ConnectionOptions | undefined
@@ -19,8 +31,10 @@ export interface QueueSettings {
 }
 
 export interface SendOptions {
-  /** The queue's delay by default. A fraction is rounded, and a negative delay means now. */
+  /** Up to 366 days; the queue's delay by default. A fraction is rounded, and a negative delay means now. */
   readonly delayMs?: number | undefined
+  /** Instead of `delayMs`: when the job is due by the cluster's clock. A past time means now. */
+  readonly runAt?: Date | number | undefined
   /** A FIFO queue keeps the order of the jobs with one key, and a fair queue takes the key for a tenant. */
   readonly key?: string | undefined
   /** Within the queue's window, a second job with this id is not stored, and its send resolves to the first's id. */
@@ -59,7 +73,7 @@ const UNKNOWN_JOB = 10240460
 /** Too many sends wait, an internal error, no leader, and a failed disk. */
 const TRANSIENT_CODES = new Set([10240407, 10250002, 10250003, 10250004])
 const MAX_STATE_REQUESTS = 16
-const SEND_CHECKS = { delayMs: delay, key: text, deduplicationId: text, attributes: object, labels: texts }
+const SEND_CHECKS = { delayMs: delay, runAt: time, key: text, deduplicationId: text, attributes: object, labels: texts }
 
 const isQueue: Request['isExpected'] = (json) => typeof json.id === 'string' && typeof json.name === 'string'
 const hasResultFor =
@@ -116,9 +130,10 @@ export class Queue<Body = unknown> {
     checkOptions(options, SEND_CHECKS)
     const json: string | undefined = JSON.stringify(body)
     if (json === undefined) throw new TypeError("A job's body must be a JSON value")
-    const delayMs = options.delayMs === undefined ? undefined : wholeMs(options.delayMs)
-    const { key, deduplicationId, attributes, labels } = options
-    const rest = JSON.stringify({ delay_ms: delayMs, key, deduplication_id: deduplicationId, attributes, tags: labels })
+    const { delayMs, runAt, key, deduplicationId, attributes, labels } = options
+    if (delayMs !== undefined && runAt !== undefined) throw new TypeError('Give delayMs or runAt, not both')
+    const due = runAt === undefined ? delayMs && wholeMs(delayMs) : new Date(runAt)
+    const rest = JSON.stringify({ delay_time: due, key, deduplication_id: deduplicationId, attributes, tags: labels })
     return this.#sends.add(rest === '{}' ? `{"body":${json}}` : `{"body":${json},${rest.slice(1)}`)
   }
 
@@ -160,8 +175,8 @@ export class Queue<Body = unknown> {
       await this.#connection.repeat(async () => {
         // The monotonic clock stands still while the machine is suspended.
         const ageMs = Math.floor(Math.max(nowMs() - first.atMs, Date.now() - first.timeMs))
-        const response = await this.#withTime(first.timeMs, (time) => {
-          const body = `${start},"request_age":${ageMs}${time}}`
+        const response = await this.#withTime(first.timeMs, (member) => {
+          const body = `${start},"request_age":${ageMs}${member}}`
           const request = { path: `${this.#path}/messages`, body, isExpected: hasResultFor(messages) }
           return this.#connection.request<{ messages: SendResult[] }>(request)
         })

@@ -5,7 +5,6 @@
 // they are stored; `unit` is that of the field.
 
 import { exactDuration, exactSize, parseDuration, parseSize } from './quantities.ts'
-import { MAX_DELAY_MS } from './records/queue-headers.ts'
 import { MAX_LOCK_DURATION_MS } from './share-record-state.ts'
 
 const SECOND_MS = 1000
@@ -74,7 +73,7 @@ export const NUMBERS = {
     doc: 'The delay of a message, unless the send says otherwise',
     unit: 'milliseconds',
     min: 0,
-    max: MAX_DELAY_MS,
+    max: 7 * DAY_MS,
     default: 0,
     sqs: { attribute: 'DelaySeconds', max: 15 * MINUTE_MS },
   },

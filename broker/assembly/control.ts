@@ -6,6 +6,7 @@ import type { ControlServices } from '../api/services.ts'
 import { LOGGERS } from '../config/loggers.ts'
 import type { NodeEndpoints } from '../controller/backends/backend.ts'
 import type { ControlPlane } from '../controller/backends/control-plane.ts'
+import { delayLimitOf } from '../metadata/delay-limit.ts'
 import { RequestMetrics } from '../metrics/request-metrics.ts'
 import { ClientTelemetry } from '../metrics/telemetry/client-telemetry.ts'
 import { ClientList } from '../network/clients/client-list.ts'
@@ -97,6 +98,7 @@ export function createControlServices(
   metadata.subscribe((image, delta) => {
     const cordoned = config.text('cordoned.log.dirs')
     config.apply(image.configs, delta.changedConfigs)
+    config.delayLimit = delayLimitOf(image)
     node.tls?.onImage(image.brokers)
     // The controller needs this before it places the next topic.
     if (config.text('cordoned.log.dirs') !== cordoned) lifecycle.report()

@@ -10,6 +10,7 @@ import type { AutomaticMoves } from '../../protocol/controller-annotations.ts'
 import { AUDIT_TOPIC, CATALOG_TOPIC, MOVES_TOPIC } from '../../protocol/internal-topics.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
 import { automaticMoves } from '../metadata/controller-annotations.ts'
+import { FULL_DELAY_LIMIT } from '../metadata/delay-limit.ts'
 import { delayTargetOf, hasInlet, inletName, isQueueTopic } from '../metadata/derived-topics.ts'
 import { isHistory } from '../metadata/history.ts'
 import { ConfigsImage, RESOURCE } from '../metadata/image.ts'
@@ -50,6 +51,8 @@ export class BrokerConfig {
     () => this.#configs,
     () => this.#changeBroker(),
   )
+  /** Follows the registrations of the brokers. */
+  delayLimit = FULL_DELAY_LIMIT
   readonly #staticValues: Map<string, string>
   readonly #givenNames: ReadonlySet<string>
   #role: NodeRole
@@ -249,7 +252,8 @@ export class BrokerConfig {
   confirmedLogConfigFor(topic: string): LogConfig {
     const own = this.topicConfigs(topic)
     const valuesOf = (name: string) => this.topicValues(this.topicConfigs(name))
-    let config = derivedLogConfig(mirroredLogConfig(this.#logConfigOf(own), own), topic, this.#configs, valuesOf)
+    const mirrored = mirroredLogConfig(this.#logConfigOf(own), own)
+    let config = derivedLogConfig(mirrored, topic, this.#configs, valuesOf, () => this.delayLimit)
     // Kafka's controllers cannot store this setting, and a lost catalog entry may be the key to other data.
     if (topic === CATALOG_TOPIC || topic === MOVES_TOPIC) config = { ...config, flushOnAcksAll: true }
     if (topic === AUDIT_TOPIC) config = auditLogConfig(config, this.get('milena.audit.retention.ms'))

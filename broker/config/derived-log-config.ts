@@ -1,9 +1,9 @@
 // The log settings of inlets, their topics and views (metadata/derived-topics.ts): what producers may append to them.
 
 import { DELAY_FAULT_TEXTS, readDueTime } from '../../protocol/records/delay-headers.ts'
-import { MAX_DELAY_MS } from '../../protocol/records/queue-headers.ts'
 import type { RecordCheck } from '../../protocol/records/record-validator.ts'
 import { type LogConfig, UNLIMITED } from '../../storage/log/log-config.ts'
+import type { DelayLimit } from '../metadata/delay-limit.ts'
 import {
   DELAY_ENABLE,
   DELAY_TARGET_ID,
@@ -23,6 +23,7 @@ export function derivedLogConfig(
   topic: string,
   configs: ConfigsImage,
   valuesOf: ValuesOf,
+  delayLimit: () => DelayLimit,
 ): LogConfig {
   const source = viewSourceOf(configs, topic)
   if (source !== null) return { ...config, checkRecord: () => `${topic} is a view; produce to ${source}` }
@@ -35,8 +36,10 @@ export function derivedLogConfig(
   const checkRecord: RecordCheck = (headers, isKeyNull, now) => {
     if (!values[DELAY_ENABLE]) return `${DELAY_ENABLE} is false on ${target}`
     if (isKeyNull && needsKeys) return `a record without a key for the compacted topic ${target}`
-    const due = readDueTime(headers, now, MAX_DELAY_MS)
-    return typeof due === 'number' ? null : DELAY_FAULT_TEXTS[due]
+    const { maxMs, refusal } = delayLimit()
+    const due = readDueTime(headers, now, maxMs)
+    if (typeof due === 'number') return null
+    return due === 'too long' ? refusal : DELAY_FAULT_TEXTS[due]
   }
   return {
     ...config,

@@ -1,7 +1,7 @@
 // Kafka's group configs (KIP-848, KIP-932, KIP-1071), each with the server property that stands in when a group has no
 // value of its own. A row with `doc` acts in Milena.
 
-import { MAX_DELAY_MS, MAX_LABELS } from '../../protocol/records/queue-headers.ts'
+import { MAX_LABELS, MAX_RETRY_DELAY_MS } from '../../protocol/records/queue-headers.ts'
 import { inherited } from './broker-configs.ts'
 import {
   boolean,
@@ -71,7 +71,7 @@ export const groupConfigs = {
   'milena.pause.enable': boolean(false, { doc: 'The share group gets no records. Its members can still acknowledge.' }),
   'milena.retry.delay.ms': int(0, {
     min: 0,
-    max: MAX_DELAY_MS,
+    max: MAX_RETRY_DELAY_MS,
     doc: 'How long a record waits after its first failed delivery. With 0 there is no back-off.',
   }),
   'milena.retry.factor': double(2, { min: 1, max: 100, doc: 'Multiplies the retry delay with each further delivery.' }),
@@ -80,7 +80,11 @@ export const groupConfigs = {
     max: 1,
     doc: 'The share of a retry delay that may be taken off at random.',
   }),
-  'milena.retry.max.delay.ms': int(MAX_DELAY_MS, { min: 0, max: MAX_DELAY_MS, doc: 'The longest retry delay.' }),
+  'milena.retry.max.delay.ms': int(MAX_RETRY_DELAY_MS, {
+    min: 0,
+    max: MAX_RETRY_DELAY_MS,
+    doc: 'The longest retry delay.',
+  }),
   'share.assignment.interval.ms': inherited(
     'group.share.assignment.interval.ms',
     'Shortest time between two assignments.',

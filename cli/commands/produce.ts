@@ -8,13 +8,13 @@ import type { OutgoingRecord, RecordHeader } from '../../client/records/record.t
 import { checkPartition, topicLeaders } from '../../client/records/topic-leaders.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { CODECS, type Codec } from '../../protocol/records/layout.ts'
-import { DELAY_HEADER, LABEL_HEADER, MAX_DELAY_MS } from '../../protocol/records/queue-headers.ts'
+import { DELAY_HEADER, DELIVER_AT_HEADER, LABEL_HEADER } from '../../protocol/records/queue-headers.ts'
 import { UsageError } from '../arguments.ts'
 import type { Context } from '../context.ts'
 import { CommandFailure, ExitCode } from '../failure.ts'
 import { openInput } from '../input/message-input.ts'
 import { kafkaFailure } from '../kafka-failure.ts'
-import { duration, examples, integer, keyValue, repeated } from '../options.ts'
+import { delay, dueTimeOption, examples, integer, keyValue, repeated } from '../options.ts'
 import type { Output } from '../output/output.ts'
 import { countOf } from '../output/units.ts'
 import { addEncodingOptions, type EncodingOptions, openEncoders } from '../records/encoding.ts'
@@ -28,6 +28,7 @@ interface Options extends EncodingOptions {
   readonly header?: [key: string, value: string][]
   readonly label?: string[]
   readonly delay?: number
+  readonly at?: number
   readonly partition?: number
   readonly repartition?: boolean
   readonly compression?: Codec
@@ -54,7 +55,8 @@ export function register(command: Command, context: Context): void {
     .option('-K, --key-separator <text>', 'Each line is a key, this text and a value; \\t is a tab', separator)
     .option('-H, --header <name=value>', 'Add a header; may be repeated', repeated(keyValue))
     .option('--label <label>', 'Add a label; may be repeated', repeated(String))
-    .option('--delay <duration>', 'Deliver after this time, such as 30s; the topic needs milena.delay.enable', duration)
+    .option('--delay <duration>', 'Deliver after this time, such as 30s; the topic needs milena.delay.enable', delay)
+    .addOption(dueTimeOption())
     .addOption(new Option('-p, --partition <number>', 'Write to this partition').argParser(integer(0)))
     .addOption(new Option('--repartition', 'Ignore the partitions that JSON records name').conflicts('partition'))
     .addOption(new Option('-z, --compression <codec>', 'Compress the batches').choices(CODECS))
@@ -67,7 +69,6 @@ export function register(command: Command, context: Context): void {
     if (isJson && (options.raw || options.keySeparator)) {
       throw new UsageError('--raw and --key-separator are for plain lines, but --json reads JSON records')
     }
-    if ((options.delay ?? 0) > MAX_DELAY_MS) throw new UsageError('--delay: the limit is 7d')
     return produce(topic, { ...options, file: file ?? options.file }, context)
   })
 }
@@ -121,15 +122,16 @@ async function produce(topic: string, options: Options, context: Context): Promi
 }
 
 async function openProducer(client: KafkaClient, topic: string, options: Options, output: Output): Promise<Producer> {
-  const { compression, delay } = options
+  const { compression } = options
+  const isDelayed = (options.delay ?? options.at) !== undefined
   const openIfExists = (name: string) =>
     Producer.open(client, name, { compression }).catch((error: unknown) => {
       if (hasCode(error, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)) return null
       throw error
     })
-  const existing = await openIfExists(delay === undefined ? topic : `${topic}.delayed`)
+  const existing = await openIfExists(isDelayed ? `${topic}.delayed` : topic)
   if (existing !== null) return existing
-  if (delay !== undefined) {
+  if (isDelayed) {
     await topicLeaders(client, topic)
     const hint = `Set the topic's config milena.delay.enable=true. Apache Kafka has no delay.`
     throw new CommandFailure(`topic ${topic} does not take delayed records`, ExitCode.FAILED, hint)
@@ -156,6 +158,7 @@ function withOptions(
     ...(options.header ?? []),
     ...(options.label ?? []).map((label) => [LABEL_HEADER, label] as const),
     ...(options.delay === undefined ? [] : [[DELAY_HEADER, String(options.delay)] as const]),
+    ...(options.at === undefined ? [] : [[DELIVER_AT_HEADER, String(options.at)] as const]),
   ].map(([name, value]) => ({ key: name, value: Buffer.from(value) }))
   let hasWarned = false
   const partitionOf = ({ partition }: OutgoingRecord): number | undefined => {

@@ -1,7 +1,7 @@
 // Reads the header that delays a record (queue-headers.ts), and removes it from a record that is released.
 
 import { editHeaders, isNextHeader, readHeaderValue, skipHeader } from './headers.ts'
-import { DELAY_HEADER, DELIVER_AT_HEADER, MAX_DELAY_MS, ORDERED_HEADER } from './queue-headers.ts'
+import { DELAY_HEADER, DELIVER_AT_HEADER, ORDERED_HEADER } from './queue-headers.ts'
 import type { RecordReader } from './varint.ts'
 
 const DELAY = Buffer.from(DELAY_HEADER)
@@ -12,11 +12,10 @@ const ZERO = 0x30
 
 export type DelayFault = 'absent' | 'repeated' | 'malformed' | 'too long'
 
-export const DELAY_FAULT_TEXTS: Readonly<Record<DelayFault, string>> = {
+export const DELAY_FAULT_TEXTS: Readonly<Record<Exclude<DelayFault, 'too long'>, string>> = {
   absent: `a record in an inlet needs the header ${DELAY_HEADER} or ${DELIVER_AT_HEADER}`,
   repeated: `a record may have only one ${DELAY_HEADER} or ${DELIVER_AT_HEADER} header`,
   malformed: `${DELAY_HEADER} and ${DELIVER_AT_HEADER} take milliseconds as 1 to ${MAX_DIGITS} decimal digits`,
-  'too long': `a record can be delayed by at most ${MAX_DELAY_MS} ms (7 days)`,
 }
 
 /**

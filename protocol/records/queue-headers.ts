@@ -39,4 +39,9 @@ export const DELAY_HEADER = 'dms.delay.ms'
 export const DELIVER_AT_HEADER = 'dms.deliver.at'
 /** For a record in a FIFO queue's inlet: later messages of its key wait for it. */
 export const ORDERED_HEADER = 'dms.delay.ordered'
-export const MAX_DELAY_MS = 7 * 24 * 60 * 60 * 1000
+
+const DAY_MS = 86_400_000
+/** A leap year, so that the same date of the next year is always within reach. It does not fit into 32 bits. */
+export const MAX_DELAY_MS = 366 * DAY_MS
+/** For a retry or a postponement, whose delay is sent in 32 bits. */
+export const MAX_RETRY_DELAY_MS = 7 * DAY_MS

@@ -1,7 +1,7 @@
 // Ends or renews the locks of a group's messages or dead letters, by their handles.
 
 import { OUTCOME, type Settlement, type Subscription } from '../../broker/delivery/sessionless/calls.ts'
-import { MAX_DELAY_MS } from '../../protocol/records/queue-headers.ts'
+import { MAX_RETRY_DELAY_MS } from '../../protocol/records/queue-headers.ts'
 import { MAX_LOCK_DURATION_MS } from '../../protocol/share-record-state.ts'
 import { owningGroup } from '../../protocol/subscribers.ts'
 import type { ProjectCaller } from '../caller.ts'
@@ -246,12 +246,12 @@ function settlementOf(queue: Queue, { lock, lockDurationMs }: Handle, entry: Ack
       return { ...lock, followsRecord, status: 'renew', renewalMs }
     }
     case 'release':
-      checkDuration('A postponement', entry.delayMs, MAX_DELAY_MS)
+      checkDuration('A postponement', entry.delayMs, MAX_RETRY_DELAY_MS)
       return { ...lock, followsRecord, status: 'release', delayMs: entry.delayMs }
     case 'reject':
       return { ...lock, followsRecord, status: 'reject', reason: cutReason(entry.reason ?? '') }
     case 'fail':
-      checkDuration('A retry delay', entry.delayMs, MAX_DELAY_MS)
+      checkDuration('A retry delay', entry.delayMs, MAX_RETRY_DELAY_MS)
       return { ...lock, followsRecord, status: 'fail', delayMs: entry.delayMs, reason: cutReason(entry.reason ?? '') }
   }
 }

@@ -1,6 +1,7 @@
 // A message that is being sent, and what becomes of it.
 
 import type { CommonError } from '../errors.ts'
+import type { Delay } from './delay.ts'
 import type { QueueError } from './errors.ts'
 import type { MessageRecord } from './message-format.ts'
 
@@ -12,10 +13,9 @@ export interface RequestPlace {
   readonly ageMs: number
 }
 
-export interface Outgoing {
+/** Without a delay of its own, it gets the queue's. */
+export interface Outgoing extends Delay {
   readonly record: MessageRecord
-  /** By default, the queue's delay. */
-  readonly delayMs?: number | undefined
   /** With one, the message's id is chosen here, and replaces the one in the record. */
   readonly deduplicationId?: string | undefined
   /** Messages with different scopes are never duplicates of each other. */
@@ -30,6 +30,7 @@ export const isUnique = ({ deduplicationId, request }: Outgoing): boolean => (de
 
 /** With the queue's defaults applied, and with the header of its delay. */
 export interface Prepared extends Outgoing {
+  /** Any delay takes the message to the inlet, where its headers count. */
   readonly delayMs: number
   /** Whatever the queue's settings are, a request's messages of one kind all go to the inlet, or none does. */
   readonly delayKind: 'default' | 'none' | 'own'

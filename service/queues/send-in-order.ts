@@ -25,11 +25,11 @@ export async function sendInOrder<Outcomes>(
   const staysTogether = delayMs === 0 && dueTimes.some((dueMs) => dueMs > 0) && messages.some(isUnique)
   const placed = messages.map((message, at): Prepared => {
     const dueMs = dueTimes[at] || (staysTogether ? nowMs : 0)
-    if (message.delayMs !== delayMs || (delayMs === 0 && dueMs === 0)) return message
+    const hasOwnDelay = message.dueAtMs !== undefined || message.delayMs !== delayMs
+    if (hasOwnDelay || (delayMs === 0 && dueMs === 0)) return message
     const headers = message.record.headers.filter(({ key }) => dueMs === 0 || key !== DELAY_HEADER)
     if (dueMs > 0) headers.push(textHeader(DELIVER_AT_HEADER, `${Math.max(dueMs, nowMs + delayMs)}`))
     headers.push(textHeader(ORDERED_HEADER, ''))
-    // Any delay takes the message to the inlet, where its headers count.
     return { ...message, record: { ...message.record, headers }, delayMs: Math.max(1, delayMs) }
   })
   const outcomes = await store(placed)

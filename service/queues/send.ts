@@ -7,14 +7,15 @@ import type { TopicImage } from '../../broker/metadata/image.ts'
 import { partitionOfKey } from '../../client/records/partitioner.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { isKafkaMode } from '../../protocol/queue-settings.ts'
-import { DELAY_HEADER, ID_HEADER } from '../../protocol/records/queue-headers.ts'
+import { ID_HEADER } from '../../protocol/records/queue-headers.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { CommonError } from '../errors.ts'
 import { type QueueContext, type QueueNode, topicImage } from './context.ts'
 import { type Queue, topicOf } from './definition.ts'
+import { checkDelay, delayHeaderOf } from './delay.ts'
 import { MAX_PAYLOAD_SIZE } from './delivery.ts'
 import { kafkaFailure, QueueError } from './errors.ts'
-import { headerText, type MessageRecord, payloadSize, textHeader } from './message-format.ts'
+import { headerText, type MessageRecord, payloadSize } from './message-format.ts'
 import { isUnique, type Outgoing, type Prepared, type SendOutcome } from './outgoing.ts'
 import { recordSecret } from './secret.ts'
 import { sendInOrder } from './send-in-order.ts'
@@ -39,6 +40,7 @@ export async function send(
   const settings = settingsOf(queue)
   const composed = compose(queue)
   checkSizes(composed, settings.maxMessageSize, maxSize ?? Math.max(MAX_PAYLOAD_SIZE, settings.maxMessageSize))
+  for (const message of composed) checkDelay(context.services, message)
   const messages = composed.map((message) => prepare(message, settings))
   if (isKafkaMode(queue.mode) && messages.some(({ delayMs }) => delayMs > 0)) throw new QueueError('delay-not-allowed')
   await context.access.whenReady(queue)
@@ -98,13 +100,14 @@ function checkSizes(messages: readonly Outgoing[], maxMessageSize: number, maxSi
 }
 
 export function prepare(message: Outgoing, settings: QueueSettings): Prepared {
-  const { record, delayMs = settings.delayMs } = message
+  const { record, dueAtMs, delayMs = settings.delayMs } = message
   const contentId = () => (settings.deduplicatesByContent ? hash('sha256', record.value ?? '') : undefined)
-  const delayed = () => ({ ...record, headers: [...record.headers, textHeader(DELAY_HEADER, `${delayMs}`)] })
+  const header = delayHeaderOf({ delayMs, dueAtMs })
   return {
-    record: delayMs === 0 ? record : delayed(),
-    delayMs,
-    delayKind: message.delayMs === undefined ? 'default' : delayMs === 0 ? 'none' : 'own',
+    record: header === null ? record : { ...record, headers: [...record.headers, header] },
+    delayMs: dueAtMs === undefined ? delayMs : 1,
+    dueAtMs,
+    delayKind: (dueAtMs ?? message.delayMs) === undefined ? 'default' : header === null ? 'none' : 'own',
     deduplicationId: message.deduplicationId ?? contentId(),
     deduplicationScope: message.deduplicationScope,
     request: message.request,

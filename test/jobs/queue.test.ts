@@ -137,6 +137,24 @@ t.test('waiting jobs are cancelled together', async (t) => {
   t.strictSame([tooLong.reason.status, valid.value], [400, 'cancelled'])
 })
 
+t.test('a job is due after up to a year, or at a time', async (t) => {
+  const queue = await newQueue()
+  const runAt = new Date(Date.now() + 365 * 86_400_000)
+  for (const options of [{ runAt }, { runAt: runAt.getTime() }]) {
+    t.has(await queue.state(await queue.send('renew', options)), { state: 'delayed', nextAt: runAt })
+  }
+  t.equal(await queue.cancel(await queue.send('remind', { delayMs: 366 * 86_400_000 })), 'cancelled')
+  await t.rejects(queue.send(1, { delayMs: 367 * 86_400_000 }), /delayMs must be a number/)
+  await t.rejects(queue.send(1, { runAt: Date.now() + 367 * 86_400_000 }), { status: 400, message: /366 days/ })
+  for (const bad of [new Date('soon'), '2030-01-01', Infinity]) await t.rejects(queue.send(1, { runAt: bad }), /Date/)
+  await t.rejects(queue.send(1, { runAt, delayMs: 0 }), /not both/)
+  t.throws(() => new PostponeJob(8 * 86_400_000), /to 604800000/)
+  await queue.send('overdue', { runAt: new Date(-1) })
+  const { completed } = newWorker(t, queue, () => {})
+  await until('the overdue job', () => completed.length > 0)
+  t.strictSame(completed, ['overdue'])
+})
+
 t.test("a job's state follows its attempts", async (t) => {
   const queue = await newQueue({ max_attempts: 2, backoff: { initial_delay: 3_600_000 } })
   const ids = await Promise.all([queue.send('good'), queue.send('bad'), queue.send('later', { delayMs: 3_600_000 })])

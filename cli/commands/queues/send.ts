@@ -3,7 +3,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { textOf } from '../../../client/records/record.ts'
 import { encodingOf } from '../../../host/config-file.ts'
-import { MAX_DELAY_MS } from '../../../protocol/records/queue-headers.ts'
 import type { SendResult } from '../../../service/api/dms/queues/send.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
@@ -11,7 +10,7 @@ import { CommandFailure } from '../../failure.ts'
 import { bodyJson } from '../../input/broken-json.ts'
 import { openInput } from '../../input/message-input.ts'
 import { notUtf8 } from '../../input/not-lines.ts'
-import { duration, examples, keyValue, repeated } from '../../options.ts'
+import { delay, dueTimeOption, examples, keyValue, repeated } from '../../options.ts'
 import { countOf } from '../../output/units.ts'
 import { findQueue, type QueueRef } from './api.ts'
 import { labels } from './messages.ts'
@@ -26,6 +25,7 @@ interface SendOptions {
   readonly label?: string[]
   readonly attribute?: [string, string][]
   readonly delay?: number
+  readonly at?: number
   readonly key?: string
   readonly deduplicationId?: string
   readonly ids?: boolean
@@ -58,7 +58,8 @@ export function registerSend(queues: Command, context: Context): void {
     .option('--text', 'Send everything as a string, valid JSON too')
     .option('--label <label>', 'A label for every message; up to three', labels)
     .option('--attribute <name=value>', 'An attribute for every message; may be repeated', repeated(keyValue))
-    .option('--delay <duration>', 'Deliver after this time, at most 7d (default: that of the queue)', duration)
+    .option('--delay <duration>', 'Deliver after this time, at most 366d (default: that of the queue)', delay)
+    .addOption(dueTimeOption())
     .option('--key <key>', 'A key for every message; a FIFO queue keeps the order within each key', shortName)
     .option('--deduplication-id <id>', 'Store the one message only if no recent one had this id', shortName)
     .option('--ids', 'Give the messages ids, by which they can be cancelled, and print those')
@@ -68,7 +69,6 @@ export function registerSend(queues: Command, context: Context): void {
       if (options.deduplicationId !== undefined && bodies.length !== 1 && !options.whole) {
         throw new UsageError('--deduplication-id names one message; give one body, or --whole')
       }
-      if ((options.delay ?? 0) > MAX_DELAY_MS) throw new UsageError('--delay is at most 7d')
       if (bodies.some((body) => body.includes('\ufffd'))) {
         context.output.warn('a body has U+FFFD, which replaces the bytes of an argument that are not UTF-8')
       }
@@ -142,7 +142,7 @@ class Sender {
 
   constructor(
     queue: QueueRef,
-    { label = [], attribute, delay, key, deduplicationId, text = false }: SendOptions,
+    { label = [], attribute, delay: delayMs, at, key, deduplicationId, text = false }: SendOptions,
     onId: ((id: string) => void) | null,
   ) {
     this.#queue = queue
@@ -151,7 +151,12 @@ class Sender {
     // Written as text, so that the names keep their order, and the service sees one that is repeated.
     const pairs = attribute?.map((pair) => pair.map((part) => JSON.stringify(part)).join(':'))
     const attributes = pairs === undefined ? '' : `"attributes":{${pairs.join()}},`
-    const others = { tags: label, delay_time: delay, key, deduplication_id: deduplicationId }
+    const others = {
+      tags: label,
+      delay_time: at === undefined ? delayMs : new Date(at),
+      key,
+      deduplication_id: deduplicationId,
+    }
     this.#rest = attributes + JSON.stringify(others).slice(1)
   }
 

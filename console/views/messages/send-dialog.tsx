@@ -1,12 +1,13 @@
 // The form that sends one message, new or from a copy of another.
 
 import { useState } from 'preact/hooks'
-import { LABEL_HEADER, LABEL_PATTERN, MAX_DELAY_MS } from '../../../protocol/records/queue-headers.ts'
+import { LABEL_HEADER, LABEL_PATTERN } from '../../../protocol/records/queue-headers.ts'
 import type { DecodedMessage, Message } from '../../../service/api/milena/messages/schemas.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { type Pair, PairsField, SelectField, TextArea, TextField } from '../../ui/fields.tsx'
 import { Columns } from '../../ui/layout.tsx'
 import { type Content, FormatField, SubjectFields, useContentDraft } from './content-draft.tsx'
+import { DelayFields, delayTimeOf, NO_DELAY } from './delay-fields.tsx'
 import { base64Of, bytesOf, plainTextOf } from './payload.ts'
 import { partitionOptions } from './search-form.tsx'
 
@@ -16,7 +17,7 @@ export interface OutgoingMessage {
   readonly headers: readonly { readonly name: string; readonly value: Content }[]
   readonly labels: readonly string[]
   readonly partition?: number
-  readonly delay_ms?: number
+  readonly delay_time?: number | string | undefined
 }
 
 export interface SendDialogProps {
@@ -50,7 +51,7 @@ export function SendDialog(props: SendDialogProps) {
   const [headers, setHeaders] = useState<readonly Pair[]>(oldHeaders.map(pairOf))
   const [labels, setLabels] = useState(oldLabels.join(', '))
   const [partition, setPartition] = useState('')
-  const [delay, setDelay] = useState('')
+  const [delay, setDelay] = useState(NO_DELAY)
 
   /** A pair that is unchanged keeps its bytes, or its null. */
   const headerOf = (pair: Pair) =>
@@ -65,7 +66,7 @@ export function SendDialog(props: SendDialogProps) {
       headers: headers.filter((pair) => pair.name !== '' || pair.value !== '').map(headerOf),
       labels: labels.split(/[\s,]+/).filter((label) => label !== ''),
       ...(partition !== '' && { partition: Number(partition) }),
-      ...(Number(delay) > 0 && { delay_ms: Math.round(Number(delay) * 1000) }),
+      delay_time: delayTimeOf(delay),
     })
   // A field of one line would drop the line ends of a key that is edited.
   const [hasKeyLines] = useState(/[\r\n]/.test(key.text))
@@ -103,18 +104,8 @@ export function SendDialog(props: SendDialogProps) {
           value={partition}
           onChange={setPartition}
         />
-        <TextField
-          label="Delay in seconds"
-          type="number"
-          min={0}
-          max={MAX_DELAY_MS / 1000}
-          step="any"
-          disabled={noDelayReason !== null}
-          hint={noDelayReason ?? 'At most 7 days'}
-          value={delay}
-          onChange={setDelay}
-        />
       </Columns>
+      <DelayFields draft={delay} refusal={noDelayReason} onChange={setDelay} />
       <PairsField
         label="Headers"
         noun="header"

@@ -30,7 +30,7 @@ export function Delayed({ queue, version }: QueueProps & { version: number }) {
   const counts = useResource((signal) => api<DueTimes>('GET', url, { signal }), [url, version], { pollMs: POLL_MS })
   const empty = (
     <EmptyState icon="clock" title="No delayed messages">
-      A message that is sent with a delay waits here, for up to 7 days, and enters the queue when it is due.
+      A message that is sent with a delay waits here, for up to a year, and enters the queue when it is due.
     </EmptyState>
   )
   return (

@@ -8,14 +8,13 @@ import { formatDuration } from '../../core/format.ts'
 import { ApiError } from '../../core/http.ts'
 import { FormDialog } from '../../ui/dialog.tsx'
 import { TextField } from '../../ui/fields.tsx'
-import { Columns } from '../../ui/layout.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
+import { DelayFields, delayTimeOf, NO_DELAY, waitMsOf } from '../messages/delay-fields.tsx'
 import { hexOf, isJson } from '../messages/payload.ts'
 import { draftMembers, draftOf, MAX_NAME_LENGTH, MessageFields } from './message-fields.tsx'
 import { isKafkaMode, labelsFault, type Queue, queueHref, queueUrl } from './queue.ts'
 
-const MAX_DELAY_SECONDS = 7 * 24 * 3600
 const ATTRIBUTES_HEADER = 'dms.attributes'
 const KEY_HEADER = 'dms.key'
 
@@ -36,16 +35,16 @@ export function QueueSendDialog({ queue, original, onSent, onClose }: QueueSendD
       attributes: attributesText(original),
     }),
   )
-  const [delay, setDelay] = useState('')
+  const [delay, setDelay] = useState(NO_DELAY)
   const [deduplicationId, setDeduplicationId] = useState('')
   // With these, the message is stored once if the user sends it again after a lost response.
   const [requestId] = useState(() => hexOf(crypto.getRandomValues(new Uint8Array(16))).replaceAll(' ', ''))
   const doubtSinceMs = useRef<number | null>(null)
-  const canDelay = !isKafkaMode(queue.queue_mode)
+  const refusal = isKafkaMode(queue.queue_mode) ? 'Only standard and FIFO queues delay messages' : null
 
   const send = async () => {
-    const delayMs = delay === '' ? queue.delay_time : Math.round(Number(delay) * 1000)
-    const options = `"delay_time":${delayMs},"deduplication_id":${JSON.stringify(deduplicationId || null)}`
+    const delayTime = delayTimeOf(delay) ?? queue.delay_time
+    const options = JSON.stringify({ delay_time: delayTime, deduplication_id: deduplicationId || null }).slice(1, -1)
     const ageMs = doubtSinceMs.current === null ? 0 : Date.now() - doubtSinceMs.current
     const request = `"return_id":true,"request_id":"${requestId}","request_age":${Math.max(0, ageMs)}`
     const rawBody = `{${request},"messages":[{${draftMembers(draft)},${options}}]}`
@@ -59,6 +58,7 @@ export function QueueSendDialog({ queue, original, onSent, onClose }: QueueSendD
       throw error
     })
     const { id, duplicate } = messages[0]!
+    const delayMs = waitMsOf(delayTime)
     const link = { label: id!, href: queueHref(queue, '', { job: id }) }
     if (duplicate) toast('The message is a duplicate, and was not stored again.', 'warning', link)
     else toast(`Sent the message${delayMs > 0 ? `; it is due in ${formatDuration(delayMs)}` : ''}.`, 'success', link)
@@ -82,28 +82,15 @@ export function QueueSendDialog({ queue, original, onSent, onClose }: QueueSendD
         <Notice tone="warning">The original is binary. This sends its base64 form, as a string.</Notice>
       )}
       <MessageFields draft={draft} onChange={setDraft} keyHint={keyHint}>
-        <Columns>
-          <TextField
-            label="Delay in seconds"
-            type="number"
-            min={0}
-            max={MAX_DELAY_SECONDS}
-            step="any"
-            disabled={!canDelay}
-            placeholder={String(queue.delay_time / 1000)}
-            hint={canDelay ? 'At most 7 days' : 'Only standard and FIFO queues delay messages'}
-            value={delay}
-            onChange={setDelay}
-          />
-          <TextField
-            label="De-duplication id"
-            mono
-            maxLength={MAX_NAME_LENGTH}
-            hint={`A repetition within ${formatDuration(queue.deduplication_window * 1000)} is not stored`}
-            value={deduplicationId}
-            onChange={setDeduplicationId}
-          />
-        </Columns>
+        <DelayFields draft={delay} refusal={refusal} defaultMs={queue.delay_time} onChange={setDelay} />
+        <TextField
+          label="De-duplication id"
+          mono
+          maxLength={MAX_NAME_LENGTH}
+          hint={`A repetition within ${formatDuration(queue.deduplication_window * 1000)} is not stored`}
+          value={deduplicationId}
+          onChange={setDeduplicationId}
+        />
       </MessageFields>
     </FormDialog>
   )

@@ -12,6 +12,7 @@ import { Button } from '../../ui/button.tsx'
 import { EmptyState } from '../../ui/states.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { MessageBrowser } from '../messages/browser.tsx'
+import { waitMsOf } from '../messages/delay-fields.tsx'
 import { ImportDialog } from '../messages/import-dialog.tsx'
 import { type OutgoingMessage, SendDialog } from '../messages/send-dialog.tsx'
 import { topicUrl } from './topic.ts'
@@ -38,7 +39,8 @@ export function useWriting(topic: TopicDetails | undefined, onChange: () => void
   }
   const send = async (body: OutgoingMessage) => {
     const { partition, offset } = await api<{ partition: number; offset: string }>('POST', url, { body })
-    const due = body.delay_ms && `The message is due in ${formatDuration(body.delay_ms)}`
+    const waitMs = waitMsOf(body.delay_time)
+    const due = waitMs > 0 && `The message is due in ${formatDuration(waitMs)}`
     toast(due || `Sent to partition ${partition}, offset ${offset}`)
     refresh()
   }

@@ -159,6 +159,13 @@ export const suite: CliSuite = async (cli, report) => {
   await report.check('delayed messages are counted and listed, and names are completed', async () => {
     await queues('send cli-orders later --delay 1h')
     assert.match((await queues('delayed cli-orders --messages')).stdout, / later\n$/)
+    const dueMs = Date.now() + 365 * 86_400_000
+    const [id] = (await cli.json(`queues send cli-orders renewal --ids --at @${dueMs}`)).ids
+    assert.equal((await cli.json(`queues job cli-orders ${id}`)).groups[0].next_at, dueMs)
+    await queues(`cancel cli-orders ${id}`)
+    for (const options of ['--delay 367d', '--at 2030-02-30', '--at now --delay 1s']) {
+      await queues(`send cli-orders never ${options}`, { exitCode: 2 })
+    }
     assert.equal((await cli.run('__complete queues peek cli-o')).stdout, 'cli-orders\n')
     assert.equal((await cli.run(['__complete', 'queues', 'receive', 'cli-lines', '--group', ''])).stdout, 'a\nb\n')
   })

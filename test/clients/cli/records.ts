@@ -230,5 +230,8 @@ async function checkDelay(cli: Cli, report: Report, admin: kafkajs.Admin): Promi
     const [value, timestamp] = (await cli.run('consume rec-later -n 1 -f %s,%T')).stdout.split(',')
     assert.equal(value, 'later')
     assert.ok(Number(timestamp) >= startMs + 500)
+    await cli.run('produce rec-later --delay 366d', { input: 'next year' })
+    await cli.run('produce rec-later --at 2020-01-01', { input: 'overdue' })
+    assert.equal((await cli.run('consume rec-later -n 2 -f %s,')).stdout.replaceAll('\n', ''), 'later,overdue,')
   })
 }

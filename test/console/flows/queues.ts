@@ -125,6 +125,9 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await send('tomorrow', () => dialog.getByLabel('Delay in seconds').fill('1500'))
     await admin.sees('When they are due')
     await admin.sees('"tomorrow"')
+    const inAMonth = new Date(Date.now() + 30 * 86_400_000).toISOString().slice(0, 16)
+    await send('next month', () => dialog.getByLabel('Or due at').fill(inAMonth))
+    await admin.sees('"next month"')
     await admin.inspect('delayed')
   })
 

@@ -4,7 +4,7 @@
 
 import { earliestTime } from '../../../../host/earliest-time.ts'
 import type { Clock } from '../../../../host/host.ts'
-import { MAX_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
+import { MAX_RETRY_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
 import { type Attempt, MAX_LOCK_DURATION_MS } from '../../../../protocol/share-record-state.ts'
 import { NOBODY } from './in-flight-run.ts'
 import type { InFlightRuns } from './in-flight-runs.ts'
@@ -39,7 +39,10 @@ export class RestoredAttempts {
     const nowMs = this.#clock.monotonic()
     const isLocked = attempt.holderId !== NOBODY
     // The limits bound the harm of a clock that was far ahead when the time was stored.
-    const endMs = Math.min(attempt.untilMs - this.#baseMs, nowMs + (isLocked ? MAX_LOCK_DURATION_MS : MAX_DELAY_MS))
+    const endMs = Math.min(
+      attempt.untilMs - this.#baseMs,
+      nowMs + (isLocked ? MAX_LOCK_DURATION_MS : MAX_RETRY_DELAY_MS),
+    )
     this.#lastEndMs = Math.max(this.#lastEndMs, endMs)
     return isLocked || endMs > nowMs ? endMs : null
   }

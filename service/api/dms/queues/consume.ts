@@ -2,7 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import type { HttpRequest } from '../../../../host/http.ts'
-import { MAX_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
+import { MAX_RETRY_DELAY_MS } from '../../../../protocol/records/queue-headers.ts'
 import { MAX_LOCK_DURATION_MS } from '../../../../protocol/share-record-state.ts'
 import { CommonError } from '../../../errors.ts'
 import { DMS_ERROR } from '../../../http/failure.ts'
@@ -79,7 +79,9 @@ const DeadLetter = Type.Object({ ...Consumed.properties, origin: Origin })
 const AckEntry = Type.Object({
   handler: Type.String(),
   ack_wait: LockSeconds,
-  delay_ms: Type.Optional(Type.Integer({ minimum: 0, maximum: MAX_DELAY_MS, description: 'The same as delay_time' })),
+  delay_ms: Type.Optional(
+    Type.Integer({ minimum: 0, maximum: MAX_RETRY_DELAY_MS, description: 'The same as delay_time' }),
+  ),
   status: {
     ...oneOf(['success', 'fail', 'renew', 'reject', 'release'], QUEUE_ERROR.ackStatus),
     description:
@@ -89,7 +91,7 @@ const AckEntry = Type.Object({
   delay_time: Type.Optional(
     Type.Integer({
       minimum: 0,
-      maximum: MAX_DELAY_MS,
+      maximum: MAX_RETRY_DELAY_MS,
       description: 'With fail or release: milliseconds until the next delivery',
     }),
   ),

@@ -15,7 +15,7 @@ import type { Outgoing } from '../../../queues/outgoing.ts'
 import { send } from '../../../queues/send.ts'
 import { MAX_MESSAGE_SIZE, settingsOf } from '../../../queues/settings.ts'
 import { newMessageId } from '../../../uuid.ts'
-import { givenDelayMs } from '../../given-delay.ts'
+import { delayOrTime, givenDelay } from '../../given-delay.ts'
 import { queueErrors } from './errors.ts'
 import { Labels, MAX_MESSAGES, paths, QUEUE, QueueParams } from './schemas.ts'
 
@@ -23,9 +23,7 @@ import { Labels, MAX_MESSAGES, paths, QUEUE, QueueParams } from './schemas.ts'
 const MAX_REQUEST_SIZE = MAX_MESSAGE_SIZE + 64 * 1024
 
 /** A fraction is cut off. */
-const Delay = Type.Optional(
-  Type.Number({ minimum: 0, exclusiveMaximum: MAX_DELAY_MS + 1, ...failsWith(DMS_ERROR.requestFormat) }),
-)
+const Delay = Type.Optional(Type.Number({ minimum: 0, maximum: MAX_DELAY_MS, ...failsWith(DMS_ERROR.requestFormat) }))
 
 const Message = Type.Object({
   body: Type.Unknown(),
@@ -40,7 +38,7 @@ const Message = Type.Object({
     }),
   ),
   delayTime: Delay,
-  delay_time: Delay,
+  delay_time: Type.Optional(delayOrTime('number', failsWith(DMS_ERROR.requestFormat))),
   delay_ms: Delay,
   deduplication_id: Type.Optional(
     Type.String({
@@ -146,7 +144,7 @@ function toOutgoing(
   if (names.length > 1 && new Set(names).size < names.length) {
     throw invalid('The attributes of a message must have different names.')
   }
-  const delayMs = givenDelayMs(message.delayTime ?? message.delay_time, message.delay_ms)
+  const { delayMs, dueAtMs } = givenDelay(message.delayTime ?? message.delay_time, message.delay_ms)
   return {
     record: toRecord({
       body: source.member('body')!.text,
@@ -155,7 +153,8 @@ function toOutgoing(
       id,
       key: message.key,
     }),
-    delayMs: delayMs === undefined ? undefined : Math.trunc(delayMs),
+    delayMs,
+    dueAtMs,
     deduplicationId: message.deduplication_id,
     request,
   }

@@ -11,16 +11,11 @@ import { produceRecords } from '../../../../client/records/producer.ts'
 import type { OutgoingRecord } from '../../../../client/records/record.ts'
 import type { SchemaFinder } from '../../../../client/registry/schema-finder.ts'
 import { RETRY_FOR_MS } from '../../../../client/retries.ts'
-import {
-  DELAY_HEADER,
-  LABEL_HEADER,
-  LABEL_PATTERN,
-  MAX_DELAY_MS,
-  MAX_LABELS,
-} from '../../../../protocol/records/queue-headers.ts'
+import { LABEL_HEADER, LABEL_PATTERN, MAX_DELAY_MS, MAX_LABELS } from '../../../../protocol/records/queue-headers.ts'
 import { invalid } from '../../../errors.ts'
+import { checkDelay, delayHeaderOf } from '../../../queues/delay.ts'
 import { textHeader } from '../../../queues/message-format.ts'
-import { givenDelayMs } from '../../given-delay.ts'
+import { delayOrTime, givenDelay } from '../../given-delay.ts'
 import { isDelayEnabled } from '../topics/describe.ts'
 import { Decimal } from '../values.ts'
 import { recordCheckOf } from './record-check.ts'
@@ -54,7 +49,7 @@ export const SendRequest = Type.Object({
   labels: Type.Optional(Type.Array(Type.String(), { description: 'Up to 3, of 1 to 64 letters, digits, _ and -' })),
   partition: Type.Optional(PartitionIndex),
   delay_ms: Type.Optional(Type.Integer({ minimum: 0, maximum: MAX_DELAY_MS })),
-  delay_time: Type.Optional(Type.Integer({ minimum: 0, maximum: MAX_DELAY_MS, description: 'The same as delay_ms' })),
+  delay_time: Type.Optional(delayOrTime('integer')),
 })
 
 export const SendResponse = Type.Object({
@@ -70,17 +65,19 @@ export async function send(
   request: Static<typeof SendRequest>,
   schemas: SchemaFinder,
 ) {
-  const delayMs = givenDelayMs(request.delay_time, request.delay_ms) ?? 0
+  const delay = givenDelay(request.delay_time, request.delay_ms)
+  checkDelay(services, delay)
+  const delayHeader = delayHeaderOf(delay)
   const record = await recordOf(name, request, schemas).catch((error: unknown) => {
     throw refusalOf(error, 'The message cannot be sent')
   })
   const fault = (await recordCheckOf(services, kafka, name))(record)
   if (fault !== null) throw invalid(`The message cannot be sent: ${fault}.`)
-  if (delayMs > 0 && !isDelayEnabled(services, name)) {
+  if (delayHeader !== null && !isDelayEnabled(services, name)) {
     throw invalid(`A delay needs the config ${DELAY_ENABLE}=true on the topic ${name}.`)
   }
-  const topic = delayMs > 0 ? inletName(name) : name
-  const headers = delayMs > 0 ? [...record.headers, textHeader(DELAY_HEADER, String(delayMs))] : record.headers
+  const topic = delayHeader !== null ? inletName(name) : name
+  const headers = delayHeader !== null ? [...record.headers, delayHeader] : record.headers
   const [stored] = await produceRecords(kafka, topic, [{ ...record, headers }], { retryForMs: RETRY_FOR_MS })
   return { topic, partition: stored!.partition, offset: String(stored!.offset) }
 }

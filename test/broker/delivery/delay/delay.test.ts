@@ -85,8 +85,8 @@ await t.test('a bad delay is refused with its reason, and so is a full inlet unt
     [INLET, record('x'), /needs the header/],
     [INLET, after('x', -1), /decimal digits/],
     [INLET, after('x', ''), /decimal digits/],
-    [INLET, after('x', MAX_DELAY_MS + 1), /7 days/],
-    [INLET, record('x', ['dms.deliver.at', now() + 2 * MAX_DELAY_MS]), /7 days/],
+    [INLET, after('x', MAX_DELAY_MS + 1), /366 days/],
+    [INLET, record('x', ['dms.deliver.at', now() + 2 * MAX_DELAY_MS]), /366 days/],
     [INLET, record('x', ['dms.delay.ms', 1], ['dms.deliver.at', 1]), /only one/],
   ] as const
   for (const [topic, bad, errorMessage] of cases) {

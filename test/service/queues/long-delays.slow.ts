@@ -1,0 +1,172 @@
+// Jobs that are due in weeks or months. The tests move all clocks ahead instead of simulating that time.
+
+import t from 'tap'
+import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
+import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
+import { callBackups, restoreQueue } from '../../../client/admin/backups.ts'
+import { produceRecords } from '../../../client/records/producer.ts'
+import '../../../service/queues/restore/define.ts'
+import { TIERING } from '../../broker/tiering/harness.ts'
+import { jobClient, jobPath, SHORT } from './job-client.ts'
+import { QueueCluster } from './queue-cluster.ts'
+
+await loadOperatorCalls()
+
+const DAY_MS = 86_400_000
+const { 'milena.encryption.key.file': _, ...BUCKET } = TIERING
+
+async function start(nodeCount: number, properties = {}) {
+  const cluster = await QueueCluster.start(nodeCount, properties)
+  const { nodes } = cluster
+  const jobs = jobClient(cluster)
+  const now = () => nodes.node(1).host.clock.now()
+  const kafka = () => nodes.localClient(1).as({ ...BROKER, principal: 'User:admin' })
+  return {
+    cluster,
+    jobs,
+    now,
+    kafka,
+    timeIn: (ms: number) => new Date(now() + ms).toISOString(),
+    refusalOf: async (queue: string, ...messages: object[]) => {
+      const { status, body } = await cluster.call('POST', `${queue}/messages`, { messages })
+      return `${status} ${body.message}`
+    },
+    produce: (topic: string, key: string, ms: number) => {
+      const record = { key: null, value: Buffer.from('"kafka"'), headers: [{ key, value: Buffer.from(`${ms}`) }] }
+      return cluster.complete(produceRecords(kafka(), `${topic}.delayed`, [record], { retryForMs: 10_000 }))
+    },
+    async jumpTo(timeMs: number) {
+      const stepMs = timeMs - now()
+      for (let id = 1; id <= nodeCount; id++) nodes.node(id).clockSkewMs += stepMs
+      await jobs.wait(10_000)
+      await cluster.logIn()
+    },
+  }
+}
+
+t.test('a job that is due in 30 days survives a restart, a change of leader and a restore', async (t) => {
+  const { cluster, jobs, now, kafka, timeIn, jumpTo } = await start(3, { ...BUCKET, 'milena.backup.enable': 'true' })
+  const { nodes } = cluster
+  const created = await cluster.createQueue({ name: 'mail', ...SHORT })
+  const dueMs = now() + 30 * DAY_MS
+  const byTime = { delay_time: timeIn(30 * DAY_MS) }
+  const byDuration = { delay_ms: 30 * DAY_MS }
+  // The keys spread the jobs over the partitions.
+  const messages = Array.from({ length: 12 }, (_, body) => ({
+    body,
+    key: `${body}`,
+    ...(body < 6 ? byTime : byDuration),
+  }))
+  const ids = await jobs.send(created.queue, ...messages)
+  const statesIn = async (queue: string) => {
+    const states: string[] = []
+    for (const id of ids) states.push((await jobs.status(queue, id)).state)
+    return states
+  }
+  const expected = ids.map(() => 'delayed')
+  const cancel = async (queue: string, ...places: number[]) => {
+    t.strictSame(await statesIn(queue), expected)
+    t.strictSame(await jobs.cancel(queue, ...places.map((at) => ids[at]!)), ['cancelled', 'cancelled'])
+    for (const at of places) expected[at] = 'cancelled'
+  }
+
+  await jumpTo(dueMs - 20 * DAY_MS)
+  for (const id of [1, 2, 3]) await cluster.startNode(id)
+  await jobs.wait(20_000)
+  await cancel(created.queue, 0, 6)
+
+  const leaders = () => nodes.services(1).metadata.image.topics.byName(`${created.topic}.delayed`).partitions
+  const leaderId = leaders().find(({ leader }) => leader !== 1)?.leader ?? 1
+  await nodes.stop(leaderId)
+  if (leaderId === 1) await cluster.startNode(1)
+  await jobs.wait(10_000)
+  t.not(leaders().filter(({ leader }) => leader !== leaderId).length, 0)
+  await cancel(created.queue, 1, 7)
+  await cluster.startNode(leaderId)
+  await jobs.wait(20_000)
+
+  await cluster.complete(callBackups(kafka(), 'take'))
+  await cluster.ok('DELETE', created.queue)
+  await jobs.wait(3000)
+  const choice = { queue: 'mail', project: null, name: null, point: null, acceptsGaps: false, validateOnly: false }
+  const queue = `/queues/${(await cluster.complete(restoreQueue(kafka(), choice))).id}`
+  await jobs.wait(20_000)
+  await cluster.complete(callBackups(kafka(), 'confirm'))
+  const group = `${queue}/groups/a`
+  t.equal((await jobs.status(queue, ids[2]!)).next_at, dueMs)
+  await cancel(queue, 2, 8)
+
+  await jumpTo(dueMs - 60_000)
+  t.strictSame(await jobs.drain(group), [])
+  await cancel(queue, 3, 9)
+  await jobs.wait(dueMs - 3000 - now())
+  t.strictSame(await jobs.drain(group), [])
+  await jobs.wait(10_000)
+  t.equal((await cluster.ok('GET', jobPath(queue, ids[4]!))).message_id, ids[4])
+  t.strictSame(await jobs.drain(group), [10, 11, 4, 5])
+  for (const id of [1, 2, 3]) await cluster.startNode(id)
+  await jobs.wait(20_000)
+  t.equal((await cluster.ok('GET', queue)).produced_messages, 4)
+})
+
+t.test('a bad delay is refused with its reason, and its request stores nothing', async (t) => {
+  const { cluster, jobs, now, timeIn, refusalOf, produce } = await start(1)
+  const { queue, topic } = await cluster.createQueue({})
+  for (const [fields, reason] of [
+    [{ delay_ms: 366 * DAY_MS + 1 }, /^400 .*31622400000/],
+    [{ delay_time: 366 * DAY_MS + 1 }, /^400 .*31622400000/],
+    [{ delay_time: timeIn(367 * DAY_MS) }, /^400 .*366 days/],
+    [{ delay_time: '2030-05-01T12:00:00' }, /^400 .*a time with its zone/],
+    [{ delay_time: '2030-02-30T12:00:00Z' }, /^400 .*a time with its zone/],
+    [{ delay_time: '' }, /^400 .*a time with its zone/],
+    [{ delay_time: true }, /^400 .*delay_time/],
+    [{ delay_time: timeIn(1000), delay_ms: 1000 }, /^400 .*must not differ/],
+  ] as const) {
+    t.match(await refusalOf(queue, { body: 'good' }, { body: 'bad', ...fields }), reason)
+  }
+  t.has(await cluster.ok('GET', queue), { produced_messages: 0, delayed_messages: 0 })
+  await jobs.send(queue, { body: 'last', delay_ms: 366 * DAY_MS })
+  await produce(topic, 'dms.delay.ms', 366 * DAY_MS)
+  await produce(topic, 'dms.deliver.at', now() + 366 * DAY_MS)
+  const { count, bucket_minutes: minutes } = await cluster.ok('GET', `${queue}/delayed`)
+  t.strictSame([count, minutes], [3, 7 * 24 * 60])
+})
+
+t.test('a request that is repeated after its due time stores each job once', async (t) => {
+  const { cluster, jobs, timeIn } = await start(1)
+  for (const definition of [{}, { queue_mode: 'FIFO', delay_time: 1 }]) {
+    const { queue, group } = await cluster.createQueue(definition)
+    const messages = [
+      { body: 'a', key: 'a', delay_time: timeIn(2000) },
+      { body: 'b', key: 'b', delay_time: timeIn(2000) },
+      { body: 'now', key: 'c', delay_time: 0 },
+      { body: 'past', key: 'd', delay_time: '1969-07-20T20:17:00-05:00' },
+    ]
+    const send = () => cluster.ok('POST', `${queue}/messages`, { messages, request_id: 'one', return_id: true })
+    const first = await send()
+    await jobs.wait(500)
+    t.equal((await cluster.ok('GET', queue)).produced_messages, 2)
+    await jobs.wait(5000)
+    t.strictSame(await send(), first)
+    t.strictSame(await jobs.drain(group), ['a', 'b', 'now', 'past'])
+  }
+})
+
+t.test('a delay of more than seven days is refused while a node of release 0.8 is registered', async (t) => {
+  const { cluster, jobs, timeIn, refusalOf, produce } = await start(1)
+  const { queue, topic } = await cluster.createQueue({})
+  const { max } = MILENA_FEATURE
+  MILENA_FEATURE.max = 5
+  await cluster.startNode(2).finally(() => (MILENA_FEATURE.max = max))
+  await cluster.nodes.stop(2)
+  const long = [{ delay_ms: 7 * DAY_MS + 1 }, { delay_time: timeIn(8 * DAY_MS) }].map((one) => ({ body: 1, ...one }))
+  for (const message of long) t.match(await refusalOf(queue, message), /^400 .*needs all nodes to be upgraded/)
+  await t.rejects(produce(topic, 'dms.delay.ms', 8 * DAY_MS), /needs all nodes to be upgraded/)
+  await jobs.send(queue, { body: 1, delay_ms: 7 * DAY_MS })
+  await cluster.startNode(2)
+  await jobs.wait(2000)
+  await jobs.send(queue, ...long)
+  await produce(topic, 'dms.delay.ms', 8 * DAY_MS)
+  t.equal((await cluster.ok('GET', queue)).delayed_messages, 4)
+})
