@@ -91,6 +91,8 @@ export interface BrokerFacts {
   readonly services?: Services
   /** @internal For tests. */
   readonly localClient?: LocalClient
+  /** @internal Resolves once the REST service has its first user, which in a cluster may be after the start. */
+  readonly whenSetUp?: () => Promise<void>
   /** Resolves if the broker has to be stopped, with the reason. */
   readonly failure: Promise<Error>
 }
@@ -272,6 +274,7 @@ async function startParts(
     logDirs,
     services,
     localClient,
+    whenSetUp: async () => service?.identity.ready(),
     failure,
   }
 }

@@ -112,9 +112,12 @@ export class Broker implements AsyncDisposable {
 }
 
 /** A broker on disk keeps its access key, so the environment stays valid if the port does. */
-async function accessOf({ services, serviceUrls: [url] }: BrokerFacts, option: string): Promise<Access> {
+async function accessOf(facts: BrokerFacts, option: string): Promise<Access> {
+  const { services, serviceUrls, whenSetUp } = facts
+  const [url] = serviceUrls
   if (services === undefined || url === undefined)
     throw new ConfigError(`The option ${option} needs milena.service.listeners`)
+  await whenSetUp?.()
   const { accessKeyOf } = await import('../../service/identity/access-keys.ts')
   const key = await accessKeyOf(services, 'admin', 'Broker.start')
   if (key === null) throw new ConfigError(`The option ${option} needs the REST user admin, which does not exist`)

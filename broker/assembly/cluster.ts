@@ -24,7 +24,7 @@ import { ListenerError } from '../network/listeners.ts'
 import { assemble } from './assembly.ts'
 import { Broker } from './broker.ts'
 import { controllerListenerOf, defaultControllerLogin } from './controller-login.ts'
-import { IN_MEMORY_PROPERTIES } from './embedded.ts'
+import { IN_MEMORY_PROPERTIES, queueDefaults } from './embedded.ts'
 import { checkNodeVersion } from './node-version.ts'
 import { type BrokerOptions, ConfigError, readOptions } from './options.ts'
 import { type ShutdownHook, shutDown } from './shutdown.ts'
@@ -41,6 +41,8 @@ export interface ClusterOptions {
   readonly nodes?: number | undefined
   /** Kafka's broker properties, for every node. */
   readonly properties?: BrokerOptions['properties']
+  /** Serves the REST API on a free port of every node, and provides `jobsConnection` for `milena/jobs`. */
+  readonly jobs?: boolean | undefined
   /** Serves the schema registry on a free port of every node; see `registryUrls`. */
   readonly registry?: boolean | undefined
 }
@@ -57,15 +59,17 @@ export class Cluster implements AsyncDisposable {
    */
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
     checkNodeVersion(process.versions.node)
-    const { nodeCount, given } = readClusterOptions(options)
+    const { nodeCount, given, jobs } = readClusterOptions(options)
     const all: Properties = {
       ...IN_MEMORY_PROPERTIES,
       ...SMALL_INTERNAL_TOPICS,
       ...replicationDefaults(nodeCount),
+      ...(jobs && queueDefaults(given, true)),
       ...given,
       ...defaultControllerLogin(given, realRandom),
     }
-    // The nodes start one by one, so only the last can apply a file whose resources need them all.
+    // The nodes start one by one, so only the last can apply a file whose resources need them all, or store
+    // the access key on all of them.
     const { 'milena.resources.file': _, ...shared } = all
     const controller = await startController(shared)
     const role = { 'process.roles': 'broker', 'controller.quorum.bootstrap.servers': controller.address }
@@ -75,7 +79,7 @@ export class Cluster implements AsyncDisposable {
     )
     const cluster = new Cluster(controller, nodes)
     try {
-      for (const node of nodes) await node.restart()
+      for (const node of nodes) await node.restart(jobs && node.id === nodeCount)
     } catch (error) {
       await cluster.stop()
       throw error
@@ -94,9 +98,16 @@ export class Cluster implements AsyncDisposable {
     return this.#nodes.map(({ address }) => address)
   }
 
-  /** The URLs of the REST API of every node; empty unless `milena.service.listeners` is set, with port 0. */
+  /** The URLs of the REST API of every node; empty without the option `jobs` or `milena.service.listeners`. */
   get serviceUrls(): string[] {
     return this.#nodes.flatMap(({ serviceUrls }) => serviceUrls)
+  }
+
+  /** The option `connection` for the queues and workers of `milena/jobs`. Throws without the option `jobs`. */
+  get jobsConnection(): Broker['jobsConnection'] {
+    const { jobsAccess } = this.#nodes.at(-1)!
+    if (jobsAccess === null) throw new ConfigError('jobsConnection needs Cluster.start({ jobs: true })')
+    return { ...jobsAccess, urls: this.serviceUrls.join(',') }
   }
 
   /** The URLs of the schema registry of every node; empty without the option `registry`. A node keeps its port. */
@@ -149,6 +160,7 @@ class ClusterNode {
   address = ''
   serviceUrls: readonly string[] = []
   registryUrls: readonly string[] = []
+  jobsAccess: Broker['jobsConnection'] | null = null
   readonly #disk = new SimulatedDisk(new SeededRandom(1))
   #properties: Properties
   #running: { readonly broker: Broker; readonly machine: KillableHost } | null = null
@@ -170,12 +182,14 @@ class ClusterNode {
     })
   }
 
-  restart(): Promise<void> {
+  /** With `jobs`, it also gets an access key, which is valid at every node. */
+  restart(jobs = false): Promise<void> {
     return this.#operations.run(async () => {
       await this.#stop()
       const machine = killableHost(realHost({ logLevel: 'error' }), this.#disk)
-      const broker = await Broker.start({ host: machine.host, properties: this.#properties })
+      const broker = await Broker.start({ host: machine.host, properties: this.#properties, jobs })
       this.#running = { broker, machine }
+      if (jobs) this.jobsAccess = broker.jobsConnection
       this.address = broker.bootstrap
       const listeners = broker.listeners.map(({ address }) => `${address.name}://${formatAddress(address)}`)
       this.serviceUrls = broker.serviceUrls
@@ -220,21 +234,21 @@ async function startController(shared: Properties): Promise<RunningController> {
 }
 
 /** Throws ConfigError. */
-function readClusterOptions(options: ClusterOptions): { nodeCount: number; given: Properties } {
+function readClusterOptions(options: ClusterOptions): { nodeCount: number; given: Properties; jobs: boolean } {
   if (typeof options !== 'object' || options === null) {
     throw new ConfigError('Cluster.start takes an object, such as { nodes: 3 }')
   }
-  const { nodes = DEFAULT_NODE_COUNT, properties, registry, ...others } = options
+  const { nodes = DEFAULT_NODE_COUNT, properties, jobs: askedJobs, registry, ...others } = options
   const [unknown] = Object.entries(others).find(([, value]) => value !== undefined) ?? []
   if (unknown !== undefined)
-    throw new ConfigError(`Unknown option ${unknown}: the options are nodes, properties and registry`)
+    throw new ConfigError(`Unknown option ${unknown}: the options are nodes, properties, jobs and registry`)
   if (!isNodeCount(nodes)) throw new ConfigError(`The option nodes must be a whole number from 1 to ${MAX_NODE_COUNT}`)
-  const given = readOptions({ properties, registry }).properties
+  const { properties: given, jobs } = readOptions({ properties, jobs: askedJobs, registry })
   const reserved = [...reservedProperties(given), ...Object.keys(given).filter((key) => key === 'advertised.listeners')]
   if (reserved.length > 0) throw new ConfigError(`Cluster sets ${reserved.join(', ')} for each node: leave it out`)
   const { errors, warnings } = checkProperties(given)
   if (errors.length > 0) throw new ConfigError(errors.join('; '))
   const { logger } = realHost({ logLevel: 'warn' })
   for (const warning of warnings) logger.warn(warning)
-  return { nodeCount: nodes, given }
+  return { nodeCount: nodes, given, jobs }
 }

@@ -3,6 +3,7 @@
 import type { Host } from '../../host/host.ts'
 import { randomUuid } from '../../host/random/random-uuid.ts'
 import { realHost } from '../../host/real/host.ts'
+import { realRandom } from '../../host/real/random.ts'
 import { memoryDisk } from '../../host/simulated/memory-disk.ts'
 import { separateEtcdRefusal } from '../config/etcd.ts'
 import type { Properties } from '../config/properties.ts'
@@ -24,6 +25,16 @@ const QUEUE_PROPERTIES: Properties = {
   'milena.queues.max.per.project': '1000',
 }
 
+/** The defaults for a caller that uses queues, beside the properties that it has given. */
+export function queueDefaults(given: Properties, isInMemory: boolean): Properties {
+  return {
+    ...QUEUE_PROPERTIES,
+    'milena.service.private': String(given['listeners'] === undefined),
+    // In memory there is no file for a generated password, and a caller that only uses queues needs none.
+    ...(isInMemory && { 'milena.service.admin.password': randomUuid(realRandom) }),
+  }
+}
+
 /** A caller that brings its own host gets none of these defaults. */
 export function embedded({ host, properties, sqs, jobs }: CheckedOptions): {
   host: Host
@@ -35,13 +46,9 @@ export function embedded({ host, properties, sqs, jobs }: CheckedOptions): {
   if (refusal !== null) throw new ConfigError(refusal)
   const real = realHost({ logLevel: 'warn' })
   const isOnDisk = properties['log.dirs'] !== undefined || properties['log.dir'] !== undefined
-  const isPrivate = properties['listeners'] === undefined
-  const hasQueues = sqs || jobs
-  const forQueues: Properties = hasQueues ? { ...QUEUE_PROPERTIES, 'milena.service.private': String(isPrivate) } : {}
+  const forQueues = sqs || jobs ? queueDefaults(properties, !isOnDisk) : {}
   if (isOnDisk) return { host: real, properties: { ...PROPERTIES, ...forQueues, ...properties }, isInMemory: false }
-  // In memory there is no file for a generated password, and a caller that only uses queues needs none.
-  const password: Properties = hasQueues ? { 'milena.service.admin.password': randomUuid(real.random) } : {}
-  const inMemory = { ...IN_MEMORY_PROPERTIES, ...forQueues, ...password, ...properties }
+  const inMemory = { ...IN_MEMORY_PROPERTIES, ...forQueues, ...properties }
   return {
     host: {
       ...real,

@@ -1,6 +1,7 @@
 // Cluster.start as an application's test uses it, with a real client.
 
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
+import { Queue } from 'milena/jobs'
 import t from 'tap'
 import { Cluster, type ClusterOptions } from '../../broker/index.ts'
 import { eventually } from '../harness/until.ts'
@@ -65,11 +66,29 @@ t.test('acknowledged records survive a crash and a stop of every node', async (t
   await t.rejects(cluster.restartNode(1), { name: 'ConfigError', message: /is stopped/ })
 })
 
+t.test('the library for jobs goes on while any one node is down', async (t) => {
+  await using cluster = await Cluster.start({ jobs: true })
+  const connection = cluster.jobsConnection
+  t.strictSame(connection.urls.split(','), cluster.serviceUrls)
+  await using queue = new Queue('mail', { connection })
+  await queue.create()
+  for (const id of [3, 1]) {
+    await queue.send(id, { delayMs: 30 * 86_400_000 })
+    await cluster.stopNode(id)
+    await queue.send(id)
+    await cluster.restartNode(id)
+  }
+  await eventually('all jobs are counted', async () => (await queue.counts()).delayed === 2, WAIT)
+  t.has(await queue.counts(), { delayed: 2, waiting: 2 })
+  t.strictSame(cluster.jobsConnection, connection)
+})
+
 t.test('wrong options are refused', async (t) => {
   const cases: [unknown, RegExp][] = [
     [3, /takes an object/],
     [{ nodes: 0 }, /from 1 to 32/],
     [{ nodes: '3' }, /whole number/],
+    [{ jobs: 'yes' }, /jobs must be true or false/],
     [{ brokers: 3 }, /^Unknown option brokers/],
     [{ properties: { 'log.dirs': 'data', 'node.id': 1 } }, /sets node\.id, log\.dirs for each node/],
     [{ properties: { 'num.partitions': 'many' } }, /num\.partitions/],
