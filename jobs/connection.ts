@@ -28,11 +28,13 @@ export interface ConnectionOptions {
 
 export interface Request {
   readonly path: string
-  /** JSON text, which makes the request a POST. */
+  /** By default POST if there is a body, and GET otherwise. */
+  readonly method?: 'POST' | 'PUT' | 'DELETE'
+  /** JSON text. */
   readonly body?: string
   readonly timeoutMs?: number
-  /** Tells the service's JSON from that of another program at the address. */
-  readonly isExpected: (json: ReturnType<typeof JSON.parse>) => boolean
+  /** Tells the service's JSON from that of another program at the address. null: the route responds with 204. */
+  readonly isExpected: ((json: ReturnType<typeof JSON.parse>) => boolean) | null
   /** Ends the wait for a response. One that is on its way already is still read. */
   readonly signal?: AbortSignal
 }
@@ -126,6 +128,11 @@ export class Connection {
     }
   }
 
+  /** As `request`, with repeats. */
+  call<Response>(request: Request): Promise<Response> {
+    return this.repeat(() => this.request<Response>(request))
+  }
+
   /** Makes one attempt, and resolves to the response's JSON. `path` follows `/queues`. Rejects with ServiceError. */
   async request<Response>(request: Request): Promise<Response> {
     const node = this.#nodes.reduce((best, one) => (one.avoidUntilMs < best.avoidUntilMs ? one : best))
@@ -133,7 +140,8 @@ export class Connection {
       const { status, body } = await this.#exchange(node, request)
       node.isUntrusted = false
       const json = parseJson(body)
-      if (status < 300 && json != null && request.isExpected(json)) return json
+      const { isExpected } = request
+      if (isExpected === null ? status === 204 : status < 300 && json != null && isExpected(json)) return json
       const what = `${node.url.origin} responded to ${this.#queuesPath}${request.path.split('?')[0]} with ${status}`
       if (status < 400 || !/^DMS\.\d+$/.test(json?.error_code)) {
         const message = `${what}, but not as Milena does: ${JSON.stringify(body.slice(0, 200))}`
@@ -151,13 +159,13 @@ export class Connection {
     for (const { agent } of this.#nodes) agent.destroy()
   }
 
-  #exchange(node: Node, { path, body, timeoutMs = this.timeoutMs, signal }: Request) {
+  #exchange(node: Node, { path, method, body, timeoutMs = this.timeoutMs, signal }: Request) {
     const { url, agent } = node
     const [startMs, bytes] = [nowMs(), Buffer.from(body ?? '')]
     let allowedMs = Math.min(this.#link.allowedMs(bytes.length, timeoutMs), Math.max(timeoutMs, this.#retryMs))
     const outgoing = (isHttps(url) ? https : http).request(url, {
       agent,
-      method: body === undefined ? 'GET' : 'POST',
+      method: method ?? (body === undefined ? 'GET' : 'POST'),
       path: url.pathname.replace(/\/$/, '') + this.#queuesPath + path,
       headers: this.#headers,
     })

@@ -4,8 +4,18 @@
 //   await new Queue('mail').send({ to: 'ada@example.com' })
 
 export type { ConnectionOptions } from './connection.ts'
+export type { JobCounts } from './counts.ts'
+export type { DeadLetter } from './dead-letters.ts'
 export { PostponeJob, RejectJob, ServiceError } from './errors.ts'
 export type { Json } from './json.ts'
 export type { Job } from './lock.ts'
-export { type JobState, Queue, type QueueOptions, type QueueSettings, type SendOptions } from './queue.ts'
+export {
+  type GroupOptions,
+  type JobState,
+  Queue,
+  type QueueOptions,
+  type QueueSettings,
+  type SendOptions,
+} from './queue.ts'
+export type { Schedule, ScheduleOptions } from './schedules.ts'
 export { Worker, type WorkerOptions } from './worker.ts'

@@ -1,4 +1,4 @@
-// The type of a value after JSON.stringify and JSON.parse.
+// A job's body as JSON: its text, and its type after JSON.stringify and JSON.parse.
 
 type Plain = string | number | boolean | null | readonly Plain[] | { readonly [name: string]: Plain }
 /** An object loses such a member, and an array has null in its place. */
@@ -29,3 +29,9 @@ export type Json<Value> = unknown extends Value
           : Value extends readonly unknown[]
             ? { [At in keyof Value]: Element<Value[At]> }
             : { [Name in keyof Value as KeptName<Name, Value[Name]>]: Member<Value[Name]> }
+
+export function bodyText(body: unknown): string {
+  const json: string | undefined = JSON.stringify(body)
+  if (json === undefined) throw new TypeError("A job's body must be a JSON value")
+  return json
+}

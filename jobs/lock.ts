@@ -32,6 +32,10 @@ export interface Delivery<Body> {
   readonly timeout_count?: number
 }
 
+/** A Kafka producer can store a record that the REST API does not return as it is. */
+export const isReadable = ({ body_encoding, truncated }: Delivery<unknown>['message']): boolean =>
+  body_encoding === undefined && truncated !== true
+
 type Result = 'confirmed' | 'invalid_handle' | 'no_dead_letters'
 
 /** A second request lets renewals pass while the first waits for a new leader. */
@@ -66,7 +70,6 @@ export interface Locking {
 
 export class Lock<Body> {
   readonly job: Job<Body>
-  /** A Kafka producer can store a record that the REST API does not return as it is. */
   readonly isReadable: boolean
   /** The attempts in a row before this one that had no outcome. Each may have crashed its worker. */
   readonly crashCount: number
@@ -89,7 +92,7 @@ export class Lock<Body> {
     const { message, message_id: id, handler, delivery_count: attempt } = delivery
     const { body, key, attributes, tags: labels } = message
     this.job = { id, body, attempt, key, attributes, labels, signal: this.#interruption.signal }
-    this.isReadable = message.body_encoding === undefined && message.truncated !== true
+    this.isReadable = isReadable(message)
     this.crashCount = delivery.timeout_count ?? 0
     this.#locking = locking
     this.#handle = handler

@@ -17,7 +17,7 @@ const ADVICE = new Map(
     deduplication: 'use deduplicationId',
     priority: 'there are no priorities; give urgent jobs a queue of their own',
     lifo: 'the oldest job is delivered first',
-    repeat: 'use a schedule: milena queues schedules set',
+    repeat: 'use Queue.setSchedule',
     parent: 'a job cannot wait for another',
     removeOnComplete: NO_RETENTION,
     removeOnFail: NO_RETENTION,
@@ -37,6 +37,10 @@ export const text: Check = (value) => (typeof value === 'string' && value !== ''
 
 export const texts: Check = (value) =>
   Array.isArray(value) && !value.some((one) => text(one)) ? null : 'an array of strings that are not empty'
+
+/** Of a group or a schedule. It becomes part of a path, where a name such as `..` could mean another route. */
+export const plainName: Check = (value) =>
+  typeof value === 'string' && /^[\w-]{1,64}$/.test(value) ? null : 'a name of 1 to 64 letters, digits, _ and -'
 
 export const object: Check = (value) =>
   typeof value === 'object' && value !== null && !Array.isArray(value) ? null : 'an object'

@@ -1,10 +1,13 @@
-// Sends jobs to a queue, asks for their states, and cancels them.
+// A queue as an application sees it: sends jobs, asks for their states, cancels them, and does the routine work.
 
 import { randomUUID } from 'node:crypto'
 import { Batcher } from './batcher.ts'
 import { nowMs } from './clock.ts'
 import { Connection, type ConnectionOptions, type Request } from './connection.ts'
+import { countJobs, type JobCounts } from './counts.ts'
+import { type DeadLetter, letterOffsets, listLetters, resendLetters } from './dead-letters.ts'
 import { isTransient, ServiceError } from './errors.ts'
+import { bodyText } from './json.ts'
 import {
   checkOptions,
   checkValue,
@@ -13,11 +16,13 @@ import {
   duration,
   integer,
   object,
+  plainName,
   text,
   texts,
   time,
   wholeMs,
 } from './options.ts'
+import { type Schedule, type ScheduleOptions, Schedules } from './schedules.ts'
 
 export interface QueueOptions {
   readonly connection?: ConnectionOptions | undefined
@@ -43,6 +48,11 @@ export interface SendOptions {
   readonly labels?: readonly string[] | undefined
 }
 
+export interface GroupOptions {
+  /** The name of one of the queue's groups; `default` by default. */
+  readonly group?: string | undefined
+}
+
 export interface JobState {
   // biome-ignore format: one state per line would be harder to read
   readonly state:
@@ -63,6 +73,7 @@ type GroupState = Pick<JobState, 'state' | 'detail' | 'attempts'> & {
   name: string
   next_at?: number
   last_error?: string
+  deadletter_offset?: number
 }
 
 /** The group that `milena queues create` makes. */
@@ -91,6 +102,9 @@ export class Queue<Body = unknown> {
     maxRequests: MAX_STATE_REQUESTS,
     maxCount: 1,
   })
+  readonly #schedules: Schedules
+  /** The calls in progress that pass no batcher. */
+  readonly #calls = new Set<Promise<unknown>>()
   #isClockBehind = false
 
   constructor(name: string, options: QueueOptions = {}) {
@@ -99,6 +113,7 @@ export class Queue<Body = unknown> {
     this.name = name
     this.#path = `/${encodeURIComponent(name)}`
     this.#connection = new Connection(options.connection)
+    this.#schedules = new Schedules(this.#connection, this.#path)
   }
 
   /**
@@ -128,8 +143,7 @@ export class Queue<Body = unknown> {
   /** Resolves to the job's id once it is stored. However often the request has to be repeated, it stores one job. */
   async send(body: Body, options: SendOptions = {}): Promise<string> {
     checkOptions(options, SEND_CHECKS)
-    const json: string | undefined = JSON.stringify(body)
-    if (json === undefined) throw new TypeError("A job's body must be a JSON value")
+    const json = bodyText(body)
     const { delayMs, runAt, key, deduplicationId, attributes, labels } = options
     if (delayMs !== undefined && runAt !== undefined) throw new TypeError('Give delayMs or runAt, not both')
     const due = runAt === undefined ? delayMs && wholeMs(delayMs) : new Date(runAt)
@@ -138,14 +152,10 @@ export class Queue<Body = unknown> {
   }
 
   /** Resolves to null if the queue retains no job with this id. */
-  async state(id: string, options: { readonly group?: string | undefined } = {}): Promise<JobState | null> {
+  async state(id: string, options: GroupOptions = {}): Promise<JobState | null> {
     checkValue("A job's id", id, text)
-    checkOptions(options, { group: text })
-    const { group = DEFAULT_GROUP } = options
-    const groups = await this.#lookUps.add(id)
-    if (groups === null) return null
-    const found = groups.find(({ name }) => name === group)
-    if (found === undefined) throw new TypeError(`The queue ${this.name} has no group ${group}`)
+    const found = await this.#stateIn(groupOf(options), id)
+    if (found === null) return null
     const { state, detail, attempts, next_at: nextAtMs, last_error: lastError } = found
     return { state, detail, attempts, nextAt: nextAtMs === undefined ? undefined : new Date(nextAtMs), lastError }
   }
@@ -156,9 +166,66 @@ export class Queue<Body = unknown> {
     return this.#cancellations.add(id)
   }
 
+  async counts(options: GroupOptions = {}): Promise<JobCounts> {
+    return this.#track(countJobs(this.#connection, this.#path, groupOf(options)))
+  }
+
+  /** Yields the group's dead letters, oldest first, and leaves them where they are. */
+  deadLetters(options: GroupOptions = {}): AsyncGenerator<DeadLetter<Body>> {
+    return listLetters(this.#connection, this.#groupPath(options))
+  }
+
+  /**
+   * Sends dead letters back to their group with new attempts, and resolves to how many. It leaves out ids that are not
+   * dead letters, and letters that somebody holds or that the queue refuses as too large.
+   */
+  async retryDeadLetters(ids: readonly string[] | 'all', options: GroupOptions = {}): Promise<number> {
+    checkValue('The dead letters', ids, (value) =>
+      value === 'all' ? null : texts(value) && "an array of ids, or 'all'",
+    )
+    const [group, path] = [groupOf(options), this.#groupPath(options)]
+    const offsetOf = async (id: string) => (await this.#stateIn(group, id))?.deadletter_offset ?? []
+    const finding = ids === 'all' ? letterOffsets(this.#connection, path) : Promise.all(ids.map(offsetOf))
+    return this.#track(finding.then((offsets) => resendLetters(this.#connection, path, offsets.flat())))
+  }
+
+  /** Resolves once no worker of the group gets further jobs. Sends and running jobs go on. */
+  async pause(options: GroupOptions = {}): Promise<void> {
+    await this.#post(`${this.#groupPath(options)}/pause`)
+  }
+
+  async resume(options: GroupOptions = {}): Promise<void> {
+    await this.#post(`${this.#groupPath(options)}/resume`)
+  }
+
+  /** Creates or replaces a schedule, which sends the body at each due time. Every process may call it at its start. */
+  setSchedule(name: string, body: Body, options: ScheduleOptions): Promise<Schedule> {
+    return this.#track(this.#schedules.set(name, body, options))
+  }
+
+  /** In the order of their names. */
+  schedules(): Promise<Schedule[]> {
+    return this.#track(this.#schedules.list())
+  }
+
+  /** The due times during a pause are never sent. */
+  pauseSchedule(name: string): Promise<Schedule> {
+    return this.#track(this.#schedules.change(name, 'pause'))
+  }
+
+  resumeSchedule(name: string): Promise<Schedule> {
+    return this.#track(this.#schedules.change(name, 'resume'))
+  }
+
+  /** Does nothing if the queue has no such schedule. */
+  deleteSchedule(name: string): Promise<void> {
+    return this.#track(this.#schedules.delete(name))
+  }
+
   /** Waits for the calls in progress, and closes the connections. Idle ones do not keep a process running. */
   async close(): Promise<void> {
     await Promise.all([this.#sends, this.#cancellations, this.#lookUps].map((calls) => calls.whenIdle()))
+    await Promise.allSettled(this.#calls)
     this.#connection.close()
   }
 
@@ -216,6 +283,14 @@ export class Queue<Body = unknown> {
     return response.messages.map(({ result }) => result)
   }
 
+  async #stateIn(group: string, id: string): Promise<GroupState | null> {
+    const groups = await this.#lookUps.add(id)
+    if (groups === null) return null
+    const found = groups.find(({ name }) => name === group)
+    if (found === undefined) throw new TypeError(`The queue ${this.name} has no group ${group}`)
+    return found
+  }
+
   async #lookUp(id: string): Promise<GroupState[] | null> {
     try {
       const path = `${this.#path}/jobs/${encodeURIComponent(id)}`
@@ -227,9 +302,26 @@ export class Queue<Body = unknown> {
   }
 
   #call<Response>(path: string, body?: object, isExpected = isQueue): Promise<Response> {
-    const request = { path, body: JSON.stringify(body), isExpected }
-    return this.#connection.repeat(() => this.#connection.request<Response>(request))
+    return this.#connection.call({ path, body: JSON.stringify(body), isExpected })
   }
+
+  #post(path: string): Promise<void> {
+    return this.#track(this.#connection.call({ path, method: 'POST', isExpected: null }))
+  }
+
+  #groupPath(options: GroupOptions): string {
+    return `${this.#path}/groups/${groupOf(options)}`
+  }
+
+  #track<Result>(call: Promise<Result>): Promise<Result> {
+    this.#calls.add(call)
+    return call.finally(() => this.#calls.delete(call))
+  }
+}
+
+function groupOf(options: GroupOptions): string {
+  checkOptions(options, { group: plainName })
+  return options.group ?? DEFAULT_GROUP
 }
 
 function differencesOf(queue: ShownQueue, asked: QueueSettings): string[] {
