@@ -152,7 +152,7 @@ export const QUEUE_MUTATIONS = {
   ),
   'queue: a changed delay keeps the order of a key': inQueue(
     'service/queues/send-in-order.ts',
-    'dueTimes[at] ?? 0',
+    'dueTimes[at] || (staysTogether ? nowMs : 0)',
     '0',
   ),
   'queue: the count of attempts survives its leader': inQueue(

@@ -124,14 +124,13 @@ const SCENARIOS = {
 
 t.test('records that the journal replays below the recovery point are durable only after an fsync', async (t) => {
   const machine = await damagedMachine(1, { journalSize: 1 << 20, losesAll: false })
-  let log
   for (const start of ['first', 'after a kill']) {
     machine.openDirectory()
-    log = machine.directory.openLog('topic', TOPIC_ID, 0, CONFIG)
+    const log = machine.directory.openLog('topic', TOPIC_ID, 0, CONFIG)
     t.same([log.durableEndOffset <= 1, log.recoveryPoint <= 1, log.logEndOffset], [true, true, KEYS.length], start)
   }
   await machine.simulation.complete(machine.directory.whenRecovered())
-  t.equal(log.durableEndOffset, KEYS.length)
+  t.equal(machine.directory.log('topic', 0).durableEndOffset, KEYS.length)
 })
 
 for (const [source, scenario] of Object.entries(SCENARIOS)) {
