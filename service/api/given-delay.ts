@@ -15,8 +15,7 @@ export const delayOrTime = (type: 'number' | 'integer', options: object = {}) =>
   Type.Unsafe<number | string>({
     type: [type, 'string'],
     minimum: 0,
-    maximum: MAX_DELAY_MS,
-    maxLength: 64,
+    ...(type === 'integer' ? { maximum: MAX_DELAY_MS } : { exclusiveMaximum: MAX_DELAY_MS + 1 }),
     description: `Up to 366 days: milliseconds, or the due time, such as ${EXAMPLE}; a past time means now`,
     ...options,
   })

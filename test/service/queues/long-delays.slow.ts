@@ -114,8 +114,8 @@ t.test('a bad delay is refused with its reason, and its request stores nothing',
   const { cluster, jobs, now, timeIn, refusalOf, produce } = await start(1)
   const { queue, topic } = await cluster.createQueue({})
   for (const [fields, reason] of [
-    [{ delay_ms: 366 * DAY_MS + 1 }, /^400 .*31622400000/],
-    [{ delay_time: 366 * DAY_MS + 1 }, /^400 .*31622400000/],
+    [{ delay_ms: 366 * DAY_MS + 1 }, /^400 .*31622400001/],
+    [{ delay_time: 366 * DAY_MS + 1 }, /^400 .*31622400001/],
     [{ delay_time: timeIn(367 * DAY_MS) }, /^400 .*366 days/],
     [{ delay_time: '2030-05-01T12:00:00' }, /^400 .*a time with its zone/],
     [{ delay_time: '2030-02-30T12:00:00Z' }, /^400 .*a time with its zone/],

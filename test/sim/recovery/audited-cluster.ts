@@ -20,6 +20,8 @@ export const ERRORS = {
   failingDisk: /input\/output error|its log cannot be loaded yet.*KAFKA_STORAGE_ERROR/,
   lostFiles: /records are missing from the (start|end) of a log|a segment is missing|not all of the journal fits/,
   lostRecords: /log truncated below its high watermark|catalog: its leader has lost entries/,
+  /** etcd ends itself if the leader remembers entries that its restored disk lacks. */
+  restoredVoter: /etcd process has stopped, and is started again.*tocommit is out of range/,
   leaderlessCatalog: NO_KEYS,
   lostMetadata: /(is not followed( any more)?|this controller has lost its metadata) .*milena metadata recover/,
 }

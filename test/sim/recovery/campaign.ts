@@ -66,7 +66,7 @@ export function runRecovery(seed: number, only: readonly string[] = [], onLog?: 
     cluster.note(`${sideOf(isWithin)}, ${backend}`)
     await cluster.startAll(random.chance(0.25) ? [1, 2, 3, 4] : [1, 2, 3])
     const errors = [ERRORS.failingDisk, ERRORS.lostFiles]
-    if (!isWithin) errors.push(ERRORS.lostRecords, ERRORS.leaderlessCatalog)
+    if (!isWithin) errors.push(ERRORS.lostRecords, ERRORS.leaderlessCatalog, ERRORS.restoredVoter)
     for (const id of cluster.nodeIds) for (const pattern of errors) cluster.expectErrors(id, pattern)
     if (isWithin) await grownPartitions(cluster)
     const pace = new BurstPace(simulation)

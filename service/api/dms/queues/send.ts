@@ -23,7 +23,9 @@ import { Labels, MAX_MESSAGES, paths, QUEUE, QueueParams } from './schemas.ts'
 const MAX_REQUEST_SIZE = MAX_MESSAGE_SIZE + 64 * 1024
 
 /** A fraction is cut off. */
-const Delay = Type.Optional(Type.Number({ minimum: 0, maximum: MAX_DELAY_MS, ...failsWith(DMS_ERROR.requestFormat) }))
+const Delay = Type.Optional(
+  Type.Number({ minimum: 0, exclusiveMaximum: MAX_DELAY_MS + 1, ...failsWith(DMS_ERROR.requestFormat) }),
+)
 
 const Message = Type.Object({
   body: Type.Unknown(),
