@@ -20,7 +20,7 @@ import { Client } from './client.ts'
 const limited = process.argv[2]
 const TOPIC = 'orders'
 const PARTITIONS = 8
-const TURNS = 6
+const TURNS = limited ? 3 : 6
 const RELEASED_TURNS = limited ? 0 : 3
 /** Records that share a sector's page, that cross pages, and that together go to the thread pool. */
 const VALUE_SIZES = [10, 700, 10, 5000, 30_000, 30_000]
