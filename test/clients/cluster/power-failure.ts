@@ -48,8 +48,8 @@ const IDS = [1, 2, 3]
 const PAUSE_MS = 200
 /** Below the 5 s after which the nodes react to a hung disk. */
 const HANG_MS = 1000
-/** A broker needs about a second to notice its disk's limit. */
-const SATURATION_MS = 4000
+/** The disks first preallocate the journal and the log of etcd. A broker then needs a second to notice their limit. */
+const SATURATION_MS = 12_000
 const REBUILD_PROPERTIES = ['enable=true', 'delay.ms=5000', 'max.moves=100'].map((one) => `milena.auto.balance.${one}`)
 
 const { values } = parseArgs({
@@ -81,7 +81,7 @@ const print = (line: string) => process.stdout.write(`${line}\n`)
 const partitionCount = Number(values.partitions)
 const ALL_PARTITIONS = [...Array(partitionCount).keys()]
 /** The partitions of each writer. */
-const WRITERS = Array.from({ length: values.limited ? 6 : 3 }, () => ALL_PARTITIONS)
+const WRITERS = Array.from({ length: values.limited ? 12 : 3 }, () => ALL_PARTITIONS)
 const VALUE_SIZE = values.limited ? 15_000 : 100
 const report = new Report('power-failure')
 const root = mkdtempSync(join(tmpdir(), 'milena-power-'))

@@ -126,14 +126,16 @@ await t.test('a request id', async (t) => {
   })
 
   await t.test('a request that was stored while a node of release 0.8 ran is recognized afterwards', async (t) => {
-    const { queue, group, topic } = await cluster.createQueue({ queue_mode: 'FIFO' })
+    const { queue, group } = await cluster.createQueue({ queue_mode: 'FIFO' })
     const request = { request_id: 'r', messages: [{ body: 'a' }, { body: 'b' }] }
-    const leader = cluster.nodes.services(cluster.nodes.services(1).router.leaderOf(topic, 0))
-    const feature = leader.metadata.image.brokers.get(1).features.find(({ name }) => name === 'milena.version')
-    const level = feature.maxSupportedVersion
-    feature.maxSupportedVersion = 5
+    // All nodes must agree, because they choose their proofs to each other by this level too.
+    const features = [1, 2, 3].map((id) =>
+      cluster.nodes.services(id).metadata.image.brokers.get(1).features.find(({ name }) => name === 'milena.version'),
+    )
+    const level = features[0].maxSupportedVersion
+    for (const feature of features) feature.maxSupportedVersion = 5
     const first = await send(queue, request)
-    feature.maxSupportedVersion = level
+    for (const feature of features) feature.maxSupportedVersion = level
     t.strictSame(await send(queue, request), first)
     const received = await cluster.receive(group, 'time_wait=1')
     t.strictSame(bodies(received), ['a', 'b'])
