@@ -130,7 +130,10 @@ await t.test('a request id', async (t) => {
     const request = { request_id: 'r', messages: [{ body: 'a' }, { body: 'b' }] }
     // All nodes must agree, because they choose their proofs to each other by this level too.
     const features = [1, 2, 3].map((id) =>
-      cluster.nodes.services(id).metadata.image.brokers.get(1).features.find(({ name }) => name === 'milena.version'),
+      cluster.nodes
+        .services(id)
+        .metadata.image.brokers.get(1)
+        .features.find(({ name }) => name === 'milena.version'),
     )
     const level = features[0].maxSupportedVersion
     for (const feature of features) feature.maxSupportedVersion = 5
