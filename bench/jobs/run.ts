@@ -1,5 +1,5 @@
-// npm run bench -- jobs [--rounds N] [--jobs N]: 100 callers each send one job at a time, while a worker with a
-// concurrency of 100 finishes them. milena/jobs takes turns with BullMQ on Redis, which needs `redis-server`.
+// npm run bench -- jobs [--cases A,B] [--sizes 100,100000] [--via library,rest] [--rounds N] [--jobs N]: Milena takes
+// turns with BullMQ on Redis, which needs `redis-server`. cases.ts lists the cases.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -12,55 +12,90 @@ import { describe, machine } from '../machine.ts'
 import { Service } from '../queues/service.ts'
 import { median } from '../statistics.ts'
 import { markdown } from '../table.ts'
+import type { Case } from './case.ts'
+import { CASES, caseNamed } from './cases.ts'
 
-/** Each floor is for Milena's rate ÷ that of BullMQ. */
+const OPTIONS = {
+  cases: { type: 'string', default: CASES.map(({ name }) => name).join() },
+  sizes: { type: 'string', default: '100' },
+  via: { type: 'string', default: 'library' },
+  rounds: { type: 'string', default: '3' },
+  jobs: { type: 'string', default: '60000' },
+} as const
+
 const PEERS = [
-  { name: 'BullMQ, appendfsync always', floor: 2, settings: ['--appendonly', 'yes', '--appendfsync', 'always'] },
-  { name: 'BullMQ, no persistence', floor: 1.5, settings: ['--appendonly', 'no'] },
-]
+  { name: 'appendfsync always', floor: 'floor', settings: ['--appendonly', 'yes', '--appendfsync', 'always'] },
+  { name: 'no persistence', floor: 'floorWithoutFsync', settings: ['--appendonly', 'no'] },
+] as const
+/** Of the bodies of one round. Redis may have to hold them all in memory. */
+const MAX_ROUND_SIZE = 200_000_000
+const COLUMNS = ['case', 'body', 'through', 'unit', 'Milena (rounds)', 'BullMQ', 'BullMQ (rounds)', 'ratio', 'floor']
 
 export async function jobs(args: readonly string[]): Promise<void> {
-  const options = { rounds: { type: 'string', default: '3' }, jobs: { type: 'string', default: '60000' } } as const
-  const { values } = parseArgs({ args: [...args], options })
+  const { values } = parseArgs({ args: [...args], options: OPTIONS })
+  const cases = values.cases.split(',').map(caseNamed)
+  const ways = values.via.split(',')
+  if (!ways.every((via) => via === 'library' || via === 'rest')) throw new Error('--via takes library and rest')
   const modules = await npmModules(join(import.meta.dirname, 'bullmq'))
-  const rateOf = async (words: readonly string[], env = {}) => {
-    const load = [...process.execArgv, join(import.meta.dirname, 'load.ts'), values.jobs, ...words]
-    const child = new Child(process.execPath, load, { env })
-    if ((await child.exited()) !== 0) throw new Error(child.output)
-    return Number(child.lines.at(-1))
-  }
   const service = await Service.start()
   const directory = mkdtempSync(join(tmpdir(), 'milena-redis-'))
   const servers: Child[] = []
   try {
     const { access, secret } = await service.session.createAccessKey()
     const env = { MILENA_SERVICE: `http://${service.address}`, MILENA_ACCESS_KEY: access, MILENA_SECRET_KEY: secret }
-    const subjects = [() => rateOf(['milena'], env)]
-    for (const { settings } of PEERS) {
+    const peers = []
+    for (const peer of PEERS) {
       const port = `${await freePorts(1)}`
       const common = ['--bind', '127.0.0.1', '--port', port, '--dir', directory, '--save', '']
-      servers.push(new Child('redis-server', [...common, ...settings]))
+      servers.push(new Child('redis-server', [...common, ...peer.settings]))
       await servers.at(-1)!.printed(/Ready to accept connections/)
-      subjects.push(() => rateOf(['bullmq', modules, port]))
+      peers.push({ ...peer, words: ['bullmq', modules, port] })
     }
-    const rates = subjects.map((): number[] => [])
-    for (let round = 0; round < Number(values.rounds); round++) {
-      for (const [at, measure] of subjects.entries()) rates[at]!.push(await measure())
+    const rows = []
+    for (const one of cases) {
+      const compared = peers.flatMap((peer) =>
+        one[peer.floor] === undefined ? [] : { ...peer, floor: one[peer.floor]! },
+      )
+      for (const size of values.sizes.split(',')) {
+        const load = [one.name, `${Math.min(Number(values.jobs), Math.ceil(MAX_ROUND_SIZE / Number(size)))}`, size]
+        const subjects = [...ways.map((via) => [via]), ...compared.map(({ words }) => words)]
+        const figures = subjects.map((): number[] => [])
+        for (let round = 0; round < Number(values.rounds); round++) {
+          for (const [at, words] of subjects.entries()) figures[at]!.push(await measure([...load, ...words], env))
+        }
+        for (const [at, via] of ways.entries()) {
+          for (const [index, peer] of compared.entries()) {
+            rows.push([
+              one.name,
+              size,
+              via,
+              one.unit,
+              ...compare(one, figures[at]!, peer, figures[ways.length + index]!),
+            ])
+          }
+        }
+      }
     }
-    process.stdout.write(`${describe(machine())}\n\n${report(rates)}`)
+    process.stdout.write(`${describe(machine())}\n\n${markdown({ title: 'Jobs', columns: COLUMNS, rows })}`)
   } finally {
     await Promise.all([service.broker.dispose(), ...servers.map((server) => server.stop('SIGKILL'))])
     rmSync(directory, { recursive: true })
   }
 }
 
-function report([own, ...others]: readonly number[][]): string {
-  const figures = (rates: readonly number[]) => [Math.round(median(rates)), rates.map(Math.round).join(', ')]
-  const rows = PEERS.map(({ name, floor }, at) => {
-    const ratio = median(own!) / median(others[at]!)
-    if (ratio < floor) process.exitCode = 1
-    return [name, ...figures(others[at]!), ratio, floor]
+async function measure(words: readonly string[], env: Record<string, string>): Promise<number> {
+  const child = new Child(process.execPath, [...process.execArgv, join(import.meta.dirname, 'load.ts'), ...words], {
+    env,
   })
-  const columns = ['subject', 'jobs/s', 'rounds', 'Milena ÷ this', 'floor']
-  return markdown({ title: 'Jobs', columns, rows: [['Milena, with fsync', ...figures(own!), '', ''], ...rows] })
+  if ((await child.exited()) !== 0) throw new Error(child.output)
+  return Number(child.lines.at(-1))
+}
+
+/** A missed floor makes the command fail. */
+function compare({ unit }: Case, own: number[], peer: { name: string; floor: number }, theirs: number[]) {
+  const rounded = (figure: number) => figure.toFixed(unit === 'ms' ? 2 : 0)
+  const shown = (figures: number[]) => `${rounded(median(figures))} (${figures.map(rounded).join(', ')})`
+  const ratio = median(own) / median(theirs)
+  if (unit === 'ms' ? ratio > peer.floor : ratio < peer.floor) process.exitCode = 1
+  return [shown(own), peer.name, shown(theirs), ratio, `${unit === 'ms' ? '≤' : '≥'} ${peer.floor}`]
 }

@@ -1,0 +1,12 @@
+// All cases of run.ts.
+
+import type { Case } from './case.ts'
+import { plain } from './cases/plain.ts'
+
+export const CASES: readonly Case[] = [plain]
+
+export function caseNamed(name: string): Case {
+  const found = CASES.find((one) => one.name === name)
+  if (found === undefined) throw new Error(`no case is named ${name}: ${CASES.map((one) => one.name).join(', ')}`)
+  return found
+}
