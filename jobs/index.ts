@@ -9,6 +9,7 @@ export type { DeadLetter } from './dead-letters.ts'
 export { PostponeJob, RejectJob, ServiceError } from './errors.ts'
 export type { Json } from './json.ts'
 export type { Job } from './lock.ts'
+export type { Priority } from './options.ts'
 export {
   type GroupOptions,
   type JobState,

@@ -5,6 +5,7 @@ import { nowMs } from './clock.ts'
 import type { Connection } from './connection.ts'
 import { type Outcome, ServiceError } from './errors.ts'
 import type { Json } from './json.ts'
+import type { Priority } from './options.ts'
 
 export interface Job<Body = unknown> {
   readonly id: string
@@ -13,6 +14,7 @@ export interface Job<Body = unknown> {
   /** 1 for the first attempt. */
   readonly attempt: number
   readonly key: string | undefined
+  readonly priority: Priority
   readonly attributes: Readonly<Record<string, unknown>>
   readonly labels: readonly string[]
   /** Fires if the lock is lost, at the worker's time limit, or if `close` cannot wait any longer. */
@@ -23,6 +25,7 @@ export interface Job<Body = unknown> {
 export interface Delivery<Body> {
   readonly message: Pick<Job<Body>, 'body' | 'key' | 'attributes'> & {
     readonly tags: string[]
+    readonly priority?: Priority
     readonly body_encoding?: string
     readonly truncated?: boolean
   }
@@ -90,8 +93,8 @@ export class Lock<Body> {
   /** `askedAtMs` is when the receive began. Its response may have been long on its way, or unread. */
   constructor(locking: Locking, delivery: Delivery<Body>, askedAtMs: number) {
     const { message, message_id: id, handler, delivery_count: attempt } = delivery
-    const { body, key, attributes, tags: labels } = message
-    this.job = { id, body, attempt, key, attributes, labels, signal: this.#interruption.signal }
+    const { body, key, priority = 'normal', attributes, tags: labels } = message
+    this.job = { id, body, attempt, key, priority, attributes, labels, signal: this.#interruption.signal }
     this.isReadable = isReadable(message)
     this.crashCount = delivery.timeout_count ?? 0
     this.#locking = locking

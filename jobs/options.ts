@@ -15,7 +15,7 @@ const ADVICE = new Map(
     delay: 'use delayMs, or runAt for a time',
     jobId: 'Milena chooses the id; to send a job only once, use deduplicationId',
     deduplication: 'use deduplicationId',
-    priority: 'there are no priorities; give urgent jobs a queue of their own',
+    priority: 'give it to each send, in a queue that has priorities: true',
     lifo: 'the oldest job is delivered first',
     repeat: 'use Queue.setSchedule',
     parent: 'a job cannot wait for another',
@@ -41,6 +41,13 @@ export const texts: Check = (value) =>
 /** Of a group or a schedule. It becomes part of a path, where a name such as `..` could mean another route. */
 export const plainName: Check = (value) =>
   typeof value === 'string' && /^[\w-]{1,64}$/.test(value) ? null : 'a name of 1 to 64 letters, digits, _ and -'
+
+export type Priority = 'high' | 'normal' | 'low'
+
+export const priority: Check = (value) =>
+  value === 'high' || value === 'normal' || value === 'low' ? null : "'high', 'normal' or 'low'"
+
+export const boolean: Check = (value) => (typeof value === 'boolean' ? null : 'true or false')
 
 export const object: Check = (value) =>
   typeof value === 'object' && value !== null && !Array.isArray(value) ? null : 'an object'

@@ -9,6 +9,7 @@ import { type DeadLetter, letterOffsets, listLetters, resendLetters } from './de
 import { isTransient, ServiceError } from './errors.ts'
 import { bodyText } from './json.ts'
 import {
+  boolean,
   checkOptions,
   checkValue,
   DAY_MS,
@@ -16,7 +17,9 @@ import {
   duration,
   integer,
   object,
+  type Priority,
   plainName,
+  priority,
   text,
   texts,
   time,
@@ -33,6 +36,8 @@ export interface QueueSettings {
   readonly maxAttempts?: number | undefined
   /** The wait after a first failure, which doubles with each further one; 3 s by default, and 0 for none. */
   readonly backoffMs?: number | undefined
+  /** Lets jobs have a priority; false by default. */
+  readonly priorities?: boolean | undefined
 }
 
 export interface SendOptions {
@@ -42,6 +47,8 @@ export interface SendOptions {
   readonly runAt?: Date | number | undefined
   /** A FIFO queue keeps the order of the jobs with one key, and a fair queue takes the key for a tenant. */
   readonly key?: string | undefined
+  /** `normal` by default. The others need a queue with `priorities`. */
+  readonly priority?: Priority | undefined
   /** Within the queue's window, a second job with this id is not stored, and its send resolves to the first's id. */
   readonly deduplicationId?: string | undefined
   readonly attributes?: Readonly<Record<string, unknown>> | undefined
@@ -66,7 +73,7 @@ export interface JobState {
   readonly lastError: string | undefined
 }
 
-type ShownQueue = { max_attempts?: number; backoff?: { initial_delay: number } }
+type ShownQueue = { max_attempts?: number; backoff?: { initial_delay: number }; priorities?: boolean }
 type CancelResult = 'cancelled' | 'too_late' | 'not_found'
 type SendResult = { state: 0; id: string } | { state: 1; error: string; error_code: number }
 type GroupState = Pick<JobState, 'state' | 'detail' | 'attempts'> & {
@@ -84,7 +91,15 @@ const UNKNOWN_JOB = 10240460
 /** Too many sends wait, an internal error, no leader, and a failed disk. */
 const TRANSIENT_CODES = new Set([10240407, 10250002, 10250003, 10250004])
 const MAX_STATE_REQUESTS = 16
-const SEND_CHECKS = { delayMs: delay, runAt: time, key: text, deduplicationId: text, attributes: object, labels: texts }
+const SEND_CHECKS = {
+  delayMs: delay,
+  runAt: time,
+  key: text,
+  priority,
+  deduplicationId: text,
+  attributes: object,
+  labels: texts,
+}
 
 const isQueue: Request['isExpected'] = (json) => typeof json.id === 'string' && typeof json.name === 'string'
 const hasResultFor =
@@ -96,7 +111,9 @@ export class Queue<Body = unknown> {
   readonly name: string
   readonly #path: string
   readonly #connection: Connection
-  readonly #sends = new Batcher((messages) => this.#sendAll(messages), { maxSize: () => this.#connection.batchSize() })
+  readonly #sends = this.#newSends()
+  /** These do not wait behind the sends of a backlog. */
+  readonly #urgentSends = this.#newSends()
   readonly #cancellations = new Batcher((ids) => this.#cancelAll(ids), { maxSize: () => this.#connection.batchSize() })
   readonly #lookUps = new Batcher(async ([id]) => [await this.#lookUp(id!)], {
     maxRequests: MAX_STATE_REQUESTS,
@@ -121,18 +138,25 @@ export class Queue<Body = unknown> {
    * with ServiceError if it exists with other settings than the given ones.
    */
   async create(settings: QueueSettings = {}): Promise<boolean> {
-    checkOptions(settings, { maxAttempts: integer(1, 1000), backoffMs: duration(0, DAY_MS / 2) })
-    const { maxAttempts } = settings
+    checkOptions(settings, { maxAttempts: integer(1, 1000), backoffMs: duration(0, DAY_MS / 2), priorities: boolean })
+    const { maxAttempts, priorities } = settings
     const backoffMs = settings.backoffMs && wholeMs(settings.backoffMs)
     const backoff = backoffMs === undefined ? undefined : { initial_delay: backoffMs }
     const groups = [{ name: DEFAULT_GROUP }]
     try {
-      await this.#call('', { name: this.name, defaults: 'rest', max_attempts: maxAttempts, backoff, groups })
+      await this.#call('', {
+        name: this.name,
+        defaults: 'rest',
+        max_attempts: maxAttempts,
+        backoff,
+        priorities,
+        groups,
+      })
       return true
     } catch (error) {
       if (!(error instanceof ServiceError && error.code === QUEUE_EXISTS)) throw error
-      if ((maxAttempts ?? backoffMs) === undefined) return false
-      const differences = differencesOf(await this.#call<ShownQueue>(this.#path), { maxAttempts, backoffMs })
+      if ((maxAttempts ?? backoffMs ?? priorities) === undefined) return false
+      const differences = differencesOf(await this.#call<ShownQueue>(this.#path), { ...settings, backoffMs })
       if (differences.length === 0) return false
       const advice = 'Change it with `milena queues update`, or leave the option out.'
       const message = `The queue ${this.name} exists with other settings: ${differences.join('; ')}. ${advice}`
@@ -144,11 +168,13 @@ export class Queue<Body = unknown> {
   async send(body: Body, options: SendOptions = {}): Promise<string> {
     checkOptions(options, SEND_CHECKS)
     const json = bodyText(body)
-    const { delayMs, runAt, key, deduplicationId, attributes, labels } = options
+    const { delayMs, runAt, key, priority, deduplicationId, attributes, labels } = options
     if (delayMs !== undefined && runAt !== undefined) throw new TypeError('Give delayMs or runAt, not both')
     const due = runAt === undefined ? delayMs && wholeMs(delayMs) : new Date(runAt)
-    const rest = JSON.stringify({ delay_time: due, key, deduplication_id: deduplicationId, attributes, tags: labels })
-    return this.#sends.add(rest === '{}' ? `{"body":${json}}` : `{"body":${json},${rest.slice(1)}`)
+    const fields = { delay_time: due, key, priority, deduplication_id: deduplicationId, attributes, tags: labels }
+    const rest = JSON.stringify(fields)
+    const sends = priority === 'high' ? this.#urgentSends : this.#sends
+    return sends.add(rest === '{}' ? `{"body":${json}}` : `{"body":${json},${rest.slice(1)}`)
   }
 
   /** Resolves to null if the queue retains no job with this id. */
@@ -224,13 +250,18 @@ export class Queue<Body = unknown> {
 
   /** Waits for the calls in progress, and closes the connections. Idle ones do not keep a process running. */
   async close(): Promise<void> {
-    await Promise.all([this.#sends, this.#cancellations, this.#lookUps].map((calls) => calls.whenIdle()))
+    const batchers = [this.#sends, this.#urgentSends, this.#cancellations, this.#lookUps]
+    await Promise.all(batchers.map((calls) => calls.whenIdle()))
     await Promise.allSettled(this.#calls)
     this.#connection.close()
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
+  }
+
+  #newSends(): Batcher<string> {
+    return new Batcher((messages) => this.#sendAll(messages), { maxSize: () => this.#connection.batchSize() })
   }
 
   /** A repeat has all messages again, because the service recognizes each by its place in the request. */
@@ -325,8 +356,12 @@ function groupOf(options: GroupOptions): string {
 }
 
 function differencesOf(queue: ShownQueue, asked: QueueSettings): string[] {
-  const found = { maxAttempts: queue.max_attempts ?? 'unlimited', backoffMs: queue.backoff?.initial_delay ?? 0 }
-  return (['maxAttempts', 'backoffMs'] as const)
+  const found = {
+    maxAttempts: queue.max_attempts ?? 'unlimited',
+    backoffMs: queue.backoff?.initial_delay ?? 0,
+    priorities: queue.priorities ?? false,
+  }
+  return (['maxAttempts', 'backoffMs', 'priorities'] as const)
     .filter((name) => (asked[name] ?? found[name]) !== found[name])
     .map((name) => `${name} is ${found[name]}, not ${asked[name]}`)
 }

@@ -3,7 +3,7 @@
 import type { Connection, Request } from './connection.ts'
 import { ServiceError } from './errors.ts'
 import { bodyText } from './json.ts'
-import { checkOptions, checkValue, object, plainName, text, texts } from './options.ts'
+import { checkOptions, checkValue, object, type Priority, plainName, priority, text, texts } from './options.ts'
 
 export interface ScheduleOptions {
   /** [SECOND] MINUTE HOUR DAY MONTH WEEKDAY */
@@ -11,6 +11,7 @@ export interface ScheduleOptions {
   /** Such as `Europe/Berlin`; UTC by default. */
   readonly timeZone?: string | undefined
   readonly key?: string | undefined
+  readonly priority?: Priority | undefined
   readonly attributes?: Readonly<Record<string, unknown>> | undefined
   readonly labels?: readonly string[] | undefined
 }
@@ -34,7 +35,7 @@ type Shown = Pick<Schedule, 'name' | 'cron' | 'status' | 'failure'> & {
 }
 
 const UNKNOWN_SCHEDULE = 10540014
-const CHECKS = { cron: text, timeZone: text, key: text, attributes: object, labels: texts }
+const CHECKS = { cron: text, timeZone: text, key: text, priority, attributes: object, labels: texts }
 
 const isSchedule: Request['isExpected'] = (json) => typeof json.cron === 'string'
 
@@ -49,9 +50,9 @@ export class Schedules {
 
   async set(name: string, body: unknown, options: ScheduleOptions): Promise<Schedule> {
     checkOptions(options, CHECKS)
-    const { cron, timeZone, key, attributes, labels } = options
+    const { cron, timeZone, key, priority, attributes, labels } = options
     checkValue('The option cron', cron, text)
-    const message = { body: JSON.parse(bodyText(body)), key, attributes, tags: labels }
+    const message = { body: JSON.parse(bodyText(body)), key, priority, attributes, tags: labels }
     const request = { path: this.#pathOf(name), body: JSON.stringify({ cron, time_zone: timeZone, message }) }
     return scheduleOf(await this.#connection.call({ ...request, method: 'PUT', isExpected: isSchedule }))
   }

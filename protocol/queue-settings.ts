@@ -166,6 +166,14 @@ export const SWITCHES = {
     default: false,
     sqs: { default: true },
   },
+  hasPriorities: {
+    field: 'priorities',
+    flag: '--priorities',
+    label: 'Priorities',
+    doc: 'Messages can have a high or low priority, each in partitions of its own',
+    docOff: 'All messages are served alike, and a send with a priority is refused',
+    default: false,
+  },
   expires: {
     field: 'expire',
     flag: '--expire',

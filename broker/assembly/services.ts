@@ -73,6 +73,7 @@ export function createServices(
   shutdownHooks.push(() => shares.close())
   const sessionless = new SessionlessDelivery({
     host,
+    config,
     nodeId,
     metadata,
     replicas,

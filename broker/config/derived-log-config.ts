@@ -13,7 +13,7 @@ import {
   viewSourceOf,
 } from '../metadata/derived-topics.ts'
 import { type ConfigsImage, RESOURCE } from '../metadata/image.ts'
-import type { TopicConfigValues } from './log-configs.ts'
+import { priorityLayoutOf, type TopicConfigValues } from './log-configs.ts'
 
 type ValuesOf = (topic: string) => TopicConfigValues
 
@@ -43,6 +43,7 @@ export function derivedLogConfig(
   }
   return {
     ...config,
+    ...priorityLayoutOf(values),
     checkRecord,
     isInlet: true,
     // The stored policy stays `delete`, because Kafka would compact by key.

@@ -1,5 +1,6 @@
 // A topic's effective configuration: its own values over those of the server properties they inherit from.
 
+import type { PriorityLayout } from '../../protocol/priorities.ts'
 import { CODECS, type Codec, MAX_DECOMPRESSED_SIZE } from '../../protocol/records/layout.ts'
 import { type LogConfig, UNLIMITED } from '../../storage/log/log-config.ts'
 import { type BrokerConfigName, brokerConfigs } from './broker-configs.ts'
@@ -64,6 +65,11 @@ function localLimit(local: number, total: number): number {
   return local < 0 ? total : total < 0 ? local : Math.min(local, total)
 }
 
+export function priorityLayoutOf(values: TopicConfigValues): PriorityLayout {
+  const partitionsPerPriority = values['milena.priority.partitions']
+  return { hasPriorities: values['milena.priority.enable'] && partitionsPerPriority > 0, partitionsPerPriority }
+}
+
 export function toLogConfig(values: TopicConfigValues): LogConfig {
   const compression = values['compression.type']
   const policies = values['cleanup.policy']
@@ -83,6 +89,7 @@ export function toLogConfig(values: TopicConfigValues): LogConfig {
     holds: [],
     isEncrypted: values['milena.encryption.enable'],
     isFair: values['milena.fair.enable'],
+    ...priorityLayoutOf(values),
     isTiered: values['remote.storage.enable'],
     keyRotationMs: values['milena.encryption.key.rotation.ms'],
     localRetentionBytes: localLimit(values['local.retention.bytes'], values['retention.bytes']),

@@ -81,6 +81,13 @@ export const topicConfigs = {
     'milena.flush.on.acks.all',
     'Whether acks=all waits for the fsync on every in-sync replica; false trusts the page cache, as Kafka does.',
   ),
+  'milena.priority.enable': boolean(false, {
+    doc: 'Share groups serve the partitions by their priorities. A queue with `priorities` sets it.',
+  }),
+  'milena.priority.partitions': int(0, {
+    min: 0,
+    doc: 'Number of partitions for each priority, in the order normal, high, low.',
+  }),
   'milena.remote.max.delay.ms': inherited('milena.remote.max.delay.ms'),
   'milena.retention.min.ms': long(0, {
     min: 0,

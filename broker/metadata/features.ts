@@ -91,6 +91,7 @@ const CAPABILITIES = {
   requestParts: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   lastingJobs: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   defaultMinIsr: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
+  priorities: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   longDelays: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   queueRestores: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
 } as const

@@ -8,6 +8,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/wire.ts'
 import type { LogDirectory } from '../../storage/directory/log-directory.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
+import { partitionLogConfig } from '../config/priority-log-config.ts'
 import { awaitsReplicas } from '../controller/balance/restored-replicas.ts'
 import { hasEnoughHealthy, hasFault } from '../metadata/broker-health.ts'
 import type { MetadataDelta } from '../metadata/delta.ts'
@@ -278,7 +279,7 @@ export class ReplicaManager {
       const config = this.#options.config.logConfigFor(topic)
       for (const partition of this.#byName.get(topic) ?? []) {
         if (partition === undefined) continue
-        partition.reconfigure(config)
+        partition.reconfigure(partitionLogConfig(config, topic, partition.index))
         this.tiers.onReconfigured(partition)
       }
     }
@@ -357,7 +358,7 @@ export class ReplicaManager {
     const log = yield* this.placement.openLog(topic, index, config.logConfigFor(topic.name))
     if (log === undefined) return undefined
     // The configuration may have changed while the log was opened.
-    log.config = config.logConfigFor(topic.name)
+    log.config = partitionLogConfig(config.logConfigFor(topic.name), topic.name, index)
     const isPartialCopy = this.placement.directoryHolding(log)?.isPartialCopy(topic.name, index)
     const partition = new Partition(topic.id, log, this.#context, isPartialCopy)
     if (isFromEarlierRun) this.recovery.onOpened(partition, topic.partitions[index]!)

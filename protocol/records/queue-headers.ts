@@ -9,6 +9,8 @@ export const LABEL_PATTERN = /^[\w-]{1,64}$/
 export const MAX_LABELS = 3
 /** The key by which a FIFO group orders the record. A record's own key orders nothing. */
 export const KEY_HEADER = 'dms.key'
+/** `high` or `low` (protocol/priorities.ts). A record without it is `normal`. */
+export const PRIORITY_HEADER = 'dms.priority'
 /** The message's id. A record without it has one that follows from its place in the log. */
 export const ID_HEADER = 'dms.id'
 /** Marks the first message with a de-duplication id (broker/delivery/deduplication/signed-id.ts). */

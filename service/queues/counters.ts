@@ -5,6 +5,7 @@ import { NOT_GIVEN } from '../../broker/delivery/sessionless/calls.ts'
 import { Backoff } from '../../host/scheduling/backoff.ts'
 import { sleep, within } from '../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { type Priority, type PriorityLayout, priorityOfPartition } from '../../protocol/priorities.ts'
 import { shareLag } from '../../protocol/share-record-state.ts'
 import { sum } from '../../protocol/sum.ts'
 import type { ProjectCaller } from '../caller.ts'
@@ -35,6 +36,8 @@ export interface GroupCounters {
   readonly produced: number
   readonly consumed: number
   readonly available: number
+  /** undefined in a queue without priorities. */
+  readonly availableByPriority: Record<Priority, number> | undefined
   readonly producedDeadLetters: number
   readonly availableDeadLetters: number
   /** undefined for a group without delivery state, and if a leader or a coordinator cannot say. */
@@ -80,12 +83,20 @@ export function groupCounters(context: QueueContext, queue: Queue, group: Group)
       produced,
       consumed: Math.max(0, produced - available - producedDeadLetters),
       available,
+      availableByPriority: sumsByPriority(context.services.config.logConfigFor(extent.topic.name), own),
       producedDeadLetters,
       availableDeadLetters: sum(letters.map(({ lag }) => lag)),
       expired,
       expiredDeadLetters,
     }
   })
+}
+
+function sumsByPriority(layout: PriorityLayout, standings: readonly Standing[]) {
+  if (!layout.hasPriorities) return undefined
+  const sums = { high: 0, normal: 0, low: 0 }
+  for (const [index, { lag }] of standings.entries()) sums[priorityOfPartition(layout, index)] += lag
+  return sums
 }
 
 /**

@@ -52,6 +52,8 @@ export interface Queue extends StoredSettings {
   /** Attempts after which a message becomes a dead letter; null: it is retried without a limit. */
   readonly maxConsumeCount: number | null
   readonly partitionCount: number
+  /** As in protocol/priorities.ts. Absent until priorities are first turned on. */
+  readonly partitionsPerPriority?: number
   readonly createdAtMs: number
   /** When the settings were last changed. Absent until then. */
   readonly changedAtMs?: number

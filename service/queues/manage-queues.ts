@@ -23,6 +23,7 @@ import { QueueError } from './errors.ts'
 import { wantsFairness } from './fairness.ts'
 import { type NewGroup, withGroups } from './manage-groups.ts'
 import type { Action } from './policies.ts'
+import { layoutOnEnabling } from './priorities.ts'
 import { checkSettings, type QueueSettings, settingsOf, wholeHours } from './settings.ts'
 import { checkSqsGroup } from './sqs-group.ts'
 import { withTags } from './tags.ts'
@@ -164,6 +165,7 @@ function changed(context: QueueContext, caller: ProjectCaller, queue: Queue, cha
   }
   const next: Queue = {
     ...queue,
+    ...(asked.hasPriorities && layoutOnEnabling(context, queue)),
     description,
     retentionHours: asked.retentionMs === undefined ? queue.retentionHours : wholeHours(asked.retentionMs),
     maxConsumeCount,

@@ -5,14 +5,22 @@
 //   headers   dms.attributes   the attributes' JSON text
 //             dms.key          the key again; a record's key is the message's only with this header
 //             dms.tag          one for each label
+//             dms.priority     high or low
 //             dms.id           the message's id (broker/delivery/jobs/message-id.ts)
 //             dms.deduplication.id      the sender's de-duplication id, only to be shown
 //             dms.deduplication.stamp   what the broker recognizes a duplicate by
 
 import { beginningOf, bufferOf } from '../../client/records/text-writer.ts'
+import type { Priority } from '../../protocol/priorities.ts'
 import type { Headers } from '../../protocol/records/headers.ts'
 import type { Header } from '../../protocol/records/log-record.ts'
-import { CAUSE_HEADER, ID_HEADER, KEY_HEADER, LABEL_HEADER } from '../../protocol/records/queue-headers.ts'
+import {
+  CAUSE_HEADER,
+  ID_HEADER,
+  KEY_HEADER,
+  LABEL_HEADER,
+  PRIORITY_HEADER,
+} from '../../protocol/records/queue-headers.ts'
 
 export { ID_HEADER }
 export const ATTRIBUTES_HEADER = 'dms.attributes'
@@ -29,6 +37,7 @@ export interface SentMessage {
   readonly labels: readonly string[]
   readonly id: string | null
   readonly key?: string | null | undefined
+  readonly priority?: Priority | undefined
 }
 
 export interface MessageRecord extends Headers {
@@ -40,11 +49,12 @@ export interface MessageRecord extends Headers {
 
 export const textHeader = (key: string, text: string): Header => ({ key, value: Buffer.from(text) })
 
-export function toRecord({ body, attributes, labels, id, key = null }: SentMessage) {
+export function toRecord({ body, attributes, labels, id, key = null, priority = 'normal' }: SentMessage) {
   const headers = labels.map((label) => textHeader(LABEL_HEADER, label))
   if (attributes !== null) headers.push(textHeader(ATTRIBUTES_HEADER, attributes))
   if (id !== null) headers.push(textHeader(ID_HEADER, id))
   if (key !== null) headers.push(textHeader(KEY_HEADER, key))
+  if (priority !== 'normal') headers.push(textHeader(PRIORITY_HEADER, priority))
   return { key: key === null ? null : Buffer.from(key), value: Buffer.from(body), headers }
 }
 
@@ -54,7 +64,7 @@ export const keyOf = ({ headers }: Pick<MessageRecord, 'headers'>): string | und
 /** The bytes that count towards the size limit: body, attributes, labels and key. */
 export function payloadSize({ value, headers }: MessageRecord): number {
   let size = value?.length ?? 0
-  for (const header of headers) if (header.key !== ID_HEADER) size += header.value?.length ?? 0
+  for (const { key, value } of headers) if (key !== ID_HEADER && key !== PRIORITY_HEADER) size += value?.length ?? 0
   return size
 }
 

@@ -70,7 +70,7 @@ export async function countQueues(context: QueueContext): Promise<Counted> {
 export function queueFamilies({ queues, groups, projects }: Counted): Family[] {
   const ofQueues = (name: keyof QueueCounters) => () =>
     queues.flatMap(({ labels, counters: { [name]: value } }) => (value === undefined ? [] : { labels, value }))
-  const ofGroups = (name: keyof GroupValues) => () =>
+  const ofGroups = (name: Exclude<keyof GroupValues, 'availableByPriority'>) => () =>
     groups.flatMap(({ labels, counters: { [name]: value } }) => (value === undefined ? [] : { labels, value }))
   return [
     family('milena_project_queues', 'gauge', 'Queues of a project; the same at every node.', () => projects),
@@ -87,6 +87,14 @@ export function queueFamilies({ queues, groups, projects }: Counted): Family[] {
       'gauge',
       'Messages that a group has yet to acknowledge, locked ones included.',
       ofGroups('available'),
+    ),
+    family('milena_queue_priority_messages', 'gauge', "A group's available messages of one priority.", () =>
+      groups.flatMap(({ labels, counters: { availableByPriority = {} } }) =>
+        Object.entries<number>(availableByPriority).map(([priority, value]) => ({
+          labels: { ...labels, priority },
+          value,
+        })),
+      ),
     ),
     family(
       'milena_queue_expired_messages_total',

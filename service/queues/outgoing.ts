@@ -1,5 +1,6 @@
 // A message that is being sent, and what becomes of it.
 
+import type { Priority } from '../../protocol/priorities.ts'
 import type { CommonError } from '../errors.ts'
 import type { Delay } from './delay.ts'
 import type { QueueError } from './errors.ts'
@@ -34,13 +35,13 @@ export interface Prepared extends Outgoing {
   readonly delayMs: number
   /** Whatever the queue's settings are, a request's messages of one kind all go to the inlet, or none does. */
   readonly delayKind: 'default' | 'none' | 'own'
+  readonly priority: Priority
 }
 
 /** For a duplicate, this describes the first message. */
 export interface Stored {
   readonly failure: null
   readonly id: string | null
-  readonly partition: number
   /** In the inlet, if the message is delayed. Exact only if it has a de-duplication id, or its request has no id. */
   readonly offset: number
   readonly isDuplicate: boolean

@@ -13,42 +13,45 @@ import type { Queue } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
 import { DEDUPLICATION_ID_HEADER, textHeader } from './message-format.ts'
 import type { Prepared, SendOutcome } from './outgoing.ts'
+import type { Placement } from './priorities.ts'
 import { settingsOf } from './settings.ts'
 
 export interface UniqueSend {
   readonly queue: Queue
-  readonly topicId: string
+  readonly placement: Placement
   readonly secret: string
   readonly caller: ProjectCaller
 }
 
 /**
- * The messages without a de-duplication id form one part of the request for each kind of delay, and each part takes one
- * id. A request without an id gets a random one, because this node may have to repeat it.
+ * The messages without a de-duplication id form one part of the request for each kind of delay and each priority, and
+ * each part takes one id. A request without an id gets a random one, because this node may have to repeat it.
  */
 export async function sendUnique(
   { services }: QueueContext,
-  { queue, topicId, secret, caller }: UniqueSend,
+  { queue, placement, secret, caller }: UniqueSend,
   index: number,
   messages: readonly Prepared[],
 ): Promise<SendOutcome[]> {
   const { clock, random } = services.host
   const window = { windowMs: settingsOf(queue).deduplicationWindowMs, expiredUntilMs: queue.idsExpiredUntilMs ?? 0 }
-  const target = { topicId, index, owner: queue.projectId, secret, ...window }
+  const target = { topicId: placement.topic.id, index, owner: queue.projectId, secret, ...window }
   const { id: requestId, ageMs } = messages[0]!.request ?? { id: newUuid(random), ageMs: 0 }
   const requestedAtMs = clock.now() - (clock.monotonic() - caller.arrivedAtMs) - ageMs
   const purge = queue.purgeCount === undefined ? [] : [`purge ${queue.purgeCount}`]
   // Ids are scoped by the sender's project, so that one project cannot suppress the messages of another.
   const nameOf = (id: string, scope: string, ...more: string[]) => [caller.project.id, id, scope, ...more, ...purge]
   const contents = messages.map(({ request }, at) => `place ${request?.place ?? at} ${request?.checksum ?? 0}`)
-  const kinds = messages.map(({ deduplicationId, delayKind }) => (deduplicationId === undefined ? delayKind : null))
+  const kinds = messages.map(({ deduplicationId, delayKind, priority }) =>
+    deduplicationId === undefined ? delayKind + priority : null,
+  )
   const parts = new Map<(typeof kinds)[number], { readonly fingerprint: string; count: number }>()
   for (const [kind, all] of Map.groupBy(contents, (_content, at) => kinds[at] ?? null)) {
     const isPart = kind !== null && all.length > 1
     parts.set(kind, { fingerprint: isPart ? fingerprintOf(target, nameOf(requestId, '', all.join())) : '', count: 0 })
   }
   const requestTag = parts.has(null) ? requestTagOf(target, nameOf(requestId, '', contents.join())) : 0
-  const unique = messages.map(({ record, delayMs, deduplicationId: id, deduplicationScope = '' }, at) => {
+  const unique = messages.map(({ record, delayMs, priority, deduplicationId: id, deduplicationScope = '' }, at) => {
     const { key, value, headers } = record
     const kept = headers.filter((header) => header.key !== ID_HEADER)
     if (id !== undefined)
@@ -68,13 +71,14 @@ export async function sendUnique(
       place: part.count++,
       requestTag: id === undefined ? 0 : requestTag,
       requestedAtMs,
+      partition: priority === 'normal' ? -1 : placement.beside(index, priority),
     }
   })
   const outcomes = await services.deduplication.sender.send(target, unique)
   return outcomes.map((outcome, at) => {
     if (outcome.errorCode !== ErrorCode.NONE) return { failure: failureOf(outcome) }
     const isDuplicate = outcome.isDuplicate && messages[at]!.deduplicationId !== undefined
-    return { failure: null, id: outcome.messageId, partition: index, offset: outcome.offset, isDuplicate }
+    return { failure: null, id: outcome.messageId, offset: outcome.offset, isDuplicate }
   })
 }
 

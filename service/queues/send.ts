@@ -3,27 +3,23 @@
 import { hash } from 'node:crypto'
 import type { SendResult } from '../../broker/api/service-port.ts'
 import { inletName } from '../../broker/metadata/derived-topics.ts'
-import type { TopicImage } from '../../broker/metadata/image.ts'
-import { partitionOfKey } from '../../client/records/partitioner.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { isKafkaMode } from '../../protocol/queue-settings.ts'
 import { ID_HEADER } from '../../protocol/records/queue-headers.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { CommonError } from '../errors.ts'
-import { type QueueContext, type QueueNode, topicImage } from './context.ts'
+import type { QueueContext, QueueNode } from './context.ts'
 import { type Queue, topicOf } from './definition.ts'
 import { checkDelay, delayHeaderOf } from './delay.ts'
 import { MAX_PAYLOAD_SIZE } from './delivery.ts'
 import { kafkaFailure, QueueError } from './errors.ts'
 import { headerText, type MessageRecord, payloadSize } from './message-format.ts'
 import { isUnique, type Outgoing, type Prepared, type SendOutcome } from './outgoing.ts'
+import { Placement, priorityOf, requirePriorities } from './priorities.ts'
 import { recordSecret } from './secret.ts'
 import { sendInOrder } from './send-in-order.ts'
 import { sendUnique } from './send-unique.ts'
 import { type QueueSettings, settingsOf } from './settings.ts'
-
-/** Sends go to one partition for this long, so that concurrent ones share a batch and an fsync. */
-const STICKY_MS = 7
 
 /**
  * Resolves to an outcome for each message. `compose` runs once the caller is authorized, and all messages are checked
@@ -44,6 +40,7 @@ export async function send(
   const messages = composed.map((message) => prepare(message, settings))
   if (isKafkaMode(queue.mode) && messages.some(({ delayMs }) => delayMs > 0)) throw new QueueError('delay-not-allowed')
   await context.access.whenReady(queue)
+  if (messages.some(({ priority }) => priority !== 'normal')) await requirePriorities(context, queue)
   const secret = messages.some(isUnique) ? await recordSecret(context) : ''
   const store = (placed: readonly Prepared[]) => storeAll(context, caller, queue, secret, placed)
   return queue.mode === 'FIFO'
@@ -59,15 +56,15 @@ function storeAll(
   messages: readonly Prepared[],
 ) {
   caller.confirm()
-  const topic = topicImage(context, topicOf(queue))
-  const sticky = choosePartition(context, topic)
+  const placement = new Placement(context, queue)
   return sendInParts(
     messages,
-    (message) => fixedPartition(queue, topic, message) ?? sticky,
+    // The leader of a normal partition finds the duplicates of all priorities.
+    (message) => placement.partitionOf(isUnique(message) ? 'normal' : message.priority, partitionKeyOf(queue, message)),
     (index, part) =>
       part.some(isUnique)
-        ? sendUnique(context, { queue, topicId: topic.id, secret, caller }, index, part)
-        : sendPlain(context, topic.name, index, part),
+        ? sendUnique(context, { queue, placement, secret, caller }, index, part)
+        : sendPlain(context, placement.topic.name, index, part),
   )
 }
 
@@ -108,6 +105,7 @@ export function prepare(message: Outgoing, settings: QueueSettings): Prepared {
     delayMs: dueAtMs === undefined ? delayMs : 1,
     dueAtMs,
     delayKind: (dueAtMs ?? message.delayMs) === undefined ? 'default' : header === null ? 'none' : 'own',
+    priority: priorityOf(record),
     deduplicationId: message.deduplicationId ?? contentId(),
     deduplicationScope: message.deduplicationScope,
     request: message.request,
@@ -115,12 +113,10 @@ export function prepare(message: Outgoing, settings: QueueSettings): Prepared {
 }
 
 /** A partition's leader finds duplicates, so the id comes first, except where Kafka consumers rely on order per key. */
-function fixedPartition({ mode }: Queue, { partitions }: TopicImage, message: Prepared) {
-  const { record, deduplicationId, request } = message
+function partitionKeyOf({ mode }: Queue, { record, deduplicationId, request }: Prepared): Uint8Array | null {
   const id = deduplicationId === undefined ? null : Buffer.from(deduplicationId)
   const chooser = isKafkaMode(mode) ? (record.key ?? id) : (id ?? record.key)
-  if (chooser !== null) return partitionOfKey(chooser, partitions.length)
-  return request === undefined ? null : partitionOfKey(Buffer.from(request.id), partitions.length)
+  return chooser ?? (request === undefined ? null : Buffer.from(request.id))
 }
 
 /** The messages with a delay succeed or fail together, as do the others. */
@@ -133,7 +129,7 @@ function sendPlain({ services }: QueueContext, topic: string, index: number, mes
     return records.map(({ headers }, at) => {
       if (failure !== null) return { failure }
       const id = headerText(headers, ID_HEADER) ?? null
-      return { failure, id, partition: index, offset: result.baseOffset + at, isDuplicate: false }
+      return { failure, id, offset: result.baseOffset + at, isDuplicate: false }
     })
   })
 }
@@ -153,14 +149,4 @@ function failureOf({ errorCode, errorMessage, mayBeAppended }: SendResult): Queu
   if (errorCode === ErrorCode.NONE) return null
   const what = mayBeAppended ? 'The messages may not be stored' : 'The messages cannot be stored'
   return kafkaFailure(what, errorCode, errorMessage)
-}
-
-/** The partition whose turn it is, or the next one that has a leader. */
-export function choosePartition({ services }: QueueNode, { partitions }: TopicImage): number {
-  const first = (Math.floor(services.host.clock.monotonic() / STICKY_MS) + services.nodeId) % partitions.length
-  for (let step = 0; step < partitions.length; step++) {
-    const index = (first + step) % partitions.length
-    if (partitions[index]!.leader >= 0) return index
-  }
-  return first
 }

@@ -2,12 +2,13 @@
 // topic and broker settings; storage reads it afresh on every use, so that Log.config can be replaced while the log
 // runs.
 
+import type { PriorityLayout } from '../../protocol/priorities.ts'
 import { type Codec, MAX_DECOMPRESSED_SIZE } from '../../protocol/records/layout.ts'
 import type { RecordCheck } from '../../protocol/records/record-validator.ts'
 import type { SchemaRule } from '../../protocol/records/schema-rule.ts'
 import type { Hold } from './removal/holds.ts'
 
-export interface LogConfig {
+export interface LogConfig extends PriorityLayout {
   readonly cleanupPolicy: readonly ('delete' | 'compact')[]
   /** 'producer': as the producer sent it. */
   readonly compressionType: Codec | 'producer'
@@ -106,6 +107,8 @@ export const defaultLogConfig: LogConfig = {
   holds: [],
   isEncrypted: false,
   isFair: false,
+  hasPriorities: false,
+  partitionsPerPriority: 0,
   isTiered: false,
   keyRotationMs: 7_776_000_000,
   localRetentionBytes: -1,

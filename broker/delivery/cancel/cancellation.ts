@@ -6,6 +6,7 @@
 
 import { within } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { normalPartitionOf } from '../../../protocol/priorities.ts'
 import { storedDueTime } from '../../../protocol/records/delay-headers.ts'
 import { isNextHeader, skipHeader } from '../../../protocol/records/headers.ts'
 import { ONLY_GROUP_HEADER, SENT_AT_HEADER } from '../../../protocol/records/queue-headers.ts'
@@ -144,7 +145,8 @@ export class Cancellation {
       const { found = [], ...decided } = await (targetId ? this.#inInlet(opened, asked) : this.#inTopic(opened, asked))
       if ((await cancelled.whenSaved) === false) return NOT_LEADER
       const signedIds = found.flatMap(({ offset, signedId }) => (cancelled.has(offset) && signedId) || [])
-      return (await this.#freeIds(targetId ?? asked.topicId, asked.index, signedIds)) ? decided : NOT_LEADER
+      const deciding = normalPartitionOf(partition.log.config, asked.index)
+      return (await this.#freeIds(targetId ?? asked.topicId, deciding, signedIds)) ? decided : NOT_LEADER
     } catch (error) {
       return failed(searchFailure(this.#parts, partition, error))
     }

@@ -15,6 +15,7 @@ import { UNLIMITED } from '../../../storage/log/log-config.ts'
 import type { ReadDone } from '../../../storage/log/read/log-reader.ts'
 import { readOnce } from '../../../storage/log/read/read-once.ts'
 import { lastSequence } from '../../../storage/producers/producer-entry.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { ProducerIds } from '../../coordinator/transaction/producer-ids.ts'
 import type { ProduceRoute } from '../../data/produce/produce-to-leader.ts'
 import type { MetadataLoader } from '../../metadata/loader.ts'
@@ -39,6 +40,7 @@ import {
 const NO_MESSAGE_LIMITS = { maxMessageBytes: UNLIMITED, maxDecompressedMessageBytes: UNLIMITED }
 
 export interface CopyParts extends ProduceRoute {
+  readonly config: BrokerConfig
   readonly metadata: Pick<MetadataLoader, 'image' | 'catchUp'>
   readonly calls: PrivateCalls
   readonly producerIds: ProducerIds
@@ -122,7 +124,8 @@ export class CopyTarget {
   }
 
   #validate(partition: Partition, batch: Uint8Array, isOversized: boolean): Promise<Acceptance> {
-    const { config } = partition.log
+    // The topic's config lacks the check of priorities: a dead letter keeps its own in a queue that has none.
+    const config = this.#parts.config.logConfigFor(partition.topic)
     const rules = isOversized ? { ...config, ...NO_MESSAGE_LIMITS } : config
     return new Promise((resolve) => {
       const acceptance = this.#parts.validations.accept(partition, rules, batch, false, null, resolve)

@@ -1,4 +1,4 @@
-// The calls of de-duplication: from the sending node to a partition's leader, and from there to its inlet's leader.
+// The calls of de-duplication: from the sending node to a partition's leader, and from there to other logs.
 
 import { array, bool, bytes, float64, int16, int32, string, uuid, versions } from '../../../protocol/schema.ts'
 import { type Body, privateCall } from '../../network/peers/private-calls.ts'
@@ -26,6 +26,8 @@ const MESSAGE = {
   requestTag: int32({ tag: 2 }),
   /** No attempt to send the message was made before this time. 0: unknown. */
   requestedAtMs: float64({ tag: 3 }),
+  /** The partition of the message's priority, or -1 for the one that decides. */
+  partition: int32({ tag: 4, default: -1 }),
 }
 export type UniqueMessage = Body<typeof MESSAGE>
 
@@ -75,12 +77,12 @@ export const FreeIds = privateCall(
   { errorCode: int16() },
 )
 
-/** `topicId` is that of the inlet. */
+/** Names an inlet's partition, or one of a high or low priority. The calls' names on the wire are older than those. */
 const SESSION = { topicId: uuid(), index: int32(), sessionId: string() }
-export type InletSession = Body<typeof SESSION>
+export type LogSession = Body<typeof SESSION>
 
-/** Ends the inlet's previous session, and returns the range of its offsets from `sinceMs` on, all committed. */
-export const OpenInlet = privateCall(
+/** Ends the log's previous session, and returns the range of its offsets from `sinceMs` on, all committed. */
+export const OpenSession = privateCall(
   'OpenInlet',
   V0,
   { ...SESSION, targetLeaderEpoch: int32(), sinceMs: float64() },
@@ -97,7 +99,7 @@ const STORED_SIGNED_ID = {
 }
 export type StoredSignedId = Body<typeof STORED_SIGNED_ID>
 
-export const ReadInletSignedIds = privateCall(
+export const ReadSessionIds = privateCall(
   'ReadInletStamps',
   V0,
   { ...SESSION, from: float64(), end: float64() },
@@ -109,7 +111,7 @@ export const ReadInletSignedIds = privateCall(
 )
 
 /** `isRefused`: the batch is certainly not in the log. */
-export const AppendToInlet = privateCall(
+export const AppendInSession = privateCall(
   'AppendToInlet',
   V0,
   { ...SESSION, batch: bytes() },

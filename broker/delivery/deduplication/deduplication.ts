@@ -1,7 +1,7 @@
 // De-duplication of sends to queues. All messages with one id go to one partition, whose leader decides.
 //
 //   sender.ts ── AppendUnique ──▶ this file ─▶ partition-ids.ts ─▶ the partition's log
-//   (any node)                    (the partition's leader)  └── AppendToInlet ──▶ inlet-sessions.ts ─▶ the inlet's log
+//   (any node)                    (the partition's leader)  └── AppendInSession ──▶ log-sessions.ts ─▶ another log
 //
 // This file holds the indexes of the partitions that this broker leads, and limits their size. A partition has none
 // until a message with an id is sent to it, and no other way into a log looks at ids.
@@ -11,7 +11,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { StateUse } from '../../network/clients/state-limit.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { AppendUnique, FreeIds, failed, type Outcome, type Target, type UniqueMessage } from './calls.ts'
-import { serveInletSessions } from './inlet-sessions.ts'
+import { serveLogSessions } from './log-sessions.ts'
 import { PartitionIds } from './partition-ids.ts'
 import type { DeduplicationParts } from './parts.ts'
 import { UniqueSender } from './sender.ts'
@@ -35,7 +35,7 @@ export class Deduplication {
     this.#parts = parts
     this.#sweeps = new Task(parts.host, () => this.#sweep())
     this.sender = new UniqueSender(parts)
-    serveInletSessions(parts)
+    serveLogSessions(parts)
     parts.calls.serve(AppendUnique, async ({ messages, ...target }) => ({
       outcomes: await this.#append(target, messages.map(copyOf)),
     }))

@@ -1,10 +1,12 @@
-// The ids that one partition and its inlet have seen, for as long as this broker leads the partition in one epoch.
+// The ids that one partition has seen, for as long as this broker leads it in one epoch. They include those of its
+// inlet and, in a queue with priorities, those of the corresponding high and low partitions and of their inlets.
 //
-// The index says exactly what the two logs hold. Whenever that is in doubt, because an append has failed or its outcome
+// The index says exactly what these logs hold. Whenever that is in doubt, because an append has failed or its outcome
 // is unknown, this object is given up, and its successor reads the logs again.
 
 import { earliestTime } from '../../../host/earliest-time.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { normalPartitionOf } from '../../../protocol/priorities.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { editHeaders } from '../../../protocol/records/headers.ts'
 import { ID_HEADER, SIGNED_ID_HEADER } from '../../../protocol/records/queue-headers.ts'
@@ -14,13 +16,13 @@ import { awaitsUpgrade } from '../../metadata/features.ts'
 import { CLOCK_TOLERANCE_MS } from '../../network/peers/clock/cluster-clock.ts'
 import type { Partition } from '../../replication/partition.ts'
 import {
-  AppendToInlet,
+  AppendInSession,
   CALL_TIMEOUT_MS,
   failed,
-  type InletSession,
-  OpenInlet,
+  type LogSession,
+  OpenSession,
   type Outcome,
-  ReadInletSignedIds,
+  ReadSessionIds,
   type StoredSignedId,
   type Target,
   type UniqueMessage,
@@ -35,6 +37,8 @@ const TOO_OLD = failed(
   ErrorCode.INVALID_TIMESTAMP,
   "the request may be older than the queue's deduplication_window, and may have been repeated meanwhile",
 )
+
+const logName = (index: number, isInlet: boolean): string => `${index}${isInlet ? ' inlet' : ''}`
 
 /** Returns why so many more ids cannot be held, or null. */
 export type Admit = (count: number) => string | null
@@ -65,10 +69,11 @@ export class PartitionIds {
   readonly #loading: Promise<number>
   #isLoaded = false
   #isInDoubt = false
-  #inlet: InletSession | null = null
+  /** With all logs but the partition's own, by `logName`. */
+  readonly #sessions = new Map<string, LogSession>()
   /** The end of this object's last append to the partition. All that it has loaded is committed. */
   #appendedEnd = 0
-  /** The appends to the inlet that are in flight, by the fingerprints in them. */
+  /** The appends to other logs that are in flight, by the fingerprints in them. */
   readonly #inFlight = new Map<string, Promise<unknown>>()
   /** The messages that were sent until this time have ids of version 4, as releases up to 0.7 have stored them. */
   #untimedUntilMs = Number.NEGATIVE_INFINITY
@@ -123,12 +128,15 @@ export class PartitionIds {
     if (refusal !== null)
       for (const { unit } of fresh) unit.outcome = failed(ErrorCode.THROTTLING_QUOTA_EXCEEDED, refusal)
     const admitted = refusal === null ? fresh : []
-    const immediate = admitted.filter(({ message }) => !message.isDelayed)
-    const delayed = admitted.filter(({ message }) => message.isDelayed)
+    const { index } = this.#partition
+    const byLog = Map.groupBy(admitted, ({ message: { partition, isDelayed } }) =>
+      logName(partition < 0 ? index : partition, isDelayed),
+    )
     await Promise.all([
       known.length > 0 && this.#confirm(known),
-      immediate.length > 0 && this.#appendHere(immediate),
-      delayed.length > 0 && this.#appendToInlet(delayed),
+      ...Array.from(byLog, ([name, ofLog]) =>
+        name === logName(index, false) ? this.#appendHere(ofLog) : this.#appendInSession(name, ofLog),
+      ),
     ])
     return placed.map(({ message, unit: { outcome, messages }, place }) => ({
       ...outcome,
@@ -215,10 +223,11 @@ export class PartitionIds {
     prepared.report({ ...result, errorCode })
   }
 
-  async #appendToInlet(messages: readonly Placed[]): Promise<void> {
-    const { topic, index } = this.#partition
+  /** A log that is newer than this object has no session, so the sender's retry finds its successor. */
+  async #appendInSession(name: string, messages: readonly Placed[]): Promise<void> {
+    const session = this.#sessions.get(name)
     const prepared = this.#sign(messages)
-    const request = this.#inlet && { ...this.#inlet, batch: prepared.batch }
+    const request = session && { ...session, batch: prepared.batch }
     const settled = Promise.withResolvers<void>()
     for (const { unit } of messages) this.#inFlight.set(unit.fingerprint, settled.promise)
     let result: Appended & { isRefused: boolean } = {
@@ -230,7 +239,8 @@ export class PartitionIds {
     try {
       const { calls } = this.#parts
       result =
-        (request && (await calls.toLeader(inletName(topic), index, AppendToInlet, request, CALL_TIMEOUT_MS))) ?? result
+        (request && (await calls.toBroker(this.#leaderOf(request), AppendInSession, request, CALL_TIMEOUT_MS))) ??
+        result
     } finally {
       if (result.errorCode === ErrorCode.NONE) prepared.addToIndex(result.baseOffset)
       else if (!result.isRefused || result.errorCode === NOT_LEADER) this.giveUp()
@@ -272,11 +282,13 @@ export class PartitionIds {
     return sentAtMs > this.#untimedUntilMs ? 7 : 4
   }
 
-  /** The inlet is read first: it deletes a record only after the record has been committed in the partition. */
+  /** An inlet is read first: it deletes a record only after the record has been committed in its partition. */
   async #load(): Promise<number> {
     const sinceMs = this.#expiredUntilMs
-    const inletError = await this.#loadInlet(sinceMs)
-    if (inletError !== ErrorCode.NONE) return inletError
+    for (const { name, ...log } of this.#otherLogs()) {
+      const errorCode = await this.#loadInSession(name, log, sinceMs)
+      if (errorCode !== ErrorCode.NONE) return errorCode
+    }
     const { errorCode, from, end } = await recentRange(this.#parts, this.#partition, sinceMs)
     for (let offset = from; offset < end && this.isValid;) {
       const { next, signedIds } = await readSignedIds(this.#parts, this.#partition, offset, end)
@@ -286,26 +298,37 @@ export class PartitionIds {
     return errorCode
   }
 
-  async #loadInlet(sinceMs: number): Promise<number> {
-    const { calls, host, metadata } = this.#parts
-    const { topic, index } = this.#partition
-    const { configs, topics } = metadata.image
+  *#otherLogs() {
+    const { configs, topics } = this.#parts.metadata.image
+    const { topic, topicId, index: own } = this.#partition
+    const layout = this.#parts.config.logConfigFor(topic)
     const inlet = hasInlet(configs, topic) ? topics.byName(inletName(topic)) : undefined
-    if (inlet === undefined) return ErrorCode.NONE
-    const sessionId = Buffer.from(host.random.fill(new Uint8Array(16))).toString('hex')
-    const session = { topicId: inlet.id, index, sessionId }
-    const leader = inlet.partitions[index]?.leader ?? -1
+    for (const index of topics.byId(topicId)?.partitions.keys() ?? []) {
+      if (normalPartitionOf(layout, index) !== own) continue
+      if (inlet !== undefined) yield { name: logName(index, true), topicId: inlet.id, index }
+      if (index !== own) yield { name: logName(index, false), topicId, index }
+    }
+  }
+
+  async #loadInSession(name: string, log: Omit<LogSession, 'sessionId'>, sinceMs: number): Promise<number> {
+    const { calls, host } = this.#parts
+    const session = { ...log, sessionId: Buffer.from(host.random.fill(new Uint8Array(16))).toString('hex') }
+    const leader = this.#leaderOf(session)
     const request = { ...session, targetLeaderEpoch: this.#leaderEpoch, sinceMs }
-    const opened = await calls.toBroker(leader, OpenInlet, request, CALL_TIMEOUT_MS)
+    const opened = await calls.toBroker(leader, OpenSession, request, CALL_TIMEOUT_MS)
     if (opened?.errorCode !== ErrorCode.NONE) return opened?.errorCode ?? NOT_LEADER
     for (let { from, end } = opened; from < end && this.isValid;) {
-      const read = await calls.toBroker(leader, ReadInletSignedIds, { ...session, from, end }, CALL_TIMEOUT_MS)
+      const read = await calls.toBroker(leader, ReadSessionIds, { ...session, from, end }, CALL_TIMEOUT_MS)
       if (read?.errorCode !== ErrorCode.NONE) return read?.errorCode ?? NOT_LEADER
       this.#restore(read.signedIds)
       from = read.next
     }
-    this.#inlet = session
+    this.#sessions.set(name, session)
     return ErrorCode.NONE
+  }
+
+  #leaderOf({ topicId, index }: LogSession): number {
+    return this.#parts.metadata.image.topics.byId(topicId)?.partitions[index]?.leader ?? -1
   }
 
   /** A signed id occurs again in a released message and in a resent dead letter, and counts once. */

@@ -22,12 +22,14 @@ import type {
 import { newMemberId } from './holders.ts'
 import type { LeaderContext } from './leader-context.ts'
 import { saveDeliveries } from './save-deliveries.ts'
+import { whenProgressed } from './sessionless-partitions.ts'
 
 const METADATA_TIMEOUT_MS = 2000
 /** The bytes of batches that one call reads. */
 const MAX_READ_SIZE = 4 * 1024 * 1024
 /** A leader that is cut off cannot reach its successor, and its caller must not wait long for that. */
 const GIVE_BACK_LIMIT_MS = 1000
+const READER_WAIT_MS = 1000
 
 /** Releases records at their present leader. */
 type GiveBack = (of: Subscription, records: readonly LockedRecord[]) => Promise<void>
@@ -40,6 +42,12 @@ export async function acquire(context: LeaderContext, request: AcquireRequest, g
     return { errorCode: ErrorCode.REQUEST_TIMED_OUT, records: [] }
   }
   const shares = await Promise.all(request.partitions.map((index) => partitions.open(request, index, lockDurationMs)))
+  // A fetch skips a partition that another one is reading, and its caller would go on to a lower priority.
+  for (const endMs = host.clock.monotonic() + READER_WAIT_MS; host.clock.monotonic() < endMs;) {
+    const busy = shares.find(isReadWithPriorities)
+    if (busy === undefined) break
+    await whenProgressed(host, busy, READER_WAIT_MS)
+  }
   const targets = shares.map((share, at) => new ShareFetchTarget(request.topicId, request.partitions[at]!, share))
   const lock = newLock(context, lockDurationMs, request.holder, request.keepsExpiredLastAttempt && lockDurationMs > 0)
   const limits = {
@@ -87,6 +95,9 @@ export async function acquire(context: LeaderContext, request: AcquireRequest, g
   const failed = targets.find(({ errorCode }) => errorCode !== ErrorCode.NONE)
   return { errorCode: failed?.errorCode ?? ErrorCode.NONE, records }
 }
+
+const isReadWithPriorities = (share: SharePartition | number): share is SharePartition =>
+  typeof share !== 'number' && share.isReading && share.partition.log.config.hasPriorities
 
 /** Acquires the given records, whatever their labels and order. Those that are not available are left out. */
 export async function claim(context: LeaderContext, request: ClaimRequest): Promise<Claimed> {

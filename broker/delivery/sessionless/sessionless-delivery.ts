@@ -8,6 +8,7 @@
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { REJECT } from '../../../protocol/share-record-state.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
 import { COORDINATOR_CHANGE_MS } from '../../coordinator/share/share-state-client.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import { acrossLeaderChange } from '../../network/peers/leader-change.ts'
@@ -31,6 +32,7 @@ import { exempt } from './exempt.ts'
 import type { LeaderContext } from './leader-context.ts'
 import { move } from './move.ts'
 import { oldestWaiting } from './oldest-waiting.ts'
+import { ReceiveOrder } from './receive-order.ts'
 import { Receivers } from './receivers.ts'
 import { SessionlessPartitions } from './sessionless-partitions.ts'
 import { settle } from './settle.ts'
@@ -38,6 +40,7 @@ import { Settler } from './settler.ts'
 
 export interface SessionlessDeliveryOptions extends Omit<LeaderContext, 'partitions'> {
   readonly nodeId: number
+  readonly config: BrokerConfig
   readonly calls: PrivateCalls
   readonly shares: SharePartitions
 }
@@ -49,7 +52,6 @@ const CALL_TIMEOUT_MS = 15_000
 const DRAIN_CHECK_MS = 5
 /** Without a controller no coordinator moves, so a longer wait would only delay the stop of a whole cluster. */
 const URGENT_DRAIN_MS = 2000
-const MAX_ROTATIONS = 10_000
 const NO_LEADER = -1
 /** A claim ends with the record that reaches this many bytes, counted after decompression. */
 const MAX_CLAIMED_SIZE = 512 * 1024
@@ -65,9 +67,7 @@ export class SessionlessDelivery {
   /** The calls in progress here that change locks. A Set of them would keep their results until a full collection. */
   #changeCount = 0
   readonly #receivers = new Map<string, Receivers>()
-  /** For each subscription, rotates the partition that is asked first, so that none starves. */
-  readonly #rotations = new Map<string, number>()
-  #askCount = 0
+  readonly #order = new ReceiveOrder()
   #isClosed = false
 
   constructor(options: SessionlessDeliveryOptions) {
@@ -149,7 +149,7 @@ export class SessionlessDelivery {
   async #acquireAnywhere(of: Subscription, options: ReceiveOptions, firstId: number): Promise<Acquired> {
     const topic = this.#topic(of)
     if (topic === undefined) return UNKNOWN_TOPIC
-    const { calls, metadata, nodeId } = this.#options
+    const { calls, config, metadata, nodeId } = this.#options
     const { maxRecords, maxPayloadSize, lockDurationMs } = options
     const asked = {
       maxRecords,
@@ -163,23 +163,24 @@ export class SessionlessDelivery {
       readsEncodedHeaders: true,
     }
     let errorCode: number = ErrorCode.NONE
-    for (const [brokerId, partitions] of byLeader(topic, this.#rotate(of), firstId)) {
+    // A move task gives newer records back, so urgent ones would keep it from the others.
+    const plan = this.#order.plan(
+      keyOf(of),
+      topic,
+      asked.ignoresPause ? null : config.logConfigFor(topic.name),
+      firstId,
+    )
+    for (const [brokerId, partitions] of plan.calls) {
       const request = { groupId: of.groupId, topicId: of.topicId, partitions, ...asked }
       const acquired = (await calls.toBroker(brokerId, call.AcquireRecords, request, CALL_TIMEOUT_MS)) ?? UNAVAILABLE
-      if (acquired.records.length > 0) return { errorCode: ErrorCode.NONE, records: acquired.records }
+      if (acquired.records.length > 0) {
+        plan.onEnded?.(partitions[0]!)
+        return { errorCode: ErrorCode.NONE, records: acquired.records }
+      }
       errorCode ||= acquired.errorCode
     }
+    plan.onEnded?.(null)
     return { errorCode, records: [] }
-  }
-
-  /** A shared counter would give a subscription the same partition each time if workers poll several in turn. */
-  #rotate(of: Subscription): number {
-    const key = keyOf(of)
-    const rotation = this.#rotations.get(key) ?? this.#askCount
-    this.#askCount++
-    if (this.#rotations.size >= MAX_ROTATIONS) this.#rotations.clear()
-    this.#rotations.set(key, rotation + 1)
-    return rotation
   }
 
   /** Locks the given records of one partition. Those that are completed, locked or deleted are left out. */
@@ -327,13 +328,3 @@ export class SessionlessDelivery {
 }
 
 const keyOf = ({ groupId, topicId }: Subscription): string => `${topicId}:${groupId}`
-
-function byLeader({ partitions }: TopicImage, rotation: number, firstId: number): [number, number[]][] {
-  const groups = new Map<number, number[]>([[firstId, []]])
-  for (let step = 0; step < partitions.length; step++) {
-    const index = (rotation + step) % partitions.length
-    const leaderId = partitions[index]?.leader ?? NO_LEADER
-    groups.set(leaderId, [...(groups.get(leaderId) ?? []), index])
-  }
-  return [...groups].filter(([, indexes]) => indexes.length > 0)
-}

@@ -42,7 +42,7 @@ export class SessionlessPartitions {
     if (!this.#partitions.has(share)) {
       this.#partitions.set(share, new SessionlessPartition(this.#options, share, () => this.#partitions.delete(share)))
     }
-    if (share.records === null) await whenLoaded(host, share)
+    if (share.records === null) await whenProgressed(host, share, COORDINATOR_CHANGE_MS)
     if (share.records !== null) return share
     return share.errorCode === ErrorCode.NONE ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : share.errorCode
   }
@@ -58,11 +58,11 @@ export class SessionlessPartitions {
   }
 }
 
-function whenLoaded({ timers }: Host, share: SharePartition): Promise<void> {
+export function whenProgressed({ timers }: Host, share: SharePartition, limitMs: number): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>()
   const waiter = { onShareProgress: () => resolve() }
   share.addWaiter(waiter)
-  return within(timers, COORDINATOR_CHANGE_MS, promise, undefined).finally(() => share.removeWaiter(waiter))
+  return within(timers, limitMs, promise, undefined).finally(() => share.removeWaiter(waiter))
 }
 
 class SessionlessPartition implements PartitionWatcher, ShareWaiter {

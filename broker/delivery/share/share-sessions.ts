@@ -9,6 +9,7 @@
 import { textSize } from '../../../host/memory/heap-size.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { FINAL_EPOCH, INITIAL_EPOCH, nextEpoch } from '../../data/fetch/session-epochs.ts'
+import type { PriorityTurns } from './order/priority-turns.ts'
 
 /** In bytes. The limit is for all sessions together, however large the heap is. */
 const MAX_SIZE = 256 * 1024 * 1024
@@ -33,6 +34,8 @@ export class ShareSession {
   readonly #partitions = new Map<string, SessionPartition>()
   /** Not the epoch: acknowledgements between two fetches raise that as well (KAFKA-21344). */
   #fetchCount = 0
+  /** Set at the first fetch from a topic with priorities. */
+  turns: PriorityTurns | null = null
 
   constructor(groupId: string, memberId: string, connectionId: number) {
     this.groupId = groupId

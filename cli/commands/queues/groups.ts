@@ -1,6 +1,7 @@
 // milena queues groups list | create | delete, and milena queues reset
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { PRIORITIES } from '../../../protocol/priorities.ts'
 import { FIRST_GROUP } from '../../../protocol/queue-settings.ts'
 import type { PlannedMove } from '../../../service/api/dms/queues/groups.ts'
 import { UsageError } from '../../arguments.ts'
@@ -109,6 +110,10 @@ function target(text: string): object {
   return { timestamp }
 }
 
+const PRIORITY_COLUMNS = PRIORITIES.map(
+  (priority) => [priority.toUpperCase(), (group: Group) => group.available_by_priority?.[priority]] as const,
+)
+
 export function printGroups({ output }: Context, queue: string, groups: readonly Group[]): void {
   output.table(
     groups,
@@ -123,6 +128,7 @@ export function printGroups({ output }: Context, queue: string, groups: readonly
       ['ID', (group) => group.id],
       ['STATE', (group) => (group.paused ? 'paused' : 'active')],
       ['OLDEST', ({ oldest_waiting_seconds: age }) => (age ? `${Math.ceil(age)}s` : null)],
+      ...(groups.some((group) => group.available_by_priority) ? PRIORITY_COLUMNS : []),
     ],
     `The queue has no group. Create one with: milena queues groups create ${queue} NAME`,
   )

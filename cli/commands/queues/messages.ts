@@ -1,7 +1,8 @@
 // Reads messages without consuming them, and shows them.
 
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { JsonSource } from '../../../client/records/json-source.ts'
+import { PRIORITIES } from '../../../protocol/priorities.ts'
 import { LABEL_PATTERN, MAX_LABELS } from '../../../protocol/records/queue-headers.ts'
 import type { MessageDetails } from '../../../service/api/dms/queues/browse.ts'
 import type { StoredMessage } from '../../../service/api/dms/queues/schemas.ts'
@@ -109,6 +110,9 @@ export function labels(text: string, earlier: readonly string[] = []): string[] 
   throw new InvalidArgumentError('Give up to three labels, each of 1 to 64 letters, digits, _ and -.')
 }
 
+export const priorityOption = (): Option =>
+  new Option('--priority <priority>', 'In a queue with --priorities; normal by default').choices(PRIORITIES)
+
 export const positionText = ({ partition, message_offset: offset }: Position): string => `${partition}:${offset}`
 
 export function position(text: string): Position {
@@ -127,10 +131,11 @@ export const bodyText = (one: Stored): string => (isString(one.message.body) ? s
 
 export const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z')
 
-/** Long texts are cut on a terminal only. The column KEY is there if a message has a key. */
+/** Long texts are cut on a terminal only. The columns KEY and PRIORITY are there if a message has one. */
 export function contentColumns(context: Context, messages: readonly Message[]): Column<Message>[] {
   return [
     ...columnIfUsed(context, messages, 'KEY', ({ message }) => message.key),
+    ...columnIfUsed(context, messages, 'PRIORITY', ({ message }) => message.priority),
     ['LABELS', ({ message }) => message.tags],
     bodyColumn(context),
   ]
@@ -141,6 +146,7 @@ export const bodyColumn = (context: Context): Column<Stored> => ['BODY', (one) =
 export const contentFields = (one: Message): [string, Cell][] => [
   ['Time', timeText(one.timestamp)],
   ['Key', one.message.key],
+  ['Priority', one.message.priority],
   ['De-duplication id', one.message.deduplication_id],
   ['Labels', one.message.tags],
   ['Attributes', toJson(one.message.attributes)],

@@ -6,7 +6,7 @@ import type { Context } from '../../context.ts'
 import { bodyJson } from '../../input/broken-json.ts'
 import { destructive, examples, keyValue, repeated } from '../../options.ts'
 import { findQueue } from './api.ts'
-import { labels, timeText } from './messages.ts'
+import { labels, priorityOption, timeText } from './messages.ts'
 
 interface SetOptions {
   readonly cron: string
@@ -14,6 +14,7 @@ interface SetOptions {
   readonly label?: string[]
   readonly attribute?: [string, string][]
   readonly key?: string
+  readonly priority?: string
   readonly text?: boolean
 }
 
@@ -78,6 +79,7 @@ export function registerSchedules(queues: Command, context: Context): void {
     .option('--label <label>', 'A label for the message; up to three', labels)
     .option('--attribute <name=value>', 'An attribute for the message; may be repeated', repeated(keyValue))
     .option('--key <key>', 'A key for the message')
+    .addOption(priorityOption())
     .action(async (queue: string, name: string, body: string, options: SetOptions) => {
       const { rest, path } = await find(queue, name)
       const set = await rest.call<ShownSchedule>('PUT', path, { body: requestText(body, options) })
@@ -117,9 +119,11 @@ export function registerSchedules(queues: Command, context: Context): void {
 }
 
 /** Written as text, so that numbers keep every digit, and the service sees an attribute that is repeated. */
-function requestText(body: string, { cron, timeZone, label = [], attribute = [], key, text }: SetOptions): string {
+function requestText(body: string, options: SetOptions): string {
+  const { cron, timeZone, label = [], attribute = [], key, priority, text } = options
   const json = bodyJson('the body', body, text)
   const pairs = attribute.map((pair) => pair.map((part) => JSON.stringify(part)).join(':'))
-  const message = `{"body":${json},"attributes":{${pairs.join()}},${JSON.stringify({ tags: label, key }).slice(1)}`
+  const rest = JSON.stringify({ tags: label, key, priority }).slice(1)
+  const message = `{"body":${json},"attributes":{${pairs.join()}},${rest}`
   return `{"message":${message},${JSON.stringify({ cron, time_zone: timeZone }).slice(1)}`
 }

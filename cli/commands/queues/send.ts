@@ -13,7 +13,7 @@ import { notUtf8 } from '../../input/not-lines.ts'
 import { delay, dueTimeOption, examples, keyValue, repeated } from '../../options.ts'
 import { countOf } from '../../output/units.ts'
 import { findQueue, type QueueRef } from './api.ts'
-import { labels } from './messages.ts'
+import { labels, priorityOption } from './messages.ts'
 
 /** The limits of one request. */
 const MAX_MESSAGES = 10
@@ -27,6 +27,7 @@ interface SendOptions {
   readonly delay?: number
   readonly at?: number
   readonly key?: string
+  readonly priority?: string
   readonly deduplicationId?: string
   readonly ids?: boolean
   readonly text?: boolean
@@ -61,6 +62,7 @@ export function registerSend(queues: Command, context: Context): void {
     .option('--delay <duration>', 'Deliver after this time, at most 366d (default: that of the queue)', delay)
     .addOption(dueTimeOption())
     .option('--key <key>', 'A key for every message; a FIFO queue keeps the order within each key', shortName)
+    .addOption(priorityOption())
     .option('--deduplication-id <id>', 'Store the one message only if no recent one had this id', shortName)
     .option('--ids', 'Give the messages ids, by which they can be cancelled, and print those')
     .action(async (name: string, bodies: string[], options: SendOptions) => {
@@ -142,7 +144,7 @@ class Sender {
 
   constructor(
     queue: QueueRef,
-    { label = [], attribute, delay: delayMs, at, key, deduplicationId, text = false }: SendOptions,
+    { label = [], attribute, delay: delayMs, at, key, priority, deduplicationId, text = false }: SendOptions,
     onId: ((id: string) => void) | null,
   ) {
     this.#queue = queue
@@ -155,6 +157,7 @@ class Sender {
       tags: label,
       delay_time: at === undefined ? delayMs : new Date(at),
       key,
+      priority,
       deduplication_id: deduplicationId,
     }
     this.#rest = attributes + JSON.stringify(others).slice(1)

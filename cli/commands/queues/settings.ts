@@ -116,6 +116,7 @@ export async function settingRows({ rest }: QueueRef, queue: Queue): Promise<[st
     ['Delay', queue.delay_time ? durationText(queue.delay_time) : 'none'],
     ['De-duplication', window && `for ${window}, by id${queue.deduplicate_by_content ? ' or content' : ''}`],
     ['Fair', queue.fair ? 'yes' : 'no'],
+    ['Priorities', queue.priorities ? 'yes' : 'no'],
     ['Largest message', sizeText(queue.max_msg_size_byte)],
     ['Retention', queue.expire === false ? `${retention}, and until finished` : retention],
     ['Allowed sources', sources === undefined ? 'all' : sources.map(nameOf).join(', ') || 'none'],

@@ -13,7 +13,7 @@ import type { Column } from '../../ui/table.tsx'
 import { MessageBrowser } from '../messages/browser.tsx'
 import { CancelButton } from './cancel.tsx'
 import { ID_COLUMN } from './job.tsx'
-import { POLL_MS, type QueueMessage, type QueueProps, queueUrl } from './queue.ts'
+import { POLL_MS, partitionCountOf, type QueueMessage, type QueueProps, queueUrl } from './queue.ts'
 
 const MINUTE_MS = 60_000
 const MIN_BARS = 30
@@ -43,7 +43,7 @@ export function Delayed({ queue, version }: QueueProps & { version: number }) {
             <MessageBrowser<DelayedMessage>
               url={url}
               name={`${queue.name}-delayed`}
-              partitionCount={queue.partition_count}
+              partitionCount={partitionCountOf(queue)}
               {...{ version, empty }}
               pollMs={POLL_MS}
               idColumn={ID_COLUMN}

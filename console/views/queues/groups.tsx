@@ -1,6 +1,7 @@
 // The groups of a queue: their backlog, and their creation, reset and deletion.
 
 import { useState } from 'preact/hooks'
+import { PRIORITIES } from '../../../protocol/priorities.ts'
 import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
 import { formatNumber } from '../../core/format.ts'
@@ -105,6 +106,11 @@ export function Groups(props: QueueProps) {
           },
           { title: 'Consumed', kind: 'number', cell: (group) => formatNumber(group.consumed_messages) },
           { title: 'Backlog', kind: 'number', cell: backlog },
+          queue.priorities === true && {
+            title: 'High / normal / low',
+            kind: 'number',
+            cell: (group) => PRIORITIES.map((one) => formatNumber(group.available_by_priority?.[one])).join(' / '),
+          },
           canUse && { title: 'Oldest', kind: 'number', cell: (group) => <OldestMessage {...{ queue, group }} /> },
           {
             title: 'Dead letters',

@@ -95,6 +95,7 @@ export function JobPanel({ queue, id, onChange }: { queue: Queue; id: string; on
                 facts={[
                   ['Time', <Time value={timestamp} millis />],
                   message.key !== undefined && ['Key', <span class="mono">{message.key}</span>],
+                  message.priority !== undefined && ['Priority', message.priority],
                   message.tags.length > 0 && ['Labels', <Labels labels={message.tags} />],
                 ]}
               />

@@ -2,7 +2,8 @@
 
 import type { ComponentChildren } from 'preact'
 import { isBrokenJson } from '../../../protocol/broken-json.ts'
-import { Checkbox, type Pair, PairsField, TextArea, TextField } from '../../ui/fields.tsx'
+import { isPriority, PRIORITIES, type Priority } from '../../../protocol/priorities.ts'
+import { Checkbox, type Pair, PairsField, SelectField, TextArea, TextField } from '../../ui/fields.tsx'
 import { Columns } from '../../ui/layout.tsx'
 import { isJson, membersOf } from '../messages/payload.ts'
 import { labelsFault, labelsIn } from './queue.ts'
@@ -15,20 +16,24 @@ export interface Draft {
   readonly isText: boolean
   readonly labels: string
   readonly key: string
+  readonly priority: Priority
   readonly attributes: readonly Pair[]
   /** The JSON text of the attributes from which the draft began. */
   readonly oldAttributes: string
 }
 
-export function draftOf(old: { body?: string; labels?: readonly string[]; key?: string; attributes?: string }): Draft {
+type Old = Partial<Record<'body' | 'key' | 'priority' | 'attributes', string>> & { labels?: readonly string[] }
+
+export function draftOf(old: Old): Draft {
   const { body = '', labels = [], key = '', attributes = '{}' } = old
   const pairs = pairsOf(attributes)
-  return { body, isText: false, labels: labels.join(', '), key, attributes: pairs, oldAttributes: attributes }
+  const priority = isPriority(old.priority) ? old.priority : 'normal'
+  return { body, isText: false, labels: labels.join(', '), key, priority, attributes: pairs, oldAttributes: attributes }
 }
 
 /** The members of the message's JSON object, without the braces. Throws an error for the dialog to show. */
 export function draftMembers(draft: Draft): string {
-  const { body, isText, labels, key } = draft
+  const { body, isText, labels, key, priority } = draft
   if (!isText && isBrokenJson(body)) throw new Error('The body is not valid JSON. Correct it, or send it as text.')
   const attributes = attributesJson(draft)
   return [
@@ -36,6 +41,7 @@ export function draftMembers(draft: Draft): string {
     ...(attributes === '{}' ? [] : [`"attributes":${attributes}`]),
     `"tags":${JSON.stringify(labelsIn(labels))}`,
     `"key":${JSON.stringify(key || null)}`,
+    ...(priority === 'normal' ? [] : [`"priority":"${priority}"`]),
   ].join()
 }
 
@@ -43,11 +49,12 @@ interface MessageFieldsProps {
   draft: Draft
   onChange(draft: Draft): void
   keyHint?: string
+  hasPriorities: boolean | undefined
   /** More fields, before the attributes. */
   children?: ComponentChildren
 }
 
-export function MessageFields({ draft, onChange, keyHint, children }: MessageFieldsProps) {
+export function MessageFields({ draft, onChange, keyHint, hasPriorities, children }: MessageFieldsProps) {
   const bind = <Name extends keyof Draft>(name: Name) => ({
     value: draft[name],
     onChange: (value: Draft[Name]) => onChange({ ...draft, [name]: value }),
@@ -70,6 +77,9 @@ export function MessageFields({ draft, onChange, keyHint, children }: MessageFie
         />
         <TextField label="Key" mono maxLength={MAX_NAME_LENGTH} hint={keyHint} {...bind('key')} />
       </Columns>
+      {(hasPriorities || draft.priority !== 'normal') && (
+        <SelectField label="Priority" options={PRIORITIES} {...bind('priority')} />
+      )}
       {children}
       <PairsField label="Attributes" noun="attribute" {...bind('attributes')} />
     </>

@@ -13,7 +13,7 @@ import { ImportDialog } from '../messages/import-dialog.tsx'
 import { CancelButton } from './cancel.tsx'
 import { Fate, type State, StateBadge } from './fate.tsx'
 import { ID_COLUMN } from './job.tsx'
-import { groupUrl, POLL_MS, type QueueMessage, type QueueProps, queueUrl } from './queue.ts'
+import { groupUrl, POLL_MS, partitionCountOf, type QueueMessage, type QueueProps, queueUrl } from './queue.ts'
 
 type OpenMessage = QueueMessage & { readonly state: State; readonly delivery_count: number }
 
@@ -76,7 +76,7 @@ export function Messages(props: QueueProps & { version: number; onSend(original?
       <MessageBrowser<OpenMessage>
         url={group ? groupUrl(queue, group, '/messages') : queueUrl(queue, '/messages')}
         name={queue.name}
-        partitionCount={queue.partition_count}
+        partitionCount={partitionCountOf(queue)}
         version={`${version}:${refreshCount}`}
         pollMs={group && POLL_MS}
         idColumn={ID_COLUMN}

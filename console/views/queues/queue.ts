@@ -1,5 +1,6 @@
 // Queues and their groups as the REST API has them, and the addresses of both.
 
+import { PRIORITIES } from '../../../protocol/priorities.ts'
 import { LABEL_PATTERN, MAX_LABELS } from '../../../protocol/records/queue-headers.ts'
 import type { ShownGroup } from '../../../service/api/dms/queues/groups.ts'
 import type { ShownQueue } from '../../../service/api/dms/queues/queues.ts'
@@ -28,6 +29,9 @@ export const isKafkaMode = (mode: Mode): boolean => mode.startsWith('KAFKA')
 /** These settings are optional in requests only. */
 type AlwaysShown = 'retention_seconds' | 'ack_wait' | 'time_wait' | 'delay_time' | 'deduplication_window'
 export type Queue = ShownQueue & Required<Pick<ShownQueue, AlwaysShown | 'deduplicate_by_content'>>
+
+export const partitionCountOf = ({ partition_count: count, priorities }: Queue): number =>
+  priorities ? count * PRIORITIES.length : count
 
 export type Group = ShownGroup
 

@@ -10,7 +10,7 @@ import { MessageBrowser } from '../messages/browser.tsx'
 import { chosenGroup, GroupSelect, NoGroups } from './group-choice.tsx'
 import { ID_COLUMN } from './job.tsx'
 import { MoveDialog, MoveTasks } from './move-tasks.tsx'
-import { groupUrl, POLL_MS, type QueueMessage, type QueueProps } from './queue.ts'
+import { groupUrl, POLL_MS, partitionCountOf, type QueueMessage, type QueueProps } from './queue.ts'
 
 export function ReceivedLetters({ queue, groups, reload, onSend }: QueueProps & { onSend(original: Message): void }) {
   const [isMoving, setMoving] = useState(false)
@@ -31,7 +31,7 @@ export function ReceivedLetters({ queue, groups, reload, onSend }: QueueProps & 
       <MessageBrowser<QueueMessage>
         url={groupUrl(queue, group, '/messages')}
         name={queue.name}
-        partitionCount={queue.partition_count}
+        partitionCount={partitionCountOf(queue)}
         pollMs={POLL_MS}
         idColumn={ID_COLUMN}
         onResend={onSend}

@@ -12,7 +12,7 @@ import { Loaded } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { partitionOptions } from '../messages/search-form.tsx'
-import { type Group, groupUrl, type Queue } from './queue.ts'
+import { type Group, groupUrl, partitionCountOf, type Queue } from './queue.ts'
 
 const TARGETS = [
   { value: 'begin', label: 'The beginning' },
@@ -67,7 +67,7 @@ export function ResetDialog(props: { queue: Queue; group: Group; onDone(): void;
         {target === 'offset' && <TextField label="Offset" type="number" min={0} value={offset} onChange={setOffset} />}
         <SelectField
           label="Partition"
-          options={partitionOptions(queue.partition_count, 'All partitions')}
+          options={partitionOptions(partitionCountOf(queue), 'All partitions')}
           value={partition}
           onChange={setPartition}
         />

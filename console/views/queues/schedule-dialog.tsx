@@ -18,6 +18,7 @@ interface ScheduleDialogProps {
   /** The JSON text of the schedule to change. */
   original?: string
   takenNames: readonly string[]
+  hasPriorities: boolean | undefined
   onSaved(): void
   onClose(): void
 }
@@ -29,7 +30,8 @@ function nameFaultOf(name: string, takenNames: readonly string[]): string | null
   return takenNames.includes(name) ? 'The queue has a schedule of this name.' : null
 }
 
-export function ScheduleDialog({ url, original = '{}', takenNames, onSaved, onClose }: ScheduleDialogProps) {
+export function ScheduleDialog(props: ScheduleDialogProps) {
+  const { url, original = '{}', takenNames, hasPriorities, onSaved, onClose } = props
   const old: Partial<WholeSchedule> = JSON.parse(original)
   const oldMessage = memberOf(original, 'message') ?? '{}'
   const [name, setName] = useState(old.name ?? '')
@@ -40,6 +42,7 @@ export function ScheduleDialog({ url, original = '{}', takenNames, onSaved, onCl
       body: memberOf(oldMessage, 'body'),
       labels: old.message?.tags,
       key: old.message?.key,
+      priority: old.message?.priority,
       attributes: memberOf(oldMessage, 'attributes'),
     }),
   )
@@ -87,7 +90,7 @@ export function ScheduleDialog({ url, original = '{}', takenNames, onSaved, onCl
         />
         <TextField label="Time zone" required hint="Such as Europe/Berlin" value={timeZone} onChange={setTimeZone} />
       </Columns>
-      <MessageFields draft={draft} onChange={setDraft} />
+      <MessageFields draft={draft} onChange={setDraft} hasPriorities={hasPriorities} />
     </FormDialog>
   )
 }

@@ -107,6 +107,7 @@ export function Schedules({ queue }: QueueProps) {
       </Loaded>
       {editing && (
         <ScheduleDialog
+          hasPriorities={queue.priorities}
           url={url}
           original={editing.original}
           takenNames={listed.data?.schedules.map(({ name }) => name) ?? []}

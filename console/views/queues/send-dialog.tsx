@@ -1,6 +1,7 @@
 // Sends one message to a queue, new or from a copy of another.
 
 import { useRef, useState } from 'preact/hooks'
+import { KEY_HEADER, PRIORITY_HEADER } from '../../../protocol/records/queue-headers.ts'
 import type { SendResult } from '../../../service/api/dms/queues/send.ts'
 import type { Message } from '../../../service/api/milena/messages/schemas.ts'
 import { api } from '../../core/api.ts'
@@ -16,7 +17,6 @@ import { draftMembers, draftOf, MAX_NAME_LENGTH, MessageFields } from './message
 import { isKafkaMode, labelsFault, type Queue, queueHref, queueUrl } from './queue.ts'
 
 const ATTRIBUTES_HEADER = 'dms.attributes'
-const KEY_HEADER = 'dms.key'
 
 export interface QueueSendDialogProps {
   queue: Queue
@@ -32,6 +32,7 @@ export function QueueSendDialog({ queue, original, onSent, onClose }: QueueSendD
       body: original?.value?.data,
       labels: original?.labels,
       key: headerText(original, KEY_HEADER),
+      priority: headerText(original, PRIORITY_HEADER),
       attributes: attributesText(original),
     }),
   )
@@ -81,7 +82,7 @@ export function QueueSendDialog({ queue, original, onSent, onClose }: QueueSendD
       {original?.value?.encoding === 'base64' && (
         <Notice tone="warning">The original is binary. This sends its base64 form, as a string.</Notice>
       )}
-      <MessageFields draft={draft} onChange={setDraft} keyHint={keyHint}>
+      <MessageFields draft={draft} onChange={setDraft} keyHint={keyHint} hasPriorities={queue.priorities}>
         <DelayFields draft={delay} refusal={refusal} defaultMs={queue.delay_time} onChange={setDelay} />
         <TextField
           label="De-duplication id"

@@ -40,6 +40,7 @@ function formOf(values: Partial<Record<TypedName, number> & Record<keyof typeof 
     ...(Object.fromEntries(namesOf(TYPED).map((name) => [name, textOf(name)])) as Record<TypedName, string>),
     deduplicatesByContent: values.deduplicatesByContent ?? SWITCHES.deduplicatesByContent.default,
     isFair: values.isFair ?? SWITCHES.isFair.default,
+    hasPriorities: values.hasPriorities ?? SWITCHES.hasPriorities.default,
     expires: values.expires ?? SWITCHES.expires.default,
     description: '',
     hasDeadLetters: values.attempts !== undefined,
@@ -83,6 +84,7 @@ function fieldsOf(mode: Mode, settings: Settings): Record<string, unknown> {
     backoff: parsed(BACKOFF),
     [SWITCHES.deduplicatesByContent.field]: settings.deduplicatesByContent,
     [SWITCHES.isFair.field]: mode !== 'FIFO' && settings.isFair,
+    [SWITCHES.hasPriorities.field]: mode === 'NORMAL' && settings.hasPriorities,
     [SWITCHES.expires.field]: isKafka || settings.expires,
     [REFERENCES.sqsGroup.field]: settings.sqsGroup,
   }
@@ -136,6 +138,7 @@ export function SettingFields({ mode, value, onChange, queue, groups = [] }: Set
       )}
       {!isKafka && value.hasDeadLetters && typed('attempts')}
       {mode !== 'FIFO' && checkbox('isFair')}
+      {mode === 'NORMAL' && checkbox('hasPriorities')}
       {shared.length > 1 && (
         <SelectField
           label={REFERENCES.sqsGroup.label}

@@ -14,7 +14,7 @@ import { toast } from '../../ui/toast.tsx'
 import { AtStake, DeadLetterSources } from './at-stake.tsx'
 import { MoveTasks } from './move-tasks.tsx'
 import { Policies } from './policies.tsx'
-import { MODES, type Queue, type QueueProps, queueHref, queueUrl } from './queue.ts'
+import { MODES, partitionCountOf, type Queue, type QueueProps, queueHref, queueUrl } from './queue.ts'
 import { areValid, SettingFields, settingsBody, settingsOf } from './setting-fields.tsx'
 import { Tags } from './tags.tsx'
 
@@ -64,13 +64,14 @@ export function QueueSettings(props: QueueProps) {
             queue.delay_time > 0 && ['Delay', formatDuration(queue.delay_time)],
             ['De-duplication', deduplicationText(queue)],
             queue.queue_mode !== 'FIFO' && ['Fair between keys', queue.fair ? 'Yes' : 'No'],
+            queue.queue_mode === 'NORMAL' && ['Priorities', queue.priorities ? 'Yes' : 'No'],
             ['Largest message', formatBytes(queue.max_msg_size_byte)],
             [
               'Retention',
               formatDuration(queue.retention_seconds * 1000) + (queue.expire ? '' : ', and until finished'),
             ],
             [REFERENCES.sqsGroup.label, queue.sqs_group ?? 'None'],
-            ['Partitions', queue.partition_count],
+            ['Partitions', partitionCountOf(queue)],
             ['Created', <Time value={queue.created} />],
             ['Id', <span class="mono">{queue.id}</span>],
           ]}

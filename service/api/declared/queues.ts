@@ -82,6 +82,7 @@ function checkQueue(project: Project, path: Path, queue: DeclaredQueue): void {
   if (wrongName !== null) refuse('name', wrongName)
   if (queue.expire === false && isKafkaMode(mode)) refuse('expire', 'the messages of a Kafka mode always expire')
   if (queue.fair && mode === 'FIFO') refuse('fair', 'a FIFO queue cannot be fair')
+  if (queue.priorities && mode !== 'NORMAL') refuse('priorities', `priorities would break the order of a ${mode} queue`)
   for (const field of ['max_attempts', 'delay_time'] as const) {
     if (queue[field] && isKafkaMode(mode)) refuse(field, `${field} is only for NORMAL and FIFO queues`)
   }

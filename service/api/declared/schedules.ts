@@ -18,19 +18,19 @@ export async function planSchedules(plan: Plan, target: Target, { schedules = []
   if (schedules.length === 0) return
   const rest = await target.rest()
   const queuesPath = `/v2/${rest.projectId}/queues`
-  const readIds = async () => {
+  const readQueues = async () => {
     const listed = await rest.call<{ queues: ShownQueue[] }>('GET', queuesPath)
-    return new Map(listed.queues.map(({ name, id }) => [name, id]))
+    return new Map(listed.queues.map((queue) => [queue.name, queue]))
   }
-  let ids = await readIds()
+  let existing = await readQueues()
   for (const [index, schedule] of schedules.entries()) {
     const { queue } = schedule
     const [path, name, wanted] = [['schedules', index], `${queue}/${schedule.name}`, requestOf(schedule)]
-    const url = () => `${queuesPath}/${ids.get(queue)}/schedules/${schedule.name}`
-    if (!ids.has(queue) && !queues.some((one) => one.name === queue)) {
+    const url = () => `${queuesPath}/${existing.get(queue)?.id}/schedules/${schedule.name}`
+    if (!existing.has(queue) && !queues.some((one) => one.name === queue)) {
       plan.mistakes.add([...path, 'queue'], `there is no queue ${queue}`)
     }
-    const found = ids.has(queue) ? await find(rest, url()) : null
+    const found = existing.has(queue) ? await find(rest, url()) : null
     const differences = differencesOf(found, wanted)
     const isBroken = isBrokenJson(schedule.body)
     // An earlier release has accepted more expressions and bodies. A file that changes nothing must not stop a start.
@@ -40,8 +40,12 @@ export async function planSchedules(plan: Plan, target: Target, { schedules = []
     }
     if (isBroken) plan.mistakes.add([...path, 'body'], `body ${BROKEN_BODY}`)
     checkSchedule(plan, path, wanted)
+    const hasPriorities = queues.find((one) => one.name === queue)?.priorities ?? existing.get(queue)?.priorities
+    if ((schedule.priority ?? 'normal') !== 'normal' && !hasPriorities) {
+      plan.mistakes.add([...path, 'priority'], `the queue ${queue} needs priorities: true`)
+    }
     const make = async () => {
-      if (!ids.has(queue)) ids = await readIds()
+      if (!existing.has(queue)) existing = await readQueues()
       await rest.call('PUT', url(), wanted)
     }
     plan.changes.push({ path, action: found ? 'update' : 'create', type: 'schedule', name, differences, make })
@@ -50,8 +54,11 @@ export async function planSchedules(plan: Plan, target: Target, { schedules = []
   if (!plan.changes.some(({ type, action }) => type === 'schedule' && action === 'create')) return
   const declared = new Set(schedules.map(({ queue, name }) => `${queue}/${name}`))
   for (const queue of new Set([...schedules.map((one) => one.queue), ...queues.map((one) => one.name)])) {
-    if (!ids.has(queue)) continue
-    const listed = await rest.call<{ schedules: ShownSchedule[] }>('GET', `${queuesPath}/${ids.get(queue)}/schedules`)
+    if (!existing.has(queue)) continue
+    const listed = await rest.call<{ schedules: ShownSchedule[] }>(
+      'GET',
+      `${queuesPath}/${existing.get(queue)?.id}/schedules`,
+    )
     for (const { name, status } of listed.schedules) {
       if (status !== 'active' || declared.has(`${queue}/${name}`)) continue
       plan.notes.push(`the schedule ${queue}/${name} keeps sending; if a new one replaces it, delete it`)
@@ -62,9 +69,10 @@ export async function planSchedules(plan: Plan, target: Target, { schedules = []
 type Request = ReturnType<typeof requestOf>
 
 /** The members of the message are in the order in which the route shows them. */
-function requestOf({ cron, time_zone = DEFAULT_TIME_ZONE, body, attributes = {}, tags = [], key }: DeclaredSchedule) {
+function requestOf(schedule: DeclaredSchedule) {
+  const { cron, time_zone = DEFAULT_TIME_ZONE, body, attributes = {}, tags = [], key, priority } = schedule
   const json: unknown = tryJson(body, keepDigits)
-  return { cron, time_zone, message: { body: json === undefined ? body : json, attributes, tags, key } }
+  return { cron, time_zone, message: { body: json === undefined ? body : json, attributes, tags, key, priority } }
 }
 
 function checkSchedule({ mistakes }: Plan, path: Path, { cron, time_zone: timeZone, message }: Request): void {

@@ -4,6 +4,7 @@
 //   key       the message group, which is also in the header dms.key
 //   headers   NAME           the value of each attribute; `dms.sqs.NAME` if the name is one of Milena's own
 //             dms.id         the message's id
+//             dms.priority   high or low, from the attribute milena.priority
 //             dms.sqs        JSON: the version, the sender, the time of sending, the trace header, and types other than
 //                            String
 
@@ -15,9 +16,10 @@ import type { LockedRecord } from '../../../broker/delivery/sessionless/calls.ts
 import { isJson } from '../../../client/records/json-parse.ts'
 import { JsonSource } from '../../../client/records/json-source.ts'
 import { beginningOf, bufferOf } from '../../../client/records/text-writer.ts'
+import type { Priority } from '../../../protocol/priorities.ts'
 import { contentSizeOf, headerCountOf } from '../../../protocol/records/headers.ts'
 import type { Header } from '../../../protocol/records/log-record.ts'
-import { KEY_HEADER } from '../../../protocol/records/queue-headers.ts'
+import { KEY_HEADER, PRIORITY_HEADER } from '../../../protocol/records/queue-headers.ts'
 import { MAX_SHOWN_SIZE } from '../../http/record-text.ts'
 import { ATTRIBUTES_HEADER, ID_HEADER, lastValue, type MessageRecord, textHeader } from '../../queues/message-format.ts'
 import { MAX_MESSAGE_SIZE } from '../../queues/settings.ts'
@@ -62,13 +64,14 @@ export interface Sending {
 }
 
 export function recordOf(
-  message: Omit<Message, 'body'> & Sending,
+  message: Omit<Message, 'body'> & Sending & { readonly priority: Priority },
   body: string,
   group: string | undefined,
 ): MessageRecord {
-  const { id, attributes, sender, sentAtMs, trace } = message
+  const { id, attributes, priority, sender, sentAtMs, trace } = message
   const headers = [textHeader(ID_HEADER, id)]
   if (group !== undefined) headers.push(textHeader(KEY_HEADER, group))
+  if (priority !== 'normal') headers.push(textHeader(PRIORITY_HEADER, priority))
   for (const { name, value } of attributes)
     headers.push({ key: RESERVED.test(name) ? ESCAPE_PREFIX + name : name, value })
   const typed = attributes.filter(({ type }) => type !== 'String').map(({ name, type }) => [name, type])

@@ -2,8 +2,10 @@
 
 import { hash } from 'node:crypto'
 import { Type } from 'typebox'
+import { isPriority, type Priority } from '../../../protocol/priorities.ts'
 import { NUMBERS } from '../../../protocol/queue-settings.ts'
 import type { Queue } from '../../queues/definition.ts'
+import { shortText } from '../../queues/message-format.ts'
 import type { Outgoing } from '../../queues/outgoing.ts'
 import { send } from '../../queues/send.ts'
 import { MAX_MESSAGE_SIZE, settingsOf } from '../../queues/settings.ts'
@@ -16,6 +18,7 @@ import { recordOf, sequenceNumberOf } from './message-format.ts'
 import { type Input, Integer, operation, optionals, type SqsCall, Text } from './operation.ts'
 
 const MAX_DELAY_SECONDS = NUMBERS.delayMs.sqs.max / 1000
+const PRIORITY_ATTRIBUTE = 'milena.priority'
 const MAX_TRACE_SIZE = 4096
 /** Some SDKs escape characters such as `<`, which then take six bytes each. */
 export const MAX_REQUEST_SIZE = 6 * MAX_MESSAGE_SIZE + 64 * 1024
@@ -103,6 +106,7 @@ function prepare({ context, caller, request }: SqsCall, queue: Queue, given: Ent
   const message = {
     id: newMessageId({ clock, random }),
     attributes,
+    priority: priorityIn(attributes),
     sender: caller.user.id,
     sentAtMs: Math.floor(clock.now()),
     trace: given.MessageSystemAttributes?.['AWSTraceHeader']?.StringValue ?? traceOf(request),
@@ -124,6 +128,13 @@ function prepare({ context, caller, request }: SqsCall, queue: Queue, given: Ent
       MD5OfMessageSystemAttributes: digestOf(systemAttributes),
     },
   }
+}
+
+function priorityIn(attributes: readonly Attribute[]): Priority {
+  const given = attributes.find(({ name }) => name === PRIORITY_ATTRIBUTE)
+  const text = given === undefined ? 'normal' : shortText(given.value)
+  if (isPriority(text)) return text
+  throw invalidParameter(`The message attribute ${PRIORITY_ATTRIBUTE} must be high, normal or low.`)
 }
 
 function parseSystemAttributes({ MessageSystemAttributes: map = {} }: Entry): Attribute[] {

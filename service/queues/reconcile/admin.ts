@@ -9,7 +9,7 @@ import {
   type ServicePort,
   type Term,
 } from '../../../broker/api/service-port.ts'
-import { RESOURCE } from '../../../broker/metadata/image.ts'
+import { RESOURCE, type TopicImage } from '../../../broker/metadata/image.ts'
 import { type AclBinding, PERMISSION } from '../../../protocol/acl.ts'
 import { countNodesOf } from '../../../protocol/broker-ids.ts'
 import { CONTROLLER_ANNOTATIONS } from '../../../protocol/controller-annotations.ts'
@@ -71,10 +71,15 @@ export class Admin {
     if (!(await this.#services.metadata.catchUp(TIMEOUT_MS))) throw new AdminFailure('the controller does not respond')
   }
 
-  async ensureTopic({ name, partitionCount, configs }: WantedTopic): Promise<void> {
+  async ensureTopic({ name, partitionCount, minPartitionCount = 0, configs }: WantedTopic): Promise<void> {
     const { topics, brokers } = this.#services.metadata.image
-    const topicId = topics.byName(name)?.id
-    if (topicId !== undefined) return await this.#setConfigs(RESOURCE.topic, name, configs, topicId)
+    const existing = topics.byName(name)
+    if (existing !== undefined) {
+      // The configs come first, so that no node sees the new partitions without knowing their priorities.
+      await this.#setConfigs(RESOURCE.topic, name, configs, existing.id)
+      if (existing.partitions.length < minPartitionCount) await this.#grow(existing, minPartitionCount)
+      return
+    }
     const replicationFactor = Math.min(WANTED_REPLICAS, countNodesOf(brokers))
     const all = { 'min.insync.replicas': replicationFactor < WANTED_REPLICAS ? '1' : '2', ...configs }
     const entries = Object.entries(all).flatMap(([name, value]) => (value === null ? [] : { name, value }))
@@ -82,6 +87,14 @@ export class Admin {
     const request = { topics: [topic], timeoutMs: TIMEOUT_MS, validateOnly: false }
     const response = await this.#client.send(this.#caller(), 'CreateTopics', request)
     this.#expect(`creating the topic ${name}`, response?.topics, ErrorCode.TOPIC_ALREADY_EXISTS)
+  }
+
+  async #grow({ name, id }: TopicImage, count: number): Promise<void> {
+    const request = { topics: [{ name, count, assignments: null }], timeoutMs: TIMEOUT_MS, validateOnly: false }
+    const response = await this.#client.send(this.#caller(id), 'CreatePartitions', request)
+    this.#expect(`adding partitions to ${name}`, response?.results, ErrorCode.INVALID_PARTITIONS)
+    // The groups are started in the partitions that this node knows.
+    await this.catchUp()
   }
 
   async deleteTopic(name: string): Promise<void> {

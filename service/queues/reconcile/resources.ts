@@ -1,5 +1,6 @@
 // The topics and the group configs that a queue's definition stands for.
 
+import { PRIORITIES } from '../../../protocol/priorities.ts'
 import { isKafkaMode } from '../../../protocol/queue-settings.ts'
 import { forwardsDeadLetters, type Group, type Queue, RETENTION_HOURS, topicOf } from '../definition.ts'
 import { wantsFairness } from '../fairness.ts'
@@ -11,6 +12,8 @@ export type Configs = Readonly<Record<string, string | null>>
 export interface WantedTopic {
   readonly name: string
   readonly partitionCount: number
+  /** A topic with fewer partitions gets more. */
+  readonly minPartitionCount?: number
   /** Restored whenever they differ. Other configs are the operator's. */
   readonly configs: Configs
 }
@@ -47,7 +50,8 @@ function topicConfigs(retentionMs: number, expires: boolean, maxBatchSize: numbe
 export function wantedTopics(queue: Queue, canBeTiered = false, mayEndStandstill = false): WantedTopic[] {
   const isFair = wantsFairness(queue)
   const maxBatchSize = hasLargeBatches(queue) ? MAX_LARGE_BATCH_SIZE : MAX_BATCH_SIZE
-  const { retentionMs, expires, deduplicationWindowMs } = settingsOf(queue)
+  const { retentionMs, expires, deduplicationWindowMs, hasPriorities } = settingsOf(queue)
+  const { partitionsPerPriority = 0 } = queue
   const configs = {
     ...topicConfigs(retentionMs, expires, maxBatchSize, queue.mode !== 'KAFKA_HT'),
     ...(queue.mode === 'KAFKA_HT' && mayEndStandstill && { 'unclean.leader.election.enable': 'true' }),
@@ -59,10 +63,15 @@ export function wantedTopics(queue: Queue, canBeTiered = false, mayEndStandstill
     ...(!isKafkaMode(queue.mode) && { 'milena.delay.enable': 'true' }),
     ...(settingsOf(queue).isEncrypted && { 'milena.encryption.enable': 'true' }),
     ...(queue.hasCancellations && { 'milena.cancel.enable': 'true' }),
+    ...(partitionsPerPriority > 0 && {
+      'milena.priority.enable': String(hasPriorities),
+      'milena.priority.partitions': String(partitionsPerPriority),
+    }),
     ...(isFair !== null && { 'milena.fair.enable': isFair ? 'true' : null }),
   }
+  const minPartitionCount = PRIORITIES.length * partitionsPerPriority
   return [
-    { name: topicOf(queue), partitionCount: queue.partitionCount, configs },
+    { name: topicOf(queue), partitionCount: minPartitionCount || queue.partitionCount, minPartitionCount, configs },
     ...queue.groups.flatMap((group) => deadLetterTopics(queue, group)),
   ]
 }

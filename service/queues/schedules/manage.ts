@@ -12,6 +12,7 @@ import { type Queue, topicOf } from '../definition.ts'
 import { checkRoom } from '../definition-memory.ts'
 import { QueueError } from '../errors.ts'
 import { ACTIONS, type Action } from '../policies.ts'
+import { requirePriorities } from '../priorities.ts'
 import { cronMistake, dueTimes, isFrequent, timeZoneMistake } from './due-times.ts'
 import {
   doneMsOf,
@@ -56,6 +57,7 @@ export class Schedules {
     if (mistake !== null) throw invalid(`The schedule is not valid: ${mistake}.`)
     const tooLarge = sizeRefusal(queue, recordOf(message, name, 0, null))
     if (tooLarge !== null) throw tooLarge
+    if ((message.priority ?? 'normal') !== 'normal') await requirePriorities(this.#node, queue)
     const key = scheduleKey(queue.id, name)
     const stored = await storeMessage(services, key, message)
     if (!isSealed(stored) && encryption.isEncrypted(topicOf(queue))) {

@@ -8,18 +8,18 @@
 
 import { ABSENT, check, type Entry, put } from '../../../broker/coordinator/catalog/entries.ts'
 import { inletName } from '../../../broker/metadata/derived-topics.ts'
-import { partitionOfKey } from '../../../client/records/partitioner.ts'
 import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { buildBatch } from '../../../protocol/records/builder.ts'
 import { KeyUnavailable } from '../../../storage/log-cipher.ts'
 import { ServiceError, unavailable } from '../../errors.ts'
 import { newMessageId } from '../../uuid.ts'
-import { type QueueNode, topicImage } from '../context.ts'
+import type { QueueNode } from '../context.ts'
 import { type Queue, topicOf } from '../definition.ts'
 import { kafkaFailure } from '../errors.ts'
 import type { Prepared } from '../outgoing.ts'
-import { choosePartition, prepare } from '../send.ts'
+import { Placement } from '../priorities.ts'
+import { prepare } from '../send.ts'
 import { sendInOrder } from '../send-in-order.ts'
 import { settingsOf } from '../settings.ts'
 import { BatchedWrites } from './batched-writes.ts'
@@ -103,11 +103,11 @@ export class Sender {
   }
 
   #appendAll(queue: Queue, all: readonly Ready[]): Promise<void> {
-    const topic = topicImage(this.#node, topicOf(queue))
-    const sticky = choosePartition(this.#node, topic)
-    const placeOf = ({ message: { record, delayMs } }: Ready) => ({
+    const placement = new Placement(this.#node, queue)
+    const { topic } = placement
+    const placeOf = ({ message: { record, delayMs, priority } }: Ready) => ({
       topic: delayMs > 0 ? inletName(topic.name) : topic.name,
-      index: record.key === null ? sticky : partitionOfKey(record.key, topic.partitions.length),
+      index: placement.partitionOf(priority, record.key),
     })
     const batches = Map.groupBy(all, (ready) => Object.values(placeOf(ready)).join())
     return allEnded(Array.from(batches.values(), (batch) => this.#append(queue, placeOf(batch[0]!), batch)))

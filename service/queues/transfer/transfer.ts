@@ -4,6 +4,7 @@
 import { messageIdOf, storedId } from '../../../broker/api/service-port.ts'
 import { type LockedRecord, OUTCOME, type Subscription } from '../../../broker/delivery/sessionless/calls.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { PRIORITIES } from '../../../protocol/priorities.ts'
 import { buildBatchWithin } from '../../../protocol/records/builder.ts'
 import { contentSizeOf, editHeaders, encodeHeaders } from '../../../protocol/records/headers.ts'
 import {
@@ -13,11 +14,11 @@ import {
   SENT_AT_HEADER,
 } from '../../../protocol/records/queue-headers.ts'
 import { cancelledTest } from '../cancel.ts'
-import { type QueueNode, topicImage } from '../context.ts'
-import { type Queue, topicOf } from '../definition.ts'
+import type { QueueNode } from '../context.ts'
+import type { Queue } from '../definition.ts'
 import { kafkaFailure } from '../errors.ts'
 import { lastValue, originOf, textHeader } from '../message-format.ts'
-import { choosePartition } from '../send.ts'
+import { Placement, priorityOf } from '../priorities.ts'
 import { signedHeaders } from './signature.ts'
 import { sentAtMsOf, sourceOf } from './source.ts'
 
@@ -73,6 +74,8 @@ export async function transfer(node: QueueNode, how: Transfer, records: readonly
   let maxCount = left.length
   try {
     left = await withoutCancelled(node, how, left)
+    // An append takes one priority, so mixed records would otherwise move one by one.
+    if (left.length > 0 && how.destinationOf(left[0]!).queue.mode === 'NORMAL') left.sort(byPriority)
     while (left.length > 0) {
       const destination = how.destinationOf(left[0]!)
       const count = Math.min(maxCount, countForOneAppend(how, destination, left))
@@ -91,6 +94,9 @@ export async function transfer(node: QueueNode, how: Transfer, records: readonly
   }
   return tooLarge
 }
+
+const byPriority = (a: LockedRecord, b: LockedRecord): number =>
+  PRIORITIES.indexOf(priorityOf(a)) - PRIORITIES.indexOf(priorityOf(b))
 
 /** Acknowledges the dead letters that would return to a queue in which their message has been cancelled since. */
 async function withoutCancelled(node: QueueNode, how: Transfer, records: readonly LockedRecord[]) {
@@ -116,13 +122,14 @@ export async function accept({ services }: QueueNode, from: Subscription, record
   }
 }
 
-/** The number of leading records of one partition that have this destination and fit into one batch; at least one. */
+/** The number of leading records of one partition and priority that fit into one batch for this destination. */
 function countForOneAppend(how: Transfer, { queue, groupId }: Destination, records: readonly LockedRecord[]): number {
   let size = 0
   const end = records.findIndex((record, at) => {
     size += contentSizeOf(record)
     if (at === 0) return false
     if (size > MAX_STEP_SIZE || record.partition !== records[0]!.partition) return true
+    if (priorityOf(record) !== priorityOf(records[0]!)) return true
     const other = how.destinationOf(record)
     return other.queue.id !== queue.id || other.groupId !== groupId
   })
@@ -133,8 +140,9 @@ function countForOneAppend(how: Transfer, { queue, groupId }: Destination, recor
 async function moveBatch(node: QueueNode, from: Subscription, to: Destination, records: readonly LockedRecord[]) {
   if (contentSizeOf(records[0]!) > MAX_RECORD_SIZE) return false
   const { encryption, metadata, config, host, sessionless } = node.services
-  const topic = topicImage(node, topicOf(to.queue))
-  const index = choosePartition(node, topic)
+  const placement = new Placement(node, to.queue)
+  const { topic } = placement
+  const index = placement.partitionOf(priorityOf(records[0]!))
   const isOwnLetter = to.queue.groups.some(({ deadLetters }) => deadLetters === from.groupId)
   const source = metadata.image.topics.byId(from.topicId)?.name ?? ''
   if (!isOwnLetter) await encryption.inherit(source, topic.name, index)

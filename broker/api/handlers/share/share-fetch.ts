@@ -7,6 +7,7 @@
 import { releaseAll } from '../../../../host/memory/slab.ts'
 import { ErrorCode } from '../../../../protocol/error-codes.ts'
 import { FINAL_EPOCH, INITIAL_EPOCH } from '../../../data/fetch/session-epochs.ts'
+import { byPriority } from '../../../delivery/share/order/fetch-priorities.ts'
 import { ShareFetch, ShareFetchTarget } from '../../../delivery/share/share-fetch.ts'
 import type { ShareSession } from '../../../delivery/share/share-sessions.ts'
 import { Access } from '../../../security/acl/access.ts'
@@ -120,13 +121,14 @@ function serve(
   }
   // A request with only acknowledgements neither waits for records nor acquires any.
   const isNothing = request.maxRecords <= 0 || request.maxBytes <= 0
-  const targets = session.nextPartitions().flatMap(({ topicId, index }) => {
+  const all = session.nextPartitions().flatMap(({ topicId, index }) => {
     if (!checkTopic(access, 'read', '', topicId)) return [new ShareFetchTarget(topicId, index, TOPIC_DENIED)]
     const partition = services.replicas.find('', topicId, index)
     if (typeof partition === 'number') return [new ShareFetchTarget(topicId, index, partition)]
     if (!partition.isLeader) return [new ShareFetchTarget(topicId, index, ErrorCode.NOT_LEADER_OR_FOLLOWER)]
     return isNothing ? [] : [new ShareFetchTarget(topicId, index, shares.get(session.groupId, partition))]
   })
+  const { targets, onFetched } = byPriority(session, all)
   const quota = services.quotas.fetch
   const quotaSize = quota === null ? Number.POSITIVE_INFINITY : quota.maxAtOnce(call.quotaClient)
   const limits = {
@@ -141,6 +143,7 @@ function serve(
   const now = () => host.clock.monotonic()
   const fetch = new ShareFetch(targets, limits, replicas.deadlines, services.responseMemory, now, () => {
     fetched = targets
+    onFetched?.()
     response()
   })
   reading = fetch

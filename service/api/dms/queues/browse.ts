@@ -28,6 +28,7 @@ import {
 } from '../../../queues/inspect/sources.ts'
 import { shortText } from '../../../queues/message-format.ts'
 import type { Action } from '../../../queues/policies.ts'
+import { Placement, priorityOf } from '../../../queues/priorities.ts'
 import { ImportQuery, importLines } from '../../milena/messages/import.ts'
 import { previewOf } from '../../milena/messages/present.ts'
 import { exportResponse, messageResponse } from '../../milena/messages/read.ts'
@@ -120,7 +121,8 @@ export function browseRoutes(context: QueueContext): Route[] {
       audit: null,
       handle: async ({ caller, params, query, rawBody }) => {
         const queue = await access.readyQueue(caller, 'ProduceMessages', params.queue_id)
-        const adapt = (record: OutgoingRecord) => withoutForeignGroup(queue, record)
+        const placement = new Placement(context, queue)
+        const adapt = (record: OutgoingRecord) => placed(placement, withoutForeignGroup(queue, record))
         const kafka = localClient.as({ ...BROKER, confirm: caller.confirm })
         try {
           const count = await importLines(services, kafka, topicOf(queue), rawBody, query, adapt)
@@ -139,6 +141,15 @@ function withoutForeignGroup({ groups }: Queue, record: OutgoingRecord): Outgoin
   const isForeign = ({ key, value }: RecordHeader) =>
     key === ONLY_GROUP_HEADER && !groups.some(({ id }) => value !== null && id === shortText(value))
   return { ...record, headers: record.headers?.filter((header) => !isForeign(header)) }
+}
+
+/** The line may come from the dead letters, or from a queue with other partitions. */
+function placed(placement: Placement, record: OutgoingRecord): OutgoingRecord {
+  if (!placement.hasAllPriorities) return record
+  const { partition, key = null, headers = [] } = record
+  const priority = priorityOf({ headers })
+  const index = partition === undefined ? placement.partitionOf(priority, key) : placement.beside(partition, priority)
+  return { ...record, partition: index }
 }
 
 const previewWithId = (record: ConsumedRecord) => ({

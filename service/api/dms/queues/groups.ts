@@ -70,6 +70,9 @@ const ShownGroup = Type.Object({
   produced_messages: Counter,
   consumed_messages: Counter,
   available_messages: Counter,
+  available_by_priority: Type.Optional(
+    Type.Object({ high: Type.Integer(), normal: Type.Integer(), low: Type.Integer() }),
+  ),
   expired_messages: Counter,
   produced_deadletters: Counter,
   available_deadletters: Counter,
@@ -233,6 +236,7 @@ async function show(context: QueueContext, queue: Queue, group: Group, query: St
     produced_messages: counters?.produced,
     consumed_messages: counters?.consumed,
     available_messages: counters?.available,
+    available_by_priority: counters?.availableByPriority,
     expired_messages: counters?.expired,
     ...(query.include_deadletter && {
       produced_deadletters: counters?.producedDeadLetters,

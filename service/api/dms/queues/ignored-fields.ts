@@ -14,6 +14,7 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   delay_time: ['delay', 'DelaySeconds', 'delay_ms'],
   deduplication_id: ['jobId', 'deduplication', 'MessageDeduplicationId'],
   key: ['MessageGroupId'],
+  priorities: ['priority', 'maxPriority', 'x-max-priority'],
   attributes: ['MessageAttributes'],
   max_msgs: ['MaxNumberOfMessages'],
   time_wait: ['WaitTimeSeconds', 'ReceiveMessageWaitTimeSeconds'],
@@ -32,11 +33,11 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
 const LACKING = [
   { beside: 'body', names: ['attempts', 'backoff', 'VisibilityTimeout'], reason: 'it is a setting of the queue' },
   { beside: 'body', names: ['repeat'], reason: 'set a schedule instead' },
-  { beside: 'body', names: ['priority', 'lifo'], reason: 'use a queue of its own for urgent messages' },
+  { beside: 'body', names: ['lifo'], reason: 'give urgent messages the priority high' },
   { beside: 'body', names: ['opts', 'parent'], reason: "a message has only the fields of Milena's API" },
   {
     beside: 'return_id',
-    names: ['delay', 'delay_ms', 'delay_time', 'DelaySeconds', 'deduplication_id', 'key'],
+    names: ['delay', 'delay_ms', 'delay_time', 'DelaySeconds', 'deduplication_id', 'key', 'priority'],
     reason: 'give it for each message',
   },
   { beside: 'max_attempts', names: ['limiter'], reason: 'queues have no rate limit' },

@@ -19,6 +19,7 @@ import {
   type MessageRecord,
   originOf,
 } from '../../../queues/message-format.ts'
+import { priorityOf } from '../../../queues/priorities.ts'
 import { sentAtMsOf, sourceOf } from '../../../queues/transfer/source.ts'
 
 /** JSON from a Kafka producer that is nested deeper is returned as a string, since clients' parsers recurse. */
@@ -36,6 +37,7 @@ export function toMessage(record: MessageRecord) {
   // The beginning of a long number is JSON too, but another value.
   const json = value === null || value !== record.value ? null : jsonOf(value)
   const encoding = value === null || json !== null ? 'utf8' : encodingOf(value)
+  const priority = priorityOf({ headers })
   return {
     body: json ?? (value && jsonString(value, encoding)),
     body_encoding: encoding === 'base64' ? encoding : undefined,
@@ -44,6 +46,7 @@ export function toMessage(record: MessageRecord) {
       .filter(({ key, value }) => key === LABEL_HEADER && value)
       .map(({ value }) => jsonString(value!, 'utf8')),
     key: keyOf({ headers }),
+    priority: priority === 'normal' ? undefined : priority,
     deduplication_id: headerText(headers, DEDUPLICATION_ID_HEADER),
     truncated: isTooLarge || headerCountOf(record) > headers.length || undefined,
   }

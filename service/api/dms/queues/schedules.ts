@@ -13,7 +13,7 @@ import { DEFAULT_TIME_ZONE } from '../../../queues/schedules/due-times.ts'
 import type { ScheduledMessage } from '../../../queues/schedules/entries.ts'
 import { type Found, Schedules } from '../../../queues/schedules/manage.ts'
 import { ADDED_ATTRIBUTES } from '../../../queues/schedules/message.ts'
-import { auditedQueue, Labels, NAME_CHARACTERS, ownPaths, QUEUE, QueueParams } from './schemas.ts'
+import { auditedQueue, Labels, NAME_CHARACTERS, ownPaths, Priority, QUEUE, QueueParams } from './schemas.ts'
 
 const SCHEDULE = `${QUEUE}/schedules/{schedule_name}`
 
@@ -25,6 +25,7 @@ const Message = Type.Object({
   attributes: Type.Optional(Type.Object({})),
   tags: Type.Optional(Labels),
   key: Type.Optional(Type.String({ minLength: 1, maxLength: MAX_KEY_LENGTH })),
+  priority: Type.Optional(Priority),
 })
 
 export const NewSchedule = Type.Object({
@@ -142,21 +143,23 @@ function checkFields(source: JsonSource, known: object, what: string): void {
   throw invalid(`${what} has only the fields ${Object.keys(known).join(', ')}.`)
 }
 
-function messageOf({ attributes, tags = [], key }: Static<typeof Message>, source: JsonSource): ScheduledMessage {
+function messageOf(message: Static<typeof Message>, source: JsonSource): ScheduledMessage {
+  const { attributes, tags = [], key, priority } = message
   checkFields(source, Message.properties, "A schedule's message")
   const given = attributes === undefined ? undefined : source.member('attributes')
   const names = [...(given === undefined ? [] : namesIn(given)), ...ADDED_ATTRIBUTES]
   if (new Set(names).size < names.length) {
     throw invalid(`The attributes must have different names, other than ${ADDED_ATTRIBUTES.join(' and ')}.`)
   }
-  return { body: source.member('body')!.text, attributes: given?.text ?? null, labels: tags, key }
+  return { body: source.member('body')!.text, attributes: given?.text ?? null, labels: tags, key, priority }
 }
 
-const showMessage = ({ body, attributes, labels, key }: ScheduledMessage) => ({
+const showMessage = ({ body, attributes, labels, key, priority }: ScheduledMessage) => ({
   body: new RawJson(body),
   attributes: new RawJson(attributes ?? '{}'),
   tags: labels,
   key,
+  priority,
 })
 
 function show(schedules: Schedules, found: Found) {

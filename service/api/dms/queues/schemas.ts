@@ -2,6 +2,7 @@
 
 import { type Static, Type } from 'typebox'
 import { MAX_ID_SIZE } from '../../../../broker/api/service-port.ts'
+import { PRIORITIES, type Priority as PriorityName } from '../../../../protocol/priorities.ts'
 import { oneOf } from '../../../http/one-of.ts'
 import { failsWith, matching } from '../../../http/route.ts'
 import type { GroupIds } from '../../../queues/access.ts'
@@ -49,6 +50,11 @@ const Label = Type.String({ minLength: 1, maxLength: 64, ...NAME_CHARACTERS, ...
 export const Labels = Type.Array(Label, { maxItems: 3, ...failsWith(QUEUE_ERROR.label) })
 export const LabelMatch = oneOf(['or', 'and'], QUEUE_ERROR.labelMatch)
 
+export const Priority = Type.Unsafe<PriorityName>({
+  ...oneOf(PRIORITIES),
+  description: 'normal by default. The others need a queue with priorities',
+})
+
 export const MessageId = Type.String({ minLength: 1, maxLength: MAX_ID_SIZE })
 export const MessageIds = Type.Array(MessageId, {
   minItems: 1,
@@ -84,6 +90,7 @@ export const StoredMessage = Type.Object({
     attributes: Type.Object({}),
     tags: Type.Array(Type.String()),
     key: Type.Optional(Type.String()),
+    priority: Type.Optional(Type.Unsafe<PriorityName>({ ...Priority, description: 'Absent if it is normal' })),
     deduplication_id: Type.Optional(Type.String()),
     truncated: Type.Optional(Type.Boolean({ description: 'The record is too large to show whole' })),
   }),

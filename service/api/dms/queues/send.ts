@@ -17,7 +17,7 @@ import { MAX_MESSAGE_SIZE, settingsOf } from '../../../queues/settings.ts'
 import { newMessageId } from '../../../uuid.ts'
 import { delayOrTime, givenDelay } from '../../given-delay.ts'
 import { queueErrors } from './errors.ts'
-import { Labels, MAX_MESSAGES, paths, QUEUE, QueueParams } from './schemas.ts'
+import { Labels, MAX_MESSAGES, Priority, paths, QUEUE, QueueParams } from './schemas.ts'
 
 /** The payload and the JSON around it. */
 const MAX_REQUEST_SIZE = MAX_MESSAGE_SIZE + 64 * 1024
@@ -39,6 +39,7 @@ const Message = Type.Object({
       ...failsWith(DMS_ERROR.requestFormat),
     }),
   ),
+  priority: Type.Optional(Priority),
   delayTime: Delay,
   delay_time: Type.Optional(delayOrTime('number', failsWith(DMS_ERROR.requestFormat))),
   delay_ms: Delay,
@@ -154,6 +155,7 @@ function toOutgoing(
       labels: message.tags ?? [],
       id,
       key: message.key,
+      priority: message.priority,
     }),
     delayMs,
     dueAtMs,

@@ -1,15 +1,16 @@
 // Foresees why a topic would refuse a record, so that an import can name the line before it sends anything.
 
-import type { ServicePort } from '../../../../broker/api/service-port.ts'
-import { delayTargetOf, inletName, viewSourceOf } from '../../../../broker/metadata/derived-topics.ts'
+import { priorityFault, type ServicePort } from '../../../../broker/api/service-port.ts'
+import { delayTargetOf, inletName, isQueueTopic, viewSourceOf } from '../../../../broker/metadata/derived-topics.ts'
 import { describeTopic } from '../../../../client/admin/topics.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import type { OutgoingRecord } from '../../../../client/records/record.ts'
 import { BatchBuilder } from '../../../../protocol/records/builder.ts'
 import { encodeHeaders } from '../../../../protocol/records/headers.ts'
 import { RECORDS } from '../../../../protocol/records/layout.ts'
-import { DELAY_HEADER, DELIVER_AT_HEADER } from '../../../../protocol/records/queue-headers.ts'
+import { DELAY_HEADER, DELIVER_AT_HEADER, PRIORITY_HEADER } from '../../../../protocol/records/queue-headers.ts'
 import { invalid } from '../../../errors.ts'
+import { headerText } from '../../../queues/message-format.ts'
 import { isDelayEnabled } from '../topics/describe.ts'
 
 const NO_TIMESTAMP = -1n
@@ -37,6 +38,9 @@ export async function recordCheckOf(services: ServicePort, kafka: KafkaClient, t
     if (hasDelay && headers.some((header) => header.key === DELAY_HEADER || header.key === DELIVER_AT_HEADER)) {
       return `only ${inletName(topic)} takes the headers ${DELAY_HEADER} and ${DELIVER_AT_HEADER}`
     }
+    const priority = isQueueTopic(topic) ? headerText(headers, PRIORITY_HEADER) : undefined
+    const fault = priority === undefined ? null : priorityFault(config, priority)
+    if (fault !== null) return fault
     if (timestamp === undefined || timestamp === NO_TIMESTAMP || config.messageTimestampType !== 'CreateTime')
       return null
     const aheadMs = Number(timestamp) - nowMs

@@ -1,41 +1,45 @@
-// The inlet's side of de-duplication. The leader of the target partition decides on delayed messages too, and the inlet
-// may be led elsewhere. That leader opens a session, reads the inlet's signed ids, and appends only within the session.
-// Opening a session ends the one before, so no append that was decided earlier can arrive after that read.
+// De-duplication in the logs that another partition decides for. The leader of a normal partition also decides on the
+// messages of its inlet and of the other priorities, and those logs may be led elsewhere. That leader opens a session,
+// reads the log's signed ids, and appends only within the session. Opening a session ends the one before, so no append
+// that was decided earlier can arrive after that read.
 //
-// Only the target's leader in this broker's metadata can open a session. A later leader of the inlet has later
-// metadata, so a deposed leader of the target cannot open one there either.
+// Only the deciding leader in this broker's metadata can open a session. A later leader of the log has later metadata,
+// so a deposed deciding leader cannot open one there either.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { normalPartitionOf } from '../../../protocol/priorities.ts'
 import { delayTargetOf } from '../../metadata/derived-topics.ts'
 import type { Partition } from '../../replication/partition.ts'
-import { AppendToInlet, type InletSession, OpenInlet, ReadInletSignedIds } from './calls.ts'
+import { AppendInSession, type LogSession, OpenSession, ReadSessionIds } from './calls.ts'
 import type { DeduplicationParts } from './parts.ts'
 import { append, ledPartition, readSignedIds, recentRange, unreadable, whenCommitted } from './signed-id-log.ts'
 
 const NOT_LEADER = ErrorCode.NOT_LEADER_OR_FOLLOWER
 
-export function serveInletSessions(parts: DeduplicationParts): void {
-  const { calls, metadata } = parts
+export function serveLogSessions(parts: DeduplicationParts): void {
+  const { calls, config, metadata } = parts
   const sessions = new WeakMap<Partition, { readonly sessionId: string; readonly leaderEpoch: number }>()
 
   /** null if the session has ended. */
-  const partitionOf = ({ topicId, index, sessionId }: InletSession): Partition | null => {
+  const partitionOf = ({ topicId, index, sessionId }: LogSession): Partition | null => {
     const partition = ledPartition(parts, topicId, index)
     const session = partition && sessions.get(partition)
     return session?.sessionId === sessionId && session.leaderEpoch === partition?.leaderEpoch ? partition : null
   }
 
-  calls.serve(OpenInlet, async ({ topicId, index, sessionId, targetLeaderEpoch, sinceMs }) => {
+  calls.serve(OpenSession, async ({ topicId, index, sessionId, targetLeaderEpoch, sinceMs }) => {
     const refusal = (errorCode: number) => ({ errorCode, from: 0, end: 0 })
     const { configs, topics } = metadata.image
     const partition = ledPartition(parts, topicId, index)
-    const target = partition && topics.byName(delayTargetOf(configs, partition.topic) ?? '')
-    if (partition === null || target?.partitions[index]?.leaderEpoch !== targetLeaderEpoch) return refusal(NOT_LEADER)
+    if (partition === null) return refusal(NOT_LEADER)
+    const topic = delayTargetOf(configs, partition.topic) ?? partition.topic
+    const deciding = topics.partition(topic, normalPartitionOf(config.logConfigFor(topic), index))
+    if (deciding?.leaderEpoch !== targetLeaderEpoch) return refusal(NOT_LEADER)
     sessions.set(partition, { sessionId, leaderEpoch: partition.leaderEpoch })
     return await recentRange(parts, partition, sinceMs).catch((error) => refusal(unreadable(parts, partition, error)))
   })
 
-  calls.serve(ReadInletSignedIds, async (request) => {
+  calls.serve(ReadSessionIds, async (request) => {
     const refusal = (errorCode: number) => ({ errorCode, next: 0, signedIds: [] })
     const partition = partitionOf(request)
     if (partition === null) return refusal(NOT_LEADER)
@@ -47,7 +51,7 @@ export function serveInletSessions(parts: DeduplicationParts): void {
     }
   })
 
-  calls.serve(AppendToInlet, async (request) => {
+  calls.serve(AppendInSession, async (request) => {
     const partition = partitionOf(request)
     if (partition === null) return { errorCode: NOT_LEADER, errorMessage: null, isRefused: true, baseOffset: -1 }
     // The log keeps the bytes, and those of a request are reused.
