@@ -17,8 +17,8 @@ export interface Subject {
 
 export interface Case {
   readonly name: string
-  /** A rate must be at least `floor` times BullMQ's, and a time at most. */
-  readonly unit: 'jobs/s' | 'ms'
+  /** A rate must be at least `floor` times BullMQ's, and a time at most. A `ratio` needs no BullMQ, and is at most. */
+  readonly unit: 'jobs/s' | 'ms' | 'ratio'
   /** Against BullMQ with `appendfsync always`. */
   readonly floor: number
   /** The case also runs against BullMQ without persistence if this is given. */

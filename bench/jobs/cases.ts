@@ -2,8 +2,9 @@
 
 import type { Case } from './case.ts'
 import { plain } from './cases/plain.ts'
+import { priorities, urgent } from './cases/priorities.ts'
 
-export const CASES: readonly Case[] = [plain]
+export const CASES: readonly Case[] = [plain, priorities, urgent]
 
 export function caseNamed(name: string): Case {
   const found = CASES.find((one) => one.name === name)

@@ -54,7 +54,7 @@ export async function jobs(args: readonly string[]): Promise<void> {
     const rows = []
     for (const one of cases) {
       const compared = peers.flatMap((peer) =>
-        one[peer.floor] === undefined ? [] : { ...peer, floor: one[peer.floor]! },
+        one[peer.floor] === undefined || one.unit === 'ratio' ? [] : { ...peer, floor: one[peer.floor]! },
       )
       for (const size of values.sizes.split(',')) {
         const load = [one.name, `${Math.min(Number(values.jobs), Math.ceil(MAX_ROUND_SIZE / Number(size)))}`, size]
@@ -64,6 +64,7 @@ export async function jobs(args: readonly string[]): Promise<void> {
           for (const [at, words] of subjects.entries()) figures[at]!.push(await measure([...load, ...words], env))
         }
         for (const [at, via] of ways.entries()) {
+          if (one.unit === 'ratio') rows.push([one.name, size, via, one.unit, ...judge(one, figures[at]!)])
           for (const [index, peer] of compared.entries()) {
             rows.push([
               one.name,
@@ -98,4 +99,10 @@ function compare({ unit }: Case, own: number[], peer: { name: string; floor: num
   const ratio = median(own) / median(theirs)
   if (unit === 'ms' ? ratio > peer.floor : ratio < peer.floor) process.exitCode = 1
   return [shown(own), peer.name, shown(theirs), ratio, `${unit === 'ms' ? '≤' : '≥'} ${peer.floor}`]
+}
+
+/** As `compare`, for figures that are ratios themselves. */
+function judge({ floor }: Case, ratios: number[]) {
+  if (median(ratios) > floor) process.exitCode = 1
+  return [ratios.map((ratio) => ratio.toFixed(2)).join(', '), '', '', median(ratios), `≤ ${floor}`]
 }

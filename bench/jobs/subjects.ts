@@ -5,7 +5,7 @@ import { Queue, Worker } from 'milena/jobs'
 import { HttpConnection } from '../queues/http-connection.ts'
 import type { Case, Subject } from './case.ts'
 
-const NAME = `jobs-${process.pid}`
+export const NAME = `jobs-${process.pid}`
 const GROUP = `/${NAME}/groups/default`
 /** The receives and acknowledgements that a REST worker has in progress. */
 const REST_LOOPS = 2

@@ -173,7 +173,7 @@ t.test("a job's state follows its attempts", async (t) => {
 
 t.test("BullMQ's options and events, and other mistakes, are refused", async (t) => {
   const queue = await newQueue()
-  for (const name of ['priority', 'attempts', 'backoff', 'jobId', 'delay', 'repeat', 'removeOnComplete', 'toString']) {
+  for (const name of ['attempts', 'backoff', 'jobId', 'delay', 'repeat', 'removeOnComplete', 'toString']) {
     await t.rejects(queue.send(1, { [name]: 1 }), new RegExp(`^Unknown option ${name}: `))
   }
   await t.rejects(queue.send('name', 'data'), /options must be an object/)

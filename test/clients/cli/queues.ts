@@ -56,6 +56,18 @@ export const suite: CliSuite = async (cli, report) => {
     assert.equal((await queues('receive cli-orders --ack')).stdout, `${BODY}\n`)
   })
 
+  await report.check('an urgent message passes the others, once its queue has priorities', async () => {
+    await queues('create cli-urgent')
+    await queues('send cli-urgent later')
+    assert.match((await queues('send cli-urgent now --priority high', { exitCode: 1 })).stderr, /--priorities/)
+    await queues('update cli-urgent --priorities')
+    await queues('send cli-urgent now --priority 1', { exitCode: 2 })
+    await queues('send cli-urgent now --priority high')
+    assert.match((await queues('describe cli-urgent')).stdout, /^Priorities: +yes$.* HIGH +NORMAL +LOW\n.* 1 +1 +0$/ms)
+    assert.equal((await queues('receive cli-urgent --ack --max 2')).stdout, 'now\nlater\n')
+    await queues('delete cli-urgent --yes')
+  })
+
   await report.check("the tables of topics, groups and ACLs name the queue, and JSON keeps Kafka's names", async () => {
     assert.match((await cli.run('acls list')).stdout, /^cli-orders +default +\d+$/m)
     const [, topic] = /^cli-orders +default .* (k-\S+)$/m.exec((await cli.run('acls list --queues')).stdout) ?? []

@@ -131,7 +131,7 @@ export const others = [workerOptions, new PostponeJob(1)]
 export const statusOf = (error: unknown) => error instanceof ServiceError && error.status
 // @ts-expect-error: the body has another type.
 queue.send({ to: 1 })
-// @ts-expect-error: there are no priorities.
+// @ts-expect-error: a priority is a word.
 queue.send({ to: 'ada' }, { priority: 1 })
 // @ts-expect-error: the body has no such member.
 new Worker<Mail>('mail', (job) => job.body.from)

@@ -299,6 +299,24 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await broker.rest('DELETE', `/v2/{project}/queues/${id}`)
   })
 
+  await step('turns priorities on, sends an urgent message, and counts it', async () => {
+    const { id } = await broker.rest('POST', '/v2/{project}/queues', { name: 'queues-urgent', groups: [{ name: 'a' }] })
+    await admin.open(`/queues/${id}/settings`)
+    await click('Edit settings')
+    await dialog.getByLabel('Priorities').check()
+    await submit('Save')
+    await page.getByText('9', { exact: true }).waitFor()
+    await click('Send message')
+    await dialog.getByLabel('Body').fill('"reset"')
+    await dialog.getByLabel('Priority').selectOption('high')
+    await submit('Send')
+    await tab('Groups')
+    await admin.sees('1 / 0 / 0')
+    await inspectBothWidths('priorities')
+    await admin.open(`/queues/${url.split('/').at(-1)}/connect`)
+    await broker.rest('DELETE', `/v2/{project}/queues/${id}`)
+  })
+
   await step('a read-only user sees counters, but no message and no control', async () => {
     await broker.createUser('queues-viewer', 'read-only', 'project')
     const viewer = await visit('queues-viewer', '/queues')

@@ -90,6 +90,9 @@ export const attempts: Case<string> = {
   },
   check(handler) {
     const use = async () => {
+      // The ids of an older queue still count once it has priorities.
+      const older = await queueAt(SERVICE, 'jobs')
+      await older.api.ok('PATCH', older.path, { priorities: true })
       const duplicates = [await sendOnce('retried'), await sendOnce('locked'), await sendOnce('new')]
       assert.deepEqual(duplicates, [true, true, false])
       const { api, groupPath, receive, settle } = await queueAt(SERVICE, 'jobs')

@@ -99,7 +99,7 @@ await t.test('two nodes', async (t) => {
     t.match(await send({ delayMs: 5000 }), /^400 .*delay_ms, not delayMs/)
     t.match(await send({ jobId: 'a' }), /^400 .*deduplication_id/)
     t.match(await send({ MessageGroupId: 'a' }), /^400 .*key/)
-    t.match(await send({ priority: 1 }), /^400 .*no effect/)
+    t.match(await send({ lifo: true }), /^400 .*no effect/)
     t.match(await send({ attempts: 3 }), /^400 .*setting of the queue/)
     t.match(await send({}, { delay_ms: 5000 }), /^400 .*each message/)
     t.match(await refusal('GET', `${jobs.group}/messages?VisibilityTimeout=60`), /^400 .*not VisibilityTimeout/)

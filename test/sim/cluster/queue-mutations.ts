@@ -177,6 +177,21 @@ export const QUEUE_MUTATIONS = {
     ...inQueue('broker/delivery/share/read-batches.ts', "=== 'abort') open.delete", "=== 'commit') open.delete"),
     test: 'test/broker/delivery/share/read-batches.test.ts',
   },
+  'priorities: a new leader knows the ids of all priorities': inQueue(
+    'broker/delivery/deduplication/partition-ids.ts',
+    'this.#restore(read.signedIds)',
+    'if (log.index === this.#partition.index) this.#restore(read.signedIds)',
+  ),
+  'priorities: all leaders are asked for urgent messages first': inQueue(
+    'broker/delivery/sessionless/receive-order.ts',
+    '!layout?.hasPriorities',
+    'true',
+  ),
+  'priorities: a low priority gets a share': inQueue(
+    'broker/delivery/share/order/priority-turns.ts',
+    'this.#normalStreak + 1',
+    '0',
+  ),
   'queue: a new leader knows the de-duplication ids': inQueue(
     'broker/delivery/deduplication/partition-ids.ts',
     'if (signedId === null || signedId.sentAtMs <= expiredUntilMs) continue',

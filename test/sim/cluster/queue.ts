@@ -6,10 +6,13 @@ import { replicationDefaults } from '../../../broker/config/local-cluster.ts'
 import { inletName } from '../../../broker/metadata/derived-topics.ts'
 import type { HttpResponse } from '../../../host/http.ts'
 import { NetworkError } from '../../../host/network.ts'
+import { SHARE_TOPIC } from '../../../protocol/internal-topics.ts'
 import '../../service/preload.ts'
 import { LOGIN, serviceProperties } from '../../clients/dms/session.ts'
+import { sendOnce } from '../../harness/send-once.ts'
 import { signedHeaders } from '../../service/api/sqs/sqs-client.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
+import { PriorityBacklog } from '../queues/priorities.ts'
 import { ScheduledJobs } from '../queues/schedules.ts'
 import { QueueWorkload } from '../queues/workload.ts'
 import { FREQUENT_SNAPSHOTS } from './share.ts'
@@ -33,12 +36,13 @@ export const startQueue: StartWorkload = Object.assign(start, {
 async function start({ cluster, pace }: Stage): Promise<Workload> {
   const { simulation } = cluster
   const random = simulation.random.fork()
-  const { token, call } = await logIn(cluster, () => random.pick(cluster.nodeIds))
+  const { token, call, callAt } = await logIn(cluster, () => random.pick(cluster.nodeIds))
   const created = send(cluster, 1, 'POST', '/v3.0/OS-CREDENTIAL/credentials', token, { credential: {} })
   const key = parse((await cluster.runUntilSettled(created))!).credential
+  const pause = () => new Promise<void>((resolve) => pace.later(resolve))
   const queue = new QueueWorkload({
     call,
-    pause: () => new Promise((resolve) => pace.later(resolve)),
+    pause,
     now: () => simulation.nowMs,
     random,
     mode: random.pick(['NORMAL', 'NORMAL', 'FIFO', 'FIFO']),
@@ -48,6 +52,7 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
       keys: random.pick([[undefined], ['a', 'b'], ['a', 'b', 'c', 'd', undefined]]),
       hasDeadLetterQueue: random.chance(0.3),
       isFair: random.chance(0.6),
+      hasPriorities: random.chance(0.5),
       hasLongJobs: random.chance(0.5),
       async callSqs(name, input) {
         const id = random.pick(cluster.nodeIds)
@@ -59,9 +64,16 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
     },
   })
   await cluster.runUntilSettled(queue.start())
-  const scheduled = new ScheduledJobs({ call, random, pause: () => new Promise((resolve) => pace.later(resolve)) })
+  const scheduled = new ScheduledJobs({ call, random, pause })
   await cluster.runUntilSettled(scheduled.start())
   cluster.watch(scheduled.watch())
+  const callOneNode = callAt(() => cluster.nodeIds.find((id) => cluster.stateOf(id) === 'running')!)
+  const leaderEpochs = (topic: string) => epochsOf(cluster, [topic, SHARE_TOPIC])
+  const backlog = random.chance(0.5) ? new PriorityBacklog({ call, random, pause, callOneNode, leaderEpochs }) : null
+  if (backlog !== null) {
+    await cluster.runUntilSettled(backlog.start())
+    cluster.watch(backlog.watch())
+  }
   const check = () => assert.deepEqual(queue.history.faults, [], 'the queue keeps its promises')
   return {
     eventsPerOperation: 400,
@@ -70,7 +82,7 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
     keptOffset: (topic) => (topic.endsWith(inletName('')) ? Number.POSITIVE_INFINITY : 0),
     async drain() {
       let isDrained = false
-      cluster.watch(Promise.all([queue.drain(), scheduled.drain()]).then(() => (isDrained = true)))
+      cluster.watch(Promise.all([queue.drain(), scheduled.drain(), backlog?.drain()]).then(() => (isDrained = true)))
       await cluster
         .runUntil(() => isDrained, DRAIN_LIMIT_MS)
         .catch((cause: Error) => {
@@ -80,9 +92,19 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
     },
     verify() {
       check()
-      return { ...queue.history.counts, scheduled: scheduled.verify() }
+      return { ...queue.history.counts, scheduled: scheduled.verify(), prioritized: backlog?.verify() ?? 0 }
     },
   }
+}
+
+/** Null if a node does not respond. */
+async function epochsOf(cluster: FaultyCluster, names: readonly string[]): Promise<string | null> {
+  const request = { topics: names.map((name) => ({ name })), allowAutoTopicCreation: false }
+  const runningIds = cluster.nodeIds.filter((id) => cluster.stateOf(id) === 'running')
+  const views = await Promise.all(runningIds.map((id) => sendOnce(cluster, id, 'Metadata', 9, request)))
+  if (views.includes(null)) return null
+  const partitions = views.flatMap((view) => view!.topics).flatMap((topic) => topic.partitions)
+  return partitions.map(({ leaderEpoch }) => leaderEpoch).join()
 }
 
 /** Logs the administrator in. Each `call` goes to the node that `pickNode` names. */
@@ -95,13 +117,13 @@ export async function logIn(cluster: FaultyCluster, pickNode: () => number) {
   }
   const token = { 'X-Auth-Token': login.headers['X-Subject-Token']! }
   const projectId = parse(login).token.project.id
-  const call = async (method: string, path: string, body?: unknown) => {
+  const callAt = (pickId: () => number) => async (method: string, path: string, body?: unknown) => {
     const isNewRoute = method === 'PATCH' || /\/(schedules|pause|resume|cancel|jobs)/.test(path)
     const base = `/${isNewRoute ? 'v2' : 'v1.0'}/${projectId}`
-    const response = await send(cluster, pickNode(), method, base + path, token, body)
+    const response = await send(cluster, pickId(), method, base + path, token, body)
     return response && { status: response.status, body: parse(response) }
   }
-  return { token, call }
+  return { token, call: callAt(pickNode), callAt }
 }
 
 /** Resolves to null if the node refuses the connection or all clients, or does not respond in time. */

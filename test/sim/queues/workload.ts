@@ -38,6 +38,8 @@ interface JobSetting {
   readonly hasDeadLetterQueue: boolean
   /** A NORMAL queue serves its keys fairly. */
   readonly isFair?: boolean
+  /** A NORMAL queue has priorities, and a message is repeated with another one. */
+  readonly hasPriorities?: boolean
   /** Some messages stay locked for the whole run, which also keeps the group's start offset from moving. */
   readonly hasLongJobs: boolean
   /** As `call`, for an operation of SQS. */
@@ -47,12 +49,13 @@ interface JobSetting {
 interface Sent {
   readonly body: number
   readonly key: string | undefined
+  readonly priority: string | undefined
   readonly delayTime: number | undefined
   readonly deduplication_id: string | undefined
 }
 
 interface Consumed {
-  readonly message: { readonly body: number; readonly key?: string }
+  readonly message: { readonly body: number; readonly key?: string; readonly priority?: string }
   readonly handler: string
   readonly partition: number
   readonly message_offset: number
@@ -122,6 +125,7 @@ export class QueueWorkload {
       redrive_policy: 'enable',
       max_consume_count: MAX_ATTEMPTS,
       ...(jobs?.isFair && mode === 'NORMAL' && { fair: true }),
+      ...(jobs?.hasPriorities && mode === 'NORMAL' && { priorities: true }),
       ...(jobs && { backoff: BACKOFF, deduplication_window: HOUR_SECONDS, dead_letter_queue_id: target?.id }),
     })
     this.#queue = queue
@@ -232,12 +236,13 @@ export class QueueWorkload {
       const body = history.add(key, now(), delayTime)
       const hasId = hasIds && (request_id === undefined || random.chance(0.4))
       if (hasIds && request_id === undefined) this.#uncancellable.add(body)
-      return { body, key, delayTime: delayTime || undefined, deduplication_id: hasId ? `id-${body}` : undefined }
+      const deduplication_id = hasId ? `id-${body}` : undefined
+      return { body, key, priority: this.#priorityOf(body), delayTime: delayTime || undefined, deduplication_id }
     })
     if (hasIds && this.#repeatable.length > 0 && random.chance(0.5)) {
       const repeated = random.pick(this.#repeatable)
       this.#uncancellable.add(repeated.body)
-      messages.splice(random.between(0, count), 0, repeated)
+      messages.splice(random.between(0, count), 0, { ...repeated, priority: this.#priorityOf(repeated.body + 1) })
     }
     while (messages.length > 0) {
       const request = { messages, request_id, ...(jobs && { return_id: true }) }
@@ -255,6 +260,11 @@ export class QueueWorkload {
       else if (failed.length === 0 && random.chance(0.7)) messages = []
       if (messages.length > 0) await pause()
     }
+  }
+
+  #priorityOf(number: number): string | undefined {
+    const { jobs, mode } = this.#setting
+    return jobs?.hasPriorities && mode === 'NORMAL' ? [undefined, 'high', 'low'][number % 3] : undefined
   }
 
   async #intervene(): Promise<void> {
@@ -329,10 +339,15 @@ export class QueueWorkload {
     const consumed: Consumed[] = (await this.#call('GET', `${this.#group}/messages?time_wait=1&${query}`)) ?? []
     const jobs = consumed.map(({ message, handler, partition, message_offset, delivery_count }) => {
       const position = `${partition}:${message_offset}`
+      this.#checkPriority(message)
       return { number: message.body, key: message.key, position, deliveryCount: delivery_count, handler }
     })
     if (jobs.length > 0) this.history.onDelivered(jobs, requestedAt, this.#setting.now())
     return jobs.map((job) => ({ ...job, hold: isHeld ? this.history.onHeld('lock', job.number, untilMs) : null }))
+  }
+
+  #checkPriority({ body, priority }: Consumed['message']): void {
+    if (priority !== this.#priorityOf(body)) this.history.faults.push(`${body} has the priority ${priority}`)
   }
 
   async #work(): Promise<void> {
@@ -393,7 +408,8 @@ export class QueueWorkload {
 
   /** For a queue that has no other message available. */
   async #sendAndReceive(key: string, lockSeconds: number, delayTime = 0): Promise<Job> {
-    const message = { body: this.history.add(key, this.#setting.now(), delayTime), key, delayTime }
+    const body = this.history.add(key, this.#setting.now(), delayTime)
+    const message = { body, key, priority: this.#priorityOf(body), delayTime }
     await this.#create(`${this.#queue}/messages`, { messages: [message] })
     this.history.onSent(message.body, false)
     let job: Job | undefined
@@ -470,6 +486,7 @@ export class QueueWorkload {
     const path = group === undefined ? `${this.#group}/deadletters` : `${group}/messages`
     const consumed: Consumed[] = (await this.#call('GET', `${path}?time_wait=1&ack_wait=15`)) ?? []
     for (const { message, partition, message_offset } of consumed) {
+      this.#checkPriority(message)
       this.history.onDeadLetter(message.body, `${partition}:${message_offset}`)
     }
     const message = consumed.map(({ handler }) => ({ handler, status: 'success' }))

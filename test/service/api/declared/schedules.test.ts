@@ -82,3 +82,16 @@ await t.test('a body of broken JSON is refused, and text stays possible', async 
   await start(nodes, withBody('{n: 1}'))
   t.match(nodes.log(1), 'the body of the schedule jobs/tick is not valid JSON', 'one that exists stops no start')
 })
+
+await t.test('a declared schedule can have a priority if its queue has priorities', async (t) => {
+  const nodes = new Nodes()
+  const urgent = `${FILE}    priority: high\n`
+  await t.rejects(start(nodes, urgent), /the queue jobs needs priorities: true/)
+  const file = urgent.replace('name: jobs', '{ name: jobs, priorities: true }')
+  await start(nodes, file)
+  await start(nodes, file)
+  t.notMatch(nodes.log(1), /update (schedule|queue)/)
+  const admin = await RestClient.logIn(nodes)
+  const path = `/v2/${admin.projectId}/queues/jobs/groups/default/messages?time_wait=5&max_msgs=1`
+  t.has((await admin.expect(200, 'GET', path)).body, [{ message: { priority: 'high' } }])
+})
