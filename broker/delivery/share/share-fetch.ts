@@ -240,7 +240,10 @@ export class ShareFetch extends Deadline {
 
   #tryOn(): void {
     while (this.#index < this.#targets.length) {
-      const next = this.#tryTarget(this.#targets[this.#index]!)
+      const target = this.#targets[this.#index]!
+      // The next targets may have a lower priority, so a fetch that has time waits until this one wakes it.
+      if (!this.#isTimeUp && isBusyWithPriorities(target)) break
+      const next = this.#tryTarget(target)
       if (next === READING) return
       if (next === DONE) this.#index++
     }
@@ -471,6 +474,11 @@ export class ShareFetch extends Deadline {
 function minReadSize(order: RecordOrder, isFirst: boolean): number {
   if (order.isSearching) return SEARCH_READ_SIZE
   return order.hasPlan && isFirst ? PLANNED_READ_SIZE : MIN_READ_SIZE
+}
+
+function isBusyWithPriorities({ share }: ShareFetchTarget): boolean {
+  if (!share?.partition.log.config.hasPriorities || share.errorCode !== ErrorCode.NONE) return false
+  return share.records === null || share.isReading
 }
 
 /** Adds the fillers to the batches that are archived without a delivery. */
