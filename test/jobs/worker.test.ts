@@ -21,7 +21,15 @@ t.test('a job has what was sent, and runs in the group that the worker names', a
   const id = await queue.send({ a: 1 }, { key: 'k', attributes: { b: 2 }, labels: ['eu'] })
   const { worker } = newWorker(t, queue, () => {}, { group: 'eu', labels: ['eu'], subscriber: 'me' })
   const [{ signal, ...job }] = await once(worker, 'completed')
-  t.strictSame(job, { id, body: { a: 1 }, attempt: 1, key: 'k', attributes: { b: 2 }, labels: ['eu'] })
+  t.strictSame(job, {
+    id,
+    body: { a: 1 },
+    attempt: 1,
+    key: 'k',
+    priority: 'normal',
+    attributes: { b: 2 },
+    labels: ['eu'],
+  })
   t.notOk(signal.aborted)
 })
 

@@ -477,8 +477,8 @@ function minReadSize(order: RecordOrder, isFirst: boolean): number {
 }
 
 function isBusyWithPriorities({ share }: ShareFetchTarget): boolean {
-  if (!share?.partition.log.config.hasPriorities || share.errorCode !== ErrorCode.NONE) return false
-  return share.records === null || share.isReading
+  if (share?.errorCode !== ErrorCode.NONE) return false
+  return (share.records === null || share.isReading) && share.partition.log.config.hasPriorities
 }
 
 /** Adds the fillers to the batches that are archived without a delivery. */
