@@ -28,7 +28,7 @@ npm run bench -- starved …           false fencings of both clusters beside bu
 npm run bench -- queues [CASE …]     queues over REST and the wire: bench/queues/cases.ts lists them; --scale X
 npm run bench -- sqs …               SQS beside the REST API and ElasticMQ: --rounds N --seconds N --workers N
                                      --against DIR: beside another checkout instead of ElasticMQ
-npm run bench -- jobs …              milena/jobs beside BullMQ: --cases A,B --sizes 100,100000 --via library,rest --rounds N
+npm run bench -- jobs …              milena/jobs beside BullMQ: --cases A,B --sizes N,M --via library,rest --rounds N
 npm run bench -- tiering …           tiered storage against SeaweedFS: --rounds N --batches N
 npm run bench -- backups             what backups lose and cost, in virtual time
 npm run bench -- backup-growth       their requests and bytes with 1,200 partitions and 2,000 points

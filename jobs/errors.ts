@@ -8,6 +8,7 @@ const MAX_REASON_LENGTH = 1001
 /** Errors can be each other's causes. */
 const MAX_CAUSES = 8
 const BEING_CREATED = 10240032
+export const UNKNOWN_JOB = 10240460
 
 export class ServiceError extends Error {
   override readonly name = 'ServiceError'

@@ -19,4 +19,5 @@ export {
   type SendOptions,
 } from './queue.ts'
 export type { Schedule, ScheduleOptions } from './schedules.ts'
+export { JobError, type WaitOptions } from './wait.ts'
 export { Worker, type WorkerOptions } from './worker.ts'

@@ -6,6 +6,7 @@ import type { Connection } from './connection.ts'
 import { type Outcome, ServiceError } from './errors.ts'
 import type { Json } from './json.ts'
 import type { Priority } from './options.ts'
+import { progressMember, resultMember } from './reports.ts'
 
 export interface Job<Body = unknown> {
   readonly id: string
@@ -19,6 +20,8 @@ export interface Job<Body = unknown> {
   readonly labels: readonly string[]
   /** Fires if the lock is lost, at the worker's time limit, or if `close` cannot wait any longer. */
   readonly signal: AbortSignal
+  /** Takes any JSON of up to 1 KiB, which `Queue.state` shows a moment later. It may be called at any rate. */
+  readonly reportProgress: (progress: unknown) => void
 }
 
 /** A message in the response to a receive. */
@@ -39,11 +42,15 @@ export interface Delivery<Body> {
 export const isReadable = ({ body_encoding, truncated }: Delivery<unknown>['message']): boolean =>
   body_encoding === undefined && truncated !== true
 
-type Result = 'confirmed' | 'invalid_handle' | 'no_dead_letters'
+type Result = 'confirmed' | 'invalid_handle' | 'no_dead_letters' | 'no_results'
 
 /** A second request lets renewals pass while the first waits for a new leader. */
 const MAX_REQUESTS = 2
 const MIN_TIMEOUT_MS = 1000
+const NO_REPORTS =
+  "The results and the progress of a worker's jobs are dropped, because the queue refuses them, as it does in a " +
+  'broadcast group and while the cluster has a node older than Milena 0.9'
+const warned = new WeakSet<Locking>()
 
 /** Makes one attempt for each entry. Its timeout leaves time to try the other nodes before a lock ends. */
 export function acknowledgements(connection: Connection, groupPath: string, lockMs: number): Batcher<Result> {
@@ -68,6 +75,8 @@ export interface Locking {
   readonly connection: Connection
   readonly acknowledgements: Batcher<Result>
   readonly lockMs: number
+  /** False if the queue's mode has neither results nor progress. */
+  readonly takesReports: boolean
   readonly onError: (error: Error) => void
 }
 
@@ -89,12 +98,23 @@ export class Lock<Body> {
   #renewedAtMs: number
   #renewal: Promise<void> | null = null
   #renewalError: unknown
+  /** Members of entries, or empty. Each renewal has the progress, because a new leader lacks it. */
+  #result = ''
+  #progress = ''
+  #isProgressNew = false
 
   /** `askedAtMs` is when the receive began. Its response may have been long on its way, or unread. */
   constructor(locking: Locking, delivery: Delivery<Body>, askedAtMs: number) {
     const { message, message_id: id, handler, delivery_count: attempt } = delivery
     const { body, key, priority = 'normal', attributes, tags: labels } = message
-    this.job = { id, body, attempt, key, priority, attributes, labels, signal: this.#interruption.signal }
+    const reportProgress = (progress: unknown) => {
+      this.#progress = progressMember(progress)
+      this.#isProgressNew = locking.takesReports
+    }
+    const { signal } = this.#interruption
+    this.job = { id, body, attempt, key, priority, attributes, labels, signal, reportProgress }
+    // Programs copy a job's members to another thread, which a function would prevent.
+    Object.defineProperty(this.job, 'reportProgress', { enumerable: false })
     this.isReadable = isReadable(message)
     this.crashCount = delivery.timeout_count ?? 0
     this.#locking = locking
@@ -104,6 +124,11 @@ export class Lock<Body> {
 
   interrupt(reason: Error): void {
     this.#interruption.abort(reason)
+  }
+
+  /** For the job's success. The value is read at once, and may be anything. */
+  keepResult(value: unknown): void {
+    this.#result = resultMember(value)
   }
 
   get isHeld(): boolean {
@@ -120,7 +145,7 @@ export class Lock<Body> {
     // A job that has not started can get its lock back, unless another worker has taken it.
     if (!this.isHeld && Number.isFinite(this.startedAtMs))
       this.#lose('it could not be renewed in time', this.#renewalError)
-    if (!this.isLost && !this.isEnding && !this.isFresh) void this.renew()
+    if (!this.isLost && !this.isEnding && (!this.isFresh || this.#isProgressNew)) void this.renew()
   }
 
   /** Resolves to whether the queue has confirmed the lock. */
@@ -131,10 +156,11 @@ export class Lock<Body> {
   }
 
   async #requestRenewal(): Promise<void> {
-    const { lockMs, acknowledgements } = this.#locking
+    const { lockMs } = this.#locking
+    this.#isProgressNew = false
     const [askedAtMs, entry] = [nowMs(), { handler: this.#handle, status: 'renew', lock_seconds: lockMs / 1000 }]
     try {
-      if ((await acknowledgements.add(JSON.stringify(entry))) === 'confirmed') this.#renewedAtMs = askedAtMs
+      if ((await this.#send(JSON.stringify(entry), this.#progress)) === 'confirmed') this.#renewedAtMs = askedAtMs
       else this.#lose('the queue has refused its renewal')
       this.#renewalError = undefined
     } catch (error) {
@@ -145,14 +171,14 @@ export class Lock<Body> {
 
   /** Resolves to whether the queue has confirmed the outcome. If it has not, the worker has got an error. */
   async end(outcome: Outcome): Promise<boolean> {
-    const { connection, acknowledgements, onError } = this.#locking
+    const { connection, onError } = this.#locking
     this.isEnding = true
     // A success still counts, and may save the job another attempt. Any other outcome is the next holder's to decide.
     if (this.isLost && outcome.status !== 'success') return false
     const entry = JSON.stringify({ handler: this.#handle, ...outcome })
     const what = `The status ${outcome.status} of job ${this.job.id} is not confirmed`
     try {
-      const result = await connection.repeat(() => acknowledgements.add(entry))
+      const result = await connection.repeat(() => this.#send(entry, outcome.status === 'success' ? this.#result : ''))
       if (result === 'confirmed') return true
       if (result === 'no_dead_letters') {
         onError(new Error(`${what}, because the queue has no dead letters. The job fails instead`))
@@ -163,6 +189,23 @@ export class Lock<Body> {
       onError(new Error(`${what}: ${Object(cause).message}`, { cause }))
     }
     return false
+  }
+
+  /** The entry counts for more than its report, so it goes alone if the queue takes no reports. */
+  #send(entry: string, report: string): Promise<Result> {
+    const { acknowledgements, takesReports } = this.#locking
+    if (report === '' || !takesReports) return acknowledgements.add(entry)
+    const alone = async () => {
+      const result = await acknowledgements.add(entry)
+      if (!warned.has(this.#locking)) process.emitWarning(NO_REPORTS, 'MilenaWarning')
+      warned.add(this.#locking)
+      return result
+    }
+    return acknowledgements.add(`${entry.slice(0, -1)},${report}}`).then(
+      (result) => (result === 'no_results' ? alone() : result),
+      (error) =>
+        error instanceof ServiceError && error.status === 400 && !error.isTransient ? alone() : Promise.reject(error),
+    )
   }
 
   #lose(why: string, cause?: unknown): void {

@@ -22,7 +22,7 @@ const ADVICE = new Map(
     removeOnComplete: NO_RETENTION,
     removeOnFail: NO_RETENTION,
     limiter: 'there are no rate limits; throw PostponeJob to slow down',
-    timeout: "use the worker's timeoutMs",
+    timeout: 'use timeoutMs, of the worker or of wait',
     lockDuration: 'use lockSeconds',
     host: NO_REDIS,
     port: NO_REDIS,
@@ -78,6 +78,9 @@ export const time: Check = (value) =>
   (typeof value === 'number' || types.isDate(value)) && !Number.isNaN(new Date(value).getTime())
     ? null
     : 'a valid Date, or milliseconds since the Unix epoch'
+
+export const abortSignal: Check = (value) =>
+  typeof Object(value).throwIfAborted === 'function' ? null : 'an AbortSignal'
 
 export function checkValue(name: string, value: unknown, check: Check): void {
   const expected = check(value)

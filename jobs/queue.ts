@@ -6,9 +6,10 @@ import { nowMs } from './clock.ts'
 import { Connection, type ConnectionOptions, type Request } from './connection.ts'
 import { countJobs, type JobCounts } from './counts.ts'
 import { type DeadLetter, letterOffsets, listLetters, resendLetters } from './dead-letters.ts'
-import { isTransient, ServiceError } from './errors.ts'
-import { bodyText } from './json.ts'
+import { isTransient, ServiceError, UNKNOWN_JOB } from './errors.ts'
+import { bodyText, type Json } from './json.ts'
 import {
+  abortSignal,
   boolean,
   checkOptions,
   checkValue,
@@ -26,6 +27,7 @@ import {
   wholeMs,
 } from './options.ts'
 import { type Schedule, type ScheduleOptions, Schedules } from './schedules.ts'
+import { type WaitOptions, Waits } from './wait.ts'
 
 export interface QueueOptions {
   readonly connection?: ConnectionOptions | undefined
@@ -60,7 +62,7 @@ export interface GroupOptions {
   readonly group?: string | undefined
 }
 
-export interface JobState {
+export interface JobState<Result = unknown> {
   // biome-ignore format: one state per line would be harder to read
   readonly state:
     | 'delayed' | 'waiting' | 'running' | 'retrying' | 'done' | 'cancelled' | 'expired' | 'dead' | 'skipped' | 'unknown'
@@ -71,12 +73,18 @@ export interface JobState {
   /** When a delayed job or a retry is due, or when a running job's lock ends. */
   readonly nextAt: Date | undefined
   readonly lastError: string | undefined
+  /** What the function of a job that is done has returned, or why that could not be stored. */
+  readonly result?: Json<Result>
+  readonly resultError?: string
+  /** What a running job has reported last. */
+  readonly progress?: unknown
 }
 
 type ShownQueue = { max_attempts?: number; backoff?: { initial_delay: number }; priorities?: boolean }
 type CancelResult = 'cancelled' | 'too_late' | 'not_found'
 type SendResult = { state: 0; id: string } | { state: 1; error: string; error_code: number }
-type GroupState = Pick<JobState, 'state' | 'detail' | 'attempts'> & {
+type GroupState = Pick<JobState, 'state' | 'detail' | 'attempts' | 'result' | 'progress'> & {
+  result_error?: string
   name: string
   next_at?: number
   last_error?: string
@@ -87,10 +95,10 @@ type GroupState = Pick<JobState, 'state' | 'detail' | 'attempts'> & {
 export const DEFAULT_GROUP = 'default'
 const QUEUE_EXISTS = 10240017
 const TOO_OLD = 10540001
-const UNKNOWN_JOB = 10240460
 /** Too many sends wait, an internal error, no leader, and a failed disk. */
 const TRANSIENT_CODES = new Set([10240407, 10250002, 10250003, 10250004])
 const MAX_STATE_REQUESTS = 16
+const DEFAULT_WAIT_MS = 60_000
 const SEND_CHECKS = {
   delayMs: delay,
   runAt: time,
@@ -107,7 +115,7 @@ const hasResultFor =
   (json) =>
     Array.isArray(json.messages) && json.messages.length === entries.length
 
-export class Queue<Body = unknown> {
+export class Queue<Body = unknown, Result = unknown> {
   readonly name: string
   readonly #path: string
   readonly #connection: Connection
@@ -120,6 +128,7 @@ export class Queue<Body = unknown> {
     maxCount: 1,
   })
   readonly #schedules: Schedules
+  readonly #waits: Waits
   /** The calls in progress that pass no batcher. */
   readonly #calls = new Set<Promise<unknown>>()
   #isClockBehind = false
@@ -131,6 +140,7 @@ export class Queue<Body = unknown> {
     this.#path = `/${encodeURIComponent(name)}`
     this.#connection = new Connection(options.connection)
     this.#schedules = new Schedules(this.#connection, this.#path)
+    this.#waits = new Waits(this.#connection)
   }
 
   /**
@@ -178,12 +188,29 @@ export class Queue<Body = unknown> {
   }
 
   /** Resolves to null if the queue retains no job with this id. */
-  async state(id: string, options: GroupOptions = {}): Promise<JobState | null> {
+  async state(id: string, options: GroupOptions = {}): Promise<JobState<Result> | null> {
     checkValue("A job's id", id, text)
     const found = await this.#stateIn(groupOf(options), id)
     if (found === null) return null
     const { state, detail, attempts, next_at: nextAtMs, last_error: lastError } = found
-    return { state, detail, attempts, nextAt: nextAtMs === undefined ? undefined : new Date(nextAtMs), lastError }
+    return {
+      ...{ state, detail, attempts, nextAt: nextAtMs === undefined ? undefined : new Date(nextAtMs), lastError },
+      ...(found.result !== undefined && { result: found.result as Json<Result> }),
+      ...(found.result_error !== undefined && { resultError: found.result_error }),
+      ...(found.progress !== undefined && { progress: found.progress }),
+    }
+  }
+
+  /**
+   * Resolves to what the job's function has returned, once the job is done. Rejects with JobError if the job ends in
+   * another way or is not found, and with an error named TimeoutError when the time is up.
+   */
+  async wait(id: string, options: WaitOptions = {}): Promise<Json<Result>> {
+    checkValue("A job's id", id, text)
+    checkOptions(options, { group: plainName, timeoutMs: duration(0, 7 * DAY_MS), signal: abortSignal })
+    const { group, timeoutMs = DEFAULT_WAIT_MS, signal } = options
+    const waiting = this.#waits.result(this.#groupPath({ group }), id, wholeMs(timeoutMs), signal)
+    return (await this.#track(waiting)) as Json<Result>
   }
 
   /** Cancels a job that is delayed, or waits for a worker or a retry. */
@@ -344,7 +371,7 @@ export class Queue<Body = unknown> {
     return `${this.#path}/groups/${groupOf(options)}`
   }
 
-  #track<Result>(call: Promise<Result>): Promise<Result> {
+  #track<Value>(call: Promise<Value>): Promise<Value> {
     this.#calls.add(call)
     return call.finally(() => this.#calls.delete(call))
   }

@@ -93,7 +93,7 @@ export class Worker<Body = unknown> extends EventEmitter<WorkerEvents<Body>> {
   #runningCount = 0
   #wake = () => {}
 
-  /** Starts at once. A job is done when `work` resolves, and has failed when it throws. */
+  /** Starts at once. A job is done when `work` resolves to its result, and has failed when it throws. */
   constructor(name: string, work: (job: Job<Body>) => unknown, options: WorkerOptions = {}) {
     super()
     checkValue("The queue's name", name, text)
@@ -216,6 +216,7 @@ export class Worker<Body = unknown> extends EventEmitter<WorkerEvents<Body>> {
     return {
       connection,
       lockMs,
+      takesReports: !queue.queue_mode.startsWith('KAFKA'),
       isFifo: queue.queue_mode === 'FIFO',
       maxAttempts: queue.max_attempts,
       acknowledgements: acknowledgements(connection, this.#groupPath, lockMs),
@@ -288,7 +289,7 @@ export class Worker<Body = unknown> extends EventEmitter<WorkerEvents<Body>> {
       }
       const { timeoutMs } = this.#options
       const result = this.#inContext(this.#work, lock.job)
-      await (timeoutMs === undefined ? result : this.#limit(lock, result, wholeMs(timeoutMs)))
+      lock.keepResult(await (timeoutMs === undefined ? result : this.#limit(lock, result, wholeMs(timeoutMs))))
       return SUCCESS
     } catch (error) {
       const isInterrupted = lock.job.signal.aborted && !(error instanceof TimeLimitError)
@@ -299,14 +300,16 @@ export class Worker<Body = unknown> extends EventEmitter<WorkerEvents<Body>> {
   }
 
   /** After its signal, a function may return without having done its job, so that is a failure too. */
-  async #limit(lock: Lock<Body>, result: unknown, limitMs: number): Promise<void> {
+  async #limit(lock: Lock<Body>, result: unknown, limitMs: number): Promise<unknown> {
     let check = () => {}
     const isUp = new Promise<true>((resolve) => {
       check = () => nowMs() - lock.startedAtMs >= limitMs && resolve(true)
     })
     this.#limited.add(check)
-    const ended = Promise.resolve(result).then(() => false)
-    if (!(await Promise.race([ended, isUp]).finally(() => this.#limited.delete(check)))) return
+    // Some thenables, such as a database's query, run again each time that they are awaited.
+    const returned = Promise.resolve(result)
+    const ended = returned.then(() => false)
+    if (!(await Promise.race([ended, isUp]).finally(() => this.#limited.delete(check)))) return returned
     const error = new TimeLimitError(`The job has exceeded its time limit of ${limitMs} ms`)
     lock.interrupt(error)
     await within(INTERRUPTION_MS, Promise.allSettled([ended]))

@@ -11,6 +11,8 @@ export interface Subject {
   send(body: object, at: number): Promise<string>
   /** Starts a worker. `onDone` is called for each confirmed completion, with the job's id. */
   work(concurrency: number, onDone: (id: string) => void): void
+  /** Sends a job, and resolves to its result. */
+  call(body: object): Promise<unknown>
   /** Deletes the queue. */
   remove(): Promise<void>
 }

@@ -3,8 +3,9 @@
 import type { Case } from './case.ts'
 import { plain } from './cases/plain.ts'
 import { priorities, urgent } from './cases/priorities.ts'
+import { sendUntilWait, withResults } from './cases/results.ts'
 
-export const CASES: readonly Case[] = [plain, priorities, urgent]
+export const CASES: readonly Case[] = [plain, priorities, urgent, withResults, sendUntilWait]
 
 export function caseNamed(name: string): Case {
   const found = CASES.find((one) => one.name === name)

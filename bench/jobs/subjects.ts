@@ -53,6 +53,7 @@ export async function throughLibrary(of: Case): Promise<Subject> {
       new Worker(NAME, async () => of.result, { concurrency })
         .on('completed', ({ id }) => onDone(id))
         .on('error', onError),
+    call: async (body) => queue.wait(await queue.send(body)),
     remove,
   }
 }
@@ -78,6 +79,7 @@ export async function throughRest(of: Case): Promise<Subject> {
     work: (concurrency, onDone) => {
       for (let count = 0; count < Math.min(concurrency, REST_LOOPS); count++) loop(concurrency, onDone).catch(onError)
     },
+    call: async (body) => (await rest('GET', `${GROUP}/jobs/${await send(body, 0)}/wait`)).result,
     remove,
   }
 }
@@ -87,12 +89,17 @@ export function throughBullmq({ result, bullmq }: Case, modules: string, port: n
   const peer = createRequire(`${modules}/`)('bullmq')
   const connection = { host: '127.0.0.1', port }
   const queue = new peer.Queue(NAME, { connection, defaultJobOptions: { removeOnComplete: result === undefined } })
+  let events: unknown
   return {
     send: async (body, at) => (await queue.add('job', body, bullmq?.jobOptions?.(at))).id,
     work: (concurrency, onDone) =>
       new peer.Worker(NAME, async () => result, { connection, concurrency, ...bullmq?.workerOptions })
         .on('completed', ({ id }: { id: string }) => onDone(id))
         .on('error', onError),
-    remove: async () => void (await (await queue.client).flushall()),
+    call: async (body) => {
+      events ??= new peer.QueueEvents(NAME, { connection, lastEventId: '0' })
+      return (await queue.add('job', body)).waitUntilFinished(events)
+    },
+    remove: () => queue.obliterate({ force: true }),
   }
 }

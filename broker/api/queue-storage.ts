@@ -3,6 +3,8 @@
 export interface QueueStorage {
   /** In bytes, from a new measurement. */
   usedBy(projectId: string): Promise<number>
+  /** By the last measurement. */
+  hasRoomForResults(projectId: string): boolean
   /** By project id, the used share of the quota where it is nearly full. Measures if the last result is older. */
   nearlyFull(maxAgeMs: number): Promise<ReadonlyMap<string, number>>
 }

@@ -19,6 +19,7 @@ import type { Cancellation } from '../delivery/cancel/cancellation.ts'
 import type { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import type { Delay } from '../delivery/delay/delay.ts'
 import type { Jobs } from '../delivery/jobs/jobs.ts'
+import type { Results } from '../delivery/results/results.ts'
 import type { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
 import type { ExpiryWatch } from '../delivery/share/expiry/expiry-watch.ts'
 import type { SharePartitions } from '../delivery/share/share-partitions.ts'
@@ -70,12 +71,15 @@ export { type BatchCheck, type SchemaSource, SchemasUnavailable } from '../data/
 export type { Outcome as UniqueOutcome } from '../delivery/deduplication/calls.ts'
 export { fingerprintOf, requestTagOf } from '../delivery/deduplication/signed-id.ts'
 export { MAX_CLOCK_SKEW_MS, MAX_ID_SIZE, messageIdOf, storedId, timeOfId } from '../delivery/jobs/message-id.ts'
+export { encodeResult, type JobResult, MAX_RESULT_SIZE } from '../delivery/results/format.ts'
+export { MAX_PROGRESS_SIZE } from '../delivery/results/progress.ts'
+export { DELAYED } from '../delivery/results/watches.ts'
 export { MAX_LISTED_KEYS } from '../delivery/sessionless/calls.ts'
 export { isRetrying } from '../delivery/sessionless/describe-in-flight.ts'
 export { holderOf } from '../delivery/sessionless/holders.ts'
 export { faultTextsOf } from '../metadata/broker-health.ts'
 export { automaticMoves, brokerAnnotations } from '../metadata/controller-annotations.ts'
-export { awaitsUpgrade, isMilena, runsWithout } from '../metadata/features.ts'
+export { awaitsUpgrade, isMilena, runsWithout, supports } from '../metadata/features.ts'
 export { scramKey } from '../metadata/keyed-records.ts'
 export { mirrorOf } from '../metadata/mirrored-topics.ts'
 export { isDownloading, isUnconfirmed } from '../metadata/restore-progress.ts'
@@ -148,6 +152,7 @@ export interface ServicePort {
   /** Cancels messages by their ids, and lists the cancelled offsets. */
   readonly cancellation: Cancellation
   readonly jobs: Jobs
+  readonly results: Results
   /** Gives the settings that are in force for a share group, and appends a batch exactly once. */
   readonly shares: Pick<SharePartitions, 'settingsOf' | 'setQueueLock' | 'copySender'>
   /** Reads a share group's stored progress in a partition. */

@@ -30,6 +30,7 @@ import type { Cancellation } from '../delivery/cancel/cancellation.ts'
 import type { Deduplication } from '../delivery/deduplication/deduplication.ts'
 import type { Delay } from '../delivery/delay/delay.ts'
 import type { Jobs } from '../delivery/jobs/jobs.ts'
+import type { Results } from '../delivery/results/results.ts'
 import type { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
 import type { ExpiryWatch } from '../delivery/share/expiry/expiry-watch.ts'
 import type { SharePartitions } from '../delivery/share/share-partitions.ts'
@@ -148,6 +149,7 @@ export interface Services extends ControlServices {
   readonly sessionless: SessionlessDelivery
   readonly cancellation: Cancellation
   readonly jobs: Jobs
+  readonly results: Results
   /** Writes records that did not come in a Produce request. */
   readonly producer: BrokerProducer
   readonly deduplication: Deduplication

@@ -23,6 +23,9 @@ import { Delay } from '../delivery/delay/delay.ts'
 import { IdIndexer } from '../delivery/jobs/id-indexer.ts'
 import { IdSearch } from '../delivery/jobs/id-search.ts'
 import { Jobs } from '../delivery/jobs/jobs.ts'
+import { Progress } from '../delivery/results/progress.ts'
+import { ResultWriter } from '../delivery/results/result-writer.ts'
+import { Results } from '../delivery/results/results.ts'
 import { SessionlessDelivery } from '../delivery/sessionless/sessionless-delivery.ts'
 import { createSharePartitions } from '../delivery/share/share-services.ts'
 import { GroupStalls } from '../metrics/group-stalls.ts'
@@ -71,7 +74,10 @@ export function createServices(
   replication.expiryWatch.shares = shares
   const followerMemory = new MemoryBudget(FOLLOWER_FETCH_MEMORY)
   shutdownHooks.push(() => shares.close())
+  const resultWriter = new ResultWriter({ host, copySender: shares.copySender, encryption })
   const sessionless = new SessionlessDelivery({
+    resultWriter,
+    progress: new Progress(),
     host,
     config,
     nodeId,
@@ -102,6 +108,8 @@ export function createServices(
   const jobParts = { host, metadata, replicas, calls, shares, delay, partitions, search: new IdSearch(host) }
   const idIndexer = new IdIndexer(jobParts)
   shutdownHooks.push(() => idIndexer.stop())
+  const results = new Results(jobParts, nodeId, resultWriter)
+  shutdownHooks.push(() => results.close())
   const services: Services = {
     ...controlServices,
     ...producing,
@@ -135,6 +143,7 @@ export function createServices(
     delay,
     cancellation: new Cancellation(jobParts),
     jobs: new Jobs(jobParts),
+    results,
     mirrors: new MirrorsOnDemand(),
     problems: new Problems({ host, nodeId, metadata, privateCalls: calls }),
     storageLimit,

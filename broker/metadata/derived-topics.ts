@@ -27,6 +27,9 @@ export const isQueueGroup = (name: string): boolean => QUEUE_GROUP.test(name)
 /** A queue's topic, or that of a group's dead letters. Their groups get no record that is past the retention. */
 export const hasExpiringRecords = (topic: string): boolean => isQueueTopic(topic) || isQueueGroup(topic)
 
+/** The topic of a group's results. It exists from the group's first result on. */
+export const resultsName = (groupId: string): string => `job-results.${groupId}`
+
 export function inletName(topic: string): string {
   return topic + INLET_SUFFIX
 }

@@ -85,6 +85,7 @@ export const RESTORE_FEATURE: Feature = { name: 'milena.unfinished.restore', min
  * a peer that lacks it responds with UNKNOWN_CALL.
  */
 const CAPABILITIES = {
+  jobResults: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   signedProofs: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   validationContexts: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   userLinks: { release: '0.9', feature: MILENA_FEATURE, level: 6 },

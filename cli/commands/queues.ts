@@ -14,6 +14,7 @@ import { registerMaintenance } from './queues/maintenance.ts'
 import { registerReceive } from './queues/receive.ts'
 import { registerSchedules } from './queues/schedules.ts'
 import { registerSend } from './queues/send.ts'
+import { registerWait } from './queues/wait.ts'
 
 export function register(queues: Command, context: Context): void {
   examples(
@@ -30,6 +31,7 @@ export function register(queues: Command, context: Context): void {
   registerReceive(queues, context)
   registerAck(queues, context)
   registerJobs(queues, context)
+  registerWait(queues, context)
   registerControl(queues, context)
   registerInspection(queues, context)
   registerDeadLetters(queues, context)

@@ -25,6 +25,7 @@ export const OPERATIONS: Readonly<Record<string, Readonly<Record<string, string>
   Jobs: {
     getJob: `GET ${QUEUE}/jobs/{job_id}`,
     listJobs: `GET ${GROUP}/jobs`,
+    waitForJob: `GET ${GROUP}/jobs/{job_id}/wait`,
     retryJobs: `POST ${GROUP}/jobs/retry`,
   },
   Queues: {

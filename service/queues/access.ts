@@ -4,7 +4,7 @@
 import { Access, type Denial, type Requester, type ServicePort } from '../../broker/api/service-port.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { CommonError } from '../errors.ts'
-import { type Group, type Queue, topicOf } from './definition.ts'
+import { type Group, type Queue, resultsOf, topicOf } from './definition.ts'
 import { QueueError, unknownGroup, unknownQueue } from './errors.ts'
 import { ACTIONS, type Action, effectOf, isVisibleTo, kafkaResource } from './policies.ts'
 import type { QueueStore } from './store.ts'
@@ -67,7 +67,7 @@ export class QueueAccess {
       }
       for (const group of queue.groups) {
         if (isShown && this.allows(caller, 'GetGroups', queue, group)) continue
-        ids.add(group.id).add(group.deadLetters ?? group.id)
+        for (const id of [group.id, group.deadLetters, resultsOf(group)]) if (id !== null) ids.add(id)
         names.add(`${queue.id}/${group.name}`).add(`${queue.name}/${group.name}`)
       }
     }

@@ -1,5 +1,6 @@
 // Ends or renews the locks of a group's messages or dead letters, by their handles.
 
+import { encodeResult, type JobResult } from '../../broker/api/service-port.ts'
 import { OUTCOME, type Settlement, type Subscription } from '../../broker/delivery/sessionless/calls.ts'
 import { MAX_RETRY_DELAY_MS } from '../../protocol/records/queue-headers.ts'
 import { MAX_LOCK_DURATION_MS } from '../../protocol/share-record-state.ts'
@@ -14,6 +15,8 @@ import { checkDuration, deadLettersOf, messagesOf } from './delivery.ts'
 import { QueueError } from './errors.ts'
 import { decodeHandles, HANDLE_KEY, type Handle } from './handles.ts'
 import { outlastingRetention } from './postponements.ts'
+import { admitResults, hasReport, resultRefusal } from './results/admission.ts'
+import { resultIndexOf } from './results/read.ts'
 import { settingsOf } from './settings.ts'
 
 /** In bytes. A longer reason is cut, because refusing it would lose the failure. */
@@ -24,11 +27,11 @@ export type Acknowledgement = {
   /** Unless the queue is FIFO, the handle stays valid when the message is received again. For `acknowledgeEach`. */
   readonly followsMessage?: boolean
 } & (
-  | { readonly status: 'success' }
+  | { readonly status: 'success'; readonly result?: JobResult | undefined }
   /** Without `delayMs` the queue's back-off applies. */
   | { readonly status: 'fail'; readonly delayMs?: number | undefined; readonly reason?: string | undefined }
   /** The lock then ends after this time, by default that of the receive. The handle stays valid. */
-  | { readonly status: 'renew'; readonly lockDurationMs?: number | undefined }
+  | { readonly status: 'renew'; readonly lockDurationMs?: number | undefined; readonly progress?: string | undefined }
   /** The message becomes a dead letter, whatever attempts it has left. */
   | { readonly status: 'reject'; readonly reason?: string | undefined }
   /** The message is available again, at once or after `delayMs`, and has not used an attempt. */
@@ -75,8 +78,13 @@ export async function acknowledge(
     if (action === 'AckDeadLetters') throw invalid('A dead letter cannot be rejected.')
     if (found.queue.maxConsumeCount === null) throw new QueueError('dead-letters-disabled')
   }
+  if (entries.some(hasReport)) {
+    const refusal =
+      action === 'AckMessages' ? resultRefusal(context, found) : 'A dead letter has no result or progress.'
+    if (refusal !== null) throw invalid(refusal)
+  }
   const handles = handlesOf(context, entries)
-  const resolved = resolve(found.queue, expected, handles, entries)
+  const resolved = resolve(found.queue, expected, handles, await admitResults(context, found, entries))
   const places = [...entries.keys()]
   const single = places.filter((at) => !isOrdered(entries[at]!))
   const singleOutcomes =
@@ -177,8 +185,11 @@ export async function acknowledgeEach(
   return outcomes
 }
 
-/** After `no-dead-letters`, which refuses a rejection or a postponement, the message is still locked. */
-export type RepeatableOutcome = AcknowledgementOutcome | 'no-dead-letters'
+/**
+ * `no-dead-letters` refuses a rejection or a postponement, and `no-results` an entry with a result or progress. The
+ * message is then still locked.
+ */
+export type RepeatableOutcome = AcknowledgementOutcome | 'no-dead-letters' | 'no-results'
 
 /**
  * As `acknowledgeEach`, for a worker that repeats an entry whose response was lost. A success is `done` whenever its
@@ -194,14 +205,18 @@ export async function acknowledgeRepeatably(
   const refused = await refusedPostponements(context, found, entries)
   const isRefused = (entry: Acknowledgement) =>
     refused.includes(entry) || (entry.status === 'reject' && found.queue.maxConsumeCount === null)
+  const refusesReports = entries.some(hasReport) && resultRefusal(context, found) !== null
   const allowed = entries
-    .filter((entry) => !isRefused(entry))
+    .filter((entry) => !isRefused(entry) && !(refusesReports && hasReport(entry)))
     .map((entry) =>
-      entry.status === 'success' ? { handle: entry.handle, status: entry.status, followsMessage: true } : entry,
+      entry.status === 'success'
+        ? { handle: entry.handle, status: entry.status, result: entry.result, followsMessage: true }
+        : entry,
     )
-  const outcomes = (await acknowledgeEach(context, caller, ids, allowed)).values()
+  const outcomes = (await acknowledgeEach(context, caller, ids, await admitResults(context, found, allowed))).values()
   return entries.map((entry) => {
     if (isRefused(entry)) return 'no-dead-letters'
+    if (refusesReports && hasReport(entry)) return 'no-results'
     const outcome = outcomes.next().value!
     return outcome === 'not-in-flight' && entry.status === 'success' ? 'done' : outcome
   })
@@ -236,6 +251,10 @@ function settlementOf(queue: Queue, { lock, lockDurationMs }: Handle, entry: Ack
   const followsRecord = entry.followsMessage
   switch (entry.status) {
     case 'success': {
+      if (entry.result !== undefined) {
+        const result = { result: encodeResult(entry.result), resultIndex: resultIndexOf(queue, lock.partition) }
+        return { ...lock, ...result, followsRecord, status: 'success' }
+      }
       // Spreading the lock would cost several times as much, for each message.
       const { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs } = lock
       return { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs, followsRecord, status: 'success' }
@@ -243,7 +262,7 @@ function settlementOf(queue: Queue, { lock, lockDurationMs }: Handle, entry: Ack
     case 'renew': {
       const renewalMs = entry.lockDurationMs ?? lockDurationMs ?? settingsOf(queue).lockDurationMs
       checkDuration('A lock', renewalMs, MAX_LOCK_DURATION_MS)
-      return { ...lock, followsRecord, status: 'renew', renewalMs }
+      return { ...lock, followsRecord, status: 'renew', renewalMs, progress: entry.progress }
     }
     case 'release':
       checkDuration('A postponement', entry.delayMs, MAX_RETRY_DELAY_MS)

@@ -4,9 +4,11 @@
 //   queue           topic k-PROJECT-QUEUE, and an inlet for delayed messages
 //   group           share group g-UUID
 //   dead letters    topic dlq.g-UUID, read by the share group of the same name
+//   results         topic job-results.g-UUID
 
 import type { BrokerConfig } from '../../broker/api/service-port.ts'
 import { catalogKind } from '../../broker/coordinator/catalog/entries.ts'
+import { resultsName } from '../../broker/metadata/derived-topics.ts'
 import type { QueueDownload } from '../../protocol/backups.ts'
 import type { StoredSettings } from './settings.ts'
 
@@ -32,6 +34,8 @@ export interface Group {
   readonly isUnlabelled?: boolean
   /** The name of the topic, and of the share group that reads it. null: the queue has no dead letters. */
   readonly deadLetters: string | null
+  /** Absent until a worker reports the first result. */
+  readonly hasResults?: true
   /** The version of the queue that has to be applied before the group is used. */
   readonly version: number
 }
@@ -95,6 +99,9 @@ export const QUEUES = catalogKind<Queue>('queue')
 export const QUEUE_STATUSES = catalogKind<QueueStatus>('queue-status')
 
 export const topicOf = ({ projectId, id }: Queue): string => `k-${projectId}-${id}`
+
+/** null until the group has a result. */
+export const resultsOf = ({ id, hasResults }: Group): string | null => (hasResults ? resultsName(id) : null)
 
 /** `topic` is that of a queue, so it ends with a UUID. */
 export const queueIdOf = (topic: string): string => topic.slice(-36)

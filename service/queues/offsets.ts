@@ -17,21 +17,26 @@ const TIMEOUT_MS = 5000
 const DELETION_TIMEOUT_MS = 15_000
 
 /** By partition. For a time after a partition's last message the offset is -1. Throws ServiceError. */
-export async function offsetsAt({ localClient }: QueueNode, topic: TopicImage, time: number): Promise<number[]> {
-  const offsets = topic.partitions.map(() => -1)
+export async function offsetsAt(node: QueueNode, topic: TopicImage, time: number): Promise<number[]> {
+  return (await placesAt(node, topic, time)).map(({ offset }) => offset)
+}
+
+/** As `offsetsAt`, with the timestamps of the messages that a search by time has found. */
+export async function placesAt({ localClient }: QueueNode, topic: TopicImage, time: number) {
+  const places = topic.partitions.map(() => ({ offset: -1, timestamp: -1 }))
   const byLeader = Map.groupBy(topic.partitions.keys(), (index) => topic.partitions[index]!.leader)
   const requests = Array.from(byLeader, async ([leaderId, indexes]) => {
     const partitions = indexes.map((partitionIndex) => ({ partitionIndex, timestamp: BigInt(time) }))
     const request = { replicaId: CONSUMER, timeoutMs: TIMEOUT_MS, topics: [{ name: topic.name, partitions }] }
     const response = await localClient.toBroker(BROKER, leaderId, 'ListOffsets', request)
     if (response === null) throw kafkaFailure('The offsets cannot be read', ErrorCode.LEADER_NOT_AVAILABLE)
-    for (const { partitionIndex, errorCode, offset } of response.topics.flatMap((one) => one.partitions)) {
+    for (const { partitionIndex, errorCode, offset, timestamp } of response.topics.flatMap((one) => one.partitions)) {
       if (errorCode !== ErrorCode.NONE) throw kafkaFailure('The offsets cannot be read', errorCode)
-      offsets[partitionIndex] = Number(offset)
+      places[partitionIndex] = { offset: Number(offset), timestamp: Number(timestamp) }
     }
   })
   await Promise.all(requests)
-  return offsets
+  return places
 }
 
 /** Resolves to an error code once the records of the partition below `endOffset` are gone for good. */

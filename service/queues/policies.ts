@@ -3,9 +3,9 @@
 
 import type { Operation } from '../../protocol/acl.ts'
 import type { Role } from '../caller.ts'
-import { type Group, type Policy, type Queue, topicOf } from './definition.ts'
+import { type Group, type Policy, type Queue, resultsOf, topicOf } from './definition.ts'
 
-export type Resource = 'topic' | 'group' | 'deadLetterTopic' | 'deadLetterGroup'
+export type Resource = 'topic' | 'group' | 'deadLetterTopic' | 'deadLetterGroup' | 'resultTopic'
 export type KafkaRight = readonly [Operation, Resource]
 
 interface ActionRow {
@@ -89,8 +89,11 @@ function namesActor({ subjects }: Policy, { userId, projectId }: Actor): boolean
   return subjects.some((one) => one === EVERYBODY || one === `user:${userId}` || one === `project:${projectId}`)
 }
 
-/** null if the resource belongs to a group and none is given, or to dead letters and there are none. */
+/** null if the resource belongs to a group and none is given, or to dead letters or results that it lacks. */
 export function kafkaResource(resource: Resource, queue: Queue, group: Group | undefined) {
+  const results = resource === 'resultTopic' && group !== undefined ? resultsOf(group) : null
+  if (resource === 'resultTopic')
+    return results === null ? null : { resourceType: 'topic' as const, resourceName: results }
   const resourceName = resource === 'topic' ? topicOf(queue) : resource === 'group' ? group?.id : group?.deadLetters
   const resourceType = resource === 'topic' || resource === 'deadLetterTopic' ? ('topic' as const) : ('group' as const)
   return resourceName == null ? null : { resourceType, resourceName }

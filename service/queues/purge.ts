@@ -13,6 +13,7 @@ import { topicOf } from './definition.ts'
 import { kafkaFailure } from './errors.ts'
 import { isUnused } from './inspect/delivery-state.ts'
 import { deleteBefore, END, offsetsAt } from './offsets.ts'
+import { resultLogs } from './retention/readers.ts'
 
 const RETRY = { firstMs: 10, maxMs: 500 }
 /** For one topic. A change of leader takes less. */
@@ -36,7 +37,17 @@ export async function purgeQueue(context: QueueContext, caller: ProjectCaller, q
       return codes.find((code) => code !== ErrorCode.NONE) ?? (await deleteBefore(context, name, partition, endOffset))
     }
   // Otherwise a message that is sent again would be dropped as the duplicate of one that is gone.
-  await context.store.update(caller, queueId, (next) => ({ ...next, purgeCount: (next.purgeCount ?? 0) + 1 }))
+  const latest = await context.store.update(caller, queueId, (next) => ({
+    ...next,
+    purgeCount: (next.purgeCount ?? 0) + 1,
+  }))
+  // These results are of jobs that the purge deletes. Those of jobs that it misses have to stay.
+  const resultEnds = new Map<string, number[]>()
+  for (const { topic } of resultLogs(latest)) {
+    await persistently(context, caller, async () =>
+      resultEnds.set(topic, await offsetsAt(context, topicImage(context, topic), END)),
+    )
+  }
   // The topics are emptied in the order in which messages pass through them, so that none slips from one into the next.
   if (!isKafkaMode(queue.mode)) {
     await empty(context, caller, inletName(topicOf(queue)), (...partition) => services.delay.discard(...partition))
@@ -47,6 +58,7 @@ export async function purgeQueue(context: QueueContext, caller: ProjectCaller, q
     await access.whenReady(queue, group)
     if (group.deadLetters !== null) await empty(context, caller, group.deadLetters, deleteFor([group.deadLetters]))
   }
+  for (const [topic, ends] of resultEnds) await empty(context, caller, topic, deleteFor([]), ends)
 }
 
 /** Keeps a group from counting the purged messages as expired. Resolves to an error code. */
@@ -57,13 +69,19 @@ async function exempt({ services }: QueueContext, request: ExemptRequest): Promi
   return await services.sessionless.exempt(request)
 }
 
-async function empty(context: QueueContext, caller: ProjectCaller, name: string, deletion: Deletion): Promise<void> {
+function persistently(context: QueueContext, caller: ProjectCaller, step: () => Promise<unknown>): Promise<unknown> {
   const { host } = context.services
   const deadlineMs = host.clock.monotonic() + TIME_LIMIT_MS
   const isRetried = (error: unknown) => error instanceof CommonError && error.reason === 'unavailable'
-  await retry(host, { ...RETRY, deadlineMs, isRetried }, async (isRetry) => {
+  return retry(host, { ...RETRY, deadlineMs, isRetried }, (isRetry) => {
     if (isRetry) caller.confirm()
-    const ends = await offsetsAt(context, topicImage(context, name), END)
+    return step()
+  })
+}
+
+async function empty(context: QueueContext, caller: ProjectCaller, name: string, deletion: Deletion, upTo?: number[]) {
+  await persistently(context, caller, async () => {
+    const ends = upTo ?? (await offsetsAt(context, topicImage(context, name), END))
     caller.confirm()
     // An earlier purge may have failed before it was durable, so only a log that was never written is left out.
     const codes = await Promise.all(ends.map((end, index) => (end > 0 ? deletion(name, index, end) : ErrorCode.NONE)))

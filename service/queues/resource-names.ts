@@ -1,7 +1,7 @@
 // Leads from the names of topics and groups, which are made of ids, back to the queues that they belong to.
 
 import type { Catalog, ServicePort } from '../../broker/api/service-port.ts'
-import { inletName } from '../../broker/metadata/derived-topics.ts'
+import { inletName, resultsName } from '../../broker/metadata/derived-topics.ts'
 import { NAME_QUEUES, NameQueuesRequest, NameQueuesResponse } from '../../protocol/messages/cluster/name-queues.ts'
 import { owningGroup } from '../../protocol/subscribers.ts'
 import { PROJECTS } from '../identity/user-store.ts'
@@ -11,7 +11,7 @@ export interface QueuePart {
   readonly queue: Queue
   /** The name of the queue's group; null for the topics of the whole queue. */
   readonly group: string | null
-  readonly purpose: 'delayed' | 'dead letters' | null
+  readonly purpose: 'delayed' | 'dead letters' | 'results' | null
 }
 
 /** As the catalog is now, including deleted queues and groups whose resources may still exist. */
@@ -25,6 +25,7 @@ export class QueueParts {
       this.#topics.set(inletName(topicOf(queue)), { queue, group: null, purpose: 'delayed' })
       for (const { id, name: group, deadLetters } of [...queue.groups, ...queue.deletedGroups]) {
         this.#groups.set(id, { queue, group, purpose: null })
+        this.#topics.set(resultsName(id), { queue, group, purpose: 'results' })
         if (deadLetters === null) continue
         const part: QueuePart = { queue, group, purpose: 'dead letters' }
         this.#groups.set(deadLetters, part)

@@ -1,6 +1,6 @@
-// milena.queues.max.bytes.per.project: the limit for the logs of a project's queues, with their delayed messages and
-// dead letters. One replica of each partition counts, with its records in tiered storage, and its leader refuses
-// batches. No unfinished message is deleted.
+// milena.queues.max.bytes.per.project: the limit for the logs of a project's queues, with their delayed messages,
+// dead letters and results. One replica of each partition counts, with its records in tiered storage, and its leader
+// refuses batches. No unfinished message is deleted.
 //
 // A node adds the batches that it admits to its last measurement, for which it asks all brokers. It measures once an
 // interval while batches arrive or a project is full, so the quota can be exceeded by what others admit within one.
@@ -15,7 +15,7 @@ import {
   type ReplicaManager,
   type TopicQuota,
 } from '../../broker/api/service-port.ts'
-import { inletName } from '../../broker/metadata/derived-topics.ts'
+import { inletName, resultsName } from '../../broker/metadata/derived-topics.ts'
 import type { MetadataImage } from '../../broker/metadata/image.ts'
 import type { Host, Timer } from '../../host/host.ts'
 import { RateLimitedLog } from '../../host/logging/rate-limited-log.ts'
@@ -51,7 +51,7 @@ export interface StorageQuotaOptions {
 
 interface Owner {
   readonly projectId: string
-  readonly isDeadLetters: boolean
+  readonly holds: 'messages' | 'dead letters' | 'results'
 }
 
 /** Bytes by project id. */
@@ -90,10 +90,17 @@ export class StorageQuota implements TopicQuota, QueueStorage {
     if (this.#ageMs >= INTERVAL_MS) void this.#measure()
     const quota = this.#quota
     const used = this.#sizes.get(owner.projectId) ?? 0
-    if (used >= (owner.isDeadLetters ? this.#deadLetterLimit : quota)) return this.#refuse(owner.projectId)
+    const limit = owner.holds === 'messages' ? quota : this.#deadLetterLimit
+    // Results have passed `hasRoomForResults`, or else only say that there was no room.
+    if (used >= limit && owner.holds !== 'results') return this.#refuse(owner.projectId)
     this.#sizes.set(owner.projectId, used + size)
     if (used < quota && used + size >= quota) void this.#measure()
     return null
+  }
+
+  hasRoomForResults(projectId: string): boolean {
+    if (this.#ageMs >= INTERVAL_MS) void this.#measure()
+    return (this.#sizes.get(projectId) ?? 0) < this.#deadLetterLimit
   }
 
   async usedBy(projectId: string): Promise<number> {
@@ -195,10 +202,11 @@ export class StorageQuota implements TopicQuota, QueueStorage {
     const owners = new Map<string, Owner>()
     for (const { value: queue } of this.#options.catalog.list(QUEUES)) {
       if (queue.isDeleted) continue
-      const owner = { projectId: queue.projectId, isDeadLetters: false }
+      const owner: Owner = { projectId: queue.projectId, holds: 'messages' }
       owners.set(topicOf(queue), owner).set(inletName(topicOf(queue)), owner)
-      for (const { deadLetters } of queue.groups) {
-        if (deadLetters !== null) owners.set(deadLetters, { ...owner, isDeadLetters: true })
+      for (const { id, deadLetters } of queue.groups) {
+        if (deadLetters !== null) owners.set(deadLetters, { ...owner, holds: 'dead letters' })
+        owners.set(resultsName(id), { ...owner, holds: 'results' })
       }
     }
     this.#owners = owners

@@ -16,6 +16,8 @@ const MIB = 1024 * 1024
 const POOLS = {
   requests: { what: 'requests in progress', capacity: (connections) => 0.75 * connections },
   polls: { what: 'waiting requests', capacity: (connections) => 0.6 * connections },
+  // They are no polls, or their callers could keep the workers from getting the jobs.
+  job_waits: { what: 'waits for jobs', capacity: (connections) => 0.1 * connections },
   // Each of these asks its instance four times a second.
   instance_polls: { what: 'waiting requests', capacity: (connections) => Math.min(2000, 0.6 * connections) },
   password_checks: { what: 'password checks', capacity: (connections) => Math.min(256, connections / 8) },

@@ -22,6 +22,7 @@ const EVIDENCE = {
   retries: 'records',
   compacted: 'compactions',
   groups: 'memberCommits',
+  results: 'results',
 }
 
 const HOMES = ['voters', 'oneController', 'voters', 'threeEtcds', 'voters']

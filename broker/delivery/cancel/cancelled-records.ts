@@ -36,6 +36,8 @@ export interface CancelledParts {
   readonly allowsCancelling: (topic: string) => boolean
 }
 
+type Waiter = { onShareProgress(): void }
+
 export class CancelledRecords {
   readonly leaderEpoch: number
   /** Ascending. */
@@ -44,6 +46,7 @@ export class CancelledRecords {
   readonly #partition: Partition
   readonly #memory: PoolHolder
   readonly #unsaved: number[] = []
+  readonly #waiters = new Set<Waiter>()
   #savedCount = 0
   /** As loaded. The coordinator would ignore the count of a write with a lower one. */
   #startOffset = 0
@@ -120,6 +123,16 @@ export class CancelledRecords {
       return isSaved
     })
     this.#saving = saving
+    for (const waiter of this.#waiters) waiter.onShareProgress()
+  }
+
+  /** The waiter is told of each cancellation. */
+  addWaiter(waiter: Waiter): void {
+    this.#waiters.add(waiter)
+  }
+
+  removeWaiter(waiter: Waiter): void {
+    this.#waiters.delete(waiter)
   }
 
   #indexFrom(offset: number): number {

@@ -31,7 +31,7 @@ export class CopySender {
   }
 
   /** Resolves to a token, which may be NO_TOKEN, or to an error code. */
-  async issue(copy: Copy): Promise<string | number> {
+  async issue(copy: Pick<Copy, 'topic' | 'index'>): Promise<string | number> {
     const place = this.#placeOf(copy)
     const response = await this.#call(place, IssueToken, place)
     if (response === UNKNOWN_CALL) return NO_TOKEN
@@ -65,7 +65,7 @@ export class CopySender {
     }
   }
 
-  #placeOf({ topic, index }: Copy) {
+  #placeOf({ topic, index }: Pick<Copy, 'topic' | 'index'>) {
     return { topicId: this.#parts.metadata.image.topics.byName(topic)?.id ?? '', index }
   }
 

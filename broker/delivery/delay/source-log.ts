@@ -44,12 +44,20 @@ export function scan(partition: Partition, from: number, end: number, visit: Vis
 }
 
 /** Copies of the records, in the order of `offsets`. Those that retention or compaction has removed are left out. */
-export async function recordsAt(
+export const recordsAt = (
   partition: Partition,
   offsets: readonly number[],
   nextTurn: NextTurn,
-): Promise<SourceRecord[]> {
-  const found = new Map<number, SourceRecord | null>(offsets.map((offset) => [offset, null]))
+): Promise<SourceRecord[]> => takeAt(partition, offsets, nextTurn, copyOf)
+
+/** As `recordsAt`, with what `take` makes of each record, whose bytes it must not keep. */
+export async function takeAt<Taken>(
+  partition: Partition,
+  offsets: readonly number[],
+  nextTurn: NextTurn,
+  take: (...visited: Parameters<Visit>) => Taken,
+): Promise<Taken[]> {
+  const found = new Map<number, Taken | null>(offsets.map((offset) => [offset, null]))
   const sorted = offsets.toSorted((a, b) => a - b)
   const last = sorted.at(-1) ?? -1
   let readEnd = 0
@@ -64,7 +72,7 @@ export async function recordsAt(
     const range = { from: offset, size, end: partition.log.logEndOffset, isCommitted: false }
     readEnd = await read(partition, range, (batches, nextOffset) => {
       const walked = walk(batches, offset, null, (record, headers, recordSize) => {
-        if (found.has(record.offset)) found.set(record.offset, copyOf(record, headers, recordSize))
+        if (found.has(record.offset)) found.set(record.offset, take(record, headers, recordSize))
         return record.offset < last
       })
       walkedSize += walked.size

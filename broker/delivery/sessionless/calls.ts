@@ -96,12 +96,12 @@ export const NOT_GIVEN = -1
 export type Settlement = MessageLock & {
   /** Unless the group is FIFO, the entry applies also if another member has acquired the record since. */
   readonly followsRecord?: boolean | undefined
-} & (
-    | { readonly status: 'success' }
+} /** `result` is as in results/format.ts, and goes to the partition `resultIndex` of the group's results. */ & (
+    | { readonly status: 'success'; readonly result?: Uint8Array; readonly resultIndex?: number }
     /** In a queue group, `delayMs` replaces the back-off. */
     | { readonly status: 'fail'; readonly delayMs?: number | undefined; readonly reason?: string | undefined }
     /** The lock ends this long from now. */
-    | { readonly status: 'renew'; readonly renewalMs: number }
+    | { readonly status: 'renew'; readonly renewalMs: number; readonly progress?: string | undefined }
     /** The record becomes a dead letter. This and `release` are only for `acknowledgeEach`. */
     | { readonly status: 'reject'; readonly reason?: string | undefined }
     /** The record is available again, at once or after `delayMs`, and its delivery is not counted. */
@@ -116,6 +116,9 @@ const lockChange = {
   delayMs: int32(),
   reason: string(),
   followsRecord: bool(),
+  result: bytes({ tag: 0, nullable: true, default: null }),
+  resultIndex: int32({ tag: 1 }),
+  progress: string({ tag: 2 }),
 }
 export type LockChange = Body<typeof lockChange>
 
@@ -182,6 +185,10 @@ const inFlight = {
   }),
   /** As protocol/share-removals.ts encodes them. */
   removals: bytes({ tag: 0, nullable: true, default: null }),
+  /** The group has a topic for results. The caller's metadata may not have it yet, unlike that of a leader. */
+  hasResults: bool({ tag: 1 }),
+  /** What the holder of the query's first offset has reported; empty if nothing. */
+  progress: string({ tag: 2 }),
 }
 export type InFlight = Body<typeof inFlight>
 

@@ -3,13 +3,14 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ACQUIRED, ARCHIVING, AVAILABLE } from '../../../protocol/share-record-state.ts'
 import { encodeRemovals } from '../../../protocol/share-removals.ts'
+import { resultsName } from '../../metadata/derived-topics.ts'
 import { type InFlightRun, indexFrom } from '../share/in-flight/in-flight-run.ts'
 import { UNREADABLE } from '../share/share-partition.ts'
 import type { DescribeRequest, InFlight, InFlightCounts, RunQuery, Subscription } from './calls.ts'
 import type { LeaderContext } from './leader-context.ts'
 
 export function inFlightError(errorCode: number): InFlight {
-  return { errorCode, startOffset: -1, nextOffset: -1, runs: [], removals: null }
+  return { errorCode, startOffset: -1, nextOffset: -1, runs: [], removals: null, hasResults: false, progress: '' }
 }
 
 export async function describeInFlight(context: LeaderContext, request: DescribeRequest): Promise<InFlight> {
@@ -30,7 +31,10 @@ export async function describeInFlight(context: LeaderContext, request: Describe
       ? queryRuns(records.runs, request, toWallClock)
       : records.runs.map((run) => describeRun(run, toWallClock))
   const removals = share.removals === undefined ? null : encodeRemovals(share.removals)
-  return { errorCode: ErrorCode.NONE, startOffset: records.startOffset, nextOffset: records.nextOffset, runs, removals }
+  const hasResults = context.metadata.image.topics.byName(resultsName(request.groupId)) !== undefined
+  const progress = context.progress.of(share, request.firstOffset, records.runAt(request.firstOffset))
+  const { startOffset, nextOffset } = records
+  return { errorCode: ErrorCode.NONE, startOffset, nextOffset, runs, removals, hasResults, progress }
 }
 
 type Described = InFlight['runs'][number]

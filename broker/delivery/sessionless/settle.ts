@@ -4,8 +4,10 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { ACCEPT, ACQUIRED, ARCHIVING, AVAILABLE, REJECT, RELEASE } from '../../../protocol/share-record-state.ts'
+import type { Prepared } from '../results/result-writer.ts'
 import type { Acknowledgement } from '../share/in-flight/acknowledgement.ts'
 import { type InFlightRecords, MAX_VOLATILE_LOCK_MS } from '../share/in-flight/in-flight-records.ts'
+import { isFinishing } from '../share/in-flight/in-flight-run.ts'
 import type { SharePartition } from '../share/share-partition.ts'
 import { type ChangeRequest, type LockChange, NOT_GIVEN, OUTCOME, statusOf } from './calls.ts'
 import type { LeaderContext } from './leader-context.ts'
@@ -33,9 +35,13 @@ export async function settle(
   failureType: typeof RELEASE | typeof REJECT = RELEASE,
 ): Promise<{ outcomes: number[] }> {
   const { entries, isIndependent } = request
+  const withResults = entries.filter(({ result }) => result !== null)
+  // The bytes of a request are reused after the first await.
+  for (const entry of withResults) entry.result = new Uint8Array(entry.result!)
   const indexes = [...new Set(entries.map(({ partition }) => partition))]
   const longestMs = entries.reduce((max, { renewalMs, delayMs }) => Math.max(max, renewalMs, delayMs), 0)
   const opened = await Promise.all(indexes.map((index) => context.partitions.open(request, index, longestMs)))
+  const prepared = withResults.length === 0 ? null : await prepareResults(context, opened, withResults)
   const outcomes: number[] = []
   const changes = new Map<SharePartition, Changes>()
   const ended = indexes.map(() => new Set<number>())
@@ -45,6 +51,7 @@ export async function settle(
     const place = indexes.indexOf(partition)
     const share = opened[place]!
     if (typeof share === 'number' || share.records === null) return OUTCOME.UNAVAILABLE
+    if (entry.result !== null && !prepared?.has(share)) return OUTCOME.UNAVAILABLE
     // The earlier entry for this record may still fail.
     if (ended[place]!.has(offset)) return entry.followsRecord ? OUTCOME.UNAVAILABLE : OUTCOME.INVALID
     // This broker has been replaced as the leader, and does not know it yet.
@@ -67,9 +74,11 @@ export async function settle(
     const { acknowledged, relocked } = changesOf(changes, share)
     if (status === 'renew') {
       share.records.renew(offset, context.host.clock.monotonic() + renewalMs)
+      if (entry.progress !== '') context.progress.report(share, offset, memberId, entry.progress)
       relocked.push({ at, entry })
       return OUTCOME.CONFIRMED
     }
+    context.progress.forget(share, offset)
     ended[place]!.add(offset)
     if (status === 'success' && isStopped) {
       const dueAtMs = entry.delayMs > 0 ? context.host.clock.monotonic() + entry.delayMs : null
@@ -90,8 +99,56 @@ export async function settle(
     outcomes.push(outcome)
     isStopped ||= !isIndependent && outcome !== OUTCOME.CONFIRMED
   }
-  await Promise.all([...changes].flatMap(([share, ofShare]) => persist(share, ofShare, failureType, outcomes)))
+  const writes = [...changes].flatMap(([share, ofShare]) => [
+    persistResults(context, share, prepared?.get(share), ofShare, outcomes),
+    ...persist(share, ofShare, failureType, outcomes),
+  ])
+  await Promise.all(writes)
   return { outcomes }
+}
+
+/** Leaves out the partitions whose results cannot be stored at present. */
+async function prepareResults(
+  { resultWriter }: LeaderContext,
+  opened: readonly (SharePartition | number)[],
+  entries: readonly LockChange[],
+) {
+  const all = new Map<SharePartition, Prepared>()
+  const prepare = async (share: SharePartition) => {
+    const own = entries.filter(({ partition }) => partition === share.key.partition)
+    const prepared = own.length === 0 ? null : await resultWriter.prepare(share, own)
+    if (prepared !== null) all.set(share, prepared)
+  }
+  await Promise.all(opened.filter((share) => typeof share !== 'number').map(prepare))
+  return all
+}
+
+/** If any success has a result, it takes all successes out of `acknowledged`, and starts their write. */
+function persistResults(
+  { resultWriter }: LeaderContext,
+  share: SharePartition,
+  prepared: Prepared | undefined,
+  { acknowledged }: Changes,
+  outcomes: number[],
+): Promise<void> | null {
+  if (prepared === undefined) return null
+  const successes = [...acknowledged.values()].flat().filter(({ entry }) => entry.isSuccess)
+  if (!successes.some(({ entry }) => entry.result !== null && prepared.ids.has(entry.offset))) return null
+  for (const [memberId, applied] of acknowledged) {
+    acknowledged.set(
+      memberId,
+      applied.filter(({ entry }) => !entry.isSuccess),
+    )
+  }
+  return resultWriter
+    .store(
+      share,
+      prepared,
+      successes.map(({ entry }) => entry),
+    )
+    .then((errorCode) => {
+      if (errorCode !== ErrorCode.NONE) for (const { at } of successes) outcomes[at] = OUTCOME.UNAVAILABLE
+    })
 }
 
 function changesOf(changes: Map<SharePartition, Changes>, share: SharePartition): Changes {
@@ -141,7 +198,8 @@ function isLost(share: SharePartition, lock: LockChange): boolean {
 function isUndecided(share: SharePartition, records: InFlightRecords, lock: LockChange): boolean {
   const { offset, stateEpoch, leaderEpoch } = lock
   // A pending change may be rolled back, so nobody may be told that the record is gone.
-  if (lock.followsRecord && records.runAt(offset)?.isPending) return true
+  const run = records.runAt(offset)
+  if (run !== undefined && ((lock.followsRecord && run.isPending) || isFinishing(run))) return true
   // A new leader's high watermark is behind its predecessor's until its followers have fetched.
   const isAhead = leaderEpoch < share.leaderEpoch && offset >= share.readableEnd
   return isAhead && stateEpoch === share.stateEpoch && !isLost(share, lock)

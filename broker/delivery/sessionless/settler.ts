@@ -117,6 +117,7 @@ const kindOf = ({ status }: Settlement): CallKind => (status === 'reject' || sta
 export function changeOf(entry: Settlement): LockChange {
   const { partition, offset, memberId, stateEpoch, leaderEpoch, expiresAtMs, followsRecord = false } = entry
   const failure = entry.status === 'fail' || entry.status === 'reject' ? entry : null
+  const success = entry.status === 'success' ? entry : null
   return {
     partition,
     offset,
@@ -129,6 +130,9 @@ export function changeOf(entry: Settlement): LockChange {
     delayMs: entry.status === 'fail' || entry.status === 'release' ? (entry.delayMs ?? NOT_GIVEN) : NOT_GIVEN,
     reason: failure?.reason ?? '',
     followsRecord,
+    result: success?.result ?? null,
+    resultIndex: success?.resultIndex ?? 0,
+    progress: entry.status === 'renew' ? (entry.progress ?? '') : '',
   }
 }
 

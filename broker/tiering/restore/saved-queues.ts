@@ -3,14 +3,14 @@
 import type { PointQueue, QueueDownload } from '../../../protocol/backups.ts'
 import { sum } from '../../../protocol/sum.ts'
 import { catalogKind } from '../../coordinator/catalog/entries.ts'
-import { inletName } from '../../metadata/derived-topics.ts'
+import { inletName, resultsName } from '../../metadata/derived-topics.ts'
 import { type SavedTopic, type Snapshot, savedPartitionsOf } from '../points/snapshot.ts'
 
 export interface QueueEntry {
   readonly id: string
   readonly projectId: string
   readonly name: string
-  readonly groups: readonly { readonly id: string; readonly deadLetters: string | null }[]
+  readonly groups: readonly { readonly id: string; readonly deadLetters: string | null; readonly hasResults?: true }[]
   readonly download?: QueueDownload
 }
 
@@ -19,7 +19,7 @@ export const QUEUE_ENTRIES = catalogKind<QueueEntry>('queue')
 export interface SavedQueue {
   readonly entry: QueueEntry
   readonly project: string
-  /** Its own topic, its inlet and its dead letters, in this order. */
+  /** Its own topic, its inlet, its dead letters and its results, in this order. */
   readonly topics: readonly SavedTopic[]
 }
 
@@ -35,6 +35,7 @@ export function savedQueuesOf(snapshot: Snapshot): SavedQueue[] {
     const topic = `k-${entry.projectId}-${entry.id}`
     if (entry.download !== undefined || !byName.has(topic)) return []
     const names = [topic, inletName(topic), ...entry.groups.flatMap(({ deadLetters }) => deadLetters ?? [])]
+    names.push(...entry.groups.flatMap(({ id, hasResults }) => (hasResults ? resultsName(id) : [])))
     const project = projects.get(entry.projectId)?.name ?? entry.projectId
     return { entry, project, topics: names.flatMap((name) => byName.get(name) ?? []) }
   })

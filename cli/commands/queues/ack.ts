@@ -1,13 +1,15 @@
 // milena queues ack | renew | reject | release | postpone
 
 import { text } from 'node:stream/consumers'
-import type { Command } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { JsonSource } from '../../../client/records/json-source.ts'
 import { tryJson } from '../../../protocol/json.ts'
 import type { AckResponse } from '../../../service/api/dms/queues/consume.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure } from '../../failure.ts'
 import { examples } from '../../options.ts'
+import { toJson } from '../../output/json.ts'
 import { countOf } from '../../output/units.ts'
 import { RestFailure } from '../../rest/http.ts'
 import { findGroup, type GroupRef, groupOption } from './api.ts'
@@ -20,6 +22,13 @@ export interface FailureOptions {
   readonly fail?: boolean
   readonly delay?: number
   readonly reason?: string
+  /** For a success. */
+  readonly result?: JsonSource
+}
+
+function jsonValue(text: string): JsonSource {
+  if (tryJson(text) === undefined) throw new InvalidArgumentError(`Write JSON, such as '{"pages": 3}' or '"text"'.`)
+  return new JsonSource(text)
 }
 
 export const failureOptions = (command: Command): Command =>
@@ -56,6 +65,9 @@ export function registerAck(queues: Command, context: Context): void {
     "milena queues ack orders HANDLE --fail --delay 5m --reason 'the bank did not respond'",
   )
     .description('Acknowledge received messages by their handles')
+    .addOption(
+      new Option('--result <json>', 'Store this as the result of each job').argParser(jsonValue).conflicts('fail'),
+    )
     .action(async (queue: string, given: string[], options: FailureOptions & { group?: string }) => {
       checkFailure(options)
       const { target, handles } = await find(queue, given, options.group, options.fail === true)
@@ -70,11 +82,15 @@ export function registerAck(queues: Command, context: Context): void {
       'The lock ends after this time from now: up to 12h; 0 ends it (default: that of the receive)',
       seconds('0', '12h'),
     )
-    .action(async (queue: string, given: string[], { group, lock }: { group?: string; lock?: number }) => {
-      const { target, handles } = await find(queue, given, group, true)
-      await confirmEach(target, handles, { status: 'renew', lock_seconds: lock }, 'renewed')
-      report('Renewed', handles.length)
-    })
+    .option('--progress <json>', 'Report how far each job is, in up to 1 KiB', jsonValue)
+    .action(
+      async (queue: string, given: string[], options: { group?: string; lock?: number; progress?: JsonSource }) => {
+        const { group, lock, progress } = options
+        const { target, handles } = await find(queue, given, group, true)
+        await confirmEach(target, handles, { status: 'renew', lock_seconds: lock, progress }, 'renewed')
+        report('Renewed', handles.length)
+      },
+    )
 
   examples(command('reject'), "milena queues reject orders HANDLE --reason 'no such customer'")
     .description('Make received messages dead letters at once, whatever attempts they have left')
@@ -104,7 +120,7 @@ export function registerAck(queues: Command, context: Context): void {
 }
 
 export async function settle(target: GroupRef, handles: readonly string[], options: FailureOptions): Promise<void> {
-  if (!options.fail) return await confirmAll(target, handles)
+  if (!options.fail) return await confirmAll(target, handles, options.result)
   // A response does not say whether a failure after the first had a valid handle, so failures go one by one.
   for (const handler of handles) {
     const message = [{ handler, status: 'fail', delay_time: options.delay, reason: options.reason }]
@@ -112,10 +128,12 @@ export async function settle(target: GroupRef, handles: readonly string[], optio
   }
 }
 
-async function confirmAll({ rest, path }: GroupRef, handles: readonly string[]) {
-  for (let done = 0; done < handles.length; done += MAX_HANDLES) {
-    const message = handles.slice(done, done + MAX_HANDLES).map((handler) => ({ handler, status: 'success' }))
-    const { success } = await rest.call<AckResponse>('POST', `${path}/ack`, { body: { message } })
+async function confirmAll({ rest, path }: GroupRef, handles: readonly string[], result: JsonSource | undefined) {
+  // A few large results would fill a request.
+  const count = result === undefined ? MAX_HANDLES : 1
+  for (let done = 0; done < handles.length; done += count) {
+    const message = handles.slice(done, done + count).map((handler) => ({ handler, status: 'success', result }))
+    const { success } = await rest.call<AckResponse>('POST', `${path}/ack`, { body: toJson({ message }) })
     if (success === message.length) continue
     const problem = `only ${done + success} of ${handles.length} were acknowledged`
     throw new CommandFailure(`${problem}: the next handle is invalid or has expired, and the rest will come again`)
@@ -129,7 +147,7 @@ async function confirmEach({ rest, path }: GroupRef, handles: readonly string[],
   for (let done = 0; done < handles.length; done += MAX_HANDLES) {
     const message = handles.slice(done, done + MAX_HANDLES).map((handler) => ({ handler, ...entry }))
     try {
-      confirmedCount += (await rest.call<AckResponse>('POST', `${path}/ack`, { body: { message } })).success
+      confirmedCount += (await rest.call<AckResponse>('POST', `${path}/ack`, { body: toJson({ message }) })).success
     } catch (error) {
       // A request without any valid handle is refused as a whole.
       if (!(error instanceof RestFailure && error.status === 400)) throw error

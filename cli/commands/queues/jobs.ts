@@ -1,16 +1,19 @@
 // milena queues jobs | job | retry
 
 import { type Command, Option } from 'commander'
+import { JsonSource } from '../../../client/records/json-source.ts'
 import type { Resent } from '../../../service/api/dms/queues/consume.ts'
 import type { Job, JobList, Retried } from '../../../service/api/dms/queues/jobs.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure, ExitCode } from '../../failure.ts'
 import { examples, integer } from '../../options.ts'
+import { toJson } from '../../output/json.ts'
 import type { Column } from '../../output/table.ts'
 import { countOf } from '../../output/units.ts'
 import { findGroup, findQueue, type GroupRef, groupOption, MAX_IDS, type QueueRef } from './api.ts'
 import { bodyColumn, contentFields, type Message, noteTruncated, timeText, withSources } from './messages.ts'
+import { withReports } from './wait.ts'
 
 const STATES = ['running', 'retrying', 'dead']
 /** The limit of one request. */
@@ -95,8 +98,14 @@ async function firstJobs({ rest, path }: GroupRef, state: string, max: number): 
   return jobs
 }
 
+function reviveJob(job: unknown, text: string): unknown {
+  const sources = new JsonSource(text).member('groups')!.items()
+  const groups = sources.map((source, at) => withReports(Object(job).groups[at], source))
+  return { ...Object(withSources(job, text)), groups }
+}
+
 const findJob = ({ rest, path }: QueueRef, id: string) =>
-  rest.call<Message & Pick<Job, 'groups'>>('GET', `${path}/jobs/${encodeURIComponent(id)}`, { revive: withSources })
+  rest.call<Message & Pick<Job, 'groups'>>('GET', `${path}/jobs/${encodeURIComponent(id)}`, { revive: reviveJob })
 
 async function show(context: Context, queue: QueueRef, id: string): Promise<void> {
   const { output } = context
@@ -113,6 +122,14 @@ async function show(context: Context, queue: QueueRef, id: string): Promise<void
       ERROR_COLUMN,
     ]
     output.table(job.groups, columns, 'The queue has no group.')
+    const reports = job.groups.flatMap(({ name, progress, result, result_error }) => [
+      [`Progress in ${name}`, progress && toJson(progress)] as const,
+      [`Result in ${name}`, result_error ?? (result && toJson(result))] as const,
+    ])
+    const given = reports.flatMap(([label, text]) => (typeof text === 'string' ? [[label, text] as const] : []))
+    if (given.length === 0) return
+    output.line()
+    output.fields(given)
   })
 }
 

@@ -55,6 +55,8 @@ export function JobSearch() {
   )
 }
 
+const indented = (json: string): string => (json.length <= MAX_SHOWN && indentJson(json)) || json
+
 export function JobPanel({ queue, id, onChange }: { queue: Queue; id: string; onChange(): void }) {
   // A search that finds nothing reads the whole queue, so only a job that was found is loaded again and again.
   const [isFound, setFound] = useState(false)
@@ -62,8 +64,13 @@ export function JobPanel({ queue, id, onChange }: { queue: Queue; id: string; on
     const text = await loadJob(queue, id, signal)
     setFound(true)
     const job: Job = JSON.parse(text)
-    const body = bodyOf(new JsonSource(text))
-    return { ...job, body: (body.length <= MAX_SHOWN && indentJson(body)) || body }
+    const source = new JsonSource(text)
+    // As they were sent, because JSON.parse rounds large numbers.
+    const reports = source
+      .member('groups')!
+      .items()
+      .map((one) => (one.member('result') ?? one.member('progress'))?.text)
+    return { ...job, body: indented(bodyOf(source)), reports: reports.map((report) => report && indented(report)) }
   }
   const job = useResource(load, [id], { pollMs: isFound ? POLL_MS : undefined })
   const changed = () => {
@@ -84,10 +91,10 @@ export function JobPanel({ queue, id, onChange }: { queue: Queue; id: string; on
       onClose={() => setQuery({ job: null })}
     >
       <Loaded resource={job}>
-        {({ groups, message, timestamp, body }) => (
+        {({ groups, message, timestamp, body, reports }) => (
           <>
-            {groups.map((group) => (
-              <InGroup key={group.id} {...{ queue, id, group }} onChange={changed} />
+            {groups.map((group, at) => (
+              <InGroup key={group.id} {...{ queue, id, group }} report={reports[at]} onChange={changed} />
             ))}
             <Stack tight>
               <h3>Message</h3>
@@ -110,8 +117,16 @@ export function JobPanel({ queue, id, onChange }: { queue: Queue; id: string; on
   )
 }
 
-function InGroup(props: { queue: Queue; id: string; group: Job['groups'][number]; onChange(): void }) {
-  const { queue, id, group, onChange } = props
+/** `report` is the result of a job that is done, or the progress of a running one. */
+function InGroup(props: {
+  queue: Queue
+  id: string
+  group: Job['groups'][number]
+  report: string | undefined
+  onChange(): void
+}) {
+  const { queue, id, group, report, onChange } = props
+  const reportName = group.state === 'done' ? 'Result' : 'Progress'
   const { state, attempts, next_at: nextAt, last_error: error, deadletter_offset: offset } = group
   const removed = [queue.dead_letter_queue_id === undefined ? 'Discarded' : 'Forwarded', 'neutral'] as const
   const [label, tone] = group.deadletter_removed ? removed : STATES[state]
@@ -145,8 +160,16 @@ function InGroup(props: { queue: Queue; id: string; group: Job['groups'][number]
           Boolean(attempts) && ['Attempts', state === 'dead' ? attempts : attemptsText(queue, attempts!)],
           nextAt !== undefined && [state === 'running' ? 'Lock ends' : 'Due', <Time value={nextAt} relative />],
           error !== undefined && ['Last error', <JobError text={error} />],
+          group.result_error !== undefined && ['Result', <JobError text={group.result_error} />],
         ]}
       />
+      {report !== undefined && (
+        <>
+          <p class="muted">{reportName}</p>
+          {report.length > MAX_SHOWN && <Notice>Only the beginning is shown.</Notice>}
+          <CodeBlock text={report.slice(0, MAX_SHOWN)} label={`the ${reportName.toLowerCase()}`} />
+        </>
+      )}
     </Stack>
   )
 }

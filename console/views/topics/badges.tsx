@@ -11,6 +11,7 @@ const KINDS = {
   internal: 'Internal',
   queue: 'Queue',
   'dead-letters': 'Dead letters',
+  results: 'Results',
   inlet: 'Delayed',
   view: 'View',
 }

@@ -1,7 +1,7 @@
 // Which of a project's traces a caller may see. Those of a queue or a group are for the callers who may see it. Its
 // policies end with it, so the traces of one that does not exist are only for the role that may change any policy.
 
-import { isQueueGroup, isQueueTopic } from '../../../broker/metadata/derived-topics.ts'
+import { isQueueGroup, isQueueTopic, resultsName } from '../../../broker/metadata/derived-topics.ts'
 import type { AuditEvent, AuditFields } from '../../../client/audit/events.ts'
 import { includesRole, type ProjectCaller } from '../../caller.ts'
 import type { Hidden } from '../../queues/access.ts'
@@ -22,7 +22,7 @@ export function traceFilter(context: QueueContext, caller: ProjectCaller): (even
   const { access, store } = context
   const hidden = access.hiddenFrom(caller)
   const groups = store.ofProject(caller.project.id).flatMap((queue) => queue.groups)
-  const groupIds = new Set(groups.flatMap(({ id, deadLetters }) => [id, deadLetters]))
+  const groupIds = new Set(groups.flatMap(({ id, deadLetters }) => [id, deadLetters, resultsName(id)]))
   const exists = (resource: AuditFields): boolean => {
     const mention = mentionIn(resource)
     const name = `${resource['name']}`

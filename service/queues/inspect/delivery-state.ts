@@ -64,7 +64,8 @@ export const isUnused = ({ stateEpoch, startOffset }: { stateEpoch: number; star
 export const runAt = (offset: number): RunQuery => ({ firstOffset: offset, maxRuns: 1, listed: '' })
 
 function atPosition(position: number): DeliveryState {
-  return { startOffset: Math.max(0, position), nextOffset: Math.max(0, position), runs: [], removals: null }
+  const offset = Math.max(0, position)
+  return { startOffset: offset, nextOffset: offset, runs: [], removals: null, hasResults: false, progress: '' }
 }
 
 export function deliveryOf({ startOffset, nextOffset, runs }: DeliveryState, offset: number): Delivery {

@@ -11,7 +11,15 @@ import { cancelledTest } from '../cancel.ts'
 import type { QueueContext } from '../context.ts'
 import { findDeadLetters } from '../dead-letter-search.ts'
 import { deadLettersOf } from '../delivery.ts'
-import { CANCELLED, type JobState, type JobStatus, letterStatus, openStatus, unknownStatus } from '../jobs/states.ts'
+import {
+  CANCELLED,
+  DONE,
+  type JobState,
+  type JobStatus,
+  letterStatus,
+  openStatus,
+  unknownStatus,
+} from '../jobs/states.ts'
 import { headerText } from '../message-format.ts'
 import { deadLetterRetentionMs } from '../reconcile/resources.ts'
 import { expiryMsOf } from '../settings.ts'
@@ -63,6 +71,8 @@ interface Evidence {
   /** With `isFresh`, the result must not be older than this call. */
   isCancelled(isFresh: boolean): Promise<boolean>
   findLetter(isWanted: (letter: ConsumedRecord) => boolean): Promise<Letters>
+  /** The status of a job that is done with a result; undefined if it has none. */
+  findResult?(): Promise<JobStatus | undefined>
 }
 
 /** The record's status under the names of fates. `maySeeLetters`: the caller may read the group's dead letters. */
@@ -102,7 +112,7 @@ export async function statusOfRecord(
   context: QueueContext,
   target: QueueGroup,
   record: ConsumedRecord,
-  { isCancelled, findLetter }: Evidence,
+  { isCancelled, findLetter, findResult }: Evidence,
 ): Promise<JobStatus> {
   const { queue, group } = target
   const offset = Number(record.offset)
@@ -110,7 +120,8 @@ export async function statusOfRecord(
   const { state, run } = deliveryOf(deliveries, offset)
   // A cancellation completes a record too, so it is looked for after the delivery state has been read.
   if (await isCancelled(state === 'completed')) return CANCELLED
-  if (state === 'locked') return openStatus(run, await holderNames(context, group.id))
+  const progress = deliveries.progress || undefined
+  if (state === 'locked') return { ...openStatus(run, await holderNames(context, group.id)), progress }
   if (state === 'becoming-dead-letter') {
     const history = { attempts: run!.deliveryCount, last_error: run!.reason || undefined }
     return { state: 'dead', detail: 'Its dead letter is being written.', ...history }
@@ -123,21 +134,21 @@ export async function statusOfRecord(
   if (removed !== undefined) return REMOVED[removed.cause]
   const ageMs = context.services.host.clock.now() - Number(record.timestamp)
   const unrecorded = unknownStatus('The group is done with it, but has no record of how it has ended.')
+  // A result also shows how the job has ended where the group has forgotten that, as after a restore.
+  const orResult = async (status: JobStatus) => (deliveries.hasResults && (await findResult?.())) || status
   if (state !== 'acknowledged' && group.deadLetters !== null) {
     // A letter from before a reset says nothing of the deliveries since. One of release 0.7 has no count of resets.
     const isOfLastRun = ({ headers }: ConsumedRecord) =>
       !removals || !isResetSince(removals, offset, Number(headerText(headers, RESETS_HEADER) ?? Infinity))
     const found = await findLetter(isOfLastRun)
-    if (found === null) return unknownStatus("You may not search the group's dead letters for it.")
+    if (found === null) return await orResult(unknownStatus("You may not search the group's dead letters for it."))
     if (found.letter !== undefined) return await statusOfLetter(context, target, found.letter)
     if (!found.isComplete) return unknownStatus('There are too many dead letters to search them all for it.')
     // Logs are deleted in segments, so a dead letter can go before its original.
-    if (ageMs >= deadLetterRetentionMs(queue)) return unrecorded
+    if (ageMs >= deadLetterRetentionMs(queue)) return await orResult(unrecorded)
   }
   if (group.isBroadcast) return unknownStatus('Each subscriber of a broadcast group has a position of its own.')
-  if (removals !== undefined) {
-    return offset < removals.knownOffset ? unrecorded : { state: 'done', detail: 'A worker has acknowledged it.' }
-  }
+  if (removals !== undefined) return await orResult(offset < removals.knownOffset ? unrecorded : DONE)
   // An ordinary consumer group keeps no removals.
   const mayHaveExpired = ageMs >= expiryMsOf(queue)
   return mayHaveExpired ? unrecorded : { state: 'done', detail: 'Acknowledged, unless a reset has skipped it.' }

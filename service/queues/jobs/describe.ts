@@ -8,21 +8,25 @@ import type { ProjectCaller } from '../../caller.ts'
 import { unavailable } from '../../errors.ts'
 import type { QueueGroup } from '../access.ts'
 import type { QueueContext } from '../context.ts'
-import { type Group, topicOf } from '../definition.ts'
+import { type Group, type Queue, topicOf } from '../definition.ts'
 import { QueueError } from '../errors.ts'
 import { skipReason } from '../inspect/delivery-state.ts'
 import { isCancellable, type Letters, statusOfLetter, statusOfRecord } from '../inspect/fate.ts'
 import { originOf } from '../message-format.ts'
+import { findResult } from '../results/read.ts'
 import { type Found, isCancelledNow, type Located, type Lookup, locate, search } from './locate.ts'
 import { CANCELLED, type JobState, type JobStatus, unknownStatus } from './states.ts'
 
 /** Of a job's records, one in the first of these states tells the job's state. Otherwise the last record does. */
 const OPEN_STATES: readonly JobState[] = ['running', 'retrying', 'waiting', 'delayed']
 const CUT_SHORT = 'The search for the job was cut short. A repeated request searches further.'
+const NO_REPORTS = { last_error: undefined, result: undefined, result_error: undefined, progress: undefined }
 
 interface InGroup {
   readonly status: JobStatus
   readonly record: ConsumedRecord | undefined
+  /** The record for which an open job has its status. */
+  readonly open?: ConsumedRecord | undefined
   /** The job has been a dead letter, and a reset has brought it back. */
   readonly isReplayed?: boolean
 }
@@ -33,12 +37,31 @@ export async function describeJob(context: QueueContext, caller: ProjectCaller, 
   const queue = await access.readyQueue(caller, 'ConsumeMessages', queueId)
   const groups = queue.groups.filter((group) => access.allows(caller, 'GetGroups', queue, group))
   for (const group of groups) await access.whenReady(queue, group)
-  const lookup = { context, caller, id }
+  const { record, located, found } = await examine({ context, caller, id }, queue, groups)
+  const statuses = found.map(({ status }) => status)
+  // What a worker reports can quote any data, so only those who may consume from the group see it.
+  const shown = (group: Group, status: JobStatus): JobStatus =>
+    access.allows(caller, 'ConsumeMessages', queue, group) ? status : { ...status, ...NO_REPORTS }
+  const mayCancel = !isKafkaMode(queue.mode) && access.allows(caller, 'ProduceMessages', queue)
+  const isInQueue = located.records.length > 0 || located.delayed !== undefined
+  return {
+    record,
+    cancellable: mayCancel && isInQueue && isCancellable(statuses, located.records.length > 1),
+    groups: groups.map((group, at) => ({ id: group.id, name: group.name, ...shown(group, statuses[at]!) })),
+  }
+}
+
+/** As `describeJob`, for one group, from which the caller may consume. */
+export async function describeInGroup(lookup: Lookup, { queue, group }: QueueGroup): Promise<InGroup> {
+  return (await examine(lookup, queue, [group])).found[0]!
+}
+
+async function examine(lookup: Lookup, queue: Queue, groups: readonly Group[]) {
   let located = await locate(lookup, queue)
   const inGroups = () => Promise.all(groups.map((group) => inGroup(lookup, { queue, group }, located)))
   let found = await inGroups()
   const first = located.records[0]?.record
-  if (first !== undefined && timeOfId(id) !== null && found.some(mayHaveCopy)) {
+  if (first !== undefined && timeOfId(lookup.id) !== null && found.some(mayHaveCopy)) {
     const all = await search(lookup, topicOf(queue), Number(first.timestamp) - MAX_CLOCK_SKEW_MS)
     const hasMore = all.records.length > located.records.length
     located = { ...located, ...(hasMore && all), isComplete: all.isComplete }
@@ -49,16 +72,11 @@ export async function describeJob(context: QueueContext, caller: ProjectCaller, 
     const isComplete = located.isComplete && found.every(({ status }) => status.detail !== CUT_SHORT)
     throw isComplete ? new QueueError('unknown-job') : unavailable(CUT_SHORT)
   }
-  const statuses = found.map(({ status }) => (located.isComplete || isOpen(status) ? status : unknownStatus(CUT_SHORT)))
-  // A worker's error can quote any data, so only those who may consume from the group see it.
-  const shown = (group: Group, status: JobStatus): JobStatus =>
-    access.allows(caller, 'ConsumeMessages', queue, group) ? status : { ...status, last_error: undefined }
-  const mayCancel = !isKafkaMode(queue.mode) && access.allows(caller, 'ProduceMessages', queue)
-  const isInQueue = located.records.length > 0 || located.delayed !== undefined
+  const isCertain = ({ status }: InGroup) => located.isComplete || isOpen(status)
   return {
     record,
-    cancellable: mayCancel && isInQueue && isCancellable(statuses, located.records.length > 1),
-    groups: groups.map((group, at) => ({ id: group.id, name: group.name, ...shown(group, statuses[at]!) })),
+    located,
+    found: found.map((one) => (isCertain(one) ? one : { ...one, status: unknownStatus(CUT_SHORT) })),
   }
 }
 
@@ -73,6 +91,7 @@ const mayHaveCopy = ({ status: { state, deadletter_offset }, isReplayed = false 
 async function inGroup(lookup: Lookup, target: QueueGroup, { records, delayed }: Located): Promise<InGroup> {
   const { context } = lookup
   const statuses: JobStatus[] = []
+  const recordOf = new Map<JobStatus, ConsumedRecord>()
   let isReplayed = false
   for (const { record, isCancelled: wasCancelled } of records) {
     if (skipReason(target.group, record) === 'other group') continue
@@ -82,7 +101,12 @@ async function inGroup(lookup: Lookup, target: QueueGroup, { records, delayed }:
       isReplayed ||= found?.letters.every(isWanted) === false
       return found && { letter: found.letters.findLast(isWanted), isComplete: found.isComplete }
     }
-    const status = await statusOfRecord(context, target, record, { isCancelled, findLetter })
+    const status = await statusOfRecord(context, target, record, {
+      isCancelled,
+      findLetter,
+      findResult: () => findResult(lookup, target, record),
+    })
+    recordOf.set(status, record)
     // A copy can be cancelled while a worker holds the original, and that worker may then finish the job.
     if (status !== CANCELLED || statuses.at(-1)?.state !== 'done') statuses.push(status)
   }
@@ -90,7 +114,8 @@ async function inGroup(lookup: Lookup, target: QueueGroup, { records, delayed }:
   else if (delayed) statuses.push({ state: 'delayed', detail: 'Not due yet.', attempts: 0, next_at: delayed.dueAtMs })
   const open = OPEN_STATES.flatMap((state) => statuses.filter((status) => status.state === state))
   const status = open[0] ?? statuses.at(-1)
-  return status === undefined ? await withoutRecord(lookup, target) : { status, record: undefined, isReplayed }
+  if (status === undefined) return await withoutRecord(lookup, target)
+  return { status, record: undefined, isReplayed, open: open[0] && (recordOf.get(status) ?? delayed?.record) }
 }
 
 async function lettersOf(lookup: Lookup, target: QueueGroup, original: ConsumedRecord) {

@@ -33,7 +33,14 @@ export interface JobStatus {
   readonly deadletter_offset?: number
   /** The dead letter has been redriven, forwarded or discarded. */
   readonly deadletter_removed?: true
+  /** Of a job that is done: its result as JSON text, or why the one that it had is not stored. */
+  readonly result?: string | undefined
+  readonly result_error?: string | undefined
+  /** Of a running job, as JSON text. */
+  readonly progress?: string | undefined
 }
+
+export const DONE: JobStatus = { state: 'done', detail: 'A worker has acknowledged it.' }
 
 export const CANCELLED: JobStatus = { state: 'cancelled', detail: 'It was cancelled.' }
 

@@ -30,7 +30,8 @@ export type Pattern = Pick<AclBinding, 'resourceType' | 'resourceName' | 'patter
 
 export type AclServices = PrincipalServices & { readonly catalog: Catalog }
 
-const GROUP_RESOURCES: readonly Resource[] = ['group', 'deadLetterTopic', 'deadLetterGroup']
+const GROUP_RESOURCES: readonly Resource[] = ['group', 'deadLetterTopic', 'deadLetterGroup', 'resultTopic']
+const COPIES: readonly Resource[] = ['deadLetterTopic', 'resultTopic']
 
 /** Each Kafka right with the actions that it would let a client perform. It is granted only if all of them are. */
 const WIRE_RIGHTS = Array.from(
@@ -67,7 +68,8 @@ export function wantedAcls(services: AclServices, queue: Queue, maxCount: number
   const own = [
     // A resource without any ACL would be open under allow.everyone.if.no.acl.found.
     ...queuePatterns(queue).map(allow(BROKER_PRINCIPAL)),
-    ...patternsOf('deadLetterTopic', queue, queue.groups).map(allow(SOURCE_PREFIX + topicOf(queue))),
+    // No user gets a right on the results, and the queue's denials hold for whoever has one from the operator.
+    ...COPIES.flatMap((copy) => patternsOf(copy, queue, queue.groups)).map(allow(SOURCE_PREFIX + topicOf(queue))),
   ]
   if (queue.isDeleted) return own
   const acls = [...own]

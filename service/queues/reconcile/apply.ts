@@ -4,13 +4,15 @@
 import type { ServicePort } from '../../../broker/api/service-port.ts'
 import { ABSENT, check, type Entry, put, remove } from '../../../broker/coordinator/catalog/entries.ts'
 import { isKafkaMode } from '../../../protocol/queue-settings.ts'
-import { type Group, QUEUE_STATUSES, QUEUES, type Queue, topicOf } from '../definition.ts'
+import { type Group, QUEUE_STATUSES, QUEUES, type Queue, resultsOf, topicOf } from '../definition.ts'
 import { keepReferences } from '../references.ts'
 import { resumeRestore } from '../restore/resume.ts'
 import { groupPatterns, queuePatterns, wantedAcls } from './acls.ts'
 import { type Admin, AdminFailure, AdminRefusal } from './admin.ts'
-import { deadLetterTopics, shareGroupsOf, wantedTopics } from './resources.ts'
+import { groupTopics, shareGroupsOf, type WantedTopic, wantedTopics } from './resources.ts'
 import { mayEndStandstill } from './standstill.ts'
+
+const BACKUP_ENABLE = 'milena.backup.enable'
 
 export interface ApplyContext {
   readonly services: ServicePort
@@ -31,7 +33,7 @@ export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Pr
     await resumeRestore(services, entry)
     return false
   }
-  const deletedTopics = queue.deletedGroups.flatMap((group) => deadLetterTopics(queue, group))
+  const deletedTopics = queue.deletedGroups.flatMap((group) => groupTopics(queue, group))
   for (const { name } of queue.isDeleted ? [...wantedTopics(queue), ...deletedTopics] : deletedTopics) {
     await admin.deleteTopic(name)
   }
@@ -67,7 +69,7 @@ export async function applyQueue(context: ApplyContext, entry: Entry<Queue>): Pr
 async function createResources({ services, admin, started }: ApplyContext, queue: Queue, refusals: AdminRefusal[]) {
   const canBeTiered = services.config.get('remote.log.storage.system.enable')
   const topics = wantedTopics(queue, canBeTiered, mayEndStandstill(services.metadata.image, topicOf(queue)))
-  for (const topic of topics) {
+  for (const topic of topics.map((one) => withBackupChoice(services, queue, one))) {
     await admin.ensureTopic(topic).catch((error: unknown) => {
       if (!(error instanceof AdminRefusal && services.metadata.image.topics.byName(topic.name))) throw error
       refusals.push(error)
@@ -89,6 +91,13 @@ async function createResources({ services, admin, started }: ApplyContext, queue
   }
   started.set(queue.id, layout)
   return consumerGroupIds
+}
+
+/** Results are backed up exactly if their queue's topic is, which the operator may have chosen for that topic alone. */
+function withBackupChoice({ config }: ServicePort, queue: Queue, topic: WantedTopic): WantedTopic {
+  if (!queue.groups.some((group) => resultsOf(group) === topic.name)) return topic
+  const choice = config.topicConfigs(topicOf(queue)).get(BACKUP_ENABLE) ?? null
+  return { ...topic, configs: { ...topic.configs, [BACKUP_ENABLE]: choice } }
 }
 
 async function deleteGroup(admin: Admin, queue: Queue, group: Group): Promise<boolean> {

@@ -2,7 +2,7 @@
 
 import { PRIORITIES } from '../../../protocol/priorities.ts'
 import { isKafkaMode } from '../../../protocol/queue-settings.ts'
-import { forwardsDeadLetters, type Group, type Queue, RETENTION_HOURS, topicOf } from '../definition.ts'
+import { forwardsDeadLetters, type Group, type Queue, RETENTION_HOURS, resultsOf, topicOf } from '../definition.ts'
 import { wantsFairness } from '../fairness.ts'
 import { HOUR_MS, hasLargeBatches, MAX_MESSAGE_SIZE, settingsOf } from '../settings.ts'
 
@@ -72,7 +72,7 @@ export function wantedTopics(queue: Queue, canBeTiered = false, mayEndStandstill
   const minPartitionCount = PRIORITIES.length * partitionsPerPriority
   return [
     { name: topicOf(queue), partitionCount: minPartitionCount || queue.partitionCount, minPartitionCount, configs },
-    ...queue.groups.flatMap((group) => deadLetterTopics(queue, group)),
+    ...queue.groups.flatMap((group) => groupTopics(queue, group)),
   ]
 }
 
@@ -81,8 +81,20 @@ export const deadLetterRetentionMs = (queue: Queue): number => Math.max(RETENTIO
 /** A dead letter must not expire on its way to another queue. */
 export const expiresDeadLetters = (queue: Queue): boolean => settingsOf(queue).expires && !forwardsDeadLetters(queue)
 
+export const groupTopics = (queue: Queue, group: Group): WantedTopic[] => [
+  ...deadLetterTopics(queue, group),
+  ...resultTopics(queue, group),
+]
+
+/** A result must not go before its job, so only ../retention/trimmer.ts deletes any. */
+function resultTopics(queue: Queue, group: Group): WantedTopic[] {
+  const name = resultsOf(group)
+  const configs = topicConfigs(settingsOf(queue).retentionMs, false, MAX_LARGE_BATCH_SIZE, true)
+  return name === null ? [] : [{ name, partitionCount: queue.partitionCount, configs }]
+}
+
 /** One partition, which keeps the order of a FIFO queue. */
-export function deadLetterTopics(queue: Queue, { deadLetters }: Group): WantedTopic[] {
+function deadLetterTopics(queue: Queue, { deadLetters }: Group): WantedTopic[] {
   const configs = {
     ...topicConfigs(deadLetterRetentionMs(queue), expiresDeadLetters(queue), MAX_DEAD_LETTER_SIZE, true),
     'errors.deadletterqueue.group.enable': 'true',

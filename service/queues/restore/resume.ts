@@ -4,7 +4,7 @@ import { isDownloading, type ServicePort } from '../../../broker/api/service-por
 import { ABSENT, type Entry, put } from '../../../broker/coordinator/catalog/entries.ts'
 import { inletName } from '../../../broker/metadata/derived-topics.ts'
 import type { QueueDownload } from '../../../protocol/backups.ts'
-import { QUEUES, type Queue, topicOf } from '../definition.ts'
+import { QUEUES, type Queue, resultsOf, topicOf } from '../definition.ts'
 import { AdminFailure } from '../reconcile/admin.ts'
 import { SCHEDULES, type Schedule, scheduleKey } from '../schedules/entries.ts'
 import { readMessage, storeMessage } from '../schedules/message.ts'
@@ -23,6 +23,7 @@ export async function resumeRestore(services: ServicePort, { value, revision }: 
     return await restores.createQueueTopics(download!)
   }
   const topics = [topic, inletName(topic), ...queue.groups.flatMap(({ deadLetters }) => deadLetters ?? [])]
+  topics.push(...queue.groups.flatMap((group) => resultsOf(group) ?? []))
   if (topics.some((name) => isDownloading(metadata.image.configs, name))) return
   await catalog.write([put(QUEUES, queue.id, queue, revision)])
 }

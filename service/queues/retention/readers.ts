@@ -8,7 +8,7 @@ import { MOVES_TOPIC } from '../../../protocol/internal-topics.ts'
 import { isSubscriber, owningGroup } from '../../../protocol/subscribers.ts'
 import { unavailable } from '../../errors.ts'
 import type { QueueNode } from '../context.ts'
-import { type Queue, topicOf } from '../definition.ts'
+import { type Queue, resultsOf, topicOf } from '../definition.ts'
 
 export interface QueueLog {
   readonly topic: string
@@ -22,6 +22,9 @@ export const messageLog = (queue: Queue): QueueLog => ({
 
 export const deadLetterLogs = ({ groups }: Queue): QueueLog[] =>
   groups.flatMap(({ deadLetters: topic }) => (topic === null ? [] : { topic, groupIds: [topic] }))
+
+export const resultLogs = ({ groups }: Queue): QueueLog[] =>
+  groups.flatMap((group) => resultsOf(group) ?? []).map((topic) => ({ topic, groupIds: [] }))
 
 /** Asks the share coordinators. Unless `isComplete`, some groups seem to be done with nothing. */
 export async function readProgress({ services }: QueueNode, topics: readonly TopicImage[]) {

@@ -7,7 +7,7 @@ import { sizeOfBothTiers } from '../../../storage/log/remote-tier.ts'
 import type { QueueNode } from '../context.ts'
 import { type Queue, topicOf } from '../definition.ts'
 import { STORAGE_QUOTA } from '../storage-quota.ts'
-import { deadLetterLogs, messageLog, readProgress } from './readers.ts'
+import { deadLetterLogs, messageLog, readProgress, resultLogs } from './readers.ts'
 
 /** A holder has at least this part of what each partition would have if all of the project's shared the quota. */
 const LARGE_SHARE = 1 / 4
@@ -29,7 +29,10 @@ export function serveStorageHolders(node: QueueNode): void {
 /** Each log with the topic that is named if no group is. An inlet has no groups, and no name that a user knows. */
 function logsOf(queue: Queue) {
   const inlet = { topic: inletName(topicOf(queue)), groupIds: [] }
-  const logs = [messageLog(queue), ...deadLetterLogs(queue)].map((log) => ({ ...log, shown: log.topic }))
+  const logs = [messageLog(queue), ...deadLetterLogs(queue), ...resultLogs(queue)].map((log) => ({
+    ...log,
+    shown: log.topic,
+  }))
   // A consumer group has no position at the share coordinators.
   if (isKafkaMode(queue.mode)) return logs.map((log) => ({ ...log, groupIds: [] }))
   return [...logs, { ...inlet, shown: topicOf(queue) }]

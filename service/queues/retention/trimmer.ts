@@ -2,7 +2,7 @@
 // else removes a record from them, and whatever fails here only keeps records for longer.
 //
 // A record is deleted when it is old enough, its log has a group, and every group and view is done with it and with all
-// before it.
+// before it. A result is deleted after its job.
 
 import { LeaderTask } from '../../../broker/api/service-port.ts'
 import { earliestTime } from '../../../host/earliest-time.ts'
@@ -15,6 +15,7 @@ import { QUEUES, type Queue } from '../definition.ts'
 import { kafkaFailure } from '../errors.ts'
 import { deleteBefore, extentOf, offsetsAt } from '../offsets.ts'
 import { deadLetterRetentionMs, expiresDeadLetters, SEGMENTS_PER_RETENTION } from '../reconcile/resources.ts'
+import { trimResults } from '../results/erase.ts'
 import { HOUR_MS, settingsOf } from '../settings.ts'
 import { deadLetterLogs, messageLog, type QueueLog, readCopied, readProgress, type Views, viewsIn } from './readers.ts'
 
@@ -75,6 +76,7 @@ export class Trimmer {
     // A new leader reads the de-duplication ids from the log.
     const limitMs = nowMs - Math.max(needsRoom ? 0 : retentionMs, deduplicationWindowMs)
     const areAllGone = !expires && (await this.#trim(queue, messageLog(queue), limitMs))
+    await trimResults(this.#node, queue, limitMs)
     if (expiresDeadLetters(queue)) return
     // A young message whose dead letter is gone would be shown as done.
     const letterLimitMs = needsRoom && areAllGone ? limitMs : nowMs - deadLetterRetentionMs(queue)

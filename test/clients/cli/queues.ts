@@ -182,6 +182,25 @@ export const suite: CliSuite = async (cli, report) => {
     assert.equal((await cli.run(['__complete', 'queues', 'receive', 'cli-lines', '--group', ''])).stdout, 'a\nb\n')
   })
 
+  await report.check('a job reports its progress, and its result is waited for', async () => {
+    await queues('create cli-results')
+    const [id] = (await cli.json('queues send cli-results report --ids')).ids
+    const { handler } = await cli.json('queues receive cli-results')
+    await queues(`wait cli-results ${id} --timeout 0`, { exitCode: 3 })
+    await queues(`renew cli-results ${handler} --progress 0.5`)
+    assert.match((await queues(`job cli-results ${id}`)).stdout, /Progress in default:? +0\.5\n/)
+    await queues(`ack cli-results ${handler} --result text`, { exitCode: 2 })
+    const waiting = queues(`wait cli-results ${id}`)
+    await queues(`ack cli-results ${handler} --result [12345678901234567890]`)
+    assert.equal((await waiting).stdout, '[12345678901234567890]\n')
+    assert.match((await queues(`job cli-results ${id}`)).stdout, /Result in default:? +\[12345678901234567890\]\n/)
+    const [cancelled] = (await cli.json('queues send cli-results never --ids')).ids
+    await queues(`cancel cli-results ${cancelled}`)
+    await queues(`wait cli-results ${cancelled}`, { exitCode: 1 })
+    await queues('wait cli-results nobody', { exitCode: 5 })
+    await queues('delete cli-results --yes')
+  })
+
   await report.check('settings are stored, changed one at a time, and shown', async () => {
     const given = '--lock 10m --wait 5s --retention 14d --max-size 1048576 --max-attempts 500 --deduplication-window 1m'
     await queues(`create cli-jobs --fifo ${given} --backoff 2s --backoff-jitter 0.5`)

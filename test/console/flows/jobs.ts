@@ -1,4 +1,4 @@
-// The tools for an incident in a queue: pausing a group, postponing a message, and cancelling.
+// The tools for an incident in a queue: pausing a group, postponing a message, cancelling, and a job's result.
 
 import assert from 'node:assert/strict'
 import type { Flow } from '../flow.ts'
@@ -53,6 +53,22 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await page.getByRole('dialog').waitFor({ state: 'detached' })
     const queue = await broker.rest('GET', url)
     assert.deepEqual([queue.cancelled_messages, queue.delayed_messages], [2, 0])
+  })
+
+  await step("shows a job's progress and then its result, as text", async () => {
+    const { messages } = await broker.rest('POST', `${url}/messages`, {
+      messages: [{ body: 'report' }],
+      return_id: true,
+    })
+    const [{ handler }] = await broker.rest('GET', `${url}/groups/workers/messages`)
+    const answer = (fields: object) =>
+      broker.rest('POST', `${url}/groups/workers/ack`, { message: [{ handler, ...fields }] })
+    await answer({ status: 'renew', progress: 'page 3 of 9' })
+    await admin.open(`/queues/${id}/groups?job=${messages[0].id}`)
+    await admin.sees('page 3 of 9')
+    await answer({ status: 'success', result: { file: '<b>sales.pdf</b>' } })
+    await admin.sees('<b>sales.pdf</b>')
+    await admin.inspect('result')
     await page.close()
     await broker.rest('DELETE', url)
   })

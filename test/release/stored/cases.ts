@@ -6,6 +6,7 @@ import { declared } from './declared.ts'
 import { attempts, jobControls } from './jobs.ts'
 import { cleanStop, compactedInlet, erased, killed, powerFailure, service } from './node-data.ts'
 import { initDirectory, mirror, recovered, strayLog } from './operator-data.ts'
+import { results } from './results.ts'
 import { signOn } from './sign-on.ts'
 import type { Case } from './turns.ts'
 
@@ -29,6 +30,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   'instance-backup': instanceBackup,
   declared,
   'job-controls': jobControls,
+  results,
   'sign-on': signOn,
   voters,
   'dynamic-voters': dynamicVoters,

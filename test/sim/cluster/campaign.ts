@@ -41,6 +41,7 @@ import { startQueue } from './queue.ts'
 import { MODE_ROWS, modeProperties, withRareModes } from './rare-modes.ts'
 import { startRecords, startTrimmedRecords } from './records.ts'
 import { type CommittedLogs, ReplicaAudit } from './replica-audit.ts'
+import { startResults } from './results.ts'
 import { startRetries } from './retries.ts'
 import { BIT_FLIPPED, indexRot, liveRot, lostSegment, rot, SEGMENT_DELETED } from './rot.ts'
 import { startShareGroup } from './share.ts'
@@ -77,6 +78,7 @@ export const WORKLOADS: Choices<StartWorkload> = {
   transactions: [3, startTransactions],
   share: [3, startShareGroup],
   queue: [1, startQueue],
+  results: [1, startResults],
   delayed: [3, startDelay],
   compacted: [4, startCompacted],
   groups: [4, startGroups],

@@ -27,6 +27,7 @@ export const CHECKERS: Readonly<Record<string, readonly string[]>> = {
   share: ['cluster/share.ts', '../broker/delivery/share/share-workload.ts'],
   queue: ['cluster/queue.ts', 'queues/workload.ts', 'queues/history.ts', 'queues/priorities.ts'],
   expiry: ['cluster/expiry.ts'],
+  results: ['cluster/results.ts', 'queues/results.ts'],
   delayed: ['cluster/delay.ts'],
   compacted: ['cluster/compacted.ts'],
   tiering: ['tiered/', 'combined/tiering.ts'],

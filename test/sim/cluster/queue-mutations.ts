@@ -24,7 +24,29 @@ function inExpiry(file: string, original: string, broken: string) {
   return { ...inQueue(`broker/delivery/share/${file}`, original, broken), workloads: ['expiry'] }
 }
 
+function inResults(file: string, original: string, broken: string) {
+  return { ...inQueue(file, original, broken), workloads: ['results'] }
+}
+
 export const QUEUE_MUTATIONS = {
+  'results: one that was returned survives a power failure': {
+    ...inResults(
+      'service/queues/reconcile/resources.ts',
+      'MAX_LARGE_BATCH_SIZE, true)',
+      'MAX_LARGE_BATCH_SIZE, false)',
+    ),
+    faults: ['blackout'],
+  },
+  'results: no job is done without its result': inResults(
+    OUTBOX,
+    'if (await this.#isStored(isHeld',
+    'if (isHeld || await this.#isStored(isHeld',
+  ),
+  'results: a job whose result is stored does not run again': inResults(
+    OUTBOX,
+    'token.slice(FINISHING.length)',
+    'token',
+  ),
   'expiry: the count survives its leader': inExpiry(
     'expiry/removal-tracker.ts',
     '= stored ?? (isExpiring',

@@ -1,4 +1,5 @@
-// The records that leave a share partition for another topic: dead letters, and messages that are moved to a queue.
+// The records that leave a share partition for another topic: dead letters, and messages that are moved to a queue. A
+// job that is acknowledged with a result takes the same steps, and its result is the copy.
 //
 //   get a token ──▶ commit it in the records' state ──▶ append with it ──▶ complete the records
 //   (copy/target.ts)
@@ -20,7 +21,7 @@ import { type CopyResult, copyResult } from '../../copy/calls.ts'
 import type { Copy, CopySender } from '../../copy/copy-sender.ts'
 import type { RemovalTracker } from '../expiry/removal-tracker.ts'
 import type { InFlightRecords } from '../in-flight/in-flight-records.ts'
-import type { Ending, InFlightRun } from '../in-flight/in-flight-run.ts'
+import { type Ending, FINISHING, type InFlightRun, isFinishing } from '../in-flight/in-flight-run.ts'
 import { queueStateBatches, stateBatches } from '../in-flight/stored-runs.ts'
 import type { DeadLetter, DeadLetters } from './dead-letters.ts'
 
@@ -76,13 +77,26 @@ export class Outbox {
     return moving
   }
 
+  /**
+   * Acknowledges locked records, and appends their results with a token that the caller has got: both or neither.
+   * Resolves without the last write, because the committed copy makes every later leader complete the records.
+   */
+  finish(offsets: readonly number[], token: string, copy: Copy): Promise<CopyResult> {
+    const runs = this.#parts.records.leave(rangesOf(offsets), FINISHING + token)
+    const appended = this.#append(runs, token, copy)
+    this.#parts.track(appended.then((result) => this.#conclude(runs, result)))
+    return appended
+  }
+
   get #isFenced(): boolean {
     return this.#parts.share.records === null
   }
 
   async #recover(token: string, runs: readonly InFlightRun[]): Promise<void> {
-    if (await this.#isStored(token)) await this.#complete(runs)
-    else await this.#keep(runs, false)
+    // A worker outlives a leader, and repeats its acknowledgement.
+    const isHeld = token.startsWith(FINISHING)
+    if (await this.#isStored(isHeld ? token.slice(FINISHING.length) : token)) await this.#complete(runs)
+    else await this.#keep(runs, isHeld)
     for (const run of runs) this.#inDoubt.delete(run)
     this.writeLetters()
   }
@@ -134,13 +148,20 @@ export class Outbox {
     if (typeof token === 'number') return copyResult(token)
     if (this.#isFenced || !mayLeave()) return copyResult(ErrorCode.OFFSET_NOT_AVAILABLE)
     const runs = records.leave(ranges, token)
-    let result = copyResult(await this.#save(runs))
-    if (result.errorCode === ErrorCode.NONE) {
-      result = await copySender.append(token, copy)
-      if (result.errorCode !== ErrorCode.NONE && (await this.#isStored(token))) result = copyResult(ErrorCode.NONE)
-    }
-    await (result.errorCode === ErrorCode.NONE ? this.#complete(runs) : this.#keep(runs, true))
+    const result = await this.#append(runs, token, copy)
+    await this.#conclude(runs, result)
     return result
+  }
+
+  async #append(runs: readonly InFlightRun[], token: string, copy: Copy): Promise<CopyResult> {
+    const saved = copyResult(await this.#save(runs))
+    if (saved.errorCode !== ErrorCode.NONE) return saved
+    const result = await this.#parts.copySender.append(token, copy)
+    return result.errorCode !== ErrorCode.NONE && (await this.#isStored(token)) ? saved : result
+  }
+
+  #conclude(runs: readonly InFlightRun[], { errorCode }: CopyResult): Promise<void> {
+    return errorCode === ErrorCode.NONE ? this.#complete(runs) : this.#keep(runs, true)
   }
 
   /** Waits for the target however long that takes. False also once the share partition is fenced. */
@@ -156,7 +177,7 @@ export class Outbox {
   /** The write is repeated, because the target does not keep the evidence of a copy for ever. */
   async #complete(runs: readonly InFlightRun[]): Promise<void> {
     const { host, share, records, tracker, write } = this.#parts
-    tracker.note(stateBatches(runs.filter(({ isMoving }) => isMoving)), 'moved')
+    tracker.note(stateBatches(runs.filter((run) => run.isMoving && !isFinishing(run))), 'moved')
     for (const run of runs) records.archive(run)
     const batches = stateBatches(runs)
     for (const backoff = new Backoff(RETRY); !this.#isFenced && (await write(batches)) !== ErrorCode.NONE;) {

@@ -10,6 +10,7 @@ import { firstEndingFrom } from '../../../../protocol/offset-ranges.ts'
 import {
   ACQUIRED,
   ARCHIVED,
+  ARCHIVING,
   AVAILABLE,
   isTerminal,
   NO_TOKEN,
@@ -169,3 +170,9 @@ const lastOf = ({ last }: { readonly last: number }): number => last
 export function indexFrom(runs: readonly { readonly last: number }[], offset: number): number {
   return firstEndingFrom(runs, offset, lastOf)
 }
+
+/** Begins the stored token of a run whose copy is the result of its job. */
+export const FINISHING = 'result:'
+
+/** The run's holder has acknowledged it with a result, which is being stored. */
+export const isFinishing = (run: InFlightRun): boolean => run.state === ARCHIVING && run.token.startsWith(FINISHING)

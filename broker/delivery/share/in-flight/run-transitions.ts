@@ -202,10 +202,11 @@ function restore(run: WritableRun, attempt: Attempt, untilMs: number | null): vo
   run.firstDeliveredAtMs = attempt.firstDeliveredAtMs
   run.reason = attempt.reason
   run.ending = attempt.ending ?? (attempt.reason !== '' && run.state === ARCHIVING ? 'failed' : 'unknown')
-  if (attempt.ticket) leave(run, attempt.ticket)
   run.timeoutCount = Number(untilMs === null && attempt.holderId !== NOBODY)
-  if (untilMs === null) return
-  if (attempt.holderId === NOBODY) wait(run, untilMs)
-  else lock(run, untilMs, true)
-  run.storedUntilMs = attempt.untilMs
+  if (untilMs !== null) {
+    if (attempt.holderId === NOBODY) wait(run, untilMs)
+    else lock(run, untilMs, true)
+    run.storedUntilMs = attempt.untilMs
+  }
+  if (attempt.ticket) leave(run, attempt.ticket)
 }

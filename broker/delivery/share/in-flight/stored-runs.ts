@@ -6,7 +6,7 @@
 import type { Clock } from '../../../../host/host.ts'
 import * as state from '../../../../protocol/share-record-state.ts'
 import { type Attempt, joined, type StateBatch } from '../../../../protocol/share-record-state.ts'
-import { type InFlightRun, NOBODY } from './in-flight-run.ts'
+import { type InFlightRun, isFinishing, NOBODY } from './in-flight-run.ts'
 
 /** Longer than the ids of consumers without a session. A Kafka client chooses its own, and has no use for it later. */
 const MAX_HOLDER_ID_LENGTH = 128
@@ -22,7 +22,8 @@ export function queueStateBatches(runs: readonly InFlightRun[], clock: Clock, ma
   const toWallClock = clock.now() + 1 - clock.monotonic()
   const batches = runs.map((run): StateBatch => {
     if (state.isTerminal(run.state)) return plainBatch(run)
-    const isLocked = run.state === state.ACQUIRED
+    // If its result is not stored, a run goes back to its holder.
+    const isLocked = run.state === state.ACQUIRED || isFinishing(run)
     // The lock of a last delivery is kept too. The record cannot be delivered again, but its holder may succeed.
     const keepsLock = isLocked && (run.isLockKept || run.deliveryCount >= maxDeliveryCount)
     const isLetter = run.state === state.ARCHIVING

@@ -23,6 +23,7 @@ import { originOf } from '../../../queues/message-format.ts'
 import { type Choice, discard, resend } from '../../../queues/resend.ts'
 import { QUEUE_ERROR } from './errors.ts'
 import { toStoredMessage } from './present.ts'
+import { ReportFields, withReports } from './reports.ts'
 import {
   auditedGroup,
   GROUP,
@@ -96,6 +97,7 @@ const AckEntry = Type.Object({
     }),
   ),
   reason: Type.Optional(Type.String({ description: 'With fail or reject: shown on the dead letter' })),
+  ...ReportFields,
 })
 
 const AckRequest = Type.Object({
@@ -120,6 +122,7 @@ const RESULTS = {
   'invalid-handle': 'invalid_handle',
   unavailable: 'unavailable',
   'no-dead-letters': 'no_dead_letters',
+  'no-results': 'no_results',
 } as const satisfies Record<RepeatableOutcome, string>
 
 const AckResponse = Type.Object({
@@ -254,8 +257,10 @@ function ackRoute(context: QueueContext, path: string, action: 'AckMessages' | '
     movesMessages: true,
     responses: { 200: AckResponse },
     audit: null,
-    handle: async ({ caller, params, body }) => {
-      const entries = body.message.map((entry) => acknowledgementOf(withSynonyms(entry)))
+    handle: async (call) => {
+      const { caller, params, body } = call
+      const plain = body.message.map((entry) => acknowledgementOf(withSynonyms(entry)))
+      const entries = withReports(plain, body.message, () => call.source.member('message')!.items())
       if (action === 'AckMessages' && 'independent' in body && body.independent) {
         const outcomes = await acknowledgeRepeatably(context, caller, groupIds(params), entries)
         const success = outcomes.filter((outcome) => outcome === 'done').length

@@ -1,8 +1,8 @@
-// Shows a job's state by its id, lists a group's jobs by their state, and retries jobs at once.
+// Shows a job's state by its id, waits for its end, lists a group's jobs by their state, and retries jobs at once.
 
 import { type Static, Type } from 'typebox'
 import { invalid } from '../../../errors.ts'
-import { jsonResponse } from '../../../http/json-response.ts'
+import { jsonResponse, RawJson } from '../../../http/json-response.ts'
 import { oneOf } from '../../../http/one-of.ts'
 import { type Route, route } from '../../../http/route.ts'
 import { DEFAULT_PAGE_SIZE } from '../../../messages/request.ts'
@@ -11,6 +11,7 @@ import { describeJob } from '../../../queues/jobs/describe.ts'
 import { LISTED_STATES, listJobs } from '../../../queues/jobs/list.ts'
 import { RETRY_RESULTS, retryJobs } from '../../../queues/jobs/retry.ts'
 import { JOB_STATES } from '../../../queues/jobs/states.ts'
+import { waitForJob } from '../../../queues/results/wait.ts'
 import { showRecord, toStoredMessage } from './present.ts'
 import {
   auditedGroup,
@@ -26,6 +27,7 @@ import {
 } from './schemas.ts'
 
 const MAX_PAGE_LENGTH = 100
+const DEFAULT_WAIT_SECONDS = 20
 
 const JobStatus = Type.Object({
   state: oneOf(JOB_STATES),
@@ -37,6 +39,16 @@ const JobStatus = Type.Object({
   holder: Type.Optional(Type.String()),
   deadletter_offset: Type.Optional(Type.Integer({ description: 'While the dead letter can be resent' })),
   deadletter_removed: Type.Optional(Type.Boolean({ description: 'The dead letter was discarded or forwarded' })),
+  result: Type.Optional(Type.Unknown({ description: 'What the worker gave with its success' })),
+  result_error: Type.Optional(Type.String({ description: 'Why the result of a job that is done is not stored' })),
+  progress: Type.Optional(Type.Unknown({ description: 'What the worker of a running job has reported last' })),
+})
+export type JobStatus = Static<typeof JobStatus>
+
+const WaitQuery = Type.Object({
+  time_wait: Type.Optional(
+    Type.Number({ minimum: 0, maximum: 60, description: `In seconds; ${DEFAULT_WAIT_SECONDS} by default` }),
+  ),
 })
 
 const Job = Type.Object({
@@ -69,6 +81,14 @@ const Retried = Type.Object({
 })
 export type Retried = Static<typeof Retried>
 
+const withRawReports = <Status extends { result?: string | undefined; progress?: string | undefined }>(
+  status: Status,
+) => ({
+  ...status,
+  result: status.result && new RawJson(status.result),
+  progress: status.progress && new RawJson(status.progress),
+})
+
 export const jobRoutes = (context: QueueContext): Route[] => [
   route({
     method: 'GET',
@@ -80,8 +100,28 @@ export const jobRoutes = (context: QueueContext): Route[] => [
     responses: { 200: Job },
     audit: null,
     handle: async ({ caller, params }) => {
-      const { record, ...described } = await describeJob(context, caller, params.queue_id, params.job_id)
-      return jsonResponse(200, { ...toStoredMessage(record, params.job_id), ...described })
+      const { record, cancellable, groups } = await describeJob(context, caller, params.queue_id, params.job_id)
+      return jsonResponse(200, {
+        ...toStoredMessage(record, params.job_id),
+        cancellable,
+        groups: groups.map(withRawReports),
+      })
+    },
+  }),
+  route({
+    method: 'GET',
+    paths: ownPaths(`${GROUP}/jobs/{job_id}/wait`),
+    summary: 'Waits for a job to end in a group, and shows its state with its result, or else its state after the wait',
+    access: 'user',
+    params: Type.Object({ ...GroupParams.properties, job_id: MessageId }),
+    query: WaitQuery,
+    pool: 'job_waits',
+    responses: { 200: JobStatus },
+    audit: null,
+    handle: async ({ caller, params, query, request }) => {
+      const waiting = { waitMs: 1000 * (query.time_wait ?? DEFAULT_WAIT_SECONDS), signal: request.waitSignal }
+      const status = await waitForJob(context, caller, groupIds(params), params.job_id, waiting)
+      return jsonResponse(200, withRawReports(status))
     },
   }),
   route({

@@ -1,6 +1,6 @@
 // Names topics and groups as users know them: those that belong to a queue by the queue's names, not by their ids.
 
-import { inletName } from '../../../../broker/metadata/derived-topics.ts'
+import { inletName, resultsName } from '../../../../broker/metadata/derived-topics.ts'
 import { owningGroup } from '../../../../protocol/subscribers.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { type Queue, topicOf } from '../../../queues/definition.ts'
@@ -19,6 +19,7 @@ export class Subjects {
       for (const { id, name, deadLetters } of queue.groups) {
         const ofGroup = { ...subject, name: `${queue.name} / ${name}`, group: name }
         this.#groups.set(id, ofGroup)
+        this.#topics.set(resultsName(id), { ...ofGroup, name: `${ofGroup.name} (results)` })
         if (deadLetters === null) continue
         this.#groups.set(deadLetters, ofGroup)
         this.#topics.set(deadLetters, { ...ofGroup, name: `${ofGroup.name} (dead letters)` })

@@ -10,7 +10,7 @@ import type { Caller } from '../../../caller.ts'
 import { ApiFailure, DMS_ERROR } from '../../../http/failure.ts'
 import { contains } from '../../../http/paging.ts'
 import { PROJECTS } from '../../../identity/user-store.ts'
-import { type Queue, topicOf } from '../../../queues/definition.ts'
+import { type Queue, resultsOf, topicOf } from '../../../queues/definition.ts'
 import { wantedTopics } from '../../../queues/reconcile/resources.ts'
 import { labelOf, QueueParts } from '../../../queues/resource-names.ts'
 import { type AdminContext, authorize } from '../context.ts'
@@ -66,6 +66,7 @@ export class Ownership {
     if (isInternalTopic(topic) || topic === METADATA_TOPIC) return 'internal'
     if (delayTargetOf(configs, topic) !== null) return 'inlet'
     const queue = this.queueOf('topic', topic)
+    if (queue?.groups.some((group) => resultsOf(group) === topic)) return 'results'
     if (queue !== undefined) return topic.startsWith(topicOf(queue)) ? 'queue' : 'dead-letters'
     return viewSourceOf(configs, topic) === null ? 'topic' : 'view'
   }

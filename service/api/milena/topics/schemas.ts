@@ -13,7 +13,7 @@ export const TopicName = Type.String({
 })
 export const TopicParams = Type.Object({ topic: TopicName })
 
-export const TOPIC_KINDS = ['topic', 'internal', 'queue', 'dead-letters', 'inlet', 'view'] as const
+export const TOPIC_KINDS = ['topic', 'internal', 'queue', 'dead-letters', 'results', 'inlet', 'view'] as const
 export type TopicKind = (typeof TOPIC_KINDS)[number]
 
 export const OwningQueue = nullable(

@@ -1,0 +1,41 @@
+// The stored format "jobs' results 1". A group's results are the records of a topic of their own, each with its job's
+// id in the header dms.id. If there are several for one id, as after a reset or a restore, the last one counts.
+//
+//   value   │ version, 1 │ kind │ text in UTF-8 │
+//
+// The text of kind 0 is the result's JSON. That of kind 1 says why the result that the job had is not stored.
+
+import type { RecordInput } from '../../../protocol/records/builder.ts'
+import { ID_HEADER } from '../../../protocol/records/queue-headers.ts'
+
+/** Of the JSON text, in bytes. */
+export const MAX_RESULT_SIZE = 256 * 1024
+
+const VERSION = 1
+const KINDS = ['json', 'error'] as const
+const HEAD_SIZE = 2
+
+export interface JobResult {
+  readonly kind: (typeof KINDS)[number]
+  readonly text: string
+}
+
+export function encodeResult({ kind, text }: JobResult): Uint8Array {
+  const value = Buffer.allocUnsafe(HEAD_SIZE + Buffer.byteLength(text))
+  value[0] = VERSION
+  value[1] = KINDS.indexOf(kind)
+  value.write(text, HEAD_SIZE)
+  return value
+}
+
+export function decodeResult(value: Uint8Array): JobResult {
+  const kind = value[0] === VERSION ? KINDS[value[1]!] : undefined
+  if (kind === undefined) return { kind: 'error', text: 'The result has a format that this release cannot read.' }
+  return { kind, text: Buffer.from(value.buffer, value.byteOffset, value.length).toString('utf8', HEAD_SIZE) }
+}
+
+export const resultRecord = (id: Uint8Array, value: Uint8Array): RecordInput => ({
+  key: null,
+  value,
+  headers: [{ key: ID_HEADER, value: id }],
+})

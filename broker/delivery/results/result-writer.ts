@@ -1,0 +1,103 @@
+// Stores results together with their acknowledgements, at the leader of their jobs' partition. The outbox makes the two
+// one step (share/dead-letters/outbox.ts): a result is stored exactly if its acknowledgement has finished the job.
+
+import type { Host } from '../../../host/host.ts'
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
+import { within } from '../../../host/scheduling/sleep.ts'
+import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
+import { buildBatch } from '../../../protocol/records/builder.ts'
+import { NO_TOKEN } from '../../../protocol/share-record-state.ts'
+import { resultsName } from '../../metadata/derived-topics.ts'
+import type { Partition } from '../../replication/partition.ts'
+import type { Encryption } from '../../security/encryption/encryption.ts'
+import type { CopySender } from '../copy/copy-sender.ts'
+import { takeAt } from '../delay/source-log.ts'
+import { readDerivedId, readStoredId } from '../jobs/message-id.ts'
+import type { LockChange } from '../sessionless/calls.ts'
+import type { SharePartition } from '../share/share-partition.ts'
+import { resultRecord } from './format.ts'
+
+/** The worker gets a response after this long, and the write goes on. */
+const WAIT_MS = 10_000
+
+export interface ResultWriterParts {
+  readonly host: Host
+  readonly copySender: CopySender
+  readonly encryption: Pick<Encryption, 'inherit'>
+}
+
+/** What the results of one partition need before their locks are judged, after which nothing may be awaited. */
+export interface Prepared {
+  readonly topic: string
+  readonly index: number
+  readonly token: string
+  /** By offset. A job whose record is gone has no id. */
+  readonly ids: ReadonlyMap<number, Uint8Array>
+}
+
+export class ResultWriter {
+  /** Is called once the results, which are by offset, are durable. */
+  onStored = (_share: SharePartition, _results: ReadonlyMap<number, Uint8Array>): void => {}
+  readonly #parts: ResultWriterParts
+
+  constructor(parts: ResultWriterParts) {
+    this.#parts = parts
+  }
+
+  /** `entries` have results. Resolves to null if these cannot be stored at present. */
+  async prepare({ key, partition }: SharePartition, entries: readonly LockChange[]): Promise<Prepared | null> {
+    const { copySender, encryption } = this.#parts
+    const [topic, index] = [resultsName(key.groupId), entries[0]!.resultIndex]
+    try {
+      const [token, ids] = await Promise.all([
+        copySender.issue({ topic, index }),
+        this.#idsOf(partition, entries),
+        encryption.inherit(partition.topic, topic, index),
+      ])
+      if (typeof token === 'string' && token !== NO_TOKEN) return { topic, index, token, ids }
+      this.#onFailure(partition, typeof token === 'number' ? errorName(token) : 'its leader issues no tokens')
+    } catch (error) {
+      this.#onFailure(partition, String(error))
+    }
+    return null
+  }
+
+  async #idsOf(partition: Partition, entries: readonly LockChange[]): Promise<Map<number, Uint8Array>> {
+    const { topic, index, log } = partition
+    const offsets = entries.flatMap(({ offset }) => (offset >= 0 && offset < log.logEndOffset ? offset : []))
+    const nextTurn = () => new TimeBudget(this.#parts.host, 'bulk', 'reading the ids of jobs').next()
+    const ids = await takeAt(partition, offsets, nextTurn, ({ offset, timestamp }, headers) => {
+      const stored = readStoredId(headers)
+      const id = stored
+        ? Buffer.from(stored)
+        : Buffer.from(readDerivedId(topic, { partition: index, offset, timestamp }, headers))
+      return [offset, id] as const
+    })
+    return new Map(ids)
+  }
+
+  /**
+   * Finishes the locked records of these successes, all or none, and resolves to an error code. Those without a result
+   * take part, so that none overtakes an earlier one of its key.
+   */
+  store(share: SharePartition, { ids, token, ...target }: Prepared, successes: readonly LockChange[]): Promise<number> {
+    const results = new Map<number, Uint8Array>()
+    for (const { offset, result } of successes) if (result !== null && ids.has(offset)) results.set(offset, result)
+    const records = Array.from(results, ([offset, value]) => resultRecord(ids.get(offset)!, value))
+    const copy = { ...target, batch: buildBatch({ records }), isOversized: true }
+    const offsets = successes.map(({ offset }) => offset)
+    const stored = share.outbox!.finish(offsets, token, copy).then(({ errorCode, errorMessage }) => {
+      if (errorCode !== ErrorCode.NONE) this.#onFailure(share.partition, errorMessage ?? errorName(errorCode))
+      else {
+        this.onStored(share, results)
+        share.wake()
+      }
+      return errorCode
+    })
+    return within(this.#parts.host.timers, WAIT_MS, stored, ErrorCode.REQUEST_TIMED_OUT)
+  }
+
+  #onFailure({ topic }: Partition, problem: string): void {
+    this.#parts.host.failures?.repeated('storing deliveries', `results: ${problem}`, 0, topic)
+  }
+}

@@ -1,0 +1,138 @@
+// What any node can do with results: find the one of a job that is done, and wait for a job to end.
+
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
+import { within } from '../../../host/scheduling/sleep.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import { bytes, float64, int16, string, versions } from '../../../protocol/schema.ts'
+import type { TopicImage } from '../../metadata/image.ts'
+import { type Body, privateCall } from '../../network/peers/private-calls.ts'
+import { recordsAt } from '../delay/source-log.ts'
+import { stillLeads } from '../delay/still-leads.ts'
+import { offsetAt } from '../jobs/id-search.ts'
+import {
+  CALL_TIMEOUT_MS,
+  type JobParts,
+  ledPartition,
+  place,
+  placeOf,
+  searchFailure,
+  whenAllCommitted,
+} from '../jobs/leader.ts'
+import { decodeResult, type JobResult } from './format.ts'
+import type { ResultWriter } from './result-writer.ts'
+import { JobsChanged, type Place, RENEWAL_MS, Watches, WatchJob } from './watches.ts'
+
+/** While a partition has no leader that responds. */
+const RETRY_MS = 200
+
+/** `sentAtMs` is only where the search begins, so a wrong clock makes it slower and no less complete. */
+const findRequest = { ...place, id: string(), sentAtMs: float64() }
+const findResponse = { errorCode: int16(), result: bytes({ nullable: true }) }
+const FindResult = privateCall('FindResult', versions(0, 0, { flexible: 0 }), findRequest, findResponse)
+const failure = (errorCode: number): Body<typeof findResponse> => ({ errorCode, result: null })
+
+export interface WatchedJob extends Place {
+  readonly offset: number
+}
+
+type Wake = (result?: JobResult) => void
+
+const keyOf = ({ groupId, topicId, index }: Place, offset: number): string => `${groupId} ${topicId} ${index} ${offset}`
+
+export class Results {
+  readonly #parts: JobParts
+  readonly #nodeId: number
+  readonly #watches: Watches
+  readonly #waiting = new Map<string, Set<Wake>>()
+
+  constructor(parts: JobParts, nodeId: number, writer: ResultWriter) {
+    const { host, calls } = parts
+    this.#parts = parts
+    this.#nodeId = nodeId
+    this.#watches = new Watches(parts)
+    writer.onStored = (share, results) => this.#watches.onStored(share, results)
+    const late = failure(ErrorCode.REQUEST_TIMED_OUT)
+    calls.serve(FindResult, (asked) => within(host.timers, CALL_TIMEOUT_MS, this.#findHere(asked), late))
+    calls.serve(JobsChanged, ({ jobs, ...changed }) => {
+      for (const { offset, result } of jobs) {
+        const decoded = result === null ? undefined : decodeResult(result)
+        for (const wake of this.#waiting.get(keyOf(changed, offset)) ?? []) wake(decoded)
+      }
+      return {}
+    })
+  }
+
+  close(): void {
+    this.#watches.close()
+  }
+
+  /** Searches a partition of a group's results. Without an error code, null means that the job has none. */
+  async find(topic: TopicImage, index: number, id: string, sentAtMs: number) {
+    const asked = { ...placeOf(this.#parts, topic, index), id, sentAtMs }
+    const response = await this.#parts.calls.toLeader(topic.name, index, FindResult, asked, CALL_TIMEOUT_MS)
+    const { errorCode, result } = response ?? failure(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    return { errorCode, result: result && decodeResult(result) }
+  }
+
+  async #findHere(asked: Body<typeof findRequest>): Promise<Body<typeof findResponse>> {
+    const { host, search } = this.#parts
+    const partition = await ledPartition(this.#parts, asked)
+    if (typeof partition === 'number') return failure(partition)
+    const { leaderEpoch } = partition
+    const errorCode = await whenAllCommitted(partition)
+    if (errorCode !== ErrorCode.NONE) return failure(errorCode)
+    // A replaced leader would lack the latest results.
+    const isLeader = partition.isLeader && (await stillLeads(this.#parts, partition, leaderEpoch))
+    if (!isLeader) return failure(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    try {
+      const sent = await offsetAt(partition, asked.sentAtMs)
+      const offsets: number[] = []
+      const searchIn = (from: number, end: number) =>
+        search.find(partition, { from, end }, new Set([asked.id]), (_id, { offset }) => void offsets.push(offset))
+      const isInTime = (await searchIn(sent, Infinity)) && (offsets.length > 0 || (await searchIn(0, sent)))
+      if (!isInTime) return failure(ErrorCode.REQUEST_TIMED_OUT)
+      const nextTurn = () => new TimeBudget(host, 'bulk', 'reading a result').next()
+      const [record] = await recordsAt(partition, offsets.slice(-1), nextTurn)
+      return { errorCode: ErrorCode.NONE, result: record?.value ?? null }
+    } catch (error) {
+      return failure(searchFailure(this.#parts, partition, error))
+    }
+  }
+
+  /**
+   * Resolves to the job's result as soon as that is stored. Resolves to undefined if the job has ended in another way
+   * or earlier, if its topic is gone, after `waitMs`, and when the signal aborts.
+   */
+  async wait(job: WatchedJob, waitMs: number, signal: AbortSignal): Promise<JobResult | undefined> {
+    const { host, metadata, calls } = this.#parts
+    const endMs = host.clock.monotonic() + waitMs
+    const key = keyOf(job, job.offset)
+    const waiters = this.#waiting.getOrInsertComputed(key, () => new Set())
+    let woken = Promise.withResolvers<void>()
+    let result: JobResult | undefined
+    const wake: Wake = (stored) => {
+      result ??= stored
+      woken.resolve()
+    }
+    const onAbort = () => wake()
+    waiters.add(wake)
+    signal.addEventListener('abort', onAbort)
+    try {
+      const leftMs = () => Math.ceil(endMs - host.clock.monotonic())
+      while (result === undefined && !signal.aborted && leftMs() > 0) {
+        const leaderId = metadata.image.topics.byId(job.topicId)?.partitions[job.index]?.leader
+        if (leaderId === undefined) break
+        woken = Promise.withResolvers()
+        const watch = await calls.toBroker(leaderId, WatchJob, { ...job, watcherId: this.#nodeId }, RENEWAL_MS)
+        if (watch?.hasEnded) break
+        const pauseMs = watch?.errorCode === ErrorCode.NONE ? RENEWAL_MS : RETRY_MS
+        await within(host.timers, Math.max(1, Math.min(pauseMs, leftMs())), woken.promise, undefined)
+      }
+      return result
+    } finally {
+      signal.removeEventListener('abort', onAbort)
+      waiters.delete(wake)
+      if (waiters.size === 0) this.#waiting.delete(key)
+    }
+  }
+}

@@ -1,0 +1,33 @@
+// Finds the result of a job that is done, and gives results the form that the API shows.
+
+import type { JobResult } from '../../../broker/api/service-port.ts'
+import { resultsName } from '../../../broker/metadata/derived-topics.ts'
+import { isJson } from '../../../client/records/json-parse.ts'
+import type { ConsumedRecord } from '../../../client/records/record.ts'
+import type { QueueGroup } from '../access.ts'
+import { topicImage } from '../context.ts'
+import type { Queue } from '../definition.ts'
+import type { Lookup } from '../jobs/locate.ts'
+import { DONE, type JobStatus } from '../jobs/states.ts'
+import { atLeader } from '../leaders.ts'
+
+/** More than a request can have. */
+const MAX_DEPTH = 200
+
+/** The queue's topic may get more partitions later, so their number cannot decide. */
+export const resultIndexOf = ({ partitionCount }: Queue, partition: number): number => partition % partitionCount
+
+/** A Kafka client with the right ACLs can write anything into the topic. */
+export function doneWith({ kind, text }: JobResult): JobStatus {
+  if (kind === 'json' && isJson(text, MAX_DEPTH)) return { ...DONE, result: text }
+  return { ...DONE, result_error: kind === 'json' ? 'The stored result is not JSON.' : text }
+}
+
+/** Resolves to undefined if the job has no result. Throws ServiceError. */
+export async function findResult({ context, caller, id }: Lookup, { queue, group }: QueueGroup, job: ConsumedRecord) {
+  const index = resultIndexOf(queue, job.partition)
+  const { result } = await atLeader(context, caller, 'The result cannot be read', async () =>
+    context.services.results.find(topicImage(context, resultsName(group.id)), index, id, Number(job.timestamp)),
+  )
+  return result === null ? undefined : doneWith(result)
+}

@@ -1,0 +1,410 @@
+// Results, progress and waits over REST, on simulated nodes.
+
+import t from 'tap'
+import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-call.ts'
+import { BROKER } from '../../../broker/api/local-client/local-client.ts'
+import { STANDARD_AUTHORIZER } from '../../../broker/config/authorizer-settings.ts'
+import { replicationDefaults } from '../../../broker/config/local-cluster.ts'
+import { MAX_RESULT_SIZE } from '../../../broker/delivery/results/format.ts'
+import { resultsName } from '../../../broker/metadata/derived-topics.ts'
+import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
+import { callBackups, restoreQueue } from '../../../client/admin/backups.ts'
+import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import '../../../service/queues/restore/define.ts'
+import { STORAGE_QUOTA } from '../../../service/queues/storage-quota.ts'
+import { allow } from '../../broker/security/secured.ts'
+import { TIERING } from '../../broker/tiering/harness.ts'
+import { KEY_PATH, masterKey, WITH_KEY } from '../../harness/nodes.ts'
+import { HOUR_MS, jobClient, jobPath, LETTERS, SHORT } from './job-client.ts'
+import { failure, QueueCluster } from './queue-cluster.ts'
+
+await loadOperatorCalls()
+
+const UNKNOWN_JOB = [404, 10240460]
+
+async function start(nodeCount: number, properties = {}) {
+  const cluster = await QueueCluster.start(nodeCount, properties)
+  const jobs = jobClient(cluster)
+  const { simulation } = cluster.nodes
+  const ack = (group: string, message: object[], options?) =>
+    cluster.call('POST', `${group}/ack`, { independent: true, message }, options)
+  return {
+    cluster,
+    jobs,
+    ack,
+    asOperator: () => cluster.nodes.localClient(1).as({ ...BROKER, principal: 'User:admin' }),
+    /** Sends a job, and lets the group finish it with these fields. Resolves to its id. */
+    async finish({ queue, group }: { queue: string; group: string }, fields: object): Promise<string> {
+      const [id] = await jobs.send(queue, { body: 1 })
+      const [{ handler }] = await jobs.receive(group, 1)
+      const { body } = await ack(group, [{ handler, status: 'success', ...fields }])
+      if (body.success !== 1) throw new Error(JSON.stringify(body))
+      return id!
+    },
+    /** Begins a wait of a minute. The function resolves to its response, which must come within `limitMs`. */
+    async beginWait(group: string, id: string, options?) {
+      let response = null
+      void cluster
+        .begin('GET', `${group}/jobs/${id}/wait?time_wait=60`, undefined, options)
+        .then((one) => (response = one))
+      await jobs.wait(1000)
+      if (response !== null) throw new Error(`the wait has ended early: ${JSON.stringify(response)}`)
+      return async (limitMs = 300) => {
+        await simulation.runUntil(() => response !== null, limitMs)
+        return response!
+      }
+    },
+    /** The number of results that the group's topic has. */
+    storedCount(groupId: string): number {
+      const logs = [0, 1, 2].flatMap(
+        (at) => cluster.nodes.services(1).replicas.partition(resultsName(groupId), at)?.log ?? [],
+      )
+      return logs.reduce((sum, log) => sum + log.logEndOffset - log.earliestOffset, 0)
+    },
+  }
+}
+
+await t.test('on three nodes', async (t) => {
+  const { cluster, jobs, ack, finish, beginWait, storedCount } = await start(3, replicationDefaults(3))
+  const hasTopic = (groupId: string) =>
+    cluster.nodes.services(1).metadata.image.topics.byName(resultsName(groupId)) !== undefined
+
+  await t.test('each group has its own result, as the text that was sent, at every node', async (t) => {
+    const created = await cluster.createQueue({}, [{ name: 'a' }, { name: 'b' }])
+    const { queue, groups, groupId } = created
+    const plain = await finish(created, {})
+    t.notOk(hasTopic(groupId), 'a job that returns nothing creates nothing')
+    await jobs.drain(groups[1]!)
+    const [id] = await jobs.send(queue, { body: 1 })
+    const texts = ['{"n": 12345678901234567890, "s": "é"}', 'null']
+    for (const [at, group] of groups.entries()) {
+      const ends = [await beginWait(group, id!, { node: 2 }), await beginWait(group, id!, { node: 3 })]
+      const [{ handler }] = await jobs.receive(group)
+      await cluster.ok(
+        'POST',
+        `${group}/ack`,
+        `{"message":[{"handler":"${handler}","status":"success","result":${texts[at]}}]}`,
+      )
+      for (const end of ends) t.match((await end()).text, `"result":${texts[at]}}`)
+    }
+    for (const node of [1, 2, 3]) {
+      const { text } = await cluster.call('GET', jobPath(queue, id!), undefined, { node })
+      for (const one of texts) t.match(text, `"result":${one}}`)
+    }
+    t.strictSame(Object.keys(await cluster.ok('GET', `${groups[0]}/jobs/${plain}/wait`)), ['state', 'detail'])
+  })
+
+  await t.test('a repeated or a late success changes no result, and a reset lets a new run replace it', async (t) => {
+    const { queue, group, groupId } = await cluster.createQueue({})
+    const [id] = await jobs.send(queue, { body: 1 })
+    const [late] = await cluster.receive(group, 'lock_seconds=1')
+    await jobs.wait(1500)
+    const [{ handler }] = await jobs.receive(group)
+    for (const entry of [
+      { handler, result: 1 },
+      { handler, result: 2 },
+      { handler: late!.handler, result: 3 },
+    ]) {
+      t.strictSame((await ack(group, [{ ...entry, status: 'success' }])).body.results, ['confirmed'])
+      t.equal((await jobs.status(queue, id!)).result, 1)
+    }
+    t.equal(storedCount(groupId), 1)
+    await jobs.reset(group)
+    t.notOk('result' in (await jobs.status(queue, id!)))
+    await jobs.answer(group, (await jobs.receive(group))[0]!, 'success', { result: 4 })
+    t.equal((await jobs.status(queue, id!)).result, 4)
+  })
+
+  await t.test('a wait ends at once, however its job does', async (t) => {
+    const { queue, group } = await cluster.createQueue(LETTERS)
+    const answer =
+      (status: string, more = {}) =>
+      async () =>
+        jobs.answer(group, (await jobs.receive(group))[0]!, status, more)
+    const cancel = (id: string) => jobs.cancel(queue, id)
+    const cases = [
+      [{}, answer('success'), { state: 'done' }],
+      [{}, answer('success', { result_error: 'too large' }), { state: 'done', result_error: 'too large' }],
+      [{}, answer('reject', { reason: 'no' }), { state: 'dead', last_error: 'no' }],
+      [{}, cancel, { state: 'cancelled' }],
+      [{ delay_time: HOUR_MS }, cancel, { state: 'cancelled' }],
+      [{ delay_time: 1800 }, answer('success', { result: 'due' }), { state: 'done', result: 'due' }],
+      [{}, () => jobs.reset(group, 'end'), { state: 'skipped' }],
+    ] as const
+    for (const [fields, act, expected] of cases) {
+      const [id] = await jobs.send(queue, { body: 1, ...fields })
+      const end = await beginWait(group, id!, { node: 2 })
+      await act(id!)
+      t.has((await end()).body, expected)
+    }
+    t.strictSame(failure(await cluster.call('GET', `${group}/jobs/nobody/wait`)), UNKNOWN_JOB)
+    const [id] = await jobs.send(queue, { body: 1 })
+    t.has(await cluster.ok('GET', `${group}/jobs/${id}/wait?time_wait=0.5`), { state: 'waiting' })
+    const purged = await beginWait(group, id!)
+    await cluster.ok('POST', `${queue}/purge`)
+    t.strictSame(failure(await purged(6000)), UNKNOWN_JOB)
+    const deleted = await beginWait(group, (await jobs.send(queue, { body: 1 }))[0]!)
+    await cluster.ok('DELETE', queue)
+    t.equal((await deleted(6000)).status, 404)
+  })
+
+  await t.test('a wait lasts through retries, a redrive and a priority, and ends with an expiry', async (t) => {
+    const { queue, group } = await cluster.createQueue({ ...LETTERS, priorities: true })
+    const [id] = await jobs.send(queue, { body: 1, priority: 'low' })
+    await jobs.answer(group, (await jobs.receive(group))[0]!, 'reject')
+    await jobs.redrive(group)
+    const end = await beginWait(group, id!)
+    await jobs.answer(group, (await jobs.receive(group))[0]!, 'fail', { delay_time: 0 })
+    await jobs.answer(group, (await jobs.receive(group))[0]!, 'success', { result: 'at last' })
+    t.equal((await end()).body.result, 'at last')
+    t.equal((await jobs.status(queue, id!)).result, 'at last')
+    const short = await cluster.createQueue(SHORT)
+    const [unseen] = await jobs.send(short.queue, { body: 1 })
+    await jobs.wait(30_000)
+    t.equal((await (await beginWait(short.group, unseen!))(45_000)).body.state, 'expired')
+  })
+
+  await t.test('progress is that of the running attempt', async (t) => {
+    const { queue, group } = await cluster.createQueue({})
+    const [id] = await jobs.send(queue, { body: 1 })
+    const [job] = await jobs.receive(group)
+    await jobs.answer(group, job!, 'renew', { progress: { pages: 3 } })
+    await jobs.answer(group, job!, 'renew', { lock_seconds: 1 })
+    t.has(await jobs.status(queue, id!), { state: 'running', progress: { pages: 3 } })
+    await jobs.wait(1000)
+    await jobs.receive(group)
+    const status = await jobs.status(queue, id!)
+    t.strictSame([status.state, status.progress], ['running', undefined])
+  })
+
+  await t.test('a bad value is refused with its reason, and the job stays locked', async (t) => {
+    const { queue, group } = await cluster.createQueue({})
+    const [id] = await jobs.send(queue, { body: 1 })
+    const [{ handler }] = await jobs.receive(group)
+    const largest = 'x'.repeat(MAX_RESULT_SIZE - 2)
+    for (const [fields, reason] of [
+      [{ status: 'success', result: `${largest}x` }, /262145 bytes; the limit is 262144/],
+      [{ status: 'renew', progress: 'é'.repeat(512) }, /1026 bytes; the limit is 1024/],
+      [{ status: 'fail', result: 1 }, /Only the status success/],
+      [{ status: 'success', progress: 1 }, /only renew takes progress/],
+      [{ status: 'success', result: 1, result_error: 'no' }, /either result or result_error/],
+    ] as const) {
+      t.match((await ack(group, [{ handler, ...fields }])).body.message, reason)
+    }
+    t.match((await cluster.call('GET', `${group}/jobs/${id}/wait?time_wait=61`)).text, /time_wait/)
+    await ack(group, [{ handler, status: 'success', result: largest }])
+    t.equal((await jobs.status(queue, id!)).result, largest)
+  })
+
+  await t.test('a Kafka mode and a broadcast group refuse results and waits', async (t) => {
+    const kafka = await cluster.createQueue({ queue_mode: 'KAFKA_HA' })
+    const broadcast = await cluster.createQueue({}, [{ name: 'a', mode: 'broadcast' }])
+    for (const [{ queue, group }, reason] of [
+      [kafka, /Only NORMAL and FIFO/],
+      [broadcast, /broadcast group/],
+    ] as const) {
+      const [id] = await jobs.send(queue, { body: 1 })
+      const [{ handler }] = await cluster.receive(group, 'client_id=ann')
+      const message = [{ handler, status: 'success', result: 1 }]
+      t.strictSame((await ack(group, message)).body.results, ['no_results'])
+      t.match((await cluster.call('POST', `${group}/ack`, { message })).text, reason)
+      t.match((await cluster.call('GET', `${group}/jobs/${id}/wait`)).text, reason)
+      t.equal((await cluster.ack(group, [{ handler }])).body.success, 1)
+    }
+  })
+
+  await t.test('a purge erases the results, and so does the deletion of their group or queue', async (t) => {
+    const [one, other] = [await cluster.createQueue({}), await cluster.createQueue({})]
+    for (const created of [one, other]) await finish(created, { result: 1 })
+    await cluster.ok('POST', `${one.queue}/purge`)
+    t.strictSame([storedCount(one.groupId), storedCount(other.groupId)], [0, 1])
+    t.equal((await jobs.status(one.queue, await finish(one, { result: 2 }))).result, 2)
+    await cluster.ok('DELETE', one.group)
+    await cluster.ok('DELETE', other.queue)
+    await jobs.wait(2000)
+    t.strictSame([hasTopic(one.groupId), hasTopic(other.groupId)], [false, false])
+  })
+
+  await t.test('a result stays for as long as its job, and then goes', async (t) => {
+    const created = await cluster.createQueue({ ...SHORT, expire: false }, [{ name: 'a' }, { name: 'slow' }])
+    const id = await finish(created, { result: 'kept' })
+    await jobs.wait(200_000)
+    t.equal((await jobs.status(created.queue, id)).result, 'kept')
+    await jobs.drain(created.groups[1]!)
+    await jobs.wait(70_000)
+    t.equal(storedCount(created.groupId), 0)
+  })
+
+  await t.test(
+    'a leader that dies in the middle neither loses a result nor takes the lock from its worker',
+    async (t) => {
+      for (const isAppended of [false, true]) {
+        let created = await cluster.createQueue({ queue_mode: 'FIFO' })
+        const leaderOf = () => cluster.nodes.services(1).router.leaderOf(created.topic, 0)
+        // Node 1 has the controller.
+        for (let left = 20; leaderOf() === 1 && left > 0; left--)
+          created = await cluster.createQueue({ queue_mode: 'FIFO' })
+        const { queue, group } = created
+        await finish(created, { result: 0 })
+        const [id] = await jobs.send(queue, { body: 1 })
+        const [{ handler }] = await cluster.receive(group, 'lock_seconds=120')
+        const end = await beginWait(group, id!)
+        const leaderId = leaderOf()
+        const calls = cluster.nodes.services(leaderId).privateCalls
+        const attempt = calls.attempt.bind(calls)
+        calls.attempt = async (to, call, ...rest) => {
+          if (call.name !== 'AppendCopy') return await attempt(to, call, ...rest)
+          if (isAppended) await attempt(to, call, ...rest)
+          return await new Promise(() => {})
+        }
+        void cluster
+          .begin(
+            'POST',
+            `${group}/ack`,
+            { message: [{ handler, status: 'success', result: 'first' }] },
+            { node: leaderId },
+          )
+          .catch(() => {})
+        await jobs.wait(1000)
+        cluster.nodes.node(leaderId).crash()
+        await jobs.wait(25_000)
+        t.strictSame(await jobs.receive(group), [])
+        t.strictSame((await ack(group, [{ handler, status: 'success', result: 'repeated' }])).body.results, [
+          'confirmed',
+        ])
+        t.equal((await end(6000)).body.result, isAppended ? 'first' : 'repeated')
+        await cluster.startNode(leaderId)
+        await jobs.wait(15_000)
+      }
+    },
+  )
+})
+
+await t.test('only those who may consume from the group see its results and progress', async (t) => {
+  const { cluster, jobs, finish, beginWait } = await start(1, {
+    'authorizer.class.name': STANDARD_AUTHORIZER,
+    'super.users': 'User:admin;RestUser:admin',
+  })
+  const created = await cluster.createQueue({})
+  const { queue, group, groupId, topic } = created
+  const id = await finish(created, { result: 'SECRET' })
+  const createAcls = (...acls: object[]) =>
+    cluster.complete(cluster.nodes.localClient(1).send(BROKER, 'CreateAcls', { creations: acls }))
+  const deny = (principal: string, type, name: string) => ({
+    ...allow('read', type, name),
+    principal,
+    permissionType: 2,
+  })
+  const [member, reader, stranger] = [
+    await cluster.admin.addUser('member', 'user'),
+    await cluster.admin.addUser('reader', 'read-only'),
+    await cluster.admin.addUser('stranger', 'full', 'other'),
+  ]
+  const seenBy = async (as) => {
+    const paths = [jobPath(queue, id), `${group}/jobs/${id}/wait`]
+    const seen = []
+    for (const path of paths) seen.push((await cluster.call('GET', path, undefined, { as })).text.includes('SECRET'))
+    return seen
+  }
+  t.strictSame(
+    [await seenBy(member), await seenBy(reader), await seenBy(stranger)],
+    [
+      [true, true],
+      [false, false],
+      [false, false],
+    ],
+  )
+  const [next] = await jobs.send(queue, { body: 2 })
+  const end = await beginWait(group, next!, { as: member })
+  await createAcls(deny('User:member', 'group', groupId))
+  await jobs.answer(group, (await jobs.receive(group))[0]!, 'success', { result: 'SECRET' })
+  t.equal((await end()).status, 403)
+  t.strictSame(await seenBy(member), [false, false])
+
+  const client = await cluster.nodes.connect(1)
+  const fetch = async () => (await client.fetch(resultsName(groupId), 0)).errorCode
+  t.equal(await fetch(), ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+  await createAcls({ ...allow('read', 'topic', '*'), principal: 'User:ANONYMOUS' })
+  t.equal(await fetch(), ErrorCode.NONE)
+  await createAcls(deny('User:ANONYMOUS', 'topic', topic))
+  t.equal(await fetch(), ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+  const browsed = await cluster.complete(
+    cluster.admin.send('POST', `/milena/v1/topics/${resultsName(groupId)}/messages/search`, {}),
+  )
+  t.match([browsed.status, browsed.text], [403, /belongs to the queue/])
+})
+
+await t.test('results are encrypted, backed up and restored as their queue is', async (t) => {
+  const { 'milena.encryption.key.file': _, ...bucket } = TIERING
+  const { cluster, jobs, finish, asOperator } = await start(1, { ...bucket, 'milena.backup.enable': 'true' })
+  cluster.nodes.writeFile(1, KEY_PATH, masterKey(1))
+  await cluster.startNode(1, WITH_KEY)
+  await jobs.wait(5000)
+  await cluster.logIn()
+  const created = await cluster.createQueue({ name: 'mail', ...LETTERS })
+  await finish(created, { result: 'IN THE CLEAR' })
+  await cluster.complete(
+    alterConfigs(asOperator(), topicResource(created.topic), { 'milena.encryption.enable': 'true' }),
+  )
+  const id = await finish(created, { result: 'TOP SECRET' })
+  t.not(cluster.nodes.filesWith(1, 'IN THE CLEAR').length, 0)
+  t.strictSame(cluster.nodes.filesWith(1, 'TOP SECRET'), [])
+  await cluster.complete(callBackups(asOperator(), 'take'))
+  await cluster.ok('DELETE', created.queue)
+  await jobs.wait(3000)
+  const request = { queue: 'mail', project: null, name: null, point: null, acceptsGaps: false, validateOnly: false }
+  await cluster.complete(restoreQueue(asOperator(), request))
+  await jobs.wait(20_000)
+  const back = { queue: '/queues/mail', group: '/queues/mail/groups/a' }
+  t.has(await cluster.ok('GET', `${back.group}/jobs/${id}/wait`), { state: 'done', result: 'TOP SECRET' })
+  t.equal((await jobs.status(back.queue, await finish(back, { result: 'NEW SECRET' }))).result, 'NEW SECRET')
+  t.strictSame(cluster.nodes.filesWith(1, 'P SECRET').concat(cluster.nodes.filesWith(1, 'NEW SECRET')), [])
+})
+
+await t.test("a queue's own choice of backups holds for its results", async (t) => {
+  const { 'milena.encryption.key.file': _, ...bucket } = TIERING
+  const { cluster, jobs, finish, asOperator } = await start(1, { ...bucket, 'milena.backup.enable': 'true' })
+  const created = await cluster.createQueue({})
+  const choiceOf = (topic: string) => cluster.nodes.services(1).config.topicConfigs(topic).get('milena.backup.enable')
+  await cluster.complete(alterConfigs(asOperator(), topicResource(created.topic), { 'milena.backup.enable': 'false' }))
+  await finish(created, { result: 1 })
+  t.equal(choiceOf(resultsName(created.groupId)), 'false')
+  await cluster.complete(alterConfigs(asOperator(), topicResource(created.topic), { 'milena.backup.enable': 'true' }))
+  await jobs.wait(7000)
+  t.equal(choiceOf(resultsName(created.groupId)), 'true')
+})
+
+await t.test('results count in the quota, and a job ends even when they have no room', async (t) => {
+  const { cluster, jobs, ack } = await start(1, { [STORAGE_QUOTA]: '200000' })
+  const { queue, group } = await cluster.createQueue({})
+  const ids = await jobs.send(queue, ...Array.from({ length: 6 }, (_, body) => ({ body })))
+  for (const { handler } of await jobs.receive(group)) {
+    t.equal((await ack(group, [{ handler, status: 'success', result: 'x'.repeat(210_000) }])).body.success, 1)
+    await jobs.wait(1500)
+  }
+  t.strictSame(failure(await cluster.call('POST', `${queue}/messages`, { messages: [{ body: 1 }] })), [400, 10240020])
+  t.equal((await jobs.status(queue, ids[3]!)).result.length, 210_000)
+  t.match(await jobs.status(queue, ids[5]!), { state: 'done', result_error: /storage quota/ })
+})
+
+await t.test('results, progress and waits are refused while a node of release 0.8 is registered', async (t) => {
+  const { cluster, jobs, ack } = await start(1)
+  const { queue, group } = await cluster.createQueue({})
+  const { max } = MILENA_FEATURE
+  MILENA_FEATURE.max = 5
+  await cluster.startNode(2).finally(() => (MILENA_FEATURE.max = max))
+  const [id] = await jobs.send(queue, { body: 1 }, { body: 2 })
+  const [first, second] = await cluster.receive(group, 'lock_seconds=600')
+  const success = { handler: first!.handler, status: 'success', result: 1 }
+  const others = [
+    { handler: first!.handler, status: 'renew', progress: 1 },
+    { handler: second!.handler, status: 'success' },
+  ]
+  t.strictSame((await ack(group, [success, ...others])).body.results, ['no_results', 'no_results', 'confirmed'])
+  t.match((await cluster.call('GET', `${group}/jobs/${id}/wait`)).text, /once all nodes run Milena 0.9/)
+  await cluster.startNode(2)
+  await jobs.wait(15_000)
+  t.strictSame((await ack(group, [success])).body.results, ['confirmed'])
+  t.equal((await cluster.ok('GET', `${group}/jobs/${id}/wait`)).result, 1)
+})
