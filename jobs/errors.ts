@@ -1,7 +1,7 @@
 // The error of a call to the service, and the errors with which a job's function ends an attempt.
 
 import { inspect } from 'node:util'
-import { checkValue, postponement, wholeMs } from './options.ts'
+import { checkValue, DAY_MS, duration, postponement, wholeMs } from './options.ts'
 
 /** The service keeps 1,000 bytes of a reason, and marks the cut if it gets more. */
 const MAX_REASON_LENGTH = 1001
@@ -61,6 +61,22 @@ export class PostponeJob extends Error {
     Object.defineProperty(this, OUTCOME, { value: { status: 'release', delay_time: wholeMs(delayMs) } })
   }
 }
+
+const PAUSE = Symbol.for('milena.jobs.pause')
+
+/** Throw it if a service says to slow down. No worker of the group gets a job for this long, and no attempt is used. */
+export class PauseGroup extends Error {
+  override readonly name = 'PauseGroup'
+
+  constructor(durationMs: number) {
+    checkValue('The duration of PauseGroup', durationMs, duration(0, DAY_MS))
+    super(`The group is paused for ${wholeMs(durationMs)} ms`)
+    Object.defineProperty(this, PAUSE, { value: wholeMs(durationMs) })
+  }
+}
+
+/** undefined unless the error is a PauseGroup. */
+export const chosenPauseMs = (error: unknown): number | undefined => Object(error)[PAUSE]
 
 /** undefined unless the error is a RejectJob or a PostponeJob. */
 export const chosenOutcome = (error: unknown): Outcome | undefined => Object(error)[OUTCOME]

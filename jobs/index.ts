@@ -6,8 +6,9 @@
 export type { ConnectionOptions } from './connection.ts'
 export type { JobCounts } from './counts.ts'
 export type { DeadLetter } from './dead-letters.ts'
-export { PostponeJob, RejectJob, ServiceError } from './errors.ts'
+export { PauseGroup, PostponeJob, RejectJob, ServiceError } from './errors.ts'
 export type { Json } from './json.ts'
+export type { Limits } from './limits.ts'
 export type { Job } from './lock.ts'
 export type { Priority } from './options.ts'
 export {

@@ -36,6 +36,7 @@ export interface Delivery<Body> {
   readonly handler: string
   readonly delivery_count: number
   readonly timeout_count?: number
+  readonly confirm_start?: boolean
 }
 
 /** A Kafka producer can store a record that the REST API does not return as it is. */
@@ -85,6 +86,7 @@ export class Lock<Body> {
   readonly isReadable: boolean
   /** The attempts in a row before this one that had no outcome. Each may have crashed its worker. */
   readonly crashCount: number
+  readonly isRateLimited: boolean
   readonly receivedAtMs = nowMs()
   /** Infinity until the job starts. */
   startedAtMs = Number.POSITIVE_INFINITY
@@ -119,6 +121,7 @@ export class Lock<Body> {
     this.crashCount = delivery.timeout_count ?? 0
     this.#locking = locking
     this.#handle = handler
+    this.isRateLimited = delivery.confirm_start === true
     this.#renewedAtMs = askedAtMs
   }
 

@@ -8,6 +8,7 @@ import { countJobs, type JobCounts } from './counts.ts'
 import { type DeadLetter, letterOffsets, listLetters, resendLetters } from './dead-letters.ts'
 import { isTransient, ServiceError, UNKNOWN_JOB } from './errors.ts'
 import { bodyText, type Json } from './json.ts'
+import { getLimits, type Limits, putLimits } from './limits.ts'
 import {
   abortSignal,
   boolean,
@@ -249,6 +250,15 @@ export class Queue<Body = unknown, Result = unknown> {
 
   async resume(options: GroupOptions = {}): Promise<void> {
     await this.#post(`${this.#groupPath(options)}/resume`)
+  }
+
+  /** Replaces the group's limits, and resolves once they hold. Every process may call it at its start. */
+  async setLimits(limits: Limits, options: GroupOptions = {}): Promise<void> {
+    await this.#track(putLimits(this.#connection, this.#groupPath(options), limits))
+  }
+
+  async limits(options: GroupOptions = {}): Promise<Limits> {
+    return this.#track(getLimits(this.#connection, this.#path, groupOf(options)))
   }
 
   /** Creates or replaces a schedule, which sends the body at each due time. Every process may call it at its start. */

@@ -5,7 +5,8 @@ import { EventEmitter } from 'node:events'
 import { MAX_BATCH_COUNT } from './batcher.ts'
 import { nextTurn, nowMs, sleep, within } from './clock.ts'
 import { Connection, type ConnectionOptions, pauseMs, type Request } from './connection.ts'
-import { chosenOutcome, isTransient, type Outcome, RejectJob, reasonOf } from './errors.ts'
+import { chosenOutcome, chosenPauseMs, isTransient, type Outcome, RejectJob, reasonOf } from './errors.ts'
+import { GroupPause, StartConfirmations } from './limits.ts'
 import { acknowledgements, type Delivery, type Job, Lock, type Locking } from './lock.ts'
 import { checkOptions, checkValue, DAY_MS, duration, integer, object, text, texts, wholeMs } from './options.ts'
 import { DEFAULT_GROUP } from './queue.ts'
@@ -57,6 +58,8 @@ const INTERRUPTION_MS = 2000
 const APART_CRASH_COUNT = 2
 /** A service manager waits longer after each crash, and meanwhile the worker runs no job at all. */
 const MAX_CRASH_COUNT = 5
+/** A rate limit waits 5 s for the confirmation of a start. A job that has waited this long needs a new permit. */
+const MAX_START_WAIT_MS = 3000
 const EVENTS = ['completed', 'failed', 'error', 'newListener', 'removeListener']
 const SUCCESS: Outcome = { status: 'success' }
 const RELEASE: Outcome = { status: 'release' }
@@ -78,6 +81,8 @@ export class Worker<Body = unknown> extends EventEmitter<WorkerEvents<Body>> {
   readonly #options: WorkerOptions
   readonly #connection: Connection
   readonly #groupPath: string
+  readonly #pause: GroupPause
+  readonly #confirmations = new StartConfirmations<Body>()
   /** The jobs that run, wait for an earlier one of their key, or wait for the confirmation of their outcome. */
   readonly #locks = new Set<Lock<Body>>()
   /** Each checks the time limit of a running job. */
@@ -104,6 +109,7 @@ export class Worker<Body = unknown> extends EventEmitter<WorkerEvents<Body>> {
     this.#options = { ...options }
     this.#connection = new Connection(options.connection)
     this.#groupPath = `/${encodeURIComponent(name)}/groups/${encodeURIComponent(options.group ?? DEFAULT_GROUP)}`
+    this.#pause = new GroupPause(this.#connection, this.#groupPath)
     EventEmitter.prototype.on.call(this, 'newListener', (event: string | symbol) => {
       if (typeof event === 'symbol' || EVENTS.includes(event)) return
       throw new TypeError(`Unknown event ${event}: the events are completed, failed and error`)
@@ -227,13 +233,14 @@ export class Worker<Body = unknown> extends EventEmitter<WorkerEvents<Body>> {
   async #receive(subscription: Subscription): Promise<void> {
     const { labels = [], labelMatch, subscriber } = this.#options
     const query = new URLSearchParams(labels.map((label): [string, string] => ['tag', label]))
+    query.set('confirms_start', 'true')
     if (labels.length > 0) query.set('keep_tags', 'true')
     if (labelMatch !== undefined) query.set('tag_type', labelMatch)
     if (subscriber !== undefined) query.set('client_id', subscriber)
     const limits = `max_msgs=${this.#room}&time_wait=${POLL_SECONDS}&lock_seconds=${subscription.lockMs / 1000}`
     const askedAtMs = nowMs()
     const deliveries = await this.#ask<Delivery<Body>[]>({
-      path: `${this.#groupPath}/messages?${limits}${query.size > 0 ? '&' : ''}${query}`,
+      path: `${this.#groupPath}/messages?${limits}&${query}`,
       timeoutMs: POLL_SECONDS * 1000 + this.#connection.timeoutMs,
       isExpected: (json) => Array.isArray(json) && json.every((one) => typeof one?.handler === 'string'),
     })
@@ -281,6 +288,11 @@ export class Worker<Body = unknown> extends EventEmitter<WorkerEvents<Body>> {
       await turns.takeTurn()
     }
     if (!lock.isHeld || this.#closing.signal.aborted) return RELEASE
+    // Other workers get jobs until the pause is confirmed, but this one knows of it.
+    if (this.#pause.requested !== null) return this.#pause.requested.then(() => RELEASE)
+    // A job that runs apart has had to wait for all others, and would have to again.
+    if (lock.isRateLimited && nowMs() - lock.receivedAtMs > MAX_START_WAIT_MS && !turns.isReserved()) return RELEASE
+    if (lock.isRateLimited) this.#confirmations.add(lock)
     lock.startedAtMs = nowMs()
     try {
       if (!lock.isReadable) throw new Error('The body of the job is binary, or too large for the REST API')
@@ -292,10 +304,23 @@ export class Worker<Body = unknown> extends EventEmitter<WorkerEvents<Body>> {
       lock.keepResult(await (timeoutMs === undefined ? result : this.#limit(lock, result, wholeMs(timeoutMs))))
       return SUCCESS
     } catch (error) {
+      const pausedMs = chosenPauseMs(error)
+      if (pausedMs !== undefined) return this.#pauseGroup(pausedMs)
       const isInterrupted = lock.job.signal.aborted && !(error instanceof TimeLimitError)
       const outcome = chosenOutcome(error) ?? (isInterrupted ? RELEASE : failure(error))
       if (outcome.status !== 'release') this.#notify(() => this.emit('failed', lock.job, error))
       return outcome
+    }
+  }
+
+  /** The job is released only once the pause holds, or it would run again at once. */
+  async #pauseGroup(durationMs: number): Promise<Outcome> {
+    try {
+      await this.#pause.request(durationMs)
+      return RELEASE
+    } catch (cause) {
+      this.#onError(new Error(`The group cannot be paused, so only the job waits: ${reasonOf(cause)}`, { cause }))
+      return { ...RELEASE, delay_time: durationMs }
     }
   }
 

@@ -67,6 +67,17 @@ export const NO_TOKEN = ''
 /** The group id under which a partition's cancelled offsets are stored. No group may have it. */
 export const CANCELLATIONS_ID = '#cancelled'
 
+const STARTS_SUFFIX = /#(key-)?starts$/
+
+/** The group ids under which the windows of a group's two rate limits are stored. No group may have them. */
+export const startsIds = (groupId: string) => [`${groupId}#starts`, `${groupId}#key-starts`] as const
+export const isStartsId = (id: string): boolean => id.endsWith('starts') && STARTS_SUFFIX.test(id)
+/** The group whose window this is. Any other id is returned unchanged. */
+export const withoutStarts = (id: string): string => (isStartsId(id) ? id.replace(STARTS_SUFFIX, '') : id)
+
+/** The state of such an id is no group's position. Its first read creates it. */
+export const isReservedGroupId = (id: string): boolean => id === CANCELLATIONS_ID || isStartsId(id)
+
 /** A range of offsets in one state, as it is kept in `__share_group_state`. */
 export interface StateBatch {
   readonly firstOffset: number

@@ -31,6 +31,7 @@ export interface Case {
   /** Fields of the REST requests that create the queue and its group. */
   readonly queue?: object
   readonly group?: object
+  readonly limits?: object
   /** For the job number `at`: the options of the library's `send`, and the fields of a message in REST. */
   readonly sendOptions?: (at: number) => object
   readonly sendFields?: (at: number) => object

@@ -29,8 +29,10 @@ async function rest(method: string, path: string, body?: object) {
   return JSON.parse(response || 'null')
 }
 
-const create = ({ queue, group }: Case) =>
-  rest('POST', '', { name: NAME, defaults: 'rest', ...queue, groups: [{ name: 'default', ...group }] })
+async function create({ queue, group, limits }: Case): Promise<void> {
+  await rest('POST', '', { name: NAME, defaults: 'rest', ...queue, groups: [{ name: 'default', ...group }] })
+  if (limits !== undefined) await rest('PUT', `${GROUP}/limits`, limits)
+}
 
 /** A worker's errors are expected from then on. */
 let isRemoved = false

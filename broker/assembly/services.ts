@@ -23,6 +23,7 @@ import { Delay } from '../delivery/delay/delay.ts'
 import { IdIndexer } from '../delivery/jobs/id-indexer.ts'
 import { IdSearch } from '../delivery/jobs/id-search.ts'
 import { Jobs } from '../delivery/jobs/jobs.ts'
+import { Authorities } from '../delivery/limits/authorities.ts'
 import { Progress } from '../delivery/results/progress.ts'
 import { ResultWriter } from '../delivery/results/result-writer.ts'
 import { Results } from '../delivery/results/results.ts'
@@ -88,6 +89,8 @@ export function createServices(
     shares,
   })
   shutdownHooks.push(() => sessionless.close())
+  const authorities = new Authorities({ host, metadata, replicas, calls, shareState, shares, sessionless })
+  shutdownHooks.push(() => authorities.close())
   const producer = new BrokerProducer({ ...producing, host, config, metadata, producerIds })
   shutdownHooks.push(() => producer.close())
   const deduplication = new Deduplication({ host, config, metadata, replicas, calls, shares, queueStorage })

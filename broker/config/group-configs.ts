@@ -1,6 +1,7 @@
 // Kafka's group configs (KIP-848, KIP-932, KIP-1071), each with the server property that stands in when a group has no
 // value of its own. A row with `doc` acts in Milena.
 
+import { LIMIT_NAMES, LIMITS, MAX_LIMIT, rateMistake } from '../../protocol/group-limits.ts'
 import { MAX_LABELS, MAX_RETRY_DELAY_MS } from '../../protocol/records/queue-headers.ts'
 import { inherited } from './broker-configs.ts'
 import {
@@ -11,6 +12,7 @@ import {
   double,
   int,
   list,
+  long,
   offsetReset,
   splitList,
   string,
@@ -68,7 +70,15 @@ export const groupConfigs = {
     values: ['and', 'or'],
     doc: 'Whether a record needs all of `milena.labels` or any of them.',
   }),
+  [LIMITS.concurrency.config]: int(null, { min: 1, max: MAX_LIMIT, doc: `${LIMITS.concurrency.doc}, in each topic.` }),
+  [LIMITS.key_concurrency.config]: int(null, { min: 1, max: MAX_LIMIT, doc: `${LIMITS.key_concurrency.doc}.` }),
+  [LIMITS.key_rate.config]: string(null, { check: rateMistake, doc: `${LIMITS.key_rate.doc}.` }),
+  [LIMITS.rate.config]: string(null, { check: rateMistake, doc: `${LIMITS.rate.doc}, in each topic.` }),
   'milena.pause.enable': boolean(false, { doc: 'The share group gets no records. Its members can still acknowledge.' }),
+  'milena.pause.until.ms': long(0, {
+    min: 0,
+    doc: 'The share group is paused until this time, in epoch milliseconds.',
+  }),
   'milena.retry.delay.ms': int(0, {
     min: 0,
     max: MAX_RETRY_DELAY_MS,
@@ -175,7 +185,8 @@ export function hasQueueSettings(own: ReadonlyMap<string, string>): boolean {
     splitList(groupText(own, 'milena.labels')).length > 0 ||
     groupText(own, 'milena.fifo.enable') === 'true' ||
     groupText(own, 'milena.broadcast.enable') === 'true' ||
-    Number(groupText(own, 'milena.retry.delay.ms')) > 0
+    Number(groupText(own, 'milena.retry.delay.ms')) > 0 ||
+    LIMIT_NAMES.some((name) => groupText(own, LIMITS[name].config) !== '')
   )
 }
 

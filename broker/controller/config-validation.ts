@@ -3,6 +3,7 @@
 
 import { type ApiError, apiError } from '../../protocol/api-error.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { LIMIT_NAMES, LIMITS } from '../../protocol/group-limits.ts'
 import { clientMetricsConfigs } from '../config/client-metrics/configs.ts'
 import { Matcher } from '../config/client-metrics/matcher.ts'
 import { parsePattern } from '../config/client-metrics/subscription.ts'
@@ -10,6 +11,7 @@ import { type ConfigTable, configFault, splitList } from '../config/config-row.t
 import { groupConfigs } from '../config/group-configs.ts'
 import { topicConfigRow } from '../config/log-configs.ts'
 import { mayBeEncrypted } from '../metadata/encrypted-topics.ts'
+import { awaitsUpgrade } from '../metadata/features.ts'
 import { RESOURCE } from '../metadata/image.ts'
 import type { ControllerState } from './decision.ts'
 import { tieringFault } from './topics/tiered-topics.ts'
@@ -128,7 +130,7 @@ const GROUP_BOUNDED_BELOW = [['streams.task.offset.interval.ms', 'group.streams.
 
 function groupConfigError(state: ControllerState, name: string, values: Values): ApiError | null {
   if (name === '') return apiError(ErrorCode.INVALID_REQUEST, 'Default group resources are not allowed.')
-  const error = rowsError(groupConfigs, 'group', values)
+  const error = rowsError(groupConfigs, 'group', values) ?? limitsError(state, name, values)
   if (error !== null) return error
   for (const [kind, key] of GROUP_BOUNDED) {
     const text = values.get(`${kind}.${key}`)
@@ -143,6 +145,19 @@ function groupConfigError(state: ControllerState, name: string, values: Values):
   return (
     boundError(state, values) ?? streamsError(state, values) ?? heartbeatError(state, values) ?? deadLetterError(values)
   )
+}
+
+/** A node of release 0.8 would ignore these configs. Those that are stored already must not block other changes. */
+function limitsError({ image }: ControllerState, group: string, values: Values): ApiError | null {
+  const limits = LIMIT_NAMES.map((name) => LIMITS[name].config).filter((name) => values.has(name))
+  const invalid = (message: string) => apiError(ErrorCode.INVALID_CONFIG, message)
+  if (limits.length > 0 && values.get('milena.broadcast.enable')?.trim().toLowerCase() === 'true') {
+    return invalid(`A broadcast group cannot have ${limits[0]}.`)
+  }
+  const stored = image.configs.of(RESOURCE.group, group)
+  const added = [...limits, 'milena.pause.until.ms'].find((name) => values.has(name) && !stored.has(name))
+  const isTooEarly = added !== undefined && awaitsUpgrade(image.brokers, 'groupLimits')
+  return isTooEarly ? invalid(`${added} needs all nodes to be upgraded.`) : null
 }
 
 function boundError(state: ControllerState, values: Values): ApiError | null {

@@ -90,6 +90,7 @@ const CAPABILITIES = {
   validationContexts: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   userLinks: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   requestParts: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
+  groupLimits: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   lastingJobs: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   defaultMinIsr: { release: '0.9', feature: MILENA_FEATURE, level: 6 },
   priorities: { release: '0.9', feature: MILENA_FEATURE, level: 6 },

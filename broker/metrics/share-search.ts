@@ -75,9 +75,10 @@ export function wantedBy({ host, config, shares }: ShareSearchParts, { labels }:
   }
 }
 
-function freeInMemory({ records, orders, settings }: SharePartition): number {
+function freeInMemory({ records, orders, settings, limiter }: SharePartition): number {
   if (records === null || orders === null) return NOT_LOADED
-  if (!settings.isFifo) return orders.byAge.nextFetchOffset()
+  if (limiter !== null && !limiter.hasRecords) return NOTHING
+  if (!settings.isFifo || limiter !== null) return orders.byAge.nextFetchOffset()
   const { locked, expiredLastAttempt, waiting } = records.counts
   const offset = orders.current.nextFetchOffset()
   // The keys of records that no receive has looked at are not known, so they may well be the busy ones.

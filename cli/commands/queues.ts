@@ -10,6 +10,7 @@ import { registerDefinitions } from './queues/definitions.ts'
 import { registerGroups } from './queues/groups.ts'
 import { registerInspection } from './queues/inspect.ts'
 import { registerJobs } from './queues/jobs.ts'
+import { registerLimits } from './queues/limits.ts'
 import { registerMaintenance } from './queues/maintenance.ts'
 import { registerReceive } from './queues/receive.ts'
 import { registerSchedules } from './queues/schedules.ts'
@@ -33,6 +34,7 @@ export function register(queues: Command, context: Context): void {
   registerJobs(queues, context)
   registerWait(queues, context)
   registerControl(queues, context)
+  registerLimits(queues, context)
   registerInspection(queues, context)
   registerDeadLetters(queues, context)
   registerMaintenance(queues, context)

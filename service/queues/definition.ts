@@ -10,6 +10,7 @@ import type { BrokerConfig } from '../../broker/api/service-port.ts'
 import { catalogKind } from '../../broker/coordinator/catalog/entries.ts'
 import { resultsName } from '../../broker/metadata/derived-topics.ts'
 import type { QueueDownload } from '../../protocol/backups.ts'
+import type { GroupLimits } from '../../protocol/group-limits.ts'
 import type { StoredSettings } from './settings.ts'
 
 export const QUEUE_MODES = ['NORMAL', 'FIFO', 'KAFKA_HA', 'KAFKA_HT'] as const
@@ -28,6 +29,9 @@ export interface Group {
   readonly name: string
   readonly isBroadcast: boolean
   readonly isPaused?: boolean
+  /** The end of the last pause for a time, which may have passed. */
+  readonly pausedUntilMs?: number | undefined
+  readonly limits?: GroupLimits | undefined
   /** null until the first receive over REST, unless it was given at the creation. */
   readonly labelRule: LabelRule | null
   /** It was created for all messages, so no receive gives it labels. Absent if it was created as in the cloud's API. */

@@ -27,7 +27,8 @@ export function deadLettersOf(context: QueueContext, { group }: QueueGroup): Sub
   return { groupId: group.deadLetters, topicId: topicImage(context, group.deadLetters).id }
 }
 
-export interface Poll extends Pick<ReceiveOptions, 'maxRecords' | 'signal' | 'keepsExpiredLastAttempt'> {
+export interface Poll
+  extends Pick<ReceiveOptions, 'maxRecords' | 'signal' | 'keepsExpiredLastAttempt' | 'confirmsStarts'> {
   /** Both are the queue's settings by default. */
   readonly waitMs?: number | undefined
   readonly lockDurationMs?: number | undefined
@@ -49,6 +50,8 @@ export interface Received {
   readonly id: string
   /** Acknowledges the message at any node. */
   readonly handle: string
+  /** The receiver has offered to confirm the job's start, and a rate limit waits for that. */
+  readonly awaitsStart: boolean
 }
 
 /** Locks messages, and waits for them if there are none. */
@@ -62,7 +65,10 @@ export async function receive(
   const found = await context.access.group(caller.confirm(), 'ConsumeMessages', ids)
   const groupId = receiverId(found.group, subscriber)
   await useLabelRule(context, found, labelRule, keepsLabels)
-  return lock(context, caller, { ...messagesOf(context, found), groupId }, optionsOf(found.queue, poll))
+  const { rate, key_rate: keyRate } = found.group.limits ?? {}
+  const options = optionsOf(found.queue, poll)
+  options.confirmsStarts &&= (rate ?? keyRate) !== undefined
+  return lock(context, caller, { ...messagesOf(context, found), groupId }, options)
 }
 
 export async function receiveDeadLetters(
@@ -76,7 +82,7 @@ export async function receiveDeadLetters(
   return lock(context, caller, deadLettersOf(context, found), optionsOf(found.queue, poll))
 }
 
-function optionsOf(queue: Queue, poll: Poll): ReceiveOptions & Poll {
+function optionsOf(queue: Queue, poll: Poll) {
   const settings = settingsOf(queue)
   const { waitMs = settings.waitMs, lockDurationMs = settings.lockDurationMs, maxPayloadSize = MAX_PAYLOAD_SIZE } = poll
   checkDuration('A lock', lockDurationMs, MAX_LOCK_DURATION_MS)
@@ -118,7 +124,8 @@ async function lock(
     const key = signingKeys.signing(HANDLE_KEY)
     const handles = encodeSharingHandles(key, subscription, records, poll.lockDurationMs)
     const topic = metadata.image.topics.byId(subscription.topicId)?.name ?? ''
-    return records.map((record, at) => ({ record, id: messageIdOf(topic, record), handle: handles[at]! }))
+    const awaitsStart = poll.confirmsStarts === true
+    return records.map((record, at) => ({ record, id: messageIdOf(topic, record), handle: handles[at]!, awaitsStart }))
   }
   if (errorCode === ErrorCode.GROUP_MAX_SIZE_REACHED) throw new QueueError('too-many-subscribers')
   throw kafkaFailure('Messages cannot be read', errorCode)

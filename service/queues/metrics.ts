@@ -14,12 +14,15 @@ import {
 } from './counters.ts'
 import { deadLetterTargets } from './dead-letter-targets.ts'
 import { type Group, type Queue, topicOf } from './definition.ts'
+import { pressureOf } from './limits.ts'
+import { pauseEndMs } from './pause.ts'
 
 const CONCURRENT_QUEUES = 32
 /** Queues that have not been counted by then are left out, so that an outage does not fail the whole scrape. */
 const TIME_LIMIT_MS = 4000
 
-type GroupValues = GroupCounters & { readonly oldestSeconds: number | undefined; readonly paused: number }
+type GroupValues = GroupCounters &
+  Readonly<Record<'oldestSeconds' | 'paused' | 'limited' | 'limitedKeys', number | undefined>>
 
 export interface Counted {
   readonly queues: readonly { readonly labels: Labels; readonly counters: QueueCounters }[]
@@ -40,7 +43,9 @@ export async function countQueues(context: QueueContext): Promise<Counted> {
     const counted = await groupCounters(context, queue, group)
     if (counted === null) return null
     const oldestSeconds = await oldestWaitingSeconds(context, { queue, group }, counted.available)
-    const counters = { ...counted, oldestSeconds, paused: group.isPaused ? 1 : 0 }
+    const pressure = await pressureOf(context, { queue, group })
+    const limits = { limited: Number(pressure?.isLimited ?? 0), limitedKeys: pressure?.limitedKeyCount }
+    const counters = { ...counted, ...limits, oldestSeconds, paused: Number(pauseEndMs(context, group) !== null) }
     if (group.isBroadcast || !targets.has(topicOf(queue))) return counters
     return { ...counters, availableDeadLetters: counters.availableDeadLetters + counters.available }
   }
@@ -122,6 +127,18 @@ export function queueFamilies({ queues, groups, projects }: Counted): Family[] {
     ),
     family('milena_queue_cancelled_messages_total', 'counter', 'Messages that were cancelled.', ofQueues('cancelled')),
     family('milena_queue_paused', 'gauge', '1 while a group is paused.', ofGroups('paused')),
+    family(
+      'milena_queue_limited',
+      'gauge',
+      "1 while messages wait for a group's limit of rate or concurrency.",
+      ofGroups('limited'),
+    ),
+    family(
+      'milena_queue_limited_keys',
+      'gauge',
+      'Keys whose messages wait for a limit of the key.',
+      ofGroups('limitedKeys'),
+    ),
     family(
       'milena_queue_oldest_waiting_seconds',
       'gauge',

@@ -8,7 +8,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { SHARE_TOPIC } from '../../../protocol/internal-topics.ts'
 import type { ShareRecordInput } from '../../../protocol/messages/share-state/share-records.ts'
 import type { Codec } from '../../../protocol/records/layout.ts'
-import { CANCELLATIONS_ID } from '../../../protocol/share-record-state.ts'
+import { isReservedGroupId, withoutStarts } from '../../../protocol/share-record-state.ts'
 import { isSubscriber, owningGroup } from '../../../protocol/subscribers.ts'
 import { truncated } from '../../network/clients/client.ts'
 import { type LimitedState, nameOfLargest, type StateLimit } from '../../network/clients/state-limit.ts'
@@ -91,7 +91,7 @@ export class ShareCoordinator extends CoordinatorRuntime<ShareMachine, ShareReco
     const sizes = new Map<string, number>()
     this.forEachMachine(({ states }) => {
       for (const entry of states.values()) {
-        const name = truncated(owningGroup(entry.key.groupId))
+        const name = truncated(owningGroup(withoutStarts(entry.key.groupId)))
         sizes.set(name, (sizes.get(name) ?? 0) + entrySize(entry))
       }
     })
@@ -149,7 +149,7 @@ export class ShareCoordinator extends CoordinatorRuntime<ShareMachine, ShareReco
   }
 
   async initialize(key: ShareKey, { stateEpoch, startOffset }: InitialState): Promise<StateResponse> {
-    if (key.groupId === CANCELLATIONS_ID) return stateError(ErrorCode.INVALID_GROUP_ID)
+    if (isReservedGroupId(key.groupId)) return stateError(ErrorCode.INVALID_GROUP_ID)
     const { hasPartition, epochs, firstUnexpired } = this.#options
     const exemptOffset = await firstUnexpired(key)
     const offsetsEpoch = startOffset > 0 ? await epochs.current(key) : UNKNOWN_EPOCH
@@ -190,7 +190,7 @@ export class ShareCoordinator extends CoordinatorRuntime<ShareMachine, ShareReco
 
   delete(key: ShareKey, lastEpoch: number): Promise<StateResponse> {
     // A group that was given this id has no state of its own to delete.
-    if (key.groupId === CANCELLATIONS_ID) return Promise.resolve({ errorCode: ErrorCode.NONE, errorMessage: null })
+    if (isReservedGroupId(key.groupId)) return Promise.resolve({ errorCode: ErrorCode.NONE, errorMessage: null })
     const { hasPartition } = this.#options
     const event: Event<StateResponse> = (machine, reply) => deleteState(machine, key, lastEpoch, hasPartition, reply)
     return this.#run(key, event, stateError)
@@ -231,7 +231,7 @@ export class ShareCoordinator extends CoordinatorRuntime<ShareMachine, ShareReco
 
 /** The FindCoordinator key of a share partition. */
 export function coordinatorKey({ groupId, topicId, partition }: ShareKey): string {
-  return `${owningGroup(groupId)}:${topicId}:${partition}`
+  return `${owningGroup(withoutStarts(groupId))}:${topicId}:${partition}`
 }
 
 export function isCoordinatorKey(key: string): boolean {

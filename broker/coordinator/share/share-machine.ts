@@ -6,7 +6,7 @@ import type { Host } from '../../../host/host.ts'
 import { textSize } from '../../../host/memory/heap-size.ts'
 import { type ShareRecordInput, shareRecords } from '../../../protocol/messages/share-state/share-records.ts'
 import { Reader } from '../../../protocol/reader.ts'
-import { CANCELLATIONS_ID, type StateBatch } from '../../../protocol/share-record-state.ts'
+import { isReservedGroupId, type StateBatch } from '../../../protocol/share-record-state.ts'
 import { type Removals, type Tagged, taggedRemovals, unknownBelow } from '../../../protocol/share-removals.ts'
 import { isSubscriber, owningGroup, SUBSCRIBER_IDLE_MS } from '../../../protocol/subscribers.ts'
 import type { ShardTimers } from '../runtime/shard.ts'
@@ -110,9 +110,9 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
     return this.states.get(keyText(key))?.state
   }
 
-  /** The states that are a group's position, which a partition's cancellations are not. */
+  /** The states that are a group's position, which cancellations and the windows of rate limits are not. */
   *groupStates() {
-    for (const entry of this.states.values()) if (entry.key.groupId !== CANCELLATIONS_ID) yield entry
+    for (const entry of this.states.values()) if (!isReservedGroupId(entry.key.groupId)) yield entry
   }
 
   /** The subscribers of a broadcast group in one partition. */

@@ -3,7 +3,7 @@
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { StateBatch } from '../../../protocol/share-record-state.ts'
-import { CANCELLATIONS_ID } from '../../../protocol/share-record-state.ts'
+import { isReservedGroupId, isStartsId, startsIds } from '../../../protocol/share-record-state.ts'
 import type { Removals } from '../../../protocol/share-removals.ts'
 import { isSubscriber, MAX_SUBSCRIBERS, owningGroup } from '../../../protocol/subscribers.ts'
 import type { Reply } from '../runtime/reply.ts'
@@ -145,6 +145,8 @@ function keyToRead(machine: ShareMachine, key: ShareKey): ShareKey {
 export function outdatedEpoch(machine: ShareMachine, key: ShareKey, leaderEpoch: number): number | null {
   const state = machine.get(keyToRead(machine, key))
   if (state === undefined || !hasOffsets(state) || state.offsetsEpoch === UNKNOWN_EPOCH) return null
+  // The offsets of a rate limit's window are not those of a log.
+  if (isStartsId(key.groupId)) return null
   return state.offsetsEpoch < leaderEpoch && state.leaderEpoch <= leaderEpoch ? state.offsetsEpoch : null
 }
 
@@ -176,8 +178,8 @@ export function readState(
 ): ShareOutcome {
   const groupKey = { ...key, groupId: owningGroup(key.groupId) }
   const isNewSubscriber = isSubscriber(key.groupId) && machine.get(key) === undefined
-  // No group coordinator initializes a partition's cancellations, so their first read does.
-  const isCreated = key.groupId === CANCELLATIONS_ID && machine.get(key) === undefined
+  // No group coordinator initializes the state of a reserved id, so its first read does.
+  const isCreated = isReservedGroupId(key.groupId) && machine.get(key) === undefined
   const state = isCreated ? newState(machine, 0) : machine.get(isNewSubscriber ? groupKey : key)
   const fault =
     key.partition < 0
@@ -280,7 +282,10 @@ export function deleteState(
   const state = machine.get(key)
   if (state === undefined && !hasPartition(key.topicId, key.partition)) return reply.only(UNKNOWN_PARTITION)
   if (state === undefined || state.stateEpoch > lastEpoch) return reply.only(DONE)
-  return write(reply, [key, ...machine.subscribersOf(key)].map(deletionRecord), DONE)
+  const windows = startsIds(key.groupId)
+    .map((groupId) => ({ ...key, groupId }))
+    .filter((one) => machine.get(one) !== undefined)
+  return write(reply, [key, ...machine.subscribersOf(key), ...windows].map(deletionRecord), DONE)
 }
 
 export function deleteStates(machine: ShareMachine, isGone: (key: ShareKey) => boolean): ShareOutcome {

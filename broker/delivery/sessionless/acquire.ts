@@ -11,14 +11,15 @@ import { ReadBatches } from '../share/read-batches.ts'
 import { ShareFetch, ShareFetchTarget } from '../share/share-fetch.ts'
 import type { SharePartition } from '../share/share-partition.ts'
 import type {
-  Acquired,
   AcquireRequest,
+  AcquireResponse,
   Claimed,
   ClaimRequest,
   ConfirmRequest,
   LockedRecord,
   Subscription,
 } from './calls.ts'
+import { acquireError } from './calls.ts'
 import { newMemberId } from './holders.ts'
 import type { LeaderContext } from './leader-context.ts'
 import { saveDeliveries } from './save-deliveries.ts'
@@ -35,11 +36,15 @@ const READER_WAIT_MS = 1000
 type GiveBack = (of: Subscription, records: readonly LockedRecord[]) => Promise<void>
 
 /** Does not wait for records. With an error code in the result, some partition could not be looked at. */
-export async function acquire(context: LeaderContext, request: AcquireRequest, giveBack: GiveBack): Promise<Acquired> {
+export async function acquire(
+  context: LeaderContext,
+  request: AcquireRequest,
+  giveBack: GiveBack,
+): Promise<AcquireResponse> {
   const { host, metadata, replicas, responseMemory, partitions } = context
   const { maxRecords, maxPayloadSize, lockDurationMs } = request
   if (!(await metadata.whenApplied(request.metadataOffset, METADATA_TIMEOUT_MS))) {
-    return { errorCode: ErrorCode.REQUEST_TIMED_OUT, records: [] }
+    return acquireError(ErrorCode.REQUEST_TIMED_OUT)
   }
   const shares = await Promise.all(request.partitions.map((index) => partitions.open(request, index, lockDurationMs)))
   // A fetch skips a partition that another one is reading, and its caller would go on to a lower priority.
@@ -85,15 +90,21 @@ export async function acquire(context: LeaderContext, request: AcquireRequest, g
     return []
   })
   const records = (await Promise.all(saves)).flat()
+  for (const { permits } of targets) permits?.onSent(request.confirmsStarts)
   if (records.length === 0) {
     for (const [at, share] of shares.entries()) {
       // Records that cannot be read would be announced at once, again and again. The caller retries after a pause.
       const isHealthy = typeof share !== 'number' && targets[at]!.errorCode === ErrorCode.NONE
-      if (isHealthy) partitions.watch(share, request.watcherId)
+      if (isHealthy) partitions.watch(share, request.watcherId, targets[at]!.permits?.isRefused === true)
     }
   }
   const failed = targets.find(({ errorCode }) => errorCode !== ErrorCode.NONE)
-  return { errorCode: failed?.errorCode ?? ErrorCode.NONE, records }
+  return {
+    errorCode: failed?.errorCode ?? ErrorCode.NONE,
+    records,
+    isThrottled: fetch.throttledTopicId !== null,
+    isLimited: targets.some(({ permits }) => permits?.isLimited),
+  }
 }
 
 const isReadWithPriorities = (share: SharePartition | number): share is SharePartition =>

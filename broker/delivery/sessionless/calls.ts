@@ -63,9 +63,24 @@ const acquireRequest = {
   ...caller,
   keepsExpiredLastAttempt: bool({ tag: 1 }),
   ignoresPause: bool({ tag: 2 }),
+  confirmsStarts: bool({ tag: 3 }),
+}
+const acquireResponse = {
+  ...acquired,
+  /** The group's limits leave nothing for any partition. RecordsAvailable follows when they do. */
+  isThrottled: bool({ tag: 0 }),
+  /** Records wait for a limit, of the group or of their keys. */
+  isLimited: bool({ tag: 1 }),
 }
 export type AcquireRequest = Body<typeof acquireRequest>
-export const AcquireRecords = privateCall('AcquireRecords', V0, acquireRequest, acquired)
+export type AcquireResponse = Body<typeof acquireResponse>
+export const acquireError = (errorCode: number): AcquireResponse => ({
+  errorCode,
+  records: [],
+  isThrottled: false,
+  isLimited: false,
+})
+export const AcquireRecords = privateCall('AcquireRecords', V0, acquireRequest, acquireResponse)
 
 export const RecordsAvailable = privateCall('RecordsAvailable', V0, { ...subscription, brokerId: int32() }, {})
 
@@ -283,6 +298,8 @@ export interface ReceiveOptions {
   readonly keepsExpiredLastAttempt?: boolean
   /** For the broker's own work, such as moving the messages of a paused group. */
   readonly ignoresPause?: boolean
+  /** The consumer renews or ends each lock soon after its job has started. A rate limit counts the start from then. */
+  readonly confirmsStarts?: boolean | undefined
   /** Records that are acquired after the abort are given back. */
   readonly signal?: AbortSignal | undefined
 }

@@ -11,6 +11,8 @@ export interface ReceivePlan {
   readonly calls: readonly (readonly [leaderId: number, partitions: number[]])[]
   /** Takes a partition of the call that has brought records, or null if none has. */
   readonly onEnded?: (partition: number | null) => void
+  /** Instead, if limits have let nothing through. The turn must stay, or the refusals could always take it. */
+  readonly onLimited: () => void
 }
 
 /** All by subscription. */
@@ -24,8 +26,10 @@ export class ReceiveOrder {
   plan(key: string, topic: TopicImage, layout: PriorityLayout | null, firstId: number): ReceivePlan {
     const indexes = [...topic.partitions.keys()]
     if (!layout?.hasPriorities) {
-      const start = this.#rotate(key) % indexes.length
-      return { calls: byLeader(topic, [...indexes.slice(start), ...indexes.slice(0, start)], firstId) }
+      const rotation = this.#rotate(key)
+      const start = rotation % indexes.length
+      const calls = byLeader(topic, [...indexes.slice(start), ...indexes.slice(0, start)], firstId)
+      return { calls, onLimited: () => this.#rotations.set(key, rotation) }
     }
     if (this.#turns.size >= MAX_SUBSCRIPTIONS) this.#turns.clear()
     const turns = this.#turns.getOrInsertComputed(key, () => new PriorityTurns())
@@ -35,6 +39,7 @@ export class ReceiveOrder {
     return {
       calls: order.flatMap((priority) => byLeader(topic, turns.rotated(priority, byPriority[priority] ?? []), firstId)),
       onEnded: (partition) => turns.onServed(order, partition === null ? null : priorityOf(partition)),
+      onLimited: () => turns.giveBack(order),
     }
   }
 

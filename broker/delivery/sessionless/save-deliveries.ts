@@ -1,6 +1,6 @@
 // Decides which deliveries of a queue group are persisted before their consumer gets them:
 //
-//   always        long locks, a FIFO group's, and those of a leader that is about to be replaced
+//   always        long locks, a FIFO group's, those under a limit of concurrency, and those of a leader that is leaving
 //   if possible   repeated deliveries, and after a load the first ones of the records that were there before it
 //
 // The others are persisted a moment later unless they are acknowledged by then (share/delivery-writes.ts), so a quick
@@ -34,24 +34,14 @@ export async function saveDeliveries(
   const offsets = delivered.map(({ offset }) => offset)
   const isCautious = share.deliveredCount < CAUTIOUS_DELIVERIES && offsets.some((offset) => offset < share.endAtLoad)
   share.deliveredCount += delivered.length
-  const isPromised =
-    (share.settings.isFifo || share.partition.leader?.isLeaving) && outlivesLeader(delivered[0]!.memberId)
-  if (isPromised || lockDurationMs > MAX_VOLATILE_LOCK_MS) {
+  const { isFifo, limits } = share.settings
+  const isPromised = (isFifo || share.partition.leader?.isLeaving) && outlivesLeader(delivered[0]!.memberId)
+  if (isPromised || limits?.countsLocks || lockDurationMs > MAX_VOLATILE_LOCK_MS) {
     const errorCode = await share.saveLocks(offsets)
-    if (errorCode !== ErrorCode.NONE) giveBack(share, delivered)
+    if (errorCode !== ErrorCode.NONE) share.giveBack(delivered[0]!.memberId, offsets)
     return errorCode
   }
   if (!isCautious && delivered.every(({ deliveryCount }) => deliveryCount === 1)) return ErrorCode.NONE
   await within(timers, MAX_WAIT_MS, share.trySaving(offsets), undefined)
   return share.errorCode
-}
-
-/** The write that failed may have taken effect, so another one follows it. */
-function giveBack(share: SharePartition, delivered: readonly LockedRecord[]): void {
-  const { records } = share
-  if (records === null) return
-  const offsets = delivered.flatMap(({ memberId, offset }) => (records.reclaim(memberId, offset) ? offset : []))
-  for (const offset of offsets) records.giveBack(offset)
-  void share.trySaving(offsets)
-  share.wake()
 }

@@ -55,7 +55,7 @@ const URGENT_DRAIN_MS = 2000
 const NO_LEADER = -1
 /** A claim ends with the record that reaches this many bytes, counted after decompression. */
 const MAX_CLAIMED_SIZE = 512 * 1024
-const UNAVAILABLE: Acquired = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, records: [] }
+const UNAVAILABLE = call.acquireError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
 const UNKNOWN_TOPIC: Acquired = { errorCode: ErrorCode.UNKNOWN_TOPIC_ID, records: [] }
 /** Errors that waiting does not resolve. */
 const FINAL: ReadonlySet<number> = new Set([ErrorCode.GROUP_MAX_SIZE_REACHED, ErrorCode.UNKNOWN_SERVER_ERROR])
@@ -160,9 +160,11 @@ export class SessionlessDelivery {
       holder: options.holder ?? '',
       keepsExpiredLastAttempt: options.keepsExpiredLastAttempt ?? false,
       ignoresPause: options.ignoresPause ?? false,
+      confirmsStarts: options.confirmsStarts ?? false,
       readsEncodedHeaders: true,
     }
     let errorCode: number = ErrorCode.NONE
+    let isLimited = false
     // A move task gives newer records back, so urgent ones would keep it from the others.
     const plan = this.#order.plan(
       keyOf(of),
@@ -178,8 +180,11 @@ export class SessionlessDelivery {
         return { errorCode: ErrorCode.NONE, records: acquired.records }
       }
       errorCode ||= acquired.errorCode
+      isLimited ||= acquired.isLimited
+      if (acquired.isThrottled) break
     }
-    plan.onEnded?.(null)
+    if (isLimited) plan.onLimited()
+    else plan.onEnded?.(null)
     return { errorCode, records: [] }
   }
 

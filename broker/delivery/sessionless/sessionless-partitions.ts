@@ -53,8 +53,9 @@ export class SessionlessPartitions {
     return !areSaved.includes(false)
   }
 
-  watch(share: SharePartition, brokerId: number): void {
-    this.#partitions.get(share)?.watch(brokerId)
+  /** With `isThrottled`, the broker has not asked the other partitions, so it is notified even if this one is empty. */
+  watch(share: SharePartition, brokerId: number, isThrottled: boolean): void {
+    this.#partitions.get(share)?.watch(brokerId, isThrottled)
   }
 }
 
@@ -73,6 +74,7 @@ class SessionlessPartition implements PartitionWatcher, ShareWaiter {
   readonly #watchers = new Set<number>()
   #idleTimer: Timer
   #recheck: Timer | null = null
+  #wasThrottled = false
 
   constructor(options: SessionlessPartitionsOptions, share: SharePartition, onEnd: () => void) {
     this.#options = options
@@ -82,7 +84,8 @@ class SessionlessPartition implements PartitionWatcher, ShareWaiter {
     share.addWaiter(this)
   }
 
-  watch(brokerId: number): void {
+  watch(brokerId: number, isThrottled: boolean): void {
+    this.#wasThrottled ||= isThrottled
     this.#watchers.add(brokerId)
     this.#share.partition.watch(this)
     // A fetch can end empty although records are there: after many skipped ones, or without memory to read them.
@@ -110,9 +113,12 @@ class SessionlessPartition implements PartitionWatcher, ShareWaiter {
     // A receive that is still waiting asks again, and that ends the expired last attempts.
     if (readableEnd === UNREADABLE || records.counts.expiredLastAttempt > 0) return true
     share.followLogStart()
+    const { limiter } = share
+    if (this.#wasThrottled && !limiter?.isThrottled) return true
+    if (limiter?.hasRecords) return true
     const order = orders.current
     order.endRoundIfIdle(readableEnd)
-    const offset = order.canAcquire() ? order.nextFetchOffset() : readableEnd
+    const offset = limiter === null && order.canAcquire() ? order.nextFetchOffset() : readableEnd
     // The partition reports progress when the records have come from the bucket.
     if (offset < readableEnd) return share.partition.log.isLoaded(offset)
     share.requestFlush()
@@ -122,6 +128,7 @@ class SessionlessPartition implements PartitionWatcher, ShareWaiter {
   #notifyAll(): void {
     const watchers = [...this.#watchers]
     this.#watchers.clear()
+    this.#wasThrottled = false
     this.#share.partition.unwatch(this)
     const { groupId, topicId } = this.#share.key
     for (const brokerId of watchers) this.#options.notify(brokerId, { groupId, topicId })

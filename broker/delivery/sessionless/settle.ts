@@ -163,6 +163,7 @@ function holdsLock(context: LeaderContext, share: SharePartition, records: InFli
   share.followLogStart()
   if (lock.stateEpoch !== share.stateEpoch) return false
   if (records.isHeldBy(memberId, offset, context.host.clock.monotonic())) return true
+  if (needsPermit(share, lock)) return false
   const isPredecessors = lock.leaderEpoch < share.leaderEpoch
   const isStillRunning = isPredecessors && lock.expiresAtMs > context.host.clock.now()
   // The other records of this one's key may have gone to another member. Their keys need not be known here.
@@ -170,6 +171,10 @@ function holdsLock(context: LeaderContext, share: SharePartition, records: InFli
   if (isFifoRenewal && (!isStillRunning || records.hasOtherHolder(memberId))) return false
   return records.reclaim(memberId, offset) || (isPredecessors && takesOver(context, share, records, lock))
 }
+
+/** Under a limit of concurrency, a lock that has ended has given its place to another job, and cannot be renewed. */
+const needsPermit = ({ settings }: SharePartition, { renewalMs }: LockChange): boolean =>
+  renewalMs > 0 && settings.limits?.countsLocks === true
 
 /** A new leader trusts a lock that its predecessor has not persisted, unless it knows of another delivery. */
 function takesOver(
@@ -219,7 +224,7 @@ function isOpen(share: SharePartition, records: InFlightRecords, lock: LockChang
  */
 function follow({ host }: LeaderContext, share: SharePartition, records: InFlightRecords, lock: LockChange) {
   const { memberId, offset } = lock
-  if (share.settings.isFifo || lock.stateEpoch !== share.stateEpoch) return null
+  if (share.settings.isFifo || lock.stateEpoch !== share.stateEpoch || needsPermit(share, lock)) return null
   const holderId = records.runAt(offset)?.holderId
   if (holderId !== undefined && records.reclaim(holderId, offset)) return holderId
   return statusOf(lock) === 'success' && records.claimWaiting(offset, memberId, host.clock.monotonic())

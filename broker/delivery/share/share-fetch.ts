@@ -9,6 +9,8 @@
 // A partition is read by one fetch at a time: a second one would read the same records in vain. What is read from
 // memory is acquired within the call, so two fetches see each other only when one of them reads from the disk.
 //
+// In a group with limits, each attempt first gets permits for a partition, and acquires through them (../limits/).
+//
 // The bytes that are read are retained (host/memory/slab.ts), and the response takes over those that it carries. They
 // count against fetch memory until `release`, because a response may wait for the request's acknowledgements to be
 // durable. While that memory is exhausted, nothing is read until the fetch is woken or times out.
@@ -25,6 +27,7 @@ import { isFiller, withoutFillers } from '../../data/fetch/fillers.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { Deadline, type Deadlines } from '../../replication/waiting/deadlines.ts'
 import type { PartitionWatcher } from '../../replication/waiting/watchers.ts'
+import type { Permits } from '../limits/permits.ts'
 import type { AcquiredRecords, Acquisition, FetchedBatches } from './in-flight/acquisition.ts'
 import type { InFlightRecords } from './in-flight/in-flight-records.ts'
 import type { FilteredRead } from './order/keyed-reads.ts'
@@ -42,6 +45,7 @@ export interface ShareFetchLimits {
   readonly maxRecords: number
   readonly batchSize: number
   readonly isRecordLimit: boolean
+  /** For the broker's own work, which the group's limits do not hold up either. */
   readonly ignoresPause?: boolean
   /** Set for a consumer without a session, which gets single records and chooses the duration of their locks. */
   readonly sessionless?: { readonly lockDurationMs: number; readonly maxPayloadSize: number }
@@ -54,7 +58,8 @@ export interface FetchedShare
       SharePartition,
       'isReading' | 'recordSize' | 'requestFlush' | 'watchLocks' | 'wake' | 'addWaiter' | 'removeWaiter' | 'onSkipped'
     >,
-    Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership' | 'endExpiredLastAttempts' | 'rules'> {
+    Pick<SharePartition, 'mayBeReplaced' | 'verifyLeadership' | 'endExpiredLastAttempts' | 'rules'>,
+    Pick<SharePartition, 'limiter' | 'saveLocks' | 'giveBack'> {
   readonly orders: Pick<RecordOrders, 'current' | 'lookAhead'> | null
   readonly settings: Pick<ShareGroupSettings, 'readCommitted' | 'isQueue' | 'isPaused' | 'filter'>
   readonly partition: Pick<Partition, 'index' | 'watch' | 'unwatch'> & {
@@ -105,6 +110,8 @@ export class ShareFetchTarget implements PartitionWatcher, ShareWaiter {
   hasLookedAhead = false
   /** The current attempt has verified that this broker is the leader. */
   isVerified = false
+  /** Of the current attempt. The caller of a fetch without a session must call their `onSent`. */
+  permits: Permits | null = null
   waitIndex = -1
   fetch: ShareFetch | null = null
 
@@ -131,6 +138,8 @@ export class ShareFetch extends Deadline {
   readonly #memory: FetchMemory
   readonly #now: () => number
   readonly #done: () => void
+  /** The limits of the whole group have refused the last attempt in this topic. */
+  throttledTopicId: string | null = null
   #isDone = false
   #isTimeUp: boolean
   #isWaiting = false
@@ -182,7 +191,9 @@ export class ShareFetch extends Deadline {
     this.#isTrying = true
     this.#isStale = false
     this.#index = 0
+    this.throttledTopicId = null
     for (const target of this.#targets) {
+      target.permits = null
       target.emptyReads = 0
       target.isVerified = false
       target.hasLookedAhead = false
@@ -207,6 +218,7 @@ export class ShareFetch extends Deadline {
     if (this.#isDone) return
     this.#end()
     this.#drop()
+    for (const { permits } of this.#targets) permits?.close()
     // A read under way holds its memory until it ends.
     if (!this.#isTrying) this.release()
   }
@@ -214,6 +226,10 @@ export class ShareFetch extends Deadline {
   /** Returns the reserved memory. Called just before the response is sent, which is accounted for separately. */
   release(): void {
     this.#giveBack(this.#granted)
+    for (const { permits } of this.#targets) {
+      permits?.close()
+      if (this.#limits.sessionless === undefined) permits?.onSent(false)
+    }
   }
 
   #giveBack(size: number): void {
@@ -260,7 +276,7 @@ export class ShareFetch extends Deadline {
     }
     const { records, orders } = share
     const { maxRecords, maxSize } = this.#limits
-    if (records === null || orders === null || share.isReading) return DONE
+    if (records === null || orders === null || share.isReading || target.topicId === this.throttledTopicId) return DONE
     if (share.settings.isPaused && !this.#limits.ignoresPause) return DONE
     if (this.#acquiredCount >= maxRecords || (this.#size > 0 && this.#size >= maxSize)) return DONE
     share.followLogStart()
@@ -270,7 +286,18 @@ export class ShareFetch extends Deadline {
     if (caughtUp) return this.#continueAfter(caughtUp)
     const end = share.readableEnd
     const { partition } = share
-    const order = orders.current
+    const limiter = this.#limiterOf(share)
+    if (limiter !== null && target.permits === null && end !== UNREADABLE) {
+      if (limiter.isWorthAsking) {
+        return this.#continueAfter(limiter.request(maxRecords - this.#acquiredCount), (permits) => {
+          target.permits = permits
+          if (permits.isRefused) this.throttledTopicId = target.topicId
+        })
+      }
+      share.requestFlush()
+      return DONE
+    }
+    const order = target.permits ?? orders.current
     order.endRoundIfIdle(end)
     if (!order.canAcquire()) return DONE
     if (target.readCount === 0) order.plan?.(maxRecords - this.#acquiredCount)
@@ -312,6 +339,10 @@ export class ShareFetch extends Deadline {
     return outcome
   }
 
+  #limiterOf(share: FetchedShare): FetchedShare['limiter'] {
+    return this.#limits.ignoresPause ? null : share.limiter
+  }
+
   #verify(target: ShareFetchTarget, share: FetchedShare, records: InFlightRecords): Outcome {
     return this.#continueAfter(share.verifyLeadership(records), (isLeader) => {
       target.isVerified = isLeader
@@ -341,7 +372,9 @@ export class ShareFetch extends Deadline {
   ): Outcome {
     const { records } = share
     const { fetchOffset } = from
-    if (this.#isDone || records === null || errorCode !== ErrorCode.NONE || size === 0) {
+    // The limits may have changed since the permits were granted.
+    const isPermitted = target.permits?.owner === (this.#limiterOf(share) ?? undefined)
+    if (this.#isDone || records === null || !isPermitted || errorCode !== ErrorCode.NONE || size === 0) {
       releaseAll(slices)
       if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) target.errorCode = errorCode
       return nextOffset === STALE_READ && records !== null && ++target.emptyReads < MAX_EMPTY_READS ? AGAIN : DONE
@@ -363,7 +396,7 @@ export class ShareFetch extends Deadline {
       nowMs: this.#now(),
       lockDurationMs: sessionless?.lockDurationMs,
     }
-    const order = share.orders!.current
+    const order = target.permits ?? share.orders!.current
     let acquired: AcquiredRecords[]
     try {
       acquired =
@@ -427,6 +460,7 @@ export class ShareFetch extends Deadline {
 
   #onAllTried(): void {
     this.#isTrying = false
+    for (const { permits } of this.#targets) permits?.close()
     // A client would drop the records that come with an error. The next fetch meets that error again.
     for (const target of this.#targets) if (target.readCount > 0) target.errorCode = ErrorCode.NONE
     const somewhere = this.#targets.filter(({ errorCode }) => !isUnknownOrDenied(errorCode))
@@ -435,9 +469,24 @@ export class ShareFetch extends Deadline {
     const hasMore = this.#targets.some(({ emptyReads }) => emptyReads >= MAX_EMPTY_READS)
     if (this.#acquiredCount > 0 || hasError || hasMore || this.#isTimeUp) {
       this.#end()
-      this.#done()
+      const unsaved = this.#limits.sessionless === undefined ? this.#targets.filter(hasCountedLocks) : []
+      if (unsaved.length === 0) this.#done()
+      else void Promise.all(unsaved.map((target) => this.#saveLocks(target))).then(this.#done)
     } else if (this.#isStale) this.tryAgain()
     else this.#wait()
+  }
+
+  /** The next leader counts only the locks that were stored. Those without a session are stored by their caller. */
+  async #saveLocks(target: ShareFetchTarget): Promise<void> {
+    const offsets = target.acquired.flatMap(({ firstOffset, lastOffset }) =>
+      Array.from({ length: lastOffset - firstOffset + 1 }, (_, at) => firstOffset + at),
+    )
+    if ((await target.share!.saveLocks(offsets)) === ErrorCode.NONE) return
+    target.share!.giveBack(this.#limits.memberId, offsets)
+    releaseAll(target.records)
+    target.records = NO_RECORDS
+    target.acquired = NOTHING
+    target.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
   }
 
   #wait(): void {
@@ -469,6 +518,9 @@ export class ShareFetch extends Deadline {
     }
   }
 }
+
+const hasCountedLocks = ({ acquired, permits }: ShareFetchTarget): boolean =>
+  acquired.length > 0 && permits?.owner.limits.countsLocks === true
 
 /** Only the first read of a response returns a batch that is larger than the read. */
 function minReadSize(order: RecordOrder, isFirst: boolean): number {

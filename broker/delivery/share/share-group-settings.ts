@@ -3,6 +3,7 @@
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { type ConfigTable, configFault, parseConfig, splitList } from '../../config/config-row.ts'
 import { copiesDeadLetters, groupConfigs, groupText, hasQueueSettings } from '../../config/group-configs.ts'
+import { type Limits, limitsOf } from '../limits/limits.ts'
 import type { DeliverySettings } from './in-flight/in-flight-records.ts'
 import { RecordFilter } from './selection.ts'
 
@@ -18,6 +19,9 @@ export interface ShareGroupSettings extends DeliverySettings {
   readonly isFifo: boolean
   readonly isBroadcast: boolean
   readonly isPaused: boolean
+  /** The end of a pause for a time, on the wall clock. These settings are outdated from then on. 0 without one. */
+  readonly pausedUntilMs: number
+  readonly limits: Limits | null
   readonly filter: RecordFilter
 }
 
@@ -31,6 +35,7 @@ export function shareGroupSettings(
   own: ReadonlyMap<string, string>,
   hasDeadLetters: boolean,
   groupId: string,
+  nowMs: number,
   queueLockMs?: number,
 ): ShareGroupSettings {
   const text = (name: Name): string => groupText(own, name)
@@ -55,13 +60,16 @@ export function shareGroupSettings(
   }
   const hasBackoff = retryPolicy.initialDelayMs > 0
   const isQueue = hasQueueSettings(own)
+  const pauseEndMs = Number(text('milena.pause.until.ms'))
   const hasOwnDefault = isQueue && !config.isGiven('group.share.partition.max.record.locks')
   return {
     isQueue,
     retryPolicy: hasBackoff ? retryPolicy : null,
     isFifo,
     isBroadcast,
-    isPaused: text('milena.pause.enable') === 'true',
+    isPaused: text('milena.pause.enable') === 'true' || pauseEndMs > nowMs,
+    pausedUntilMs: pauseEndMs > nowMs ? pauseEndMs : 0,
+    limits: limitsOf(own, isFifo),
     filter: new RecordFilter(groupId, labels, text('milena.labels.match') === 'and'),
     maxDeliveryCount:
       queueLimit ??

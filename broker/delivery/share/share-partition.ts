@@ -11,7 +11,7 @@ import type { Host, Timer } from '../../../host/host.ts'
 import type { MemoryPool } from '../../../host/memory/memory-pool.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
-import { ARCHIVED, CANCELLATIONS_ID, RENEW, type StateBatch } from '../../../protocol/share-record-state.ts'
+import { ARCHIVED, isReservedGroupId, RENEW, type StateBatch } from '../../../protocol/share-record-state.ts'
 import type { Removals } from '../../../protocol/share-removals.ts'
 import { isSubscriber, owningGroup, SUBSCRIBER_IDLE_MS } from '../../../protocol/subscribers.ts'
 import type { ShareKey } from '../../coordinator/share/share-machine.ts'
@@ -21,6 +21,7 @@ import { hasExpiringRecords } from '../../metadata/derived-topics.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { CancelledRecords } from '../cancel/cancelled-records.ts'
 import type { CopySender } from '../copy/copy-sender.ts'
+import { type AuthorityLink, Limiter } from '../limits/limiter.ts'
 import type { DeadLetters } from './dead-letters/dead-letters.ts'
 import { Outbox } from './dead-letters/outbox.ts'
 import { DeliveryRules } from './delivery-rules.ts'
@@ -56,6 +57,7 @@ export interface SharePartitionOptions {
   readonly deadLetters: DeadLetters
   readonly copySender: CopySender
   readonly snapshotRoom: SnapshotRoom
+  readonly authorityLink: AuthorityLink
   /** For the records in flight and the look-ahead of all share partitions of the broker. */
   readonly memory: MemoryPool
   /** Only queue groups leave out cancelled records. */
@@ -106,6 +108,7 @@ export class SharePartition {
   /** Set together with the records. */
   outbox: Outbox | null = null
   #orders: RecordOrders | null = null
+  #limiter: Limiter | null = null
   /** Set once it is fenced. */
   #errorCode: number = ErrorCode.NONE
   /** A fetch is reading from disk. A second one would read the same records. */
@@ -157,6 +160,17 @@ export class SharePartition {
   /** Null whenever `records` is. */
   get orders(): RecordOrders | null {
     return this.#errorCode === ErrorCode.NONE ? this.#orders : null
+  }
+
+  /** Null whenever `records` is, and for a group without limits. Each change of the limits brings a new one. */
+  get limiter(): Limiter | null {
+    const limits = this.records === null ? null : this.settings.limits
+    if (limits?.signature === this.#limiter?.limits.signature) return this.#limiter
+    this.#limiter?.close()
+    const { host, authorityLink } = this.#options
+    this.#limiter =
+      limits && new Limiter(host, authorityLink, this, (error) => this.#onBug('cannot get permits', error))
+    return this.#limiter
   }
 
   /** The error that it was fenced with; NONE while it is loading or active. */
@@ -265,9 +279,8 @@ export class SharePartition {
   #read(): Promise<ReadResponse> {
     const { persister, cancelled } = this.#options
     const failure = (errorCode: number) => readFailed({ errorCode, errorMessage: null })
-    // A client that named this group could cancel messages for all others.
-    if (owningGroup(this.key.groupId) === CANCELLATIONS_ID)
-      return Promise.resolve(failure(ErrorCode.GROUP_ID_NOT_FOUND))
+    // A client that named such a group could cancel messages for all others, or lift their limits.
+    if (isReservedGroupId(owningGroup(this.key.groupId))) return Promise.resolve(failure(ErrorCode.GROUP_ID_NOT_FOUND))
     const read = () => persister.read(this.key, this.leaderEpoch)
     if (!this.settings.isQueue || !cancelled.needsLoad) return read()
     return cancelled.load().then((errorCode) => (errorCode === ErrorCode.NONE ? read() : failure(errorCode)))
@@ -372,6 +385,16 @@ export class SharePartition {
     const { records } = this
     if (records === null) return Promise.resolve()
     return new Promise((resolve) => this.#deliveries!.save(records.takeUnsaved(offsets), resolve))
+  }
+
+  /** Undoes deliveries after `saveLocks` has failed. That write may have taken effect, so another one follows it. */
+  giveBack(memberId: string, delivered: readonly number[]): void {
+    const { records } = this
+    if (records === null) return
+    const offsets = delivered.filter((offset) => records.reclaim(memberId, offset))
+    for (const offset of offsets) records.giveBack(offset)
+    void this.trySaving(offsets)
+    this.wake()
   }
 
   /**
@@ -590,6 +613,7 @@ export class SharePartition {
     this.#skippedTimer?.cancel()
     this.#deliveries?.stop()
     this.#orders?.stop()
+    this.#limiter?.close()
     this.#records?.memory.close()
     this.#records?.lookAheadMemory.close()
     this.#leaveHandOvers?.()

@@ -15,7 +15,7 @@ import { type ShareSession, ShareSessions } from './share-sessions.ts'
 
 export interface SharePartitionsOptions
   extends CancelledParts,
-    Pick<SharePartitionOptions, 'deadLetters' | 'copySender'> {
+    Pick<SharePartitionOptions, 'deadLetters' | 'copySender' | 'authorityLink'> {
   readonly settingsOf: (groupId: string) => ShareGroupSettings
   readonly setQueueLock: (groupId: string, durationMs: number | null) => void
   readonly copyMemory: CopyMemory
@@ -95,7 +95,7 @@ export class SharePartitions {
     return this.#cancelled.get(partition)!
   }
 
-  /** The group may have been resumed, so the fetches that wait look again. */
+  /** The group may have been resumed or got other limits, so the fetches that wait look again. */
   onSettingsChanged(groupId: string): void {
     const ids = this.settingsOf(groupId).isBroadcast ? this.loadedSubscribers(groupId) : [groupId]
     for (const share of ids.flatMap((id) => [...(this.#byGroup.get(id)?.values() ?? [])])) {
@@ -126,6 +126,7 @@ export class SharePartitions {
         deadLetters,
         copySender,
         snapshotRoom,
+        authorityLink: this.#options.authorityLink,
         memory: this.memory,
         cancelled: this.cancelledIn(partition),
         settings: () => settingsOf(groupId),

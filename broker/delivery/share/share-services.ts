@@ -1,5 +1,6 @@
 // Wires share group delivery to the other parts of the broker.
 
+import type { Timer } from '../../../host/host.ts'
 import { textSize } from '../../../host/memory/heap-size.ts'
 import { owningGroup } from '../../../protocol/subscribers.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -16,6 +17,7 @@ import { allowsCancelling } from '../cancel/configs.ts'
 import { CopyMemory } from '../copy/copy-memory.ts'
 import { CopySender } from '../copy/copy-sender.ts'
 import type { CopyParts } from '../copy/target.ts'
+import { ReportPermits } from '../limits/calls.ts'
 import { DeadLetters } from './dead-letters/dead-letters.ts'
 import { type ShareGroupSettings, shareGroupSettings } from './share-group-settings.ts'
 import { SharePartitions } from './share-partitions.ts'
@@ -35,6 +37,8 @@ export interface ShareDependencies extends CopyParts {
 const DEAD_LETTERS_LEVEL = 2
 /** For the cache of settings, in bytes. An entry has the group's id as a key, and again in its filter. */
 const MAX_KNOWN_SIZE = 2 * 1024 * 1024
+/** A pause for a time is judged anew this often, because the wall clock can be corrected. */
+const PAUSE_CHECK_MS = 10_000
 const knownSize = (groupId: string): number => 1024 + 2 * textSize(groupId)
 
 export function createSharePartitions(dependencies: ShareDependencies): SharePartitions {
@@ -59,11 +63,31 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
       // The cache is bounded, because a client can name any group.
       if (known.size >= MAX_KNOWN_SIZE) known = { configs, features, byGroup: new Map(), size: 0 }
       known.size += knownSize(groupId)
-      settings = shareGroupSettings(config, ownValues(groupId), hasDeadLetters(), groupId, queueLocks.get(groupId))
+      const nowMs = host.clock.now()
+      settings = shareGroupSettings(
+        config,
+        ownValues(groupId),
+        hasDeadLetters(),
+        groupId,
+        nowMs,
+        queueLocks.get(groupId),
+      )
       known.byGroup.set(groupId, settings)
+      if (settings.pausedUntilMs > 0) watchPause(groupId, settings.pausedUntilMs - nowMs)
     }
     return settings
   }
+  const pauseTimers = new Map<string, Timer>()
+  const watchPause = (groupId: string, leftMs: number): void => {
+    const onEnd = () => {
+      pauseTimers.delete(groupId)
+      known.byGroup.delete(groupId)
+      shares.onSettingsChanged(groupId)
+    }
+    pauseTimers.get(groupId)?.cancel()
+    pauseTimers.set(groupId, host.timers.after(Math.min(Math.ceil(leftMs), PAUSE_CHECK_MS), onEnd))
+  }
+  let lastId = 0
   const isAllowedByTopic = (topic: string): boolean | undefined => {
     const { topics, configs } = metadata.image
     if (topics.byName(topic) === undefined) return undefined
@@ -100,6 +124,10 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
     copyMemory,
     copySender: new CopySender(dependencies),
     snapshotRoom: new SnapshotRoom(host, raiseLimits),
+    authorityLink: {
+      nextId: () => ++lastId,
+      send: (topic, report, timeoutMs) => dependencies.calls.toLeader(topic, 0, ReportPermits, report, timeoutMs),
+    },
     settingsOf,
     setQueueLock: (groupId, durationMs) => {
       if (durationMs === null) queueLocks.delete(groupId)

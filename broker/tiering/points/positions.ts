@@ -3,6 +3,7 @@
 
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { GROUP_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC } from '../../../protocol/internal-topics.ts'
+import { isStartsId } from '../../../protocol/share-record-state.ts'
 import { isCopiedOffset, isCopiedShareGroup } from '../../coordinator/group/copy-marks.ts'
 import type { GroupCoordinator } from '../../coordinator/group/group-coordinator.ts'
 import type { GroupMachine } from '../../coordinator/group/model/group-machine.ts'
@@ -76,7 +77,8 @@ export function readPositions(parts: Coordinators, onLoaded: (topic: string, ind
     onLoaded(SHARE_TOPIC, index)
     for (const { key, state } of machine.states.values()) {
       const { startOffset, deliveryCompleteCount, batches } = state
-      if (startOffset >= 0) shares.push({ ...key, startOffset, deliveryCompleteCount, batches: [...batches] })
+      if (startOffset < 0 || isStartsId(key.groupId)) continue
+      shares.push({ ...key, startOffset, deliveryCompleteCount, batches: [...batches] })
     }
   })
   const moves = parts.delay.moves.readAll()

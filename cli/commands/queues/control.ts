@@ -2,11 +2,12 @@
 
 import { text } from 'node:stream/consumers'
 import type { Command } from 'commander'
+import { exactDuration } from '../../../protocol/quantities.ts'
 import type { Cancelled } from '../../../service/api/dms/queues/control.ts'
 import { UsageError } from '../../arguments.ts'
 import type { Context } from '../../context.ts'
 import { CommandFailure } from '../../failure.ts'
-import { examples } from '../../options.ts'
+import { duration, examples } from '../../options.ts'
 import { findGroup, findQueue, groupOption, MAX_IDS } from './api.ts'
 
 export function registerControl(queues: Command, context: Context): void {
@@ -15,16 +16,20 @@ export function registerControl(queues: Command, context: Context): void {
     examples(queues.command(verb), `milena queues ${verb} orders --group billing`)
       .argument('<queue>')
       .addOption(groupOption())
-      .action(async (queue: string, options: { group?: string }) => {
+      .action(async (queue: string, options: { group?: string; for?: number }) => {
         const { rest, path, group, words } = await findGroup(context, queue, options.group)
-        await rest.call('POST', `${path}/${verb}`)
+        if (options.for === undefined) await rest.call('POST', `${path}/${verb}`)
+        else await rest.call('POST', `${path}/pause-for`, { body: { duration_ms: options.for } })
+        const howLong = options.for === undefined ? '' : ` for ${exactDuration(options.for)}`
         const paused = verb === 'pause'
         const said = paused
-          ? `Paused the group ${group.name}. Resume it with: milena queues resume ${words}`
+          ? `Paused the group ${group.name}${howLong}. Resume it with: milena queues resume ${words}`
           : `Resumed the group ${group.name}.`
         output.result({ queue, group: group.name, paused }, said)
       })
-  command('pause').description('Pause a group: its workers see an empty queue, while sends go on')
+  command('pause')
+    .description('Pause a group: its workers see an empty queue, while sends go on')
+    .option('--for <duration>', 'End the pause after this time, of up to 1d', duration)
   command('resume').description('Resume a paused group')
 
   examples(queues.command('cancel'), 'milena queues send orders remind --delay 1h --ids | milena queues cancel orders')

@@ -1,6 +1,7 @@
 // milena queues groups list | create | delete, and milena queues reset
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { describeLimits } from '../../../protocol/group-limits.ts'
 import { PRIORITIES } from '../../../protocol/priorities.ts'
 import { FIRST_GROUP } from '../../../protocol/queue-settings.ts'
 import type { PlannedMove } from '../../../service/api/dms/queues/groups.ts'
@@ -114,6 +115,8 @@ const PRIORITY_COLUMNS = PRIORITIES.map(
   (priority) => [priority.toUpperCase(), (group: Group) => group.available_by_priority?.[priority]] as const,
 )
 
+const LIMITS_COLUMN = ['LIMITS', (group: Group) => describeLimits(group.limits) || null] as const
+
 export function printGroups({ output }: Context, queue: string, groups: readonly Group[]): void {
   output.table(
     groups,
@@ -126,9 +129,10 @@ export function printGroups({ output }: Context, queue: string, groups: readonly
       ['DEAD-LETTERS', (group) => group.available_deadletters],
       ['EXPIRED', (group) => group.expired_messages],
       ['ID', (group) => group.id],
-      ['STATE', (group) => (group.paused ? 'paused' : 'active')],
+      ['STATE', (group) => (group.paused ? 'paused' : group.limited ? 'limited' : 'active')],
       ['OLDEST', ({ oldest_waiting_seconds: age }) => (age ? `${Math.ceil(age)}s` : null)],
       ...(groups.some((group) => group.available_by_priority) ? PRIORITY_COLUMNS : []),
+      ...(groups.some((group) => group.limits) ? [LIMITS_COLUMN] : []),
     ],
     `The queue has no group. Create one with: milena queues groups create ${queue} NAME`,
   )

@@ -18,6 +18,7 @@ import { Table } from '../../ui/table.tsx'
 import { toast } from '../../ui/toast.tsx'
 import { AtStake } from './at-stake.tsx'
 import { NoGroups } from './group-choice.tsx'
+import { GroupLimits, LimitsDialog } from './limits.tsx'
 import { PauseButton } from './pause.tsx'
 import {
   type Group,
@@ -42,7 +43,7 @@ const MATCHES = [
 
 export function Groups(props: QueueProps) {
   const { queue, groups, reload } = props
-  const [dialog, setDialog] = useState<{ kind: 'reset' | 'delete'; group: Group } | null>(null)
+  const [dialog, setDialog] = useState<{ kind: 'reset' | 'limits' | 'delete'; group: Group } | null>(null)
   const [canUse, canChange] = [canInProject('user'), canInProject('full')]
   const close = () => setDialog(null)
   const remove = async (group: Group) => {
@@ -57,6 +58,12 @@ export function Groups(props: QueueProps) {
       items={[
         canUse && { label: 'Receive', icon: 'download', onSelect: () => navigate(tabOf('receive', group)) },
         { label: 'Show jobs', icon: 'clock', onSelect: () => navigate(tabOf('running', group)) },
+        canUse &&
+          group.mode !== 'broadcast' && {
+            label: 'Set limits',
+            icon: 'gauge',
+            onSelect: () => setDialog({ kind: 'limits', group }),
+          },
         canUse && { label: 'Reset position', icon: 'undo', onSelect: () => setDialog({ kind: 'reset', group }) },
         canChange && {
           label: 'Delete',
@@ -97,10 +104,11 @@ export function Groups(props: QueueProps) {
           { title: 'Name', cell: (group) => <span class="strong">{group.name}</span> },
           {
             title: 'Delivery',
-            cell: ({ mode, tags, tag_type: match }) => (
+            cell: (group) => (
               <Row>
-                <Badge>{mode === 'broadcast' ? 'Broadcast' : 'Shared'}</Badge>
-                {Boolean(tags?.length) && <span>Labels: {tags?.join(` ${match} `)}</span>}
+                <Badge>{group.mode === 'broadcast' ? 'Broadcast' : 'Shared'}</Badge>
+                {Boolean(group.tags?.length) && <span>Labels: {group.tags?.join(` ${group.tag_type} `)}</span>}
+                <GroupLimits group={group} />
               </Row>
             ),
           },
@@ -134,6 +142,7 @@ export function Groups(props: QueueProps) {
       />
       {canChange && queryParam('create') !== '' && <CreateGroupDialog {...props} />}
       {dialog?.kind === 'reset' && <ResetDialog queue={queue} group={dialog.group} onDone={reload} onClose={close} />}
+      {dialog?.kind === 'limits' && <LimitsDialog {...{ queue, reload }} group={dialog.group} onClose={close} />}
       {dialog?.kind === 'delete' && (
         <ConfirmByName
           title="Delete the group"

@@ -1,6 +1,7 @@
 // Pauses and resumes groups, and reminds of those that are paused.
 
 import { api } from '../../core/api.ts'
+import { formatTime } from '../../core/format.ts'
 import { canInProject } from '../../core/session.ts'
 import { Button } from '../../ui/button.tsx'
 import { Badge } from '../../ui/display.tsx'
@@ -34,6 +35,8 @@ export function PausedBadge({ names = [], groupCount }: { names?: readonly strin
   )
 }
 
+const untilOf = ({ paused_until: untilMs }: Group): string => (untilMs ? ` until ${formatTime(untilMs)}` : '')
+
 export function PausedGroups(props: QueueProps) {
   return (
     <>
@@ -43,7 +46,7 @@ export function PausedGroups(props: QueueProps) {
           <Notice
             key={group.id}
             tone="warning"
-            title={`The group ${group.name} is paused`}
+            title={`The group ${group.name} is paused${untilOf(group)}`}
             action={<PauseButton {...props} group={group} />}
           >
             Its workers see an empty queue. Messages still arrive{props.queue.expire && ', and still expire'}.

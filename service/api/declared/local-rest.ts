@@ -13,6 +13,7 @@ import { QueueError } from '../../queues/errors.ts'
 import { queueNames, withAuditedNames } from '../audited-names.ts'
 import { queueErrors } from '../dms/queues/errors.ts'
 import { groupRoutes } from '../dms/queues/groups.ts'
+import { limitRoutes } from '../dms/queues/limits.ts'
 import { definitionRoutes } from '../dms/queues/queues.ts'
 import { scheduleRoutes } from '../dms/queues/schedules.ts'
 import { accessKeyRoutes } from '../keystone/access-keys.ts'
@@ -50,6 +51,7 @@ export async function localRest(parts: RunningParts, signal: AbortSignal): Promi
     ...withAuditedNames(queueNames(queues), [
       ...definitionRoutes(queues),
       ...groupRoutes(queues),
+      ...limitRoutes(queues),
       ...scheduleRoutes(queues),
     ]),
   ])

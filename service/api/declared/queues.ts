@@ -1,6 +1,7 @@
 // Plans the queues of a resource file and their groups. References between queues are set last, so the file may
 // declare the queues in any order.
 
+import { LIMIT_NAMES, normalLimits } from '../../../protocol/group-limits.ts'
 import { modeOfName, nameMistake } from '../../../protocol/queue-name.ts'
 import {
   changedBackoffFields,
@@ -51,8 +52,10 @@ export async function planQueues(plan: Plan, target: Target, queues: readonly De
   for (const { queue, path } of ordered) {
     const found = project.existing.get(queue.name)
     checkQueue(project, path, queue)
-    if (found === undefined) planCreation(project, path, queue)
-    else {
+    if (found === undefined) {
+      planCreation(project, path, queue)
+      planLimits(project, path, queue, [])
+    } else {
       planSettings(project, path, queue, found)
       await planGroups(project, path, queue, found)
       planSqsGroup(project, path, queue, found)
@@ -170,21 +173,50 @@ function planSettings(project: Project, path: Path, queue: DeclaredQueue, found:
   planUpdate(project, change, () => body)
 }
 
-async function planGroups({ plan, rest, queuesPath }: Project, path: Path, queue: DeclaredQueue, { id }: ShownQueue) {
+const listGroups = async (rest: RestApi, groupsPath: string): Promise<ShownGroup[]> =>
+  (await rest.call<{ groups: ShownGroup[] }>('GET', `${groupsPath}?include_messages_num=false`)).groups
+
+async function planGroups(project: Project, path: Path, queue: DeclaredQueue, { id }: ShownQueue) {
+  const { plan, rest, queuesPath } = project
   if (queue.groups === undefined) return
   const groupsPath = `${queuesPath}/${id}/groups`
-  const listed = await rest.call<{ groups: ShownGroup[] }>('GET', `${groupsPath}?include_messages_num=false`)
+  const listed = await listGroups(rest, groupsPath)
   const ruleOf = ({ tags = [], tag_type = 'or' }: Partial<ShownGroup>) => JSON.stringify(labelRuleOf(tags, tag_type))
   for (const [index, group] of queue.groups.entries()) {
-    const { name: groupName, ...fields } = group
+    const { name: groupName, limits, ...fields } = group
     const [at, name] = [[...path, 'groups', index], `${queue.name}/${groupName}`]
-    const found = listed.groups.find((one) => one.name === groupName)
+    const found = listed.find((one) => one.name === groupName)
     if (found === undefined) {
-      const make = () => rest.call('POST', groupsPath, { groups: [{ tags: [], ...group }] })
+      const make = () => rest.call('POST', groupsPath, { groups: [{ tags: [], name: groupName, ...fields }] })
       plan.changes.push({ path: at, action: 'create', type: 'group', name, differences: initially(fields), make })
     } else if ((group.mode ?? found.mode) !== found.mode || (group.tags?.length && ruleOf(group) !== ruleOf(found))) {
       plan.mistakes.add(at, `the group ${name} exists with another mode or other tags, which cannot change`)
     }
+  }
+  planLimits(project, path, queue, listed)
+}
+
+/** A group's `limits` are declared as a whole, so `{}` removes them. */
+function planLimits({ plan, rest, queuesPath, ids }: Project, path: Path, queue: DeclaredQueue, found: ShownGroup[]) {
+  for (const [index, { name, mode, limits }] of (queue.groups ?? []).entries()) {
+    if (limits === undefined) continue
+    const [at, wanted] = [[...path, 'groups', index, 'limits'], normalLimits(limits)]
+    const existing = found.find((one) => one.name === name)
+    if (typeof wanted === 'string') {
+      plan.mistakes.add(at, wanted)
+      continue
+    }
+    const differences = LIMIT_NAMES.filter((one) => existing?.limits?.[one] !== wanted[one]).map((one) =>
+      difference(one, existing?.limits?.[one], wanted[one] ?? 'none'),
+    )
+    if (differences.length === 0) continue
+    if ((mode ?? existing?.mode) === 'broadcast') plan.mistakes.add(at, 'a broadcast group cannot have limits')
+    const make = async () => {
+      const groupsPath = `${queuesPath}/${ids.get(queue.name)}/groups`
+      const group = (await listGroups(rest, groupsPath)).find((one) => one.name === name)
+      await rest.call('PUT', `${groupsPath}/${group?.id}/limits`, wanted)
+    }
+    plan.changes.push({ path: at, action: 'update', type: 'group', name: `${queue.name}/${name}`, differences, make })
   }
 }
 

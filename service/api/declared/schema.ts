@@ -4,6 +4,8 @@ import * as Type from 'typebox'
 import { OPERATION, PATTERN_TYPE, PERMISSION, RESOURCE_TYPE } from '../../../protocol/acl.ts'
 import { ROLES } from '../../caller.ts'
 import { oneOf } from '../../http/one-of.ts'
+import { MAX_QUOTA as MAX_GROUPS, NewGroups } from '../dms/queues/groups.ts'
+import { Limits } from '../dms/queues/limits.ts'
 import { NewQueue } from '../dms/queues/queues.ts'
 import { NewSchedule, ScheduleName } from '../dms/queues/schedules.ts'
 import { ChosenKey, MAX_KEYS_PER_USER } from '../keystone/access-keys.ts'
@@ -36,8 +38,11 @@ export type DeclaredTopic = Type.Static<typeof Topic>
 const { dead_letter_queue_id, allowed_source_ids, redrive_policy, max_consume_count, retention_hours, ...queueFields } =
   NewQueue.properties
 
+const Group = Type.Object({ ...NewGroups.items.properties, limits: Type.Optional(Limits) })
+
 const Queue = Type.Object({
   ...queueFields,
+  groups: Type.Optional(Type.Array(Group, { minItems: 1, maxItems: MAX_GROUPS })),
   redrive_policy: Type.Optional(oneOf(['disable'])),
   dead_letter_queue: Type.Optional(Type.String({ minLength: 1 })),
   allowed_sources: Type.Optional(Type.Unsafe<string[]>({ ...allowed_source_ids, items: Type.String() })),

@@ -1,5 +1,6 @@
 // The topics and the group configs that a queue's definition stands for.
 
+import { LIMIT_NAMES, LIMITS } from '../../../protocol/group-limits.ts'
 import { PRIORITIES } from '../../../protocol/priorities.ts'
 import { isKafkaMode } from '../../../protocol/queue-settings.ts'
 import { forwardsDeadLetters, type Group, type Queue, RETENTION_HOURS, resultsOf, topicOf } from '../definition.ts'
@@ -123,6 +124,8 @@ export function shareGroupsOf(queue: Queue, group: Group): WantedShareGroup[] {
     ...retryConfigs(queue),
     'milena.broadcast.enable': String(isBroadcast),
     'milena.pause.enable': group.isPaused ? 'true' : null,
+    'milena.pause.until.ms': group.pausedUntilMs?.toString() ?? null,
+    ...Object.fromEntries(LIMIT_NAMES.map((name) => [LIMITS[name].config, group.limits?.[name]?.toString() ?? null])),
     ...(labelRule !== null && { 'milena.labels': labelRule.labels.join(), 'milena.labels.match': labelRule.match }),
     ...(deadLetters !== null && { 'errors.deadletterqueue.topic.name': deadLetters }),
   }

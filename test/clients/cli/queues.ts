@@ -278,6 +278,19 @@ export const suite: CliSuite = async (cli, report) => {
     ])
   })
 
+  await report.check("a group's limits are changed one by one, and a pause can have an end", async () => {
+    await queues('create cli-limits')
+    assert.match((await queues('limit cli-limits')).stdout, /has no limits/)
+    await queues('limit cli-limits --rate 60/60s --concurrency 5')
+    const { limits } = await cli.json('queues limit cli-limits --concurrency off --key-concurrency 2')
+    assert.deepEqual(limits, { rate: '60/m', key_concurrency: 2 })
+    assert.match((await queues('groups list cli-limits')).stdout, /rate 60\/m, concurrency per key 2/)
+    assert.match((await queues('limit cli-limits --key-rate 10', { exitCode: 2 })).stderr, /a count and a period/)
+    assert.match((await queues('pause cli-limits --for 1h')).stdout, /for 1h/)
+    assert.match((await queues('groups list cli-limits')).stdout, / paused /)
+    await queues('delete cli-limits --yes')
+  })
+
   await report.check('jobs are listed, found by their ids and retried, and control characters stay text', async () => {
     const reason = `\x1b[2J${'the mail server is down; '.repeat(20)}\nat send()`
     await queues('create cli-states')

@@ -12,6 +12,7 @@ import { serversOf } from './dynamic-site.ts'
 import { cores, fullDisk, instances, restore } from './features.ts'
 import { fromEtcd, fromEtcdChecks, fromLostEtcd, fromSecuredEtcd } from './from-etcd.ts'
 import { lifeCycle } from './life-cycle.ts'
+import { workersUnderLimit } from './limited-workers.ts'
 import { lostSnapshot } from './lost-snapshot.ts'
 import { growth, recovery, rollback } from './metadata.ts'
 import { newMachines } from './new-machines.ts'
@@ -61,6 +62,7 @@ const SUITES = {
   validation,
   fullDisk,
   workers,
+  workersUnderLimit,
   workersAtLength: (site: Site) => workers(site, [1, 2, 3], 4),
 }
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { path: { type: 'boolean' } } })

@@ -5,35 +5,20 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Queue } from 'milena/jobs'
 import { Child } from '../../harness/child.ts'
-import { eventually, until } from '../../harness/until.ts'
-import { type Site, sparePort, WAIT } from './site.ts'
+import { until } from '../../harness/until.ts'
+import { IDS, jobsSite } from './jobs-site.ts'
+import { type Site, WAIT } from './site.ts'
 
-const PASSWORD = 'Test-password-1'
-const IDS = [1, 2, 3]
 const NAMES = ['jobs', 'jobs.fifo']
 const KEY_COUNT = 8
 const PROGRAM = join(import.meta.dirname, 'worker-process.ts')
-const urlOf = (id: number) => `http://127.0.0.1:${sparePort(id)}`
-const healthPort = (id: number) => sparePort(id + 3)
 
 /** `victimIds` are killed and frozen in turn, and all nodes restart `restartCount` times. */
 export function workers(site: Site, victimIds = [1], restartCount = 1) {
-  site.settings = (id) => ({
-    'milena.service.listeners': urlOf(id),
-    'milena.http.listeners': `http://127.0.0.1:${healthPort(id)}`,
-    'milena.service.admin.password': PASSWORD,
-  })
+  const { inSync, serve } = jobsSite(site)
   let queues: Queue[] = []
   let variables = {}
   let round = 0
-
-  const inSync = () =>
-    eventually(
-      'all nodes are in sync',
-      async () =>
-        (await Promise.all(IDS.map((id) => fetch(`http://127.0.0.1:${healthPort(id)}/in-sync`)))).every(({ ok }) => ok),
-      WAIT,
-    )
 
   /** Sends and works during `disturb`. Resolves to the jobs that have run more than once. */
   async function underLoad(lockSeconds: number, disturb: (goesOn: () => Promise<unknown>) => Promise<void>) {
@@ -93,15 +78,8 @@ export function workers(site: Site, victimIds = [1], restartCount = 1) {
 
   return {
     async 'three voters serve queues'() {
-      await site.start(...IDS)
-      const env = { MILENA_SERVICE: urlOf(1), MILENA_PASSWORD: PASSWORD, XDG_CONFIG_HOME: site.root }
-      const key = await eventually('a key', () => site.command(['jobs-env', '--json'], { env }), WAIT)
-      variables = { ...JSON.parse(/\{.*\}/s.exec(key)![0]), MILENA_SERVICE: IDS.map(urlOf).join() }
-      const connection = {
-        urls: IDS.map(urlOf),
-        accessKey: variables.MILENA_ACCESS_KEY,
-        secretKey: variables.MILENA_SECRET_KEY,
-      }
+      const { connection, env } = await serve()
+      variables = env
       queues = NAMES.map((name) => new Queue(name, { connection }))
       for (const queue of queues) await queue.create({ maxAttempts: 10 })
     },

@@ -24,6 +24,21 @@ export const flow: Flow = async ({ broker, visit, step }) => {
     await admin.sees('Resumed the group workers')
   })
 
+  await step('sets the limits of a group, and refuses a bad rate', async () => {
+    await tab('Groups')
+    await click('Actions for workers')
+    await page.getByRole('menuitem', { name: 'Set limits' }).click()
+    await page.getByLabel('Rate', { exact: true }).fill('10')
+    await admin.sees('A rate is a count and a period')
+    await page.getByLabel('Rate', { exact: true }).fill('10/s')
+    await page.getByLabel('Concurrency per key').fill('2')
+    await admin.inspect('limits')
+    await click('Save')
+    await admin.sees('Limits: rate 10/s, concurrency per key 2')
+    await admin.inspect('limited')
+    await tab('Receive')
+  })
+
   await step('postpones a message', async () => {
     await click('Receive')
     await page.getByText('Delay and reason').click()

@@ -3,7 +3,7 @@
 import { backup, instanceBackup, tiered } from './buckets.ts'
 import { dynamicVoters, etcdCluster, grown, recoveredEtcd, voters } from './clusters.ts'
 import { declared } from './declared.ts'
-import { attempts, jobControls } from './jobs.ts'
+import { attempts, groupLimits, jobControls } from './jobs.ts'
 import { cleanStop, compactedInlet, erased, killed, powerFailure, service } from './node-data.ts'
 import { initDirectory, mirror, recovered, strayLog } from './operator-data.ts'
 import { results } from './results.ts'
@@ -31,6 +31,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   declared,
   'job-controls': jobControls,
   results,
+  'group-limits': groupLimits,
   'sign-on': signOn,
   voters,
   'dynamic-voters': dynamicVoters,

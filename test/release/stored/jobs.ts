@@ -52,6 +52,31 @@ async function resume(address: string): Promise<void> {
 
 const settings = () => [...withService(), 'milena.resources.file=resources.yaml']
 
+/** A fixture outlives any window, so this checks only that the stored starts do not hold the group up. */
+export const groupLimits: Case<void> = {
+  since: 9,
+  async write({ checkout }) {
+    writeFileSync('resources.yaml', RESOURCES)
+    const use = async () => {
+      const { api, groupPath, send, receive } = await queueAt(SERVICE, 'jobs')
+      await api.ok('PUT', `${groupPath}/limits`, { rate: '2/31d', key_rate: '1/31d' })
+      await send('started')
+      await receive()
+    }
+    await withBroker(checkout, 'data', 'SIGKILL', use, settings())
+  },
+  check() {
+    const use = async () => {
+      const { api, path, groupPath, group } = await queueAt(SERVICE, 'jobs')
+      assert.deepEqual((await group()).limits, { rate: '2/31d', key_rate: '1/31d' })
+      await api.ok('POST', `${path}/messages`, { messages: [{ body: 'new', key: 'new' }] })
+      const received = await api.ok('GET', `${groupPath}/messages?max_msgs=1&time_wait=10`)
+      assert.equal(received.length, 1, 'the stored window is read, and leaves room')
+    }
+    return withBroker(CURRENT, 'data', 'SIGTERM', use, settings())
+  },
+}
+
 export const jobControls: Case<void> = {
   since: 7,
   async write({ checkout }) {

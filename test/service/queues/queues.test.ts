@@ -283,6 +283,7 @@ await t.test('one node', async (t) => {
         'milena_queue_available_dead_letters 0',
         'milena_queue_cancelled_messages_total 0',
         'milena_queue_paused 0',
+        'milena_queue_limited 0',
         'milena_queue_oldest_waiting_seconds 0',
       ],
     )

@@ -25,7 +25,7 @@ export const CHECKERS: Readonly<Record<string, readonly string[]>> = {
   groups: ['cluster/groups/'],
   transactions: ['cluster/transactions.ts', 'chain-workload.ts', 'chain.ts', 'committed-consumer.ts'],
   share: ['cluster/share.ts', '../broker/delivery/share/share-workload.ts'],
-  queue: ['cluster/queue.ts', 'queues/workload.ts', 'queues/history.ts', 'queues/priorities.ts'],
+  queue: ['cluster/queue.ts', 'queues/workload.ts', 'queues/history.ts', 'queues/priorities.ts', 'queues/limits.ts'],
   expiry: ['cluster/expiry.ts'],
   results: ['cluster/results.ts', 'queues/results.ts'],
   delayed: ['cluster/delay.ts'],

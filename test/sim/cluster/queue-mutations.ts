@@ -199,6 +199,21 @@ export const QUEUE_MUTATIONS = {
     ...inQueue('broker/delivery/share/read-batches.ts', "=== 'abort') open.delete", "=== 'commit') open.delete"),
     test: 'test/broker/delivery/share/read-batches.test.ts',
   },
+  'limits: the locks of a former leader count': inQueue(
+    'broker/delivery/limits/counted-locks.ts',
+    "indexedKind === 'locked' &&",
+    'false &&',
+  ),
+  'limits: a new authority waits for the locks of all partitions': inQueue(
+    'broker/delivery/limits/authority.ts',
+    'length: this.#options.partitionCount()',
+    'length: 0',
+  ),
+  'limits: a new authority knows the starts of a long window': inQueue(
+    'broker/delivery/limits/rate-limit.ts',
+    'this.#store.restore(this.window)',
+    '',
+  ),
   'priorities: a new leader knows the ids of all priorities': inQueue(
     'broker/delivery/deduplication/partition-ids.ts',
     'this.#restore(read.signedIds)',

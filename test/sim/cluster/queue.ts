@@ -12,6 +12,7 @@ import { LOGIN, serviceProperties } from '../../clients/dms/session.ts'
 import { sendOnce } from '../../harness/send-once.ts'
 import { signedHeaders } from '../../service/api/sqs/sqs-client.ts'
 import type { FaultyCluster } from '../faulty-cluster.ts'
+import { LimitedJobs } from '../queues/limits.ts'
 import { PriorityBacklog } from '../queues/priorities.ts'
 import { ScheduledJobs } from '../queues/schedules.ts'
 import { QueueWorkload } from '../queues/workload.ts'
@@ -54,6 +55,13 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
       isFair: random.chance(0.6),
       hasPriorities: random.chance(0.5),
       hasLongJobs: random.chance(0.5),
+      limits: random.pick([
+        undefined,
+        undefined,
+        undefined,
+        { concurrency: 8 },
+        { key_rate: '30/2s', key_concurrency: 4 },
+      ]),
       async callSqs(name, input) {
         const id = random.pick(cluster.nodeIds)
         const nowMs = cluster.clientHost.clock.now()
@@ -74,6 +82,11 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
     await cluster.runUntilSettled(backlog.start())
     cluster.watch(backlog.watch())
   }
+  const limited = random.chance(0.5) ? new LimitedJobs({ call, random, pause, now: () => simulation.nowMs }) : null
+  if (limited !== null) {
+    await cluster.runUntilSettled(limited.start())
+    cluster.watch(limited.watch())
+  }
   const check = () => assert.deepEqual(queue.history.faults, [], 'the queue keeps its promises')
   return {
     eventsPerOperation: 400,
@@ -82,7 +95,11 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
     keptOffset: (topic) => (topic.endsWith(inletName('')) ? Number.POSITIVE_INFINITY : 0),
     async drain() {
       let isDrained = false
-      cluster.watch(Promise.all([queue.drain(), scheduled.drain(), backlog?.drain()]).then(() => (isDrained = true)))
+      cluster.watch(
+        Promise.all([queue.drain(), scheduled.drain(), backlog?.drain(), limited?.drain()]).then(
+          () => (isDrained = true),
+        ),
+      )
       await cluster
         .runUntil(() => isDrained, DRAIN_LIMIT_MS)
         .catch((cause: Error) => {
@@ -92,7 +109,12 @@ async function start({ cluster, pace }: Stage): Promise<Workload> {
     },
     verify() {
       check()
-      return { ...queue.history.counts, scheduled: scheduled.verify(), prioritized: backlog?.verify() ?? 0 }
+      return {
+        ...queue.history.counts,
+        scheduled: scheduled.verify(),
+        prioritized: backlog?.verify() ?? 0,
+        limited: limited?.verify() ?? 0,
+      }
     },
   }
 }
@@ -118,7 +140,7 @@ export async function logIn(cluster: FaultyCluster, pickNode: () => number) {
   const token = { 'X-Auth-Token': login.headers['X-Subject-Token']! }
   const projectId = parse(login).token.project.id
   const callAt = (pickId: () => number) => async (method: string, path: string, body?: unknown) => {
-    const isNewRoute = method === 'PATCH' || /\/(schedules|pause|resume|cancel|jobs)/.test(path)
+    const isNewRoute = method === 'PATCH' || /\/(schedules|pause|resume|cancel|jobs|limits)/.test(path)
     const base = `/${isNewRoute ? 'v2' : 'v1.0'}/${projectId}`
     const response = await send(cluster, pickId(), method, base + path, token, body)
     return response && { status: response.status, body: parse(response) }

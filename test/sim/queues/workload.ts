@@ -13,7 +13,7 @@ export interface Reply {
   readonly body: any
 }
 
-type Method = 'GET' | 'POST' | 'PATCH'
+type Method = 'GET' | 'POST' | 'PUT' | 'PATCH'
 
 export interface QueueSetting {
   /** Calls some node, with a path below the project. Resolves to null if there is no response. */
@@ -40,6 +40,8 @@ interface JobSetting {
   readonly isFair?: boolean
   /** A NORMAL queue has priorities, and a message is repeated with another one. */
   readonly hasPriorities?: boolean
+  /** Of the group. They are wide, and only make its deliveries take another path; limits.ts checks narrow ones. */
+  readonly limits?: object | undefined
   /** Some messages stay locked for the whole run, which also keeps the group's start offset from moving. */
   readonly hasLongJobs: boolean
   /** As `call`, for an operation of SQS. */
@@ -131,6 +133,7 @@ export class QueueWorkload {
     this.#queue = queue
     this.#group = group
     this.#deadLetterQueue = target
+    if (jobs?.limits) await this.#call('PUT', `${group}/limits`, jobs.limits)
     if (jobs && maxDelayMs > 0) {
       // The simulation's audit needs all topics to exist, and the first delayed message creates one.
       await this.#acknowledge([await this.#sendAndReceive('delayed', RENEWAL_SECONDS, 1)], [{ status: 'success' }])

@@ -18,9 +18,11 @@ export interface Acquisition {
   readonly nowMs: number
   /** Replaces the group's lock duration. */
   readonly lockDurationMs?: number | undefined
+  /** The next leader restores the lock, whoever holds it. */
+  readonly isLockKept?: boolean
 }
 
-export type Lock = Pick<Acquisition, 'memberId' | 'nowMs' | 'lockDurationMs'>
+export type Lock = Pick<Acquisition, 'memberId' | 'nowMs' | 'lockDurationMs' | 'isLockKept'>
 
 /** The offsets from the fetch offset to `lastOffset` are for the group, except for `skipped`. */
 export interface Selection {

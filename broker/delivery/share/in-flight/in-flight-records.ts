@@ -135,6 +135,10 @@ export class InFlightRecords {
     this.#runs.onChange = listener
   }
 
+  set lockWatcher(watcher: InFlightRuns['lockWatcher']) {
+    this.#runs.lockWatcher = watcher
+  }
+
   runAt(offset: number): InFlightRun | undefined {
     return this.#runs.at(offset)
   }
@@ -335,7 +339,7 @@ export class InFlightRecords {
       kind: 'deliver',
       holderId: ask.memberId,
       untilMs: ask.nowMs + lockDurationMs,
-      isLockKept: outlivesLeader(ask.memberId) || (ask.lockDurationMs ?? 0) > MAX_VOLATILE_LOCK_MS,
+      isLockKept: ask.isLockKept || outlivesLeader(ask.memberId) || (ask.lockDurationMs ?? 0) > MAX_VOLATILE_LOCK_MS,
       atMs: settings.isQueue ? this.#host.clock.now() : 0,
     })
   }

@@ -24,6 +24,13 @@ const MAX_SINGLE_MERGES = 64
 export const listedCount = (run: Pick<InFlightRun, 'deliveryCount' | 'releaseCount'>): number =>
   run.releaseCount > MAX_ORDINARY_RELEASES ? MAX_LISTED_DELIVERIES : run.deliveryCount
 
+/** Its methods must not change any run. */
+export interface LockWatcher {
+  onRenewed(first: number, last: number): void
+  /** The lock has ended, in any way. */
+  onUnlocked(first: number, last: number): void
+}
+
 /** Ascending, and without overlap; between two runs there may be offsets that the log has no records for. */
 export class InFlightRuns {
   readonly runs: InFlightRun[] = []
@@ -48,6 +55,7 @@ export class InFlightRuns {
   readonly merged = new Set<InFlightRun>()
   /** Called with the offsets of a run that has become another kind. It must not change any run. */
   onChange: ((first: number, last: number) => void) | null = null
+  lockWatcher: LockWatcher | null = null
   readonly #available: readonly InFlightRun[][] = Array.from({ length: MAX_LISTED_DELIVERIES + 1 }, () => [])
   /** The runs whose lock or retry delay will end. Each knows its place, because most locks are removed early. */
   readonly #deadlines = new Heap<InFlightRun>(
@@ -88,12 +96,14 @@ export class InFlightRuns {
   move(run: InFlightRun, transition: Transition): void {
     applyTransition(run, transition)
     this.#refresh(run)
+    if (transition.kind === 'renew') this.lockWatcher?.onRenewed(run.first, run.last)
     if (run.state !== ACQUIRED) this.unsaved.delete(run)
     else if (transition.kind === 'deliver' && transition.atMs !== 0) this.unsaved.add(run)
   }
 
   /** Drops the run's offsets below `first`. */
   trim(run: InFlightRun, first: number): void {
+    if (run.indexedKind === 'locked') this.lockWatcher?.onUnlocked(run.first, first - 1)
     run.first = first
     this.#refresh(run)
   }
@@ -203,6 +213,7 @@ export class InFlightRuns {
     run.indexedCount = run.count
     run.indexedDeliveryCount = listedCount(run)
     if (kind === before) return
+    if (before === 'locked') this.lockWatcher?.onUnlocked(run.first, run.last)
     if (before === 'expiredLastAttempt') this.expiredLastAttempts.delete(run)
     if (kind === 'expiredLastAttempt') this.expiredLastAttempts.add(run)
     if (kind === 'completed') this.#newlyCompleted.push(run)

@@ -3,6 +3,8 @@
 //
 // Until the first record with a key there is no FairOrder, so a queue without keys delivers like any other, and pays
 // only for a search of the bytes.
+//
+// A group that is limited by key delivers only what is known, so it reads past its limits while all keys are blocked.
 
 import { DiskError } from '../../../../host/disk.ts'
 import type { Host } from '../../../../host/host.ts'
@@ -17,7 +19,7 @@ import type { InFlightRecords } from '../in-flight/in-flight-records.ts'
 import { abortedBatches, ReadBatches } from '../read-batches.ts'
 import type { ShareGroupSettings } from '../share-group-settings.ts'
 import type { AgeOrder } from './age-order.ts'
-import { FairOrder } from './fair-order.ts'
+import { FairOrder, type KeyBlocking } from './fair-order.ts'
 import { MAX_INDEXED_RECORDS, mayHaveKeys } from './key-index.ts'
 import { KeyedReads } from './keyed-reads.ts'
 
@@ -35,6 +37,8 @@ export interface OrderedShare {
   readonly readableEnd: number
   followLogStart(): void
   onSkipped(): void
+  readonly limiter: (KeyBlocking & { readonly limits: { readonly isByKey: boolean } }) | null
+  wake(): void
 }
 
 export class FairLookAhead {
@@ -42,6 +46,7 @@ export class FairLookAhead {
   order: FairOrder | null = null
   /** The order has sorted out the possible poison messages by this limit. */
   readonly maxDeliveryCount: number
+  readonly blocking: KeyBlocking | null
   readonly #host: Host
   readonly #share: OrderedShare
   readonly #records: InFlightRecords
@@ -66,6 +71,7 @@ export class FairLookAhead {
     share: OrderedShare,
     records: InFlightRecords,
     byAge: AgeOrder,
+    blocking: KeyBlocking | null,
     onBug: (error: unknown) => void,
   ) {
     this.#host = host
@@ -75,6 +81,17 @@ export class FairLookAhead {
     this.#reads = new KeyedReads(records, () => share.onSkipped())
     this.#onBug = onBug
     this.maxDeliveryCount = share.settings.maxDeliveryCount
+    this.blocking = blocking
+    if (blocking !== null) this.order = this.#newOrder()
+  }
+
+  #newOrder(): FairOrder {
+    return new FairOrder(this.#records, this.#byAge, () => this.#share.onSkipped(), this.blocking)
+  }
+
+  /** Whether `catchUp` would start reading. */
+  get canReadMore(): boolean {
+    return !this.#isReading && !this.isComplete && !this.#isFull && this.#host.clock.monotonic() >= this.#retryAtMs
   }
 
   /** Whether all open records have been looked at. */
@@ -86,15 +103,15 @@ export class FairLookAhead {
   beforeFetch(maxRecords: number): Promise<void> | null {
     const { counts, nextOffset } = this.#records
     const waitingCount = counts.available + this.#share.readableEnd - nextOffset
-    return waitingCount <= maxRecords && (this.order?.isIdle ?? true) ? null : this.catchUp()
+    return waitingCount <= maxRecords && this.blocking === null && (this.order?.isIdle ?? true) ? null : this.catchUp()
   }
 
   /** Starts reading if there are new records. Returns what the caller should wait for, if anything. */
   catchUp(): Promise<void> | null {
     if (this.#isReading) return this.#caughtUp
-    if (this.isComplete || this.#isFull || this.#host.clock.monotonic() < this.#retryAtMs) return null
+    if (!this.canReadMore) return null
     const reading = this.#readTo(this.#share.readableEnd).catch(this.#onBug)
-    if (this.#wasFull) return null
+    if (this.#wasFull && !this.#needsMore) return null
     const caughtUp = within(this.#host.timers, MAX_WAIT_MS, reading, undefined).then(() => {
       if (this.#caughtUp === caughtUp) this.#caughtUp = null
     })
@@ -110,7 +127,14 @@ export class FairLookAhead {
     return this.order?.unindexedOffset() ?? this.#reads.firstOpen(this.#searchedTo)
   }
 
+  /** Nothing can be delivered before more is read. */
+  get #needsMore(): boolean {
+    return this.blocking !== null && this.order!.isIdle
+  }
+
   get #isFull(): boolean {
+    if (this.blocking !== null && this.order!.isExhausted) return true
+    if (this.#needsMore) return false
     const count = this.order?.indexedCount ?? this.#searchedTo - this.#records.nextOffset
     const size = count * (this.#readSize / Math.max(1, this.#readCount))
     return size >= MAX_LOOK_AHEAD_SIZE || (this.order?.isFull ?? count >= MAX_INDEXED_RECORDS)
@@ -121,14 +145,17 @@ export class FairLookAhead {
     const goesOn = () => !this.#isStopped && this.#nextOffset() < endOffset && !this.#isFull
     this.#isReading = true
     while (goesOn()) {
+      const neededMore = this.#needsMore
       if (!(await this.#readMore(endOffset))) {
         this.#retryAtMs = this.#host.clock.monotonic() + RETRY_MS
         break
       }
+      if (neededMore && !this.#needsMore) this.#share.wake()
       if (goesOn() && budget.isOver) await budget.next()
     }
     this.#isReading = false
     this.#wasFull = this.#isFull
+    if (this.blocking !== null && !this.#isStopped && this.canReadMore) this.#share.wake()
   }
 
   /** Resolves to false if the records cannot be read. */
@@ -150,7 +177,7 @@ export class FairLookAhead {
           this.#searchedTo = Math.max(nextOffset, log.logStartOffset)
           return true
         }
-        this.order ??= new FairOrder(this.#records, this.#byAge, () => this.#share.onSkipped())
+        this.order ??= this.#newOrder()
         if (this.#nextOffset() < from) return true
         const transactions = readCommitted ? log.abortedTransactions(from, nextOffset, segments) : []
         const aborted = transactions.length === 0 ? null : abortedBatches(batches, transactions)

@@ -11,15 +11,19 @@
 // The records of a response are planned at once, and may lie far apart. The fetch then reads them in ascending order.
 // Without a plan it delivers by age, as in any queue group. Possible poison messages always go by age.
 //
+// A group that is limited by key (../../limits/) has this order too, with a KeyBlocking. Its fetches then take
+// proposals in place of the plan, and withdraw those that get no permit. A blocked key is left out, and so is a busy
+// key of a FIFO group. Possible poison messages stay with their keys, so that they are blocked with them.
+//
 // Nothing here is persisted. Whether a record is available is always asked of InFlightRecords.
 
-import { Heap } from '../../../../host/scheduling/heap.ts'
 import type { Acquisition } from '../in-flight/acquisition.ts'
 import type { InFlightRecords } from '../in-flight/in-flight-records.ts'
 import { type InFlightRun, isAvailable, kindOf } from '../in-flight/in-flight-run.ts'
 import type { AgeOrder } from './age-order.ts'
-import { KeyIndex, type KeyQueue } from './key-index.ts'
-import { Contender, KeyScheduler, NOTHING_WAITS } from './key-scheduler.ts'
+import { FairKey } from './fair-key.ts'
+import { KeyIndex } from './key-index.ts'
+import { KeyScheduler, NOTHING_WAITS } from './key-scheduler.ts'
 import { type FilteredRead, type KeyedRead, KeyedReads, type Locked } from './keyed-reads.ts'
 import type { RecordOrder } from './record-order.ts'
 
@@ -29,26 +33,16 @@ export const MAX_WAITING_KEYS = 20_000
 const MAX_PLANNED_RECORDS = 1000
 const MAX_LEARNED_RECORDS = 2000
 
-export class FairKey extends Contender {
-  readonly hash: number
-  /** The records that have not been delivered. */
-  keyQueue: KeyQueue | null = null
-  /** The offsets of tracked records that are available again. An entry is void unless its record still is. */
-  returned: Heap<number> | null = null
-  trackedCount = 0
-  /** A record from which the key's text can be read, and that text once it has been. */
-  lastOffset = 0
-  text: Uint8Array | null = null
+export interface KeyBlocking {
+  /** By hash. `onBlockingChanged` follows each change. */
+  readonly blockedKeys: ReadonlySet<number>
+  readonly isFifo: boolean
+}
 
-  constructor(hash: number) {
-    super()
-    this.hash = hash
-  }
-
-  /** The records that are not completed. */
-  get backlog(): number {
-    return (this.keyQueue?.recordCount ?? 0) + this.trackedCount
-  }
+/** A record that no other fetch gets until it is locked or withdrawn. `key` is a hash. */
+export interface Proposal {
+  readonly offset: number
+  readonly key: number
 }
 
 /** `in-flight` includes planned records. `aside`: being acknowledged, waiting for a retry, or possibly poison. */
@@ -64,6 +58,7 @@ export class FairOrder implements RecordOrder {
   readonly #byAge: AgeOrder
   readonly #reads: KeyedReads
   readonly #index: KeyIndex
+  readonly #blocking: KeyBlocking | null
   readonly #scheduler = new KeyScheduler<FairKey>()
   /** By hash, the keys that have queued records or a tracked record. */
   readonly #keys = new Map<number, FairKey>()
@@ -78,7 +73,8 @@ export class FairOrder implements RecordOrder {
   /** Most look-ups are for the neighbour of the last one. */
   #lastRun: InFlightRun | undefined
 
-  constructor(records: InFlightRecords, byAge: AgeOrder, onSkipped: () => void) {
+  constructor(records: InFlightRecords, byAge: AgeOrder, onSkipped: () => void, blocking: KeyBlocking | null) {
+    this.#blocking = blocking
     this.#byAge = byAge
     this.#records = records
     this.#index = new KeyIndex(records.lookAheadMemory)
@@ -105,6 +101,7 @@ export class FairOrder implements RecordOrder {
   /** Where to read on: at the plan, at the next possible poison message, or else at the oldest available record. */
   nextFetchOffset(): number {
     this.#update()
+    if (this.#blocking?.isFifo) return this.#planned[0] ?? NOTHING_WAITS
     return this.#planned[0] ?? this.#duePoisonOffset() ?? this.#byAge.nextFetchOffset()
   }
 
@@ -124,20 +121,24 @@ export class FairOrder implements RecordOrder {
 
   /** Locks the planned records that were read. */
   acquire(ask: Acquisition, read: KeyedRead): Locked {
-    if (!this.hasPlan) return this.#byAge.acquire(ask, read, true)
+    if (!this.hasPlan && !this.#blocking?.isFifo) return this.#byAge.acquire(ask, read, true)
     const lastRead = read.batches.lasts[read.batches.count - 1]!
-    const isDeliverable = (offset: number) => this.#statusAt(offset) === 'available'
-    const offsets = this.#planned.filter((offset) => offset <= lastRead && isDeliverable(offset))
-    offsets.length = Math.max(0, Math.min(offsets.length, ask.maxRecords, this.#records.freeLocks()))
-    const locked = offsets.length === 0 ? { acquired: [], payloadSize: 0 } : this.#reads.lock(offsets, ask, read)
-    this.#planned = this.#planned.filter((offset) => offset > lastRead || isDeliverable(offset))
+    const locked = this.#lock(this.#planned, ask, read)
+    this.#planned = this.#planned.filter((offset) => offset > lastRead || this.#isAvailable(offset))
     if (locked.acquired.length > 0) this.#byAge.onOtherDelivery()
     return locked
   }
 
+  #lock(chosen: readonly number[], ask: Acquisition, read: KeyedRead): Locked {
+    const lastRead = read.batches.lasts[read.batches.count - 1]!
+    const offsets = chosen.filter((offset) => offset <= lastRead && this.#isAvailable(offset))
+    offsets.length = Math.max(0, Math.min(offsets.length, ask.maxRecords, this.#records.freeLocks()))
+    return offsets.length === 0 ? { acquired: [], payloadSize: 0 } : this.#reads.lock(offsets, ask, read)
+  }
+
   /** A possible poison message waits while its key has more than its share in flight. */
   #duePoisonOffset(): number | null {
-    const offset = this.#byAge.duePoisonOffset()
+    const offset = this.#blocking === null ? this.#byAge.duePoisonOffset() : null
     const key = offset === null ? undefined : this.#tracked.get(offset)?.key
     return key !== undefined && this.#scheduler.exceedsShare(key) ? null : offset
   }
@@ -146,11 +147,11 @@ export class FairOrder implements RecordOrder {
   #takeNext(key: FairKey): boolean {
     const offset = key.nextOffset
     const status = this.#statusAt(offset)
-    if (key.returned?.first === offset) key.returned.take()
-    else {
+    if (!this.#tracked.has(offset)) {
       this.#index.trim(key.keyQueue!, status === null ? this.#reads.firstOpen(offset + 1) : offset + 1)
       if (status !== null) this.#track(offset, key, status === 'available' ? 'aside' : status)
-    }
+    } else if (status === 'available') key.availableCount--
+    else this.#follow(offset)
     if (status !== 'available') {
       this.#refresh(key)
       return false
@@ -160,16 +161,85 @@ export class FairOrder implements RecordOrder {
     return true
   }
 
-  #nextOffsetOf({ keyQueue, returned }: FairKey): number {
-    while (returned?.first !== undefined && this.#tracked.get(returned.first)?.status !== 'available') returned.take()
-    return Math.min(returned?.first ?? NOTHING_WAITS, keyQueue?.head?.first ?? NOTHING_WAITS)
+  #nextOffsetOf(key: FairKey): number {
+    const blocking = this.#blocking
+    const isBusy = blocking?.isFifo && key.trackedCount > key.availableCount
+    const offset = key.firstOffset(this.#isReturned)
+    return isBusy || blocking?.blockedKeys.has(key.hash) ? NOTHING_WAITS : offset
   }
+
+  readonly #isReturned = (offset: number): boolean => this.#tracked.get(offset)?.status === 'available'
 
   /** A key without open records is forgotten, and is new when it comes again. */
   #refresh(key: FairKey): void {
     const nextOffset = this.#nextOffsetOf(key)
     if (nextOffset !== key.nextOffset) this.#scheduler.setNextOffset(key, nextOffset)
-    if (nextOffset === NOTHING_WAITS && key.trackedCount === 0) this.#keys.delete(key.hash)
+    if (key.backlog === 0) this.#keys.delete(key.hash)
+  }
+
+  // Proposing
+
+  /** Where the next proposal lies; Infinity if there is none. */
+  nextProposalOffset(): number {
+    this.#update()
+    return Math.max(this.#startOffset, this.#planned[0] ?? this.#scheduler.next?.nextOffset ?? NOTHING_WAITS)
+  }
+
+  /** In the order of their turns. A possible poison message is proposed alone, and only with `mayBePoison`. */
+  propose(maxRecords: number, mayBePoison: boolean): Proposal[] {
+    // The broker's own work needs no permits, and may have left a plan.
+    for (const offset of this.#planned.splice(0)) this.#changed.push(offset, offset)
+    this.#update()
+    const limit = Math.min(maxRecords, this.#records.freeLocks())
+    const proposals: Proposal[] = []
+    for (let key = this.#scheduler.next; key !== undefined && proposals.length < limit; key = this.#scheduler.next) {
+      const offset = key.nextOffset
+      const isPoison = this.#mayBePoison(offset)
+      if (isPoison && (proposals.length > 0 || !mayBePoison)) break
+      if (!this.#takeNext(key)) continue
+      proposals.push({ offset, key: key.hash })
+      if (isPoison) break
+    }
+    return proposals
+  }
+
+  withdraw(proposals: readonly Proposal[]): void {
+    for (const { offset } of proposals) this.#changed.push(offset, offset)
+  }
+
+  /** Locks those of the ascending proposals that were read. */
+  lockProposed(proposals: readonly Proposal[], ask: Acquisition, read: KeyedRead): Locked {
+    const offsets = proposals.map(({ offset }) => offset)
+    const isPoison = this.#mayBePoison(offsets[0]!)
+    const locked = this.#lock(offsets, ask, read)
+    const lastLocked = locked.acquired.at(-1)?.lastOffset ?? -1
+    for (const { offset, key } of proposals) if (offset <= lastLocked) this.#passTurn(key, !isPoison)
+    return locked
+  }
+
+  /** Only a delivery passes the turn. Refused proposals could otherwise always meet the same side. */
+  #passTurn(hash: number, isPoisonNext: boolean): void {
+    const key = this.#keys.get(hash)
+    if (key === undefined || key.isPoisonNext === isPoisonNext) return
+    key.isPoisonNext = isPoisonNext
+    this.#refresh(key)
+  }
+
+  onBlockingChanged(hash: number): void {
+    const key = this.#keys.get(hash)
+    if (key !== undefined) this.#refresh(key)
+  }
+
+  /** Forgets the first records of each key that have ended without a delivery, if the look-ahead needs their room. */
+  dropEnded(): void {
+    if (!this.isExhausted) return
+    for (const key of this.#keys.values()) {
+      const { keyQueue } = key
+      while (keyQueue?.head && this.#statusAt(keyQueue.head.first) === null) {
+        this.#index.trim(keyQueue, this.#reads.firstOpen(keyQueue.head.first + 1))
+      }
+      this.#refresh(key)
+    }
   }
 
   // Learning keys
@@ -188,6 +258,14 @@ export class FairOrder implements RecordOrder {
 
   get isFull(): boolean {
     return this.#index.room <= 0 || this.#scheduler.keyCount >= MAX_WAITING_KEYS
+  }
+
+  /** Whether the look-ahead cannot even be extended past the records of blocked keys. */
+  get isExhausted(): boolean {
+    this.#update()
+    // Withdrawn proposals have left the index, and would otherwise grow with the backlog.
+    this.#index.apartCount = this.#tracked.size
+    return this.#index.rangeRoom <= 0
   }
 
   /** Whether no key is known to have a record to deliver. */
@@ -209,7 +287,7 @@ export class FairOrder implements RecordOrder {
       key.lastOffset = offset
       if (isAvailable(run) && run.deliveryCount === 0) key.keyQueue = this.#index.add(offset, hash)
       else this.#track(offset, key, this.#statusOf(run)!)
-      if (key.nextOffset === NOTHING_WAITS) this.#refresh(key)
+      if (key.nextOffset === NOTHING_WAITS || this.#blocking !== null) this.#refresh(key)
     })
   }
 
@@ -236,8 +314,8 @@ export class FairOrder implements RecordOrder {
       key !== undefined && key.nextOffset < startOffset;
       key = this.#scheduler.oldest
     ) {
-      const keyQueue = key.keyQueue!
-      while (keyQueue.head !== null && keyQueue.head.first < startOffset) this.#index.trim(keyQueue, startOffset)
+      const { keyQueue } = key
+      while (keyQueue?.head && keyQueue.head.first < startOffset) this.#index.trim(keyQueue, startOffset)
       this.#refresh(key)
     }
   }
@@ -258,7 +336,8 @@ export class FairOrder implements RecordOrder {
       key.trackedCount--
     } else this.#setStatus(offset, tracked, status)
     if (before === 'in-flight') this.#scheduler.addInFlight(key, -1)
-    if (before === 'available' || status === 'available' || key.trackedCount === 0) this.#refresh(key)
+    if (before === 'available') key.availableCount--
+    if (before === 'available' || status === 'available' || key.trackedCount === key.availableCount) this.#refresh(key)
   }
 
   #track(offset: number, key: FairKey, status: Status): void {
@@ -273,8 +352,16 @@ export class FairOrder implements RecordOrder {
     tracked.status = status
     if (status === 'in-flight') this.#scheduler.addInFlight(key, 1)
     if (status !== 'available') return
-    key.returned ??= new Heap((a, b) => a < b)
-    key.returned.add(offset)
+    const takesTurns = this.#blocking?.isFifo === false && this.#mayBePoison(offset)
+    key.addReturned(offset, takesTurns ? this.#records.runAt(offset)! : null)
+  }
+
+  #isAvailable(offset: number): boolean {
+    return this.#statusAt(offset) === 'available'
+  }
+
+  #mayBePoison(offset: number): boolean {
+    return this.#isAvailable(offset) && this.#records.mayBePoison(this.#lastRun!)
   }
 
   /** null: the record is completed. */
@@ -292,6 +379,6 @@ export class FairOrder implements RecordOrder {
     const kind = kindOf(run)
     if (kind === 'completed') return null
     if (kind === 'locked' || kind === 'expiredLastAttempt') return 'in-flight'
-    return kind === 'available' && !this.#records.mayBePoison(run) ? 'available' : 'aside'
+    return kind === 'available' && (this.#blocking !== null || !this.#records.mayBePoison(run)) ? 'available' : 'aside'
   }
 }

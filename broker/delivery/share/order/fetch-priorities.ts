@@ -20,7 +20,8 @@ export function byPriority(session: ShareSession, all: ShareFetchTarget[]) {
   const targets = order.flatMap((priority) => turns.rotated(priority, groups[priority] ?? []))
   const onFetched = (): void => {
     const last = targets.findLast(({ acquired }) => acquired.length > 0)
-    turns.onServed(order, last === undefined ? null : priorityOf(last))
+    if (last === undefined && targets.some(({ permits }) => permits?.isLimited)) turns.giveBack(order)
+    else turns.onServed(order, last === undefined ? null : priorityOf(last))
   }
   return { targets, onFetched }
 }

@@ -58,6 +58,8 @@ export class KeyIndex {
   #ranges: KeyRange[] = []
   #emptyCount = 0
   #recordCount = 0
+  /** The records that the order keeps apart from the index. Each counts as a range with a key of its own. */
+  apartCount = 0
   readonly #memory: PoolHolder
 
   constructor(memory: PoolHolder) {
@@ -70,17 +72,23 @@ export class KeyIndex {
 
   /** How many more records fit, whatever their keys. */
   get room(): number {
-    return Math.min(MAX_RANGES - this.#rangeCount, MAX_INDEXED_RECORDS - this.#recordCount, this.affordableCount())
+    return Math.min(MAX_INDEXED_RECORDS - this.#recordCount, this.rangeRoom)
+  }
+
+  /** As `room`, without the limit on reading. */
+  get rangeRoom(): number {
+    return Math.min(MAX_RANGES - this.#rangeCount, this.affordableCount())
   }
 
   /** As `room`, as far as the broker's memory goes. It also tells the pool what the index takes. */
   affordableCount(): number {
-    const room = this.#memory.roomAt(this.#ranges.length * RANGE_SIZE + this.#keyQueues.size * KEY_SIZE)
+    const [rangeCount, keyCount] = [this.#ranges.length + this.apartCount, this.#keyQueues.size + this.apartCount]
+    const room = this.#memory.roomAt(rangeCount * RANGE_SIZE + keyCount * KEY_SIZE)
     return Math.max(Math.floor(room / (RANGE_SIZE + KEY_SIZE)), MIN_RANGES - this.#rangeCount)
   }
 
   get #rangeCount(): number {
-    return this.#ranges.length - this.#emptyCount
+    return this.#ranges.length - this.#emptyCount + this.apartCount
   }
 
   /** `offset` is above all that were added before. */

@@ -33,6 +33,12 @@ export class PriorityTurns {
     }
   }
 
+  /** Instead of `onServed`, if the group's limits have let nothing through. */
+  giveBack(order: readonly Priority[]): void {
+    if (order[0] !== 'high') this.#highStreak = MAX_STREAK
+    if (order.indexOf('low') < order.indexOf('normal')) this.#normalStreak = MAX_STREAK
+  }
+
   /**
    * The partitions of one priority, beginning with another one after each of its responses. A count of all responses
    * could begin each turn of a low priority at the same partition, and starve the others.

@@ -29,7 +29,7 @@ export class RecordOrders {
     return this.#fifoOrder ?? this.#lookAhead?.order ?? this.byAge
   }
 
-  /** Null unless the group is a fair one. */
+  /** Null unless the group is a fair one, or is limited by key. */
   get lookAhead(): FairLookAhead | null {
     this.#followSettings()
     return this.#lookAhead
@@ -41,14 +41,17 @@ export class RecordOrders {
 
   #followSettings(): void {
     const [share, records] = [this.#share, this.#records]
-    const { isFifo, isQueue, maxDeliveryCount } = share.settings
-    const isFair = !isFifo && isQueue && share.partition.log.config.isFair
-    const staysFair = isFair && this.#lookAhead?.maxDeliveryCount === maxDeliveryCount
+    const { limiter, settings } = share
+    const blocking = limiter?.limits.isByKey ? limiter : null
+    const isFifo = settings.isFifo && blocking === null
+    const isFair = blocking !== null || (!isFifo && settings.isQueue && share.partition.log.config.isFair)
+    const before = this.#lookAhead
+    const staysFair = isFair && before?.maxDeliveryCount === settings.maxDeliveryCount && before.blocking === blocking
     if (staysFair || (isFifo && this.#fifoOrder !== null)) return
     records.onChange = null
     records.lookAheadMemory.roomAt(0)
     this.stop()
     this.#fifoOrder = isFifo ? new KeyOrder(records, () => share.onSkipped()) : null
-    this.#lookAhead = isFair ? new FairLookAhead(this.#host, share, records, this.byAge, this.#onBug) : null
+    this.#lookAhead = isFair ? new FairLookAhead(this.#host, share, records, this.byAge, blocking, this.#onBug) : null
   }
 }

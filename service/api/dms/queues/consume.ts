@@ -62,6 +62,9 @@ const ReceiveQuery = Type.Object({
   tag: Type.Optional(Labels),
   tag_type: Type.Optional(LabelMatch),
   keep_tags: Type.Optional(Type.Boolean({ description: 'Refuses the receive instead of giving the group its tags' })),
+  confirms_start: Type.Optional(
+    Type.Boolean({ description: 'The worker renews or acknowledges a message with confirm_start once it has started' }),
+  ),
   client_id: Type.Optional(Type.String({ description: 'Names the subscriber of a broadcast group' })),
 })
 
@@ -73,6 +76,7 @@ const Consumed = Type.Object({
   timeout_count: Type.Optional(
     Type.Integer({ description: 'The attempts in a row before this one without an outcome' }),
   ),
+  confirm_start: Type.Optional(Type.Boolean({ description: 'Only with confirms_start, under a rate limit' })),
 })
 export type Consumed = Static<typeof Consumed>
 const DeadLetter = Type.Object({ ...Consumed.properties, origin: Origin })
@@ -187,7 +191,8 @@ export const consumeRoutes = (context: QueueContext): Route[] => [
     handle: async ({ caller, params, query, request }) => {
       const labelRule = labelRuleOf(query.tag ?? [], query.tag_type ?? 'or')
       const selection = { labelRule, keepsLabels: query.keep_tags, subscriber: query.client_id }
-      const messages = await receive(context, caller, groupIds(params), pollOf(query, request), selection)
+      const poll = { ...pollOf(query, request), confirmsStarts: query.confirms_start }
+      const messages = await receive(context, caller, groupIds(params), poll, selection)
       return jsonResponse(200, messages.map(consumed))
     },
   }),
@@ -314,7 +319,7 @@ function withSynonyms(entry: Static<typeof AckEntry>): Static<typeof AckEntry> {
 
 const toMilliseconds = (seconds: number | undefined) => (seconds === undefined ? undefined : seconds * 1000)
 
-function consumed({ record, id, handle }: Received) {
+function consumed({ record, id, handle, awaitsStart }: Received) {
   const { deliveryCount, firstDeliveredAtMs } = record
   // Spreading would take several times as long as naming the members.
   const { message, message_id, partition, message_offset, timestamp, source } = toStoredMessage(record, id)
@@ -330,6 +335,7 @@ function consumed({ record, id, handle }: Received) {
     delivery_count: deliveryCount,
     first_delivered_at: firstDeliveredAtMs > 0 ? firstDeliveredAtMs : undefined,
     timeout_count: record.timeoutCount || undefined,
+    confirm_start: awaitsStart || undefined,
   }
 }
 

@@ -9,9 +9,12 @@ import { failsWith, type Route, route } from '../../../http/route.ts'
 import type { QueueContext } from '../../../queues/context.ts'
 import { groupCounters, oldestWaitingSeconds } from '../../../queues/counters.ts'
 import { type Group, labelRuleOf, type Queue } from '../../../queues/definition.ts'
+import { pressureOf } from '../../../queues/limits.ts'
 import { createGroups, deleteGroup } from '../../../queues/manage-groups.ts'
+import { pauseEndMs } from '../../../queues/pause.ts'
 import { previewReset, type ResetTarget, reset } from '../../../queues/reset.ts'
 import { QUEUE_ERROR } from './errors.ts'
+import { Limits } from './limits.ts'
 import {
   auditedGroup,
   Counter,
@@ -29,7 +32,7 @@ import {
 } from './schemas.ts'
 
 /** The highest value of milena.queues.max.groups. */
-const MAX_QUOTA = 10
+export const MAX_QUOTA = 10
 
 const Mode = oneOf(['shared', 'broadcast'])
 
@@ -66,6 +69,12 @@ const ShownGroup = Type.Object({
     Type.Boolean({ description: 'false until the first receive of a group that was created with only a name' }),
   ),
   paused: Type.Optional(Type.Boolean({ description: 'Present while the group is paused' })),
+  paused_until: Type.Optional(Type.Integer({ description: 'When a pause for a time ends, in epoch milliseconds' })),
+  limits: Type.Optional(Limits),
+  limited: Type.Optional(
+    Type.Boolean({ description: 'Messages have waited for a limit of the group in the last 5 s' }),
+  ),
+  limited_keys: Type.Optional(Type.Integer({ description: 'The keys whose messages wait for a limit of the key' })),
   oldest_waiting_seconds: Type.Optional(Type.Number({ description: 'With include_oldest' })),
   produced_messages: Counter,
   consumed_messages: Counter,
@@ -221,6 +230,8 @@ function pageOf(groups: readonly Group[], query: Static<typeof ListQuery>): read
 
 async function show(context: QueueContext, queue: Queue, group: Group, query: Static<typeof ListQuery>) {
   const counters = query.include_messages_num === false ? null : await groupCounters(context, queue, group)
+  const pressure = counters && (await pressureOf(context, { queue, group }))
+  const pausedUntilMs = pauseEndMs(context, group)
   const { id, name, isBroadcast, labelRule, deadLetters } = group
   return {
     id,
@@ -228,7 +239,11 @@ async function show(context: QueueContext, queue: Queue, group: Group, query: St
     mode: isBroadcast ? 'broadcast' : 'shared',
     ...(labelRule !== null && labelRule.labels.length > 0 && { tags: labelRule.labels, tag_type: labelRule.match }),
     tags_fixed: labelRule !== null || group.isUnlabelled === true,
-    paused: group.isPaused || undefined,
+    paused: pausedUntilMs !== null || undefined,
+    paused_until: Number.isFinite(pausedUntilMs) ? pausedUntilMs : undefined,
+    limits: group.limits,
+    limited: pressure?.isLimited,
+    limited_keys: pressure?.limitedKeyCount,
     oldest_waiting_seconds:
       query.include_oldest && counters
         ? await oldestWaitingSeconds(context, { queue, group }, counters.available)

@@ -13,6 +13,7 @@ import { backlogOf, queueCounters } from '../../../queues/counters.ts'
 import { deadLetterTargets } from '../../../queues/dead-letter-targets.ts'
 import { changedAtMsOf, QUEUE_MODES, type Queue, topicOf } from '../../../queues/definition.ts'
 import { changeQueue, createQueue, deleteQueue, listQueues } from '../../../queues/manage-queues.ts'
+import { pauseEndMs } from '../../../queues/pause.ts'
 import { STORAGE_QUOTA } from '../../../queues/storage-quota.ts'
 import { QUEUE_ERROR } from './errors.ts'
 import { NamedGroup, NewGroups, newGroupsOf } from './groups.ts'
@@ -133,7 +134,7 @@ export const definitionRoutes = (context: QueueContext): Route[] => [
           const counting = query.include_backlog ? backlogOf(context, caller, queue) : null
           const [shown, backlog] = await Promise.all([show(context, queue), counting])
           const paused = queue.groups.filter(
-            (group) => group.isPaused && context.access.allows(caller, 'GetGroups', queue, group),
+            (group) => pauseEndMs(context, group) !== null && context.access.allows(caller, 'GetGroups', queue, group),
           )
           return {
             ...shown,

@@ -8,6 +8,7 @@ import { controlRoutes } from './control.ts'
 import { groupRoutes } from './groups.ts'
 import { inspectionRoutes } from './inspect.ts'
 import { jobRoutes } from './jobs.ts'
+import { limitRoutes } from './limits.ts'
 import { maintenanceRoutes } from './maintenance.ts'
 import { policyRoutes } from './policies.ts'
 import { definitionRoutes } from './queues.ts'
@@ -21,6 +22,7 @@ export const queueRoutes = (context: QueueContext): Route[] => [
   sendRoute(context),
   ...consumeRoutes(context),
   ...controlRoutes(context),
+  ...limitRoutes(context),
   ...jobRoutes(context),
   ...browseRoutes(context),
   ...inspectionRoutes(context),

@@ -28,7 +28,7 @@ class Group {
   constructor(pool?: MemoryPool) {
     this.records = new InFlightRecords(0, [], () => SETTINGS, { clock: { now: () => 1 } }, pool)
     this.byAge = new AgeOrder(this.records, () => {})
-    this.order = new FairOrder(this.records, this.byAge, () => {})
+    this.order = new FairOrder(this.records, this.byAge, () => {}, null)
   }
 
   append(keys: readonly string[]): void {

@@ -86,6 +86,7 @@ class Share implements FetchedShare {
   watchLocks(): void {}
   endExpiredLastAttempts(): void {}
   mayBeReplaced = () => false
+  limiter = null
 
   addWaiter(waiter: ShareWaiter): void {
     this.#waiters.add(waiter)

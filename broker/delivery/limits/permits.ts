@@ -1,0 +1,128 @@
+// The permits that one fetch has got for one partition, as the order in which it acquires. In a group that is limited
+// by key, each permit is for one record. Otherwise the group's own order chooses the records.
+//
+//   granted ──acquire──▶ locked ──close──▶ … ──onSent──▶ every job has started, as far as the leader can know
+//      └──────close───▶ given back
+
+import type { Timer, Timers } from '../../../host/host.ts'
+import type { Acquisition } from '../share/in-flight/acquisition.ts'
+import type { FairOrder, Proposal } from '../share/order/fair-order.ts'
+import type { KeyedRead, Locked } from '../share/order/keyed-reads.ts'
+import type { RecordOrder } from '../share/order/record-order.ts'
+import type { Limits } from './limits.ts'
+
+/** A job whose worker has not confirmed its start counts as started after this long. */
+const START_LIMIT_MS = 5000
+
+export interface Permit extends Proposal {
+  /** Its place in the grant. */
+  readonly index: number
+}
+
+/** What permits need of their limiter. */
+export interface PermitOwner {
+  readonly limits: Limits
+  onLocked(offset: number, key: number, permits: Permits): void
+  onUnused(permits: Permits, unused: readonly Permit[]): void
+  onAllStarted(permits: Permits): void
+}
+
+export class Permits implements RecordOrder {
+  readonly id: number
+  readonly owner: PermitOwner
+  /** null unless the group is limited by key. */
+  readonly proposer: FairOrder | null
+  /** The limits of the whole group have left nothing, so no other partition need be asked. */
+  isRefused = false
+  /** Records wait for a limit, of the group or of their keys. */
+  isLimited = false
+  count = 0
+  readonly #timers: Timers
+  readonly #order: RecordOrder
+  /** Ascending, if they are for certain records. */
+  #left: Permit[] = []
+  #unstartedCount = 0
+  #isClosed = false
+  #timer: Timer | null = null
+
+  constructor(id: number, owner: PermitOwner, timers: Timers, order: RecordOrder, proposer: FairOrder | null) {
+    this.id = id
+    this.owner = owner
+    this.proposer = proposer
+    this.#timers = timers
+    this.#order = order
+  }
+
+  add(granted: readonly Proposal[]): void {
+    for (const { offset, key } of granted) this.#left.push({ offset, key, index: this.count++ })
+    if (this.proposer !== null) this.#left.sort((a, b) => a.offset - b.offset)
+  }
+
+  /** The keys of the permits that are neither used nor given back. */
+  get keysLeft(): number[] {
+    return this.#left.map(({ key }) => key)
+  }
+
+  endRoundIfIdle(readableEnd: number): void {
+    this.#order.endRoundIfIdle(readableEnd)
+  }
+
+  canAcquire(): boolean {
+    return this.#left.length > 0 && this.#order.canAcquire()
+  }
+
+  plan(maxRecords: number): void {
+    if (this.proposer === null) this.#order.plan?.(Math.min(maxRecords, this.#left.length))
+  }
+
+  get hasPlan(): boolean {
+    return this.#left.length > 0 && (this.proposer !== null || this.#order.hasPlan === true)
+  }
+
+  nextFetchOffset(): number {
+    return this.proposer === null ? this.#order.nextFetchOffset() : (this.#left[0]?.offset ?? Number.POSITIVE_INFINITY)
+  }
+
+  acquire(asked: Acquisition, read: KeyedRead): Locked {
+    const { proposer, owner } = this
+    const left = this.#left
+    const maxRecords = Math.min(asked.maxRecords, left.length)
+    const ask = { ...asked, maxRecords, isRecordLimit: true, isLockKept: owner.limits.countsLocks }
+    const locked = proposer?.lockProposed(left, ask, read) ?? this.#order.acquire(ask, read)
+    const passed: Permit[] = []
+    let at = 0
+    for (const { firstOffset, lastOffset } of locked.acquired) {
+      for (let offset = firstOffset; offset <= lastOffset && at < left.length; offset++) {
+        while (proposer !== null && left[at]!.offset < offset) passed.push(left[at++]!)
+        this.#unstartedCount++
+        owner.onLocked(offset, left[at++]!.key, this)
+      }
+    }
+    this.#left = left.slice(at)
+    // These records have been cancelled or taken since they were proposed.
+    if (passed.length > 0) owner.onUnused(this, passed)
+    return locked
+  }
+
+  /** Gives back the permits that were not used. Idempotent. */
+  close(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.owner.onUnused(this, this.#left.splice(0))
+    if (this.#unstartedCount === 0) this.owner.onAllStarted(this)
+  }
+
+  /** The response is leaving. A worker that confirms starts does so with a renewal or with the job's outcome. */
+  onSent(confirmsStarts: boolean): void {
+    if (this.#unstartedCount === 0) return
+    if (!confirmsStarts || !this.owner.limits.countsStarts) this.owner.onAllStarted(this)
+    else this.#timer = this.#timers.after(START_LIMIT_MS, () => this.owner.onAllStarted(this))
+  }
+
+  /** Called once for each record that was locked. */
+  onStarted(): void {
+    if (--this.#unstartedCount > 0 || !this.#isClosed) return
+    this.#timer?.cancel()
+    this.owner.onAllStarted(this)
+  }
+}

@@ -1,0 +1,79 @@
+// One rate limit at its authority: the window, and how a successor learns of the starts in it. A long window is stored
+// before each grant. A short one is not worth that fsync, so a successor waits until it has passed.
+
+import type { Clock } from '../../../host/host.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { Rate } from '../../../protocol/group-limits.ts'
+import { type Starts, StartWindow } from './start-window.ts'
+import type { StoredStarts } from './stored-starts.ts'
+
+const MAX_UNSTORED_PERIOD_MS = 1000
+
+export class RateLimit {
+  readonly window: StartWindow
+  readonly #clock: Clock
+  readonly #store: StoredStarts
+  #loading: Promise<number> | null = null
+  #isLoaded = false
+
+  constructor(clock: Clock, rate: Rate, store: StoredStarts) {
+    this.window = new StartWindow(rate)
+    this.#clock = clock
+    this.#store = store
+  }
+
+  get #isStored(): boolean {
+    return this.window.rate.periodMs > MAX_UNSTORED_PERIOD_MS
+  }
+
+  /** How long a successor must wait before its first grant. */
+  get successorWaitMs(): number {
+    return this.#isStored ? 0 : this.window.lengthMs
+  }
+
+  get needsLoad(): boolean {
+    return this.#isStored && !this.#isLoaded
+  }
+
+  /** Resolves to an error code. `restore` must follow. */
+  load(): Promise<number> {
+    this.#loading ??= this.#store.load().then((errorCode) => {
+      this.#isLoaded = errorCode === ErrorCode.NONE
+      return errorCode
+    })
+    return this.#loading
+  }
+
+  restore(): void {
+    this.#store.restore(this.window)
+  }
+
+  take(key: number, nowMs: number): Starts {
+    const starts = this.window.take(key, nowMs)
+    if (this.#isStored) this.#store.onChanged(starts)
+    return starts
+  }
+
+  /** A refund is stored with the next grant. Until then a successor would count it as a start. */
+  settle(starts: Starts, isUsed: boolean): void {
+    this.window.settle(starts, isUsed ? this.#clock.monotonic() : null)
+    if (!isUsed && starts.id >= 0) this.#store.onChanged(starts)
+  }
+
+  /** Calls `onEased` with each key that has got room. */
+  expire(nowMs: number, onEased: (key: number) => void): void {
+    const { window } = this
+    if (window.nextExpiryMs > nowMs) return
+    for (const starts of window.expire(nowMs)) {
+      this.#store.onExpired(starts)
+      onEased(starts.key)
+    }
+    // No grant may come that would trim the stored state. If this write fails, the entries only expire again.
+    if (window.entryCount === 0 && this.#isLoaded) void this.#store.save()
+  }
+
+  /** null if the grants need no write. Resolves to an error code. */
+  save(): Promise<number> | null {
+    return this.#isStored ? this.#store.save() : null
+  }
+}

@@ -1,0 +1,14 @@
+// Works for a queue until SIGTERM, and prints when each job starts. All processes of a machine share that clock.
+//
+//   node --conditions=milena-source test/clients/voters/limited-worker-process.ts QUEUE
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Worker } from 'milena/jobs'
+
+async function work({ priority, attempt }) {
+  process.stdout.write(`started ${process.hrtime.bigint() / 1000n} ${priority} ${attempt}\n`)
+  await sleep(50)
+}
+
+const worker = new Worker(process.argv[2]!, work, { concurrency: 2, lockSeconds: 10 })
+process.once('SIGTERM', () => worker.close())

@@ -1,0 +1,351 @@
+// The limits of groups on simulated nodes, whose times are virtual. test/sim/queues/limits.ts checks them under random
+// faults.
+
+import t from 'tap'
+import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
+import { sleep } from '../../../host/scheduling/sleep.ts'
+import type { GroupLimits } from '../../../protocol/group-limits.ts'
+import { joined } from '../../broker/delivery/share/harness.ts'
+import { type Run, verifyLimits } from '../../sim/queues/limits.ts'
+import { SqsClient } from '../api/sqs/sqs-client.ts'
+import { jobClient } from './job-client.ts'
+import { bodies, QueueCluster } from './queue-cluster.ts'
+
+/** Each has its key as its body. With `isSpread`, their de-duplication ids spread them over the partitions. */
+let idCount = 0
+const jobsOf = (key: string, count: number, isSpread = true, more = {}) =>
+  Array.from({ length: count }, () => ({
+    body: key,
+    key,
+    deduplication_id: isSpread ? `${++idCount}` : undefined,
+    ...more,
+  }))
+
+async function start(nodeCount: number) {
+  const cluster = await QueueCluster.start(nodeCount, { 'milena.queues.max.per.project': '100' })
+  const jobs = jobClient(cluster)
+  const { simulation } = cluster.nodes
+  const { timers } = simulation.node('workers').host
+  const take = (group: string, count = 100, node = 1) => cluster.receive(group, `max_msgs=${count}`, { node })
+  return {
+    cluster,
+    jobs,
+    /** Receives without waiting. */
+    take,
+    async takeAll(group: string, node = 1) {
+      const all = []
+      for (let got = await take(group, 100, node); got.length > 0; got = await take(group, 100, node)) all.push(...got)
+      return all
+    },
+    async limited(limits: GroupLimits, definition = {}) {
+      const created = await cluster.createQueue({ time_wait: 0, ack_wait: 3600, ...definition })
+      await cluster.ok('PUT', `${created.group}/limits`, limits)
+      return created
+    },
+    /** Workers at all nodes wait for one job at a time, and hold it for `jobMs`. */
+    async work(
+      group: string,
+      { durationMs = 10_000, jobMs = 0, workerCount = 6, status = (_body: string) => 'success' },
+    ) {
+      const runs: (Run & { attempt: number; partition: number })[] = []
+      const endMs = simulation.nowMs + durationMs
+      const worker = async (node: number) => {
+        while (simulation.nowMs < endMs) {
+          const [job] = (await cluster.begin('GET', `${group}/messages?max_msgs=1&time_wait=5`, undefined, { node }))
+            .body
+          if (job === undefined) continue
+          const atMs = simulation.nowMs
+          const { message, delivery_count: attempt, partition } = job
+          if (atMs < endMs) {
+            runs.push({
+              key: message.body,
+              askedAtMs: atMs,
+              receivedAtMs: atMs,
+              endMs: atMs + jobMs,
+              attempt,
+              partition,
+            })
+          }
+          if (jobMs > 0) await sleep(timers, jobMs)
+          const entry = { handler: job.handler, status: status(message.body) }
+          await cluster.begin('POST', `${group}/ack`, { message: [entry] }, { node })
+        }
+      }
+      await cluster.complete(Promise.all(Array.from({ length: workerCount }, (_, at) => worker(1 + (at % nodeCount)))))
+      return runs
+    },
+    async refusalOf(method: string, path: string, body: unknown) {
+      const response = await cluster.call(method, path, body)
+      return `${response.status} ${response.body?.message}`
+    },
+  }
+}
+
+const one = await start(1)
+const three = await start(3)
+
+for (const [place, isSpread] of [
+  ['one partition', false],
+  ['all partitions', true],
+] as const) {
+  for (const [limits, jobMs, mostStarts] of [
+    [{ rate: '10/s' }, 0, 100],
+    [{ rate: '50/5s' }, 0, 100],
+    [{ key_rate: '10/s' }, 0, 100],
+    [{ concurrency: 4 }, 400, 100],
+    [{ key_concurrency: 4 }, 400, 100],
+  ] as const) {
+    await t.test(`${JSON.stringify(limits)} is kept, and used to 90 % with the jobs in ${place}`, async (t) => {
+      const { queue, group } = await three.limited(limits)
+      await three.jobs.send(queue, ...jobsOf('a', 200, isSpread))
+      const runs = await three.work(group, { jobMs })
+      verifyLimits(runs, limits)
+      t.ok(runs.length >= 0.9 * mostStarts, `${runs.length} starts`)
+      t.strictSame(new Set(runs.map(({ attempt }) => attempt)), new Set([1]), 'waiting costs no attempt')
+      t.equal(new Set(runs.map(({ partition }) => partition)).size, isSpread ? 3 : 1, 'no partition starves')
+    })
+  }
+}
+
+await t.test('a key at its limit holds up no other, however long its backlog', async (t) => {
+  const { queue, group } = await one.limited({ key_rate: '2/h' }, { partition_count: 1 })
+  for (let count = 0; count < 10; count++) await one.jobs.send(queue, ...jobsOf('a', 500, false))
+  await one.jobs.send(queue, ...jobsOf('b', 3), { body: 'none' }, { body: 'none' }, { body: 'none' })
+  t.strictSame(bodies(await one.takeAll(group)).sort(), ['a', 'a', 'b', 'b', 'none', 'none'])
+  const waiting = one.cluster.begin('GET', `${group}/messages?time_wait=3`)
+  await one.jobs.wait(500)
+  await one.jobs.send(queue, ...jobsOf('a', 1), ...jobsOf('c', 1))
+  t.strictSame(bodies((await one.cluster.complete(waiting)).body), ['c'])
+  t.has((await one.cluster.ok('GET', `${queue}/groups`)).groups[0], { limited: false, limited_keys: 3 })
+  t.ok((await one.cluster.metrics()).some((line) => /^milena_queue_limited_keys\{.*\} 3$/.test(line)))
+})
+
+await t.test('a receive that waits for a limit makes about one call per second', async (t) => {
+  for (const limits of [{ rate: '1/h' }, { key_rate: '1/h' }, { concurrency: 1 }, { key_concurrency: 1 }]) {
+    const { cluster, jobs, limited, takeAll } = await start(1)
+    const { queue, group } = await limited(limits, { partition_count: 1 })
+    await jobs.send(queue, ...jobsOf('a', 5))
+    t.equal((await takeAll(group)).length, 1)
+    const { privateCalls: calls } = cluster.nodes.services(1)
+    const sent = t.capture(calls, 'toBroker', calls.toBroker)
+    t.strictSame(await cluster.receive(group, 'time_wait=30'), [])
+    const names = sent().flatMap(({ args }) => (/Permits|Records/.test(args[1].name) ? args[1].name : []))
+    t.ok(names.length > 0 && names.length <= 60, `${names.length} calls`)
+  }
+})
+
+await t.test('retries count, and a job that always fails shares its key and group with the others', async (t) => {
+  for (const limits of [{ rate: '2/s' }, { key_rate: '2/s' }]) {
+    const { queue, group } = await one.limited(limits, { partition_count: 1 })
+    const failing = ['bad', 'worse'].map((body) => ({ body, key: 'a' }))
+    await one.jobs.send(queue, ...failing, ...jobsOf('a', 100))
+    const runs = await one.work(group, { status: (body) => (body === 'a' ? 'success' : 'fail') })
+    verifyLimits(runs, { rate: '2/s' })
+    const counts = Object.groupBy(runs, ({ key }) => key)
+    for (const body of ['a', 'bad', 'worse']) t.ok(counts[body]!.length >= 3, `${counts[body]!.length} of ${body}`)
+  }
+})
+
+await t.test('a FIFO group gets one job of a key at a time, in order', async (t) => {
+  const { queue, group } = await one.limited({ concurrency: 2 }, { queue_mode: 'FIFO' })
+  await one.jobs.send(queue, ...['a1', 'a2', 'b1', 'b2', 'c1'].map((body) => ({ body, key: body[0] })))
+  const first = await one.takeAll(group)
+  t.strictSame(bodies(first), ['a1', 'b1'])
+  await one.cluster.ack(group, first, ['success', 'fail'])
+  const rest: string[] = []
+  for (let got = await one.takeAll(group); got.length > 0; got = await one.takeAll(group)) {
+    t.equal(new Set(got.map(({ message }) => message.key)).size, got.length)
+    rest.push(...bodies(got))
+    await one.cluster.ack(group, got)
+  }
+  t.strictSame(
+    rest.toSorted((a, b) => a[0].localeCompare(b[0])),
+    ['a2', 'b1', 'b2', 'c1'],
+  )
+})
+
+await t.test('all priorities share the limit, and the urgent jobs get its permits first', async (t) => {
+  for (const limits of [{ rate: '5/s' }, { key_rate: '5/s' }, { concurrency: 1 }]) {
+    const { queue, group } = await three.limited(limits, { priorities: true })
+    const levels = ['low', 'normal', 'high'].flatMap((body) => jobsOf('a', 100, true, { body, priority: body }))
+    await three.jobs.send(queue, ...levels)
+    const runs = await three.work(group, { jobMs: 200 })
+    verifyLimits(runs, { rate: '5/s' })
+    const highCount = runs.filter(({ key }) => key === 'high').length
+    t.ok(highCount >= 0.85 * runs.length && highCount < runs.length, `${highCount} of ${runs.length}`)
+  }
+})
+
+await t.test('locks and long windows count through the restart of every node', async (t) => {
+  const { cluster, jobs, limited, takeAll } = await start(3)
+  const cases = [{ rate: '5/h' }, { key_rate: '5/h' }, { concurrency: 5 }, { key_concurrency: 5 }]
+  const queues = []
+  for (const limits of cases) {
+    const { queue, group } = await limited(limits)
+    await jobs.send(queue, ...jobsOf('a', 3))
+    queues.push({ queue, group, held: await takeAll(group) })
+  }
+  for (const id of [1, 2, 3]) await cluster.startNode(id)
+  await jobs.wait(30_000)
+  for (const { queue, group, held } of queues) {
+    await jobs.send(queue, ...jobsOf('a', 10))
+    t.strictSame([held.length, (await takeAll(group, 2)).length], [3, 2])
+    await cluster.ack(group, held)
+  }
+  const after = []
+  for (const { group } of queues) after.push((await takeAll(group)).length)
+  t.strictSame(after, [0, 0, 3, 3])
+})
+
+await t.test('a window passes while the node is down, and permits that were not used do not count', async (t) => {
+  const { cluster, jobs, limited, take, takeAll } = await start(1)
+  const { queue, group } = await limited({ rate: '6/m' }, { partition_count: 1 })
+  for (let count = 0; count < 14; count++) await jobs.send(queue, { body: 'x'.repeat(300_000) })
+  t.equal((await take(group)).length, 1, 'a response holds only one')
+  t.equal((await takeAll(group)).length, 5)
+  await jobs.restart()
+  t.equal((await takeAll(group)).length, 0)
+  await jobs.wait(70_000)
+  await jobs.restart()
+  t.equal((await takeAll(group)).length, 6)
+  const storedIds = () => {
+    const ids: string[] = []
+    cluster.nodes.services(1).shareCoordinator.forEachMachine(({ states }) => {
+      for (const { key } of states.values()) if (key.groupId.endsWith('starts')) ids.push(key.groupId)
+    })
+    return ids
+  }
+  t.equal(storedIds().length, 1)
+  await cluster.ok('DELETE', group)
+  await jobs.wait(5000)
+  t.strictSame(storedIds(), [], 'the window is deleted with its group')
+})
+
+await t.test('a start counts from its confirmation, if the worker offers one', async (t) => {
+  const { queue, group } = await one.limited({ rate: '1/s' })
+  await one.jobs.send(queue, ...jobsOf('a', 3))
+  const [job] = await one.cluster.receive(group, 'confirms_start=true&time_wait=3')
+  t.has(job, { confirm_start: true })
+  await one.jobs.wait(3000)
+  await one.cluster.ack(group, [job!], ['renew'])
+  await one.jobs.wait(800)
+  t.equal((await one.take(group)).length, 0)
+  await one.jobs.wait(300)
+  t.equal((await one.cluster.receive(group, 'confirms_start=true')).length, 1)
+  await one.jobs.wait(6200)
+  t.equal((await one.take(group)).length, 1, 'a worker that has died holds the permit for a while only')
+})
+
+await t.test('a lock that ends in any way frees its place, and cannot be renewed then', async (t) => {
+  const { cluster, jobs, take } = one
+  const { queue, group } = await one.limited({ concurrency: 1 }, { max_attempts: 5 })
+  await jobs.send(queue, ...jobsOf('a', 20))
+  for (const status of ['success', 'fail', 'release', 'reject']) {
+    const held = await take(group)
+    t.strictSame([held.length, (await take(group)).length], [1, 0], status)
+    await cluster.ack(group, held, [status])
+  }
+  await jobs.answer(group, (await take(group))[0]!, 'success', { result: 'stored' })
+  const expired = await cluster.receive(group, 'lock_seconds=1')
+  await jobs.wait(1100)
+  t.equal((await cluster.ack(group, expired, ['renew'])).status, 400)
+  t.equal((await take(group)).length, 1)
+  await cluster.ok('POST', `${queue}/purge`, {})
+  await jobs.send(queue, ...jobsOf('a', 2))
+  t.equal((await cluster.receive(group, 'time_wait=5')).length, 1)
+  await jobs.reset(group)
+  t.equal((await cluster.receive(group, 'time_wait=5')).length, 1)
+})
+
+await t.test('a change of the limits counts the running jobs, and wakes the waiting receives', async (t) => {
+  const { cluster, jobs, takeAll } = three
+  const { queue, group } = await three.limited({})
+  await jobs.send(queue, ...jobsOf('a', 3))
+  t.equal((await takeAll(group)).length, 3)
+  await cluster.ok('PUT', `${group}/limits`, { key_concurrency: 4 })
+  await jobs.send(queue, ...jobsOf('a', 10))
+  t.equal((await takeAll(group)).length, 1)
+  for (const limits of [{ concurrency: 5 }, {}]) {
+    const waiting = cluster.begin('GET', `${group}/messages?time_wait=2&max_msgs=1`, undefined, { node: 2 })
+    await jobs.wait(200)
+    await cluster.ok('PUT', `${group}/limits`, limits)
+    t.equal((await cluster.complete(waiting)).body.length, 1)
+  }
+})
+
+await t.test("SQS and Kafka's share consumers share the limit with REST, also after a restart", async (t) => {
+  const { cluster, jobs, take, takeAll } = await start(1)
+  const sqs = await SqsClient.of(cluster)
+  const { QueueUrl } = await sqs.ok('CreateQueue', { QueueName: 'mixed' })
+  const [queue, group] = ['/queues/mixed', '/queues/mixed/groups/sqs']
+  await cluster.ok('PUT', `${group}/limits`, { concurrency: 5 })
+  await jobs.send(queue, ...jobsOf('a', 20))
+  const [{ kafka_topic: topic }, { groups }] = [
+    await cluster.ok('GET', queue),
+    await cluster.ok('GET', `${queue}/groups`),
+  ]
+  t.equal((await sqs.ok('ReceiveMessage', { QueueUrl, MaxNumberOfMessages: 2 })).Messages.length, 2)
+  const held = await take(group, 1)
+  const member = await joined(cluster.nodes, await cluster.nodes.connect(1), groups[0].id, 'm', [topic])
+  t.equal((await cluster.complete(member.fetch())).records.length, 2, 'not the whole batch')
+  const waiting = member.fetch({ maxWaitMs: 5000 })
+  await jobs.wait(200)
+  await cluster.ack(group, held)
+  t.equal((await cluster.complete(waiting)).records.length, 1)
+  await jobs.restart()
+  t.equal((await takeAll(group)).length, 0)
+  await jobs.wait(30_000)
+  t.equal((await takeAll(group)).length, 5)
+})
+
+await t.test('a pause for a time ends by itself, is never shortened, and lasts through a restart', async (t) => {
+  const { cluster, jobs, take, limited } = await start(1)
+  const { queue, group } = await limited({})
+  await jobs.send(queue, ...jobsOf('a', 3, false))
+  for (const duration_ms of [20_000, 1000]) await cluster.ok('POST', `${group}/pause-for`, { duration_ms })
+  await jobs.restart()
+  const shown = async () => (await cluster.ok('GET', `${queue}/groups`)).groups[0]
+  const { paused, paused_until: untilMs } = await shown()
+  t.strictSame([paused, await take(group)], [true, []])
+  const [job] = await cluster.ok('GET', `${group}/messages?time_wait=60&max_msgs=1`)
+  t.ok(job.first_delivered_at >= untilMs && job.first_delivered_at < untilMs + 100, 'the waiting receive is woken')
+  t.notOk((await shown()).paused)
+  await cluster.ok('POST', `${group}/pause-for`, { duration_ms: 3_600_000 })
+  await cluster.ok('POST', `${group}/resume`)
+  t.equal((await take(group)).length, 2)
+})
+
+await t.test('limits are refused with their reason', async (t) => {
+  const { cluster, jobs, refusalOf } = await start(1)
+  const { queue, group, groups } = await cluster.createQueue({}, [{ name: 'a' }, { name: 'b', mode: 'broadcast' }])
+  const put = (limits: unknown, path = group) => refusalOf('PUT', `${path}/limits`, limits)
+  t.strictSame(
+    await cluster.ok('PUT', `${group}/limits`, { rate: '10 / 1000ms', key_rate: '5/60m', concurrency: null }),
+    {
+      rate: '10/s',
+      key_rate: '5/h',
+    },
+  )
+  for (const rate of ['10', 'fast', '1.5/s', '-1/s', '10/', '/s', '10/sec', '']) {
+    t.match(await put({ rate }), /^400 Invalid rate: a rate is a count and a period/, rate)
+  }
+  t.match(await put({ key_rate: '0/s' }), /^400 Invalid key_rate: the count/)
+  for (const rate of ['1/999ms', '1/32d', '1/0']) t.match(await put({ rate }), /^400 .*period .* from 1s to 31d/)
+  for (const concurrency of [0, -1, 1.5, '2', 2e9]) t.match(await put({ concurrency }), /^400 .*concurrency/)
+  t.match(await put({ rate: 10 }), /^400 .*rate/)
+  t.match(await put({ keyRate: '1/s' }), /^400 .*key_rate.*keyRate/)
+  t.match(await put({ rate: '1/s' }, groups[1]), /^400 A broadcast group/)
+  for (const duration_ms of [undefined, -1, 86_400_001]) {
+    t.match(await refusalOf('POST', `${group}/pause-for`, { duration_ms }), /^400 .*duration_ms/)
+  }
+  t.strictSame((await cluster.ok('GET', `${queue}/groups`)).groups[0].limits, { rate: '10/s', key_rate: '5/h' })
+  await cluster.ok('PUT', `${group}/limits`, {})
+  const { max } = MILENA_FEATURE
+  MILENA_FEATURE.max = 5
+  await cluster.startNode(2).finally(() => (MILENA_FEATURE.max = max))
+  t.match(await put({ rate: '1/s' }), /^400 .*need all nodes to be upgraded/)
+  t.match(await refusalOf('POST', `${group}/pause-for`, { duration_ms: 1 }), /^400 .*needs all nodes to be upgraded/)
+  await cluster.startNode(2)
+  await jobs.wait(2000)
+  t.strictSame(await cluster.ok('PUT', `${group}/limits`, { rate: '1/s' }), { rate: '1/s' })
+})
