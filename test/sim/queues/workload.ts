@@ -2,7 +2,8 @@
 // repeats messages under their de-duplication ids. Workers succeed, fail with and without a delay, renew locks, and
 // reject, release, postpone and drop messages at random. Some messages always fail. An operator cancels messages,
 // retries them at once, asks for their states, and pauses the group. The nodes are simulated (../cluster/queue.ts) or
-// real (test/clients/cluster/queues.ts); history.ts has the checks.
+// real (test/clients/cluster/queues.ts); history.ts has the checks. Reminders that are due in months hold the inlet's
+// start, and are all found and cancelled at the end.
 
 import type { SeededRandom } from '../../../host/simulated/random.ts'
 import { type Delivered, type Hold, MAX_ATTEMPTS, QueueHistory } from './history.ts'
@@ -82,6 +83,7 @@ const BACKOFF = { initial_delay: 400, factor: 3, jitter: 0 }
 const RETRY_DELAYS_MS = [undefined, undefined, 0, 500, 3000, 6000]
 /** Longer than any run. */
 const HOUR_SECONDS = 3600
+const DAY_MS = 86_400_000
 const POISON_INTERVAL = 9
 /** The sender waits for the workers, so that draining is short. */
 const MAX_OPEN = 20
@@ -104,6 +106,8 @@ export class QueueWorkload {
   /** The messages for which a deletion was sent. Unless the queue is FIFO, that ends the lock of any holder. */
   readonly #deleting = new Set<number>()
   readonly #ids = new Map<number, string>()
+  /** The messages that are due long after the run. */
+  readonly #reminders = new Set<number>()
   /** A pause or a resume without a response can take effect at any later time. */
   #mayPauseLate = false
   #mayResumeLate = false
@@ -173,6 +177,7 @@ export class QueueWorkload {
     this.#isSending = false
     await this.#sender
     await this.#operator
+    for (const number of history.open.filter((one) => this.#reminders.has(one))) await this.#endReminder(number)
     this.#consumers.push(
       this.#repeat(
         () => this.#mayPauseLate && !this.#isOver,
@@ -232,12 +237,17 @@ export class QueueWorkload {
     }
     const hasIds = jobs !== undefined && random.chance(0.6)
     const request_id = hasIds && random.chance(0.6) ? `request-${this.#requestCount++}` : undefined
-    const count = history.open.length >= MAX_OPEN ? 0 : random.between(1, 4)
+    const count =
+      history.open.filter((number) => !this.#reminders.has(number)).length >= MAX_OPEN ? 0 : random.between(1, 4)
     let messages = Array.from({ length: count }, (): Sent => {
-      const delayTime = random.chance(0.5) ? random.between(0, maxDelayMs) : 0
+      const isReminder =
+        jobs !== undefined && maxDelayMs > 0 && (!hasIds || request_id !== undefined) && random.chance(0.1)
+      const shortMs = random.chance(0.5) ? random.between(0, maxDelayMs) : 0
+      const delayTime = isReminder ? random.between(8, 366) * DAY_MS : shortMs
       const key = jobs && random.pick(jobs.keys)
       const body = history.add(key, now(), delayTime)
-      const hasId = hasIds && (request_id === undefined || random.chance(0.4))
+      if (isReminder) this.#reminders.add(body)
+      const hasId = hasIds && !isReminder && (request_id === undefined || random.chance(0.4))
       if (hasIds && request_id === undefined) this.#uncancellable.add(body)
       const deduplication_id = hasId ? `id-${body}` : undefined
       return { body, key, priority: this.#priorityOf(body), delayTime: delayTime || undefined, deduplication_id }
@@ -281,13 +291,26 @@ export class QueueWorkload {
     const { history } = this
     const open = history.open.filter((number) => this.#ids.has(number) && !this.#uncancellable.has(number))
     if (open.length === 0) return
-    const number = this.#setting.random.pick(open)
+    await this.#cancelOne(this.#setting.random.pick(open))
+  }
+
+  async #endReminder(number: number): Promise<void> {
+    const path = `${this.#queue}/jobs/${this.#ids.get(number)}`
+    let job = await this.#call('GET', path)
+    for (; job === null; job = await this.#call('GET', path)) await this.#setting.pause()
+    if (job.groups?.[0].state !== 'delayed') this.history.faults.push(`reminder ${number} is ${JSON.stringify(job)}`)
+    else if (!(await this.#cancelOne(number))) this.history.faults.push(`reminder ${number} cannot be cancelled`)
+  }
+
+  /** Resolves to whether the cancellation is confirmed. */
+  async #cancelOne(number: number): Promise<boolean> {
+    const { history } = this
     this.#repeatable = this.#repeatable.filter(({ body }) => body !== number)
     for (const submittedAt = history.tick(); ; await this.#setting.pause()) {
       const response = await this.#call('POST', `${this.#queue}/messages/cancel`, { ids: [this.#ids.get(number)] })
       const isConfirmed = response?.messages[0].result === 'cancelled'
       if (response === null || isConfirmed) history.onCancelled(number, submittedAt, isConfirmed)
-      if (response !== null) return
+      if (response !== null) return isConfirmed
     }
   }
 
