@@ -53,13 +53,13 @@ export async function cancelMessages(
 export async function cancelledTest(context: QueueNode, queue: Queue, name = topicOf(queue)) {
   const topic = queue.hasCancellations ? topicImage(context, name) : null
   const lists = topic?.partitions.map(async (_state, index) => {
-    const offsets = await context.services.cancellation.list(topic, index)
-    if (typeof offsets === 'number') throw kafkaFailure('The cancelled messages cannot be read', offsets)
-    return offsets
+    const test = await context.services.cancellation.list(topic, index)
+    if (typeof test === 'number') throw kafkaFailure('The cancelled messages cannot be read', test)
+    return test
   })
   const byPartition = await Promise.all(lists ?? [])
   return ({ partition, offset }: { readonly partition: number; readonly offset: number | bigint }): boolean =>
-    byPartition[partition]?.has(Number(offset)) === true
+    byPartition[partition]?.(Number(offset)) === true
 }
 
 /** Since the queue's creation; undefined while a coordinator does not respond. */

@@ -5,6 +5,7 @@
 // second call with `includesEnded` cancels those that have ended too, because a reset would deliver them again.
 
 import { within } from '../../../host/scheduling/sleep.ts'
+import { lastPassing } from '../../../protocol/binary-search.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { normalPartitionOf } from '../../../protocol/priorities.ts'
 import { storedDueTime } from '../../../protocol/records/delay-headers.ts'
@@ -31,7 +32,7 @@ import {
 } from '../jobs/leader.ts'
 import { MAX_CLOCK_SKEW_MS, timeOfId } from '../jobs/message-id.ts'
 import type { RecordFilter } from '../share/selection.ts'
-import { type CancelledRecords, MAX_CANCELLED } from './cancelled-records.ts'
+import type { CancelledRecords } from './cancelled-records.ts'
 import { allowsCancelling } from './configs.ts'
 
 /** A search begins this far before the slowest group, so that it recognizes the messages that have ended lately. */
@@ -54,7 +55,7 @@ type CancelResult = Body<typeof result>
 
 /** It can be repeated: `cancelled` includes the ids that were cancelled before. */
 const CancelRecords = privateCall('CancelRecords', V0, request, result)
-/** `offsets` holds big-endian doubles. */
+/** `offsets` holds big-endian doubles, in ascending order. */
 const ListCancelled = privateCall('ListCancelled', V0, place, { errorCode: int16(), offsets: bytes() })
 
 const failed = (errorCode: number, errorMessage = ''): CancelResult => ({
@@ -67,10 +68,11 @@ const failed = (errorCode: number, errorMessage = ''): CancelResult => ({
 const NOT_LEADER = failed(ErrorCode.NOT_LEADER_OR_FOLLOWER)
 const TIMED_OUT = failed(ErrorCode.REQUEST_TIMED_OUT)
 const NOT_ENABLED = failed(ErrorCode.INVALID_CONFIG, 'the topic lacks the config milena.cancel.enable')
-const FULL = failed(
-  ErrorCode.POLICY_VIOLATION,
-  `a partition holds at most ${MAX_CANCELLED} cancelled messages, and fewer while its broker's memory is full`,
-)
+const full = ({ limits }: CancelledRecords) =>
+  failed(
+    ErrorCode.POLICY_VIOLATION,
+    `a partition holds at most ${limits.maxCount} cancelled messages, and fewer while its broker's memory is full`,
+  )
 
 interface Opened {
   readonly partition: Partition
@@ -107,13 +109,16 @@ export class Cancellation {
     return (await calls.toLeader(topic.name, index, CancelRecords, asked, CALL_TIMEOUT_MS)) ?? NOT_LEADER
   }
 
-  /** Resolves to the cancelled offsets of a partition, or to an error code. */
-  async list(topic: TopicImage, index: number): Promise<Set<number> | number> {
+  /** Resolves to a test for the cancelled offsets of a partition, or to an error code. */
+  async list(topic: TopicImage, index: number): Promise<((offset: number) => boolean) | number> {
     const asked = placeOf(this.#parts, topic, index)
     const response = await this.#parts.calls.toLeader(topic.name, index, ListCancelled, asked)
     if (response?.errorCode !== ErrorCode.NONE) return (response ?? NOT_LEADER).errorCode
     const offsets = Buffer.from(response.offsets)
-    return new Set(Array.from({ length: offsets.length / 8 }, (_, at) => offsets.readDoubleBE(8 * at)))
+    return (offset) => {
+      const index = lastPassing(offsets.length / 8, (at) => offsets.readDoubleBE(8 * at) <= offset)
+      return index >= 0 && offsets.readDoubleBE(8 * index) === offset
+    }
   }
 
   async #listHere(asked: Body<typeof place>) {
@@ -170,7 +175,7 @@ export class Cancellation {
     })
     if (!isComplete) return TIMED_OUT
     const open = found.filter(({ offset }) => !cancelled.has(offset))
-    if (open.length > cancelled.room) return FULL
+    if (open.length > cancelled.room) return full(cancelled)
     const forwarder = this.#parts.delay.forwarders?.inletForwarder(topicId, index)
     if (open.length > 0 && !(forwarder?.leaderEpoch === cancelled.leaderEpoch && forwarder.cancel(open)))
       return TIMED_OUT
@@ -210,7 +215,7 @@ export class Cancellation {
         .filter(({ key }) => receiverIds.includes(owningGroup(key.groupId)))
         .every(({ records }) => records!.isWaiting(offset) || (includesEnded && records!.hasEnded(offset)))
     const offsets = found.filter((one) => !cancelled.has(one.offset) && mayCancel(one)).map(({ offset }) => offset)
-    if (offsets.length > cancelled.room) return FULL
+    if (offsets.length > cancelled.room) return full(cancelled)
     cancelled.add(offsets)
     for (const { records } of loaded) records!.dropCancelled(offsets)
     for (const share of loaded) share.wake()

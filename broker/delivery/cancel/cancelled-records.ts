@@ -1,6 +1,6 @@
 // The cancelled offsets of a queue's partition or inlet, at its leader. They belong to no group, so they also hold for
 // a group that is reset or created later. They are stored as the share state of CANCELLATIONS_ID, which is replicated,
-// fenced by the leader epoch and backed up like any other.
+// fenced by the leader epoch and backed up like any other. An inlet stores them in pages (cancelled-pages.ts).
 //
 // A cancellation takes effect in memory at once. A group or a forwarder that has passed such a record must not store
 // its progress before `whenSaved`, or a crash could leave the record neither cancelled nor delivered.
@@ -8,6 +8,7 @@
 import type { Host } from '../../../host/host.ts'
 import type { PoolHolder } from '../../../host/memory/memory-pool.ts'
 import { Backoff } from '../../../host/scheduling/backoff.ts'
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { sleep } from '../../../host/scheduling/sleep.ts'
 import { lastPassing } from '../../../protocol/binary-search.ts'
 import { ErrorCode, errorName } from '../../../protocol/error-codes.ts'
@@ -15,11 +16,13 @@ import { ARCHIVED, CANCELLATIONS_ID, joined } from '../../../protocol/share-reco
 import type { ShareStateClient } from '../../coordinator/share/share-state-client.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { SnapshotRoom } from '../share/snapshot-room.ts'
+import { offsetsIn, pagesOf, revisionOf } from './cancelled-pages.ts'
 
-/** Per partition, among the records that its log still has. */
-export const MAX_CANCELLED = 250_000
-/** What a cancelled offset takes in the heap, here and at its coordinator, in bytes. */
-const OFFSET_SIZE = 112
+/**
+ * `maxCount` is per partition, among the records that its log still has. `offsetSize` is what a cancelled offset takes
+ * in the heap, here and at its coordinator, in bytes.
+ */
+const LIMITS = { plain: { maxCount: 250_000, offsetSize: 112 }, paged: { maxCount: 5_000_000, offsetSize: 16 } }
 /** So many offsets stay after the log has deleted their records, because a dead letter can outlive its original. */
 const MAX_OUTLIVING = 10_000
 /** A coordinator on another broker refuses more than 20,000 batches. */
@@ -34,6 +37,7 @@ export interface CancelledParts {
   readonly snapshotRoom: SnapshotRoom
   /** Whether the topic has milena.cancel.enable, or is the inlet of one that has. */
   readonly allowsCancelling: (topic: string) => boolean
+  readonly allowsPages: (topic: string) => boolean
 }
 
 type Waiter = { onShareProgress(): void }
@@ -45,9 +49,12 @@ export class CancelledRecords {
   readonly #parts: CancelledParts
   readonly #partition: Partition
   readonly #memory: PoolHolder
+  /** Those that were added or forgotten. */
   readonly #unsaved: number[] = []
   readonly #waiters = new Set<Waiter>()
   #savedCount = 0
+  /** Of the last page that was written; 0 if there is none. */
+  #revision = 0
   /** As loaded. The coordinator would ignore the count of a write with a lower one. */
   #startOffset = 0
   #isLoaded = false
@@ -73,7 +80,12 @@ export class CancelledRecords {
   /** How many more records may be cancelled. */
   get room(): number {
     const count = this.countFrom(this.#partition.log.earliestOffset)
-    return Math.min(MAX_CANCELLED - count, Math.floor(this.#memory.roomAt(count * OFFSET_SIZE) / OFFSET_SIZE))
+    const { maxCount, offsetSize } = this.limits
+    return Math.min(maxCount - count, Math.floor(this.#memory.roomAt(count * offsetSize) / offsetSize))
+  }
+
+  get limits(): (typeof LIMITS)['plain'] {
+    return this.#isPaged ? LIMITS.paged : LIMITS.plain
   }
 
   /** null if all is saved. Resolves to false if this broker was replaced as the leader first. */
@@ -113,10 +125,25 @@ export class CancelledRecords {
     if (!this.#isLoaded) throw new Error(`assertion: ${offsets} are cancelled before the load`)
     if (offsets.length === 0) return
     this.#offsets.splice(0, Math.max(0, this.#indexFrom(this.#partition.log.earliestOffset) - MAX_OUTLIVING))
-    for (const offset of offsets) {
-      this.#offsets.splice(this.#indexFrom(offset), 0, offset)
-      this.#unsaved.push(offset)
-    }
+    mergeInto(this.#offsets, offsets.toSorted(ascending))
+    this.#beginSave(offsets)
+  }
+
+  /** For an inlet's records that no forwarder will look at again. A plain batch cannot be taken back, and stays. */
+  forget(offsets: readonly number[]): void {
+    if (offsets.length === 0 || !this.#isPaged) return
+    const sorted = offsets.toSorted(ascending)
+    removeFrom(this.#offsets, sorted)
+    this.#beginSave(sorted)
+  }
+
+  /** A plain batch would not replace a part of a page, so there is no way back. */
+  get #isPaged(): boolean {
+    return this.#revision > 0 || this.#parts.allowsPages(this.#partition.topic)
+  }
+
+  #beginSave(offsets: readonly number[]): void {
+    for (const offset of offsets) this.#unsaved.push(offset)
     const saving = (this.#saving ?? Promise.resolve(true)).then(async (isLeader) => {
       const isSaved = isLeader && (await this.#save())
       if (isSaved && this.#saving === saving) this.#saving = null
@@ -146,14 +173,21 @@ export class CancelledRecords {
   }
 
   async #read(): Promise<number> {
-    const { persister } = this.#parts
+    const { host, persister } = this.#parts
     const { errorCode, batches } = await persister.read(this.#key, this.leaderEpoch)
     if (errorCode !== ErrorCode.NONE) return errorCode
     const summary = await persister.summarise(this.#key)
     if (summary.errorCode !== ErrorCode.NONE) return summary.errorCode
-    this.#offsets = batches.flatMap(({ firstOffset, lastOffset }) =>
-      Array.from({ length: lastOffset - firstOffset + 1 }, (_, at) => firstOffset + at),
-    )
+    const offsets: number[] = []
+    const budget = new TimeBudget(host, 'bulk', 'loading cancellations')
+    for (const batch of batches) {
+      const listed = offsetsIn(batch)
+      if (listed === null) return ErrorCode.UNSUPPORTED_VERSION
+      for (const offset of listed) offsets.push(offset)
+      this.#revision = Math.max(this.#revision, revisionOf(batch))
+      if (budget.isOver) await budget.next()
+    }
+    this.#offsets = offsets
     this.#savedCount = Math.max(0, summary.deliveryCompleteCount)
     this.#startOffset = summary.startOffset
     this.#isLoaded = true
@@ -167,11 +201,13 @@ export class CancelledRecords {
     const backoff = new Backoff(RETRY)
     for (let left = this.#unsaved.length; left > 0;) {
       if (!partition.isLeader || partition.isClosed || partition.leaderEpoch !== leaderEpoch) return false
-      const offsets = this.#unsaved.slice(0, MAX_WRITE_OFFSETS).sort((a, b) => a - b)
-      const deliveryCompleteCount = (this.#savedCount + offsets.length) % COUNT_MODULUS
-      const startOffset = Math.max(this.#startOffset, Math.min(this.#offsets[0]!, partition.log.earliestOffset))
-      const write = { stateEpoch: 0, leaderEpoch, startOffset, deliveryCompleteCount, batches: batchesOf(offsets) }
-      snapshotRoom.reserve(this.#offsets.length)
+      const offsets = this.#unsaved.slice(0, MAX_WRITE_OFFSETS).sort(ascending)
+      const addedCount = offsets.filter((offset) => this.has(offset)).length
+      const deliveryCompleteCount = (this.#savedCount + addedCount) % COUNT_MODULUS
+      const startOffset = Math.max(this.#startOffset, Math.min(this.firstFrom(0), partition.log.earliestOffset))
+      const batches = this.#isPaged ? pagesOf(this, offsets, ++this.#revision) : batchesOf(offsets)
+      const write = { stateEpoch: 0, leaderEpoch, startOffset, deliveryCompleteCount, batches }
+      if (!this.#isPaged) snapshotRoom.reserve(this.#offsets.length)
       const { errorCode } = await persister.write(this.#key, write)
       if (errorCode === ErrorCode.FENCED_LEADER_EPOCH) return false
       if (errorCode === ErrorCode.NONE) {
@@ -184,6 +220,28 @@ export class CancelledRecords {
     }
     return true
   }
+}
+
+const ascending = (a: number, b: number): number => a - b
+
+/** Both are ascending. Each offset is moved once, since there may be millions. */
+function mergeInto(offsets: number[], added: readonly number[]): void {
+  let from = offsets.length - 1
+  for (const offset of added) offsets.push(offset)
+  for (let left = added.length; left > 0;) {
+    const to = from + left
+    offsets[to] = from >= 0 && offsets[from]! > added[left - 1]! ? offsets[from--]! : added[--left]!
+  }
+}
+
+/** Both are ascending. */
+function removeFrom(offsets: number[], removed: readonly number[]): void {
+  let [keptCount, next] = [0, 0]
+  for (const offset of offsets) {
+    while (next < removed.length && removed[next]! < offset) next++
+    if (removed[next] !== offset) offsets[keptCount++] = offset
+  }
+  offsets.length = keptCount
 }
 
 const batchesOf = (offsets: readonly number[]) =>

@@ -6,7 +6,8 @@
 // The runs lie in the partition's directory, so they are deleted with it. Kafka ignores files with their suffix.
 //
 // All inlets of a broker share a pool of memory. An index that has no room there writes its heap early, and joins it
-// with the last run, so that it gets no more runs than one that has room.
+// with the last run, so that it gets no more runs than one that has room. Neighbours are joined too once their entries
+// fit into one run, because a long delay would otherwise keep a run for all that has passed since.
 
 import { DiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
@@ -114,20 +115,39 @@ export class DueIndex {
     const last = this.#runs.at(-1)
     const joinsLast = last !== undefined && last.maxCount + this.#heap.count <= RUN_ENTRIES
     const path = joinsLast ? last.path : this.#pathOf(this.#heapStart)
-    if (joinsLast) {
-      for (; last.first !== null; last.removeFirst())
-        this.#heap.push(last.first.due, last.first.offset, last.first.size)
-      this.#runs.pop()
-    }
+    if (joinsLast) this.#runs.pop()!.emptyInto(this.#heap)
     writeRun(this.#host.disk, path, this.#heap, endOffset, this.#partition.log.epochForOffset(endOffset - 1))
     this.#runs.push(new RunReader(this.#host.disk, path))
     this.#heapStart = endOffset
     this.#releaseMemory()
   }
 
-  dropRunsBelow(floor: number): void {
-    while (this.#runs.length > 0 && this.#runs[0]!.endOffset <= floor) this.#host.disk.remove(this.#runs.shift()!.path)
+  /** Every entry that was taken must be released durably. It rewrites at most one run. */
+  shrinkRuns(floor: number): void {
+    const runs = this.#runs
+    while (runs.length > 0 && runs[0]!.endOffset <= floor) this.#host.disk.remove(runs.shift()!.path)
+    const fitsWithNext = ({ maxCount }: RunReader, at: number) =>
+      maxCount > 0 && maxCount + (runs[at + 1]?.maxCount ?? Infinity) <= Math.max(maxCount, RUN_ENTRIES)
+    const start = runs.findIndex(fitsWithNext)
+    if (start >= 0) this.#join(start)
     this.#releaseMemory()
+  }
+
+  /** Joins a run with as many of the next as fit. */
+  #join(start: number): void {
+    const { disk } = this.#host
+    const heap = new DueHeap()
+    const parts: RunReader[] = []
+    for (const run of this.#runs.slice(start)) {
+      if (heap.count > 0 && run.maxCount > 0 && heap.count + run.maxCount > RUN_ENTRIES) break
+      run.emptyInto(heap)
+      parts.push(run)
+    }
+    const [{ path }, { endOffset, epoch }] = [parts[0]!, parts.at(-1)!]
+    // They go first, so that a full disk has room. After a crash, the index is built again from the log.
+    for (const part of parts) disk.remove(part.path)
+    writeRun(disk, path, heap, endOffset, epoch)
+    this.#runs.splice(start, parts.length, new RunReader(disk, path))
   }
 
   #releaseMemory(): void {

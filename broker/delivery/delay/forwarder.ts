@@ -239,7 +239,7 @@ export class Forwarder implements PartitionWatcher {
         this.move.onMoved(step)
         hasMoved = true
       }
-      hasMoved ||= step.hasDropped || this.selector.cursor.seen > this.#progress.cursor.seen
+      hasMoved ||= step.droppedCount > 0 || this.selector.cursor.seen > this.#progress.cursor.seen
       if (hasMoved && host.clock.monotonic() >= checkpointAt) {
         await this.#checkpoint()
         checkpointAt = host.clock.monotonic() + CHECKPOINT_MS
@@ -264,18 +264,20 @@ export class Forwarder implements PartitionWatcher {
     this.selector.raiseFloor()
     await this.#store(null)
     this.#checkRunning()
-    this.selector.trim(this.#firstNeededSignedId())
+    this.#age()
+    const { logStartOffset } = this.move.source.log
+    this.selector.trim(this.#cancelled.firstFrom(Math.max(this.#ages.agedEnd, this.#discardEnd, logStartOffset)))
   }
 
-  /** The first cancelled record whose de-duplication id may still count; Infinity if there is none. */
-  #firstNeededSignedId(): number {
+  /** A cancelled record and its cancellation are kept for as long as its de-duplication id may count. */
+  #age(): void {
     const { host, metadata } = this.#parts
     const { topic, log } = this.move.source
     const atMs = host.clock.monotonic()
-    if (this.#cancelled.offsets.length > 0 && atMs - this.#ages.atMs >= signedIdRetentionMs(metadata.image, topic)) {
-      this.#ages = { agedEnd: this.#ages.end, end: log.logEndOffset, atMs }
-    }
-    return this.#cancelled.firstFrom(Math.max(this.#ages.agedEnd, this.#discardEnd, log.logStartOffset))
+    if (this.#cancelled.offsets.length === 0) return
+    if (atMs - this.#ages.atMs < signedIdRetentionMs(metadata.image, topic)) return
+    this.#ages = { agedEnd: this.#ages.end, end: log.logEndOffset, atMs }
+    if (this.selector instanceof InletSelector) this.selector.forgetDropped()
   }
 
   async #store(intent: Intent | null, cursor = this.selector.cursor): Promise<void> {

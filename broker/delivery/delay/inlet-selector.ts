@@ -33,6 +33,8 @@ export class InletSelector implements Selector {
   readonly #addsIds: boolean
   /** Below the cursor's `seen` while the index is being built again. -1 before `open`. */
   #indexedEnd = -1
+  /** The cancelled records that were passed since the last call of `forgetDropped`, and in the period before. */
+  #dropped: { recent: number[]; older: number[] } = { recent: [], older: [] }
 
   constructor(host: Host, partition: Partition, cancelled: CancelledRecords, memory: PoolHolder) {
     this.#host = host
@@ -85,7 +87,13 @@ export class InletSelector implements Selector {
     const { floor } = this.cursor
     const offset = Math.min(floor, keptOffset, this.#partition.highWatermark)
     if (offset > this.#partition.log.logStartOffset) this.#partition.deleteRecordsBefore(offset)
-    this.index.dropRunsBelow(floor)
+    this.index.shrinkRuns(floor)
+  }
+
+  /** The cursor must be stored. A long delay holds the log's start, so cancellations cannot wait for that to move. */
+  forgetDropped(): void {
+    this.#cancelled.forget(this.#dropped.older)
+    this.#dropped = { recent: [], older: this.#dropped.recent }
   }
 
   /** A message without a stored id keeps the one that it has had in the inlet. */
@@ -102,9 +110,10 @@ export class InletSelector implements Selector {
 
   /** False if the step is full. */
   #release(step: Step, { due, offset, size }: DueEntry): boolean {
-    if (this.#cancelled.has(offset)) step.hasDropped = true
-    else if (step.add(offset, this.#addsIds ? size + ID_HEADER_SIZE : size)) step.dueTimes.push(due)
-    else return false
+    const isCancelled = this.#cancelled.has(offset)
+    if (!(isCancelled ? step.drop() : step.add(offset, this.#addsIds ? size + ID_HEADER_SIZE : size))) return false
+    if (isCancelled) this.#dropped.recent.push(offset)
+    else step.dueTimes.push(due)
     return true
   }
 

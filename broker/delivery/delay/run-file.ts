@@ -88,7 +88,8 @@ export class RunReader {
 
   /** At most so many entries are left. */
   get maxCount(): number {
-    return (this.#view.getUint32(AT.pages) - this.#pageIndex) * PAGE_ENTRIES - this.#entryIndex
+    const laterPages = this.#view.getUint32(AT.pages) - this.#pageIndex - 1
+    return laterPages * PAGE_ENTRIES + this.#view.getUint16(AT.count) - this.#entryIndex
   }
 
   /** The lowest offset among the entries that are left; Infinity if there is none. */
@@ -98,6 +99,10 @@ export class RunReader {
       lowest = Math.min(lowest, this.#view.getFloat64(AT.entries + index * ENTRY_SIZE + 8))
     }
     return lowest
+  }
+
+  emptyInto(heap: DueHeap): void {
+    for (; this.first !== null; this.removeFirst()) heap.push(this.first.due, this.first.offset, this.first.size)
   }
 
   removeFirst(): void {

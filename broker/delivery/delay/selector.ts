@@ -15,14 +15,21 @@ export class Step {
   readonly dueTimes: number[] = []
   /** If the step is empty: the wall-clock time at which there is more to do without new records. */
   nextAt = Infinity
-  /** The cursor has passed cancelled records. */
-  hasDropped = false
+  /** The cancelled records that the cursor has passed. */
+  droppedCount = 0
   /** Of the records, decompressed. */
   size = 0
   readonly #maxSize: number
 
   constructor(maxSize: number) {
     this.#maxSize = maxSize
+  }
+
+  /** False if the step has dropped all that it may, so that millions which are due together do not block the broker. */
+  drop(): boolean {
+    if (this.droppedCount >= MAX_STEP_RECORDS) return false
+    this.droppedCount++
+    return true
   }
 
   /** False if the batch is full. The first record always fits. */

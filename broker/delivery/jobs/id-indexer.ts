@@ -3,12 +3,14 @@
 
 import { asDiskError } from '../../../host/disk.ts'
 import type { Timer } from '../../../host/host.ts'
+import { TimeBudget } from '../../../host/scheduling/coroutines.ts'
 import { every } from '../../../host/scheduling/every.ts'
 import { Task } from '../../../host/scheduling/task.ts'
 import { isQueueGroup, isQueueInlet, isQueueTopic } from '../../metadata/derived-topics.ts'
 import type { Partition } from '../../replication/partition.ts'
 import type { PartitionWatcher } from '../../replication/waiting/watchers.ts'
-import { BLOCK_OFFSETS, FILE_OFFSETS, removeOldPages } from './id-pages.ts'
+import { BLOCK_OFFSETS, FILE_OFFSETS, listFiles, removeFile } from './id-pages.ts'
+import { endIfSparse } from './id-search.ts'
 import { type JobParts, searchFailure } from './leader.ts'
 
 /** A search reads so many records in a few milliseconds, so a small queue needs no pages. */
@@ -23,6 +25,10 @@ interface Followed extends PartitionWatcher {
   readonly partition: Partition
   /** The start of the first block that has not been looked at. */
   next: number
+  /** Of the log, at the last round of removals. */
+  size: number
+  /** An inlet has shrunk, so compaction may have made files needless. */
+  hasShrunk: boolean
 }
 
 const roundDown = (offset: number, unit: number): number => offset - (offset % unit)
@@ -55,12 +61,19 @@ export class IdIndexer {
   /** A follower has files too if it has been the leader. */
   #removeOld(): void {
     const { host, replicas } = this.#parts
+    for (const followed of this.#followed.values()) {
+      const { size, config } = followed.partition.log
+      followed.hasShrunk ||= config.isInlet === true && size < followed.size && followed.next > FILE_OFFSETS
+      followed.size = size
+      this.#check(followed)
+    }
     for (const partition of replicas.partitions()) {
       if (!hasPages(partition.topic) || partition.isClosed) continue
       const end = roundDown(partition.log.earliestOffset, FILE_OFFSETS)
       if (end <= (this.#removedEnds.get(partition) ?? 0)) continue
       try {
-        removeOldPages(host.disk, partition.log)
+        for (const start of listFiles(host.disk, partition.log))
+          if (start < end) removeFile(host.disk, partition.log, start)
         this.#removedEnds.set(partition, end)
       } catch (error) {
         host.failures?.repeated('indexing message ids', asDiskError(error).text, 0, partition.topic)
@@ -75,7 +88,8 @@ export class IdIndexer {
     this.#followed.delete(name)
     const partition = this.#parts.replicas.partition(topic, index)
     if (!isLeader || partition === undefined) return
-    const followed = { partition, next: 0, waitIndex: -1, onProgress: () => this.#check(followed) }
+    const state = { partition, next: 0, size: Infinity, hasShrunk: false }
+    const followed = { ...state, waitIndex: -1, onProgress: () => this.#check(followed) }
     this.#followed.set(name, followed)
     partition.watch(followed)
     this.#check(followed)
@@ -83,7 +97,7 @@ export class IdIndexer {
 
   #check(followed: Followed): void {
     const { isLeader, committedOffset } = followed.partition
-    if (!isLeader || committedOffset - followed.next < MIN_OFFSETS) return
+    if (!isLeader || (committedOffset - followed.next < MIN_OFFSETS && !followed.hasShrunk)) return
     this.#due.add(followed)
     this.#task.schedule(GATHER_MS)
   }
@@ -107,6 +121,20 @@ export class IdIndexer {
     if (!isLeader) return
     const from = Math.max(followed.next, roundDown(log.logStartOffset, BLOCK_OFFSETS))
     followed.next = Math.min(from + MAX_OFFSETS, roundDown(committedOffset, BLOCK_OFFSETS))
-    await this.#parts.search.find(followed.partition, { from, end: followed.next }, NO_IDS, () => {})
+    if (followed.hasShrunk) await this.#removeSparse(followed)
+    const sparseEnd = await endIfSparse(followed.partition, from)
+    if (sparseEnd !== null) followed.next = roundDown(sparseEnd, BLOCK_OFFSETS)
+    else await this.#parts.search.find(followed.partition, { from, end: followed.next }, NO_IDS, () => {})
+  }
+
+  async #removeSparse(followed: Followed): Promise<void> {
+    const { host } = this.#parts
+    const { partition } = followed
+    const budget = new TimeBudget(host, 'bulk', 'indexing message ids')
+    followed.hasShrunk = false
+    for (const start of listFiles(host.disk, partition.log)) {
+      if ((await endIfSparse(partition, start)) !== null) removeFile(host.disk, partition.log, start)
+      if (budget.isOver) await budget.next()
+    }
   }
 }

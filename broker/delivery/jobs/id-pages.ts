@@ -56,9 +56,11 @@ export function writePage(disk: Disk, log: Log, base: number, hashes: readonly n
   withFile(disk, pathOf(log, base), 'write', (file) => file.writeSync([new Uint8Array(page.buffer)], positionOf(base)))
 }
 
-/** Removes the files whose records are all gone. Throws DiskError. */
-export function removeOldPages(disk: Disk, log: Log): void {
-  for (const { name } of disk.list(log.directory)) {
-    if (Number(FILE_NAME.exec(name)?.[1]) + FILE_OFFSETS <= log.earliestOffset) disk.remove(join(log.directory, name))
-  }
-}
+export const hasFile = (disk: Disk, log: Log, offset: number): boolean => disk.exists(pathOf(log, offset))
+
+/** The first offset of each file. Throws DiskError. */
+export const listFiles = (disk: Disk, log: Log): number[] =>
+  disk.list(log.directory).flatMap(({ name }) => FILE_NAME.exec(name)?.slice(1).map(Number) ?? [])
+
+/** Throws DiskError. */
+export const removeFile = (disk: Disk, log: Log, start: number): void => disk.remove(pathOf(log, start))

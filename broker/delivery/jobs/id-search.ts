@@ -1,5 +1,6 @@
 // Finds records by their message ids. Whoever has read a block of offsets writes a page with the hashes of its ids
-// (id-pages.ts), and later searches read only the blocks whose pages match.
+// (id-pages.ts), and later searches read only the blocks whose pages match. Where compaction has left little of an
+// inlet, the records are read instead, so that one long delay does not keep pages for all that was sent since.
 
 import { asDiskError } from '../../../host/disk.ts'
 import type { Host } from '../../../host/host.ts'
@@ -9,7 +10,7 @@ import type { VisitedRecord } from '../../../protocol/records/log-record.ts'
 import type { RecordReader } from '../../../protocol/records/varint.ts'
 import type { Partition } from '../../replication/partition.ts'
 import { scan } from '../delay/source-log.ts'
-import { BLOCK_OFFSETS, FILE_OFFSETS, hashOfId, readPages, writePage } from './id-pages.ts'
+import { BLOCK_OFFSETS, FILE_OFFSETS, hasFile, hashOfId, readPages, writePage } from './id-pages.ts'
 import { readDerivedId, readStoredId } from './message-id.ts'
 
 /** The reads of one partition at a time. Each holds a buffer, and searches come by the hundred. */
@@ -75,9 +76,9 @@ export class IdSearch {
       const pages = base + BLOCK_OFFSETS > committedOffset ? [null] : await readPages(disk, log, base, count)
       return pages.flatMap((page, at) => (wanted.mayBeIn(page) ? base + at * BLOCK_OFFSETS : []))
     }
-    const readBlock = async (from: number, end: number): Promise<boolean> => {
+    const readBlock = async (from: number, end: number, needsPage = true): Promise<boolean> => {
       const hashes: number[] = []
-      let isWhole = end - from === BLOCK_OFFSETS
+      let isWhole = needsPage && end - from === BLOCK_OFFSETS
       for (let next = from; next < end;) {
         if (clock.monotonic() >= endMs) return false
         // The earliest offset can move back, as when a new leader learns what is in tiered storage.
@@ -103,17 +104,24 @@ export class IdSearch {
       if (isSameLog && isWhole) this.#keep(partition, from, hashes)
       return true
     }
-    for (let start = first - (first % BLOCK_OFFSETS); start < rangeEnd;) {
-      const fileEnd = Math.min(rangeEnd, start - (start % FILE_OFFSETS) + FILE_OFFSETS)
+    for (let next = first; next < rangeEnd;) {
+      const sparseEnd = hasFile(disk, log, next) ? null : await reads.run(() => endIfSparse(partition, next))
+      if (sparseEnd !== null) {
+        if (!(await reads.run(() => readBlock(next, Math.min(sparseEnd, rangeEnd), false)))) return false
+        next = sparseEnd
+        continue
+      }
+      const start = next - (next % BLOCK_OFFSETS)
+      const fileEnd = Math.min(rangeEnd, fileEndOf(next))
       for (const base of await reads.run(() => candidates(start, Math.ceil((fileEnd - start) / BLOCK_OFFSETS)))) {
-        const [from, end] = [Math.max(base, range.from), Math.min(base + BLOCK_OFFSETS, rangeEnd)]
+        const [from, end] = [Math.max(base, next), Math.min(base + BLOCK_OFFSETS, rangeEnd)]
         if (range.isWanted?.(from, end) === false) continue
         // While this search waits, another may read the block.
         const isInTime = await reads.run(async () => (await candidates(base, 1)).length === 0 || readBlock(from, end))
         if (!isInTime) return false
       }
       if (budget.isOver) await budget.next()
-      start = fileEnd
+      next = fileEnd
     }
     return true
   }
@@ -126,6 +134,17 @@ export class IdSearch {
       this.#host.failures?.repeated('indexing message ids', asDiskError(error).text, 0, topic)
     }
   }
+}
+
+const fileEndOf = (offset: number): number => offset - (offset % FILE_OFFSETS) + FILE_OFFSETS
+
+/** Where one read of an inlet ends, if it passes all offsets of a file of pages from `from` on; otherwise null. */
+export async function endIfSparse(partition: Partition, from: number): Promise<number | null> {
+  const { log, committedOffset } = partition
+  const start = Math.max(from, log.earliestOffset)
+  if (!log.config.isInlet || fileEndOf(start) > committedOffset) return null
+  const end = await scan(partition, start, committedOffset, () => true)
+  return end >= fileEndOf(start) ? end : null
 }
 
 /** The first offset with a timestamp from `timeMs` on; Infinity if there is none. Rejects if a read fails. */

@@ -13,7 +13,7 @@ import type { MetadataLoader } from '../../metadata/loader.ts'
 import type { Authorizer } from '../../security/acl/authorizer.ts'
 import { deadLetterDenial } from '../../security/acl/dead-letter-access.ts'
 import type { Encryption } from '../../security/encryption/encryption.ts'
-import { allowsCancelling } from '../cancel/configs.ts'
+import { allowsCancelling, allowsPages } from '../cancel/configs.ts'
 import { CopyMemory } from '../copy/copy-memory.ts'
 import { CopySender } from '../copy/copy-sender.ts'
 import type { CopyParts } from '../copy/target.ts'
@@ -135,6 +135,7 @@ export function createSharePartitions(dependencies: ShareDependencies): SharePar
       known.byGroup.delete(groupId)
     },
     allowsCancelling: (topic) => allowsCancelling(metadata.image, topic),
+    allowsPages: (topic) => allowsPages(metadata.image, topic),
     maxSessions: () => config.get('group.share.max.share.sessions'),
     onLeaderChange: (listener) => replicas.onLeaderChange(listener),
   })

@@ -1,5 +1,5 @@
 // What queues store about jobs: de-duplication ids, locks and retry delays since release 0.3, and since 0.7 a paused
-// group, cancelled and postponed messages, and a schedule.
+// group, cancelled and postponed messages, and a schedule. Since 0.9, an inlet has its cancellations in pages.
 
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
@@ -84,6 +84,31 @@ export const jobControls: Case<void> = {
     await withBroker(checkout, 'data', 'SIGKILL', () => store(SERVICE), settings())
   },
   check: () => withBroker(CURRENT, 'data', 'SIGTERM', () => resume(SERVICE), settings()),
+}
+
+/** Expects the ids of three reminders, of which the first and the last are cancelled. */
+export const reminders: Case<string[]> = {
+  since: 9,
+  write({ checkout }) {
+    writeFileSync('resources.yaml', RESOURCES)
+    const use = async () => {
+      const { api, path } = await queueAt(SERVICE, 'jobs')
+      const messages = [1, 2, 3].map((body) => ({ body, delay_time: 30 * 24 * HOUR_MS }))
+      const sent = await api.ok('POST', `${path}/messages`, { messages, return_id: true })
+      const ids: string[] = sent.messages.map(({ id }: { id: string }) => id)
+      await api.ok('POST', `${path}/messages/cancel`, { ids: [ids[0], ids[2]] })
+      return ids
+    }
+    return withBroker(checkout, 'data', 'SIGKILL', use, settings())
+  },
+  check(ids) {
+    const use = async () => {
+      const { api, path } = await queueAt(SERVICE, 'jobs')
+      const states = ids.map(async (id) => (await api.ok('GET', `${path}/jobs/${id}`)).groups[0].state)
+      assert.deepEqual(await Promise.all(states), ['cancelled', 'delayed', 'cancelled'])
+    }
+    return withBroker(CURRENT, 'data', 'SIGTERM', use, settings())
+  },
 }
 
 async function sendOnce(body: string): Promise<boolean> {

@@ -5,7 +5,10 @@ import { loadOperatorCalls } from '../../../broker/api/handlers/cluster/milena-c
 import { BROKER } from '../../../broker/api/local-client/local-client.ts'
 import { MILENA_FEATURE } from '../../../broker/metadata/features.ts'
 import { callBackups, restoreQueue } from '../../../client/admin/backups.ts'
+import { alterConfigs, topicResource } from '../../../client/admin/configs.ts'
 import { produceRecords } from '../../../client/records/producer.ts'
+import { buildBatch } from '../../../protocol/records/builder.ts'
+import { CANCELLATIONS_ID } from '../../../protocol/share-record-state.ts'
 import '../../../service/queues/restore/define.ts'
 import { TIERING } from '../../broker/tiering/harness.ts'
 import { jobClient, jobPath, SHORT } from './job-client.ts'
@@ -110,6 +113,100 @@ t.test('a job that is due in 30 days survives a restart, a change of leader and 
   t.equal((await cluster.ok('GET', queue)).produced_messages, 4)
 })
 
+t.test('a shop cancels most of its reminders, and what has passed leaves nothing behind', async (t) => {
+  const cleaner = { 'log.initial.task.delay.ms': '0', 'log.cleaner.backoff.ms': '5000' }
+  const { cluster, jobs, now, kafka, jumpTo } = await start(1, cleaner)
+  const { queue, topic, group } = await cluster.createQueue({ partition_count: 1, deduplication_window: 1 })
+  const maxSize = 24_000_000
+  await cluster.complete(alterConfigs(kafka(), topicResource(topic), { 'milena.delay.max.bytes': `${maxSize}` }))
+  const services = () => cluster.nodes.services(1)
+  const inlet = () => services().replicas.partition(`${topic}.delayed`, 0)!
+  const filesOf = (suffix: string) =>
+    cluster.nodes
+      .node(1)
+      .host.disk.list(inlet().log.directory)
+      .filter(({ name }) => name.endsWith(suffix))
+  const [total, part, dueMs] = [330_000, 5000, now() + 300 * DAY_MS]
+  const isKept = (order: number) => order % part === 7
+  // These hold the log's start, and a record in every run of the index.
+  const isLate = (order: number) => order % 30_000 < 2
+  const orders = Array.from({ length: total }, (_, order) => order)
+  for (let first = 0; first < total; first += part) {
+    const records = orders.slice(first, first + part).map((order) => {
+      const headers = { 'dms.id': `${order}`, 'dms.deliver.at': `${dueMs + (isLate(order) ? 60 * DAY_MS : 0)}` }
+      const encoded = Object.entries(headers).map(([key, value]) => ({ key, value: Buffer.from(value) }))
+      return { key: null, value: Buffer.from(`${order}`), headers: encoded }
+    })
+    t.equal(inlet().appendAsLeader(buildBatch({ timestamp: now(), records }), 'client').errorCode, 0)
+    await jobs.wait(100)
+  }
+  const late = orders.filter((order) => isLate(order) && order % 2 === 0)
+  const ids = orders.filter((order) => !isKept(order) && !late.includes(order)).map(String)
+  const results = new Set(await jobs.cancel(queue, ids[0]!))
+  const choice = { groupIds: [], includesEnded: false }
+  const image = services().metadata.image.topics.byName(inlet().topic)!
+  // A request over REST has at most 500 ids.
+  for (let from = 1; from < ids.length - 500; from += 20_000) {
+    const some = ids.slice(from, Math.min(from + 20_000, ids.length - 500))
+    const { cancelled } = await cluster.complete(services().cancellation.cancel(image, 0, { ...choice, ids: some }))
+    t.equal(cancelled.length, some.length)
+  }
+  for (const result of await jobs.cancel(queue, ...ids.slice(-500))) results.add(result)
+  t.strictSame([...results], ['cancelled'])
+
+  await jobs.restart()
+  t.has(await cluster.ok('GET', queue), { delayed_messages: total - ids.length, cancelled_messages: ids.length })
+  t.strictSame([filesOf('.run').length, filesOf('.hash').length], [10, 2])
+  await jumpTo(dueMs)
+  t.strictSame(await jobs.drain(group), orders.filter(isKept).sort())
+  for (const body of ['a', 'b']) {
+    await jobs.send(queue, { body, delay_ms: 1 })
+    await jobs.wait(70_000)
+  }
+  t.strictSame([filesOf('.run').length, filesOf('.hash').map(({ name }) => name)], [1, ['ids-256000.hash']])
+  t.ok(inlet().log.size < maxSize / 8, `the log has ${inlet().log.size} bytes`)
+
+  await jobs.restart()
+  const lateCancelled = late.map((order) => order + 1)
+  t.strictSame(services().shares.cancelledIn(inlet()).offsets, lateCancelled)
+  t.has(await cluster.ok('GET', queue), { delayed_messages: late.length, cancelled_messages: ids.length })
+  t.strictSame(await jobs.states(queue, '30001'), ['cancelled'])
+  t.strictSame(await jobs.cancel(queue, '30000', '270000', '5'), ['cancelled', 'cancelled', 'not_found'])
+  t.strictSame(
+    filesOf('.hash').map(({ name }) => name),
+    ['ids-256000.hash'],
+  )
+  await jumpTo(dueMs + 60 * DAY_MS)
+  const left = late.filter((order) => order !== 30_000 && order !== 270_000)
+  t.strictSame(await jobs.drain(group), ['a', 'b', ...left].sort())
+})
+
+t.test('a cancellation that is being forgotten lets no job run, whenever a node crashes', async (t) => {
+  const { cluster, jobs } = await start(3)
+  const { nodes } = cluster
+  const { random } = nodes.simulation
+  const { queue, topic, group } = await cluster.createQueue({ partition_count: 1, deduplication_window: 1 })
+  const leaderId = () => nodes.services(1).metadata.image.topics.byName(`${topic}.delayed`).partitions[0].leader
+  await jobs.send(queue, { body: 'holds the start', delay_ms: 300 * DAY_MS })
+  const kept: string[] = []
+  for (let round = 0; round < 40; round++) {
+    const bodies = ['a', 'b', 'c', 'd'].map((letter) => `${round}${letter}`)
+    const ids = await jobs.send(queue, ...bodies.map((body) => ({ body, delay_ms: random.between(1000, 5000) })))
+    const results = await jobs.cancel(queue, ...ids.slice(1))
+    kept.push(...bodies.filter((_body, at) => results[at - 1] !== 'cancelled'))
+    await jobs.wait(random.between(0, 2000))
+    if (round % 8 !== 7 || round > 32) continue
+    await cluster.startNode(random.chance(0.7) ? leaderId() : random.between(1, 3))
+    await jobs.wait(15_000)
+  }
+  await jobs.wait(10_000)
+  t.strictSame(await jobs.drain(group), kept.sort())
+  const { shares, replicas } = nodes.services(leaderId())
+  const { length } = shares.cancelledIn(replicas.partition(`${topic}.delayed`, 0)!).offsets
+  t.ok(length < 160 - kept.length, `${length} cancellations are left`)
+  t.equal((await cluster.ok('GET', queue)).cancelled_messages, 160 - kept.length)
+})
+
 t.test('a bad delay is refused with its reason, and its request stores nothing', async (t) => {
   const { cluster, jobs, now, timeIn, refusalOf, produce } = await start(1)
   const { queue, topic } = await cluster.createQueue({})
@@ -155,7 +252,7 @@ t.test('a request that is repeated after its due time stores each job once', asy
 
 t.test('a delay of more than seven days is refused while a node of release 0.8 is registered', async (t) => {
   const { cluster, jobs, timeIn, refusalOf, produce } = await start(1)
-  const { queue, topic } = await cluster.createQueue({})
+  const { queue, topic } = await cluster.createQueue({ partition_count: 1 })
   const { max } = MILENA_FEATURE
   MILENA_FEATURE.max = 5
   await cluster.startNode(2).finally(() => (MILENA_FEATURE.max = max))
@@ -163,9 +260,20 @@ t.test('a delay of more than seven days is refused while a node of release 0.8 i
   const long = [{ delay_ms: 7 * DAY_MS + 1 }, { delay_time: timeIn(8 * DAY_MS) }].map((one) => ({ body: 1, ...one }))
   for (const message of long) t.match(await refusalOf(queue, message), /^400 .*needs all nodes to be upgraded/)
   await t.rejects(produce(topic, 'dms.delay.ms', 8 * DAY_MS), /needs all nodes to be upgraded/)
-  await jobs.send(queue, { body: 1, delay_ms: 7 * DAY_MS })
+  const ids = await jobs.send(queue, ...[1, 2, 3].map((body) => ({ body, delay_ms: 7 * DAY_MS })))
+  const stored = async () => {
+    const { metadata, shareState } = cluster.nodes.services(1)
+    const { id: topicId, partitions } = metadata.image.topics.byName(`${topic}.delayed`)
+    const key = { groupId: CANCELLATIONS_ID, topicId, partition: 0 }
+    const { batches } = await cluster.complete(shareState.read(key, partitions[0].leaderEpoch))
+    return batches.map(({ firstOffset, lastOffset, attempt }) => attempt?.reason ?? [firstOffset, lastOffset])
+  }
+  await jobs.cancel(queue, ids[0]!)
+  t.strictSame(await stored(), [[0, 0]], 'a cancellation is stored as release 0.8 reads it')
   await cluster.startNode(2)
   await jobs.wait(2000)
+  await jobs.cancel(queue, ids[2]!)
+  t.strictSame(await stored(), ['1:0,2'])
   await jobs.send(queue, ...long)
   await produce(topic, 'dms.delay.ms', 8 * DAY_MS)
   t.equal((await cluster.ok('GET', queue)).delayed_messages, 4)

@@ -133,6 +133,11 @@ export const QUEUE_MUTATIONS = {
     'batchesOf(offsets)',
     '[]',
   ),
+  'queue: the cancellation of a delayed message survives its leader': inQueue(
+    'broker/delivery/cancel/cancelled-records.ts',
+    'pagesOf(this, offsets, ++this.#revision)',
+    '[]',
+  ),
   'queue: a wait that was ended stays so under the next leader': {
     ...inQueue('broker/delivery/jobs/jobs.ts', 'saveLocks(offsets)', 'saveLocks([])'),
     test: 'test/service/queues/jobs.slow.ts',
