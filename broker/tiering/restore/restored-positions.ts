@@ -33,6 +33,8 @@ import { isPosition } from '../points/snapshot.ts'
 const MAX_COMMIT_SIZE = 256 * 1024
 /** The longest topic name, and the other fields of an offset's record. */
 const OFFSET_OVERHEAD = 320
+/** A coordinator on another broker refuses more than 20,000. */
+const MAX_WRITE_BATCHES = 5000
 const RETRY = { maxAttempts: 30, firstMs: 1000, maxMs: 1000 }
 
 export interface GroupOptions {
@@ -125,7 +127,10 @@ async function writeShare({ image, shareState, snapshot }: GroupOptions, share: 
   const { leaderEpoch } = image.topics.byId(topicId)!.partitions[partition]!
   const state = truncated(saved, endOf(snapshot, topicId, partition)) ?? saved
   const { stateEpoch } = checked(await shareState.read(key, leaderEpoch), `group ${groupId}`)
-  checked(await shareState.write(key, { ...state, stateEpoch, leaderEpoch }), `group ${groupId}`)
+  for (let from = 0; from === 0 || from < state.batches.length; from += MAX_WRITE_BATCHES) {
+    const batches = state.batches.slice(from, from + MAX_WRITE_BATCHES)
+    checked(await shareState.write(key, { ...state, batches, stateEpoch, leaderEpoch }), `group ${groupId}`)
+  }
 }
 
 /** No request can write the marks of a mirror, so the coordinator adds them to what the requests have written. */
