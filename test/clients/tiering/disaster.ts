@@ -4,52 +4,24 @@
 //   node --conditions=milena-source test/clients/tiering/disaster.ts
 
 import assert from 'node:assert/strict'
-import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { createTopic } from '../../../client/admin/topics.ts'
 import { produceRecords } from '../../../client/records/producer.ts'
 import { Child } from '../../harness/child.ts'
 import { eventually } from '../../harness/until.ts'
-import { reservePorts } from '../brokers.ts'
-import { milenaCommand } from '../built.ts'
-import { loopback } from '../cluster/network.ts'
-import { loopbackVoters, MilenaNode, untilInSync } from '../cluster/servers.ts'
-import { run, sleep } from '../harness.ts'
+import { untilInSync } from '../cluster/servers.ts'
+import { sleep } from '../harness.ts'
 import { runAndExit } from '../mirror/case.ts'
-import { type Side, sideAt } from '../mirror/clusters.ts'
+import type { Side } from '../mirror/clusters.ts'
 import { recordsOf } from '../mirror/contents.ts'
 import { javaProgram } from '../mirror/load.ts'
+import { command, createBucket, site } from './sites.ts'
 
 const WORDS = ['ash', 'birch', 'cedar', 'elm', 'fir', 'oak']
 const COUNTS = 'counts'
-const milena = milenaCommand(join(import.meta.dirname, '../../..'))
-const command = ({ bootstrap }: Side, ...args: string[]) => run(process.execPath, [...milena, ...args, '-b', bootstrap])
-
-/** Machines that share nothing with others but the bucket and the master key. */
-async function site(shared: string, name: string, nodeCount: number, more: readonly string[] = []) {
-  const root = join(shared, name)
-  mkdirSync(root)
-  const port = await reservePorts(8)
-  const voters = nodeCount > 1 ? await loopbackVoters() : undefined
-  const properties = [
-    'milena.backup.enable=true',
-    `milena.remote.url=${pathToFileURL(join(shared, 'bucket'))}`,
-    `milena.encryption.key.file=${join(shared, 'key')}`,
-    'milena.audit.enable=true',
-    'remote.log.manager.task.interval.ms=1000',
-    ...more,
-  ]
-  const nodes = Array.from({ length: nodeCount }, (_, at) => {
-    const place = { id: at + 1, machine: loopback, port: port + at, httpPort: port + 3 + at }
-    return new MilenaNode({ milena, root, voters, properties, ...place })
-  })
-  return { root, nodes, ...sideAt(nodes[0]!.address) }
-}
 
 await runAndExit('disaster', async ({ root, random, step, note }) => {
-  mkdirSync(join(root, 'bucket'))
-  writeFileSync(join(root, 'key'), Buffer.alloc(32, 1).toString('base64'), { mode: 0o600 })
+  createBucket(root)
   const [java, ...program] = await javaProgram('Tally.java')
   const startTally = (at: Side & { root: string }) =>
     new Child(java!, [...program, at.bootstrap, join(at.root, 'state'), COUNTS])
