@@ -94,6 +94,9 @@ export class Jobs {
     } catch (error) {
       return findFailure(searchFailure(this.#parts, partition, error))
     }
+    // A follower knows of no committed records, and so finds none.
+    if (!partition.isLeader || partition.leaderEpoch !== cancelled.leaderEpoch)
+      return findFailure(NOT_LEADER_OR_FOLLOWER)
     const forwarder = isInlet ? delay.forwarders?.inletForwarder(asked.topicId, asked.index) : undefined
     const records = found.slice(-MAX_FOUND).map(({ offset, due }) => ({
       offset,

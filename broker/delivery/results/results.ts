@@ -90,6 +90,8 @@ export class Results {
       const searchIn = (from: number, end: number) =>
         search.find(partition, { from, end }, new Set([asked.id]), (_id, { offset }) => void offsets.push(offset))
       const isInTime = (await searchIn(sent, Infinity)) && (offsets.length > 0 || (await searchIn(0, sent)))
+      // A follower knows of no committed records, and so finds none.
+      if (!partition.isLeader || partition.leaderEpoch !== leaderEpoch) return failure(ErrorCode.NOT_LEADER_OR_FOLLOWER)
       if (!isInTime) return failure(ErrorCode.REQUEST_TIMED_OUT)
       const nextTurn = () => new TimeBudget(host, 'bulk', 'reading a result').next()
       const [record] = await recordsAt(partition, offsets.slice(-1), nextTurn)

@@ -53,7 +53,9 @@ export async function describeJob(context: QueueContext, caller: ProjectCaller, 
 
 /** As `describeJob`, for one group, from which the caller may consume. */
 export async function describeInGroup(lookup: Lookup, { queue, group }: QueueGroup): Promise<InGroup> {
-  return (await examine(lookup, queue, [group])).found[0]!
+  const found = (await examine(lookup, queue, [group])).found[0]!
+  if (found.status.detail === CUT_SHORT) throw unavailable(CUT_SHORT)
+  return found
 }
 
 async function examine(lookup: Lookup, queue: Queue, groups: readonly Group[]) {
