@@ -138,7 +138,7 @@ export class PartitionDirectories {
     const name = partitionDirectoryName(topic, partition)
     if (state.log(topic, partition) !== null) throw new Error(`assertion: ${name} is marked stray while it is open`)
     removeUnreadableTopicId(state.environment.host.disk, state.names.pathOf(name))
-    state.attempt(`copy of the journal's entries of ${name}`, () => this.#copyJournalEntries(topic, partition))
+    state.attempt(`copy of the journal's entries of ${name}`, () => this.#copyJournalEntries(name, partition))
     const { host } = state.environment
     const lines = state.checkpoints.all.filter((one) => one.has(topic, partition))
     const checkpoints = Object.fromEntries(lines.map((one) => [one.name, one.offset(topic, partition)]))
@@ -194,16 +194,15 @@ export class PartitionDirectories {
   }
 
   /** The journal is about to be emptied, and may have acknowledged records that the stray log lacks. */
-  #copyJournalEntries(topic: string, partition: number): void {
-    const { environment, names, journal, checkpoints } = this.#state
+  #copyJournalEntries(name: string, partition: number): void {
+    const { environment, names, journal } = this.#state
     const { disk } = environment.host
-    const directory = names.pathOf(partitionDirectoryName(topic, partition))
+    const directory = names.pathOf(name)
     const topicId = readTopicId(disk, directory)
     if (topicId === null) return
     const batches = [...batchesOf(journal.entriesOf(topicId, partition))]
     if (batches.length > 0) replaceFile(disk, directory, JOURNALED_BATCHES, bytesOf(batches))
-    const recoveryPoint = checkpoints.recoveryPoints.offset(topic, partition)
-    runBlocking(journal.completeBatches(topicId, partition, directory, recoveryPoint))
+    runBlocking(journal.completeBatches(topicId, partition, directory))
   }
 
   /**

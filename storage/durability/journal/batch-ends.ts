@@ -8,13 +8,15 @@
 //
 // After a crash the segment may end within c. A start completes that batch in the file before it reads the log, so
 // nothing else needs to know of batch ends. The file must have the batch's header, and the checksum there must fit.
-// Ends below the checkpointed recovery point are not used. Only there can compaction have put other records in the
-// batch's place, and a producer could make one of those look like its start.
+//
+// An end is never written into an intact batch. That makes an outdated end harmless: compaction may have put other
+// records in its batch's place, and a producer could make one of those look like the batch's start.
 
-import { type Disk, withFile } from '../../../host/disk.ts'
+import type { Disk, DiskFile } from '../../../host/disk.ts'
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
 import { cursorOver } from '../../../protocol/records/cursor.ts'
 import { join, LOG_SUFFIX, segmentFileName } from '../../file-names.ts'
+import { SegmentScanner } from '../../segment/segment-scanner.ts'
 import { syncOfPath } from '../sync-files.ts'
 
 export interface BatchEnd {
@@ -31,19 +33,42 @@ export interface BatchEnd {
 
 /** Makes each batch whole and durable whose start is in the log's files. Throws DiskError. */
 export function* completeBatches(disk: Disk, directory: string, ends: readonly BatchEnd[]): Coroutine {
-  const written = new Set<string>()
-  for (const { offset, segmentOffset, batchPosition, position, bytes } of ends) {
+  for (const [segmentOffset, ofSegment] of Map.groupBy(ends, (end) => end.segmentOffset)) {
     const path = join(directory, segmentFileName(segmentOffset, LOG_SUFFIX))
     if (!disk.exists(path)) continue
-    const startSize = position - batchPosition
-    const batch = new Uint8Array(startSize + bytes.length)
-    const start = batch.subarray(0, startSize)
-    if (withFile(disk, path, 'read', (file) => file.readSync(start, batchPosition)) < startSize) continue
-    batch.set(bytes, startSize)
-    const cursor = cursorOver(batch)
-    if (!cursor.next() || cursor.size < batch.length || !cursor.verifyCrc() || cursor.lastOffset < offset) continue
-    withFile(disk, path, 'write', (file) => file.writeSync([bytes], position))
-    written.add(path)
+    const file = disk.open(path, 'write')
+    try {
+      for (const end of ofSegment) {
+        if (!isMissingFrom(file, end) || (yield* isInIntactBatch(file, end.batchPosition))) continue
+        file.writeSync([end.bytes], end.position)
+      }
+    } finally {
+      file.close()
+    }
+    yield syncOfPath(disk, path)
   }
-  for (const path of written) yield syncOfPath(disk, path)
+}
+
+/** Whether the file has the start of the batch, and not this end behind it. */
+function isMissingFrom(file: DiskFile, { offset, batchPosition, position, bytes }: BatchEnd): boolean {
+  const startSize = position - batchPosition
+  const batch = Buffer.alloc(startSize + bytes.length)
+  const readSize = file.readSync(batch, batchPosition)
+  if (readSize < startSize || batch.subarray(startSize, readSize).equals(bytes)) return false
+  batch.set(bytes, startSize)
+  const cursor = cursorOver(batch)
+  return cursor.next() && cursor.size === batch.length && cursor.verifyCrc() && cursor.lastOffset >= offset
+}
+
+/** Scans from the start of the file, because an index cannot be trusted after a crash. */
+function* isInIntactBatch(file: DiskFile, position: number): Coroutine<boolean> {
+  const scanner = new SegmentScanner(file, 0, file.size(), true)
+  try {
+    while (scanner.nextInMemory() || (yield* scanner.nextFromFile())) {
+      if (position < scanner.position + scanner.size) return scanner.verifyCrc()
+    }
+    return false
+  } finally {
+    scanner.close()
+  }
 }

@@ -112,9 +112,8 @@ export class Journal implements PreallocationOwner {
   }
 
   /** Call it before anything reads the files of a log that may have entries. Throws DiskError. */
-  completeBatches(topicId: string, partition: number, directory: string, recoveryPoint: number): Coroutine {
-    const ends = this.#recovery.batchEndsOf(topicId, partition).filter(({ offset }) => offset >= recoveryPoint)
-    return completeBatches(this.#environment.host.disk, directory, ends)
+  completeBatches(topicId: string, partition: number, directory: string): Coroutine {
+    return completeBatches(this.#environment.host.disk, directory, this.#recovery.batchEndsOf(topicId, partition))
   }
 
   /** The logs that have entries of the previous run. */

@@ -118,7 +118,7 @@ export function* loadLog(given: LogOptions): Coroutine<LoadedLog> {
   const { recoveryPoint = 0, logStartOffset = 0, cleanShutdown = false, journal, topicId, partition } = given
   snapshots.range = { logStartOffset }
   const isInJournal = journal !== undefined && topicId !== undefined && !cleanShutdown
-  if (isInJournal) yield* journal.completeBatches(topicId, partition, directory, recoveryPoint)
+  if (isInJournal) yield* journal.completeBatches(topicId, partition, directory)
   const journaled = isInJournal ? journal.entriesOf(topicId, partition) : (given.journaled ?? [])
   const gapsAllowedBelow = cleanShutdown ? Number.POSITIVE_INFINITY : Math.max(recoveryPoint, given.cleanedOffset ?? 0)
   const knownEndOffset = Math.max(recoveryPoint, given.highWatermark ?? 0, given.lostEndOffset ?? 0)

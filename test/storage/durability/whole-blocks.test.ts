@@ -2,6 +2,7 @@
 
 import t from 'tap'
 import { buildBatch } from '../../../protocol/records/builder.ts'
+import { checkpointText, writeFile } from '../../../storage/checkpoint.ts'
 import { LogCleaner } from '../../../storage/cleaner/log-cleaner.ts'
 import { defaultLogConfig } from '../../../storage/log/log-config.ts'
 import { CLEANER } from '../logs.ts'
@@ -100,8 +101,27 @@ t.test('the end of a batch is not joined to a start that differs', async (t) => 
   const size = fileSize()
   node.disk.flipBit(segmentPath, size - 1, 0)
   const { journal } = open(node).directory
-  for (const step of journal.completeBatches(id, 0, '/data/topic-0', 0)) step.inLoop()
+  for (const step of journal.completeBatches(id, 0, '/data/topic-0')) step.inLoop()
   t.same([size % BLOCK_SIZE, fileSize()], [0, size])
+})
+
+t.test('a batch is completed although a checkpoint is too high', async (t) => {
+  const { node, values, add } = await limited()
+  await add(20_000)
+  losePower(node)
+  writeFile(node.disk, '/data/recovery-point-offset-checkpoint', checkpointText(['topic 0 1000']), true)
+  t.same(valuesOf(open(node).log(0)), values)
+})
+
+t.test('a batch is completed behind a damaged one', async (t) => {
+  const { node, log, add, fileSize } = await limited()
+  await add(20_000)
+  const { size } = log
+  losePower(node)
+  node.disk.flipBit(segmentPath, 16, 6)
+  const { journal } = open(node).directory
+  for (const step of journal.completeBatches(id, 0, '/data/topic-0')) step.inLoop()
+  t.equal(fileSize(), size)
 })
 
 t.test('a torn fsync leaves the batch that the round before has split', async (t) => {
@@ -220,6 +240,8 @@ t.test("after a compaction, a value that imitates a split batch's start gets no 
   await simulation.run(1000)
   losePower(node)
   const compacted = Buffer.from(node.disk.bytes(pathOf(1)))
+  // The checkpoints may be older than the compaction, or lower since a truncation.
+  node.disk.remove('/data/recovery-point-offset-checkpoint')
   open(node).log(1, config)
   t.same([compacted.indexOf(start), compacted.equals(node.disk.bytes(pathOf(1)))], [position, true])
 })
