@@ -33,10 +33,13 @@ const SEGMENT_BURST_COUNT = 2 * BURST_COUNT
 const SMALL_SIZE = 32 * 1024
 /** The latency is the shortest of this many recent fsyncs, because some always wait behind other work. */
 const SAMPLE_COUNT = 8
-/** The bytes of a disk's throughput that pay for one fsync. A cloud's default volume has an operation per 41 KiB. */
-const SIZE_PER_OPERATION = 54 * 1024
+/**
+ * The bytes of a disk's throughput that pay for one fsync. A cloud's default volume has an operation per 41 KiB, and
+ * the file system's own log adds about a third to the operations.
+ */
+const SIZE_PER_OPERATION = 62 * 1024
 /** A round may spend the operations of this time in advance, so the next one waits no longer. */
-const MAX_WAIT_MS = 7
+const MAX_WAIT_MS = 8
 /** A round of many logs takes long, so the next one may also spend what this much of that time has left unused. */
 const MAX_SAVED_MS = 25
 

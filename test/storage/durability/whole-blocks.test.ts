@@ -78,8 +78,8 @@ t.test('a round waits for its budget, and one fsync then covers what has gathere
   const { startedCount } = commits
   for (let count = 0; count < 500; count++) await add(13_000, 1)
   await add(0)
-  // The budget is 362 operations per second, and a round takes two.
-  t.equal(Math.round((commits.startedCount - startedCount) / 50), 4)
+  // The budget is 315 operations per second, and a round takes two.
+  t.equal(Math.round((commits.startedCount - startedCount) / 50), 3)
   t.same([log.durableEndOffset, log.recoveryPoint >= values.length - 8], [values.length, true])
 })
 
@@ -109,7 +109,7 @@ t.test('a batch is completed although a checkpoint is too high', async (t) => {
   const { node, values, add } = await limited()
   await add(20_000)
   losePower(node)
-  writeFile(node.disk, '/data/recovery-point-offset-checkpoint', checkpointText(['topic 0 1000']), true)
+  writeFile(node.host.disk, '/data/recovery-point-offset-checkpoint', checkpointText(['topic 0 1000']), true)
   t.same(valuesOf(open(node).log(0)), values)
 })
 
@@ -241,7 +241,7 @@ t.test("after a compaction, a value that imitates a split batch's start gets no 
   losePower(node)
   const compacted = Buffer.from(node.disk.bytes(pathOf(1)))
   // The checkpoints may be older than the compaction, or lower since a truncation.
-  node.disk.remove('/data/recovery-point-offset-checkpoint')
+  node.host.disk.remove('/data/recovery-point-offset-checkpoint')
   open(node).log(1, config)
   t.same([compacted.indexOf(start), compacted.equals(node.disk.bytes(pathOf(1)))], [position, true])
 })
