@@ -9,8 +9,8 @@
 // After a crash the segment may end within c. A start completes that batch in the file before it reads the log, so
 // nothing else needs to know of batch ends. The file must have the batch's header, and the checksum there must fit.
 //
-// An end is never written into an intact batch. That makes an outdated end harmless: compaction may have put other
-// records in its batch's place, and a producer could make one of those look like the batch's start.
+// An end is not written where a scan of the file finds an intact batch. That makes an outdated end harmless: compaction
+// may have put other records in its batch's place, and a producer could make one of those look like the batch's start.
 
 import type { Disk, DiskFile } from '../../../host/disk.ts'
 import type { Coroutine } from '../../../host/scheduling/coroutines.ts'
@@ -38,7 +38,8 @@ export function* completeBatches(disk: Disk, directory: string, ends: readonly B
     if (!disk.exists(path)) continue
     const file = disk.open(path, 'write')
     try {
-      for (const end of ofSegment) {
+      // The later end goes first, so that its batch is intact by the time that an outdated end is tried.
+      for (const end of ofSegment.toReversed()) {
         if (!isMissingFrom(file, end) || (yield* isInIntactBatch(file, end.batchPosition))) continue
         file.writeSync([end.bytes], end.position)
       }
