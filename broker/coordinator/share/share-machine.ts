@@ -78,8 +78,10 @@ function attemptsSize(batches: readonly StateBatch[]): number {
 export interface Entry {
   readonly key: ShareKey
   readonly state: ShareState
-  /** An update only adds to this, because a walk of a large state would take too long. A snapshot counts anew. */
+  /** An update of a large state only adds to this, because a walk would take too long. */
   attemptsSize: number
+  /** The batches that have been added since the last walk. Another follows once they outnumber the state's. */
+  addedCount: number
 }
 
 export const entrySize = (entry: Entry | undefined): number =>
@@ -151,6 +153,7 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
     const kept = earlier === null ? batches : combine(earlier.batches, batches, startOffset)
     this.states.set(text, {
       attemptsSize: attemptsSize(kept),
+      addedCount: 0,
       key: { groupId: key.groupId, topicId: key.topicId, partition: key.partition },
       state: {
         snapshotEpoch: value.snapshotEpoch,
@@ -182,8 +185,11 @@ export class ShareMachine implements StateMachine<ShareRecordInput> {
     state.deliveryCompleteCount = value.deliveryCompleteCount ?? -1
     const batches = value.stateBatches.map(toBatch)
     state.batches = combineInPlace(state.batches, batches, state.startOffset)
-    if (state.batches.length <= MAX_WALKED_BATCHES) entry.attemptsSize = attemptsSize(state.batches)
-    else entry.attemptsSize += attemptsSize(batches)
+    entry.addedCount += batches.length
+    if (state.batches.length <= Math.max(MAX_WALKED_BATCHES, entry.addedCount)) {
+      entry.attemptsSize = attemptsSize(state.batches)
+      entry.addedCount = 0
+    } else entry.attemptsSize += attemptsSize(batches)
     state.updateCount++
     if (endsSnapshot(value)) state.snapshotOffset = state.openSnapshotOffset ?? state.snapshotOffset
     const revision = state.removals?.revision
