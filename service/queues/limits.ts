@@ -1,7 +1,7 @@
 // Sets a group's limits of rate and concurrency. The reconciler turns them into group configs, which
 // broker/delivery/limits/ enforces.
 
-import { awaitsUpgrade, DescribeLimits, type Pressure } from '../../broker/api/service-port.ts'
+import { awaitsUpgrade, DescribeLimits, isMilena, type Pressure } from '../../broker/api/service-port.ts'
 import { type GroupLimits, normalLimits } from '../../protocol/group-limits.ts'
 import type { ProjectCaller } from '../caller.ts'
 import { invalid } from '../errors.ts'
@@ -19,9 +19,10 @@ function checkedLimits({ services }: QueueContext, group: Group, asked: GroupLim
   if (typeof limits === 'string') throw invalid(`Invalid ${limits}.`)
   if (Object.keys(limits).length === 0) return undefined
   if (group.isBroadcast) throw invalid('A broadcast group cannot have limits, because its subscribers share no work.')
-  if (awaitsUpgrade(services.metadata.image.brokers, 'groupLimits')) {
-    throw invalid('Limits of a group need all nodes to be upgraded.')
-  }
+  const { brokers } = services.metadata.image
+  if (awaitsUpgrade(brokers, 'groupLimits')) throw invalid('Limits of a group need all nodes to be upgraded.')
+  // Such a leader would never report its locks, so the group would stand still.
+  if (![...brokers.values()].every(isMilena)) throw invalid("A group cannot have limits beside Kafka's brokers.")
   return limits
 }
 

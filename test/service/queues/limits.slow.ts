@@ -221,6 +221,22 @@ await t.test('a window passes while the node is down, and permits that were not 
   t.strictSame(storedIds(), [], 'the window is deleted with its group')
 })
 
+await t.test('keys that have become idle take no memory at the coordinator', async (t) => {
+  const { cluster, jobs, limited, take } = await start(1)
+  const { queue, group } = await limited({ key_rate: '1/2s' }, { partition_count: 1 })
+  const sizes: number[] = []
+  for (let round = 0; round < 16; round++) {
+    await jobs.send(queue, ...Array.from({ length: 200 }, (_, at) => ({ body: at, key: `${round} ${at}` })))
+    await cluster.ack(group, await take(group, 200))
+    await jobs.wait(1000)
+    sizes.push(cluster.nodes.services(1).shareCoordinator.sumOfShards(({ heapSize }) => heapSize))
+  }
+  t.ok(Math.max(...sizes) < 2 * sizes[2]!, `${sizes}`)
+  await jobs.wait(3000)
+  t.ok(cluster.nodes.services(1).shareCoordinator.sumOfShards(({ heapSize }) => heapSize) < sizes[0]!)
+  t.equal((await cluster.counters(queue))[0]!.available, 0)
+})
+
 await t.test('a start counts from its confirmation, if the worker offers one', async (t) => {
   const { queue, group } = await one.limited({ rate: '1/s' })
   await one.jobs.send(queue, ...jobsOf('a', 3))
@@ -348,4 +364,6 @@ await t.test('limits are refused with their reason', async (t) => {
   await cluster.startNode(2)
   await jobs.wait(2000)
   t.strictSame(await cluster.ok('PUT', `${group}/limits`, { rate: '1/s' }), { rate: '1/s' })
+  Object.assign(cluster.nodes.services(1).metadata.image.brokers.get(2)!, { features: [] })
+  t.match(await put({ rate: '2/s' }), /^400 .*beside Kafka's brokers/)
 })

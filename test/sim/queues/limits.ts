@@ -38,7 +38,9 @@ const MAX_OPEN = 10
 export class LimitedJobs {
   readonly #setting: LimitSetting
   readonly #limits: GroupLimits
-  readonly #runs: Run[] = []
+  readonly #runs: (Run & { readonly job: number })[] = []
+  /** When a success was first sent for each job. Even a late one ends the lock of the job's next holder. */
+  readonly #succeededAtMs = new Map<number, number>()
   readonly #open = new Set<number>()
   #queue = ''
   #sentCount = 0
@@ -75,6 +77,7 @@ export class LimitedJobs {
 
   /** Returns the number of starts. */
   verify(): number {
+    for (const run of this.#runs) run.endMs = Math.min(run.endMs, this.#succeededAtMs.get(run.job) ?? run.endMs)
     verifyLimits(this.#runs, this.#limits)
     return this.#runs.length
   }
@@ -103,12 +106,15 @@ export class LimitedJobs {
       const reply = await call('GET', `${this.#group}/messages?${query}`)
       if (reply?.status !== 200 || reply.body.length === 0) continue
       const times = { askedAtMs, receivedAtMs: now(), endMs: askedAtMs + LOCK_SECONDS * 1000 }
-      const runs: Run[] = reply.body.map(({ message }) => ({ key: message.key, ...times }))
+      const runs = reply.body.map(({ message }) => ({ job: message.body, key: message.key, ...times }))
       this.#runs.push(...runs)
       const isHeld = (this.#limits.concurrency ?? this.#limits.key_concurrency) && this.#isSending && random.chance(0.7)
       for (const untilMs = now() + (isHeld ? random.between(0, MAX_HOLDING_MS) : 0); now() < untilMs;) await pause()
       for (const run of runs) run.endMs = Math.min(run.endMs, now())
       const message = reply.body.map(({ handler }) => ({ handler, status: random.chance(0.15) ? 'fail' : 'success' }))
+      for (const [at, { job }] of runs.entries()) {
+        if (message[at].status === 'success') this.#succeededAtMs.getOrInsert(job, now())
+      }
       for (let isOpen = true; isOpen; await pause()) {
         const { results } = await this.#call('POST', `${this.#group}/ack`, { independent: true, message })
         for (const [at, job] of reply.body.entries()) {
