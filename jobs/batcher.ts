@@ -35,11 +35,12 @@ export class Batcher<Result> {
   readonly #maxRequests: number
   readonly #maxCount: number
   readonly #maxSize: () => number
-  readonly #waiting: Call<Result>[] = []
+  /** The urgent calls, and the others. */
+  readonly #lines: [Call<Result>[], Call<Result>[]] = [[], []]
   readonly #requests = new Set<Promise<void>>()
   #isGathering = false
 
-  /** With one request at a time, entries reach the service in the order of their calls. */
+  /** With one request at a time, entries reach the service in the order of their calls, but urgent ones first. */
   constructor(
     flush: Flush<Result>,
     { maxRequests = 1, maxCount = MAX_BATCH_COUNT, maxSize = () => Number.POSITIVE_INFINITY }: Limits,
@@ -50,16 +51,20 @@ export class Batcher<Result> {
     this.#maxSize = maxSize
   }
 
-  add(entry: string): Promise<Result> {
+  add(entry: string, isUrgent = false): Promise<Result> {
     return new Promise((resolve, reject) => {
-      if (this.#waiting.length >= MAX_WAITING_CALLS) throw new RangeError(`${MAX_WAITING_CALLS} calls are waiting`)
-      this.#waiting.push({ entry, resolve, reject })
+      if (this.#waitingCount >= MAX_WAITING_CALLS) throw new RangeError(`${MAX_WAITING_CALLS} calls are waiting`)
+      this.#lines[isUrgent ? 0 : 1].push({ entry, resolve, reject })
       if (!this.#isGathering && this.#requests.size < this.#maxRequests) void this.#gather()
     })
   }
 
+  get #waitingCount(): number {
+    return this.#lines[0].length + this.#lines[1].length
+  }
+
   get isIdle(): boolean {
-    return this.#waiting.length + this.#requests.size === 0
+    return this.#waitingCount + this.#requests.size === 0
   }
 
   async whenIdle(): Promise<void> {
@@ -69,15 +74,15 @@ export class Batcher<Result> {
   async #gather(): Promise<void> {
     this.#isGathering = true
     const endMs = nowMs() + MAX_GATHER_MS
-    for (let count = -1; this.#waiting.length > count && count < this.#maxCount && nowMs() < endMs; await nextTurn()) {
-      count = this.#waiting.length
+    for (let count = -1; this.#waitingCount > count && count < this.#maxCount && nowMs() < endMs; await nextTurn()) {
+      count = this.#waitingCount
     }
     this.#isGathering = false
     this.#start()
   }
 
   #start(): void {
-    while (this.#waiting.length > 0 && this.#requests.size < this.#maxRequests) {
+    while (this.#waitingCount > 0 && this.#requests.size < this.#maxRequests) {
       const request = this.#request(this.#takeBatch()).then(() => {
         this.#requests.delete(request)
         // The callers that have just got their results may add to the next batch.
@@ -88,18 +93,20 @@ export class Batcher<Result> {
   }
 
   #takeBatch(): Call<Result>[] {
-    const limit = Math.min(this.#maxCount, this.#waiting.length)
+    const [urgent, others] = this.#lines
+    const limit = Math.min(this.#maxCount, this.#waitingCount)
     const maxSize = this.#maxSize()
     let count = 0
     for (let size = 0; count < limit; count++) {
-      size += Buffer.byteLength(this.#waiting[count]!.entry)
+      size += Buffer.byteLength((urgent[count] ?? others[count - urgent.length]!).entry)
       if (count > 0 && size > maxSize) break
     }
-    return this.#waiting.splice(0, count)
+    const first = urgent.splice(0, count)
+    return first.concat(others.splice(0, count - first.length))
   }
 
   async #request(calls: Call<Result>[]): Promise<void> {
-    const lastWaiting = this.#waiting.at(-1)
+    const lasts = this.#lines.map((line) => line.at(-1))
     try {
       const results = await this.#flush(calls.map(({ entry }) => entry))
       for (const [at, { resolve, reject }] of calls.entries()) {
@@ -114,7 +121,8 @@ export class Batcher<Result> {
         return this.#request(calls.slice(calls.length >> 1))
       }
       // The calls that have waited through the whole outage fail too, or each batch would wait as long again.
-      const overdue = isTransient(error) ? this.#waiting.splice(0, this.#waiting.indexOf(lastWaiting!) + 1) : []
+      const lines = isTransient(error) ? this.#lines : []
+      const overdue = lines.flatMap((line, at) => line.splice(0, line.indexOf(lasts[at]!) + 1))
       for (const { reject } of calls.concat(overdue)) reject(error)
     }
   }

@@ -120,9 +120,7 @@ export class Queue<Body = unknown, Result = unknown> {
   readonly name: string
   readonly #path: string
   readonly #connection: Connection
-  readonly #sends = this.#newSends()
-  /** These do not wait behind the sends of a backlog. */
-  readonly #urgentSends = this.#newSends()
+  readonly #sends = new Batcher((messages) => this.#sendAll(messages), { maxSize: () => this.#connection.batchSize() })
   readonly #cancellations = new Batcher((ids) => this.#cancelAll(ids), { maxSize: () => this.#connection.batchSize() })
   readonly #lookUps = new Batcher(async ([id]) => [await this.#lookUp(id!)], {
     maxRequests: MAX_STATE_REQUESTS,
@@ -184,8 +182,7 @@ export class Queue<Body = unknown, Result = unknown> {
     const due = runAt === undefined ? delayMs && wholeMs(delayMs) : new Date(runAt)
     const fields = { delay_time: due, key, priority, deduplication_id: deduplicationId, attributes, tags: labels }
     const rest = JSON.stringify(fields)
-    const sends = priority === 'high' ? this.#urgentSends : this.#sends
-    return sends.add(rest === '{}' ? `{"body":${json}}` : `{"body":${json},${rest.slice(1)}`)
+    return this.#sends.add(rest === '{}' ? `{"body":${json}}` : `{"body":${json},${rest.slice(1)}`, priority === 'high')
   }
 
   /** Resolves to null if the queue retains no job with this id. */
@@ -287,7 +284,7 @@ export class Queue<Body = unknown, Result = unknown> {
 
   /** Waits for the calls in progress, and closes the connections. Idle ones do not keep a process running. */
   async close(): Promise<void> {
-    const batchers = [this.#sends, this.#urgentSends, this.#cancellations, this.#lookUps]
+    const batchers = [this.#sends, this.#cancellations, this.#lookUps]
     await Promise.all(batchers.map((calls) => calls.whenIdle()))
     await Promise.allSettled(this.#calls)
     this.#connection.close()
@@ -295,10 +292,6 @@ export class Queue<Body = unknown, Result = unknown> {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
-  }
-
-  #newSends(): Batcher<string> {
-    return new Batcher((messages) => this.#sendAll(messages), { maxSize: () => this.#connection.batchSize() })
   }
 
   /** A repeat has all messages again, because the service recognizes each by its place in the request. */

@@ -33,3 +33,11 @@ t.test('create and a schedule take priorities, and a bad one is refused', async 
     await t.rejects(queue.send(1, { priority }), /must be 'high', 'normal' or 'low'/)
   }
 })
+
+t.test('an urgent send passes the sends that wait in the process', async (t) => {
+  const queue = await newQueue({ priorities: true })
+  const stored: string[] = []
+  const send = (priority) => queue.send(1, { priority }).then(() => stored.push(priority))
+  await Promise.all([...Array.from({ length: 1200 }, () => send('low')), send('high')])
+  t.strictSame([stored.indexOf('high'), stored.length], [0, 1201])
+})
