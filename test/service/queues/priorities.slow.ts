@@ -86,6 +86,32 @@ await t.test(
   },
 )
 
+await t.test('sends and receives go on while priorities are turned on, also with a node down', async (t) => {
+  const { cluster, jobs } = await start(3)
+  const { queue, group } = await cluster.createQueue({})
+  await jobs.send(queue, ...jobsOf('normal'))
+  await cluster.nodes.stop(3)
+  await jobs.wait(10_000)
+  const statuses = new Set<number>()
+  let isOn = false
+  const repeat = async (method: string, path: string, body?: () => object) => {
+    for (let count = 0; !isOn && count < 10_000; count++) {
+      statuses.add((await cluster.begin(method, path, body?.(), { node: 1 + (count % 2) })).status)
+    }
+  }
+  let count = 0
+  const calls = [
+    repeat('POST', `${queue}/messages`, () => ({ messages: [{ body: 1 }], request_id: `${count++}` })),
+    repeat('GET', `${group}/messages?time_wait=0`),
+    repeat('GET', `${queue}/groups`),
+  ]
+  await cluster.ok('PATCH', queue, ON)
+  await jobs.send(queue, ...jobsOf('high', 6))
+  isOn = true
+  await cluster.complete(Promise.all(calls))
+  t.strictSame([...statuses].sort(), [200, 201])
+})
+
 await t.test('each priority leaves one response in ten to the lower ones', async (t) => {
   const { cluster, jobs, order } = three
   const { queue, group } = await cluster.createQueue(ON)
