@@ -102,7 +102,7 @@ await t.test('sends and receives go on while priorities are turned on, also with
   let count = 0
   const calls = [
     repeat('POST', `${queue}/messages`, () => ({ messages: [{ body: 1 }], request_id: `${count++}` })),
-    repeat('GET', `${group}/messages?time_wait=0`),
+    repeat('GET', `${group}/messages?time_wait=1`),
     repeat('GET', `${queue}/groups`),
   ]
   await cluster.ok('PATCH', queue, ON)
