@@ -207,7 +207,7 @@ export const suite: CliSuite = async (cli, report) => {
     await queues('update cli-jobs --backoff-max 90s --delay 1500ms --deduplicate-by-content --no-allow-source')
     const { stdout } = await queues('describe cli-jobs')
     const lines = stdout.split('\n').map((line) => line.replace(/:? {2,}/, ': '))
-    assert.deepEqual(lines.slice(4, 14), [
+    assert.deepEqual(lines.slice(4, 15), [
       'Dead letters: after 500 attempts',
       'Back-off: 2s, times 2 up to 1m30s, jitter 0.5',
       'Lock: 10m',
@@ -215,6 +215,7 @@ export const suite: CliSuite = async (cli, report) => {
       'Delay: 1s500ms',
       'De-duplication: for 1m, by id or content',
       'Fair: no',
+      'Priorities: no',
       'Largest message: 1.0 MiB',
       'Retention: 14d',
       'Allowed sources: none',
